@@ -2,13 +2,13 @@
 
 import { createServer } from 'node:http'
 import { toProvedPriceJson } from '../src/api/formats/price-json.ts'
-import { loadSecp256k1 } from '../src/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../src/core/keys/native-secp256k1.ts'
 import { DAY_MS } from '../src/lib/time.ts'
 import { DAY_INDEX_PATH, type DayIndex, getDayFilePath, getHistoryRecordIds } from '../src/protocol/days/day-files.ts'
 import { type DayNumber, computeRecordsPath } from '../src/protocol/days/day-record.ts'
 import { toHex } from '../src/protocol/hex.ts'
 import { INTERVAL_MS, attestBy, statement, testSigners } from '../test/helpers/protocol/statements.ts'
-import { archiveFiles, sampleDays } from '../test/helpers/verify/sample-archive.ts'
+import { archiveFiles, sampleDays } from '../test/helpers/db/verify/sample-archive.ts'
 import { type HttpServer, startListening } from '../src/lib/http-server.ts'
 import { HOST } from './node-process.ts'
 

@@ -8,7 +8,7 @@ import { systemClock } from '../src/lib/clock.ts'
 import { noopMetrics } from '../src/lib/measurements.ts'
 import { DAY_MS, findDayStartingAt } from '../src/lib/time.ts'
 import type { UtcDay } from '../src/protocol/history.ts'
-import type * as RowReader from '../src/verify/row-reader.ts'
+import type * as RowReader from '../src/db/verify/row-reader.ts'
 import { textOf } from '../test/helpers/documents.ts'
 import { INTERVAL_MS, testSigner } from '../test/helpers/protocol/statements.ts'
 import type { Version } from './node-process.ts'
@@ -87,7 +87,11 @@ async function createQueries(
   url: string,
   connections: AsyncDisposableStack,
 ): Promise<readonly Query[]> {
-  const { createRowReader } = await importSource<typeof RowReader>(version, 'verify/row-reader.ts')
+  const { createRowReader } = await importSource<typeof RowReader>(
+    version,
+    'db/verify/row-reader.ts',
+    'verify/row-reader.ts',
+  )
   const { createPostgresPriceReader } = await importSource<typeof PriceReader>(
     version,
     'db/read/postgres-price-reader.ts',
@@ -140,9 +144,12 @@ async function createQueries(
   ]
 }
 
-async function importSource<Module>({ directory }: Version, file: string): Promise<Module> {
-  const path = resolve(directory, 'src', file)
-  if (!existsSync(path)) throw new Error(`${path} does not exist: compare queries with a checkout of a later version`)
+/** @param files - the module's current path in `src`, followed by its paths in earlier releases */
+async function importSource<Module>({ directory }: Version, ...files: readonly string[]): Promise<Module> {
+  const paths = files.map((file) => resolve(directory, 'src', file))
+  const path = paths.find((candidate) => existsSync(candidate))
+  if (path === undefined)
+    throw new Error(`${paths[0]} does not exist: compare queries with a checkout of a later version`)
   return (await import(pathToFileURL(path).href)) as Module
 }
 

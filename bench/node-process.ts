@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import process from 'node:process'
 import { promisify } from 'node:util'
-import { NODE_FLAGS } from '../src/cluster/node-process.ts'
+import { NODE_FLAGS } from '../src/cli/cluster/node-process.ts'
 
 /** The benchmark's nodes and servers all listen on the loopback address. */
 export const HOST = '127.0.0.1'

@@ -2,9 +2,9 @@ import process from 'node:process'
 import { DEVIATION_SCALE } from '../src/protocol/network.ts'
 import type { Price } from '../src/protocol/price.ts'
 import type { Round } from '../src/protocol/statement.ts'
-import type { FeedPrice } from '../src/push/feed-contract.ts'
-import { getDueReason } from '../src/push/feed-pusher.ts'
-import type { FeedOptions } from '../src/push/feed-options.ts'
+import type { FeedPrice } from '../src/addons/push/feed-contract.ts'
+import { getDueReason } from '../src/addons/push/feed-pusher.ts'
+import type { FeedOptions } from '../src/addons/push/feed-options.ts'
 import { seededRandom } from '../test/helpers/seeded-random.ts'
 
 /**

@@ -5,9 +5,9 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { CURRENT_FORMAT } from '../src/receipts/formats.ts'
+import { CURRENT_FORMAT } from '../src/addons/receipts/formats.ts'
 import { PACKAGE_DIRECTORY } from '../src/version.ts'
-import { SAMPLE_FILE_NAMES, getSampleFile } from '../test/helpers/receipts/price-files.ts'
+import { SAMPLE_FILE_NAMES, getSampleFile } from '../test/helpers/addons/receipts/price-files.ts'
 
 const directory = join(PACKAGE_DIRECTORY, `test/vectors/format-${CURRENT_FORMAT}`)
 mkdirSync(directory, { recursive: true })

@@ -1,6 +1,6 @@
-import { parseExchangeResponse, findErrorMessage } from '../../src/sources/exchange-response.ts'
-import { SourceError } from '../../src/core/price-source.ts'
-import { EXCHANGES, type Exchange } from '../../src/sources/exchanges.ts'
+import { parseExchangeResponse, findErrorMessage } from '../../src/core/sources/exchange-response.ts'
+import { SourceError } from '../../src/core/fetch/price-source.ts'
+import { EXCHANGES, type Exchange } from '../../src/core/sources/exchanges.ts'
 import { formatPrice, parsePrice } from '../../src/protocol/price.ts'
 import { type Target, encodeUtf8, assertRule, decodeUtf8 } from '../target.ts'
 

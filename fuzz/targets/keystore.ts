@@ -1,5 +1,5 @@
-import { KeyError } from '../../src/keys/key-error.ts'
-import { decryptKeystore } from '../../src/keys/keystore.ts'
+import { KeyError } from '../../src/core/keys/key-error.ts'
+import { decryptKeystore } from '../../src/core/keys/keystore.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import { type Target, encodeUtf8, assertRule, decodeUtf8 } from '../target.ts'

@@ -18,7 +18,7 @@ import { isErr } from '../../src/lib/result.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Attestation, getRoundAt } from '../../src/protocol/statement.ts'
 import { RULES, engineRulesOf } from '../../test/helpers/core/test-engine.ts'
-import { UNRECOVERABLE, createKeyedHashCurve } from '../../test/helpers/keys/keyed-hash-curve.ts'
+import { UNRECOVERABLE, createKeyedHashCurve } from '../../test/helpers/core/keys/keyed-hash-curve.ts'
 import { ManualClock } from '../../test/helpers/manual-clock.ts'
 import { silentTopic } from '../../test/helpers/core/silent-topic.ts'
 import {

@@ -1,4 +1,4 @@
-import { loadSecp256k1 } from '../../src/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../src/core/keys/native-secp256k1.ts'
 import { isErr } from '../../src/lib/result.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'

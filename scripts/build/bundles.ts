@@ -32,8 +32,8 @@ export const PROGRAM: BuildOptions = {
   entryPoints: {
     main: 'src/main.ts',
     program: 'src/cli/program.ts',
-    'validation-worker': 'src/verify/validation-worker.ts',
-    push: 'src/push/push.ts',
+    'validation-worker': 'src/db/verify/validation-worker.ts',
+    push: 'src/addons/push/push.ts',
   },
   outdir: DIST,
   platform: 'node',
@@ -52,21 +52,21 @@ export const PROGRAM: BuildOptions = {
 export const OVERVIEW: BuildOptions = {
   ...PROGRAM,
   entryPoints: { overview: 'src/cli/program.ts' },
-  external: [...(PROGRAM.external ?? []), './commands/*'],
+  external: [...(PROGRAM.external ?? []), './commands/*', '../addons/*'],
 }
 
 export const DASHBOARD: BuildOptions = {
   ...BROWSER,
   entryPoints: {
-    main: 'src/web/dashboard/main.ts',
-    'verify-worker': 'src/web/dashboard/verify-worker.ts',
-    'stream-worker': 'src/web/dashboard/stream-worker.ts',
-    'waiting-room': 'src/web/dashboard/waiting-room.ts',
-    style: 'src/web/page/style.css',
-    docs: 'src/web/docs/main.ts',
-    'docs-style': 'src/web/page/docs.css',
-    value: 'src/web/value/main.ts',
-    'value-style': 'src/web/page/value.css',
+    main: 'src/api/web/dashboard/main.ts',
+    'verify-worker': 'src/api/web/dashboard/verify-worker.ts',
+    'stream-worker': 'src/api/web/dashboard/stream-worker.ts',
+    'waiting-room': 'src/api/web/dashboard/waiting-room.ts',
+    style: 'src/api/web/page/style.css',
+    docs: 'src/api/web/docs/main.ts',
+    'docs-style': 'src/api/web/page/docs.css',
+    value: 'src/addons/payments/page/main.ts',
+    'value-style': 'src/addons/payments/page/value.css',
   },
   outdir: join(DIST, 'dashboard'),
   loader: { '.woff2': 'copy' },
@@ -76,13 +76,13 @@ export const DASHBOARD: BuildOptions = {
 /** The page that checks proof files. It must work as a single file, so its font is embedded. */
 export const CHECK_PAGE: BuildOptions = {
   ...BROWSER,
-  entryPoints: { check: 'src/web/check/main.ts', style: 'src/web/page/check.css' },
+  entryPoints: { check: 'src/addons/receipts/page/main.ts', style: 'src/addons/receipts/page/check.css' },
   outdir: join(DIST, 'check'),
   loader: { '.woff2': 'dataurl' },
 }
 
 /** Stands in for the Node.js modules that libp2p imports. */
-const NODE_SHIM = join(ROOT, 'src/web/peer/node-modules.ts')
+const NODE_SHIM = join(ROOT, 'src/addons/browser-peer/node-modules.ts')
 /** This bundle contains libp2p, which makes it the only large file for browsers. It is stored compressed. */
 const PEER_SCRIPT = join(DIST, 'peer/peer.js')
 
@@ -90,12 +90,12 @@ const PEER_SCRIPT = join(DIST, 'peer/peer.js')
 export const PEER_PAGE: BuildOptions = {
   ...BROWSER,
   entryPoints: {
-    peer: 'src/web/peer/main.ts',
-    'peer-worker': 'src/web/peer/service-worker.ts',
-    'peer-style': 'src/web/peer/peer-style.css',
+    peer: 'src/addons/browser-peer/main.ts',
+    'peer-worker': 'src/addons/browser-peer/service-worker.ts',
+    'peer-style': 'src/addons/browser-peer/peer-style.css',
   },
   outdir: join(DIST, 'peer'),
-  inject: [join(ROOT, 'src/web/peer/buffer.ts')],
+  inject: [join(ROOT, 'src/addons/browser-peer/buffer.ts')],
   alias: {
     'node:crypto': NODE_SHIM,
     'node:dns': NODE_SHIM,

@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib'
 import { insertSiteHeader } from '../../src/api/pages/site-header.ts'
 import { ROOT, writeDistFile } from './files.ts'
 
-const PAGE_DIRECTORY = join(ROOT, 'src/web/page')
+const PAGE_DIRECTORY = join(ROOT, 'src/api/web/page')
 const EXAMPLES_DIRECTORY = join(ROOT, 'examples')
 
 /** The fields of a Jupyter notebook that contain its code. */
@@ -19,7 +19,8 @@ interface Notebook {
 export function copyPages(): void {
   const names = readdirSync(PAGE_DIRECTORY).filter((name) => !name.endsWith('.css'))
   for (const name of names) copyPage(join(PAGE_DIRECTORY, name), `dashboard/${name}`)
-  copyPage(join(ROOT, 'src/web/peer/peer.html'), 'peer/peer.html')
+  copyPage(join(ROOT, 'src/addons/payments/page/value.html'), 'dashboard/value.html')
+  copyPage(join(ROOT, 'src/addons/browser-peer/peer.html'), 'peer/peer.html')
 }
 
 function copyPage(source: string, target: string): void {

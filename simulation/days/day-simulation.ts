@@ -8,7 +8,7 @@ import {
 import { type ConstantsByRound, createFixedConstants } from '../../src/protocol/network.ts'
 import { type SignerEntry, createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Round, type StatementId, getRoundAt } from '../../src/protocol/statement.ts'
-import { createKeyedHashCurve } from '../../test/helpers/keys/keyed-hash-curve.ts'
+import { createKeyedHashCurve } from '../../test/helpers/core/keys/keyed-hash-curve.ts'
 import { ExchangeLiar } from '../exchange/exchange-liar.ts'
 import { ExchangePeer, MAIN_PARTITION } from '../exchange/exchange-peer.ts'
 import { createNewcomerTap } from '../exchange/newcomer-tap.ts'

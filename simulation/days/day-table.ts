@@ -1,6 +1,6 @@
-import type { DayTable } from '../../src/days/day-ledger.ts'
+import type { DayTable } from '../../src/agreements/days/day-ledger.ts'
 import { getOrInsert } from '../../src/lib/memoize.ts'
-import type { RoundStatements } from '../../src/days/open-days.ts'
+import type { RoundStatements } from '../../src/agreements/days/open-days.ts'
 import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../src/protocol/days/day-json.ts'
 import type { DayNumber } from '../../src/protocol/days/day-record.ts'
 import type { Round, StatementId } from '../../src/protocol/statement.ts'

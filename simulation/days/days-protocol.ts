@@ -1,6 +1,6 @@
 // What the liar and the newcomer check need to know about the days protocol.
 
-import { decodeDaysMessage } from '../../src/days/days-message.ts'
+import { decodeDaysMessage } from '../../src/agreements/days/days-message.ts'
 import { type JsonObject, decodeJsonObject, isObject, parseObjectArray } from '../../src/lib/json.ts'
 import { parseDayRecord } from '../../src/protocol/days/day-json.ts'
 import {

@@ -1,4 +1,4 @@
-import type { PrivateKey } from '../../src/keys/keystore.ts'
+import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import { type Hex, fromHex, toHex } from '../../src/protocol/hex.ts'
 import type { Secp256k1 } from '../../src/protocol/signature.ts'

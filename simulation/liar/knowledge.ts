@@ -1,8 +1,8 @@
 import { type WireAttestation, parseWireAttestation } from '../../src/core/gossip/price-message.ts'
-import type { PrivateKey } from '../../src/keys/keystore.ts'
+import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import { isErr } from '../../src/lib/result.ts'
-import { createKeyedHashCurve } from '../../test/helpers/keys/keyed-hash-curve.ts'
+import { createKeyedHashCurve } from '../../test/helpers/core/keys/keyed-hash-curve.ts'
 import { type Hex, fromHex } from '../../src/protocol/hex.ts'
 import { recoverSigner } from '../../src/protocol/signature.ts'
 import {

@@ -1,5 +1,5 @@
 import type { Random } from '../../src/lib/clock.ts'
-import type { PrivateKey } from '../../src/keys/keystore.ts'
+import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import { LiarChecker } from '../checks/liar-checker.ts'
 import type { Violation } from '../checks/violation.ts'
 import { SimulatedDatabase } from '../database/database.ts'

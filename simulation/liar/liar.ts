@@ -1,6 +1,6 @@
 import { getTopicNames } from '../../src/core/gossip/topics.ts'
 import { ignore } from '../../src/core/gossip/validation-result.ts'
-import type { PrivateKey } from '../../src/keys/keystore.ts'
+import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import { getSignerPeerGoal } from '../../src/p2p/peer-selection.ts'
 import { getSimulatedPeerId } from '../machine/machine.ts'
 import type { GossipPeer } from '../network/gossip-peer.ts'

@@ -1,5 +1,5 @@
 import type { Topic } from '../../src/core/gossip/topics.ts'
-import { createLocalSigner } from '../../src/keys/typed-data-signer.ts'
+import { createLocalSigner } from '../../src/core/keys/typed-data-signer.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import type { NodeBackends } from '../../src/node/gossip-node.ts'
 import type { ConnectOptions, PeerNetwork } from '../../src/node/peers.ts'

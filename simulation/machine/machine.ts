@@ -1,5 +1,5 @@
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
-import type { PrivateKey } from '../../src/keys/keystore.ts'
+import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import { createTimeSlice } from '../../src/lib/async.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import { noopMetrics } from '../../src/lib/measurements.ts'

@@ -1,6 +1,6 @@
 import type { Engine, EngineEffect, EngineEvent } from '../../src/core/consensus/engine.ts'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
-import type { PrivateKey } from '../../src/keys/keystore.ts'
+import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import type { Instant } from '../../src/lib/clock.ts'
 import type { NodeComponents } from '../../src/node/components.ts'
 import type { JoinedNetwork } from '../../src/node/peers.ts'

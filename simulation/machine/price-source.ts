@@ -1,4 +1,4 @@
-import { type PriceSource, SourceError } from '../../src/core/price-source.ts'
+import { type PriceSource, SourceError } from '../../src/core/fetch/price-source.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import { getOrInsert } from '../../src/lib/memoize.ts'
 import { isPriceParseError, parsePrice } from '../../src/protocol/price.ts'

@@ -1,9 +1,13 @@
 // A simulated member of a network, and the steps that the simulations in this folder are built from. Each node runs the
 // real `NetworkAgreement`, which decides on the next version of the network (its members and constants).
 
-import type { PendingVersion } from '../../src/members/attempt-pool.ts'
-import { isLockInForce } from '../../src/members/certificates.ts'
-import { type AgreementOptions, NO_DECISIONS, NetworkAgreement } from '../../src/members/network-agreement.ts'
+import type { PendingVersion } from '../../src/agreements/members/attempt-pool.ts'
+import { isLockInForce } from '../../src/agreements/members/certificates.ts'
+import {
+  type AgreementOptions,
+  NO_DECISIONS,
+  NetworkAgreement,
+} from '../../src/agreements/members/network-agreement.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import {
   type NetworkChange,

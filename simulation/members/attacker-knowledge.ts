@@ -1,5 +1,5 @@
 import { getOrInsert } from '../../src/lib/memoize.ts'
-import type { ProposedVersion } from '../../src/members/next-version.ts'
+import type { ProposedVersion } from '../../src/agreements/members/next-version.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import type { SignedApproval } from '../../src/protocol/members/approval.ts'

@@ -1,7 +1,7 @@
 import type { Random } from '../../src/lib/clock.ts'
-import type { PendingVersion } from '../../src/members/attempt-pool.ts'
-import { getLeaderNumberLimit } from '../../src/members/leader-turns.ts'
-import type { ProposedVersion } from '../../src/members/next-version.ts'
+import type { PendingVersion } from '../../src/agreements/members/attempt-pool.ts'
+import { getLeaderNumberLimit } from '../../src/agreements/members/leader-turns.ts'
+import type { ProposedVersion } from '../../src/agreements/members/next-version.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import type { Approval, SignedApproval } from '../../src/protocol/members/approval.ts'
 import { NO_VERSION, applyChange, getChangeId, getVersionId } from '../../src/protocol/members/network-version.ts'
@@ -35,7 +35,7 @@ const MIN_LEAD_ROUNDS = 3
 type Attempt = Pick<Approval, 'parent' | 'number' | 'leader' | 'change'>
 
 /**
- * Colluding members that attack the agreement on network versions (src/members/network-agreement.ts describes its
+ * Colluding members that attack the agreement on network versions (src/agreements/members/network-agreement.ts describes its
  * attempts, approvals and certificates). They learn everything immediately, and can send each honest member any
  * well-formed message that they can sign or have seen. They can't forge the signatures of honest members.
  */

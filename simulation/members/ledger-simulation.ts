@@ -1,8 +1,8 @@
-import type { PrivateKey } from '../../src/keys/keystore.ts'
+import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import type { Random } from '../../src/lib/clock.ts'
-import { NO_DECISIONS } from '../../src/members/network-agreement.ts'
-import type { SavedNetwork } from '../../src/members/saved-network.ts'
-import { validateSignatures } from '../../src/members/version-signatures.ts'
+import { NO_DECISIONS } from '../../src/agreements/members/network-agreement.ts'
+import type { SavedNetwork } from '../../src/agreements/members/saved-network.ts'
+import { validateSignatures } from '../../src/agreements/members/version-signatures.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
 import {
   type NetworkChange,
@@ -13,7 +13,7 @@ import {
 } from '../../src/protocol/members/network-version.ts'
 import { type SignedVersion, findContradiction } from '../../src/protocol/members/version-chain.ts'
 import { getRoundAt } from '../../src/protocol/statement.ts'
-import { createKeyedHashCurve } from '../../test/helpers/keys/keyed-hash-curve.ts'
+import { createKeyedHashCurve } from '../../test/helpers/core/keys/keyed-hash-curve.ts'
 import { Violation } from '../checks/violation.ts'
 import { ExchangeLiar } from '../exchange/exchange-liar.ts'
 import { ExchangePeer, MAIN_PARTITION } from '../exchange/exchange-peer.ts'

@@ -1,6 +1,6 @@
 import type { Random } from '../../src/lib/clock.ts'
 import { DAY_MS } from '../../src/lib/time.ts'
-import { RETRY_MS } from '../../src/members/leader-turns.ts'
+import { RETRY_MS } from '../../src/agreements/members/leader-turns.ts'
 import {
   type NetworkChange,
   getChangeId,

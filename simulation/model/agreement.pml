@@ -1,5 +1,5 @@
 /*
- * A Spin model of how members agree on the network version at one position in the chain (src/members, docs/protocol.md).
+ * A Spin model of how members agree on the network version at one position in the chain (src/agreements/members, docs/protocol.md).
  * Run it with `npm run model-check`.
  *
  * In each attempt, members first approve a change. With enough approvals, the attempt "permits" that change, and members may

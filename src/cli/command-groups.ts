@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 
-/** What each command's file in `commands/` exports. */
+/** What each command's file exports. */
 interface CommandModule {
   /** The text that `--help` prints below the options. See `createHelpFormatter` for its format. */
   readonly HELP: string
@@ -11,7 +11,7 @@ interface CommandModule {
 /** The summary must fit on one line of `--help`. The module is loaded only when the command is used. */
 type CommandEntry = readonly [summary: string, load: () => Promise<CommandModule>]
 
-/** All commands, in the groups and the order in which `--help` lists them. Each group has its own folder in `commands/`. */
+/** All commands, in the groups and the order in which `--help` lists them. An add-on keeps its commands in its own folder. */
 export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandEntry>>>> = {
   'Run nodes:': {
     cluster: ['Run a complete test network on this machine', () => import('./commands/run/cluster.ts')],
@@ -30,16 +30,22 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Com
   'Read prices:': {
     prices: ['Print current, past or daily prices', () => import('./commands/read/prices.ts')],
     psql: ['Open a SQL shell on the database', () => import('./commands/read/psql.ts')],
-    value: ['Find out what the payments in a spreadsheet were worth', () => import('./commands/read/value.ts')],
+    value: [
+      'Find out what the payments in a spreadsheet were worth',
+      () => import('../addons/payments/commands/value.ts'),
+    ],
   },
   'Prove and verify prices:': {
-    verify: ['Check the signatures in a database, proof or archive', () => import('./commands/prove/verify.ts')],
-    prove: ['Print a proof or write a receipt for one price', () => import('./commands/prove/prove.ts')],
+    verify: ['Check the signatures in a database, proof or archive', () => import('./commands/verify/verify.ts')],
+    prove: ['Print a proof or write a receipt for one price', () => import('../addons/receipts/commands/prove.ts')],
     'check-page': [
       'Write a web page on which anyone can check receipts',
-      () => import('./commands/prove/check-page.ts'),
+      () => import('../addons/receipts/commands/check-page.ts'),
     ],
-    publish: ['Write signed days as static files for a web server', () => import('./commands/prove/publish.ts')],
+    publish: [
+      'Write signed days as static files for a web server',
+      () => import('../addons/archive/commands/publish.ts'),
+    ],
   },
   'Manage a network:': {
     network: ['Create a network, invite others and change its settings', () => import('./commands/manage/network.ts')],
@@ -52,8 +58,8 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Com
     resync: ['Restore missing prices from other nodes', () => import('./commands/maintain/resync.ts')],
   },
   'Put prices on a blockchain:': {
-    deploy: ['Deploy a price feed contract', () => import('./commands/blockchain/deploy.ts')],
-    push: ['Keep price feed contracts up to date', () => import('./commands/blockchain/push.ts')],
+    deploy: ['Deploy a price feed contract', () => import('../addons/push/commands/deploy.ts')],
+    push: ['Keep price feed contracts up to date', () => import('../addons/push/commands/push.ts')],
   },
   'Other commands:': {
     'simulate-prices': [

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { deriveAddress } from '../keys/keystore.ts'
+import { deriveAddress } from '../core/keys/keystore.ts'
 import { type Result, isErr } from '../lib/result.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'

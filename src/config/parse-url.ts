@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { RpcUrlFromFile } from '../chain/rpc-url-file.ts'
+import { RpcUrlFromFile } from '../core/sources/chain/rpc-url-file.ts'
 import { ConnectionStringError, parseConnectionString } from '../lib/connection-string.ts'
 import { findClosestName } from '../lib/closest-name.ts'
 import { isErr } from '../lib/result.ts'

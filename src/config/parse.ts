@@ -6,7 +6,7 @@ import { type Err, type Result, isErr } from '../lib/result.ts'
 import { DAY_MS } from '../lib/time.ts'
 import { stripInvisible } from '../lib/text.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
-import { EXCHANGE_NAMES, isExchange, toSignedSource } from '../sources/exchanges.ts'
+import { EXCHANGE_NAMES, isExchange, toSignedSource } from '../core/sources/exchanges.ts'
 import { DEVIATION_SCALE, MAX_PAIRS } from '../protocol/network.ts'
 import { isValidName, isPair } from '../protocol/statement.ts'
 

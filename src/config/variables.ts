@@ -1,5 +1,5 @@
 import type { LogFormat, LogLevel } from '../lib/logger.ts'
-import { EXCHANGE_NAMES } from '../sources/exchanges.ts'
+import { EXCHANGE_NAMES } from '../core/sources/exchanges.ts'
 import { MAX_SIGNATURES } from '../protocol/network.ts'
 import { DEFAULT_TIMESTAMP_SERVER } from '../protocol/timestamps/authorities.ts'
 import { createSignerSet } from '../protocol/signer-set.ts'

@@ -1,5 +1,5 @@
 // The interfaces through which components report metrics, without depending on Prometheus. Every metric and its labels must
-// be declared in monitoring/metric-definitions.ts.
+// be declared in node/monitoring/metric-definitions.ts.
 
 export type Labels = Readonly<Record<string, string>>
 

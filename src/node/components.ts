@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Config } from '../config/config.ts'
 import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
-import { loadSecp256k1 } from '../keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../core/keys/native-secp256k1.ts'
 import { createTimeSlice } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import type { ReadablePriceTable } from '../core/consensus/price-rows.ts'
@@ -10,7 +10,7 @@ import { createCachingCurve } from '../protocol/caching-curve.ts'
 import type { PriceHistory } from '../protocol/history.ts'
 import type { ConstantsByRound } from '../protocol/network.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
-import type { Metrics } from '../monitoring/metrics.ts'
+import type { Metrics } from './monitoring/metrics.ts'
 import type { Shutdown } from './shutdown.ts'
 
 /** Enough for the signatures that eight signers make with 10-second rounds between two checks of the table audit. */

@@ -1,11 +1,15 @@
 import type { ApiServer } from '../api/server/http-server.ts'
 import { ConfigError } from '../config/problem.ts'
 import { inlinePgVariables } from '../db/connection/database-target.ts'
-import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
-import { startControlServer } from '../members/control-socket.ts'
-import { NetworkLedger } from '../members/network-ledger.ts'
-import { getNetworkSettings, warnAboutIgnoredVariables, applyInvitation } from '../members/network-settings.ts'
-import { registerDecisionMetrics } from '../members/open-decisions.ts'
+import type { TypedDataSigner } from '../core/keys/typed-data-signer.ts'
+import { startControlServer } from '../agreements/members/control-socket.ts'
+import { NetworkLedger } from '../agreements/members/network-ledger.ts'
+import {
+  getNetworkSettings,
+  warnAboutIgnoredVariables,
+  applyInvitation,
+} from '../agreements/members/network-settings.ts'
+import { registerDecisionMetrics } from '../agreements/members/open-decisions.ts'
 import {
   type EntryOptions,
   type SavedNetwork,
@@ -14,8 +18,8 @@ import {
   isStaticallyConfigured,
   createOtherNetworkError,
   writeNetwork,
-} from '../members/saved-network.ts'
-import { logPlannedNetwork, logTimestampAdvice } from '../monitoring/start-log.ts'
+} from '../agreements/members/saved-network.ts'
+import { logPlannedNetwork, logTimestampAdvice } from './monitoring/start-log.ts'
 import { createFixedConstants } from '../protocol/network.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import type { NetworkContext, NodeContext } from './components.ts'

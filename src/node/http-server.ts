@@ -64,7 +64,7 @@ export async function serveNode(
 
 /** These modules are loaded on demand, which saves memory on a node without an HTTP server. */
 function importServerModules() {
-  return Promise.all([import('../api/api-server.ts'), import('../web/assets.ts')])
+  return Promise.all([import('../api/api-server.ts'), import('../api/web/assets.ts')])
 }
 
 function toListenAddress({ kind, host, port }: Exclude<Config['httpAddress'], { kind: 'off' }>): ListenAddress {

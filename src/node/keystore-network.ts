@@ -9,7 +9,7 @@ import { getNetworkFilePath } from '../config/network-file.ts'
 import { readTextFile, writeFileAtomically } from '../lib/files.ts'
 import type { JsonObject } from '../lib/json.ts'
 import type { Logger } from '../lib/logger.ts'
-import { type SavedNetwork, forgetInvitation } from '../members/saved-network.ts'
+import { type SavedNetwork, forgetInvitation } from '../agreements/members/saved-network.ts'
 import { toChecksumAddress } from '../protocol/address.ts'
 import { type TrustRoot, validateChain } from '../protocol/members/version-chain.ts'
 

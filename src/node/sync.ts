@@ -1,6 +1,6 @@
 import type { Config } from '../config/config.ts'
 import type { PoolView } from '../core/consensus/statement-pool.ts'
-import type { TableWriter } from '../core/table-writer.ts'
+import type { TableWriter } from '../core/write/table-writer.ts'
 import { type TimeBudgetOptions, TimeBudget } from '../core/gossip/signature-verifier.ts'
 import { withChildLogger } from '../lib/components.ts'
 import { watchDatabaseCopies } from '../p2p/sync/database-copies.ts'

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey, PrivateKey } from '@libp2p/interface'
-import { createPrivateFile, readPrivateFile } from '../keys/key-files.ts'
+import { createPrivateFile, readPrivateFile } from '../core/keys/key-files.ts'
 import type { Logger } from '../lib/logger.ts'
 
 /**

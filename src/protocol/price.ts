@@ -12,7 +12,7 @@ export const PRICE_LIMIT = 10n ** 18n * ONE
 
 /**
  * Why a string is not a price. The parsers return this code directly instead of a `Result`. The frozen code that reads older
- * proof files, in `src/receipts`, relies on that.
+ * proof files, in `src/addons/receipts`, relies on that.
  */
 export type PriceParseError = 'not-decimal' | 'too-precise' | 'zero' | 'too-large'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, after, before, describe, it } from 'node:test'
 import type { Browser, Locator, Page } from 'playwright-core'
-import { listLargeFiles, loadAssets } from '../../src/web/assets.ts'
+import { listLargeFiles, loadAssets } from '../../src/api/web/assets.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
 import { PHONE, overflowOf } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'

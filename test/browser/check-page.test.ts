@@ -6,12 +6,12 @@ import type { Page } from 'playwright-core'
 import type { ApiJson } from '../../src/api/schemas/api-schemas.ts'
 import type { SignedVersion, VersionChain } from '../../src/protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
-import { createClosesPage, createReceipt } from '../../src/receipts/write-file.ts'
-import { edit, readVector } from '../helpers/receipts/check-files.ts'
+import { createClosesPage, createReceipt } from '../../src/addons/receipts/write-file.ts'
+import { edit, readVector } from '../helpers/addons/receipts/check-files.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
 import { PHONE, accessibilityProblems, overflowOf, takeScreenshot } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
-import { VERSION, getSampleFile, proveCloses } from '../helpers/receipts/price-files.ts'
+import { VERSION, getSampleFile, proveCloses } from '../helpers/addons/receipts/price-files.ts'
 import { runCli } from '../helpers/cli/run-cli.ts'
 import { proveByDay } from '../helpers/protocol/signed-days.ts'
 import {
@@ -28,7 +28,7 @@ import {
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { FakeNode, startApi } from '../helpers/api/test-api.ts'
 import { TIMEOUT_MS } from '../helpers/until.ts'
-import { TEST_CHAIN, firstVersion, nextVersion } from '../helpers/members/version-chains.ts'
+import { TEST_CHAIN, firstVersion, nextVersion } from '../helpers/agreements/members/version-chains.ts'
 
 const SIGNERS = [alice, bob, carol].map(({ address }) => address)
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
-import { loadAssets } from '../../src/web/assets.ts'
+import { loadAssets } from '../../src/api/web/assets.ts'
 import { healthEvent, startApi } from '../helpers/api/test-api.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
 import { allChecked, watchDashboard } from '../helpers/browser/dashboard-browser.ts'

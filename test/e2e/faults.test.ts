@@ -1,7 +1,7 @@
 import { describe, it } from 'node:test'
 import { checkCluster } from '../helpers/cluster/cluster-checks.ts'
 import { disconnectNode, stopAll } from '../helpers/cluster/cluster-faults.ts'
-import { startCoinbaseMock } from '../helpers/sources/coinbase-mock.ts'
+import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
 import { openNetwork, withoutNamespaces } from '../helpers/cluster/namespace-network.ts'
 import { startOwnPostgres } from '../helpers/db/postgres.ts'
 import { createProcessCluster } from '../helpers/cluster/process-cluster.ts'

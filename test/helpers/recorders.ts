@@ -1,6 +1,6 @@
 import type { LogFields, Logger } from '../../src/lib/logger.ts'
 import type { Counters } from '../../src/lib/measurements.ts'
-import { validateMetricUse } from '../../src/monitoring/metric-definitions.ts'
+import { validateMetricUse } from '../../src/node/monitoring/metric-definitions.ts'
 
 export interface LogLine {
   readonly level: 'debug' | 'info' | 'warn' | 'error'

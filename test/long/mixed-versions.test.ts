@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { startCoinbaseMock } from '../helpers/sources/coinbase-mock.ts'
+import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
 import { defer } from '../helpers/defer.ts'
 import { MemberMachine } from '../helpers/cluster/mixed-network.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'

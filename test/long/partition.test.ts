@@ -1,7 +1,7 @@
 import { type TestContext, describe, it } from 'node:test'
 import { disconnectNode } from '../helpers/cluster/cluster-faults.ts'
 import { checkCluster } from '../helpers/cluster/cluster-checks.ts'
-import { startCoinbaseMock } from '../helpers/sources/coinbase-mock.ts'
+import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
 import { type Host, openNetwork, withoutNamespaces } from '../helpers/cluster/namespace-network.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { createProcessCluster } from '../helpers/cluster/process-cluster.ts'

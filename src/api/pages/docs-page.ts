@@ -7,7 +7,7 @@ import { renderSiteHeader } from './site-header.ts'
 const SWAGGER_UI_SCRIPT = 'swagger-ui-bundle.js'
 
 /**
- * Creates the page `/docs`, which shows the site's header above Swagger UI. `src/web/docs/main.ts` starts Swagger UI. All URLs
+ * Creates the page `/docs`, which shows the site's header above Swagger UI. `src/api/web/docs/main.ts` starts Swagger UI. All URLs
  * are relative, because a reverse proxy may serve the node below a path.
  *
  * @param fileRoutes - the static files of this installation, which may not include Swagger UI

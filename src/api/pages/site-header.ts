@@ -1,7 +1,7 @@
 import { type Html, html } from './html.ts'
 
 /**
- * The header of every page that a node serves. `src/web/page/header.css` styles it, and `src/web/site/header.ts` makes it
+ * The header of every page that a node serves. `src/api/web/page/header.css` styles it, and `src/api/web/site/header.ts` makes it
  * interactive. All links are relative, because a reverse proxy may serve the node below a path.
  */
 

@@ -1,7 +1,11 @@
 import { isErr } from '../../lib/result.ts'
 import { formatCount, toSentence } from '../../lib/text.ts'
-import type { Membership } from '../../members/membership.ts'
-import { type NamedSigner, formatAddCommand, getInvitationReachWarning } from '../../members/network-descriptions.ts'
+import type { Membership } from '../../agreements/members/membership.ts'
+import {
+  type NamedSigner,
+  formatAddCommand,
+  getInvitationReachWarning,
+} from '../../agreements/members/network-descriptions.ts'
 import { type Address, toChecksumAddress } from '../../protocol/address.ts'
 import { parseInvitation } from '../../protocol/members/invitation.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'
@@ -11,7 +15,7 @@ import { renderSiteHeader } from './site-header.ts'
 /**
  * Renders the page that a node shows while its network has no members yet. It explains how others can join, lists the nodes that
  * have asked to join, and tells the founder (the member that created the network) how to add them. The script
- * `src/web/dashboard/waiting-room.ts` keeps the page up to date until the dashboard replaces it.
+ * `src/api/web/dashboard/waiting-room.ts` keeps the page up to date until the dashboard replaces it.
  */
 export function renderWaitingRoomPage(membership: Membership): string {
   const { state, network, own: localSigner, requests, pending, invitation } = membership

@@ -1,32 +1,13 @@
-import type { CommittedRow, PriceAtTime, PriceReader } from '../../db/read/price-reader.ts'
+import type { PriceAtTime, PriceReader } from '../../db/read/price-reader.ts'
 import { isErr } from '../../lib/result.ts'
 import { createPastPriceProof, encodeSubmitCalldata } from '../../protocol/proofs/price-calldata.ts'
-import { ProofFileError } from '../../receipts/proof-file-error.ts'
-import { createReceipt, formatReceiptName } from '../../receipts/write-file.ts'
 import { describeMissingPrice, formatApiTime, toPriceAtJson, toProvedPriceJson } from '../formats/price-json.ts'
 import { HttpProblem } from '../problem.ts'
-import {
-  type ApiRequest,
-  HTML_TYPE,
-  type Routes,
-  createJsonResponse,
-  createTextResponse,
-  withDefaults,
-} from '../route.ts'
-import { TABLE_ROUTE_DEFAULTS, requireTable, resolveStatementId } from './table-queries.ts'
+import { type Routes, createJsonResponse, createTextResponse, withDefaults } from '../route.ts'
+import { ERROR_STATUSES_WITH_CONFLICT, TABLE_ROUTE_DEFAULTS, readRequestedRow, requireTable } from './table-queries.ts'
 
-/** For the routes that return status 409 if the price exists, but can't be provided in the requested form. */
-const ERROR_STATUSES_WITH_CONFLICT = [...TABLE_ROUTE_DEFAULTS.errorStatuses, 409]
-
-/** Creates the routes that return one price with its proof: as JSON, as a receipt, or encoded for a contract. */
+/** Creates the routes that return one price with its proof: as JSON, or encoded for a contract. */
 export function createProofRoutes(prices: PriceReader | undefined): Routes {
-  async function readRequestedRow({ parameters }: ApiRequest): Promise<CommittedRow> {
-    const id = await resolveStatementId(prices, parameters)
-    const row = await requireTable(prices).findPrice(id)
-    if (row === undefined) throw new HttpProblem(404, 'The table has no price with this id.')
-    return row
-  }
-
   return withDefaults(TABLE_ROUTE_DEFAULTS, {
     '/v1/prices/at': {
       summary: 'The last price observed at or before a given time, with its proof',
@@ -48,7 +29,7 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
       summary: 'One signed price with its proof',
       content: { schema: 'ProvedPrice' },
       async handle(request) {
-        const row = await readRequestedRow(request)
+        const row = await readRequestedRow(prices, request)
         const signedDay = await requireTable(prices).findDayProof(row.attestation)
         return createJsonResponse(toProvedPriceJson(row, signedDay))
       },
@@ -58,7 +39,7 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
       content: { type: 'text/plain' },
       errorStatuses: ERROR_STATUSES_WITH_CONFLICT,
       async handle(request) {
-        const { attestation, excluded } = await readRequestedRow(request)
+        const { attestation, excluded } = await readRequestedRow(prices, request)
         if (excluded) {
           const detail = 'This price is disputed: its proposer signed another one for the same round. Submit neither.'
           throw new HttpProblem(409, detail)
@@ -72,28 +53,11 @@ export function createProofRoutes(prices: PriceReader | undefined): Routes {
       content: { type: 'text/plain' },
       errorStatuses: ERROR_STATUSES_WITH_CONFLICT,
       async handle(request) {
-        const { attestation } = await readRequestedRow(request)
+        const { attestation } = await readRequestedRow(prices, request)
         const dayProof = await requireTable(prices).findDayProof(attestation)
         const proof = createPastPriceProof(attestation, dayProof)
         if (isErr(proof)) throw new HttpProblem(409, `There is no such proof: ${proof.error}.`)
         return createTextResponse([proof])
-      },
-    },
-    '/v1/prices/{id}/receipt': {
-      summary: 'A receipt: an HTML file that displays this price and contains its proof',
-      description:
-        'A disputed price also has a receipt, with a warning, and so does a proposal that did not become the price of its ' +
-        'round. The status is 409 if the receipt would not pass verification. That happens if the database contains a ' +
-        'corrupt price, signature, day record or network version. Run `gossip-price verify` to check the database.',
-      errorStatuses: ERROR_STATUSES_WITH_CONFLICT,
-      content: { type: 'text/html' },
-      async handle(request) {
-        const { attestation, excluded } = await readRequestedRow(request)
-        const signedDay = await requireTable(prices).findDayProof(attestation)
-        const versions = await requireTable(prices).listVersions()
-        const body = createReceiptOrThrowProblem(attestation, { disputed: excluded, signedDay, versions })
-        const disposition = `attachment; filename="${formatReceiptName(attestation.statement)}"`
-        return { type: HTML_TYPE, body, headers: { 'content-disposition': disposition } }
       },
     },
   })
@@ -106,13 +70,4 @@ function createMissingPriceProblem(result: PriceAtTime): HttpProblem {
   const before = (beforeMs && formatApiTime(beforeMs)) ?? null
   const after = (afterMs && formatApiTime(afterMs)) ?? null
   return new HttpProblem(404, describeMissingPrice(result), { extraFields: { before, after } })
-}
-
-function createReceiptOrThrowProblem(...args: Parameters<typeof createReceipt>): string {
-  try {
-    return createReceipt(...args)
-  } catch (error) {
-    if (error instanceof ProofFileError) throw new HttpProblem(409, `There is no receipt, because ${error.message}.`)
-    throw error
-  }
 }

@@ -1,6 +1,6 @@
 /** Helpers for the routes that read prices from the database. */
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import type { PriceReader } from '../../db/read/price-reader.ts'
+import type { CommittedRow, PriceReader } from '../../db/read/price-reader.ts'
 import { type StatementId, isStatementId } from '../../protocol/statement.ts'
 import { HttpProblem, createParameterProblem } from '../problem.ts'
 import type { ApiRequest, Route } from '../route.ts'
@@ -11,6 +11,9 @@ export const TABLE_ROUTE_DEFAULTS = {
   cost: EXPENSIVE_REQUEST_COST,
   allowsCrossOrigin: true,
 } as const satisfies Partial<Route>
+
+/** For the routes that return status 409 if the price exists, but can't be provided in the requested form. */
+export const ERROR_STATUSES_WITH_CONFLICT = [...TABLE_ROUTE_DEFAULTS.errorStatuses, 409]
 
 /** @throws {HttpProblem} with status 404 on a bootstrap node, which has no database */
 export function requireTable(prices: PriceReader | undefined): PriceReader {
@@ -31,6 +34,21 @@ export function assertNotBootstrapNode(prices: PriceReader | undefined): void {
 export function catchUnavailable(error: unknown): TableUnavailableError {
   if (error instanceof TableUnavailableError) return error
   throw error
+}
+
+/**
+ * Reads the row that a request's `id` parameter identifies.
+ *
+ * @throws {HttpProblem} unless exactly one row matches
+ */
+export async function readRequestedRow(
+  prices: PriceReader | undefined,
+  { parameters }: ApiRequest,
+): Promise<CommittedRow> {
+  const id = await resolveStatementId(prices, parameters)
+  const row = await requireTable(prices).findPrice(id)
+  if (row === undefined) throw new HttpProblem(404, 'The table has no price with this id.')
+  return row
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { TypedDataSigner } from '../../keys/typed-data-signer.ts'
+import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
 import type { Refusal, SignedRefusal } from '../../protocol/refusal.ts'
 import type { NodeStatus, SignedStatus } from '../../protocol/status.ts'
 import { getRefusalDataToSign, getStatusDataToSign } from '../../protocol/typed-data.ts'

@@ -1,7 +1,7 @@
 import type { Components } from '../../lib/components.ts'
 import type { Clock, Instant } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { SigningError, type TypedDataSigner } from '../../keys/typed-data-signer.ts'
+import { SigningError, type TypedDataSigner } from '../keys/typed-data-signer.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { ConstantsByRound } from '../../protocol/network.ts'
 import {

@@ -1,5 +1,5 @@
-import type { DaySigningHistory } from '../../days/day-ledger.ts'
-import type { SavedDays } from '../../days/durable-day-table.ts'
+import type { DaySigningHistory } from '../../agreements/days/day-ledger.ts'
+import type { SavedDays } from '../../agreements/days/durable-day-table.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { DayNumber, UnsignedDay } from '../../protocol/days/day-record.ts'
 import type { SqliteDatabase } from './sqlite.ts'

@@ -1,5 +1,5 @@
 import type { NoticeSigner } from '../../core/consensus/notice-signer.ts'
-import { SigningError } from '../../keys/typed-data-signer.ts'
+import { SigningError } from '../../core/keys/typed-data-signer.ts'
 import { BEAT_INTERVAL_MS, getBeatDelayMs } from '../../lib/beat.ts'
 import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'

@@ -5,7 +5,7 @@
  * returns a {@link PriceList}. {@link evaluatePriceList} then compares the signers with those that the reader (whoever checks the
  * file) trusts.
  *
- * The frozen code in `src/receipts/format-1` and `src/receipts/legacy` uses these interfaces, so their fields can't be renamed.
+ * The frozen code in `src/addons/receipts/format-1` and `src/addons/receipts/legacy` uses these interfaces, so their fields can't be renamed.
  */
 import * as v from 'valibot'
 import { InvalidDataError } from '../../lib/errors.ts'

@@ -111,7 +111,7 @@ function listRecordProofs({ proof, unsigned: laterRecords = [] }: ParsedDay): re
   return proof === undefined ? laterRecords : [proof]
 }
 
-/** `src/receipts/legacy` compares these `texts` with the pages that earlier releases wrote, so the wording must not change. */
+/** `src/addons/receipts/legacy` compares these `texts` with the pages that earlier releases wrote, so the wording must not change. */
 function toListedPrice({ label, isUnproven }: ParsedDay, entryProof: EntryProof): ListedPrice {
   const entry = { ...entryProof, at: label, rule: 'close' } as const
   const statement = entryProof.prices[0]?.statement

@@ -22,7 +22,7 @@ import { signDay } from '../protocol/signed-days.ts'
 import { SampleTable } from '../api/sample-table.ts'
 import { INTERVAL_MS, type TestSigner, attest, digest, price, statement, testSigners } from '../protocol/statements.ts'
 import { FakeNode, healthEvent, pending, provisionalStatement, seenNode } from '../api/test-api.ts'
-import { firstVersion } from '../members/version-chains.ts'
+import { firstVersion } from '../agreements/members/version-chains.ts'
 
 export interface SampleNetworkOptions {
   readonly network?: string

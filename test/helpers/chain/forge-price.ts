@@ -1,7 +1,7 @@
 import type { Address } from '../../../src/protocol/address.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
 import { encodeSubmitCalldata } from '../../../src/protocol/proofs/price-calldata.ts'
-import { FeedContract, encodeSetSigners } from '../../../src/push/feed-contract.ts'
+import { FeedContract, encodeSetSigners } from '../../../src/addons/push/feed-contract.ts'
 import type { DevChain } from './dev-chain.ts'
 import { attest, price, statement, testSigner } from '../protocol/statements.ts'
 

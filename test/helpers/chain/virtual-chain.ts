@@ -2,7 +2,7 @@ import { Transaction } from 'micro-eth-signer'
 import type { TestContext } from 'node:test'
 import type { Address } from '../../../src/protocol/address.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
-import { FeedContract, type FeedPrice } from '../../../src/push/feed-contract.ts'
+import { FeedContract, type FeedPrice } from '../../../src/addons/push/feed-contract.ts'
 import { type DevChain, RpcFault, startDevChain } from './dev-chain.ts'
 import type { ManualClock } from '../manual-clock.ts'
 

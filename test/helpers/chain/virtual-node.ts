@@ -1,6 +1,6 @@
 import { toProvisionalFields } from '../../../src/api/formats/price-json.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
-import { NodeRequestError } from '../../../src/push/node-requests.ts'
+import { NodeRequestError } from '../../../src/addons/push/node-requests.ts'
 
 /** The signed prices that a node has, oldest first. */
 export interface NodeRows {

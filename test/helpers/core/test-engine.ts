@@ -6,7 +6,7 @@ import type { Price } from '../../../src/protocol/price.ts'
 import type { RefusalReason, SignedRefusal } from '../../../src/protocol/refusal.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
-import { createKeyedHashCurve } from '../keys/keyed-hash-curve.ts'
+import { createKeyedHashCurve } from './keys/keyed-hash-curve.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { INTERVAL_MS, type TestSigner, attestBy } from '../protocol/statements.ts'
 

@@ -16,7 +16,7 @@ import {
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
 import { type FixedRules, RULES, engineRulesOf } from './test-engine.ts'
-import { type KeyedHashCurve, createKeyedHashCurve } from '../keys/keyed-hash-curve.ts'
+import { type KeyedHashCurve, createKeyedHashCurve } from './keys/keyed-hash-curve.ts'
 import type { ManualClock } from '../manual-clock.ts'
 import type { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { type TestScores, createTestScores } from './test-scores.ts'

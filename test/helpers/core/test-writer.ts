@@ -8,7 +8,7 @@ import type {
 } from '../../../src/core/consensus/price-rows.ts'
 import type { TableEvent } from '../../../src/core/events.ts'
 import { PendingRows } from '../../../src/core/consensus/pending-rows.ts'
-import { TableWriter, type TableWriterOptions } from '../../../src/core/table-writer.ts'
+import { TableWriter, type TableWriterOptions } from '../../../src/core/write/table-writer.ts'
 import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
 import { ManualClock } from '../manual-clock.ts'

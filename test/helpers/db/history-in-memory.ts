@@ -7,7 +7,7 @@ import {
 import type { Hex } from '../../../src/protocol/hex.ts'
 import type { UtcDayHash, HistoryLeaf, HistoryRange } from '../../../src/protocol/history.ts'
 import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
-import { StatementHistory } from '../../../src/web/peer/price-store.ts'
+import { StatementHistory } from '../../../src/addons/browser-peer/price-store.ts'
 
 /** A table of committed prices and its history, in memory. */
 export class HistoryInMemory extends StatementHistory implements Pick<PriceTable, 'write'> {

@@ -20,7 +20,7 @@ import { fromHex, toHex } from '../../../src/protocol/hex.ts'
 import { MAX_REPORTED_PEERS } from '../../../src/protocol/status.ts'
 import { attestFake, refusalOf } from '../core/test-engine.ts'
 import { UNLISTED_SIGNER } from '../core/test-inbox.ts'
-import { UNRECOVERABLE } from '../keys/keyed-hash-curve.ts'
+import { UNRECOVERABLE } from '../core/keys/keyed-hash-curve.ts'
 import {
   NO_ID,
   type TestNotices,

@@ -22,7 +22,7 @@ import type { Attestation } from '../../../src/protocol/statement.ts'
 import { RULES, attestFake } from '../core/test-engine.ts'
 import { HistoryInMemory } from '../db/history-in-memory.ts'
 import { ALLOWED, type TestInbox, createTestInbox } from '../core/test-inbox.ts'
-import { createKeyedHashCurve } from '../keys/keyed-hash-curve.ts'
+import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { INTERVAL_MS, OBSERVED_AT, statement } from '../protocol/statements.ts'
 
 export const CONSTANTS: NetworkConstants = {

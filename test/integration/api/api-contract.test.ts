@@ -13,13 +13,13 @@ import {
   startApi,
 } from '../../helpers/api/test-api.ts'
 import { PACKAGE_DIRECTORY } from '../../../src/version.ts'
-import { listLargeFiles, loadAssets } from '../../../src/web/assets.ts'
+import { listLargeFiles, loadAssets } from '../../../src/api/web/assets.ts'
 import { getDayOfRound } from '../../../src/protocol/days/day-record.ts'
 import { signDay } from '../../helpers/protocol/signed-days.ts'
 import { listSignedDays } from '../../helpers/client/signed-rounds.ts'
 import { Contract } from '../../helpers/api/api-contract.ts'
 import { alice, OBSERVED_AT } from '../../helpers/protocol/statements.ts'
-import { TEST_CHAIN } from '../../helpers/members/version-chains.ts'
+import { TEST_CHAIN } from '../../helpers/agreements/members/version-chains.ts'
 
 const { id } = committed().attestation
 const UNKNOWN = `0x${'00'.repeat(32)}`

@@ -13,7 +13,7 @@ import { tableOf } from '../../helpers/db/price-tables.ts'
 import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
 import { prove } from '../../helpers/protocol/row-proof.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../helpers/protocol/statements.ts'
-import { strictMetrics } from '../../helpers/monitoring/strict-metrics.ts'
+import { strictMetrics } from '../../helpers/node/monitoring/strict-metrics.ts'
 
 const ROWS = [0, 1, 2].flatMap((age) =>
   [alice, bob].map(({ address }) =>

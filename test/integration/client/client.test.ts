@@ -20,7 +20,7 @@ import {
   stoppedServer,
 } from '../../helpers/client/price-nodes.ts'
 import { alice, attest, bob, carol, dave } from '../../helpers/protocol/statements.ts'
-import { TEST_CHAIN, nextVersion } from '../../helpers/members/version-chains.ts'
+import { TEST_CHAIN, nextVersion } from '../../helpers/agreements/members/version-chains.ts'
 import { provisionalStatement } from '../../helpers/api/test-api.ts'
 
 const { latestPrice, watchPrices } = client

@@ -4,7 +4,7 @@ import { describe, it } from 'node:test'
 import { startListening } from '../../../src/lib/http-server.ts'
 import { startForgetfulGateway } from '../../helpers/db/forgetful-gateway.ts'
 import { OPTIONS, client, nodeWith, proposal } from '../../helpers/client/price-nodes.ts'
-import { TEST_CHAIN } from '../../helpers/members/version-chains.ts'
+import { TEST_CHAIN } from '../../helpers/agreements/members/version-chains.ts'
 
 const { dailyPrices, latestPrice, priceAt, watchPrices } = client
 const options = { ...OPTIONS, nodes: ['http://node.example'] }

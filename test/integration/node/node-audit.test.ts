@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { INSERTED_FALSE_ROWS, rowsToFalsify } from '../../helpers/verify/invalid-rows.ts'
+import { INSERTED_FALSE_ROWS, rowsToFalsify } from '../../helpers/db/verify/invalid-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { tableOf } from '../../helpers/db/price-tables.ts'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
 import { startCommand } from '../../helpers/cli/child-process.ts'
-import { startCoinbaseMock } from '../../helpers/sources/coinbase-mock.ts'
+import { startCoinbaseMock } from '../../helpers/core/sources/coinbase-mock.ts'
 import { defer } from '../../helpers/defer.ts'
 import { Libp2pNetwork } from '../../helpers/p2p/libp2p-network.ts'
 import { freePorts } from '../../helpers/ports.ts'
@@ -14,7 +14,7 @@ import { runProcess } from '../../helpers/cli/run-cli.ts'
 import { alice } from '../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { until } from '../../helpers/until.ts'
-import { startWeb3signerMock } from '../../helpers/keys/web3signer-mock.ts'
+import { startWeb3signerMock } from '../../helpers/core/keys/web3signer-mock.ts'
 
 const SLOW_LINK = ['--import', join(import.meta.dirname, '../../helpers/p2p/slow-link.ts')]
 

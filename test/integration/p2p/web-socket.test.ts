@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
 import { stripPeerId } from '../../../src/p2p/addresses.ts'
 import { acceptWebSockets } from '../../../src/p2p/websocket-listener.ts'
-import { startHttpsProxy } from '../../helpers/sources/https-proxy.ts'
+import { startHttpsProxy } from '../../helpers/core/sources/https-proxy.ts'
 import { Libp2pNetwork, allConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
 

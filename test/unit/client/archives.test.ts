@@ -7,7 +7,7 @@ import type { ListedDay } from '../../../src/protocol/days/verify-day.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
 import { DAY_INDEX_PATH } from '../../../src/protocol/days/day-files.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
-import { archiveFiles, sampleDays } from '../../helpers/verify/sample-archive.ts'
+import { archiveFiles, sampleDays } from '../../helpers/db/verify/sample-archive.ts'
 import { type SimulatedNode, simulateNodes } from '../../helpers/client/simulated-nodes.ts'
 import { INTERVAL_MS, alice, attest, bob, carol, dave, price, statement } from '../../helpers/protocol/statements.ts'
 

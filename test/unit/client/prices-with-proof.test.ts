@@ -4,7 +4,7 @@ import type { Moment, PriceOptions, PricesOfDay } from '../../../src/client/clie
 import { pricesWithProof } from '../../../src/client/index.ts'
 import { type SignedRecord, parseSignedRecord, verifyRecordInclusion } from '../../../src/protocol/days/day-proof.ts'
 import { type ListedDay, verifyDay } from '../../../src/protocol/days/verify-day.ts'
-import { archiveFiles, sampleDays } from '../../helpers/verify/sample-archive.ts'
+import { archiveFiles, sampleDays } from '../../helpers/db/verify/sample-archive.ts'
 import { type SimulatedNode, simulateNodes } from '../../helpers/client/simulated-nodes.ts'
 import {
   INTERVAL_MS,

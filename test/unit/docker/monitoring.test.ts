@@ -3,10 +3,10 @@ import { spawnSync, type SpawnSyncReturns } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { METRICS } from '../../../src/monitoring/metric-definitions.ts'
+import { METRICS } from '../../../src/node/monitoring/metric-definitions.ts'
 import { ROOT, textOf } from '../../helpers/documents.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
-import { strictMetrics } from '../../helpers/monitoring/strict-metrics.ts'
+import { strictMetrics } from '../../helpers/node/monitoring/strict-metrics.ts'
 
 interface Dashboard {
   readonly panels: readonly {

@@ -1,52 +1,131 @@
 import assert from 'node:assert/strict'
-import { globSync } from 'node:fs'
+import { existsSync, globSync, readdirSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import { it } from 'node:test'
+import { describe, it } from 'node:test'
 import { ROOT, textOf } from '../../helpers/documents.ts'
 
-const IMPORT = /(?:^(?:import|export)\b[^'"]*?|\bimport\(\s*)'(\.[^']+)'/gm
+const IMPORT = /(?:^(?:import|export)\b(?<clause>[^'"]*?)|\bimport\(\s*)'(?<specifier>\.[^']+)'/gm
 
-/** The files that a file of `src/` imports. */
-function importsOf(path: string): readonly string[] {
-  return Array.from(textOf(`src/${path}`).matchAll(IMPORT), ([, target = '']) =>
-    posix.join(posix.dirname(path), target),
-  )
+/** The only files outside `addons` that may import from an add-on. */
+const ADDON_ENTRY_POINTS = [
+  'api/api-server.ts',
+  'cli/command-groups.ts',
+  'cli/commands/read/prices-html.ts',
+  'cli/commands/verify/verify-archive.ts',
+  'cli/commands/verify/verify-files-output.ts',
+  'cli/commands/verify/verify-files.ts',
+  'cli/commands/verify/verify-timestamps.ts',
+]
+
+/** Both paths are relative to `src`. */
+interface Import {
+  readonly file: string
+  readonly target: string
+  readonly isTypeOnly: boolean
 }
 
 const files = globSync('**/*.ts', { cwd: join(ROOT, 'src') })
+const imports = files.flatMap(listImports)
 
-it('source folders import only from themselves and from the folders above them in docs/architecture.md', () => {
-  const [, table = ''] = textOf('docs/architecture.md').split('<!-- folders -->')
-  const folders = Array.from(table.split('\n\n')[0]?.matchAll(/^\| `([\w/-]+)` \|/gm) ?? [], ([, name = '']) => name)
-  /** The place in the table of the innermost folder that it lists. */
-  const placeOf = (path: string): number => {
-    const parent = posix.dirname(path)
-    return parent === '.' || folders.includes(parent) ? folders.indexOf(parent) : placeOf(parent)
-  }
-  const upward = files
-    .filter((path) => path.includes('/'))
-    .flatMap((path) => {
-      assert.notEqual(placeOf(path), -1, `${path}: docs/architecture.md does not list its folder`)
-      return importsOf(path)
-        .filter((target) => placeOf(target) > placeOf(path))
-        .map((target) => `${path} imports ${target}`)
-    })
-  assert.deepEqual(upward, [])
-  assert.ok(files.length > folders.length && folders.length > 10)
+function listImports(file: string): readonly Import[] {
+  return Array.from(textOf(`src/${file}`).matchAll(IMPORT), ({ groups: { clause = '', specifier = '' } = {} }) => ({
+    file,
+    target: posix.join(posix.dirname(file), specifier),
+    isTypeOnly: clause.startsWith(' type '),
+  }))
+}
+
+/** Returns the paths in the first column of the table that follows the marker in docs/architecture.md. */
+function readDocumentedPaths(marker: string): readonly string[] {
+  const [, text = ''] = textOf('docs/architecture.md').split(`<!-- ${marker} -->`)
+  const [table = ''] = text.split('\n\n')
+  return Array.from(table.matchAll(/^\| `([\w./-]+)` \|/gm), ([, path = '']) => path)
+}
+
+function isInside(path: string, ...folders: readonly string[]): boolean {
+  return folders.some((folder) => path === folder || path.startsWith(`${folder}/`))
+}
+
+/** Asserts that the files that `isCovered` selects have imports, and that all of them are allowed. */
+function assertImports(isCovered: (file: string) => boolean, isAllowed: (entry: Import) => boolean): void {
+  const covered = imports.filter(({ file }) => isCovered(file))
+  assert.ok(covered.length > 0)
+  const violations = covered.filter((entry) => !isAllowed(entry)).map(({ file, target }) => `${file} imports ${target}`)
+  assert.deepEqual(violations, [])
+}
+
+describe('docs/architecture.md', () => {
+  it('has a map with every entry of src', () => {
+    assert.deepEqual(readDocumentedPaths('map').toSorted(), readdirSync(join(ROOT, 'src')).toSorted())
+  })
+
+  it('lists only folders that exist', () => {
+    const missing = readDocumentedPaths('folders').filter((folder) => !existsSync(join(ROOT, 'src', folder)))
+    assert.deepEqual(missing, [])
+  })
 })
 
-it('source folders import from the client only what its package exports', () => {
-  const found = files
-    .filter((path) => !path.startsWith('client/'))
-    .flatMap((path) =>
-      importsOf(path)
-        .filter((target) => target.startsWith('client/'))
-        .map((target) => [path, target] as const),
+describe('the source', () => {
+  it('imports only from the same folder, and from the folders above it in docs/architecture.md', () => {
+    const folders = readDocumentedPaths('folders')
+    /** Returns the row of the innermost listed folder that contains the path, or -1. */
+    const findLayer = (path: string): number => {
+      const parent = posix.dirname(path)
+      return parent === '.' || folders.includes(parent) ? folders.indexOf(parent) : findLayer(parent)
+    }
+
+    const unlisted = files.filter((file) => file.includes('/') && findLayer(file) === -1)
+    assert.deepEqual(unlisted, [])
+    assertImports(
+      (file) => file.includes('/'),
+      ({ file, target }) =>
+        findLayer(target) <= findLayer(file) || (ADDON_ENTRY_POINTS.includes(file) && isInside(target, 'addons')),
     )
-  const exported = new Set(['client/index.ts', 'client/client.d.ts'])
-  assert.deepEqual(
-    found.filter(([, target]) => !exported.has(target)),
-    [],
-  )
-  assert.ok(found.length > 5)
+  })
+
+  it('mentions add-ons only in the route table, the command table, `verify` and `prices`', () => {
+    const intoAddons = imports.filter(({ file, target }) => isInside(target, 'addons') && !isInside(file, 'addons'))
+    assert.deepEqual(new Set(intoAddons.map(({ file }) => file)), new Set(ADDON_ENTRY_POINTS))
+  })
+
+  it('imports from the client only what its package exports', () => {
+    assertImports(
+      (file) => !isInside(file, 'client'),
+      ({ target }) => !isInside(target, 'client') || ['client/index.ts', 'client/client.d.ts'].includes(target),
+    )
+  })
+})
+
+describe('code that runs outside a node', () => {
+  it('in the client needs only the protocol', () => {
+    assertImports(
+      (file) => isInside(file, 'client'),
+      ({ target }) => isInside(target, 'client', 'protocol', 'lib'),
+    )
+  })
+
+  it('in the dashboard takes only types from the API', () => {
+    const shared = ['api/web', 'core/sources/exchanges.ts', 'protocol', 'lib', 'version.ts']
+    assertImports(
+      (file) => isInside(file, 'api/web/dashboard'),
+      ({ target, isTypeOnly }) => isInside(target, ...shared) || (isTypeOnly && isInside(target, 'api')),
+    )
+  })
+
+  it('in the browser peer uses only the parts of a node that receive prices', () => {
+    const receiving = ['core/consensus', 'core/gossip', 'p2p', 'agreements']
+    const shared = ['api/web', 'client', 'protocol', 'lib', 'version.ts']
+    assertImports(
+      (file) => isInside(file, 'addons/browser-peer'),
+      ({ target }) => isInside(target, 'addons/browser-peer', ...receiving, ...shared),
+    )
+  })
+
+  it('in the bundle of `push` reads prices only through the client', () => {
+    const shared = ['client', 'core/keys', 'core/sources/chain', 'protocol', 'lib', '../contracts']
+    assertImports(
+      (file) => isInside(file, 'addons/push') && !isInside(file, 'addons/push/commands'),
+      ({ target }) => isInside(target, 'addons/push', ...shared),
+    )
+  })
 })

@@ -4,13 +4,18 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { requireConfig } from '../../../src/config/config.ts'
 import type { Environment } from '../../../src/config/variables.ts'
-import { generatePrivateKey } from '../../../src/keys/keystore.ts'
-import { loadSecp256k1 } from '../../../src/keys/native-secp256k1.ts'
-import { findSigningKey, loadSigningKey } from '../../../src/keys/signing-key.ts'
-import { createLocalSigner } from '../../../src/keys/typed-data-signer.ts'
+import { generatePrivateKey } from '../../../src/core/keys/keystore.ts'
+import { loadSecp256k1 } from '../../../src/core/keys/native-secp256k1.ts'
+import { findSigningKey, loadSigningKey } from '../../../src/core/keys/signing-key.ts'
+import { createLocalSigner } from '../../../src/core/keys/typed-data-signer.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
 import { noopMetrics } from '../../../src/lib/measurements.ts'
-import { type EntryOptions, acceptInvitation, readNetwork, writeNetwork } from '../../../src/members/saved-network.ts'
+import {
+  type EntryOptions,
+  acceptInvitation,
+  readNetwork,
+  writeNetwork,
+} from '../../../src/agreements/members/saved-network.ts'
 import { requireSameNetwork } from '../../../src/node/keystore-network.ts'
 import { loadCurve } from '../../../src/node/components.ts'
 import { enterNetwork } from '../../../src/node/enter-network.ts'
@@ -19,7 +24,7 @@ import { type Invitation, formatInvitation } from '../../../src/protocol/members
 import { RecordingLogger } from '../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { alice } from '../../helpers/protocol/statements.ts'
-import { TEST_CHAIN, firstVersion } from '../../helpers/members/version-chains.ts'
+import { TEST_CHAIN, firstVersion } from '../../helpers/agreements/members/version-chains.ts'
 
 const [FIRST = assert.fail()] = TEST_CHAIN
 const INVITATION: Invitation = {

@@ -11,7 +11,7 @@ import { encodeSyncRequest } from '../../../src/p2p/sync/sync-messages.ts'
 import type { UtcDay } from '../../../src/protocol/history.ts'
 import { createFixedConstants } from '../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
-import { createKeyedHashCurve } from '../../helpers/keys/keyed-hash-curve.ts'
+import { createKeyedHashCurve } from '../../helpers/core/keys/keyed-hash-curve.ts'
 import { CONSTANTS, answerIn, createTestSync } from '../../helpers/p2p/test-sync.ts'
 
 const DAYS = encodeSyncRequest({ kind: 'days', range: { fromDay: 0 as UtcDay, untilMs: 1 } }, CONSTANTS)

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createVersionWriter } from '../../../src/node/table.ts'
 import type { VersionChain } from '../../../src/protocol/members/version-chain.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
-import { TEST_CHAIN } from '../../helpers/members/version-chains.ts'
+import { TEST_CHAIN } from '../../helpers/agreements/members/version-chains.ts'
 
 test('network versions are stored once, and again after a failure, which logs one warning', async () => {
   const saved: VersionChain[] = []

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createCachingCurve } from '../../../src/protocol/caching-curve.ts'
-import { createKeyedHashCurve } from '../../helpers/keys/keyed-hash-curve.ts'
+import { createKeyedHashCurve } from '../../helpers/core/keys/keyed-hash-curve.ts'
 import { alice, bob } from '../../helpers/protocol/statements.ts'
 
 it('createCachingCurve recovers each recent signature only once per digest', () => {

@@ -12,7 +12,7 @@ import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { createRulesByRound } from '../../../src/protocol/members/version-chain.ts'
 import { ROUND_CASES } from '../../helpers/protocol/round-cases.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, round, statement } from '../../helpers/protocol/statements.ts'
-import { firstVersion, nextVersion } from '../../helpers/members/version-chains.ts'
+import { firstVersion, nextVersion } from '../../helpers/agreements/members/version-chains.ts'
 
 const valid = statement()
 const rules: PriceRules = {

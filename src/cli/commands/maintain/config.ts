@@ -4,7 +4,7 @@ import { describeDefault, renderEnvExample, renderVariableTable } from '../../..
 import { readEnvironment } from '../../../config/environment.ts'
 import { redact } from '../../../config/problem.ts'
 import { type Environment, type Variable, VARIABLES } from '../../../config/variables.ts'
-import { EXCHANGES } from '../../../sources/exchanges.ts'
+import { EXCHANGES } from '../../../core/sources/exchanges.ts'
 import { addSubcommandHelp } from '../../output/help.ts'
 import { type JsonFlag, printResult } from '../../output/terminal.ts'
 

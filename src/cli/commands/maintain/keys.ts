@@ -1,12 +1,18 @@
 import { type Command, Option } from 'commander'
 import { type KeySource, KEY_VARIABLES, getKeySource } from '../../../config/config.ts'
 import { parsePrivateKey } from '../../../config/parse-keys.ts'
-import { KeyError } from '../../../keys/key-error.ts'
-import { type KeyFiles, getKeyFiles, isFileExistsError, readKeyFiles, writeKeyFiles } from '../../../keys/key-files.ts'
-import { type PrivateKey, generatePrivateKey, toPrivateKey } from '../../../keys/keystore.ts'
-import { loadSecp256k1 } from '../../../keys/native-secp256k1.ts'
-import { openRemoteSigner } from '../../../keys/remote-signer.ts'
-import { type SigningKey, describeMissingKey, findSigningKey } from '../../../keys/signing-key.ts'
+import { KeyError } from '../../../core/keys/key-error.ts'
+import {
+  type KeyFiles,
+  getKeyFiles,
+  isFileExistsError,
+  readKeyFiles,
+  writeKeyFiles,
+} from '../../../core/keys/key-files.ts'
+import { type PrivateKey, generatePrivateKey, toPrivateKey } from '../../../core/keys/keystore.ts'
+import { loadSecp256k1 } from '../../../core/keys/native-secp256k1.ts'
+import { openRemoteSigner } from '../../../core/keys/remote-signer.ts'
+import { type SigningKey, describeMissingKey, findSigningKey } from '../../../core/keys/signing-key.ts'
 import { systemClock } from '../../../lib/clock.ts'
 import { readTextStream } from '../../../lib/files.ts'
 import { stripInvisible } from '../../../lib/text.ts'

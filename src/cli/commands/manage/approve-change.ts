@@ -1,14 +1,14 @@
 import { createInterface } from 'node:readline/promises'
 import type { Command } from 'commander'
 import { formatCount, shortenId } from '../../../lib/text.ts'
-import { describeBlockingChange } from '../../../members/blocked-changes.ts'
-import { createControlClient } from '../../../members/control-socket.ts'
+import { describeBlockingChange } from '../../../agreements/members/blocked-changes.ts'
+import { createControlClient } from '../../../agreements/members/control-socket.ts'
 import {
   formatFaultTolerance,
   formatPlannedFaultTolerance,
   getFaultTolerance,
-} from '../../../members/fault-tolerance.ts'
-import type { Membership, MembershipControl } from '../../../members/membership.ts'
+} from '../../../agreements/members/fault-tolerance.ts'
+import type { Membership, MembershipControl } from '../../../agreements/members/membership.ts'
 import {
   changesFaultTolerance,
   describeChange,
@@ -16,7 +16,7 @@ import {
   formatMemberWithStatus,
   getChangeWarnings,
   getRecordSizeWarnings,
-} from '../../../members/network-descriptions.ts'
+} from '../../../agreements/members/network-descriptions.ts'
 import type { Address } from '../../../protocol/address.ts'
 import type { Hex } from '../../../protocol/hex.ts'
 import { type NetworkChange, getChangeId } from '../../../protocol/members/network-version.ts'

@@ -7,10 +7,14 @@
  */
 
 import { formatCount, formatUtcTime, shortenId } from '../../../lib/text.ts'
-import { describeBlockingChange, describeSignatureClaims, formatMemberNames } from '../../../members/blocked-changes.ts'
-import { formatFaultTolerance, formatPlannedFaultTolerance } from '../../../members/fault-tolerance.ts'
-import type { JoinRequest } from '../../../members/join-requests.ts'
-import type { Membership, PendingChange } from '../../../members/membership.ts'
+import {
+  describeBlockingChange,
+  describeSignatureClaims,
+  formatMemberNames,
+} from '../../../agreements/members/blocked-changes.ts'
+import { formatFaultTolerance, formatPlannedFaultTolerance } from '../../../agreements/members/fault-tolerance.ts'
+import type { JoinRequest } from '../../../agreements/members/join-requests.ts'
+import type { Membership, PendingChange } from '../../../agreements/members/membership.ts'
 import {
   type NamedSigner,
   BLOCKED_NETWORK_MESSAGE,
@@ -20,7 +24,7 @@ import {
   formatAddCommand,
   getChangeWarnings,
   getRecordSizeWarnings,
-} from '../../../members/network-descriptions.ts'
+} from '../../../agreements/members/network-descriptions.ts'
 import { type Address, toChecksumAddress } from '../../../protocol/address.ts'
 import type { Member, NetworkChange } from '../../../protocol/members/network-version.ts'
 import { abbreviateName, formatRoughDuration } from '../../output/abbreviate.ts'

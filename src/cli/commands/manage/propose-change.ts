@@ -9,14 +9,18 @@
 import { ConfigError } from '../../../config/problem.ts'
 import { VARIABLES } from '../../../config/variables.ts'
 import { shortenId } from '../../../lib/text.ts'
-import { getMinSafeQuorum } from '../../../members/fault-tolerance.ts'
-import type { Membership } from '../../../members/membership.ts'
-import { type NamedSigner, formatMember, formatMemberWithStatus } from '../../../members/network-descriptions.ts'
+import { getMinSafeQuorum } from '../../../agreements/members/fault-tolerance.ts'
+import type { Membership } from '../../../agreements/members/membership.ts'
+import {
+  type NamedSigner,
+  formatMember,
+  formatMemberWithStatus,
+} from '../../../agreements/members/network-descriptions.ts'
 import { type Address, parseAddress, toChecksumAddress } from '../../../protocol/address.ts'
 import { type NetworkChange, isMemberName } from '../../../protocol/members/network-version.ts'
 import { SIMULATED_SOURCE, isSimulatedNetwork } from '../../../protocol/network.ts'
 import { UNISWAP, findUniswapProblems } from '../../../protocol/uniswap-v3.ts'
-import { toSignedSource } from '../../../sources/exchanges.ts'
+import { toSignedSource } from '../../../core/sources/exchanges.ts'
 import { CommandError } from '../../errors.ts'
 import { parseOptionIfSet } from '../../options/config-values.ts'
 

@@ -2,7 +2,7 @@
 
 import { DAY_COLUMNS, ROUND_COLUMNS } from '../../../api/formats/csv.ts'
 import { formatApiTime, toPriceAtJson, toRoundPriceJson } from '../../../api/formats/price-json.ts'
-import type { ComputedPrice } from '../../../chain/pool-reader.ts'
+import type { ComputedPrice } from '../../../core/sources/chain/pool-reader.ts'
 import type { MultiNetworkReader } from '../../../db/read/multi-network-reader.ts'
 import type { PriceReader } from '../../../db/read/price-reader.ts'
 import { systemClock } from '../../../lib/clock.ts'

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { requireConfig } from '../../../config/config.ts'
 import { readEnvironment } from '../../../config/environment.ts'
 import { systemClock } from '../../../lib/clock.ts'
-import type { EntryOptions } from '../../../members/saved-network.ts'
+import type { EntryOptions } from '../../../agreements/members/saved-network.ts'
 import { httpAddressFile } from '../../connect/local-nodes.ts'
 import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
 import { createProcessLogger, runUntilStopped } from '../../runtime.ts'
@@ -54,8 +54,8 @@ export async function runNode({ dataDir }: DataDirFlags, entry?: EntryOptions): 
   await runUntilStopped(logger, async ({ fail, signal }) => {
     // libp2p is slow to load. Importing it this late means that configuration errors are reported immediately.
     const { startNode } = await import('../../../node/start-node.ts')
-    const { createMetrics } = await import('../../../monitoring/metrics.ts')
-    const { measureProcess } = await import('../../../monitoring/process-metrics.ts')
+    const { createMetrics } = await import('../../../node/monitoring/metrics.ts')
+    const { measureProcess } = await import('../../../node/monitoring/process-metrics.ts')
 
     const metrics = createMetrics({ logger: logger.child('metrics') })
     measureProcess(metrics.registry)

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { closeClient, connectDatabase } from '../../../../src/db/connection/connection.ts'
-import { startControlServer } from '../../../../src/members/control-socket.ts'
+import { startControlServer } from '../../../../src/agreements/members/control-socket.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { freePorts } from '../../../helpers/ports.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
@@ -14,7 +14,7 @@ import { tableOf } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
-import { TestControl } from '../../../helpers/members/test-membership.ts'
+import { TestControl } from '../../../helpers/agreements/members/test-membership.ts'
 
 const logger = new RecordingLogger()
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { withRowReader } from '../../../../src/cli/connect/database.ts'
-import { FailoverDetector } from '../../../../src/core/failover-detector.ts'
+import { FailoverDetector } from '../../../../src/core/write/failover-detector.ts'
 import { ConnectionPool, MAX_CONNECTION_AGE_MS } from '../../../../src/db/connection/connection-pool.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'

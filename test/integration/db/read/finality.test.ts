@@ -13,7 +13,7 @@ import { kindsOf, readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { NodeNetwork } from '../../../helpers/cluster/running-node.ts'
 import { alice, bob, carol, round } from '../../../helpers/protocol/statements.ts'
-import { firstVersion, nextVersion } from '../../../helpers/members/version-chains.ts'
+import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
 
 const MIGRATIONS = fileURLToPath(new URL('../../../../migrations', import.meta.url))
 const LAST_MIGRATION_OF_0_5 = '0011_day_stamps.sql'

@@ -19,7 +19,7 @@ import { createPostgresPriceReader } from '../../../../src/db/read/postgres-pric
 import type { CommittedRound, PricePosition, PriceReader, RoundPosition } from '../../../../src/db/read/price-reader.ts'
 import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
 import { defer } from '../../../helpers/defer.ts'
-import { FALSE_ROW_CASES, addRow, rowsToFalsify, dropConstraints } from '../../../helpers/verify/invalid-rows.ts'
+import { FALSE_ROW_CASES, addRow, rowsToFalsify, dropConstraints } from '../../../helpers/db/verify/invalid-rows.ts'
 import { freePorts } from '../../../helpers/ports.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'

@@ -9,7 +9,7 @@ import { PACKAGE_DIRECTORY } from '../../../../src/version.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { kindsOf, readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
-import { firstVersion } from '../../../helpers/members/version-chains.ts'
+import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../../helpers/protocol/statements.ts'
 

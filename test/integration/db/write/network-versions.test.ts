@@ -5,7 +5,7 @@ import { createPostgresPriceReader } from '../../../../src/db/read/postgres-pric
 import { noopMetrics } from '../../../../src/lib/measurements.ts'
 import { isErr } from '../../../../src/lib/result.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
-import { createRowReader } from '../../../../src/verify/row-reader.ts'
+import { createRowReader } from '../../../../src/db/verify/row-reader.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
 import { buildPinnedChain } from '../../../../src/protocol/members/pinned-chain.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
@@ -13,7 +13,7 @@ import { query } from '../../../helpers/db/postgres-server.ts'
 import { tableOf } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
-import { firstVersion, nextVersion, signVersion } from '../../../helpers/members/version-chains.ts'
+import { firstVersion, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 
 const founders = [alice, bob, carol] as const
 const first = firstVersion([

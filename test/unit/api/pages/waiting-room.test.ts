@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { renderWaitingRoomPage } from '../../../../src/api/pages/waiting-room.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
 import { formatInvitation } from '../../../../src/protocol/members/invitation.ts'
-import { ADDRESSES, testMembership } from '../../../helpers/members/test-membership.ts'
+import { ADDRESSES, testMembership } from '../../../helpers/agreements/members/test-membership.ts'
 
 const [own, other, third] = ADDRESSES as [Address, Address, Address]
 const asking = testMembership({ state: 'founding', version: undefined, members: [] })

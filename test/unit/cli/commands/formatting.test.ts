@@ -4,7 +4,7 @@ import pc from 'picocolors'
 import type { ApiJson } from '../../../../src/api/schemas/api-schemas.ts'
 import { createRepeatFilter } from '../../../../src/cli/commands/run/cluster.ts'
 import { ROUND_FORMAT, ROW_FORMAT, createListFormatter } from '../../../../src/cli/commands/read/prices-formats.ts'
-import { FindingFormatter } from '../../../../src/cli/commands/prove/verify-database-findings.ts'
+import { FindingFormatter } from '../../../../src/cli/commands/verify/verify-database-findings.ts'
 import { formatExplanation } from '../../../../src/cli/commands/monitor/why.ts'
 import type { CommittedRow, CommittedRound } from '../../../../src/db/read/price-reader.ts'
 import { type Address, parseAddress } from '../../../../src/protocol/address.ts'
@@ -15,8 +15,8 @@ import { formatPrice, isPriceParseError, parsePrice, integerToPrice } from '../.
 import { recoverSigner } from '../../../../src/protocol/signature.ts'
 import type { PriceStatement, Round } from '../../../../src/protocol/statement.ts'
 import { computeStatementId } from '../../../../src/protocol/typed-data.ts'
-import type { InvalidRow } from '../../../../src/verify/validate-row.ts'
-import type { DayProblem } from '../../../../src/verify/signed-records.ts'
+import type { InvalidRow } from '../../../../src/db/verify/validate-row.ts'
+import type { DayProblem } from '../../../../src/db/verify/signed-records.ts'
 
 const KEY = new Uint8Array(32).fill(7)
 

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { BATCH_PAUSE_MS } from '../../../../src/core/consensus/statement-batcher.ts'
 import { STRAGGLER_MS } from '../../../../src/core/consensus/honest-range.ts'
-import { LocalPrices } from '../../../../src/core/local-prices.ts'
-import { PAIR_INTERVAL_MS } from '../../../../src/core/recheck-scheduler.ts'
+import { LocalPrices } from '../../../../src/core/fetch/local-prices.ts'
+import { PAIR_INTERVAL_MS } from '../../../../src/core/fetch/recheck-scheduler.ts'
 import { createFixedConstants } from '../../../../src/protocol/network.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { ScriptedFeed, priced } from '../../../helpers/sources/scripted-feed.ts'
+import { ScriptedFeed, priced } from '../../../helpers/core/sources/scripted-feed.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,

@@ -5,7 +5,7 @@ import { type Objection, toRefusal } from '../../../../src/core/consensus/object
 import type { LocalObservations } from '../../../../src/core/consensus/price-check.ts'
 import { ProposalChanges } from '../../../../src/core/consensus/proposal-changes.ts'
 import { Signer } from '../../../../src/core/consensus/signer.ts'
-import { createLocalSigner } from '../../../../src/keys/typed-data-signer.ts'
+import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import type { Observation, Price } from '../../../../src/protocol/price.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { Attestation, PriceStatement, SignatureSet } from '../../../../src/protocol/statement.ts'

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { validateEquivocation } from '../../../../src/core/consensus/equivocation.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
 import { TestEngine, attestFake as attest } from '../../../helpers/core/test-engine.ts'
-import { createKeyedHashCurve } from '../../../helpers/keys/keyed-hash-curve.ts'
+import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import {
   INTERVAL_MS,
   type TestSigner,

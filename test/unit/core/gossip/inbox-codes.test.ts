@@ -30,7 +30,7 @@ import {
   message,
   pad,
 } from '../../../helpers/core/test-inbox.ts'
-import { UNRECOVERABLE } from '../../../helpers/keys/keyed-hash-curve.ts'
+import { UNRECOVERABLE } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import { NOTICE_CASES, VALID_REFUSALS, VALID_STATUS } from '../../../helpers/p2p/notice-cases.ts'
 import { REFUSED, createTestNotices } from '../../../helpers/p2p/test-notices.ts'
 import { useUpTimeBudget } from '../../../helpers/core/test-scores.ts'

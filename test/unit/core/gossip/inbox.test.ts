@@ -12,7 +12,7 @@ import {
   createTestInbox,
   message,
 } from '../../../helpers/core/test-inbox.ts'
-import { UNRECOVERABLE } from '../../../helpers/keys/keyed-hash-curve.ts'
+import { UNRECOVERABLE } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,

@@ -4,7 +4,7 @@ import { SignatureVerifier, TimeBudget } from '../../../../src/core/gossip/signa
 import type { Hex } from '../../../../src/protocol/hex.ts'
 import type { Signature } from '../../../../src/protocol/statement.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
-import { type KeyedHashCurve, createKeyedHashCurve } from '../../../helpers/keys/keyed-hash-curve.ts'
+import { type KeyedHashCurve, createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, bob, price, statement } from '../../../helpers/protocol/statements.ts'
 

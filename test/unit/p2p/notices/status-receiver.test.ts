@@ -8,7 +8,7 @@ import type { Address } from '../../../../src/protocol/address.ts'
 import { type Round, getRoundAt } from '../../../../src/protocol/statement.ts'
 import type { NodeStatus } from '../../../../src/protocol/status.ts'
 import { SIGNER_PEER, UNLISTED_SIGNER, createTestInbox } from '../../../helpers/core/test-inbox.ts'
-import { UNRECOVERABLE } from '../../../helpers/keys/keyed-hash-curve.ts'
+import { UNRECOVERABLE } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import {
   CONSTANTS,
   OWN_CONSTANTS,

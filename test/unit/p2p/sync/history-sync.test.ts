@@ -17,7 +17,7 @@ import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../../../src/protocol/statement.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
 import { ALLOWED, UNLISTED_SIGNER } from '../../../helpers/core/test-inbox.ts'
-import { createKeyedHashCurve } from '../../../helpers/keys/keyed-hash-curve.ts'
+import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import { INTERVAL_MS, OBSERVED_AT, price, statement } from '../../../helpers/protocol/statements.ts'
 import {
   CONSTANTS,

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { SimpleMerkleTree, StandardMerkleTree } from '@openzeppelin/merkle-tree'
 import { hashTypedData, keccak256, toHex } from 'viem'
-import { DayAgreement, type DayAgreementOptions } from '../../../../src/days/day-agreement.ts'
-import { STEP_MS } from '../../../../src/days/record-choice.ts'
+import { DayAgreement, type DayAgreementOptions } from '../../../../src/agreements/days/day-agreement.ts'
+import { STEP_MS } from '../../../../src/agreements/days/record-choice.ts'
 import { parseStoredDay, toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,

@@ -4,7 +4,7 @@ import { InvalidDataError } from '../../../../src/lib/errors.ts'
 import { type DayFile, getDayFilePath } from '../../../../src/protocol/days/day-files.ts'
 import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
 import { verifyDay } from '../../../../src/protocol/days/verify-day.ts'
-import { archiveFiles, sampleDays } from '../../../helpers/verify/sample-archive.ts'
+import { archiveFiles, sampleDays } from '../../../helpers/db/verify/sample-archive.ts'
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
 
 const DAY = 20_000 as DayNumber

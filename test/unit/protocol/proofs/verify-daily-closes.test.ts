@@ -9,7 +9,7 @@ import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { type Attestation, listSignatures } from '../../../../src/protocol/statement.ts'
 import { type PriceList, evaluatePriceList } from '../../../../src/protocol/proofs/price-list.ts'
 import { type ClosesProof, verifyClosesProof } from '../../../../src/protocol/proofs/verify-daily-closes.ts'
-import { readLegacyFile } from '../../../../src/receipts/legacy/read-legacy-file.ts'
+import { readLegacyFile } from '../../../../src/addons/receipts/legacy/read-legacy-file.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import {
   OBSERVED_AT,

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { decodeQR } from 'qr/decode.js'
 import { renderQrCode } from '../../../../../src/cli/output/qr-code.ts'
-import { startControlServer } from '../../../../../src/members/control-socket.ts'
+import { startControlServer } from '../../../../../src/agreements/members/control-socket.ts'
 import { getChangeId } from '../../../../../src/protocol/members/network-version.ts'
 import { defer } from '../../../../helpers/defer.ts'
 import { RecordingLogger } from '../../../../helpers/recorders.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
-import { ADDRESSES, TestControl, testMembership } from '../../../../helpers/members/test-membership.ts'
+import { ADDRESSES, TestControl, testMembership } from '../../../../helpers/agreements/members/test-membership.ts'
 
 const CONNECTION = { network: 'acme-eth', databaseUrl: undefined }
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import pc from 'picocolors'
 import { formatMembership } from '../../../../../src/cli/commands/manage/members-output.ts'
-import type { Membership, PendingChange } from '../../../../../src/members/membership.ts'
+import type { Membership, PendingChange } from '../../../../../src/agreements/members/membership.ts'
 import { getChangeId } from '../../../../../src/protocol/members/network-version.ts'
 import { round } from '../../../../helpers/protocol/statements.ts'
-import { ADDRESSES, testMembership } from '../../../../helpers/members/test-membership.ts'
+import { ADDRESSES, testMembership } from '../../../../helpers/agreements/members/test-membership.ts'
 
 const [lagos = assert.fail(), oslo = assert.fail(), lima = assert.fail()] = ADDRESSES
 const { current = assert.fail(), members } = testMembership()

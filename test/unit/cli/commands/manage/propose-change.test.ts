@@ -8,10 +8,14 @@ import {
   renameMembers,
   replaceMember,
 } from '../../../../../src/cli/commands/manage/propose-change.ts'
-import { describeChange, formatMember, getChangeWarnings } from '../../../../../src/members/network-descriptions.ts'
+import {
+  describeChange,
+  formatMember,
+  getChangeWarnings,
+} from '../../../../../src/agreements/members/network-descriptions.ts'
 import { toChecksumAddress } from '../../../../../src/protocol/address.ts'
 import { getChangeId } from '../../../../../src/protocol/members/network-version.ts'
-import { ADDRESSES, testMembership } from '../../../../helpers/members/test-membership.ts'
+import { ADDRESSES, testMembership } from '../../../../helpers/agreements/members/test-membership.ts'
 
 const [lagos = assert.fail(), oslo = assert.fail(), , , kyoto = assert.fail(), stranger = assert.fail()] = ADDRESSES
 const membership = testMembership()

@@ -18,7 +18,7 @@ import {
   round,
   testSigner,
 } from '../../../../helpers/protocol/statements.ts'
-import { HOSTILE_NAMES } from '../../../../helpers/members/version-chains.ts'
+import { HOSTILE_NAMES } from '../../../../helpers/agreements/members/version-chains.ts'
 
 const NOW_MS = OBSERVED_AT + 90_000
 const LAYOUT = { paint: pc.createColors(false), width: Infinity, nowMs: NOW_MS }

@@ -6,7 +6,7 @@ import {
   formatClusterBanner,
   formatClusterScreen,
 } from '../../../../../src/cli/commands/run/cluster-output.ts'
-import type { Cluster } from '../../../../../src/cluster/cluster.ts'
+import type { Cluster } from '../../../../../src/cli/cluster/cluster.ts'
 import { createSignerSet } from '../../../../../src/protocol/signer-set.ts'
 import { INTERVAL_MS, testSigners } from '../../../../helpers/protocol/statements.ts'
 

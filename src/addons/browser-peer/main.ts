@@ -1,0 +1,161 @@
+/**
+ * The entry point of `/peer`. On this page, the browser joins the libp2p network as a peer, receives prices directly from the
+ * nodes, and verifies them against a trusted fingerprint. It never signs anything.
+ */
+
+import { sha256 } from '@noble/hashes/sha2.js'
+import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
+import { formatError } from '../../api/web/dashboard/state/api-client.ts'
+import { pushLinkChanges } from '../../api/web/dashboard/state/page-link.ts'
+import { getElement, setText } from '../../api/web/dashboard/ui/dom.ts'
+import { DAY_MS, HOUR_MS } from '../../api/web/dashboard/ui/time-format.ts'
+import { initThemeButton } from '../../api/web/site/header.ts'
+import { PeerDatabase } from './database.ts'
+import { forgetNetworkKey, promptForNetworkKey } from './network-key.ts'
+import { renderPeerPage } from './peer-view.ts'
+import { fetchPinnedNetwork, resolvePinnedNetwork, savePinnedNetwork } from './pinned-network.ts'
+import { type PricePeer, startPricePeer } from './price-peer.ts'
+import { PriceStore } from './price-store.ts'
+import { type PinnedNetwork, TrustedNetwork } from './trusted-network.ts'
+
+/** The peer keeps and synchronizes the history of the last 1,000 rounds, or of the last 7 days if that is shorter. */
+const MAX_HISTORY_ROUNDS = 1_000
+const MAX_HISTORY_DAYS = 7
+const RENDER_INTERVAL_MS = 1_000
+/** In a private network, the page prompts for the key again if it has no connection after this long. */
+const WRONG_KEY_TIMEOUT_MS = 15_000
+
+polyfillSha256()
+initThemeButton()
+const database = new PeerDatabase()
+
+async function start(): Promise<void> {
+  const pinnedNetwork = await resolvePinnedNetwork(database)
+  const network = new TrustedNetwork(pinnedNetwork)
+  const { constants } = network
+  let peers: readonly ConnectedPeer[] = []
+  let pricePeer: PricePeer | undefined
+
+  const render = (): void => {
+    const loadedUntilMs = pricePeer?.getLoadedUntilMs() ?? 0
+    renderPeerPage({ pinnedNetwork, constants, store, peers, loadedUntilMs }, Date.now())
+    if (network.versionConflict === undefined) return
+    // `versionConflict` ends with advice on how to resolve the conflict. "Until then" means until it has been resolved.
+    showProblem(
+      `Some members have signed conflicting versions of this network: ${network.versionConflict}. ` +
+        'Until then, this page keeps using the version that it verified first.',
+    )
+  }
+  const store = await PriceStore.open(database, render)
+
+  const historyMs = Math.min(MAX_HISTORY_ROUNDS * constants.intervalMs, MAX_HISTORY_DAYS * DAY_MS)
+  const deleteOldPrices = (): void => {
+    // Keep one extra day, because peers compare their history in whole days.
+    store.deleteBefore(Date.now() - historyMs - DAY_MS).catch(reportError)
+  }
+  deleteOldPrices()
+  setInterval(deleteOldPrices, HOUR_MS)
+  setInterval(render, RENDER_INTERVAL_MS)
+  render()
+
+  void checkForNetworkChanges(pinnedNetwork, network)
+  const isPrivate = pinnedNetwork.network.private
+  const networkKey = isPrivate ? await promptForNetworkKey() : undefined
+  pricePeer = await startPricePeer({
+    network,
+    store,
+    networkKey,
+    historyMs,
+    bootstrapAddress: toMultiaddr(location),
+    onPeersChanged(connectedPeers) {
+      peers = connectedPeers
+      render()
+    },
+    onNewVersions() {
+      savePinnedNetwork(database, { ...pinnedNetwork, versions: network.versions }).catch(reportError)
+    },
+  })
+
+  // A wrong key causes no error. It looks exactly like a node that doesn't respond.
+  setTimeout(() => {
+    if (isPrivate && peers.length === 0) void promptForNetworkKey({ isRetry: true }).then(() => location.reload())
+  }, WRONG_KEY_TIMEOUT_MS)
+}
+
+/** Returns the WebSocket multiaddr of the node that serves the page. */
+function toMultiaddr({ hostname, port, protocol }: Location): string {
+  const isSecure = protocol === 'https:'
+  // URLs wrap an IPv6 address in brackets.
+  const host = hostname.replace(/^\[(?<address>.*)\]$/, '$<address>')
+  const defaultPort = isSecure ? 443 : 80
+  const transport = isSecure ? 'wss' : 'ws'
+  return `/${getHostProtocol(host)}/${host}/tcp/${port || defaultPort}/${transport}`
+}
+
+function getHostProtocol(host: string): 'ip4' | 'ip6' | 'dns' {
+  if (host.includes(':')) return 'ip6'
+  return /^[\d.]+$/.test(host) ? 'ip4' : 'dns'
+}
+
+/**
+ * Compares the trusted network with what the node reports now. New network versions (signed lists of members) are verified and
+ * applied. A statically configured network changes without any signatures, so only the user can decide to accept such a change.
+ */
+async function checkForNetworkChanges({ pin }: PinnedNetwork, network: TrustedNetwork): Promise<void> {
+  try {
+    // Without a fingerprint from a link, the result is whatever the node reports. It is not trusted yet.
+    const linkFingerprint = null
+    const reported = await fetchPinnedNetwork(linkFingerprint)
+    network.update(reported.versions)
+    const hasUnsignedChange = reported.versions.length === 0 && reported.pin !== pin
+    if (!hasUnsignedChange) return
+
+    showProblem('This node now reports signers or settings that differ from the ones you trusted.')
+    const button = getElement('trust-node')
+    button.hidden = false
+    button.addEventListener('click', () => void forgetNetwork())
+  } catch {
+    // The node is unreachable or doesn't know the signers, so the page keeps using the stored network.
+  }
+}
+
+function showProblem(message: string): void {
+  getElement('problem').hidden = false
+  setText(getElement('problem-text'), message)
+}
+
+/** Deletes the stored network, its prices and its key, and reloads the page as if this were the first visit. */
+async function forgetNetwork(): Promise<void> {
+  await database.clear()
+  forgetNetworkKey()
+  history.replaceState(null, '', location.pathname)
+  location.reload()
+}
+
+/**
+ * Browsers provide `crypto.subtle` only in secure contexts, but pages on a local network are served over plain HTTP. libp2p has
+ * its own fallback for signatures, so SHA-256 is all that it needs.
+ */
+function polyfillSha256(): void {
+  const subtle = crypto.subtle as SubtleCrypto | undefined
+  if (subtle !== undefined) return
+  Object.defineProperty(crypto, 'subtle', {
+    value: { digest: async (_algorithm: 'SHA-256', data: Uint8Array) => sha256(data).buffer },
+  })
+}
+
+getElement('forget').addEventListener('click', () => void forgetNetwork())
+const pairSelect = getElement('pair', HTMLSelectElement)
+pairSelect.addEventListener('change', () => pushLinkChanges({ pair: pairSelect.value }))
+// The part of the URL after the # is the trusted fingerprint, so the page starts over if it changes.
+addEventListener('hashchange', () => location.reload())
+
+// Service workers are available only over HTTPS and on localhost.
+if ('serviceWorker' in navigator) {
+  navigator.serviceWorker.register('peer-worker.js', { scope: './peer' }).catch(reportError)
+}
+
+start().catch((error: unknown) => {
+  setText(getElement('summary'), 'Not connected')
+  showProblem(`${formatError(error)}.`)
+})

@@ -1,0 +1,177 @@
+import { formatCount } from '../../lib/text.ts'
+import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
+import { sortDefaultPairFirst } from '../../protocol/members/network-version.ts'
+import { type ConstantsByRound, type NetworkConstants, isSimulatedNetwork } from '../../protocol/network.ts'
+import { getMaxPriceAgeMs } from '../../protocol/price-rules.ts'
+import { formatPrice } from '../../protocol/price.ts'
+import { type Attestation, type Round, getRoundAt } from '../../protocol/statement.ts'
+import type { Gap } from '../../api/web/dashboard/chart/chart-data.ts'
+import { showPairs, showPrice } from '../../api/web/dashboard/price/latest-price.ts'
+import { describeGap } from '../../api/web/dashboard/state/missing-rounds.ts'
+import { choosePair, parsePageLink, validatePageLink } from '../../api/web/dashboard/state/page-link.ts'
+import {
+  announce,
+  el,
+  getElement,
+  patchChildren,
+  setAttributes,
+  setText,
+  showText,
+} from '../../api/web/dashboard/ui/dom.ts'
+import { shortenPeerId } from '../../api/web/dashboard/ui/format.ts'
+import { chooseDecimals, formatDisplayPrice, getCurrencySymbol } from '../../api/web/dashboard/ui/price-format.ts'
+import { type TableRow, createSection, createTable } from '../../api/web/dashboard/ui/table.ts'
+import { formatAge, formatTableTime, formatTimeZone } from '../../api/web/dashboard/ui/time-format.ts'
+import { showNetworkInHeader } from '../../api/web/site/header.ts'
+import type { PriceStore } from './price-store.ts'
+import { type PinnedNetwork, formatSignerList } from './trusted-network.ts'
+
+const MAX_TABLE_ROWS = 10
+
+interface PeerState {
+  readonly pinnedNetwork: PinnedNetwork
+  readonly constants: ConstantsByRound
+  readonly store: PriceStore
+  readonly peers: readonly ConnectedPeer[]
+  /** All prices from before this time have been loaded. */
+  readonly loadedUntilMs: number
+}
+
+let lastAnnouncedRound = 0
+
+/** Renders the browser peer page, except for its prompts and problem messages. */
+export function renderPeerPage(state: PeerState, nowMs: number): void {
+  const { pinnedNetwork, constants, store, peers } = state
+  const currentRound = getRoundAt(nowMs, constants.intervalMs)
+  const pairs = sortDefaultPairFirst(constants.at(currentRound).pairs, pinnedNetwork.versions[0]?.version)
+  const pair = choosePair(pairs, parsePageLink().pair) ?? ''
+  const prices = store.getLatestRoundPrices(pair, MAX_TABLE_ROWS)
+  const decimals = chooseDecimals(prices.map(({ statement }) => formatPrice(statement.price)))
+
+  patchChildren(getElement('lists'), drawPriceTable(prices, state, decimals, nowMs), drawConnectionTable(peers))
+  showConnectionStatus(peers.length)
+  showNetworkInHeader({ simulated: isSimulatedNetwork(constants.network), role: pinnedNetwork.network.role })
+  showText('link-error', validatePageLink(location.search, pairs)?.error ?? '')
+  showPairs(pairs, pair)
+  showLatestPrice(prices[0], state, decimals, nowMs)
+  showTrust(pinnedNetwork, currentRound, constants)
+}
+
+function drawPriceTable(
+  prices: readonly Attestation[],
+  state: PeerState,
+  decimals: number,
+  nowMs: number,
+): HTMLElement {
+  const { constants } = state
+  const rows: TableRow[] = []
+  for (const [index, { statement, signatures }] of prices.entries()) {
+    const signerCount = constants.signers.getSizeAt(statement.round)
+    const cells = [
+      formatTableTime(statement.observedAt, nowMs),
+      formatDisplayPrice(formatPrice(statement.price), decimals),
+      formatSignatureCount(signatures.size, signerCount),
+    ]
+    rows.push({ key: String(statement.round), cells, signatures: { count: signatures.size, signerCount } })
+
+    const previousRound = prices[index + 1]?.statement.round ?? Infinity
+    const gap = { first: previousRound + 1, last: statement.round - 1 }
+    if (gap.first <= gap.last) rows.push(toGapRow(gap, state))
+  }
+  const columns = { [`Time ${formatTimeZone(nowMs)}`]: '', Price: 'number strong', 'Signed by': 'signature-count' }
+  return createSection('rounds', 'Prices', createTable('rounds', columns, rows.slice(0, MAX_TABLE_ROWS)))
+}
+
+/** Explains why the table skips some rounds. Past prices arrive in no particular order, so it has many gaps while they load. */
+function toGapRow(gap: Gap, { constants, peers, loadedUntilMs }: PeerState): TableRow {
+  const key = String(gap.last)
+  const endMs = (gap.last + 1) * constants.intervalMs
+  if (endMs <= loadedUntilMs) return { key, state: 'missing', cells: [describeGap(gap, '')] }
+
+  const rounds = formatCount(gap.last - gap.first + 1, 'round')
+  const canLoad = peers.length > 0 && !constants.signers.open
+  return { key, state: 'loading', cells: [canLoad ? `loading ${rounds}…` : `${rounds} not received`] }
+}
+
+/** In an open network, `signerCount` is Infinity and is omitted. */
+function formatSignatureCount(count: number, signerCount: number): string {
+  return Number.isFinite(signerCount) ? `${count} of ${signerCount}` : String(count)
+}
+
+function drawConnectionTable(peers: readonly ConnectedPeer[]): HTMLElement {
+  const rows = peers.map(({ peerId, connection, addresses }): TableRow => {
+    const address = connection === 'relayed' ? 'relayed by another node' : formatHostAndPort(addresses[0] ?? '')
+    // The stylesheet colors the state `here` (online) green.
+    return { key: peerId, state: 'here', cells: [shortenPeerId(peerId), address] }
+  })
+  return createSection('nodes', 'Connections', createTable('nodes', { Node: 'hex', Address: 'state' }, rows))
+}
+
+/** Turns a multiaddr such as `/ip4/192.168.1.5/tcp/8080/ws` into `192.168.1.5:8080`. */
+function formatHostAndPort(multiaddr: string): string {
+  const [_empty, _hostProtocol, host = '', _transport, port = ''] = multiaddr.split('/')
+  return `${host}:${port}`
+}
+
+function showConnectionStatus(peerCount: number): void {
+  if (peerCount === 0) showText('summary', 'Not connected', { 'data-connection': 'connecting' })
+  else showText('summary', `Connected to ${formatCount(peerCount, 'node')}`, { 'data-connection': 'live' })
+}
+
+function showLatestPrice(latest: Attestation | undefined, state: PeerState, decimals: number, nowMs: number): void {
+  if (latest === undefined) {
+    showPrice('none', { currency: '', amount: 'No price yet', age: '' })
+    setText(getElement('proof'), '')
+    return
+  }
+
+  const { constants, peers } = state
+  const { pair, round, price, observedAt } = latest.statement
+  const currency = getCurrencySymbol(pair)
+  const amount = formatDisplayPrice(formatPrice(price), decimals)
+  const age = formatAge(nowMs - observedAt)
+  const isOld = nowMs - observedAt > getMaxPriceAgeMs(constants.at(round))
+  if (!isOld) {
+    showPrice('current', { currency, amount, age })
+  } else if (peers.length > 0) {
+    showPrice('old', { currency, amount, age: `${age}, too old to use` })
+  } else {
+    showPrice('lost', { currency, amount, age: `Offline. This was the price ${age}` })
+  }
+
+  const checkMark = isOld ? '' : '✓ '
+  const signedBy = formatSignatureCount(latest.signatures.size, constants.signers.getSizeAt(round))
+  setText(getElement('proof'), `${checkMark}Signed by ${signedBy}, verified in your browser`)
+  document.title = `${currency}${amount} · ${pair}`
+
+  if (round > lastAnnouncedRound) {
+    announce(`New price: ${pair} ${amount}`)
+    lastAnnouncedRound = round
+  }
+}
+
+/** Shows whose signatures the page accepts, how many a price needs, and where that information came from. */
+function showTrust(pinnedNetwork: PinnedNetwork, currentRound: Round, constants: ConstantsByRound): void {
+  const settings = constants.at(currentRound)
+  const signers = formatSignerList(constants, currentRound)
+  const detailsTitle = settings.signers.open ? 'Details' : `Show ${formatCount(signers.length, 'signer')}`
+
+  setAttributes(getElement('trust'), { hidden: false, 'data-from': pinnedNetwork.from })
+  setText(getElement('trust-text'), `${describeQuorum(settings, signers.length)} ${describeTrustOrigin(pinnedNetwork)}`)
+  setText(getElement('signers-title'), detailsTitle)
+  setText(getElement('pin'), pinnedNetwork.pin)
+  patchChildren(getElement('signers'), ...signers.map((signer) => el('li', {}, signer)))
+}
+
+function describeQuorum({ network, signers, minimumSigners }: NetworkConstants, signerCount: number): string {
+  if (signers.open) {
+    return `The network ${network} is open. A price needs ${formatCount(minimumSigners, 'signature')} from any key, so it proves nothing.`
+  }
+  return `A price needs signatures from ${minimumSigners} of the ${formatCount(signerCount, 'signer')} in the network ${network}.`
+}
+
+function describeTrustOrigin({ from, sinceMs }: PinnedNetwork): string {
+  const date = new Date(sinceMs).toLocaleDateString('en-GB', { dateStyle: 'long' })
+  if (from === 'link') return `The fingerprint in the link that you opened on ${date} identifies these signers.`
+  return `This node reported the signers on your first visit, on ${date}. To confirm them, open a link or QR code from a node that you trust.`
+}

@@ -1,0 +1,211 @@
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { webSockets } from '@libp2p/websockets'
+import { Engine, type EngineEvent } from '../../core/consensus/engine.ts'
+import type { PriceRow } from '../../core/consensus/price-rows.ts'
+import { createEngineRules } from '../../core/consensus/statement-state.ts'
+import { Inbox } from '../../core/gossip/inbox.ts'
+import { PeerScores } from '../../core/gossip/peer-scores.ts'
+import { createPriceValidator } from '../../core/gossip/price-validator.ts'
+import { SignatureVerifier, TimeBudget } from '../../core/gossip/signature-verifier.ts'
+import { getTopicNames } from '../../core/gossip/topics.ts'
+import { getTrafficLimits } from '../../core/gossip/traffic-limits.ts'
+import { createTimeSlice } from '../../lib/async.ts'
+import { systemClock as clock } from '../../lib/clock.ts'
+import type { Logger } from '../../lib/logger.ts'
+import { noopMetrics } from '../../lib/measurements.ts'
+import {
+  MEMBERS_PROTOCOL,
+  decodeUnverifiedVersions,
+  encodeMembersMessage,
+} from '../../agreements/members/members-message.ts'
+import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
+import { createTopic } from '../../p2p/gossip-topic.ts'
+import { createHost } from '../../p2p/host.ts'
+import { PeerManager } from '../../p2p/peer-manager.ts'
+import { PeerSync } from '../../p2p/sync/peer-sync.ts'
+import { createRequestStreams } from '../../p2p/sync/request-streams.ts'
+import { createRelayTransport } from '../../p2p/transports.ts'
+import { getConstantsAtTime } from '../../protocol/network.ts'
+import { nobleSecp256k1 as curve } from '../../protocol/noble-secp256k1.ts'
+import { BROWSER_AGENT } from '../../version.ts'
+import { TrackedHistorySync } from './history-progress.ts'
+import type { PriceStore } from './price-store.ts'
+import { browserSavedPeers } from './saved-peers.ts'
+import type { TrustedNetwork } from './trusted-network.ts'
+
+/** The peer connects to several nodes, so that it keeps receiving prices if one of them goes down. */
+const TARGET_PEERS = 3
+const SYNC_INTERVAL_MS = 60_000
+/** Limits the CPU time for verifying past prices, which is scarce on a phone. `share` is a fraction of the elapsed time. */
+const HISTORY_TIME_BUDGET = { burstMs: 200, share: 0.3 }
+
+/** A page has no log. Errors go to the browser's console, and everything else is dropped. */
+const logger: Logger = {
+  debug: () => undefined,
+  info: () => undefined,
+  warn: () => undefined,
+  error: (message, { error } = {}) => reportError(new Error(message, { cause: error })),
+  child: () => logger,
+}
+
+/** The dependencies that nearly every component needs. */
+const components = { clock, counters: noopMetrics.counters, logger, random: Math.random }
+
+type PeerHost = Awaited<ReturnType<typeof createHost>>
+
+interface PricePeerOptions {
+  readonly network: TrustedNetwork
+  readonly store: PriceStore
+  /** The multiaddr of the node that serves the page. */
+  readonly bootstrapAddress: string
+  /** The 32-byte key of a private network, or undefined if anyone may connect. */
+  readonly networkKey: Uint8Array | undefined
+  /** How far back the peer fetches prices that it has missed. */
+  readonly historyMs: number
+  readonly onPeersChanged: (peers: readonly ConnectedPeer[]) => void
+  /** Called after `network` has accepted new versions from a peer. */
+  readonly onNewVersions: () => void
+}
+
+export interface PricePeer {
+  /** Returns the time up to which the peer has loaded all past prices. */
+  readonly getLoadedUntilMs: () => number
+}
+
+/**
+ * Joins the network, and writes every statement that reaches a quorum to the store. The peer uses the same components as a node
+ * to validate and collect signatures, but it never signs. It runs until the page is closed.
+ */
+export async function startPricePeer(options: PricePeerOptions): Promise<PricePeer> {
+  const { network, store } = options
+  const { constants } = network
+
+  // Create the libp2p host.
+  // The browser doesn't track which peers belong to signers, so it protects only the node that served the page.
+  const scores = new PeerScores(
+    {
+      ...components,
+      getPeerSigners: () => [],
+      wasSignerPeer: () => false,
+      getProtectedRoles: (peerId) =>
+        peerManager.findBootstrapAddress(peerId) === undefined ? [] : [options.bootstrapAddress],
+      connectedPeers: () => [],
+      hangUp: (peerId) => host.services.connectedPeers.disconnect(peerId),
+    },
+    () => getTrafficLimits(getConstantsAtTime(constants, clock.now().wallMs)),
+  )
+  const topicName = getTopicNames(constants.network).prices
+  const host = await createHost(components, {
+    privateKey: await generateKeyPair('Ed25519'),
+    listen: [],
+    agentVersion: BROWSER_AGENT,
+    networkKey: options.networkKey,
+    access: scores,
+    gossipsub: { topics: [topicName] },
+    clientTransports: [webSockets(), createRelayTransport()],
+  })
+  const { connectedPeers } = host.services
+  const reportPeers = (): void => options.onPeersChanged(connectedPeers.peers())
+  connectedPeers.watch(reportPeers)
+  host.addEventListener('peer:identify', reportPeers)
+
+  // Validate gossip, and pass it to the consensus engine.
+  const engine = new Engine(createEngineRules(constants))
+  const handleEvent = createEngineDriver(engine, store)
+  const yieldToEventLoop = createTimeSlice(clock, () => clock.sleep(0))
+  const verifier = new SignatureVerifier({ curve, yieldToEventLoop })
+  const topic = createTopic({ ...components, host }, topicName)
+  const validator = createPriceValidator(
+    {
+      clock,
+      verifier,
+      pool: engine.pool,
+      getPeerSigners: () => [],
+      deliver(attestations) {
+        for (const attestation of attestations) handleEvent({ kind: 'received', attestation, reemit: false })
+      },
+    },
+    constants,
+  )
+  const inbox = new Inbox(
+    { ...components, scores, incompatiblePeers: { recordValidation: () => undefined } },
+    { topic, label: 'prices', validator },
+  )
+
+  // Catch up on the statements that the peer has missed.
+  const budget = new TimeBudget({ clock }, HISTORY_TIME_BUDGET)
+  const historyComponents = { ...components, constants, verifier, budget, history: store, table: store }
+  // History is not synchronized in an open network, because anyone could forge it.
+  const history = constants.signers.open ? undefined : new TrackedHistorySync(historyComponents, options.historyMs)
+  const sync = new PeerSync(
+    {
+      ...components,
+      constants,
+      streams: createRequestStreams({ ...components, host }),
+      penalize: (peerId, violation) => scores.penalize(peerId, violation),
+      pending: engine.pool,
+      receive: (data, peerId) => inbox.receive(data, peerId),
+      isBanned: (peerId) => scores.isBanned(peerId),
+      // A page doesn't read statuses, so it can't tell which peers belong to signers.
+      isSignerPeer: () => false,
+      formatPeer: (peerId) => `peer ${peerId}`,
+      history,
+    },
+    { intervalMs: SYNC_INTERVAL_MS },
+  )
+
+  serveMembersProtocol(host, network, options.onNewVersions)
+  inbox.start()
+  sync.start()
+  const peerManager = new PeerManager(
+    { ...components, host, savedPeers: browserSavedPeers },
+    {
+      bootstrapAddresses: [options.bootstrapAddress],
+      getGoal: () => ({ targetPeers: TARGET_PEERS, requiredPeers: [] }),
+    },
+  )
+  peerManager.start()
+  return { getLoadedUntilMs: () => history?.loadedUntilMs ?? 0 }
+}
+
+/** Returns a function that passes an event to the consensus engine, carries out its effects, and schedules its next tick. */
+function createEngineDriver(engine: Engine, store: PriceStore): (event: EngineEvent) => void {
+  let cancelTick: (() => void) | undefined
+
+  function handleEvent(event: EngineEvent): void {
+    for (const effect of engine.handle(event, clock.now())) {
+      // `keep` reports a statement that has just reached a quorum or gained signatures. Storing it displays it immediately.
+      if (effect.kind === 'keep') void store.write([effect.row])
+      if (effect.kind === 'commit') void commit(effect.row)
+    }
+
+    const delayMs = engine.getNextTickDelayMs(clock.now())
+    cancelTick?.()
+    cancelTick = undefined
+    if (delayMs !== undefined) cancelTick = clock.after(delayMs, () => handleEvent({ kind: 'tick' }))
+  }
+
+  async function commit(row: PriceRow): Promise<void> {
+    const outcomes = await store.write([row])
+    for (const [id, outcome] of outcomes) handleEvent({ kind: 'outcome', id, outcome })
+  }
+
+  return handleEvent
+}
+
+/**
+ * Accepts new network versions (signed lists of members) from nodes over the members protocol. Supporting that protocol also lets
+ * the peer use relays, because a relay serves only peers that support one of the network's protocols.
+ */
+function serveMembersProtocol(host: PeerHost, network: TrustedNetwork, onNewVersions: () => void): void {
+  const networkName = network.constants.network
+  createRequestStreams({ ...components, host }, MEMBERS_PROTOCOL).serve(async (message) => {
+    const hasNewVersions = network.update(decodeUnverifiedVersions(message, networkName))
+    if (hasNewVersions) onNewVersions()
+
+    // The peer is not a member, so it reports only which version it has.
+    const newest = network.newestVersionId ?? null
+    const pending = { changes: [], approvals: [], proposed: [] }
+    return encodeMembersMessage({ network: networkName, newest, versions: [], pending, requests: [] })
+  })
+}

@@ -1,0 +1,144 @@
+import { readFile, stat, writeFile } from 'node:fs/promises'
+import { systemClock } from '../../../lib/clock.ts'
+import { getErrorCode } from '../../../lib/errors.ts'
+import { type NamedBytes, requireFileSizeLimit } from '../files/table-file.ts'
+import { TableError } from '../files/table.ts'
+import { type MappingFile, formatMappingFile, parseMappingFile } from '../mapping/mapping-file.ts'
+import { type Answers, QuestionError, formatOption, quoteArgument } from '../mapping/questions.ts'
+import { createMappingFile } from '../read-files.ts'
+import { type OpenedPayments, type ValueRequest, openPayments } from '../value-files.ts'
+import { CommandError } from '../../../cli/errors.ts'
+import type { JsonFlag } from '../../../cli/output/terminal.ts'
+import { type PaymentPriceSource, type PriceSourceFlags, findPaymentPriceSource } from './value-source.ts'
+import { warnAboutSavedGuesses } from './value-warnings.ts'
+
+/** The options of `gossip-price value`. Most of them are {@link Answers} to questions about the layout of the input files. */
+export interface ValueFlags extends PriceSourceFlags, JsonFlag, Answers {
+  readonly pair?: string
+  readonly check?: string
+  readonly currency?: string
+  readonly rates?: string
+  readonly mapping?: string
+  readonly saveMapping?: string
+}
+
+/**
+ * Opens the input files of `gossip-price value`, finds a source of prices, and passes both to `processFiles`. If the files can't be
+ * interpreted without more information, this throws an error that lists the open questions and a command for answering them.
+ *
+ * @throws {CommandError}
+ */
+export async function withPaymentFiles(
+  paths: readonly string[],
+  flags: ValueFlags,
+  processFiles: (opened: OpenedPayments, request: ValueRequest & PaymentPriceSource) => Promise<void>,
+): Promise<void> {
+  try {
+    const files = await Promise.all(paths.map(readInputFile))
+    const rates = flags.rates === undefined ? undefined : await readInputFile(flags.rates)
+    const mappingFile = flags.mapping === undefined ? undefined : await readMappingFile(flags.mapping)
+    const source = await findPaymentPriceSource(flags)
+    const request = { ...source, answers: flags, mappingFile, rates, nowMs: systemClock.now().wallMs }
+
+    // `--check` compares all valuation rules, so it shouldn't ask the user to choose one. We pass `close` as a placeholder,
+    // because that rule also accepts dates without a time.
+    const answers: Answers = flags.check === undefined ? flags : { ...flags, rule: 'close' }
+    const opened = await openPayments(files, { ...request, answers })
+
+    if (flags.saveMapping !== undefined) {
+      await writeMappingFile(flags.saveMapping, formatMappingFile(createMappingFile(opened.files, mappingFile)))
+      const guesses = opened.files.flatMap(({ tables }) => tables).flatMap((table) => table.guesses)
+      warnAboutSavedGuesses(guesses, flags.saveMapping)
+    }
+    await processFiles(opened, request)
+  } catch (cause) {
+    if (!(cause instanceof QuestionError)) throw cause
+
+    let message = describeQuestions(cause)
+    if (flags.saveMapping !== undefined && cause.partial !== undefined) {
+      await writeMappingFile(flags.saveMapping, cause.partial.mappingFile)
+      warnAboutSavedGuesses(cause.partial.guesses, flags.saveMapping)
+      message += `\nOr complete the mapping in ${flags.saveMapping}, and pass it with --mapping.`
+    }
+    throw new CommandError(message, { cause })
+  }
+}
+
+async function readInputFile(name: string): Promise<NamedBytes> {
+  try {
+    const { size } = await stat(name)
+    requireFileSizeLimit(name, size)
+    return { name, bytes: await readFile(name) }
+  } catch (cause) {
+    if (cause instanceof TableError) throw cause
+    throw new CommandError(`${name} cannot be read (${getErrorCode(cause)})`, { cause })
+  }
+}
+
+function describeQuestions({ questions, message }: QuestionError): string {
+  return [
+    'nothing was valued, because more information is needed.',
+    ...message.split('\n').map((line) => `  - ${line}`),
+    'Run the command again with your answers:',
+    `  ${formatRetryCommand(questions)}`,
+  ].join('\n')
+}
+
+/**
+ * Repeats the user's command, with the placeholder ANSWER for each open question. It never suggests a value, because people would
+ * copy our guess without checking it.
+ */
+function formatRetryCommand(questions: QuestionError['questions']): string {
+  // A new answer replaces the option's old value. The exception is --treat, which is repeated once for each type of row.
+  const singleOptionQuestions = questions.filter(({ alternatives = [] }) => alternatives.length === 0)
+  const openOptions = new Set(singleOptionQuestions.map(({ option }) => formatOption(option)))
+  const replacedOptions = [...openOptions].filter((option) => option !== '--treat')
+  const treatQuestions = questions.filter(({ option }) => option === 'treat')
+  // Questions about the same type of row need only one --treat. We recognize them by their first suggested answer, which is the same.
+  const treatCount = new Set(treatQuestions.map(({ answers }) => answers[0])).size
+
+  const args = process.argv.slice(2)
+  // Drop each replaced option, and the argument after it, which is its old value.
+  const keptArgs = args.filter((arg, index) => {
+    const previous = args[index - 1] ?? ''
+    return !replacedOptions.includes(arg) && !replacedOptions.includes(previous)
+  })
+
+  const words = ['gossip-price', ...redactRpcUrl(keptArgs).map(quoteArgument)]
+  for (const option of replacedOptions) words.push(option, 'ANSWER')
+  for (let count = 0; count < treatCount; count++) words.push('--treat', 'ANSWER')
+  if (singleOptionQuestions.length < questions.length) words.push('OPTION', 'ANSWER')
+  return words.join(' ')
+}
+
+/** Replaces the value of `--rpc` with a placeholder, because the URL can contain an API key. An `@FILE` is kept. */
+function redactRpcUrl(args: readonly string[]): readonly string[] {
+  return args.map((arg, index) => {
+    if (args[index - 1] === '--rpc') return arg.replace(/^[^@].*/, 'URL')
+    return arg.replace(/^--rpc=[^@].*/, '--rpc=URL')
+  })
+}
+
+/** @throws {CommandError} if the file can't be read, or a {@link TableError} if it is not a mapping file */
+async function readMappingFile(path: string): Promise<MappingFile> {
+  const text = await readFile(path, 'utf8').catch((cause: unknown) => {
+    throw new CommandError(`cannot read the mapping file ${path} (${getErrorCode(cause)})`, { cause })
+  })
+  return parseMappingFile(path, text)
+}
+
+/** Saves a mapping, which describes the columns of a table. It may overwrite an earlier mapping file, but no other kind of file. */
+async function writeMappingFile(path: string, content: string): Promise<void> {
+  try {
+    await readMappingFile(path)
+  } catch (cause) {
+    // A TableError means that the file exists, but isn't a mapping. Any other error usually means that it doesn't exist yet.
+    if (cause instanceof TableError) {
+      throw new CommandError(`${path} exists and is not a mapping file. Pass another name to --save-mapping`, { cause })
+    }
+  }
+
+  await writeFile(path, content).catch((cause: unknown) => {
+    throw new CommandError(`cannot write the mapping file ${path} (${getErrorCode(cause)})`, { cause })
+  })
+}

@@ -1,0 +1,96 @@
+/** Warns about the directions that `gossip-price value` has assumed for ambiguous words such as "payout". */
+
+import { formatGrouped, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
+import type { Payment, PaymentTable } from '../mapping/apply-mapping.ts'
+import { type Guess, formatOption, quoteArgument } from '../mapping/questions.ts'
+import { printNote } from '../../../cli/output/terminal.ts'
+
+/** A payment that is part of the total. With `--check`, payments have no value. */
+interface CountedPayment {
+  readonly table: PaymentTable
+  readonly payment: Payment
+  readonly value?: string
+}
+
+/** An entry of `warnings` in the JSON output. */
+interface DirectionWarning {
+  readonly code: 'assumed-direction'
+  readonly message: string
+  readonly table: string | undefined
+  /** Row numbers, which start at 1. */
+  readonly rows: readonly number[]
+  readonly assumed: Guess['direction']
+  /** What the output's `amount` and `total` would be if these rows went in the other direction. */
+  readonly otherwise: { readonly amount: string; readonly total: string | undefined }
+  /** The arguments that settle the direction. */
+  readonly flags: Readonly<Record<Guess['direction'], readonly string[]>>
+}
+
+const DIRECTION_LABELS = { in: 'received', out: 'sent' } as const
+
+/** Prints a warning to standard error for each guess that affects the total, and returns the warnings for `--json`. */
+export function warnAboutGuesses(counted: readonly CountedPayment[], pair: string): readonly DirectionWarning[] {
+  const warnings: DirectionWarning[] = []
+  for (const [table, payments] of Map.groupBy(counted, (payment) => payment.table)) {
+    for (const guess of table.guesses) {
+      const rows = new Set(guess.rows)
+      const affected = payments.filter(({ payment }) => rows.has(payment.row))
+      if (affected.length > 0) warnings.push(createWarning(guess, { table, affected, counted, pair }))
+    }
+  }
+  for (const { message } of warnings) printNote(`Warning: ${message}`)
+  return warnings
+}
+
+/** A mapping doesn't distinguish a guess from the user's choice, so the run that saves it is the last one that can warn. */
+export function warnAboutSavedGuesses(guesses: readonly Guess[], mappingPath: string): void {
+  // A guess about a single row is not saved.
+  for (const { answers, direction } of guesses.filter(({ option }) => option === 'treat')) {
+    const [assumed = '', opposite = ''] = direction === 'in' ? answers : answers.toReversed()
+    printNote(
+      `Warning: ${mappingPath} stores the assumption ${quoteArgument(assumed)}, and runs with this mapping won't warn about it. ` +
+        `If it is wrong, save the mapping again with --treat ${quoteArgument(opposite)}`,
+    )
+  }
+}
+
+interface WarningContext {
+  readonly table: PaymentTable
+  readonly affected: readonly CountedPayment[]
+  readonly counted: readonly CountedPayment[]
+  readonly pair: string
+}
+
+function createWarning(guess: Guess, { table, affected, counted, pair }: WarningContext): DirectionWarning {
+  const [asset, currency] = pair.split('-')
+  const affectedSet = new Set(affected)
+  const reverseIfAffected = (payment: CountedPayment, decimal: string): string =>
+    affectedSet.has(payment) ? negate(decimal) : decimal
+
+  const amount = sumDecimals(counted.map((entry) => reverseIfAffected(entry, entry.payment.amount)))
+  const values = counted.flatMap((entry) => (entry.value === undefined ? [] : reverseIfAffected(entry, entry.value)))
+  const total = values.length === 0 ? undefined : sumDecimals(values, getDecimalPlaces(currency ?? ''))
+  const totals = [`${formatGrouped(amount)} ${asset}`]
+  if (total !== undefined) totals.push(`${formatGrouped(total)} ${currency}`)
+
+  const flag = formatOption(guess.option)
+  const [inAnswer = '', outAnswer = ''] = guess.answers
+  const location = table.name === '' ? '' : `${table.name}: `
+  const message =
+    `${location}${guess.text}. It was taken as ${DIRECTION_LABELS[guess.direction]}. ` +
+    `Otherwise the total would be ${totals.join(': ')}. ` +
+    `To settle this, pass ${flag} ${quoteArgument(inAnswer)} or ${flag} ${quoteArgument(outAnswer)}`
+  return {
+    code: 'assumed-direction',
+    message,
+    table: table.name || undefined,
+    rows: affected.map(({ payment }) => payment.row + 1),
+    assumed: guess.direction,
+    otherwise: { amount, total },
+    flags: { in: [flag, inAnswer], out: [flag, outAnswer] },
+  }
+}
+
+function negate(decimal: string): string {
+  return decimal.startsWith('-') ? decimal.slice(1) : `-${decimal}`
+}

@@ -1,0 +1,228 @@
+import { type Command, Option } from 'commander'
+import { escapeUnprintable } from '../../../lib/text.ts'
+import { EXIT_CODES } from '../../../node/stop-signals.ts'
+import { DATE_ORDERS } from '../cells/dates.ts'
+import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone } from '../cells/time-zones.ts'
+import { VALUATION_RULES } from '../mapping/mapping.ts'
+import { isMainAmount } from '../mapping/read-rows.ts'
+import type { PaymentFile } from '../read-files.ts'
+import { groupByReason } from '../summary.ts'
+import { type OpenedPayments, type ValueRequest, type ValuedFiles, valueFiles } from '../value-files.ts'
+import { createMomentsPageParts } from '../../receipts/write-file.ts'
+import { collectValues, createParser, parseNodeUrl, parsePair } from '../../../cli/options/parsers.ts'
+import { createRpcOption } from '../../../cli/options/rpc-flags.ts'
+import { addTrustFlags } from '../../../cli/options/trust-flags.ts'
+import { formatJsonLine, printLines, printNote } from '../../../cli/output/terminal.ts'
+import { type SiblingFile, writeSiblingFiles } from '../../../cli/output/write-files.ts'
+import { checkLedger } from './value-check.ts'
+import { type ValueFlags, withPaymentFiles } from './value-inputs.ts'
+import { createGroupsJson, formatRowGroups } from './value-row-groups.ts'
+import type { PaymentPriceSource } from './value-source.ts'
+import { warnAboutGuesses } from './value-warnings.ts'
+
+export const HELP = `
+Reads CSV or Excel files with one payment per row, and writes copies with extra columns: a code that links the row to the proof,
+the price, the value, and the time and id of the price, or the reason why there is none. It also writes one proof for all the
+prices, which contains no names or amounts. The new files go next to the first input file, and nothing is overwritten.
+
+Each table is read with a mapping, which says what its columns and types mean. Common exports have a built-in mapping. For other
+tables the command proposes one, and stops with a question if something is ambiguous. For a word such as "payout" or "buy", it
+assumes a direction and warns about it. The output shows how each group of rows was treated.
+Use --save-mapping and --mapping to answer each question only once.
+
+A payment gets the last price at or before its time. For dates without a time, choose a --rule: close is the last price of the day
+in --timezone, and mean is the average of that day's prices.
+
+Prices come from the node in this directory, whose signers are trusted. To use other nodes or archives, pass --url together with
+--signers or --pin. Prices are requested for whole days, so those servers don't learn when your payments were made.
+
+With --check, the prices already in your ledger are compared with the price at the time of each payment, and with that day's close
+and mean. The new file contains all three. See docs/payments.md.
+
+Examples:
+  gossip-price value payments.csv --timezone Europe/Berlin
+  gossip-price value payments.xlsx --currency EUR --rates eurofxref-hist.zip
+  gossip-price value december.csv --mapping shop.json --treat cashback=in
+  gossip-price value ledger.csv --check Price
+
+Exit codes:
+  0  Every payment has a price. With --check: every price is explained by one of the rules.
+  1  At least one does not, or the command failed.`
+
+/** The paths of the files that the command has written. */
+interface OutputFiles {
+  /** One copy of each input file, with the values added. */
+  readonly tables: readonly string[]
+  readonly proof: string | undefined
+}
+
+/** `gossip-price value` works out what the payments in a spreadsheet were worth. */
+export function register(command: Command): void {
+  command.argument('<files...>', 'CSV or .xlsx files')
+  addMappingOptions(command)
+  addPriceOptions(command)
+  command
+    .option('--check <column>', "compare the prices or values in this column with the network's, under each rule")
+    .option('--json', 'print the result as JSON')
+  addTrustFlags(command).action(runValue)
+}
+
+/** Adds the options that say how to read the input files. */
+function addMappingOptions(command: Command): void {
+  const ruleHelp = "use the price at the time of the payment, the day's close, or the day's mean"
+  const saveMappingHelp = 'save the mapping, with your answers, for the next file'
+  command
+    .option(
+      '--timezone <name>',
+      'time zone of the times in the file, for example Europe/Berlin or +01:00',
+      createParser(PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone),
+    )
+    .addOption(new Option('--rule <rule>', ruleHelp).choices(VALUATION_RULES).conflicts('check'))
+    .option('--time <column>', 'header or letter of the column with the times')
+    .option('--amount <column>', 'header or letter of the column with the amounts')
+    .option('--out <column>', 'header or letter of a separate column for outgoing amounts, or "none"')
+    .option('--asset <column>', 'header or letter of the column with the assets')
+    .option('--unit <unit>', 'unit of the amounts, for example ETH or wei')
+    .option('--types <types>', 'types or statuses of the rows that are payments, for example "deposit,sale"')
+    .option('--sent <types>', 'types of the rows that are outgoing but have no minus sign, or "all" or "none"')
+    .option('--treat <type=treatment>', 'count a type or status as in, out, signed or skip (repeatable)', collectValues)
+    .option('--alias <name=asset>', 'another name for an asset, for example ETH2=ETH (repeatable)', collectValues)
+    .option(
+      '--other-side <column>',
+      'columns or notes with the other side of each trade, and "none" to ignore the rest',
+    )
+    .option('--row <row=value>', 'set one row to skip, count, in, out, an amount or a time (repeatable)', collectValues)
+    .option('--mapping <file>', 'read the tables with a saved mapping')
+    .addOption(new Option('--save-mapping <file>', saveMappingHelp).conflicts('check'))
+    .option('--sheet <names>', 'sheets to read, for example "May,June" (default: all sheets with payments)')
+    .addOption(new Option('--dates <order>', 'order of day, month and year in dates').choices(DATE_ORDERS))
+    .addOption(new Option('--decimal <mark>', 'decimal separator in amounts').choices(['point', 'comma']))
+}
+
+/** Adds the options that select the prices and exchange rates. */
+function addPriceOptions(command: Command): void {
+  const ownPricesHelp = "continue even if prices or values that are already in the file disagree with the network's"
+  command
+    .option(
+      '--pair <pair>',
+      "the asset and the currency to value it in, for example ETH-USD (default: the network's pair)",
+      parsePair,
+    )
+    .option('--url <url...>', 'nodes or archives to read prices from', collectNodeUrls)
+    .option('--network <name>', 'fail unless the prices belong to this network')
+    .addOption(createRpcOption('compute missing prices in USDC').conflicts('check'))
+    .option('--currency <currency>', 'your accounting currency; requires --rates unless the network signs prices in it')
+    .option('--rates <file>', "official daily exchange rates, such as the European Central Bank's eurofxref-hist.zip")
+    .addOption(new Option('--own-prices <ignore>', ownPricesHelp).choices(['ignore']))
+}
+
+function collectNodeUrls(url: string, previous: readonly string[] | undefined): readonly string[] {
+  return collectValues(parseNodeUrl(url), previous)
+}
+
+async function runValue(paths: readonly string[], flags: ValueFlags): Promise<void> {
+  await withPaymentFiles(paths, flags, async (opened, request) => {
+    if (flags.check !== undefined) {
+      await checkLedger(opened, request, { ...flags, column: flags.check })
+      return
+    }
+
+    const result = await valueFiles(opened, request)
+    const outputFiles = await writeOutputFiles(opened, result, request)
+    if (flags.json !== true) printSummary(result, outputFiles)
+    const warnings = warnAboutGuesses(result.valued.payments, result.pair)
+    if (flags.json === true) process.stdout.write(formatJsonLine({ ...toResultJson(result, outputFiles), warnings }))
+    const hasUnpricedPayments = result.summary.refused.length > 0
+    if (hasUnpricedPayments) process.exitCode = EXIT_CODES.failed
+  })
+}
+
+/** Writes each valued table next to its input file. A single proof covers all tables, and is written next to the first file. */
+async function writeOutputFiles(
+  opened: OpenedPayments,
+  { valued, contents }: ValuedFiles,
+  { nowMs, versions }: ValueRequest & PaymentPriceSource,
+): Promise<OutputFiles> {
+  const proofPage = valued.proof && createMomentsPageParts(valued.proof, { nowMs, versions })
+  const tables: string[] = []
+  let proof: string | undefined
+  for (const [index, content] of contents.entries()) {
+    const files: SiblingFile[] = [{ suffix: '-valued', content }]
+    if (index === 0 && proofPage !== undefined) files.push({ suffix: '-proof', extension: '.html', content: proofPage })
+
+    const [tablePath = '', proofPath] = await writeSiblingFiles(opened.files[index]?.name ?? '', files)
+    tables.push(tablePath)
+    proof ??= proofPath
+  }
+  return { tables, proof }
+}
+
+function printSummary({ files, summary }: ValuedFiles, outputFiles: OutputFiles): void {
+  const { source: sourceLines, value: totalLine, proof: proofLine, counts: countLine } = summary
+  const { withoutAmount: noAmountLines, refused: noPriceLines } = summary
+  // The names of the output files are aligned in a column, four spaces to the right of the totals and the proof summary.
+  const fileColumn = Math.max(totalLine.length, proofLine.length) + 4
+  const lines = [
+    ...sourceLines,
+    `${totalLine.padEnd(fileColumn)}${outputFiles.tables.join(', ')}`,
+    `${proofLine.padEnd(fileColumn)}${outputFiles.proof ?? ''}`.trimEnd(),
+    countLine,
+    ...formatRowGroups(files),
+    ...noAmountLines.map((line) => `  ${line}`),
+  ]
+  printLines(lines.map(escapeUnprintable))
+
+  if (noPriceLines.length > 0) printNote('Without a price:')
+  for (const line of noPriceLines) printNote(`  ${line}`)
+}
+
+/** Converts the result for `--json`. The fields `rule`, `timeZone`, `columns` and `file` describe only the first table. */
+function toResultJson({ files, valued, pair, summary }: ValuedFiles, { tables, proof }: OutputFiles): object {
+  const { count: payments, amount, total, converted, proven, computed } = valued
+  const [firstTable] = files.flatMap((file) => file.tables)
+  const { missing, others } = groupUnvaluedRows(valued)
+  return {
+    pair,
+    payments,
+    amount,
+    total,
+    converted,
+    proven,
+    computed,
+    rule: firstTable?.rule,
+    timeZone: firstTable?.timeZone,
+    columns: toColumnsJson(firstTable),
+    missing,
+    others,
+    groups: createGroupsJson(files),
+    notes: summary.source,
+    file: tables[0],
+    files: tables,
+    proof,
+  }
+}
+
+/** Returns the names of the columns that were read. `clock` is a separate column with the time of day. */
+function toColumnsJson(table: PaymentFile['tables'][number] | undefined): object {
+  const amounts = table?.amounts.filter(isMainAmount) ?? []
+  return {
+    time: table?.time?.name,
+    clock: table?.clock?.name,
+    amount: amounts.map(({ column }) => column.name).join(', '),
+    asset: amounts.find(({ asset }) => asset !== undefined)?.asset?.name,
+  }
+}
+
+/** Groups the unvalued rows by reason. `missing` lists payments that got no price, and `others` lists all remaining rows. */
+function groupUnvaluedRows(valued: ValuedFiles['valued']): { readonly missing: object[]; readonly others: object[] } {
+  const missing: object[] = []
+  const others: object[] = []
+  for (const group of groupByReason(valued.others)) {
+    const [{ table, kind, reason }] = group
+    const tableName = table.name || undefined
+    const rowNumbers = group.map(({ row }) => row + 1)
+    if (kind === 'refused') missing.push({ table: tableName, reason, rows: rowNumbers })
+    else others.push({ table: tableName, kind, reason, rows: rowNumbers })
+  }
+  return { missing, others }
+}

@@ -1,0 +1,114 @@
+import { CodedError } from '../../../lib/errors.ts'
+import { memoize } from '../../../lib/memoize.ts'
+import { formatList } from '../../../lib/text.ts'
+
+// The format-independent model of the CSV files and Excel workbooks in which users keep their payments.
+
+/** A cell's content. Workbooks store no time zone, so a `Date` holds the local date and time in its UTC fields. */
+export type Cell = string | number | Date | Quantity | null
+
+/** A number in a workbook whose number format includes a unit, such as `$1,500.00`. */
+export class Quantity {
+  readonly number: number
+  readonly unit: string
+
+  constructor(number: number, unit: string) {
+    this.number = number
+    this.unit = unit
+  }
+
+  toString(): string {
+    return `${this.unit} ${this.number}`
+  }
+}
+
+export interface CellWithRow {
+  /** The index of the row in its table. */
+  readonly row: number
+  readonly cell: Cell
+}
+
+/**
+ * A cell that the program adds to a user's table, or undefined for an empty one. A `text` is written in such a way that a
+ * spreadsheet never evaluates it as a formula. A `decimal` looks like `-1234.5`, and a `time` like `2026-01-31 14:05:06`.
+ */
+export type AddedCell = { readonly text: string } | { readonly decimal: string } | { readonly time: string } | undefined
+
+/** The cells to append to the rows of a table, by row index. Every row gets the same number of cells. */
+export type AddedCells = ReadonlyMap<number, readonly AddedCell[]>
+
+/** A CSV file or one sheet of a workbook, exactly as it was saved. It may include titles, totals and empty rows. */
+export interface Table {
+  /** The name of the sheet, or undefined for a CSV file. */
+  readonly sheet: string | undefined
+  readonly rows: readonly (readonly Cell[])[]
+  /** Reports whether a workbook hides a cell or strikes it out. Users do that to remove a payment without deleting it. */
+  readonly findRemovalReason?: (row: number, column: number) => 'hidden' | 'struck out' | undefined
+  /** Whether the whole sheet is hidden. */
+  readonly isHidden?: boolean
+}
+
+/** An opened file. A CSV file has one table, and a workbook has one for each sheet. */
+export interface TableFile {
+  readonly tables: readonly Table[]
+  /**
+   * Returns the content of the file with columns appended to its tables.
+   *
+   * @param decimalMark - for the numbers that are added to a CSV file. The default depends on the file's separator.
+   */
+  write(added: ReadonlyMap<Table, AddedCells>, decimalMark?: '.' | ','): Promise<Uint8Array>
+}
+
+/** The user's files or options can't be used as they are. The message states the cause, and the option or change that fixes it. */
+export class TableError extends CodedError<'unusable-input' | 'open-questions'> {
+  override readonly name: string = 'TableError'
+
+  constructor(message: string, options?: ErrorOptions & { readonly code?: TableError['code'] }) {
+    super(options?.code ?? 'unusable-input', message, options)
+  }
+}
+
+/** Printable ASCII words with single spaces between them. Such a text needs no cleaning. */
+const PLAIN_ASCII = /^(?:[!-~]+(?: [!-~]+)*)?$/
+
+/** Removes invisible characters and extra whitespace, and converts full-width digits and letters to ordinary ones. */
+export function cleanText(text: string): string {
+  if (PLAIN_ASCII.test(text)) return text
+  return text
+    .normalize('NFKC')
+    .replace(/\p{Cf}/gu, '')
+    .replace(/\s+/g, ' ')
+    .trim()
+}
+
+/** Returns a cell's content as a string, which is empty for an empty cell. */
+export function formatCell(cell: Cell | undefined): string {
+  return cell instanceof Date ? formatDateCell(cell) : String(cell ?? '')
+}
+
+/** Returns `2026-01-31 14:05:06`, or only the date at midnight. It is memoized because each cell is formatted many times. */
+const formatDateCell = memoize((date: Date): string => {
+  // Despite its type, `toJSON` returns null for an invalid date.
+  const isoTime = date.toJSON() ?? 'no date'
+  return isoTime.slice(0, 19).replace('T00:00:00', '').replace('T', ' ')
+})
+
+export function isFilled(cell: Cell | undefined): boolean {
+  return (cell ?? '') !== ''
+}
+
+export function hasContent({ rows }: Table): boolean {
+  return rows.some((row) => row.some(isFilled))
+}
+
+/** Quotes a cell for a message, for example `"1,234" in row 2`. */
+export function describeCell({ row, cell }: CellWithRow): string {
+  return `"${formatCell(cell).slice(0, 40)}" in row ${row + 1}`
+}
+
+/** Formats row indexes as a spreadsheet numbers them, for example `rows 2, 3 and 7`. A long list is abbreviated. */
+export function formatRowNumbers(rowIndexes: readonly number[]): string {
+  const numbers = rowIndexes.map((index) => String(index + 1))
+  const noun = numbers.length === 1 ? 'row' : 'rows'
+  return `${noun} ${formatList(numbers, 5)}`
+}

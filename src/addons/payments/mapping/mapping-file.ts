@@ -1,0 +1,140 @@
+import * as v from 'valibot'
+import { tryParseJson } from '../../../lib/text.ts'
+import { parsePaymentTimeZone } from '../cells/time-zones.ts'
+import { normalizeText } from '../cells/vocabulary.ts'
+import { findColumns, formatRowCells, readColumns } from '../files/columns.ts'
+import { MAX_TITLE_ROWS } from '../files/limits.ts'
+import { type Table, TableError } from '../files/table.ts'
+import { type Mapping, MappingSchema, type TypeMapping, jsonArray } from './mapping.ts'
+import { isMainAmount } from './read-rows.ts'
+import { normalizeType } from './read-types.ts'
+
+/**
+ * The file that `--save-mapping` writes and `--mapping` reads. It contains one mapping per table, which specifies what the table's
+ * columns and types mean, so that users can reuse their answers for next month's tables.
+ */
+export type MappingFile = Readonly<v.InferOutput<typeof FileSchema>>
+const FileSchema = v.strictObject({
+  version: v.literal(1),
+  tables: jsonArray(MappingSchema),
+  /** The names of the sheets that are not read. */
+  skipSheets: v.optional(jsonArray(v.string())),
+})
+
+export function formatMappingFile(file: MappingFile): string {
+  return `${JSON.stringify(file, undefined, 2)}\n`
+}
+
+/** @throws {TableError} if the text is not a valid mapping file */
+export function parseMappingFile(fileName: string, text: string): MappingFile {
+  const json = tryParseJson(text.trim())
+  if (json === undefined) throw new TableError(`${fileName} is not a valid mapping file: it is not JSON`)
+  const result = v.safeParse(FileSchema, json, { abortEarly: true, message: describeIssue })
+  if (!result.success) {
+    const [issue] = result.issues
+    const path = v.getDotPath(issue)?.replace(/\.(?<index>\d+)/g, '[$<index>]') ?? 'it'
+    throw new TableError(`${fileName} is not a valid mapping file: ${path} ${issue.message}`)
+  }
+
+  const tables = result.output.tables.map((mapping, index) => {
+    const { amounts, types, timeZone } = mapping
+    if (!amounts.some(isMainAmount)) {
+      throw new TableError(`${fileName}: tables[${index}].amounts needs a column to value`)
+    }
+    if (types.some(({ column, read }) => column === undefined && read !== 'title')) {
+      throw new TableError(`${fileName}: every entry of tables[${index}].types needs a "column"`)
+    }
+    return { ...mapping, types: types.map(normalizeTypeValues), timeZone: timeZone && parsePaymentTimeZone(timeZone) }
+  })
+  return { ...result.output, tables }
+}
+
+function describeIssue({ expected, received }: v.BaseIssue<unknown>): string {
+  if (expected === 'never') return 'is an unknown field'
+  return received === 'undefined' ? 'is missing' : `is ${received}, but should be ${expected}`
+}
+
+/** Users write a type's values as their table spells them, but they are looked up in normalized form. */
+function normalizeTypeValues(type: TypeMapping): TypeMapping {
+  const entries = Object.entries(type.values).map(([value, treatment]) => [normalizeType(value), treatment] as const)
+  return { ...type, values: Object.fromEntries(entries) }
+}
+
+interface SavedMappingMatch {
+  readonly mapping: Mapping
+  /** The number of the header row in the table, starting at 1. It can differ from the number that was saved. */
+  readonly headerRow: number
+}
+
+/**
+ * Finds the saved mapping whose header matches a table.
+ *
+ * @throws {TableError} if several mappings fit equally well and contradict each other
+ */
+export function findSavedMapping(file: MappingFile, table: Table, fileName: string): SavedMappingMatch | undefined {
+  const matches: (SavedMappingMatch & { readonly score: number })[] = []
+  for (const mapping of file.tables) {
+    const headerRow = findHeaderRowNumber(mapping, table)
+    if (headerRow !== undefined) matches.push({ mapping, headerRow, score: scoreOrigin(mapping, table, fileName) })
+  }
+
+  const bestScore = Math.max(...matches.map(({ score }) => score))
+  const [best, ...equallyGood] = matches.filter(({ score }) => score === bestScore)
+  if (best !== undefined && equallyGood.some(({ mapping }) => areContradictory(best.mapping, mapping))) {
+    throw new TableError('several saved mappings fit this table. Set "file" or "sheet" in the one to use')
+  }
+  return best
+}
+
+/**
+ * Scores how well the sheet and file for which a mapping was saved match this table. The weights are powers of two, so that each
+ * criterion outweighs all the later ones together.
+ */
+function scoreOrigin(mapping: Mapping, table: Table, fileName: string): number {
+  let score = 0
+  if (table.sheet !== undefined && mapping.sheet === table.sheet) score += 4
+  if (mapping.file === fileName) score += 2
+  // Next month's file usually differs only in the digits of its name.
+  if (removeDigits(mapping.file) === removeDigits(fileName)) score += 1
+  return score
+}
+
+function removeDigits(name = ''): string {
+  return name.replace(/\d/g, '')
+}
+
+/** Returns the number of a table's header row, or undefined if the mapping doesn't fit the table. */
+function findHeaderRowNumber({ header, headerRow, time, amounts }: Mapping, table: Table): number | undefined {
+  // A mapping without a saved header fits any table that has its columns.
+  if (header === undefined) {
+    const columns = readColumns(table, headerRow - 1)
+    const requiredNames = [time, ...amounts.map(({ column }) => column)]
+    const hasAllColumns = requiredNames.every((name) => findColumns(columns, name).length > 0)
+    return hasAllColumns ? headerRow : undefined
+  }
+
+  const key = getHeaderKey(header)
+  const candidates = table.rows.slice(0, headerRow + MAX_TITLE_ROWS)
+  const index = candidates.findIndex((cells) => getHeaderKey(formatRowCells(cells)) === key)
+  return index === -1 ? undefined : index + 1
+}
+
+/** Anything after an `@` is ignored, because Etherscan puts the current price in a header: `CurrentValue @ $3021/Eth`. */
+function getHeaderKey(names: readonly string[]): string {
+  return names.map((name) => normalizeText(name).replace(/@.*/, '')).join('\n')
+}
+
+/** Whether two mappings would read the same table differently. */
+function areContradictory(a: Mapping, b: Mapping): boolean {
+  if (getSettingsKey(a) !== getSettingsKey(b)) return true
+  return a.types.some(({ column, values }) => {
+    const otherValues = b.types.find((type) => type.column === column)?.values ?? {}
+    return Object.entries(values).some(
+      ([value, treatment]) => Object.hasOwn(otherValues, value) && otherValues[value] !== treatment,
+    )
+  })
+}
+
+function getSettingsKey({ time, timeZone, rule, amounts }: Mapping): string {
+  return JSON.stringify([time, timeZone, rule, amounts])
+}

@@ -1,0 +1,330 @@
+/**
+ * The entry point of the payments page, the browser version of `gossip-price value`. The user chooses files, answers any
+ * questions about them, reviews the mapping (how each row is interpreted), and confirms. The files never leave the browser.
+ */
+
+import type { PinOptions, PriceOptions, SignerOptions } from '../../../client/client.d.ts'
+import { toSentence } from '../../../lib/text.ts'
+import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone } from '../cells/time-zones.ts'
+import { type NamedBytes, requireFileSizeLimit } from '../files/table-file.ts'
+import type { PaymentTable } from '../mapping/apply-mapping.ts'
+import { type MappingFile, formatMappingFile, parseMappingFile } from '../mapping/mapping-file.ts'
+import type { Mapping } from '../mapping/mapping.ts'
+import { QuestionError } from '../mapping/questions.ts'
+import { createMappingFile } from '../read-files.ts'
+import { type OpenedPayments, type ValueRequest, openPayments, valueFiles } from '../value-files.ts'
+import { createMomentsPage } from '../../receipts/write-file.ts'
+import { fetchJson } from '../../../api/web/dashboard/state/api-client.ts'
+import { type Content, el, getElement, toNodes } from '../../../api/web/dashboard/ui/dom.ts'
+import { initDropZone } from '../../../api/web/site/drop-zone.ts'
+import { type HeaderNetwork, initThemeButton, showNetworkInHeader } from '../../../api/web/site/header.ts'
+import { clearQuestions, readQuestionAnswers, replaceFlagsWithLabels, showQuestions } from './questions-view.ts'
+import { createReview } from './review-view.ts'
+
+/** The fields of `/v1/network` that the page needs. */
+interface NetworkResponse extends HeaderNetwork {
+  readonly constants: { readonly pairs: readonly string[] } | null
+  readonly client: SignerOptions | PinOptions | null
+}
+
+const form = getElement('form', HTMLFormElement)
+const continueButton = getElement('continue', HTMLButtonElement)
+const review = getElement('review')
+const confirmButton = getElement('confirm', HTMLButtonElement)
+const result = getElement('result')
+const mappingInput = getElement('mapping-file', HTMLInputElement)
+/** The fields under "Other settings". The id of each field is the name of the corresponding command-line option. */
+const settings = Array.from(
+  form.querySelectorAll<HTMLInputElement | HTMLSelectElement>('.fields :is(input:not([type=file]), select)'),
+)
+/** These settings don't depend on a file's layout, so they are kept when the user chooses other files. */
+const FILE_INDEPENDENT_SETTINGS = new Set(['pair', 'currency'])
+const networkResponse = fetchJson<NetworkResponse>('/v1/network')
+
+let chosenFiles: readonly File[] = []
+let loadedMapping: MappingFile | undefined
+/** The undo stack for changes that the user makes in the review. The last mapping is in effect. */
+let mappingHistory: readonly MappingFile[] = []
+/** The payments that the review shows. Undefined while there is no review that can be confirmed. */
+let reviewedPayments: OpenedPayments | undefined
+/** Identifies the user's latest action, so that the outcome of an earlier action is never shown after it. */
+let latestActionId = 0
+
+/** A function that displays the outcome of a step. */
+type ShowOutcome = () => void
+
+function showResult(state: 'good' | 'bad' | 'working', ...paragraphs: readonly Content[]): void {
+  result.dataset['state'] = state
+  result.replaceChildren(...paragraphs.map((content) => el('p', {}, content)))
+}
+
+/** Runs an asynchronous step, and shows its outcome or its error unless the user has started another step in the meantime. */
+async function runStep(step: () => Promise<ShowOutcome>): Promise<void> {
+  const actionId = ++latestActionId
+  confirmButton.disabled = true
+
+  let showOutcome: ShowOutcome
+  try {
+    showOutcome = await step()
+  } catch (error) {
+    showOutcome = () => showError(error)
+  }
+
+  if (actionId !== latestActionId) return
+  confirmButton.disabled = false
+  showOutcome()
+}
+
+function showError(error: unknown): void {
+  if (error instanceof QuestionError) {
+    result.replaceChildren()
+    hideReview()
+    showQuestions(error.questions)
+  } else {
+    showResult('bad', replaceFlagsWithLabels((error as Error).message))
+  }
+}
+
+function hideReview(): void {
+  reviewedPayments = undefined
+  review.hidden = true
+  continueButton.hidden = chosenFiles.length === 0
+}
+
+async function readFile(file: File): Promise<NamedBytes> {
+  requireFileSizeLimit(file.name, file.size)
+  return { name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) }
+}
+
+/** Returns the settings that the user has filled in, by option name. */
+function readSettings(): Record<string, string> {
+  const values: Record<string, string> = {}
+  for (const { id, value } of settings) {
+    if (value.trim() !== '') values[id] = value.trim()
+  }
+  return values
+}
+
+/** Collects the user's answers, settings and mapping, along with the network's trusted signers. */
+async function createRequest(): Promise<ValueRequest> {
+  const answers = { ...readQuestionAnswers(), ...readSettings() }
+  const timezone = answers.timezone && parsePaymentTimeZone(answers.timezone)
+  if (answers.timezone !== undefined && timezone === undefined) {
+    throw new Error(`Cannot use the time zone "${answers.timezone}". It should be ${PAYMENT_TIME_ZONE_DESCRIPTION}.`)
+  }
+
+  const { client: trust, constants } = await networkResponse
+  if (trust === null) throw new Error("This node doesn't report who signs its prices.")
+  const ratesFile = getElement('rates', HTMLInputElement).files?.[0]
+  const rates = ratesFile && (await readFile(ratesFile))
+  return {
+    answers: { ...answers, timezone },
+    mappingFile: mappingHistory.at(-1) ?? loadedMapping,
+    rates,
+    pairs: constants?.pairs ?? [],
+    client: { ...trust, nodes: [new URL('.', location.href).href] } as PriceOptions,
+    nowMs: Date.now(),
+  }
+}
+
+/** Reads the chosen files with the current answers and mapping, and shows the review. */
+async function readPayments(): Promise<void> {
+  if (chosenFiles.length === 0) return
+  const focusedKey = document.activeElement?.getAttribute('data-key')
+  // The old review stays visible to keep the page from jumping, but it can't be confirmed anymore.
+  reviewedPayments = undefined
+  result.replaceChildren()
+
+  await runStep(async () => {
+    try {
+      const files = await Promise.all(chosenFiles.map(readFile))
+      const payments = await openPayments(files, await createRequest())
+      requireNoGuesses(payments)
+      return () => showReview(payments, focusedKey)
+    } catch (error) {
+      hideReview()
+      throw error
+    }
+  })
+}
+
+/** @throws {QuestionError} about each direction that the command would assume. The page has no scripts that depend on those defaults. */
+function requireNoGuesses({ files }: OpenedPayments): void {
+  const tables = files.flatMap((file) => file.tables)
+  const questions = tables.flatMap(({ name, guesses }) =>
+    guesses.map((guess) => (name === '' ? guess : { ...guess, text: `${name}: ${guess.text}` })),
+  )
+  if (questions.length > 0) throw new QuestionError(questions)
+}
+
+/** `focusedKey` identifies the dropdown that had the focus in the previous review, and that should get it back. */
+function showReview(payments: OpenedPayments, focusedKey: string | null | undefined): void {
+  const wasHidden = review.hidden
+  reviewedPayments = payments
+  getElement('review-tables').replaceChildren(...toNodes(createReview(payments.files, changeMapping)))
+  // Undo is possible only if the history has an earlier mapping besides the current one.
+  getElement('undo').hidden = mappingHistory.length < 2
+  review.hidden = false
+  continueButton.hidden = true
+  confirmButton.classList.add('primary')
+
+  if (wasHidden) {
+    getElement('review-title').focus()
+  } else {
+    const dropdowns = Array.from(review.querySelectorAll('select'))
+    dropdowns.find((dropdown) => dropdown.dataset['key'] === focusedKey)?.focus()
+  }
+}
+
+/** Applies a change from the review, and reads the files again with the new mapping. */
+function changeMapping(changedTable: PaymentTable, mapping: Mapping): void {
+  if (reviewedPayments === undefined) return
+  const changedFiles = reviewedPayments.files.map((file) => ({
+    ...file,
+    tables: file.tables.map((table) => (table === changedTable ? { ...table, mapping } : table)),
+  }))
+  // Undo must restore the mapping that the review showed. The last history entry is outdated if the user has since answered
+  // questions or changed settings, so it is replaced with that mapping.
+  const olderMappings = mappingHistory.slice(0, -1)
+  const mappingBeforeChange = createMappingFile(reviewedPayments.files)
+  const mappingAfterChange = createMappingFile(changedFiles)
+  mappingHistory = [...olderMappings, mappingBeforeChange, mappingAfterChange]
+
+  // The answers are now part of the mapping. If they stayed in the form, they would override the change.
+  clearQuestions()
+  getElement('types', HTMLInputElement).value = ''
+  void readPayments()
+}
+
+function createDownloadLink(name: string, content: BlobPart, type: string): HTMLAnchorElement {
+  return el('a', { class: 'button', href: URL.createObjectURL(new Blob([content], { type })), download: name }, name)
+}
+
+/** Inserts a suffix before a file name's extension, and optionally replaces the extension. */
+function addSuffix(name: string, suffix: string, newExtension?: string): string {
+  const { stem = name, extension = '' } = /^(?<stem>.*)(?<extension>\.[^.]*)$/.exec(name)?.groups ?? {}
+  return `${stem}${suffix}${newExtension ?? extension}`
+}
+
+/** Values the payments exactly as the review shows them, and creates the files to download. */
+async function valueReviewedPayments(payments: OpenedPayments): Promise<ShowOutcome> {
+  showResult('working', 'Fetching prices…')
+  const request = await createRequest()
+  const { valued, summary, contents } = await valueFiles(payments, request)
+
+  const links = payments.files.map(({ name }, index) =>
+    createDownloadLink(addSuffix(name, '-valued'), contents[index] as BlobPart, chosenFiles[index]?.type ?? ''),
+  )
+  if (valued.proof !== undefined) {
+    const versions = await fetchJson<readonly unknown[]>('/v1/network/versions').catch(() => [])
+    // In a proof of payments, a "moment" is the time or day for which a payment needs a price.
+    const proofPage = createMomentsPage(valued.proof, { nowMs: request.nowMs, versions })
+    links.push(createDownloadLink(addSuffix(payments.files[0]?.name ?? '', '-proof', '.html'), proofPage, 'text/html'))
+  }
+
+  const unpricedRowMessages = summary.refused.map(createUnpricedRowMessage)
+  return () => {
+    const details = [summary.proof, summary.counts, ...valued.notes].map(toSentence).join(' ')
+    const total = el('strong', {}, summary.value)
+    const downloads = el('span', { class: 'actions' }, links)
+    if (unpricedRowMessages.length === 0) {
+      showResult('good', total, details, downloads)
+    } else {
+      const warning = 'This total leaves out the following rows, which have no price:'
+      showResult('bad', total, warning, ...unpricedRowMessages, details, downloads)
+    }
+    confirmButton.classList.remove('primary')
+    result.scrollIntoView({ block: 'nearest' })
+  }
+}
+
+/** Creates the message about rows that could not be valued. */
+function createUnpricedRowMessage(message: string): HTMLElement {
+  // Remove the advice about command-line options, because the review offers the same remedies.
+  const withoutAdvice = message.replace(/\. Use --.*/, '')
+  return el('span', { class: 'bad' }, toSentence(replaceFlagsWithLabels(withoutAdvice)))
+}
+
+/** Starts over with other files or another saved mapping. Earlier answers and changes are discarded, since they may not apply. */
+async function startOver(files: readonly File[]): Promise<void> {
+  const mappingFile = files.find(({ name }) => name.toLowerCase().endsWith('.json'))
+  const paymentFiles = files.filter((file) => file !== mappingFile)
+  if (paymentFiles.length > 0) setChosenFiles(paymentFiles)
+  mappingHistory = []
+  clearQuestions()
+  hideReview()
+
+  await runStep(async () => {
+    if (mappingFile !== undefined) {
+      requireFileSizeLimit(mappingFile.name, mappingFile.size)
+      setLoadedMapping(parseMappingFile(mappingFile.name, await mappingFile.text()), mappingFile.name)
+    }
+    return () => void readPayments()
+  })
+}
+
+function setChosenFiles(files: readonly File[]): void {
+  // Settings that the user entered before choosing any file are meant for these files, so they are kept.
+  const replacesEarlierFiles = chosenFiles.length > 0
+  if (replacesEarlierFiles) {
+    for (const setting of settings) {
+      if (!FILE_INDEPENDENT_SETTINGS.has(setting.id)) setting.value = ''
+    }
+  }
+  chosenFiles = files
+  getElement('chosen').textContent = files.map(({ name }) => name).join(', ')
+  getElement('choose').classList.remove('primary')
+}
+
+function setLoadedMapping(mapping: MappingFile | undefined, name = ''): void {
+  loadedMapping = mapping
+  getElement('mapping-name').textContent = name
+  getElement('mapping-loaded').hidden = mapping === undefined
+  result.replaceChildren()
+}
+
+form.addEventListener('submit', (event) => {
+  event.preventDefault()
+  void readPayments()
+})
+// Rebuild the review whenever a setting changes, so that it is never confirmed with settings that it doesn't reflect.
+form.addEventListener('change', ({ target }) => {
+  const isFileChoice = target === mappingInput || target === getElement('file')
+  if (!isFileChoice && !review.hidden) void readPayments()
+})
+confirmButton.addEventListener('click', () => {
+  const payments = reviewedPayments
+  if (payments !== undefined) void runStep(async () => valueReviewedPayments(payments))
+})
+getElement('undo').addEventListener('click', () => {
+  mappingHistory = mappingHistory.slice(0, -1)
+  void readPayments()
+})
+getElement('save-mapping').addEventListener('click', () => {
+  if (reviewedPayments === undefined) return
+  const content = formatMappingFile(createMappingFile(reviewedPayments.files, loadedMapping))
+  const name = addSuffix(reviewedPayments.files[0]?.name ?? '', '-mapping', '.json')
+  createDownloadLink(name, content, 'application/json').click()
+})
+getElement('load-mapping').addEventListener('click', () => mappingInput.click())
+mappingInput.addEventListener('change', () => {
+  const files = Array.from(mappingInput.files ?? [])
+  mappingInput.value = ''
+  if (files.length > 0) void startOver(files)
+})
+getElement('remove-mapping').addEventListener('click', () => {
+  setLoadedMapping(undefined)
+  void startOver([])
+})
+initThemeButton()
+initDropZone(getElement('drop'), (files) => void startOver(files))
+
+const timeZones = ['UTC', Intl.DateTimeFormat().resolvedOptions().timeZone, ...Intl.supportedValuesOf('timeZone')]
+getElement('zones').append(...timeZones.map((name) => el('option', { value: name })))
+try {
+  const { constants, ...headerNetwork } = await networkResponse
+  showNetworkInHeader(headerNetwork)
+  getElement('pair').append(...(constants?.pairs ?? []).map((pair) => el('option', {}, pair)))
+} catch (error) {
+  showResult('bad', `Cannot load the network's settings: ${(error as Error).message}`)
+}

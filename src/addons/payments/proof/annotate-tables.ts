@@ -1,0 +1,180 @@
+import { shortenId } from '../../../lib/text.ts'
+import type { MomentsProof } from '../../../protocol/proofs/verify-moments.ts'
+import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
+import { isDate } from '../cells/dates.ts'
+import { formatLocalDateTime } from '../cells/time-zones.ts'
+import { type Column, requireColumn } from '../files/columns.ts'
+import { type AddedCell, type AddedCells, type Cell, type Table, formatCell, isFilled } from '../files/table.ts'
+import type { PaymentTable } from '../mapping/apply-mapping.ts'
+import type { PaymentPrice } from '../valuation/day-prices.ts'
+import type { OfficialRates } from '../valuation/official-rates.ts'
+import { type UnvaluedRow, type ValuedPayment, getPriceRequestKey } from '../valuation/valued-payment.ts'
+import {
+  type Binding,
+  type BoundUnvaluedRows,
+  type BoundPayment,
+  type BoundTable,
+  CODE_HEADER,
+  MEAN_PRICE_ID,
+  PROVEN_COLUMN_COUNT,
+  type Sealer,
+} from './binding.ts'
+
+/** The header of the column that contains a price's id, or the reason why a row has no price. */
+const PRICE_ID_HEADER = 'Price id'
+
+interface Valuation {
+  /** The valued payments of all tables, in the order of the tables. */
+  readonly valued: readonly ValuedPayment[]
+  /** The rows that got no value. */
+  readonly others: readonly UnvaluedRow[]
+  readonly proof: MomentsProof
+  readonly sealer: Sealer
+  /** The currency of the prices. */
+  readonly currency: string
+  readonly rates: OfficialRates | undefined
+}
+
+/**
+ * Creates the cells that are appended to the user's tables, and the binding: a copy of the tables' relevant cells that is
+ * encrypted into the proof. `compareTables` later checks the tables against that copy. See `binding.ts`.
+ */
+export function annotateTables(
+  tables: readonly PaymentTable[],
+  { valued, others, proof, sealer, currency, rates }: Valuation,
+): { readonly added: ReadonlyMap<Table, AddedCells>; readonly binding: Binding } {
+  const headers = listAddedHeaders(currency, proof.timeZone, rates)
+  const priceIndexes = new Map(proof.moments.map((moment, index) => [getPriceRequestKey(moment), index]))
+  const added = new Map<Table, AddedCells>()
+  const boundTables: BoundTable[] = []
+  const unvaluedTables: BoundUnvaluedRows[] = []
+
+  for (const table of tables) {
+    const unvaluedRows = others.filter((row) => row.table === table)
+    const addedCells = createUnvaluedCells(table, unvaluedRows, headers)
+    const columns = listBoundColumns(table)
+    const boundRows: BoundPayment[] = []
+
+    // A payment's proof code contains the payment's index among the payments of all tables.
+    for (const [index, valuedPayment] of valued.entries()) {
+      if (valuedPayment.table !== table) continue
+      const { payment, priceRequest } = valuedPayment
+      const cells = createValuedCells(valuedPayment)
+      addedCells.set(payment.row, [{ text: sealer.createCode(index) }, ...cells])
+
+      // The index is -1 if the proof doesn't contain the price. Otherwise the verifier computes the first cells from the proven
+      // price, so they are not stored.
+      const priceIndex = priceIndexes.get(getPriceRequestKey(priceRequest)) ?? -1
+      const storedCells = priceIndex === -1 ? cells : cells.slice(PROVEN_COLUMN_COUNT)
+      const inputCells = formatBoundCells(table.table.rows[payment.row] ?? [], columns)
+      boundRows.push([priceIndex, payment.amount, inputCells, storedCells.map(formatAddedCell)])
+    }
+
+    added.set(table.table, addedCells)
+    const inputColumns = columns.map(({ name, index }) => ({ name, place: index }))
+    boundTables.push({ read: inputColumns, added: headers, rows: boundRows, hasLedger: true })
+    unvaluedTables.push(listUnvaluedRows(table, columns, unvaluedRows))
+  }
+  return { added, binding: { payments: boundTables, ledger: unvaluedTables } }
+}
+
+/** Returns the headers for the cells of {@link createValuedCells}. */
+function listAddedHeaders(currency: string, timeZone: string, rates: OfficialRates | undefined): readonly string[] {
+  const headers = [`Price (${currency})`, `Value (${currency})`, `Price time (${timeZone})`, PRICE_ID_HEADER]
+  if (rates === undefined) return headers
+  return [...headers, `Value (${rates.currency})`, `${currency} per ${rates.currency}`, 'Rate date', 'Rate source']
+}
+
+function createValuedCells({
+  table,
+  payment,
+  priceRequest,
+  price,
+  value,
+  converted,
+  rate,
+}: ValuedPayment): readonly AddedCell[] {
+  // A day's mean price has no time of day.
+  const isDayMean = priceRequest.rule === 'mean'
+  const time = isDayMean ? payment.day : formatLocalDateTime(getPriceTimeMs(price), table.timeZone)
+  const cells = [{ decimal: price.price }, { decimal: value }, { time }, { text: formatPriceId(price) }]
+  if (converted === undefined || rate === undefined) return cells
+  return [...cells, { decimal: converted }, { decimal: rate.rate }, { time: rate.day }, { text: rate.source }]
+}
+
+function getPriceTimeMs({ computed, verifiedPrice }: PaymentPrice): number {
+  if (computed !== undefined) return computed.startMs + UNISWAP.delayMs
+  return verifiedPrice?.time.getTime() ?? 0
+}
+
+function formatPriceId({ computed, verifiedPrice }: PaymentPrice): string {
+  if (computed !== undefined) return `${UNISWAP.computedLabel}: block ${computed.block}`
+  return verifiedPrice === undefined ? MEAN_PRICE_ID : shortenId(verifiedPrice.id)
+}
+
+function formatAddedCell(cell: AddedCell): string {
+  if (cell === undefined) return ''
+  if ('decimal' in cell) return cell.decimal
+  return 'time' in cell ? cell.time : cell.text
+}
+
+/** Returns the added cells for a table's header row and for its rows without a value, which only show why they have none. */
+function createUnvaluedCells(
+  { headerRow }: PaymentTable,
+  unvaluedRows: readonly UnvaluedRow[],
+  addedHeaders: readonly string[],
+): Map<number, readonly AddedCell[]> {
+  const headerCells = [CODE_HEADER, ...addedHeaders].map((text) => ({ text }))
+  const cellsByRow = new Map<number, readonly AddedCell[]>()
+  if (headerRow >= 0) cellsByRow.set(headerRow, headerCells)
+  for (const { row, reason } of unvaluedRows) {
+    const cells = headerCells.map(({ text }) => (text === PRICE_ID_HEADER ? { text: reason } : undefined))
+    cellsByRow.set(row, cells)
+  }
+  return cellsByRow
+}
+
+/** Returns every column that the mapping reads, starting with the time column. */
+function listBoundColumns({ time, clock, zone, amounts, mapping, columns }: PaymentTable): readonly Column[] {
+  const amountColumns = amounts.flatMap(({ column, asset }) => [column, asset])
+  const typeColumns = mapping.types.map(({ column }) =>
+    column === undefined ? undefined : requireColumn(columns, column),
+  )
+  const distinct = new Set([time, clock, zone, ...amountColumns, ...typeColumns])
+  return [...distinct].filter((column) => column !== undefined)
+}
+
+function formatBoundCells(cells: readonly Cell[], columns: readonly Column[]): readonly string[] {
+  return columns.map(({ index }) => formatCell(cells[index]))
+}
+
+/**
+ * Creates a table's entry in the proof's `ledger` field, which lists only the rows that have an amount but got no value. The
+ * selection of rows must match that of `compareSheet` in `compare-tables.ts`.
+ */
+function listUnvaluedRows(
+  table: PaymentTable,
+  columns: readonly Column[],
+  unvaluedRows: readonly UnvaluedRow[],
+): BoundUnvaluedRows {
+  const { mapping, amounts, time, headerRow } = table
+  const reasonsByRow = new Map(unvaluedRows.map(({ row, reason }) => [row, reason]))
+  const valuedRows = new Set(table.payments.map(({ row }) => row).filter((row) => !reasonsByRow.has(row)))
+
+  const rows: BoundUnvaluedRows['rows'][number][] = []
+  for (const [row, cells] of table.table.rows.entries()) {
+    const isData = row > headerRow || isDate(cells[time.index])
+    if (!isData || valuedRows.has(row)) continue
+    const hasAmount = amounts.some(({ column }) => isFilled(cells[column.index]))
+    if (hasAmount) rows.push([formatBoundCells(cells, columns), reasonsByRow.get(row) ?? 'no amount'])
+  }
+
+  // An override's `content` is a copy of its whole row. It is left out of the proof, because it can include people's names, which
+  // the user may want to remove from the table before sharing it.
+  const overrides = mapping.rows.map((override) => ({ ...override, content: undefined }))
+  return {
+    mapping: { ...mapping, rows: overrides },
+    amountColumns: amounts.map(({ column }) => columns.indexOf(column)),
+    rows,
+  }
+}

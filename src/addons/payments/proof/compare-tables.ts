@@ -1,0 +1,362 @@
+import { getOrInsert } from '../../../lib/memoize.ts'
+import { formatCount, formatList } from '../../../lib/text.ts'
+import { type Price, parsePrice } from '../../../protocol/price.ts'
+import type { PriceList } from '../../../protocol/proofs/price-list.ts'
+import { isDate } from '../cells/dates.ts'
+import { computeValue, formatGrouped, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
+import { type NamedBytes, openTableFile } from '../files/table-file.ts'
+import { type Cell, type Table, TableError, formatCell, isFilled } from '../files/table.ts'
+import type { Mapping } from '../mapping/mapping.ts'
+import {
+  type BoundTable,
+  type BoundUnvaluedRows,
+  CODE_HEADER,
+  MEAN_PRICE_ID,
+  parseProofCode,
+  unseal,
+} from './binding.ts'
+import { isSameCell } from './same-cell.ts'
+import { matchUnvaluedRows } from './unvalued-rows.ts'
+
+/** The result for one row. The field names and states of this type and the next appear in the JSON output of `verify`. */
+export interface ComparedRow {
+  readonly state: 'right' | 'changed' | 'missing' | 'added'
+  /** Identifies the row by its file and row number. For a missing row, it is the row's time instead. */
+  readonly place: string
+  /** Describes the payment, or what is wrong with the row. */
+  readonly text: string
+}
+
+export interface ComparedTables {
+  /** Every payment, and every other row that differs from the proof. It is empty if the tables belong to another proof. */
+  readonly rows: readonly ComparedRow[]
+  /** Whether the tables match the proof completely. */
+  readonly isRight: boolean
+  /** A summary for display. */
+  readonly sentence: string
+  /** The mappings with which the tables were read. Proofs from before release 1.0 have none. */
+  readonly mappings?: readonly Mapping[] | undefined
+}
+
+/** A payment as the proof describes it. */
+interface ProvenPayment {
+  readonly table: BoundTable
+  /** The cells that were read from the original table, followed by the cells that were added to it. */
+  readonly expectedCells: readonly string[]
+  /** The payment's time, as it was written in the original table. */
+  readonly time: string
+  readonly value: string | undefined
+  readonly isProven: boolean
+  readonly description: string
+}
+
+/** A sheet that `gossip-price value` has written, which is recognized by its column of proof codes. */
+interface ValuedSheet {
+  readonly fileName: string
+  /** Identifies the sheet in messages. */
+  readonly name: string
+  readonly rows: Table['rows']
+  readonly codeColumn: number
+  /** The index of the header row, or -1 if there is none. */
+  readonly headerRow: number
+}
+
+/** A row of the user's table that has an amount but no value. */
+interface UnvaluedRow {
+  /** Identifies the row in messages, by its file and row number. */
+  readonly place: string
+  readonly cells: readonly Cell[]
+  /** Whether it may be a total that someone added below the payments. */
+  readonly isTotal: boolean
+}
+
+/** The decrypted content of a proof, and what has been found in the sheets so far. */
+interface Comparison {
+  readonly key: string
+  readonly tables: readonly BoundTable[]
+  /** The rows without a value that the proof lists for each table. It is undefined if the proof has no such list. */
+  readonly unvaluedLists: readonly BoundUnvaluedRows[] | undefined
+  readonly payments: readonly ProvenPayment[]
+  /** The payments that have not been found in any sheet yet. */
+  readonly missing: Set<ProvenPayment>
+  /**
+   * The rows that have an amount but no value. They are grouped by their set of columns ({@link getLayoutKey}) rather than by
+   * table, because users may merge or split tables with the same columns.
+   */
+  readonly unvaluedRowsByLayout: Map<string, UnvaluedRow[]>
+}
+
+/**
+ * Checks that the output tables of `gossip-price value` still match their proof, and reports every row that was changed, removed
+ * or added. This works even after a spreadsheet has sorted the tables or saved them in another format. `binding.ts` explains how
+ * the proof codes in a table link it to its proof.
+ *
+ * @param proof - the proof's prices, which must already be verified
+ * @throws {TableError} if a file is not a table, or if the proof is too old to be bound to one
+ */
+export async function compareTables(files: readonly NamedBytes[], proof: PriceList): Promise<ComparedTables> {
+  if (proof.payments === undefined) {
+    throw new TableError('this proof is too old to be compared with its table. Ask for a new one')
+  }
+
+  const sheets = (await Promise.all(files.map(findValuedSheets))).flat()
+  const unvaluedFile = files.find(({ name }) => !sheets.some(({ fileName }) => fileName === name))
+  if (unvaluedFile !== undefined) {
+    return createUnrelatedResult(
+      `${unvaluedFile.name} has no column "${CODE_HEADER}". Choose the table whose name ends in -valued.`,
+    )
+  }
+
+  const key = listKeys(sheets).find((candidate) => unseal('payments', proof.payments, candidate) !== undefined)
+  if (key === undefined) {
+    return createUnrelatedResult('The table belongs to another proof. Choose the proof that was made with it.')
+  }
+
+  const tables = unseal('payments', proof.payments, key) ?? []
+  const unvaluedLists = unseal('ledger', proof.ledger, key)
+  const payments = tables.flatMap((table) => listProvenPayments(table, proof))
+  const comparison = {
+    key,
+    tables,
+    unvaluedLists,
+    payments,
+    missing: new Set(payments),
+    unvaluedRowsByLayout: new Map(),
+  }
+
+  const valuedResults = sheets.flatMap((sheet) => compareSheet(sheet, comparison))
+  for (const { time, description } of comparison.missing) {
+    valuedResults.push({ state: 'missing', place: time, text: description })
+  }
+  const rows = [...valuedResults, ...compareUnvaluedRows(comparison)]
+  return {
+    rows,
+    isRight: rows.every(({ state }) => state === 'right'),
+    sentence: summarizeComparison(rows, comparison, proof),
+    mappings: unvaluedLists?.map(({ mapping }) => mapping),
+  }
+}
+
+function createUnrelatedResult(message: string): ComparedTables {
+  return { rows: [], isRight: false, sentence: message }
+}
+
+async function findValuedSheets(file: NamedBytes): Promise<readonly ValuedSheet[]> {
+  const { tables } = await openTableFile(file, { isValued: true })
+  const sheets: ValuedSheet[] = []
+  for (const { sheet, rows } of tables) {
+    const codeColumn = rows.find((cells) => cells.some(isCodeOrItsHeader))?.findIndex(isCodeOrItsHeader)
+    if (codeColumn === undefined) continue
+
+    const headerRow = rows.findIndex((cells) => cells[codeColumn] === CODE_HEADER)
+    const name = sheet === undefined ? file.name : `${file.name}, ${sheet}`
+    sheets.push({ fileName: file.name, name, rows, codeColumn, headerRow })
+  }
+  return sheets
+}
+
+function isCodeOrItsHeader(cell: Cell): boolean {
+  return cell === CODE_HEADER || parseProofCode(cell) !== undefined
+}
+
+/** Returns the distinct encryption keys in the sheets' proof codes. There are several if a user has merged the output of several runs. */
+function listKeys(sheets: readonly ValuedSheet[]): readonly string[] {
+  const keys = new Set<string>()
+  for (const { rows, codeColumn } of sheets) {
+    for (const cells of rows) {
+      const code = parseProofCode(cells[codeColumn])
+      if (code !== undefined) keys.add(code.key)
+    }
+  }
+  return [...keys]
+}
+
+/** Reconstructs a table's valued rows. If a payment's price is proven, its value is recomputed from that price. */
+function listProvenPayments(table: BoundTable, { pair, prices }: PriceList): readonly ProvenPayment[] {
+  const [base = '', currency = ''] = pair.split('-')
+  const places = getDecimalPlaces(currency)
+
+  return table.rows.map(([priceIndex, amount, inputCells, storedCells]) => {
+    const [writtenTime = ''] = inputCells
+    const listedPrice = prices[priceIndex]
+    const [time = writtenTime, price, ...priceTimeAndId] = listedPrice?.texts ?? []
+    const isProven = price !== undefined
+
+    let addedCells = storedCells
+    if (isProven) {
+      const provenValue = computeValue(amount, parsePrice(price) as Price, places)
+      const priceOrigin = listedPrice?.rule === 'mean' ? [time, MEAN_PRICE_ID] : priceTimeAndId
+      addedCells = [price, provenValue, ...priceOrigin, ...storedCells]
+    }
+
+    const [, value] = addedCells
+    let description = `${amount} ${base} at ${time}, worth ${formatGrouped(value ?? '')} ${currency}`
+    if (!isProven) description += ', whose price is not proven'
+    return { table, expectedCells: [...inputCells, ...addedCells], time: writtenTime, value, isProven, description }
+  })
+}
+
+function getLayoutKey({ read }: BoundTable): string {
+  return JSON.stringify(read)
+}
+
+/** Compares a sheet's valued rows with the proof. It updates `missing`, and collects the other rows in `unvaluedRowsByLayout`. */
+function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly ComparedRow[] {
+  const { key, tables, unvaluedLists, payments, missing, unvaluedRowsByLayout } = comparison
+  const { rows, codeColumn, headerRow } = sheet
+  const header = rows[headerRow]?.map(formatCell) ?? []
+  const paymentsByRow = rows.map((cells) => {
+    const code = parseProofCode(cells[codeColumn])
+    return code?.key === key ? payments[code.index] : undefined
+  })
+  const table = paymentsByRow.find((payment) => payment !== undefined)?.table ?? findTableByHeader(header, tables)
+  if (table === undefined) return []
+
+  const columns = locateColumns(table, header, codeColumn)
+  const inputColumnCount = table.read.length
+  const amountPositions = unvaluedLists?.[tables.indexOf(table)]?.amountColumns ?? []
+  // Users often add a row with the totals, which is not reported as long as it is correct.
+  const totalValue = sumDecimals(paymentsByRow.flatMap((payment) => payment?.value ?? []))
+  const totalAmount = sumDecimals(table.rows.map(([, amount]) => amount))
+
+  const results: ComparedRow[] = []
+  for (const [index, rowCells] of rows.entries()) {
+    const payment = paymentsByRow[index]
+    const place = `${sheet.name}, row ${index + 1}`
+    const cells = columns.map((column) => rowCells[column.place] ?? null)
+    if (payment !== undefined && missing.has(payment)) {
+      missing.delete(payment)
+      const differences = describeDifferences(cells, payment.expectedCells, columns)
+      if (differences === '') results.push({ state: 'right', place, text: payment.description })
+      else results.push({ state: 'changed', place, text: differences })
+      continue
+    }
+
+    // The row is not one of the proof's payments, or it repeats one. The added columns are price, value, price time and price id,
+    // and in a row without a value, the price id column contains the reason instead.
+    const [time] = cells
+    const [, value, , reason] = cells.slice(inputColumnCount)
+    const isDated = /\d/.test(formatCell(time))
+    const isTotalValue = !isDated && isSameCell(value, totalValue)
+    const claimsValue = isFilled(value) && !isTotalValue
+    const amounts = amountPositions.map((position) => cells[position]).filter(isFilled)
+    const isData = index > headerRow || isDate(time)
+    if (isData && amounts.length > 0 && !claimsValue) {
+      const isTotal = !isDated && (isTotalValue || amounts.every((amount) => isSameCell(amount, totalAmount)))
+      const unvaluedRows = getOrInsert(unvaluedRowsByLayout, getLayoutKey(table), () => [])
+      unvaluedRows.push({ place, cells: cells.slice(0, inputColumnCount), isTotal })
+      continue
+    }
+
+    // A row below the header is reported as added if it shows a value, or if it has a date but neither a value nor a reason.
+    const isInBody = headerRow === -1 ? isDated : index > headerRow
+    const isUnexplained = isDated && !isFilled(value) && !isFilled(reason)
+    if (isInBody && (claimsValue || isUnexplained)) {
+      results.push({ state: 'added', place, text: describeAddedRow(payment, value) })
+    }
+  }
+  return results
+}
+
+/** A table without any payment has no proof codes, so it has to be recognized by its columns. */
+function findTableByHeader(header: readonly string[], tables: readonly BoundTable[]): BoundTable | undefined {
+  const matching = tables.filter(({ read }) => read.every(({ name, place }) => header[place] === name))
+  return matching.find(({ rows }) => rows.length === 0) ?? matching[0] ?? tables[0]
+}
+
+/** Returns the current position (`place`) of each input and added column. The user may have moved or inserted columns. */
+function locateColumns(table: BoundTable, header: readonly string[], codeColumn: number): BoundTable['read'] {
+  function locate(name: string, originalIndex: number, searchFrom: number): BoundTable['read'][number] {
+    const foundIndex = header.indexOf(name, searchFrom)
+    const hasMoved = header[originalIndex] !== name && foundIndex !== -1
+    return { name, place: hasMoved ? foundIndex : originalIndex }
+  }
+
+  const inputColumns = table.read.map(({ name, place }) => locate(name, place, 0))
+  const addedColumns = table.added.map((name, index) => locate(name, codeColumn + 1 + index, codeColumn))
+  return [...inputColumns, ...addedColumns]
+}
+
+/** @param copiedPayment - the payment that the row duplicates, if an earlier row has the same proof code */
+function describeAddedRow(copiedPayment: ProvenPayment | undefined, value: Cell | undefined): string {
+  if (copiedPayment !== undefined) return `a copy of ${copiedPayment.description}`
+  return `it is not in the proof, and has ${formatCell(value) || 'no value'}`
+}
+
+/** Returns an empty string if all cells are as expected. */
+function describeDifferences(
+  cells: readonly Cell[],
+  expectedCells: readonly string[],
+  columns: BoundTable['read'],
+): string {
+  const differences: string[] = []
+  for (const [index, expected] of expectedCells.entries()) {
+    if (isSameCell(cells[index], expected)) continue
+    const actualText = formatCell(cells[index]) || 'empty'
+    const isDecimal = /^-?\d+\.\d+$/.test(expected)
+    const expectedText = isDecimal ? formatGrouped(expected) : expected || 'empty'
+    differences.push(`"${columns[index]?.name}" is ${actualText}, but should be ${expectedText}`)
+  }
+  return differences.join('; ')
+}
+
+/** Compares the rows that have an amount but no value with the list of such rows in the proof's `ledger` field. */
+function compareUnvaluedRows({ tables, unvaluedLists, unvaluedRowsByLayout }: Comparison): readonly ComparedRow[] {
+  if (unvaluedLists === undefined) {
+    if (!tables.some(({ hasLedger }) => hasLedger)) return []
+    return [
+      { state: 'missing', place: 'the proof', text: 'its list of the rows without a value was removed or changed' },
+    ]
+  }
+
+  const tableIndexesByLayout = Map.groupBy(tables.keys(), (index) => getLayoutKey(tables[index] as BoundTable))
+  const results: ComparedRow[] = []
+  for (const [layout, tableIndexes] of tableIndexesByLayout) {
+    const [firstIndex = 0] = tableIndexes
+    const columns = tables[firstIndex]?.read ?? []
+    const amountPositions = unvaluedLists[firstIndex]?.amountColumns ?? []
+    const boundRows = tableIndexes.flatMap((index) => unvaluedLists[index]?.rows ?? [])
+    const { changed, added, missing } = matchUnvaluedRows(
+      unvaluedRowsByLayout.get(layout) ?? [],
+      boundRows,
+      amountPositions,
+    )
+
+    for (const [{ place, cells }, [expectedCells]] of changed) {
+      results.push({ state: 'changed', place, text: describeDifferences(cells, expectedCells, columns) })
+    }
+    for (const { place, cells, isTotal } of added) {
+      if (!isTotal) results.push({ state: 'added', place, text: `it is not in the proof (${formatCells(cells)})` })
+    }
+    for (const [[time, ...cells], reason] of missing) {
+      const text = `a row without a value (${formatCells(cells)}): ${reason}`
+      results.push({ state: 'missing', place: time || 'no time', text })
+    }
+  }
+  return results
+}
+
+function formatCells(cells: readonly Cell[]): string {
+  return cells.filter(isFilled).map(formatCell).join(', ')
+}
+
+function summarizeComparison(
+  rows: readonly ComparedRow[],
+  { payments, unvaluedLists }: Comparison,
+  { pair }: PriceList,
+): string {
+  const [, currency] = pair.split('-')
+  const total = formatGrouped(sumDecimals(payments.map(({ value }) => value ?? '0')))
+  const unprovenCount = payments.filter(({ isProven }) => !isProven).length
+  const unproven = unprovenCount === 0 ? '' : `, ${unprovenCount} without a proven price`
+  const sentences = [`The proof has ${formatCount(payments.length, 'payment')} worth ${total} ${currency}${unproven}.`]
+
+  const unvaluedCount = unvaluedLists?.reduce((sum, list) => sum + list.rows.length, 0)
+  if (unvaluedCount === undefined) sentences.push('It does not cover rows without a value.')
+  else if (unvaluedCount > 0) sentences.push(`It also covers ${formatCount(unvaluedCount, 'row')} without a value.`)
+
+  const rowsByState = Map.groupBy(rows, ({ state }) => (state === 'right' ? 'correct' : state))
+  const counts = Array.from(rowsByState, ([state, stateRows]) => `${stateRows.length} ${state}`)
+  sentences.push(`Rows of the table: ${formatList(counts)}.`)
+  return sentences.join(' ')
+}

@@ -1,0 +1,164 @@
+import { isErr } from '../../../lib/result.ts'
+import { formatCount } from '../../../lib/text.ts'
+import { isFeeHeader } from '../cells/vocabulary.ts'
+import { type Sheet, formatRowCells, hasAmounts, requireColumn } from '../files/columns.ts'
+import { formatCell, formatRowNumbers } from '../files/table.ts'
+import { findKnownExport } from '../known-exports/known-exports.ts'
+import { type PaymentTable, applyMapping, findRemovalReason } from '../mapping/apply-mapping.ts'
+import type { Mapping, RowOverride } from '../mapping/mapping.ts'
+import { type Answers, type MappingDraft, type Question, splitEntry } from '../mapping/questions.ts'
+import { type Row, isMainAmount, readRows } from '../mapping/read-rows.ts'
+import { createTimeReader } from '../mapping/read-times.ts'
+import { isEditForSheet, mergeOverrides, parseRowEdit, relocateOverrides } from '../mapping/row-overrides.ts'
+import { applyOtherSideAnswer, askAboutOtherSide } from './other-side.ts'
+import { proposeAmounts } from './propose-amounts.ts'
+import { inferDecimalMark } from './propose-decimal-mark.ts'
+import { proposeRowOverrides } from './propose-rows.ts'
+import { proposeTimeColumns, proposeTimeFormat } from './propose-times.ts'
+import { proposeTypes } from './propose-types.ts'
+import { askAboutUnits } from './unit-questions.ts'
+
+export interface SheetWithPreset extends Sheet, Pick<MappingDraft, 'origin' | 'mentionedValues'> {
+  /** The mapping that a known export or a mapping file provides for the table, if there is one. */
+  readonly preset: Mapping | undefined
+}
+
+export interface MappingProposal {
+  /** The result of applying the proposed mapping to the table. It is provisional as long as there are questions. */
+  readonly result: PaymentTable
+  readonly questions: readonly Question[]
+  /** Every value that `--types`, `--sent` and `--treat` can refer to. */
+  readonly typeValues: readonly string[]
+}
+
+/**
+ * Works out a table's mapping, which specifies how to read its payments, and applies it.
+ *
+ * The user's answers take precedence over the preset, which is a saved or built-in mapping. Anything that neither specifies is
+ * inferred from the table's content, and anything doubtful becomes a question for the user.
+ *
+ * @throws {TableError} if the table has no usable columns, or an answer doesn't fit it
+ */
+export function proposeMapping(sheet: SheetWithPreset, answers: Answers): MappingProposal {
+  const draft: MappingDraft = { ...sheet, answers, questions: [], guesses: [], notes: [] }
+  const { questions, guesses, notes } = draft
+
+  // Choose the columns, and read the amounts.
+  let mapping = proposeLayout(draft, sheet.preset)
+  if (mapping.export !== undefined) notes.push(`an export of ${mapping.export}`)
+  if (mapping.rows.length > 0) notes.push(`overridden: ${formatRowNumbers(mapping.rows.map(({ row }) => row - 1))}`)
+  const rows = readRows(draft, mapping)
+
+  // Skip or refuse single rows that are not ordinary payments, such as totals.
+  const detectedOverrides = [
+    ...proposeRowOverrides(draft, mapping, rows),
+    ...proposeExportOverrides(draft, mapping, rows),
+  ]
+  mapping = { ...mapping, rows: [...mapping.rows, ...detectedOverrides] }
+
+  // Work out the types, the time format and the unit from the remaining rows.
+  const candidateRows = selectCandidateRows(rows, mapping, draft)
+  // An override other than `count` already decides how its row is treated, so that row's type doesn't matter.
+  const rowsDecidedByType = candidateRows.filter(({ override }) => (override?.treat ?? 'count') === 'count')
+  const { types, values: typeValues } = proposeTypes(draft, mapping, rowsDecidedByType)
+  mapping = proposeTimeFormat(draft, { ...mapping, types }, candidateRows)
+  askAboutUnits(draft, mapping, candidateRows)
+
+  // Apply the mapping, and check the result.
+  const result = applyMapping({ ...sheet, notes, guesses }, mapping)
+  askAboutOtherSide(draft, result)
+  if (needsTimeZone(result, rows)) {
+    const text = `"${result.time.name}" has no time zone. Exports often use UTC, and times entered by hand are usually local. Specify the zone`
+    questions.push({ option: 'timezone', text, answers: ['UTC', 'Europe/Berlin'], kind: 'examples' })
+  }
+  const feeColumn = sheet.columns.find((column) => isFeeHeader(column.normalizedName) && hasAmounts(column))
+  if (feeColumn !== undefined) notes.push(`"${feeColumn.name}" is neither valued nor deducted`)
+  return { result, questions, typeValues }
+}
+
+/** Returns a mapping that is complete enough to read each row's amounts. */
+function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mapping {
+  const { columns, table, headerRow, answers } = draft
+  const timeSettings = proposeTimeColumns(draft, preset)
+  const amounts = proposeAmounts(draft, requireColumn(columns, timeSettings.time), preset?.amounts ?? [])
+  const mainColumns = amounts.filter(isMainAmount).map(({ column }) => requireColumn(columns, column))
+  const rowEdits = (answers.row ?? []).map(parseRowEdit).filter((edit) => isEditForSheet(edit, draft))
+  const aliases = (answers.alias ?? []).map((entry) => splitEntry(entry, 'alias', 'ETH2=ETH'))
+  const savedOverrides = restoreSavedOverrides(draft, preset?.rows ?? [])
+
+  const mapping: Mapping = {
+    ...preset,
+    file: draft.fileName,
+    sheet: table.sheet,
+    headerRow: headerRow + 1,
+    header: headerRow === -1 ? undefined : formatRowCells(table.rows[headerRow]),
+    ...timeSettings,
+    timeZone: answers.timezone ?? preset?.timeZone,
+    dates: answers.dates ?? preset?.dates,
+    rule: answers.rule ?? preset?.rule,
+    decimal: answers.decimal ?? preset?.decimal ?? inferDecimalMark(mainColumns, draft.questions),
+    amounts,
+    aliases: { ...preset?.aliases, ...Object.fromEntries(aliases) },
+    types: preset?.types ?? [],
+    rows: mergeOverrides(savedOverrides, rowEdits, table),
+  }
+  return applyOtherSideAnswer(mapping, draft)
+}
+
+/** Moves a mapping file's overrides to the current positions of their rows, and adds a note if some of those rows are gone. */
+function restoreSavedOverrides({ table, notes }: MappingDraft, saved: readonly RowOverride[]): readonly RowOverride[] {
+  // `treat: null` marks a row that the program refused. Only an amount or a time that the user has added is kept, and the problem
+  // will be detected again if it still exists.
+  const decided = saved.flatMap((override) => {
+    const { row, content, treat, amount, time } = override
+    if (treat !== null) return override
+    return amount === undefined && time === undefined ? [] : { row, content, amount, time }
+  })
+  const restored = relocateOverrides(decided, table)
+  const lostCount = decided.length - restored.length
+  if (lostCount > 0) {
+    notes.push(`not applied, because the table has no such row: ${formatCount(lostCount, 'saved row override')}`)
+  }
+  return restored
+}
+
+/** Returns the rows that may be payments: they have an amount of the base asset, and are not skipped, refused or hidden. */
+function selectCandidateRows(rows: readonly Row[], mapping: Mapping, sheet: Sheet): readonly Row[] {
+  const exclusions = mapping.rows.filter(({ treat }) => treat === 'skip' || treat === null)
+  const excludedIndexes = new Set(exclusions.map(({ row }) => row - 1))
+  return rows.filter((row) => {
+    const [leg] = row.legs
+    const hasBaseAmount = leg?.isBase === true && leg.source.direction !== 'skip'
+    return hasBaseAmount && !excludedIndexes.has(row.index) && findRemovalReason(row, sheet) === undefined
+  })
+}
+
+/** Applies a known export's special rules for single rows, such as Coinbase's conversions. */
+function proposeExportOverrides(
+  { table, columns, base }: MappingDraft,
+  mapping: Mapping,
+  rows: readonly Row[],
+): readonly RowOverride[] {
+  if (mapping.export === undefined) return []
+  const treatRow = findKnownExport(table)?.known.treatRow
+  if (treatRow === undefined) return []
+
+  const indexesByHeader = new Map(columns.map(({ name, index }) => [name, index]))
+  const overrides: RowOverride[] = []
+  for (const { index, cells, legs, override } of rows) {
+    if (legs[0]?.isBase !== true || override !== undefined) continue
+    const readCell = (header: string): string => formatCell(cells[indexesByHeader.get(header) ?? -1])
+    const decision = treatRow(readCell, base)
+    if (decision !== undefined) overrides.push({ row: index + 1, ...decision })
+  }
+  return overrides
+}
+
+/** Whether the user has to specify a time zone. This includes rows whose type is undecided, to save a second round of questions. */
+function needsTimeZone(result: PaymentTable, rows: readonly Row[]): boolean {
+  const refusedIndexes = new Set(result.others.filter(({ kind }) => kind === 'refused').map(({ row }) => row))
+  const refusedRows = rows.filter(({ index, legs }) => refusedIndexes.has(index) && legs[0]?.isBase === true)
+  return refusedRows
+    .map(createTimeReader(result, result.mapping))
+    .some((time) => isErr(time) && time.needsTimeZone === true)
+}

@@ -1,0 +1,120 @@
+import { formatList } from '../../../lib/text.ts'
+import { splitList } from '../files/columns.ts'
+import type { Treatment } from '../mapping/mapping.ts'
+import type { Question } from '../mapping/questions.ts'
+import { type Row, isMainAmount } from '../mapping/read-rows.ts'
+import { normalizeType } from '../mapping/read-types.ts'
+import type { TypeCandidate } from './type-columns.ts'
+
+/** The rows of a table, grouped by their value in one type column. */
+export type RowsByValue = ReadonlyMap<string, readonly Row[]>
+
+/**
+ * A type column whose treatments are still being decided. A type column classifies rows with values such as "deposit" or "failed",
+ * and a value's treatment specifies whether its rows count as received, count as sent, or are skipped.
+ */
+export interface TypeDraft extends Pick<TypeCandidate, 'column' | 'read' | 'role'> {
+  /** Whether the column comes from a known export or a mapping file. Its treatments are then never guessed. */
+  readonly isPreset: boolean
+  readonly rowsByValue: RowsByValue
+  /** The decisions so far, by value. Null means that the user is being asked about the value. */
+  readonly treatments: Map<string, Treatment | null>
+  /** The values whose treatment the user has set with `--treat` or `--sent`. */
+  readonly userValues: Set<string>
+}
+
+/** The undecided values of one column, which a question for the user is about. */
+export interface OpenValues {
+  readonly column: TypeDraft
+  readonly rowsByValue: RowsByValue
+}
+
+/** A message lists at most this many types or statuses. */
+export const MAX_LISTED_VALUES = 40
+
+/** Parses the comma-separated values of `--types` or `--sent`. */
+export function parseValueList(list: string | undefined): ReadonlySet<string> {
+  const values = splitList(list ?? '').filter((value) => value !== '')
+  return new Set(values.map(normalizeType))
+}
+
+/** Returns the name with which an option refers to a value in just one column, such as `status:empty`. */
+export function qualifyValue(value: string, { column = 'title' }: TypeDraft): string {
+  return `${normalizeType(column)}:${value}`
+}
+
+/** Returns the name that a question offers for a value. It includes the column if another column has the same value. */
+export function nameValue(value: string, column: TypeDraft, columns: readonly TypeDraft[]): string {
+  const isShared = columns.some((other) => other !== column && other.rowsByValue.has(value))
+  return isShared ? qualifyValue(value, column) : value
+}
+
+/**
+ * Whether the list in `--types` or `--sent` contains a column's value.
+ *
+ * @param asked - what the question for this option is about. A value that occurs there refers to no other column.
+ */
+export function isListed(
+  list: ReadonlySet<string>,
+  value: string,
+  column: TypeDraft,
+  asked: readonly OpenValues[] = [],
+): boolean {
+  const askedColumns = asked.filter(({ rowsByValue }) => rowsByValue.has(value)).map((open) => open.column)
+  const isMeant = askedColumns.length === 0 || askedColumns.includes(column)
+  return list.has(qualifyValue(value, column)) || (isMeant && list.has(value))
+}
+
+/** Whether a row's main amount has a minus sign. The other side of a trade is ignored. */
+export function isNegative({ legs }: Row): boolean {
+  return legs.find(({ source }) => isMainAmount(source))?.amount.startsWith('-') === true
+}
+
+/** Returns the rows whose value in any of the columns passes a test. */
+export function findRows(columns: readonly TypeDraft[], test: (value: string, column: TypeDraft) => boolean): Set<Row> {
+  const groups = columns.flatMap((column) => [...column.rowsByValue].filter(([value]) => test(value, column)))
+  return new Set(groups.flatMap(([, rows]) => rows))
+}
+
+export function findRowsTreatedAs(columns: readonly TypeDraft[], ...wanted: readonly Treatment[]): Set<Row> {
+  return findRows(columns, (value, { treatments }) => wanted.some((treatment) => treatment === treatments.get(value)))
+}
+
+/** Returns a column's rows that pass a test, by value. Values that have no such row are left out. */
+export function filterRows({ rowsByValue }: TypeDraft, test: (row: Row, value: string) => boolean): RowsByValue {
+  const filtered = new Map<string, readonly Row[]>()
+  for (const [value, rows] of rowsByValue) {
+    const passing = rows.filter((row) => test(row, value))
+    if (passing.length > 0) filtered.set(value, passing)
+  }
+  return filtered
+}
+
+/** Sets a treatment for each of these values that doesn't have one yet. */
+export function setDefaultTreatment(openValues: readonly OpenValues[], treatment: Treatment | null): void {
+  for (const { column, rowsByValue } of openValues) {
+    for (const value of rowsByValue.keys()) {
+      if (!column.treatments.has(value)) column.treatments.set(value, treatment)
+    }
+  }
+}
+
+/** Creates a question that lists some values with their numbers of rows, and lets the user choose several of them. */
+export function createTypeQuestion(
+  { option, text: prompt }: Pick<Question, 'option' | 'text'>,
+  openValues: readonly OpenValues[],
+  columns: readonly TypeDraft[],
+): Question {
+  const descriptions = openValues.map(({ column, rowsByValue }) => {
+    const counts = Array.from(rowsByValue, ([value, rows]) => `${value} (${rows.length})`)
+    return `${describeColumn(column)} has ${formatList(counts, MAX_LISTED_VALUES)}`
+  })
+  const answers = openValues.flatMap(({ column, rowsByValue }) =>
+    Array.from(rowsByValue.keys(), (value) => nameValue(value, column, columns)),
+  )
+  return { option, text: `${descriptions.join('; ')}. ${prompt}`, answers, kind: 'several' }
+}
+
+export function describeColumn({ column }: TypeDraft): string {
+  return column === undefined ? 'the title, sheet or file name' : `"${column}"`
+}

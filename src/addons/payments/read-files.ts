@@ -1,0 +1,227 @@
+import { formatList } from '../../lib/text.ts'
+import { compileTerms, normalizeText } from './cells/vocabulary.ts'
+import { type Sheet, readColumns, splitList } from './files/columns.ts'
+import { MAX_PAYMENTS, TOLERATED_EXTRA_PAYMENTS, createLimitError } from './files/limits.ts'
+import { type NamedBytes, openTableFile } from './files/table-file.ts'
+import { type Table, TableError, type TableFile, hasContent } from './files/table.ts'
+import { createExportMapping, findKnownExport } from './known-exports/known-exports.ts'
+import type { PaymentTable } from './mapping/apply-mapping.ts'
+import { skipDuplicates } from './mapping/duplicates.ts'
+import { type MappingFile, findSavedMapping, formatMappingFile } from './mapping/mapping-file.ts'
+import type { Mapping } from './mapping/mapping.ts'
+import { type Answers, QuestionError, splitEntry } from './mapping/questions.ts'
+import { normalizeType } from './mapping/read-types.ts'
+import { addRowContents, isEditForSheet, isUserOverride, parseRowEdit } from './mapping/row-overrides.ts'
+import { parseTreatments } from './mapping/treatments.ts'
+import { collectQuestions } from './propose/collect-questions.ts'
+import { distributeAnswers, proposeForFile } from './propose/propose-file.ts'
+import { findHeaderRow } from './propose/propose-header.ts'
+import type { MappingProposal, SheetWithPreset } from './propose/propose-mapping.ts'
+import { MAX_LISTED_VALUES, parseValueList } from './propose/type-draft.ts'
+
+/** The names of sheets that summarize other sheets. Reading them would count payments twice. */
+const SUMMARY_SHEETS = compileTerms(
+  'summary, overview, total*, pivot*, balance*, *ubersicht, *summe*, zusammenfassung, auswertung, *bestand, resume*',
+)
+
+/** A file whose payments have been read. */
+export interface PaymentFile {
+  readonly name: string
+  readonly file: TableFile
+  /** The tables that were read. A workbook may have more. */
+  readonly tables: readonly PaymentTable[]
+}
+
+export interface ReadOptions extends Pick<Sheet, 'base' | 'nowMs'> {
+  readonly answers?: Answers | undefined
+  readonly mappingFile?: MappingFile | undefined
+}
+
+interface OpenedFile extends Omit<PaymentFile, 'tables'> {
+  readonly sheets: readonly SheetWithPreset[]
+}
+
+/**
+ * Reads the payments in CSV files and Excel workbooks. Each table is read with a mapping, which specifies what its columns and
+ * types mean. The mapping comes from a mapping file or a known export if possible, and is otherwise inferred from the table.
+ *
+ * @throws {TableError} if a file has another format, is too large, or has no usable columns
+ * @throws {QuestionError} if the user has to resolve an ambiguity first
+ */
+export async function readPaymentFiles(
+  inputs: readonly NamedBytes[],
+  options: ReadOptions,
+): Promise<readonly PaymentFile[]> {
+  const { answers = {} } = options
+  const openedFiles = await Promise.all(inputs.map(async (input) => openFile(input, inputs.length > 1, options)))
+  const sheets = openedFiles.flatMap((file) => file.sheets)
+  requireValidEntries(sheets, answers)
+
+  const answersBySheet = distributeAnswers(sheets, answers)
+  const proposals = openedFiles.flatMap((file) => proposeForFile(file, answersBySheet))
+  const tables = proposals.map(({ result }) => result)
+  const questions = collectQuestions(proposals, answers)
+  if (questions.length > 0) {
+    const mappingFile = formatMappingFile(createMappingFile(groupByFile(tables, openedFiles), options.mappingFile))
+    throw new QuestionError(questions, { mappingFile, guesses: tables.flatMap(({ guesses }) => guesses) })
+  }
+
+  const files = groupByFile(skipDuplicates(tables), openedFiles)
+  for (const sheetAnswers of answersBySheet.values()) requireExistingValues(proposals, sheetAnswers)
+  for (const file of files) requirePaymentLimit(file)
+  return files
+}
+
+function groupByFile(tables: readonly PaymentTable[], openedFiles: readonly OpenedFile[]): readonly PaymentFile[] {
+  return openedFiles.map(({ name, file }) => ({
+    name,
+    file,
+    tables: tables.filter(({ table }) => file.tables.includes(table)),
+  }))
+}
+
+/**
+ * Returns the mappings of some files in a form that can be saved.
+ *
+ * @param previous - the mapping file with which the files were read. Its mappings for other tables are kept.
+ */
+export function createMappingFile(files: readonly PaymentFile[], previous?: MappingFile): MappingFile {
+  const tables = files.flatMap((file) => file.tables)
+  const usedMappings = new Set(
+    tables.map(({ table, fileName }) => previous && findSavedMapping(previous, table, fileName)?.mapping),
+  )
+  const unusedMappings = previous?.tables.filter((mapping) => !usedMappings.has(mapping)) ?? []
+
+  const nonEmptyTables = files.flatMap(({ file }) => file.tables.filter(hasContent))
+  const knownSheets = new Set([...nonEmptyTables.flatMap(({ sheet }) => sheet ?? []), ...(previous?.skipSheets ?? [])])
+  const readSheets = new Set(tables.map(({ table }) => table.sheet))
+  const skipSheets = [...knownSheets].filter((sheet) => !readSheets.has(sheet))
+  return {
+    version: 1,
+    tables: [...tables.map(toSavedMapping), ...unusedMappings],
+    skipSheets: skipSheets.length > 0 ? skipSheets : undefined,
+  }
+}
+
+/** Leaves out what the program detected about this particular file, because it has to be detected again for the next one. */
+function toSavedMapping({ mapping, table }: PaymentTable): Mapping {
+  // A refused row (`treat: null`) is saved too, so that the user can decide about it by editing the mapping file.
+  const overrides = mapping.rows.filter((override) => isUserOverride(override) || override.treat === null)
+  // Detection never sets `swapDayAndMonth` to false. So false is the user's choice and is saved, whereas true is dropped.
+  const isSwapDisabledByUser = mapping.swapDayAndMonth === false
+  return {
+    ...mapping,
+    swapDayAndMonth: isSwapDisabledByUser ? false : undefined,
+    rows: addRowContents(overrides, table),
+  }
+}
+
+/** Opens a file, chooses its sheets, and finds each sheet's header and its saved or built-in mapping, if it has one. */
+async function openFile(input: NamedBytes, isOneOfSeveral: boolean, options: ReadOptions): Promise<OpenedFile> {
+  const { name } = input
+  const file = await openTableFile(input)
+  const tables = chooseTables(name, file, options)
+  const fileName = name.replace(/.*[/\\]/, '')
+
+  const sheets = tables.map((table) => {
+    // Messages only mention the file if there are several files, and the sheet if there are several sheets.
+    const labelParts = [isOneOfSeveral ? name : '', tables.length > 1 ? (table.sheet ?? '') : '']
+    const label = labelParts.filter((part) => part !== '').join(', ')
+    return prepareSheet({ name: label, fileName, table }, options)
+  })
+
+  const isMappingUsed = sheets.some(({ origin }) => origin === 'mapping file')
+  if (options.mappingFile !== undefined && sheets.length > 0 && !isMappingUsed) {
+    throw new TableError(
+      `${name}: the saved mapping was made for a table with other columns. Read this file without --mapping`,
+    )
+  }
+  return { name, file, sheets }
+}
+
+function prepareSheet(
+  { name, fileName, table }: Pick<Sheet, 'name' | 'fileName' | 'table'>,
+  { base, nowMs, mappingFile, answers = {} }: ReadOptions,
+): SheetWithPreset {
+  const mentionedValues = new Set([...parseValueList(answers.types), ...parseTreatments(answers).keys()])
+  function createSheet(headerRow: number): Omit<SheetWithPreset, 'origin' | 'preset'> {
+    return { name, fileName, table, headerRow, columns: readColumns(table, headerRow), base, nowMs, mentionedValues }
+  }
+
+  const saved = mappingFile && findSavedMapping(mappingFile, table, fileName)
+  if (saved !== undefined) return { ...createSheet(saved.headerRow - 1), origin: 'mapping file', preset: saved.mapping }
+
+  const recognized = findKnownExport(table)
+  if (recognized !== undefined) {
+    const sheet = createSheet(recognized.headerRow)
+    return { ...sheet, origin: 'known export', preset: createExportMapping(recognized.known, sheet) }
+  }
+  return { ...createSheet(findHeaderRow(table)), origin: 'proposal', preset: undefined }
+}
+
+/**
+ * Returns the sheets that `--sheet` lists. Without that option, it returns the sheets for which the mapping file has a mapping,
+ * and all other visible sheets that don't look like summaries.
+ */
+function chooseTables(name: string, file: TableFile, { answers, mappingFile }: ReadOptions): readonly Table[] {
+  const nonEmpty = file.tables.filter(hasContent)
+  if (answers?.sheet !== undefined) {
+    const wantedNames = splitList(answers.sheet)
+    const chosen = nonEmpty.filter(({ sheet }) => sheet === undefined || wantedNames.includes(sheet.trim()))
+    if (chosen.length > 0 || nonEmpty.length === 0) return chosen
+    const sheetNames = nonEmpty.map(({ sheet }) => `"${sheet}"`).join(', ')
+    throw new TableError(`${name}: there is no sheet "${answers.sheet}". The sheets are ${sheetNames}`)
+  }
+
+  const isMapped = ({ sheet }: Table): boolean =>
+    mappingFile?.tables.some((mapping) => mapping.sheet === sheet) === true
+  const isSkipped = ({ sheet = '' }: Table): boolean => mappingFile?.skipSheets?.includes(sheet) === true
+  const visible = nonEmpty.filter((table) => !isSkipped(table) && (table.isHidden !== true || isMapped(table)))
+  const withoutSummaries = visible.filter(
+    (table) => isMapped(table) || !SUMMARY_SHEETS.test(normalizeText(table.sheet)),
+  )
+  return withoutSummaries.length > 0 ? withoutSummaries : visible
+}
+
+/**
+ * Checks the entries of `--alias` and `--row` up front, so that a mistake in them isn't blamed on one of the sheets.
+ *
+ * @throws {TableError} if an entry is malformed, or if an entry of `--row` doesn't refer to exactly one table
+ */
+function requireValidEntries(sheets: readonly Sheet[], answers: Answers): void {
+  for (const entry of answers.alias ?? []) splitEntry(entry, 'alias', 'ETH2=ETH')
+  for (const entry of answers.row ?? []) {
+    const edit = parseRowEdit(entry)
+    const matchingSheets = sheets.filter((sheet) => isEditForSheet(edit, sheet))
+    if (matchingSheets.length === 1) continue
+
+    const tableNames = sheets.map(({ name, fileName }) => `"${name || fileName}"`).join(', ')
+    throw new TableError(
+      `--row ${entry} must start with the name of one table, followed by a colon. The tables are ${tableNames}`,
+    )
+  }
+}
+
+/** @throws {TableError} if an option lists a type or status that no row has. A typo could otherwise leave out payments. */
+function requireExistingValues(proposals: readonly MappingProposal[], answers: Answers): void {
+  const existingValues = new Set(proposals.flatMap(({ typeValues }) => typeValues))
+  const plainValues = [...existingValues].filter((value) => !value.includes(':'))
+  const valuesByOption = {
+    types: answers.types?.split(',').filter((value) => value !== 'none') ?? [],
+    sent: answers.sent?.split(',').filter((value) => value !== 'none' && value !== 'all') ?? [],
+    treat: [...parseTreatments(answers).keys()],
+  }
+
+  for (const [option, values] of Object.entries(valuesByOption)) {
+    const unknownValue = values.find((value) => !existingValues.has(normalizeType(value)))
+    if (unknownValue === undefined) continue
+    const problem = `--${option} lists "${unknownValue}", but no row has that value`
+    if (existingValues.size === 0) throw new TableError(problem)
+    throw new TableError(`${problem}. The values are ${formatList(plainValues, MAX_LISTED_VALUES)}`)
+  }
+}
+
+function requirePaymentLimit({ name, tables }: PaymentFile): void {
+  const isTooLarge = tables.some(({ payments }) => payments.length > MAX_PAYMENTS + TOLERATED_EXTRA_PAYMENTS)
+  if (isTooLarge) throw new TableError(`${name}: ${createLimitError(MAX_PAYMENTS, 'payments in one table').message}`)
+}

@@ -1,0 +1,173 @@
+import { isErr } from '../../../lib/result.ts'
+import { type DecimalMark, parseCellDecimal } from '../cells/decimals.ts'
+import { computeMedian } from '../cells/money.ts'
+import { requireColumn } from '../files/columns.ts'
+import type { AddedCell, AddedCells } from '../files/table.ts'
+import type { Payment, PaymentTable } from '../mapping/apply-mapping.ts'
+import { VALUATION_RULES, type ValuationRule, getDecimalMark } from '../mapping/mapping.ts'
+import { type Answers, type Question, QuestionError } from '../mapping/questions.ts'
+import { inferDecimalMark } from '../propose/propose-decimal-mark.ts'
+import { type PaymentPriceSource, fetchDayPrices, toMomentRule } from './day-prices.ts'
+
+// Implements `gossip-price value --check`, which finds out whether the prices in a ledger (a table of payments that already has
+// prices) follow one of the valuation rules: the price at the time of each payment, the day's close, or the day's mean. A rule
+// "explains" a row if it yields the row's price. All differences are fractions, so 0.01 means 1%. The field names of the results
+// appear in the JSON output.
+
+/** A ledger's price matches if it is this close to the network's. The prices of different exchanges rarely differ by more. */
+export const PRICE_TOLERANCE = 0.001
+
+/** How well one rule explains a ledger's prices. */
+interface RuleCheck {
+  readonly rule: ValuationRule
+  /** The number of rows for which the network has a price under this rule. */
+  readonly compared: number
+  /** The number of rows that have this rule in their `explainedBy`. */
+  readonly explained: number
+  /** The median difference. */
+  readonly median: number
+  /** The largest difference. */
+  readonly greatest: number
+}
+
+export interface CheckedRow {
+  /** The index of the row in its table. */
+  readonly row: number
+  /** The ledger's price for one unit. */
+  readonly price: number
+  /** The network's price under each rule that has one, as an exact decimal string. */
+  readonly prices: Readonly<Partial<Record<ValuationRule, string>>>
+  /** The rules whose price matches the ledger's, closest first. */
+  readonly explainedBy: readonly ValuationRule[]
+}
+
+export interface CheckedPrices {
+  /** Whether the column turned out to contain the payments' total values, rather than prices per unit. */
+  readonly areValues: boolean
+  /** The result for each row that has both an amount and a price. */
+  readonly lines: readonly CheckedRow[]
+  /** The rule that explains the most rows comes first. */
+  readonly rules: readonly RuleCheck[]
+  /** The cells to append to the table. */
+  readonly added: AddedCells
+  readonly decimalMark: DecimalMark | undefined
+}
+
+interface LedgerRow extends Pick<CheckedRow, 'row' | 'prices'> {
+  /** The absolute amount of the payment. */
+  readonly amount: number
+  /** The absolute value of the number in the checked column, which is either a price per unit or the payment's total value. */
+  readonly priceOrValue: number
+  /** The most by which rounding can have changed `priceOrValue`, which is half a unit of its last digit. */
+  readonly roundingError: number
+}
+
+const RULE_HEADERS: Readonly<Record<ValuationRule, string>> = { moment: 'Price', close: 'Close', mean: 'Mean' }
+
+/**
+ * Compares the prices in a ledger with the network's prices under each rule.
+ *
+ * @param columnName - the header or letter of the column with the ledger's prices or values
+ * @throws {TableError} if there is no such column
+ * @throws {QuestionError} if the column's decimal mark is ambiguous
+ */
+export async function checkPrices(
+  sheet: PaymentTable,
+  columnName: string,
+  source: PaymentPriceSource & Pick<Answers, 'decimal'>,
+): Promise<CheckedPrices> {
+  const { table, headerRow, payments, timeZone } = sheet
+  const column = requireColumn(sheet.columns, columnName)
+  const questions: Question[] = []
+  const decimal = source.decimal ?? inferDecimalMark([column], questions)
+  if (questions.length > 0) throw new QuestionError(questions)
+  const decimalMark = getDecimalMark({ decimal }) ?? sheet.decimalMark
+
+  const momentRules = payments.flatMap((payment) =>
+    getApplicableRules(payment).map((rule) => toMomentRule(payment, rule)),
+  )
+  const history = await fetchDayPrices(momentRules, timeZone, source)
+
+  const ledger: LedgerRow[] = []
+  for (const payment of payments) {
+    const { row } = payment
+    const text = parseCellDecimal(table.rows[row]?.[column.index], decimalMark ?? '.')?.text ?? '0'
+    const priceOrValue = Math.abs(Number(text))
+    const amount = Math.abs(Number(payment.amount))
+    if (priceOrValue === 0 || amount === 0) continue
+
+    const prices: Partial<Record<ValuationRule, string>> = {}
+    for (const rule of getApplicableRules(payment)) {
+      const result = history.find(toMomentRule(payment, rule))
+      if (!isErr(result)) prices[rule] = result.price
+    }
+    const decimalPlaces = text.split('.')[1]?.length ?? 0
+    ledger.push({ row, amount, priceOrValue, roundingError: 10 ** -decimalPlaces / 2, prices })
+  }
+
+  // The column may contain prices per unit or total values. The interpretation that is closer to the network's prices wins.
+  const asPrices = ledger.map((row) => checkRow(row, row.priceOrValue))
+  const asValues = ledger.map((row) => checkRow(row, row.priceOrValue / row.amount))
+  const hasTotalValues =
+    computeMedian(asValues.map(computeSmallestDifference)) < computeMedian(asPrices.map(computeSmallestDifference))
+  const rows = hasTotalValues ? asValues : asPrices
+
+  const added = new Map(rows.map((row) => [row.row, createAddedCells(row)]))
+  if (headerRow >= 0) added.set(headerRow, createAddedHeaders(source.pair))
+  const rules = VALUATION_RULES.map((rule) => checkRule(rows, rule))
+  rules.sort((a, b) => b.explained - a.explained || a.median - b.median)
+  return { areValues: hasTotalValues, lines: rows, rules, added, decimalMark }
+}
+
+/** A payment that only has a date can't be valued at its exact time. */
+function getApplicableRules({ hasTime }: Payment): readonly ValuationRule[] {
+  return VALUATION_RULES.filter((rule) => hasTime || rule !== 'moment')
+}
+
+/** @param price - the price per unit that the ledger's row implies */
+function checkRow({ row, priceOrValue, roundingError, prices }: LedgerRow, price: number): CheckedRow {
+  const getDifference = (rule: ValuationRule): number => computeDifference({ price, prices }, rule)
+  const closestFirst = VALUATION_RULES.toSorted((a, b) => getDifference(a) - getDifference(b))
+  const listRulesWithin = (tolerance: number): readonly ValuationRule[] =>
+    closestFirst.filter((rule) => getDifference(rule) <= tolerance)
+
+  // If some rule's price equals the ledger's apart from rounding, rules that are merely close are not listed. The extra 1% allows
+  // for floating-point error.
+  const relativeRoundingError = (1.01 * roundingError) / priceOrValue
+  const identical = listRulesWithin(relativeRoundingError)
+  const explainedBy = identical.length > 0 ? identical : listRulesWithin(PRICE_TOLERANCE)
+  return { row, price, prices, explainedBy }
+}
+
+/** Returns the relative difference from a rule's price, or Infinity if the rule has no price. */
+function computeDifference({ price, prices }: Pick<CheckedRow, 'price' | 'prices'>, rule: ValuationRule): number {
+  if (prices[rule] === undefined) return Infinity
+  const networkPrice = Number(prices[rule])
+  return Math.abs(price - networkPrice) / networkPrice
+}
+
+function computeSmallestDifference(row: CheckedRow): number {
+  return Math.min(...VALUATION_RULES.map((rule) => computeDifference(row, rule)))
+}
+
+function checkRule(rows: readonly CheckedRow[], rule: ValuationRule): RuleCheck {
+  const differences = rows.map((row) => computeDifference(row, rule)).filter(Number.isFinite)
+  return {
+    rule,
+    compared: differences.length,
+    explained: rows.filter(({ explainedBy }) => explainedBy.includes(rule)).length,
+    median: computeMedian(differences),
+    greatest: Math.max(0, ...differences),
+  }
+}
+
+function createAddedHeaders(pair: string): readonly AddedCell[] {
+  const [, currency = ''] = pair.split('-')
+  const priceHeaders = VALUATION_RULES.map((rule) => ({ text: `${RULE_HEADERS[rule]} (${currency})` }))
+  return [...priceHeaders, { text: 'Explained by' }]
+}
+
+function createAddedCells({ prices, explainedBy }: CheckedRow): readonly AddedCell[] {
+  const priceCells = VALUATION_RULES.map((rule) => (prices[rule] === undefined ? undefined : { decimal: prices[rule] }))
+  return [...priceCells, { text: explainedBy.join(', ') || 'none' }]
+}

@@ -1,0 +1,154 @@
+import { UNISWAP } from '../../protocol/uniswap-v3.ts'
+import type { NamedBytes } from './files/table-file.ts'
+import { TableError } from './files/table.ts'
+import type { PaymentTable } from './mapping/apply-mapping.ts'
+import type { MappingFile } from './mapping/mapping-file.ts'
+import type { Answers } from './mapping/questions.ts'
+import { type PaymentFile, readPaymentFiles } from './read-files.ts'
+import { type PaymentSummary, describeFile, summarizePayments } from './summary.ts'
+import type { PaymentPriceSource } from './valuation/day-prices.ts'
+import { USDC_CONVERSION_MESSAGE, readOfficialRates } from './valuation/official-rates.ts'
+import { type ValuedPayments, valuePayments } from './valuation/value-payments.ts'
+
+// The entry point for `gossip-price value` and the web page `/value`. They call `openPayments`, and then `valueFiles`.
+//
+// The work is divided among the folders next to this file:
+//
+// 1. `files/` opens CSV files and workbooks, and `cells/` parses the dates, numbers and assets in them.
+// 2. Each table gets a mapping, which specifies how to read it. The mapping comes from a saved file, from `known-exports/`, or
+//    from `propose/`, which infers it and asks the user about anything doubtful.
+// 3. `mapping/` applies the mapping to the table, which yields the payments.
+// 4. `valuation/` finds the payments' prices, and `proof/` links the proof of those prices to the tables.
+
+/** The user's options, and what is known about the network. */
+export interface ValueRequest extends Omit<PaymentPriceSource, 'pair'> {
+  readonly answers: Answers & { readonly pair?: string | undefined; readonly currency?: string | undefined }
+  readonly mappingFile?: MappingFile | undefined
+  /** The file with official exchange rates, from `--rates`. */
+  readonly rates?: NamedBytes | undefined
+  /** The pairs that the network currently signs. The list is empty if they are unknown. */
+  readonly pairs: readonly string[]
+  readonly nowMs: number
+}
+
+export interface OpenedPayments {
+  /** The pair whose prices will be used, such as `ETH-USD`. */
+  readonly pair: string
+  readonly files: readonly PaymentFile[]
+}
+
+export interface ValuedFiles extends OpenedPayments {
+  readonly valued: ValuedPayments
+  readonly summary: PaymentSummary
+  /** The content of each file with the new columns. */
+  readonly contents: readonly Uint8Array[]
+}
+
+const DEFAULT_PAIR = 'ETH-USD'
+const RATES_EXAMPLE = '--currency EUR and --rates eurofxref-hist.zip, the daily rates of the European Central Bank'
+
+/**
+ * Reads the payments in some files. This needs no prices, so the user can review the result first.
+ *
+ * @throws {TableError} if a file can't be read
+ * @throws {QuestionError} if something in a file is ambiguous
+ */
+export async function openPayments(inputs: readonly NamedBytes[], request: ValueRequest): Promise<OpenedPayments> {
+  const { nowMs, answers, mappingFile } = request
+  const pair = choosePair(request)
+  const [base = ''] = pair.split('-')
+  return { pair, files: await readPaymentFiles(inputs, { base, nowMs, answers, mappingFile }) }
+}
+
+/** @throws {TableError} if no row is or could be a payment */
+export function requirePayments({ files }: OpenedPayments): void {
+  const tables = files.flatMap((file) => file.tables)
+  if (tables.some(mayHavePayments)) return
+
+  const details = files.flatMap(describeFile)
+  const example = tables.flatMap(({ others }) => others).find(({ kind }) => kind !== 'no-amount')
+  if (example !== undefined) details.push(`row ${example.row + 1}: ${example.reason}`)
+  const fileNames = files.map(({ name }) => name).join(', ')
+  throw new TableError(
+    `${fileNames} has no payment in ${tables[0]?.base} (${details.join('; ')}). Check --amount, --asset, --unit, --alias and --pair`,
+  )
+}
+
+function mayHavePayments({ payments, others }: PaymentTable): boolean {
+  return payments.length > 0 || others.some(({ kind }) => kind === 'refused')
+}
+
+/**
+ * Chooses the pair from `--pair`, `--currency` and the network's pairs.
+ *
+ * @throws {TableError} unless exactly one pair fits
+ */
+function choosePair({ answers, rates, pairs: networkPairs }: ValueRequest): string {
+  if (rates !== undefined && answers.currency === undefined) {
+    throw new TableError('--rates requires your accounting currency, for example --currency EUR')
+  }
+
+  // Without `--rates`, the network itself has to sign prices in the user's currency, so only pairs that are quoted in it
+  // qualify. With `--rates`, or without a currency, `requiredQuote` is undefined and any pair will do.
+  const requiredQuote = rates === undefined ? answers.currency?.toUpperCase() : undefined
+  let candidates = networkPairs.length > 0 ? networkPairs : [DEFAULT_PAIR]
+  if (answers.pair !== undefined) {
+    // With `--pair ETH-USD --currency EUR`, the user may only mean to select ETH, so `ETH-EUR` is a candidate too.
+    const [base = ''] = answers.pair.split('-')
+    const alternatives = requiredQuote === undefined ? [] : networkPairs.filter((pair) => pair.startsWith(`${base}-`))
+    candidates = [answers.pair, ...alternatives]
+  }
+
+  const matching = candidates.filter((pair) => requiredQuote === undefined || pair.endsWith(`-${requiredQuote}`))
+  // The set removes duplicates, so there is only a second pair if the choice is ambiguous.
+  const [pair, anotherPair] = new Set(matching)
+  const prefix = networkPairs.length === 0 ? '' : `the network has prices for ${networkPairs.join(', ')}: `
+  if (pair === undefined) {
+    if (candidates.every((candidate) => candidate.endsWith('-USDC'))) throw new TableError(USDC_CONVERSION_MESSAGE)
+    throw new TableError(
+      `${prefix}values in another currency require official exchange rates, for example ${RATES_EXAMPLE}`,
+    )
+  }
+  if (anotherPair !== undefined) throw new TableError(`${prefix}choose one, for example with --pair ${pair}`)
+  return pair
+}
+
+/**
+ * Values the payments in some opened files, and creates the files' new content and the proof.
+ *
+ * @throws {TableError} if there are no payments, or if the network has no prices for the pair
+ */
+export async function valueFiles(opened: OpenedPayments, request: ValueRequest): Promise<ValuedFiles> {
+  const { answers, pairs: networkPairs, client, chain, nowMs } = request
+  const { pair, files } = opened
+  requirePayments(opened)
+  if (chain !== undefined && pair !== UNISWAP.pair) {
+    throw new TableError(`--rpc can only compute ${UNISWAP.pair}, not ${pair}. To use it, pass --pair ${UNISWAP.pair}`)
+  }
+
+  const [, quoteCurrency = ''] = pair.split('-')
+  const currencies = { from: quoteCurrency, to: answers.currency?.toUpperCase() ?? '' }
+  const rates = request.rates && (await readOfficialRates(request.rates, currencies))
+
+  // A pair that the network no longer signs may still have past prices. Such a pair is therefore only an error if no price is found.
+  const isUnlistedPair = chain === undefined && networkPairs.length > 0 && !networkPairs.includes(pair)
+  let valued: ValuedPayments
+  try {
+    valued = await valuePayments(files, { pair, client, chain, ownPrices: answers.ownPrices, rates })
+  } catch (error) {
+    if (isUnlistedPair && !(error instanceof TableError)) throw createUnlistedPairError(pair, networkPairs)
+    throw error
+  }
+  if (isUnlistedPair && valued.count === 0) throw createUnlistedPairError(pair, networkPairs)
+
+  const contents = await Promise.all(
+    files.map(async ({ file, tables }) => file.write(valued.added, tables[0]?.decimalMark)),
+  )
+  return { pair, files, valued, summary: summarizePayments(valued, { files, pair, nowMs }), contents }
+}
+
+function createUnlistedPairError(pair: string, networkPairs: readonly string[]): TableError {
+  const hasOnlyUsdc = networkPairs.join() === UNISWAP.pair
+  const advice = hasOnlyUsdc ? USDC_CONVERSION_MESSAGE : `convert them with ${RATES_EXAMPLE}`
+  return new TableError(`the network has prices for ${networkPairs.join(', ')}, but not for ${pair}: ${advice}`)
+}

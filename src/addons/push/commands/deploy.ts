@@ -1,0 +1,151 @@
+import { type Command, Option } from 'commander'
+import { parseOption } from '../../../config/config.ts'
+import { parseSignerAddress } from '../../../config/parse-keys.ts'
+import type { Parser } from '../../../config/parse.ts'
+import { VARIABLES } from '../../../config/variables.ts'
+import { quoteForShell } from '../../../lib/files.ts'
+import { redactUrls } from '../../../lib/secret-value.ts'
+import { toSignedSource } from '../../../core/sources/exchanges.ts'
+import { CommandError } from '../../../cli/errors.ts'
+import { parseOptionIfSet } from '../../../cli/options/config-values.ts'
+import { parsePair } from '../../../cli/options/parsers.ts'
+import { type JsonFlag, printLines, printNote } from '../../../cli/output/terminal.ts'
+import { createCommandLogger } from '../../../cli/runtime.ts'
+import { FeedOptionReader, addFeedOptions, loadPushBundle, parseDuration } from './feed-options.ts'
+
+export const HELP = `
+Deploys a GossipPriceFeed contract with the signers and settings of a network, and prints the push command that keeps it up to
+date. The account in --key-file pays about 1,500,000 gas and becomes the owner of the feed. See docs/contracts.md.
+
+The owner can replace the signers, and can therefore store any price. Use --owner to offer the feed to a multisig. The account
+in --key-file remains the owner until the multisig calls acceptOwnership(). After that, the multisig has to update the feed's
+signers whenever the network's members change. ("gossip-price push --pin" does so automatically, but only with the owner's key.)
+
+Examples:
+  gossip-price deploy --rpc @rpc-url.txt --node https://prices.example.com \\
+    --key-file key.json --password-file key.password --signers @signers.txt`
+
+/** The options that `deploy` shares with `push`. They are repeated in the `push` command that it prints. */
+const SHARED_OPTIONS = ['rpc', 'chain-id', 'key-file', 'password-file', 'node', 'pin', 'heartbeat'] as const
+
+/**
+ * The heartbeat is the longest time between two updates of a feed. An update takes a while to be mined, so contracts that read the
+ * feed should accept a price that is this much older than the heartbeat.
+ */
+const MAX_AGE_MARGIN_MS = 600_000
+
+/** How the user runs this program, keyed by the value that npm puts in `npm_lifecycle_event`. */
+const PROGRAM_COMMANDS: Record<string, string> = {
+  npx: 'npx --no gossip-price',
+  'gossip-price': 'npm run gossip-price --',
+}
+
+/** An `--rpc` value that is safe to print: `@FILE`, or a URL with only a host. Any other part of a URL can contain an API key. */
+const PRINTABLE_RPC_VALUE = /^(?:@[^,]*|https?:\/\/[^/?@,]*\/?)$/
+
+/** The options that are specific to `deploy`. A {@link FeedOptionReader} reads the others. */
+interface DeployFlags extends JsonFlag {
+  readonly signers?: string
+  readonly pair?: string
+  readonly source?: string
+  readonly owner?: string
+  readonly submissionWindow?: string
+}
+
+/** `gossip-price deploy` creates a feed: a smart contract that stores a network's prices. */
+export function register(command: Command): void {
+  const signersHelp = 'the signers of a statically configured network; same format as GP_SIGNERS'
+  addFeedOptions(command, SHARED_OPTIONS)
+    .addOption(new Option('--signers <signers>', signersHelp).conflicts('pin'))
+    .option('--pair <pair>', "the feed's pair, for example ETH-USD (default: the network's only pair)", parsePair)
+    .option(
+      '--source <exchanges>',
+      "the new price source, if the network is about to switch to it; same format as GP_SOURCE (default: the network's source)",
+    )
+    .option(
+      '--owner <address>',
+      'offer the feed to this account, such as a multisig, which must call acceptOwnership()',
+    )
+    .option(
+      '--submission-window <time>',
+      'maximum age of a price when it is submitted (default: a round plus the quiet period plus 1m)',
+    )
+    .option('--max-fee <ether>', 'maximum fee for the deployment (default: 10 times the maximum for a push)')
+    .option(
+      '--json',
+      'print a JSON object with the feed address, the chain, the owner, the submission window, the push command and the maximum age to pass to latestPrice',
+    )
+    .action(runDeploy)
+}
+
+async function runDeploy(flags: DeployFlags): Promise<void> {
+  const options = new FeedOptionReader(flags)
+  const { pair, source, signers } = flags
+  const heartbeatMs = options.getRequired('heartbeat')
+
+  const { deployFeed } = await loadPushBundle()
+  const { feed, chainId, submissionWindowMs, owner, pendingOwner, transferError } = await deployFeed({
+    nodes: options.getRequired('node'),
+    pin: options.getOptional('pin'),
+    signers: parseOptionIfSet('--signers', signers, VARIABLES.signers),
+    pair,
+    source: source && toSignedSource(parseOption('--source', source, VARIABLES.source)),
+    heartbeatMs,
+    owner: parseFlag('--owner', flags.owner, parseSignerAddress),
+    submissionWindowMs: parseFlag('--submission-window', flags.submissionWindow, parseDuration),
+    print: printNote,
+    maxFee: options.getOptional('max-fee'),
+    ...(await options.readPayer(createCommandLogger())),
+  })
+
+  const command = formatPushCommand(feed, chainId, options)
+  const maxAgeSeconds = (heartbeatMs + MAX_AGE_MARGIN_MS) / 1_000
+  if (flags.json === true) {
+    const result = {
+      feed,
+      chainId: Number(chainId),
+      command,
+      maxAgeSeconds,
+      submissionWindowSeconds: submissionWindowMs / 1_000,
+      owner,
+      pendingOwner: pendingOwner ?? null,
+    }
+    printLines([JSON.stringify(result)])
+  } else {
+    printLines([
+      `The feed is ${feed}. Keep it up to date with:`,
+      '',
+      `  ${command}`,
+      '',
+      `In your contracts, call latestPrice(${maxAgeSeconds}). That maximum age, in seconds, is the heartbeat plus 10 minutes.`,
+    ])
+  }
+
+  // The feed exists even if offering it to the new owner failed, so the user needs the output above in any case.
+  if (transferError !== undefined) throw new CommandError(transferError)
+}
+
+/** Formats the command that keeps the new feed up to date, without any secrets. */
+function formatPushCommand(feed: string, chainId: bigint, options: FeedOptionReader): string {
+  const program = PROGRAM_COMMANDS[process.env['npm_lifecycle_event'] ?? ''] ?? 'gossip-price'
+  const words = [program, 'push', '--feed', feed]
+  for (const name of SHARED_OPTIONS) {
+    const values = name === 'chain-id' ? [`${chainId}`] : options.getRawValues(name)
+    for (const value of values) {
+      const isSecret = name === 'rpc' && !PRINTABLE_RPC_VALUE.test(value)
+      words.push(`--${name}`, isSecret ? 'YOUR_RPC_URL' : quoteForShell(redactUrls(value)))
+    }
+  }
+  return words.join(' ')
+}
+
+/**
+ * Parses an optional flag. An empty value is an error, so that `--owner "$UNSET"` doesn't silently leave the paying account as the
+ * feed's owner.
+ */
+function parseFlag<Value>(flag: string, text: string | undefined, parse: Parser<Value>): Value | undefined {
+  if (text === undefined) return undefined
+  const parsed = parse(text.trim())
+  if ('value' in parsed) return parsed.value
+  throw new CommandError(`${flag}: expected ${parsed.error.map(({ expected }) => expected).join('; ')}`)
+}

@@ -1,0 +1,84 @@
+import * as v from 'valibot'
+import { CodedError } from '../../lib/errors.ts'
+import { isErr } from '../../lib/result.ts'
+import type { Address } from '../../protocol/address.ts'
+import { createCachingCurve } from '../../protocol/caching-curve.ts'
+import type { Hex } from '../../protocol/hex.ts'
+import { parseAndVerifySignature } from '../../protocol/members/version-json.ts'
+import { recoverAddress } from '../../protocol/recover-address.ts'
+
+// Requests to the HTTP API of the gossip-price nodes that the user specified with `--node`.
+
+const REQUEST_TIMEOUT_MS = 10_000
+
+/** Recovers the signer of a secp256k1 signature. The results are cached, because the nodes return the same signatures in every poll. */
+export const CURVE = createCachingCurve({ recover: recoverAddress })
+
+/** A node could not be reached, responded with an error status, or sent a malformed response. */
+export class NodeRequestError extends CodedError<'request-failed' | 'http-error' | 'malformed-response'> {
+  override readonly name = 'NodeRequestError'
+  /** The HTTP status, if the code is `http-error`. */
+  readonly status: number | undefined
+
+  constructor(
+    code: NodeRequestError['code'],
+    message: string,
+    { status, ...options }: ErrorOptions & { readonly status?: number } = {},
+  ) {
+    super(code, message, options)
+    this.status = status
+  }
+}
+
+/**
+ * Requests a JSON resource from a node.
+ *
+ * @throws {NodeRequestError}
+ */
+export async function requestNode(nodeUrl: string, path: string): Promise<unknown> {
+  const { origin, pathname } = new URL(nodeUrl)
+  const url = `${origin}${pathname.replace(/\/*$/, '')}${path}`
+  const fail = (cause: unknown): never => {
+    throw new NodeRequestError('request-failed', `the request to ${origin} failed`, { cause })
+  }
+
+  const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) }).catch(fail)
+  const { ok, status } = response
+  if (!ok) throw new NodeRequestError('http-error', `${origin} responded with HTTP ${status}`, { status })
+  return response.json().catch(fail)
+}
+
+/** Sends a request to all nodes in parallel. Returns the first successful response, or undefined if every request fails. */
+export function requestAnyNode(nodeUrls: readonly string[], path: string): Promise<unknown> {
+  return Promise.any(nodeUrls.map((nodeUrl) => requestNode(nodeUrl, path))).catch(() => undefined)
+}
+
+const WithSignaturesSchema = v.object({ signatures: v.nonNullish(v.unknown()) })
+const WithProofSchema = v.object({ proof: WithSignaturesSchema })
+
+/** Returns the verified signers of a price, according to the first node that responds. */
+export async function fetchPriceSigners(nodeUrls: readonly string[], priceId: string): Promise<readonly Address[]> {
+  const price = await requestAnyNode(nodeUrls, `/v1/prices/${priceId}`)
+  // The signatures are either in the field `proof` or at the top level of the response.
+  const proof = v.is(WithProofSchema, price) ? price.proof : price
+  if (!v.is(WithSignaturesSchema, proof) || !Array.isArray(proof.signatures)) return []
+
+  const signers: Address[] = []
+  for (const signature of proof.signatures) {
+    const verified = parseAndVerifySignature(CURVE, priceId as Hex, signature)
+    if (!isErr(verified)) signers.push(verified.signer)
+  }
+  return signers
+}
+
+/**
+ * Returns each node's list of network versions, which are the signed documents with the network's members and settings. They are
+ * returned as unverified JSON. The list is empty for a node that fails.
+ */
+export async function fetchVersions(nodeUrls: readonly string[]): Promise<readonly (readonly unknown[])[]> {
+  const responses = await Promise.allSettled(nodeUrls.map((nodeUrl) => requestNode(nodeUrl, '/v1/network/versions')))
+  return responses.map((response) => {
+    const isList = response.status === 'fulfilled' && Array.isArray(response.value)
+    return isList ? (response.value as readonly unknown[]) : []
+  })
+}

@@ -1,0 +1,172 @@
+import { ChainClient, ChainError } from '../../core/sources/chain/chain-client.ts'
+import { latestPrice } from '../../client/index.ts'
+import { sleepUnlessAborted } from '../../lib/backoff.ts'
+import { systemClock } from '../../lib/clock.ts'
+import type { Logger } from '../../lib/logger.ts'
+import { getOrInsert } from '../../lib/memoize.ts'
+import type { SecretValue } from '../../lib/secret-value.ts'
+import { Account, PENDING_POLL_INTERVAL_MS, type Payer } from './account.ts'
+import { Chain } from './chain.ts'
+import type { FeedOptions } from './feed-options.ts'
+import { type FeedPush, FeedPusher, type PusherComponents } from './feed-pusher.ts'
+import { startHealthServer } from './health-server.ts'
+import { fetchVersions, requestNode } from './node-requests.ts'
+
+// This file is the entry point of a separate bundle, which the commands `push` and `deploy` load on demand.
+export { deployFeed } from './deploy-feed.ts'
+
+/** How often the feeds are read while no update is due, in order to notice a forged price or a reorg. */
+const IDLE_CHAIN_POLL_MS = 60_000
+
+export interface PushOptions {
+  readonly feeds: readonly (FeedOptions & Payer)[]
+  /** Where to serve the health checks and metrics. If it is undefined, no server is started. */
+  readonly address: { readonly host: string; readonly port: number } | undefined
+}
+
+/** The components that all feeds of one account share. */
+type AccountComponents = Pick<PusherComponents, 'clock' | 'chain' | 'account'>
+
+interface FeedGroup {
+  readonly components: AccountComponents
+  readonly pushers: readonly FeedPusher[]
+}
+
+/**
+ * Keeps feeds up to date until it is stopped. A feed is a smart contract that stores the network's newest price.
+ *
+ * Feeds that share a key and RPC endpoints take turns, because an account has only one pending transaction at a time. All other
+ * feeds are independent of each other. `onFatal` is called after an unexpected error, or if the options of every feed are unusable.
+ */
+export async function startPush(
+  { logger, onFatal }: { readonly logger: Logger; readonly onFatal: (error: Error) => void },
+  { feeds, address }: PushOptions,
+): Promise<{ readonly url: string | undefined; stop(): Promise<void> }> {
+  const groups = createFeedGroups(feeds, logger)
+  const allPushers = groups.flatMap(({ pushers }) => pushers)
+  const server = address && (await startHealthServer(allPushers, address))
+
+  const stopController = new AbortController()
+  const loops = groups.map(async ({ components, pushers }) => {
+    await runFeeds(components, pushers, stopController.signal).catch(onFatal)
+
+    const fatalErrors = allPushers.map(({ state }) => state.fatalError)
+    const [firstError] = fatalErrors
+    const haveAllFailed = !fatalErrors.includes(undefined)
+    if (firstError !== undefined && haveAllFailed) onFatal(firstError)
+  })
+  return {
+    url: server?.url,
+    async stop() {
+      stopController.abort()
+      await Promise.all([...loops, server?.close()])
+    },
+  }
+}
+
+/** Creates one account for each combination of key, chain and RPC endpoints, and one pusher for each feed. */
+function createFeedGroups(feeds: PushOptions['feeds'], logger: Logger): readonly FeedGroup[] {
+  const clock = systemClock
+  // Accounts that use the same RPC endpoint share its client, and thereby its rate limit.
+  const clientsByUrl = new Map<string, ChainClient>()
+  const getClient = (url: SecretValue<string>): ChainClient =>
+    getOrInsert(clientsByUrl, url.reveal(), () => new ChainClient(url, clock, { logger }))
+
+  const groups: FeedGroup[] = []
+  for (const accountFeeds of Map.groupBy(feeds, getAccountKey).values()) {
+    const { rpc, chainId, key } = accountFeeds[0] as Payer
+    const chain = new Chain(clock, rpc.map(getClient), chainId)
+    const account = new Account<FeedPush>({ clock, chain }, key)
+    const components = { clock, chain, account, latestPrice, fetchVersions, requestNode }
+    const pushers = accountFeeds.map(
+      (options) => new FeedPusher({ ...components, logger: logger.child(options.feed) }, options),
+    )
+    groups.push({ components, pushers })
+  }
+  return groups
+}
+
+function getAccountKey({ rpc, chainId, key }: Payer): string {
+  return [key.address, chainId, ...rpc.map((url) => url.reveal())].join(' ')
+}
+
+/** The main loop for the feeds of one account. It ends when the signal is aborted, or when every feed has a fatal error. */
+export async function runFeeds(
+  components: AccountComponents,
+  pushers: readonly FeedPusher[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock, chain, account } = components
+  let feeds = pushers
+  let nextIdlePollMs = -Infinity
+
+  while (!signal.aborted) {
+    await Promise.all(feeds.map(({ state }) => state.readNodes()))
+    for (const feed of feeds) feed.updateDue()
+
+    // RPC requests are often metered, so the chain is only polled frequently while there is a reason to.
+    const hasWork = feeds.some(({ due, state }) => due !== undefined || state.needsReading)
+    const nowMs = clock.now().monoMs
+    if (hasWork || account.isPending || chain.blockTimeProblem !== undefined || nowMs >= nextIdlePollMs) {
+      try {
+        await pollChainAndSend(components, feeds)
+        nextIdlePollMs = nowMs + IDLE_CHAIN_POLL_MS
+      } catch (error) {
+        if (!(error instanceof ChainError)) throw error
+        chain.demoteEndpoint()
+        for (const { state } of feeds) state.recordProblem('chain', error.message)
+      }
+    }
+
+    for (const feed of feeds) feed.status.update(feed)
+    feeds = feeds.filter(({ state }) => state.fatalError === undefined)
+    if (feeds.length === 0) return
+
+    // The audit waits for the slowest node, so it runs in the background and never delays a push.
+    for (const { audit } of feeds) void audit.run()
+
+    const pausesMs = feeds.flatMap((feed) => [feed.pauseMs, feed.audit.pauseMs])
+    if (account.isPending) pausesMs.push(PENDING_POLL_INTERVAL_MS)
+    await sleepUnlessAborted(clock, Math.min(...pausesMs), signal)
+  }
+}
+
+/**
+ * Reads the account and its feeds in the newest block, checks the outcome of the pending transaction, and sends the most urgent
+ * push that can be sent. A push is a transaction that updates a feed's price or signers.
+ *
+ * @throws {ChainError}
+ */
+async function pollChainAndSend(
+  { clock, chain, account }: AccountComponents,
+  feeds: readonly FeedPusher[],
+): Promise<void> {
+  const block = await chain.fetchNewestBlock()
+  const accountState = await account.readState(block)
+
+  const readSucceeded = await Promise.all(feeds.map((feed) => feed.state.readFeed(block)))
+  if (readSucceeded.includes(false)) chain.demoteEndpoint()
+  const readableFeeds = feeds.filter((_, index) => readSucceeded[index])
+  for (const feed of readableFeeds) {
+    feed.audit.recordPoll(block)
+    feed.updateDue()
+  }
+
+  const settled = await account.settle(accountState)
+  settled?.request.pusher.status.recordOutcome(settled)
+
+  // If the newest block is old, the feeds may have changed since then, so no new transaction is started. Replacing a pending
+  // one is still safe, because the chain executes only one of the two.
+  const pending = account.getPendingRequest(accountState)
+  // A block time problem can also mean that the block is in the future, which is harmless here.
+  const isBlockStale = chain.blockTimeProblem !== undefined && block.timeMs < clock.now().wallMs
+  if (isBlockStale && pending === undefined) return
+
+  // The pending push goes first, followed by the others in the order in which they became due.
+  const pushes = readableFeeds.flatMap((feed) => feed.listDuePushes(pending))
+  pushes.sort((a, b) => Number(b === pending) - Number(a === pending) || a.dueSinceMs - b.dueSinceMs)
+  for (const push of pushes) {
+    const mustOthersWait = await push.pusher.send(push, accountState)
+    if (mustOthersWait) break
+  }
+}

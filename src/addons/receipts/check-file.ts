@@ -1,0 +1,227 @@
+/**
+ * Decides whether a proof file is valid, invalid or not proven. Both `gossip-price verify FILE` and the web page `/check` get
+ * their verdicts from here. The "reader" is the person who checks the file, and who decides which signers to trust.
+ */
+import { isInvalidData } from '../../lib/errors.ts'
+import { type Result, isErr } from '../../lib/result.ts'
+import { validateDaySigners } from '../../protocol/days/day-proof.ts'
+import type { DayRules } from '../../protocol/days/day-record.ts'
+import type { VersionChain } from '../../protocol/members/version-chain.ts'
+import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
+import type { PriceProblem, PriceRules, PriceRulesLookup } from '../../protocol/price-rules.ts'
+import {
+  type FilePrices,
+  type PageDifference,
+  type SeveralPrices,
+  type SinglePrice,
+  findFirstPrice,
+} from '../../protocol/proofs/file-prices.ts'
+import { type ListVerdict, evaluatePriceList } from '../../protocol/proofs/price-list.ts'
+import {
+  type PriceVerdict,
+  type ReaderRules,
+  type RecordEvidence,
+  createDayRules,
+  evaluatePrice,
+} from '../../protocol/proofs/verify-price.ts'
+import {
+  type DatedRecord,
+  type TimestampVerifierOptions,
+  verifyRecordTimestamps,
+} from '../../protocol/timestamps/verify-timestamps.ts'
+import { describeDifference } from './describe-findings.ts'
+import type { FileInfo } from './file-data.ts'
+import { readJsonProof } from './json-proof.ts'
+import { type NameStatus, getNameStatus, isConfirmedBy } from './member-list.ts'
+import { INCOMPLETE_FILE_MESSAGE, describeOtherFile, isHtmlDocument } from './other-files.ts'
+import { ProofFileError } from './proof-file-error.ts'
+import { type ProofFile, readHtmlFile } from './read-html-file.ts'
+import { listUnwrappedCopies } from './wrapped-lines.ts'
+
+export interface CheckOptions {
+  /**
+   * Determines which signers the reader trusts.
+   *
+   * @param fileVersions - the signed lists of members in the file. They are only trusted if they are linked to the reader's
+   *   fingerprint, which is the hash of one version of the network.
+   * @throws {InvalidDataError} if those versions show that the file belongs to a different network
+   */
+  readonly resolveTrust: (fileVersions: readonly unknown[]) => Trust | Promise<Trust>
+  readonly timestampTrust: TimestampVerifierOptions
+}
+
+/** The signers and the network that the reader trusts. */
+export interface Trust {
+  readonly getRules: PriceRulesLookup
+  /** The network to assume for a proof that doesn't specify one. */
+  readonly network: string | undefined
+  /** The network versions that follow from the reader's fingerprint. Undefined if the reader has no fingerprint. */
+  readonly versions?: VersionChain | undefined
+}
+
+export type FileResult = InvalidFile | SignedFile
+
+export interface InvalidFile {
+  readonly status: 'invalid'
+  readonly code: PriceProblem['code'] | 'corrupt' | 'changed-fact' | 'other-members' | 'other-network' | 'no-price'
+  readonly message: string
+  /** The file's prices, if their signatures are valid. The signers may be untrusted, unless the code is `changed-fact`. */
+  readonly prices?: FilePrices
+}
+
+type TrustedPrices =
+  | (SinglePrice & { readonly verdict: PriceVerdict })
+  | (SeveralPrices & { readonly verdict: ListVerdict })
+
+/** A file whose prices were signed by signers that the reader trusts. */
+export type SignedFile = TrustedPrices & {
+  /** `not-proven` if there is a `difference`, or if the file doesn't prove some of its days. */
+  readonly status: 'valid' | 'not-proven'
+  /** How the page differs from what its signed data should display, if it does. */
+  readonly difference: PageDifference | undefined
+  readonly info: FileInfo | undefined
+  readonly nameStatus: NameStatus
+  /** The network versions that follow from the reader's fingerprint, if there is one. */
+  readonly trustedVersions: VersionChain | undefined
+  /** The rules that apply to the file's first price. */
+  readonly rules: PriceRules
+  readonly dayRules: DayRules
+  /** The accepted records of the file's days, with their verified timestamps. */
+  readonly records: readonly DatedRecord[]
+}
+
+/**
+ * Checks an HTML file or a JSON proof.
+ *
+ * @throws {ProofFileError} if the text is not a proof at all
+ */
+export async function checkFile(text: string, options: CheckOptions): Promise<FileResult> {
+  const result = await checkText(text, options)
+  if (isIntact(result) || !isHtmlDocument(text)) return result
+  return (await checkWrappedFile(text, options)) ?? result
+}
+
+/**
+ * Checks a file as it was before a mail server wrapped its lines. The result is at best "not proven", because a browser displays the
+ * wrapped file, and a line break in the right place can change what it shows.
+ *
+ * @returns undefined if the file doesn't look wrapped, or can't be restored
+ */
+async function checkWrappedFile(text: string, options: CheckOptions): Promise<FileResult | undefined> {
+  const results: FileResult[] = []
+  for (const copy of listUnwrappedCopies(text)) {
+    const result = await checkText(copy, options)
+    if (isIntact(result)) return { ...result, status: 'not-proven', difference: { kind: 'wrapped-lines' } }
+    results.push(result)
+  }
+  // The file has another problem too. A copy whose signatures hold shows what it is.
+  return results.find((result) => result.status !== 'invalid' || result.prices !== undefined)
+}
+
+/** Whether a file has trusted signatures, and displays exactly what was signed. */
+function isIntact(result: FileResult): result is SignedFile & { readonly difference: undefined } {
+  return result.status !== 'invalid' && result.difference === undefined
+}
+
+async function checkText(text: string, options: CheckOptions): Promise<FileResult> {
+  const isHtml = isHtmlDocument(text)
+  try {
+    const file = isHtml ? readHtmlFile(text) : await readJsonFile(text, options)
+    if (file === undefined) throw new ProofFileError('not-a-proof', describeOtherFile(text))
+
+    // Each chain ends with one of the file's versions, so this lists every version once.
+    const fileVersions = file.memberList.flatMap((chain) => chain.slice(-1)).map(toSignedVersionJson)
+    const trust = await options.resolveTrust(fileVersions)
+    return await evaluateFile(file, trust, options.timestampTrust)
+  } catch (error) {
+    if (!isInvalidData(error)) throw error
+    const isTruncated = isHtml && !/<\/html>/i.test(text)
+    return { status: 'invalid', code: 'corrupt', message: isTruncated ? INCOMPLETE_FILE_MESSAGE : error.message }
+  }
+}
+
+/** A JSON proof has no member list, and no page to compare. */
+async function readJsonFile(text: string, { resolveTrust }: CheckOptions): Promise<ProofFile | undefined> {
+  const { network } = await resolveTrust([])
+  const prices = readJsonProof(text, network)
+  if (prices === undefined) return undefined
+  return { prices, memberList: [], info: undefined, comparePage: () => undefined }
+}
+
+/** Runs the checks that follow once a file's hashes and signatures are known to be valid. */
+async function evaluateFile(
+  file: ProofFile,
+  trust: Trust,
+  timestampTrust: TimestampVerifierOptions,
+): Promise<FileResult> {
+  const { prices, memberList, info } = file
+
+  // The file must be from the trusted network.
+  const statement = findFirstPrice(prices)?.statement
+  if (statement === undefined) return { status: 'invalid', code: 'no-price', message: 'it has no price' }
+  const { network } = statement
+  const rules = trust.getRules(statement)
+  if (rules === undefined) {
+    return { status: 'invalid', code: 'other-network', message: `it is from the network ${network}`, prices }
+  }
+
+  // Trusted signers must have signed its prices and its member list.
+  const getRules: ReaderRules = (round) => trust.getRules({ network, round }) ?? rules
+  const trustedPrices = evaluatePrices(prices, getRules)
+  if (isErr(trustedPrices)) return { status: 'invalid', ...trustedPrices.error, prices }
+  if (trust.versions !== undefined && !isConfirmedBy(memberList, trust.versions)) {
+    const message = `its member list is not the one that the members of ${network} signed`
+    return { status: 'invalid', code: 'other-members', message }
+  }
+
+  // Its page must display what was signed.
+  const dayRules = createDayRules(statement, getRules)
+  const records = await verifyTimestamps(prices, dayRules, timestampTrust)
+  const difference = file.comparePage(records)
+  if (difference?.kind === 'changed-fact') {
+    return { status: 'invalid', code: 'changed-fact', message: describeDifference(difference), prices }
+  }
+
+  const hasUnprovenDays = trustedPrices.kind !== 'price' && trustedPrices.verdict.unproven !== undefined
+  return {
+    ...trustedPrices,
+    status: difference === undefined && !hasUnprovenDays ? 'valid' : 'not-proven',
+    difference,
+    info,
+    nameStatus: getNameStatus(memberList, { isPinned: trust.versions !== undefined, signers: rules.signers }),
+    trustedVersions: trust.versions,
+    rules,
+    dayRules,
+    records,
+  }
+}
+
+function evaluatePrices(prices: FilePrices, getRules: ReaderRules): Result<TrustedPrices, PriceProblem> {
+  if (prices.kind === 'price') {
+    const verdict = evaluatePrice(prices.price, getRules)
+    if (verdict.problem === undefined) return { ...prices, verdict }
+    return { error: verdict.problem }
+  }
+
+  const verdict = evaluatePriceList(prices.list, getRules)
+  if (verdict.problem === undefined) return { ...prices, verdict }
+  return { error: { code: 'below-threshold', message: verdict.problem } }
+}
+
+/** Verifies the timestamps of the records that enough trusted signers have signed. Any other records are left out. */
+function verifyTimestamps(
+  prices: FilePrices,
+  dayRules: DayRules,
+  timestampTrust: TimestampVerifierOptions,
+): Promise<readonly DatedRecord[]> {
+  const acceptedRecords = listRecords(prices).filter(
+    ({ signedDay, signers }) => validateDaySigners({ day: signedDay }, signers, dayRules) === undefined,
+  )
+  return verifyRecordTimestamps(acceptedRecords, dayRules, timestampTrust)
+}
+
+function listRecords(prices: FilePrices): readonly RecordEvidence[] {
+  if (prices.kind !== 'price') return prices.list.prices.flatMap((entry) => entry.provenBy)
+  const { record } = prices.price
+  return record === undefined ? [] : [record]
+}

@@ -1,0 +1,142 @@
+/**
+ * Decodes the files that users submit for checking. People often pick the wrong file, such as a PDF or an email, so this also
+ * recognizes common kinds of file that are not proofs and explains what to do instead.
+ */
+import { TextFileError, decodeText, detectEncoding } from '../../lib/decode-text.ts'
+import { tryParseJson } from '../../lib/text.ts'
+import { ProofFileError } from './proof-file-error.ts'
+import { hasSplitCharacter, joinSplitCharacters } from './wrapped-lines.ts'
+
+/** The size limit for files. A year of daily mean prices with their timestamps takes about 26 MB. */
+export const MAX_PROOF_FILE_MB = 200
+
+export const INCOMPLETE_FILE_MESSAGE = 'it is incomplete: download or copy it again'
+export const TABLE_FILE_MESSAGE =
+  'a table has no signatures. Add the proof that was created with it, whose name ends with -proof.html'
+const UNKNOWN_FILE_MESSAGE = 'it is neither a proof nor a receipt'
+const ASK_FOR_ORIGINAL = 'Ask for the original file, whose name ends with .html'
+
+interface FileType {
+  /** A file has this type if any of the patterns matches. */
+  readonly patterns: readonly RegExp[]
+  readonly explanation: string
+}
+
+/** The patterns are applied to the result of {@link readMagicBytes}, so `\.` in a pattern stands for a control character. */
+const BINARY_FILE_TYPES: readonly FileType[] = [
+  { patterns: [/^%PDF-/], explanation: `it is a PDF, which has no signatures. ${ASK_FOR_ORIGINAL}` },
+  {
+    patterns: [
+      /^\x89PNG/,
+      /^\xff\xd8\xff/, // JPEG
+      /^GIF8/,
+      /^BM.{4}\.{4}/s, // Windows bitmap
+      /^RIFF.{4}WEBP/s,
+      /^.{4}ftyp(?:hei|mif|avif)/s, // HEIF and AVIF
+    ],
+    explanation: `it is a picture. ${ASK_FOR_ORIGINAL}`,
+  },
+  {
+    patterns: [
+      /^PK\.\..{26}(?:\[Content_Types\]|_rels\/|docProps\/|xl\/|mimetype)/s, // .xlsx and .ods, which are ZIP files
+      /^\xd0\xcf\.\xe0/, // .xls
+    ],
+    explanation: TABLE_FILE_MESSAGE,
+  },
+  {
+    // ZIP, gzip, 7-Zip and RAR
+    patterns: [/^PK\.\./, /^\.\x8b/, /^7z\xbc/, /^Rar!/],
+    explanation: 'it is compressed: unpack it, and choose the files in it',
+  },
+  {
+    // Safari's .webarchive
+    patterns: [/^bplist00/],
+    explanation: `it is a web archive, which browsers write in many forms. ${ASK_FOR_ORIGINAL}`,
+  },
+]
+
+const TEXT_FILE_TYPES: readonly FileType[] = [
+  { patterns: [/^\s*$/], explanation: 'it is empty: download or copy it again' },
+  {
+    // MHTML
+    patterns: [/^(?:[\w-]+: .*\n)[^]{0,2000}multipart\/related/i],
+    explanation: `it is a web archive, which does not include the page's proofs. ${ASK_FOR_ORIGINAL}`,
+  },
+  {
+    // At least three mail headers
+    patterns: [/^(?:[\w-]+:.*\n(?:[ \t].*\n)*){3}/],
+    explanation: 'it is an email: open it, save the attached file, and choose that',
+  },
+  {
+    // An HTML document without its end tag
+    patterns: [/^\s*<(?:!doctype|html)(?![^]*<\/html>)/i],
+    explanation: INCOMPLETE_FILE_MESSAGE,
+  },
+  { patterns: [/^\s*</], explanation: `it is another web page. ${ASK_FOR_ORIGINAL}` },
+  {
+    // CSV or tab-separated values
+    patterns: [/^[^\n]*[,;\t][^\n]*\n/],
+    explanation: TABLE_FILE_MESSAGE,
+  },
+]
+
+function findFileType(types: readonly FileType[], text: string): FileType | undefined {
+  return types.find(({ patterns }) => patterns.some((pattern) => pattern.test(text)))
+}
+
+/** A mail gateway may put plain text in front of a page, so a file that contains the data block `file-info` is HTML too. */
+export function isHtmlDocument(text: string): boolean {
+  return text.trimStart().startsWith('<') || text.includes('<script type="application/json" id="file-info">')
+}
+
+/** For a text file that contains no proof: explains what kind of file it is, and what the user should do. */
+export function describeOtherFile(text: string): string {
+  const looksLikeJson = /^\s*[{[]/.test(text)
+  if (!looksLikeJson) return findFileType(TEXT_FILE_TYPES, text)?.explanation ?? UNKNOWN_FILE_MESSAGE
+
+  if (tryParseJson(text) === undefined) return 'it is incomplete or corrupt: download or copy it again'
+  return 'it has no signatures: use "gossip-price prove ID" to print a price with its signatures'
+}
+
+/**
+ * Decodes a file into the documents to check. That is usually just the file's text. A file with one JSON object per line, like
+ * the output of `gossip-price prices --json`, has one document per line.
+ *
+ * @throws {ProofFileError} if it is a binary file
+ */
+export function readDocuments(bytes: Uint8Array): readonly string[] {
+  const binaryType = findFileType(BINARY_FILE_TYPES, readMagicBytes(bytes))
+  if (binaryType !== undefined) throw new ProofFileError('not-a-proof', binaryType.explanation)
+
+  const text = decodeDocument(bytes)
+  if (isHtmlDocument(text)) return [decodeLikeBrowser(bytes)]
+
+  const lines = text.split('\n').filter((line) => line.trim() !== '')
+  const isJsonLines = lines.length > 1 && lines.every((line) => /^\s*\{.*\}\s*$/.test(line))
+  return isJsonLines ? lines : [text]
+}
+
+/** Returns the first 64 bytes of a file as Latin-1 characters, with a dot for each control character. */
+function readMagicBytes(bytes: Uint8Array): string {
+  const characters = Array.from(bytes.subarray(0, 64), (byte) => (byte < 0x20 ? '.' : String.fromCharCode(byte)))
+  return characters.join('')
+}
+
+/** Unlike `decodeText`, this keeps byte-order marks in the middle of a page, because they can change how it is parsed. */
+function decodeLikeBrowser(bytes: Uint8Array): string {
+  const decoder = new TextDecoder(detectEncoding(bytes))
+  let text = decoder.decode(bytes)
+  if (decoder.encoding === 'utf-8' && hasSplitCharacter(text)) text = decoder.decode(joinSplitCharacters(bytes))
+  return text.replace(/^\uFEFF+/, '').replaceAll(/\r\n?/g, '\n')
+}
+
+function decodeDocument(bytes: Uint8Array): string {
+  try {
+    return decodeText(bytes, 'it')
+  } catch (error) {
+    if (!(error instanceof TextFileError)) throw error
+    // A few invalid bytes are acceptable, because a browser would display them as replacement characters too.
+    if (error.partialText !== undefined) return error.partialText
+    throw new ProofFileError('not-a-proof', UNKNOWN_FILE_MESSAGE, { cause: error })
+  }
+}

@@ -1,0 +1,125 @@
+/** The entry point of the check page, which verifies receipts and other proof files in the browser. It also works offline. */
+
+import '../../../api/web/page/early.js'
+import type { CheckPageNetwork } from '../check-page.ts'
+import { type Result, isErr } from '../../../lib/result.ts'
+import { formatCount } from '../../../lib/text.ts'
+import { getTimestampRoots } from '../../../protocol/timestamps/authorities.ts'
+import { getElement, setText, showText } from '../../../api/web/dashboard/ui/dom.ts'
+import { initDropZone } from '../../../api/web/site/drop-zone.ts'
+import { initThemeButton } from '../../../api/web/site/header.ts'
+import { CheckSession, type CheckedFile, getPaymentsList, isCheckedProof } from './check-files.ts'
+import { describeFile } from './describe-file.ts'
+import { formatTitle, renderFile, summarizeVerdicts } from './result-view.ts'
+import { type PageTrust, createBuiltInTrust, parsePastedTrust } from './trust.ts'
+
+/** The node embeds the description of its network in the page. */
+const pageNetwork = JSON.parse(getElement('network').textContent) as CheckPageNetwork
+const resultList = getElement('results')
+const summary = getElement('summary')
+const trustInput = getElement('list', HTMLTextAreaElement)
+const minimumInput = getElement('minimum', HTMLInputElement)
+
+/** Undefined while the pasted list of signers is invalid. Falling back to the page's built-in signers would mislead the user. */
+let session: CheckSession | undefined
+/** The files that are being checked or displayed. */
+let currentFiles: readonly File[] = []
+/** The displayed proofs of payments. Tables that the user drops later are compared with them. */
+let paymentProofs: readonly File[] = []
+/** Identifies the latest check, so that an older check that is still running can stop. */
+let latestCheckId = 0
+
+/** Returns the pasted signers or fingerprint, or the page's own network if nothing has been pasted. */
+function readTrust(): Result<PageTrust> {
+  const text = trustInput.value.trim()
+  if (text === '') return createBuiltInTrust(pageNetwork)
+  return parsePastedTrust(text, minimumInput.valueAsNumber, pageNetwork)
+}
+
+/** Starts a new session with the signers that the user currently trusts, or shows why their input is invalid. */
+function applyTrust(): void {
+  const trust = readTrust()
+  if (isErr(trust)) {
+    showText('trust-error', trust.error)
+    session = undefined
+    return
+  }
+  showText('trust-error', '')
+  session = new CheckSession(trust, getTimestampRoots(pageNetwork.stampRoots))
+}
+
+/**
+ * Checks the files and displays the results.
+ *
+ * @param options - `isNewDrop` is false if the same files are checked again because the trusted signers have changed
+ */
+async function checkFiles(files: readonly File[], { isNewDrop }: { readonly isNewDrop: boolean }): Promise<void> {
+  const checkId = ++latestCheckId
+  const activeSession = session
+  currentFiles = files
+  resultList.replaceChildren()
+  summary.className = ''
+  if (files.length === 0) return
+  if (activeSession === undefined) {
+    setText(summary, 'Correct the fingerprint or list of signers below.')
+    return
+  }
+
+  const checked: CheckedFile[] = []
+  for (const [index, file] of files.entries()) {
+    setText(summary, `Checking ${index + 1} of ${formatCount(files.length, 'file')}…`)
+    // This lets the browser paint the progress before the check keeps it busy.
+    await new Promise((resolve) => setTimeout(resolve))
+    checked.push(...(await activeSession.checkFile(file)))
+    if (checkId !== latestCheckId) return
+  }
+
+  // If the user has dropped only tables, check them together with the proofs of payments that were already displayed.
+  const hasOnlyTables = !checked.some(isCheckedProof)
+  if (isNewDrop && hasOnlyTables && paymentProofs.length > 0) {
+    const earlierProofs = paymentProofs
+    paymentProofs = []
+    return checkFiles([...earlierProofs, ...files], { isNewDrop })
+  }
+
+  const crossChecked = await activeSession.crossCheck(checked)
+  if (checkId !== latestCheckId) return
+  paymentProofs = crossChecked
+    .filter(isCheckedProof)
+    .filter((proof) => getPaymentsList(proof) !== undefined)
+    .map(({ file }) => file)
+  showResults(crossChecked, activeSession)
+  // Don't take the focus away from the user while they are editing the signers.
+  if (isNewDrop) summary.focus()
+}
+
+function showResults(files: readonly CheckedFile[], { trust }: CheckSession): void {
+  const described = files.map((file) => ({ file, description: describeFile(file, trust) }))
+  const overall = summarizeVerdicts(described)
+  resultList.replaceChildren(...described.map(renderFile))
+  setText(summary, formatTitle(overall))
+  // A single result needs no visible summary, but screen readers still need the announcement.
+  summary.className = described.length === 1 ? 'visually-hidden' : overall.state
+}
+
+function showFailure(error: unknown): void {
+  setText(
+    summary,
+    `The files were not checked, because this page failed with "${String(error)}". Please report this as a bug.`,
+  )
+}
+
+const dropZone = getElement('drop')
+const trustSection = getElement('trust')
+applyTrust()
+initThemeButton()
+initDropZone(dropZone, (files) => void checkFiles(files, { isNewDrop: true }).catch(showFailure))
+trustSection.addEventListener('input', () => {
+  applyTrust()
+  void checkFiles(currentFiles, { isNewDrop: false }).catch(showFailure)
+})
+
+// The page starts out with a warning that its script didn't run, and with its controls hidden.
+dropZone.hidden = false
+trustSection.hidden = false
+getElement('broken').hidden = true

@@ -1,0 +1,605 @@
+import type { Address } from '../../protocol/address.ts'
+import {
+  type DayNumber,
+  type DayRecord,
+  type DayRecordId,
+  type DaySigners,
+  HISTORY_DELAY_DAYS,
+  type SignedDay,
+  type UnsignedDay,
+  computeRecordId,
+  computeRecordsRoot,
+} from '../../protocol/days/day-record.ts'
+import type { Signature, SignatureSet, VerifiedSignature } from '../../protocol/statement.ts'
+import { type Candidate, CandidatePool } from './candidate-pool.ts'
+import { type Confirmation, Confirmations, type CurrentSigners } from './confirmations.ts'
+import { RecordChoice, getFewestWithHonestSigner } from './record-choice.ts'
+
+/** A day can be signed for this many days after it ends. */
+const OPEN_DAYS = HISTORY_DELAY_DAYS - 1
+/**
+ * A record is *lost* if the hash in a later record proves that it exists, but this node is missing its signatures. Its signers then
+ * sign it again. They handle at most this many lost records at a time, because every message carries the signatures of all of them.
+ */
+export const MAX_LOST_DAYS = 32
+
+/** A signer's signed claim that it has computed a certain record for a day. It doesn't commit the signer to that record. */
+export interface Announcement extends VerifiedSignature {
+  readonly day: DayNumber
+  readonly id: DayRecordId
+}
+
+/** A signer's signed claim that a record was permitted in time to be chosen. See {@link RecordChoice}. */
+export type Endorsement = Announcement
+
+/** What the local signer has to do next. A `sign` task must be saved to disk before its signature is used. */
+export interface DayTask {
+  readonly kind: 'announce' | 'sign'
+  readonly day: UnsignedDay
+}
+
+export interface DayAgreementOptions extends CurrentSigners {
+  readonly localSigner: Address
+  readonly getSigners: (day: DayNumber) => DaySigners
+  /** The records that the local key has signed, by day. */
+  readonly signed: ReadonlyMap<DayNumber, UnsignedDay>
+}
+
+/** The records of earlier days, without their rounds and signatures. */
+export type EarlierRecords = ReadonlyMap<DayNumber, DayRecord>
+
+/** The state of the days that are still being agreed on, as it is sent to peers. */
+interface PendingDays {
+  readonly announcements: readonly Announcement[]
+  readonly endorsements: readonly Endorsement[]
+  readonly confirmations: readonly Confirmation[]
+  /** Records that have some signatures but are not complete. */
+  readonly days: readonly SignedDay[]
+}
+
+interface MissingSigners {
+  /** The signers that have neither announced nor signed any record of the day. */
+  readonly silent: readonly Address[]
+  /** The signers that support a record, but not the one with the most supporters. */
+  readonly differing: readonly Address[]
+}
+
+/**
+ * The logic by which signers agree on the record of each day, which summarizes that day's prices. It does no I/O, and the caller
+ * must have verified all signatures. Times are on the monotonic clock.
+ *
+ * The signers' tables can differ when a day ends, but each signer may only ever sign one record per day. So there are three phases:
+ *
+ * 1. Each signer announces the record that it has computed, and announces again whenever that record changes.
+ * 2. A record is *permitted* once its announcements reach the number of required signatures. Several records can be permitted, so the
+ *    signers choose one by endorsing them (see {@link RecordChoice}).
+ * 3. Each signer signs the chosen record, unless it has already signed a record of that day.
+ *
+ * A record with enough signatures is *complete*. Two records of one day can't both be complete as long as at most a third of the
+ * signers are dishonest. A day can end up without a record, which doesn't affect any other day.
+ *
+ * Each record has a `history`, a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Those days are
+ * *decided*: only the record in the history is valid, and a day that isn't in the history never gets a record.
+ *
+ * If most signers of a record have left the network, they could have forged it. Current signers that have the record then vouch
+ * for it with a third kind of signature, a *confirmation* (see {@link Confirmations}).
+ */
+export class DayAgreement {
+  readonly #options: DayAgreementOptions
+  readonly #complete = new Map<DayNumber, SignedDay>()
+  #newest: SignedDay | undefined
+  /** The records in the history of the newest record. */
+  #decided: EarlierRecords = new Map()
+  /**
+   * Holds two kinds of entries: records that are newer than `#newest` but whose history can't be verified yet, and the earlier
+   * records that have arrived to verify such a history.
+   */
+  readonly #awaitingHistory = new Map<DayNumber, SignedDay>()
+  readonly #candidates = new CandidatePool()
+  readonly #choice: RecordChoice
+  readonly #confirmations: Confirmations
+  /** Days whose record is fully signed, but could be a forgery by former signers until more current signers confirm it. */
+  readonly #awaitingConfirmation = new Set<DayNumber>()
+  readonly #signedLocally: Map<DayNumber, UnsignedDay>
+
+  constructor(options: DayAgreementOptions) {
+    this.#options = options
+    this.#signedLocally = new Map(options.signed)
+    this.#choice = new RecordChoice(this.#candidates, options)
+    this.#confirmations = new Confirmations(options)
+  }
+
+  /** The newest complete record. */
+  get newest(): SignedDay | undefined {
+    return this.#newest
+  }
+
+  /** Returns the complete record of a day, unless the day has been decided without that record. */
+  get(day: DayNumber): SignedDay | undefined {
+    const complete = this.#complete.get(day)
+    if (complete === undefined || this.#isRuledOut(complete)) return undefined
+    return complete
+  }
+
+  /** Returns the days for which {@link get} returns a record. */
+  getCompleteDays(): readonly DayNumber[] {
+    return [...this.#complete.keys()].filter((day) => this.get(day) !== undefined)
+  }
+
+  /** Returns the id of a day's record according to the history of the newest record. */
+  getDecidedId(day: DayNumber): DayRecordId | undefined {
+    const record = this.#decided.get(day)
+    return record && computeRecordId(record)
+  }
+
+  /**
+   * Whether the complete record of a day may be written to the table, from which it can never be removed.
+   *
+   * A record that a history includes may always be written. Otherwise, it depends on the age of the day:
+   *
+   * - Up to {@link HISTORY_DELAY_DAYS} days: yes. The record still has time to reach the other signers before they compute a
+   *   history that covers its day.
+   * - Up to twice that age: no. The record may have reached only this node, in which case the others leave it out of that history.
+   * - Older: yes. This node has waited long enough for a history.
+   */
+  isFinal(day: DayNumber, today: DayNumber): boolean {
+    if (this.#decided.has(day)) return true
+    const isTooRecentForHistory = day >= today - HISTORY_DELAY_DAYS
+    const hasWaitedLongEnough = day < today - 2 * HISTORY_DELAY_DAYS
+    return isTooRecentForHistory || hasWaitedLongEnough
+  }
+
+  /**
+   * Loads the complete records from the local table, skipping those that the newest record rules out.
+   *
+   * @returns false if part of the newest record's history is missing, and has to come from peers first
+   */
+  restore(table: readonly SignedDay[]): boolean {
+    const records = new Map(table.map(({ record }) => [record.day, record]))
+    const newestFirst = table.toSorted((a, b) => b.record.day - a.record.day)
+
+    for (const signedDay of newestFirst) {
+      const dayNumber = signedDay.record.day
+      if (this.get(dayNumber) !== undefined || this.#isRuledOut(signedDay)) continue
+
+      // The newest record already proves this one. Verifying every record's history would take seconds for a year of records.
+      if (this.#isDecided(dayNumber)) {
+        this.#complete.set(dayNumber, signedDay)
+        continue
+      }
+
+      const history = this.#resolveHistory(signedDay, records)
+      if (history !== undefined) {
+        this.#markComplete(signedDay, history)
+      } else if (this.#isAfterNewest(signedDay)) {
+        for (const stored of table) this.#awaitingHistory.set(stored.record.day, stored)
+        return false
+      }
+    }
+    return true
+  }
+
+  /**
+   * Returns the records that belong in the history of a new record for `day`: the history of the newest record, plus the records
+   * that were completed since. A day that has no record by then never gets one, because its former signers could otherwise sign
+   * one years later.
+   *
+   * @returns undefined if an earlier record is missing or still awaits confirmation
+   */
+  getHistory(day: DayNumber): readonly DayRecord[] | undefined {
+    const isWaitingForConfirmation = [...this.#awaitingConfirmation].some((earlier) => isInHistoryRange(earlier, day))
+    if (isWaitingForConfirmation) return undefined
+    return this.#buildHistory(day, this.#getUndecidedRecords())
+  }
+
+  /** Like {@link getHistory}, but leaves out unconfirmed records, so that they can't block the signing of days forever. */
+  getConfirmedHistory(day: DayNumber): readonly DayRecord[] | undefined {
+    const confirmed = this.#getUndecidedRecords().filter((signed) => this.#confirmations.isConfirmed(signed))
+    return this.#buildHistory(day, confirmed)
+  }
+
+  /**
+   * Returns the earlier records that a peer needs in order to verify the history of `days`.
+   *
+   * @param peerDays - the days whose records the peer has. The peer already knows the history of the newest of those records
+   */
+  getHistoryForPeer(days: readonly DayNumber[], peerDays: readonly DayNumber[]): readonly DayRecord[] {
+    const getHistoryDays = (day: DayNumber): readonly DayNumber[] => this.get(day)?.historyDays ?? []
+    const sharedDays = peerDays.filter((day) => this.get(day) !== undefined)
+    const newestSharedDay = Math.max(...sharedDays) as DayNumber
+    const knownToPeer = new Set(getHistoryDays(newestSharedDay))
+    const unknownToPeer = new Set(days.flatMap(getHistoryDays).filter((day) => !knownToPeer.has(day)))
+    return [...unknownToPeer].flatMap((day) => this.#findRecord(day) ?? [])
+  }
+
+  /** Returns the days whose records this node still needs in order to verify the history of a newer record. */
+  getUnknownDays(): readonly DayNumber[] {
+    const days = new Set([...this.#awaitingHistory.values()].flatMap(({ historyDays }) => historyDays))
+    return [...days].filter((day) => this.#findRecord(day) === undefined)
+  }
+
+  /** Returns the days before `today` that can still be signed, oldest first. */
+  getOpenDays(today: DayNumber): readonly DayNumber[] {
+    return this.#getDaysWithoutRecord(today, OPEN_DAYS)
+  }
+
+  /**
+   * Returns the days before `today` for which this node accepts signatures from peers. This list goes further back than
+   * {@link getOpenDays}, because a database can lose complete records.
+   */
+  getWantedDays(today: DayNumber): readonly DayNumber[] {
+    return [...this.#getDaysWithoutRecord(today, 2 * HISTORY_DELAY_DAYS), ...this.#getLostDays()]
+  }
+
+  /**
+   * Returns the complete records that the local signer has to confirm because most of their signers have left. Without
+   * confirmations, nodes that don't have these records would reject them and compute a different history.
+   */
+  getDaysToConfirm(): readonly UnsignedDay[] {
+    const { localSigner } = this.#options
+    return this.#getUndecidedRecords().filter((signedDay) => this.#confirmations.isNeededFrom(signedDay, localSigner))
+  }
+
+  /** Returns the days that belong in the history of `day`, but whose record too few current signers are known to support. */
+  getUnconfirmedDays(day: DayNumber): readonly DayNumber[] {
+    const unconfirmed = this.#getUndecidedRecords().filter((signed) => !this.#confirmations.isConfirmed(signed))
+    const days = new Set([...unconfirmed.map(({ record }) => record.day), ...this.#awaitingConfirmation])
+    return [...days].filter((earlier) => isInHistoryRange(earlier, day)).toSorted((a, b) => a - b)
+  }
+
+  getPending(today: DayNumber): PendingDays {
+    const announcements: Announcement[] = []
+    const endorsements: Endorsement[] = []
+    const partlySignedRecords: SignedDay[] = []
+    for (const dayNumber of this.getWantedDays(today)) {
+      for (const [id, candidate] of this.#candidates.getEntries(dayNumber)) {
+        for (const [signer, signature] of candidate.announcements) {
+          announcements.push({ day: dayNumber, id, signer, signature })
+        }
+        for (const [signer, signature] of candidate.endorsements) {
+          endorsements.push({ day: dayNumber, id, signer, signature })
+        }
+        if (candidate.unsignedDay !== undefined && candidate.signatures.size > 0) {
+          partlySignedRecords.push({ ...candidate.unsignedDay, signatures: candidate.signatures })
+        }
+      }
+    }
+    return { announcements, endorsements, confirmations: this.#confirmations.getAll(), days: partlySignedRecords }
+  }
+
+  /** Returns which of `signers` are holding up the record of a day. */
+  getMissingSigners(day: DayNumber, signers: readonly Address[]): MissingSigners {
+    const getSupporters = ({ announcements, signatures }: Candidate): readonly Address[] =>
+      signers.filter((signer) => announcements.has(signer) || signatures.has(signer))
+    // A group consists of the signers that support the same record.
+    const groups = this.#candidates.getEntries(day).map(([, candidate]) => getSupporters(candidate))
+    const [largestGroup = []] = groups.toSorted((a, b) => b.length - a.length)
+    const active = new Set(groups.flat())
+    return {
+      silent: signers.filter((signer) => !active.has(signer)),
+      differing: [...active].filter((signer) => !largestGroup.includes(signer)),
+    }
+  }
+
+  /** Whether the signatures for a day are split between several permitted records. */
+  isSplit(day: DayNumber): boolean {
+    return this.#choice.getPermitted(day).filter(({ signatures }) => signatures.size > 0).length > 1
+  }
+
+  /** Whether the local signer has announced so many records of a day that it may not announce another. */
+  hasUsedUpAnnouncements(day: DayNumber): boolean {
+    return !this.#candidates.hasRoomForAnnouncement(day, this.#options.localSigner)
+  }
+
+  /** Returns the records that the local signer has to endorse now. It needn't have computed them, or any record of their day. */
+  getRecordsToEndorse(today: DayNumber, nowMs: number): readonly Pick<Endorsement, 'day' | 'id'>[] {
+    const { localSigner, getSigners } = this.#options
+    const days = this.getOpenDays(today).filter((day) => getSigners(day).isSigner(localSigner) && !this.hasSigned(day))
+    return days.flatMap((day) => this.#choice.selectRecordsToEndorse(day, nowMs).map((id) => ({ day, id })))
+  }
+
+  /** Returns when the local signer next has to choose a record, or Infinity if it isn't waiting to. */
+  getNextChoiceTimeMs(nowMs: number): number {
+    return this.#choice.getNextChoiceTimeMs(nowMs)
+  }
+
+  /**
+   * Returns what the local signer has to announce or sign next, if anything.
+   *
+   * @param computed - the records that this node computes from its table. Pass only days for which the key's signing history
+   *   is complete, or the key could sign a day twice
+   */
+  getNextTask(computed: readonly UnsignedDay[], nowMs: number): DayTask | undefined {
+    for (const dayNumber of this.#getLostDays()) {
+      const task = this.#getTaskForLostDay(dayNumber)
+      if (task !== undefined) return task
+    }
+    for (const day of computed) {
+      const task = this.#getTaskForOpenDay(day, nowMs)
+      if (task !== undefined) return task
+    }
+    return undefined
+  }
+
+  hasSigned(day: DayNumber): boolean {
+    return this.#signedLocally.has(day)
+  }
+
+  /** Notes that the local key is signing this record. The caller must have saved the record to the signing history on disk first. */
+  recordSigned(unsignedDay: UnsignedDay): void {
+    this.#signedLocally.set(unsignedDay.record.day, withoutRounds(unsignedDay))
+  }
+
+  /** @returns whether the confirmation was added */
+  addConfirmation(confirmation: Confirmation): boolean {
+    if (this.#isDecided(confirmation.day)) return false
+    return this.#confirmations.add(confirmation)
+  }
+
+  /** @returns whether the announcement was added */
+  addAnnouncement({ day, id, signer, signature }: Announcement): boolean {
+    if (this.#isClosed(day)) return false
+    const { isSigner, requiredSignatures } = this.#options.getSigners(day)
+    if (!isSigner(signer)) return false
+
+    // The limit doesn't apply to a record that an honest signer has announced. Otherwise a dishonest signer could use up its limit on
+    // some nodes only, and they would disagree with the others about which records are permitted.
+    const announcerCount = this.#candidates.find(day, id)?.announcements.size ?? 0
+    const isAnnouncedByHonestSigner = announcerCount >= getFewestWithHonestSigner(requiredSignatures)
+    if (!isAnnouncedByHonestSigner && !this.#candidates.hasRoomForAnnouncement(day, signer)) return false
+
+    const { announcements } = this.#candidates.getOrCreate(day, id)
+    if (announcements.has(signer)) return false
+    announcements.set(signer, signature)
+    return true
+  }
+
+  /** @returns whether the endorsement was added. Only permitted records can be endorsed, which limits the number of endorsements */
+  addEndorsement({ day, id, signer, signature }: Endorsement): boolean {
+    const candidate = this.#choice.getPermitted(day).find((permitted) => permitted.id === id)
+    if (candidate === undefined || candidate.endorsements.has(signer)) return false
+    if (!this.#options.getSigners(day).isSigner(signer)) return false
+    candidate.endorsements.set(signer, signature)
+    return true
+  }
+
+  /**
+   * Adds the signatures of a record, and completes the record if it has enough of them.
+   *
+   * @param earlier - the records that arrived in the same message, to verify the history of this one
+   * @returns whether anything was new
+   */
+  addSignatures(received: SignedDay, earlier: EarlierRecords = new Map()): boolean {
+    const unsignedDay = withoutRounds(received)
+    const dayNumber = unsignedDay.record.day
+    if (this.#conflictsWithKnownRecords(unsignedDay)) return false
+
+    const { isSigner, requiredSignatures } = this.#options.getSigners(dayNumber)
+    const known = this.get(dayNumber) ?? this.#candidates.find(dayNumber, unsignedDay.id)
+    const knownSignatures: SignatureSet = known?.signatures ?? new Map()
+    const newSignatures = new Map(
+      [...received.signatures].filter(([signer]) => isSigner(signer) && !knownSignatures.has(signer)),
+    )
+    if (newSignatures.size === 0) return false
+
+    const merged = {
+      ...(this.get(dayNumber) ?? unsignedDay),
+      signatures: new Map([...knownSignatures, ...newSignatures]),
+    }
+    const history = this.#resolveHistory(merged, earlier)
+    if (merged.signatures.size >= requiredSignatures) return this.#addFullySigned(merged, history, newSignatures)
+
+    if (history === undefined) return false
+    return this.#addToCandidate(unsignedDay, newSignatures)
+  }
+
+  /**
+   * Handles a record that has enough signatures. It becomes complete only if it can't be a forgery by former signers, and if its
+   * history is verified.
+   *
+   * @param history - the record's verified history, or undefined if some of it is unknown
+   * @returns whether anything was new
+   */
+  #addFullySigned(
+    signedDay: SignedDay,
+    history: readonly DayRecord[] | undefined,
+    newSignatures: SignatureSet,
+  ): boolean {
+    const dayNumber = signedDay.record.day
+    const isGenuine = this.#isGenuine(signedDay)
+    if (isGenuine && history !== undefined) {
+      this.#markComplete(signedDay, history)
+      return true
+    }
+    if (!isGenuine) this.#awaitingConfirmation.add(dayNumber)
+
+    // Release 0.3 doesn't send the earlier records along with a new one, so this node keeps the record and requests them.
+    const wouldBecomeNewest = isGenuine && this.#isAfterNewest(signedDay)
+    const isNeededForHistory = this.getUnknownDays().includes(dayNumber)
+    if (wouldBecomeNewest || isNeededForHistory) {
+      const isNew = !this.#awaitingHistory.has(dayNumber)
+      this.#awaitingHistory.set(dayNumber, signedDay)
+      return isNew
+    }
+
+    if (history === undefined) return false
+
+    // The history is known, so the record wasn't accepted as genuine. It can still become complete if current signers add their
+    // signatures. Keep it only if this day already has candidates, which means that it is still being signed.
+    if (!this.#candidates.hasDay(dayNumber)) return false
+    return this.#addToCandidate(withoutRounds(signedDay), newSignatures)
+  }
+
+  /**
+   * Stores the signatures of a record that is not complete, skipping signers that have reached their limit.
+   *
+   * @returns whether any signature was stored
+   */
+  #addToCandidate(unsignedDay: UnsignedDay, signatures: Iterable<readonly [Address, Signature]>): boolean {
+    const dayNumber = unsignedDay.record.day
+    const withinLimit = [...signatures].filter(([signer]) => this.#candidates.hasRoomForSignature(dayNumber, signer))
+    if (withinLimit.length === 0) return false
+
+    const candidate = this.#candidates.getOrCreate(dayNumber, unsignedDay.id)
+    candidate.unsignedDay ??= unsignedDay
+    for (const [signer, signature] of withinLimit) candidate.signatures.set(signer, signature)
+    return true
+  }
+
+  #markComplete(signedDay: SignedDay, history: readonly DayRecord[]): void {
+    const dayNumber = signedDay.record.day
+    const complete = { ...signedDay, historyDays: history.map((record) => record.day) }
+    this.#complete.set(dayNumber, complete)
+    this.#candidates.deleteDay(dayNumber)
+    this.#choice.deleteDay(dayNumber)
+    this.#awaitingConfirmation.delete(dayNumber)
+    if (dayNumber >= (this.#newest?.record.day ?? 0)) this.#setNewest(complete, history)
+  }
+
+  /** Makes a record the newest one, which decides the days in its history, and drops the state that this makes obsolete. */
+  #setNewest(signedDay: SignedDay, history: readonly DayRecord[]): void {
+    this.#newest = signedDay
+    this.#decided = new Map(history.map((record) => [record.day, record]))
+
+    const isNewerRecordWaiting = [...this.#awaitingHistory.keys()].some((waiting) => waiting > signedDay.record.day)
+    if (!isNewerRecordWaiting) this.#awaitingHistory.clear()
+    for (const unconfirmed of this.#awaitingConfirmation) {
+      if (this.#isDecided(unconfirmed)) this.#awaitingConfirmation.delete(unconfirmed)
+    }
+    this.#confirmations.prune((dayNumber) => this.#isDecided(dayNumber))
+  }
+
+  /** The local key signs a lost record again only if it originally signed exactly the record that the history contains. */
+  #getTaskForLostDay(dayNumber: DayNumber): DayTask | undefined {
+    const locallySignedRecord = this.#signedLocally.get(dayNumber)
+    if (locallySignedRecord === undefined || this.getDecidedId(dayNumber) !== locallySignedRecord.id) return undefined
+    const hasSignedAgain = this.#candidates
+      .find(dayNumber, locallySignedRecord.id)
+      ?.signatures.has(this.#options.localSigner)
+    return hasSignedAgain ? undefined : { kind: 'sign', day: locallySignedRecord }
+  }
+
+  /** As a side effect, this stores the computed record as a candidate, because announcements from peers contain only its id. */
+  #getTaskForOpenDay(computed: UnsignedDay, nowMs: number): DayTask | undefined {
+    const { localSigner, getSigners } = this.#options
+    const dayNumber = computed.record.day
+    if (!getSigners(dayNumber).isSigner(localSigner) || this.#isClosed(dayNumber)) return undefined
+
+    const locallySignedRecord = this.#signedLocally.get(dayNumber)
+    if (locallySignedRecord !== undefined) return this.#getTaskForSignedDay(locallySignedRecord)
+
+    const candidate = this.#candidates.getOrCreate(dayNumber, computed.id)
+    candidate.unsignedDay = withoutRounds(computed)
+    // Dishonest signers can keep changing the tables, and thus the computed record, with late rows. Once this node has
+    // reached its limit of announcements, it stops announcing, even though the day might then never get a record.
+    const isAnnounced = candidate.announcements.has(localSigner)
+    if (!isAnnounced && this.#candidates.hasRoomForAnnouncement(dayNumber, localSigner)) {
+      return { kind: 'announce', day: computed }
+    }
+
+    const chosen = this.#choice.choose(dayNumber, nowMs)
+    return chosen && { kind: 'sign', day: chosen }
+  }
+
+  /** A key that has signed a record never signs another for that day, but it recreates its signature if a crash has lost it. */
+  #getTaskForSignedDay(locallySignedRecord: UnsignedDay): DayTask | undefined {
+    const { localSigner } = this.#options
+    const dayNumber = locallySignedRecord.record.day
+    const { signatures } = this.#candidates.getOrCreate(dayNumber, locallySignedRecord.id)
+    if (signatures.has(localSigner) || !this.#candidates.hasRoomForSignature(dayNumber, localSigner)) return undefined
+
+    // The table may have lost earlier records too. In that case, wait until peers have sent them again.
+    if (this.#resolveHistory(locallySignedRecord) === undefined) return undefined
+    return { kind: 'sign', day: locallySignedRecord }
+  }
+
+  #buildHistory(day: DayNumber, undecided: readonly SignedDay[]): readonly DayRecord[] | undefined {
+    if (this.#awaitingHistory.size > 0) return undefined
+    return [...this.#decided.values(), ...undecided.map(({ record }) => record)]
+      .filter((record) => isInHistoryRange(record.day, day))
+      .toSorted((a, b) => a.day - b.day)
+  }
+
+  /**
+   * Looks up the records in the history of a record. Their days are listed in `historyDays`, which isn't signed, so the result is
+   * verified against the signed hash in `history`.
+   *
+   * @returns undefined if a record is unknown, or the hash doesn't match
+   */
+  #resolveHistory({ record, historyDays }: UnsignedDay, earlier?: EarlierRecords): readonly DayRecord[] | undefined {
+    const days = [...new Set(historyDays)].toSorted((a, b) => a - b)
+    const records = days.flatMap((day) => earlier?.get(day) ?? this.#findRecord(day) ?? [])
+    const root = computeRecordsRoot(records.map(computeRecordId))
+    return root === record.history ? records : undefined
+  }
+
+  /** Returns any known record of a day, even one that is incomplete or has been ruled out. */
+  #findRecord(day: DayNumber): DayRecord | undefined {
+    const known = this.#complete.get(day) ?? this.#signedLocally.get(day) ?? this.#awaitingHistory.get(day)
+    return this.#decided.get(day) ?? known?.record
+  }
+
+  /** Returns the decided days whose signatures this node doesn't have, newest first. Their signers sign them again. */
+  #getLostDays(): readonly DayNumber[] {
+    const lost = [...this.#decided.keys()].filter((day) => !this.#complete.has(day))
+    return lost.toSorted((a, b) => b - a).slice(0, MAX_LOST_DAYS)
+  }
+
+  /** Returns those of the `count` days before `today` that are neither complete nor decided, oldest first. */
+  #getDaysWithoutRecord(today: DayNumber, count: number): readonly DayNumber[] {
+    const days = Array.from({ length: count }, (_, index) => (today - count + index) as DayNumber)
+    return days.filter((day) => !this.#isClosed(day))
+  }
+
+  /** Returns the complete records that no history includes yet. */
+  #getUndecidedRecords(): readonly SignedDay[] {
+    return [...this.#complete.values()].filter(({ record }) => !this.#isDecided(record.day))
+  }
+
+  /** Whether the day already has a different complete record, or has been decided without this record. */
+  #conflictsWithKnownRecords(unsignedDay: UnsignedDay): boolean {
+    const complete = this.get(unsignedDay.record.day)
+    if (complete !== undefined) return complete.id !== unsignedDay.id
+    return this.#isRuledOut(unsignedDay)
+  }
+
+  /**
+   * Whether a record can't be a later forgery by former signers: it is already complete, the newest record includes it, or enough
+   * current signers vouch for it. The record must not conflict with known records.
+   */
+  #isGenuine(signedDay: SignedDay): boolean {
+    const dayNumber = signedDay.record.day
+    return (
+      this.get(dayNumber) !== undefined || this.#decided.has(dayNumber) || this.#confirmations.isConfirmed(signedDay)
+    )
+  }
+
+  /** Whether a record's day has been decided without it. Such a record is invalid, even if it has enough signatures. */
+  #isRuledOut({ id, record }: UnsignedDay): boolean {
+    return this.#isDecided(record.day) && this.getDecidedId(record.day) !== id
+  }
+
+  /** Whether it is too late to announce a record for a day. */
+  #isClosed(day: DayNumber): boolean {
+    return this.#complete.has(day) || this.#isDecided(day)
+  }
+
+  /** Whether the newest record permanently determines which record a day has, or that it has none. */
+  #isDecided(day: DayNumber): boolean {
+    return this.#newest !== undefined && isInHistoryRange(day, this.#newest.record.day)
+  }
+
+  #isAfterNewest({ record }: UnsignedDay): boolean {
+    return this.#newest === undefined || record.day > this.#newest.record.day
+  }
+}
+
+/** Whether the day `earlier` is old enough to be in the history of the record for `day`. */
+function isInHistoryRange(earlier: DayNumber, day: DayNumber): boolean {
+  return earlier <= day - HISTORY_DELAY_DAYS
+}
+
+/** Drops the `rounds` (lists of statement ids) that may come with a record. They can be megabytes per day, and records are kept forever. */
+function withoutRounds({ id, record, historyDays }: UnsignedDay): UnsignedDay {
+  return { id, record, historyDays }
+}

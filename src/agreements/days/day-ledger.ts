@@ -1,0 +1,556 @@
+import type { RoundRange } from '../../core/consensus/price-rows.ts'
+import type { TypedDataSigner } from '../../core/keys/typed-data-signer.ts'
+import { createSerialQueue } from '../../lib/async.ts'
+import type { Components } from '../../lib/components.ts'
+import { InvalidDataError } from '../../lib/errors.ts'
+import type { JsonObject } from '../../lib/json.ts'
+import { ScheduledTask } from '../../lib/scheduled-task.ts'
+import { PeerExchange } from '../../p2p/sync/peer-exchange.ts'
+import type { RequestStreams } from '../../p2p/sync/request-streams.ts'
+import type { Address } from '../../protocol/address.ts'
+import { createCachingCurve } from '../../protocol/caching-curve.ts'
+import { type StoredDay, parseSignedDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
+import {
+  type DayNumber,
+  type DayRecordId,
+  HISTORY_DELAY_DAYS,
+  type SignedDay,
+  type UnsignedDay,
+  getAnnouncementDataToSign,
+  getConfirmationDataToSign,
+  getDayDataToSign,
+  getDayOfRound,
+  getDaySigners,
+  getEndorsementDataToSign,
+  getFirstRoundOfDay,
+  hasEnoughCurrentSigners,
+} from '../../protocol/days/day-record.ts'
+import { MAX_RECORDS_BYTES } from '../../protocol/days/record-size.ts'
+import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { Curve, Secp256k1 } from '../../protocol/signature.ts'
+import { getRoundAt } from '../../protocol/statement.ts'
+import { DayAgreement, type DayAgreementOptions, type DayTask, MAX_LOST_DAYS } from './day-agreement.ts'
+import {
+  type DaysMessage,
+  MAX_RECORDS_PER_MESSAGE,
+  type OutgoingDaysMessage,
+  decodeDaysMessage,
+  encodeDaysMessage,
+} from './days-message.ts'
+import { type ComputedDay, OpenDays, type StatementTable, getDayRounds } from './open-days.ts'
+import { type OverdueDay, explainOverdueDay, getOverdueDelayMs } from './overdue-days.ts'
+
+/** How often a node recomputes the records of unsigned days, and announces any that have changed. */
+const UPDATE_INTERVAL_MS = 60_000
+/** The longer update interval that applies once the newest unsigned day is overdue, usually because too few signers are online. */
+const OVERDUE_UPDATE_INTERVAL_MS = 900_000
+/** No day is reported as overdue this soon after startup, because the node first has to learn what others have signed. */
+const STARTUP_GRACE_MS = 2 * UPDATE_INTERVAL_MS
+/** The size of the cache of verified signatures. It is large enough that dishonest signers can't flush it with one message. */
+const SIGNATURE_CACHE_SIZE = 16_384
+/** A short delay before saving, so that several new records are saved together. */
+const SAVE_DELAY_MS = 1_000
+/** Records of this many past days are sent to every peer that is missing them. Older records are sent only on request. */
+const RECENT_DAYS = 2 * HISTORY_DELAY_DAYS
+/** How many outdated records are kept after recomputing a day, in case the other signers still finish signing one of them. */
+const MAX_SUPERSEDED_RECORDS = 32
+
+/** The signed days in a node's database. */
+export interface DayTable extends StatementTable {
+  /** Reads all complete records of the network, as JSON without their rounds. */
+  readSignedDays(): Promise<readonly JsonObject[]>
+  /** Reads the complete records of the given days, as JSON with their rounds. */
+  readStoredDays(days: readonly DayNumber[]): Promise<readonly JsonObject[]>
+  saveDay(day: StoredDay, rounds: RoundRange): Promise<void>
+}
+
+/** The records that the node's key has signed, stored on the node's disk so that it never signs a day twice. */
+export interface DaySigningHistory {
+  load(): DayAgreementOptions['signed']
+  /**
+   * Returns once the record is on disk.
+   *
+   * @throws if the key has signed a different record of that day, or the write fails
+   */
+  save(day: UnsignedDay): void
+}
+
+interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
+  readonly curve: Secp256k1
+  readonly key: TypedDataSigner
+  readonly table: DayTable
+  readonly signingHistory: DaySigningHistory
+  /** Returns the Unix time since which everything that the key has signed is on record, or Infinity if the key must not sign. */
+  readonly getSigningHistoryStartMs: () => number
+  readonly constants: ConstantsByRound
+}
+
+/**
+ * Computes, signs and stores the record of each day, together with the other signers. {@link DayAgreement} makes the decisions, and
+ * this class connects it to the database, the signing key and the peers.
+ *
+ * - A *record* summarizes a day's prices. It is *complete* once it has enough signatures.
+ * - Its *rounds* list the statement ids behind that summary. They are large, so some messages leave them out.
+ * - Its *history* is a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Once a complete record covers a
+ *   day in this way, that day is *decided*: no record other than the one in the history is valid for it.
+ */
+export class DayLedger {
+  readonly #components: LedgerComponents
+  readonly #agreement: DayAgreement
+  readonly #openDays: OpenDays
+  readonly #exchange: PeerExchange<DaysMessage, OutgoingDaysMessage>
+  readonly #updateTask: ScheduledTask
+  /** Signs the chosen record once the signers have had time to endorse their records. */
+  readonly #choiceTask: ScheduledTask
+  /** Runs one operation at a time, so that nothing can change between saving a decision and signing it. */
+  readonly #runExclusively = createSerialQueue()
+  readonly #startedAtMs: number
+  #isStopped = false
+  /** Whether the last update failed. Only the first of consecutive failures is logged. */
+  #isFailing = false
+  /**
+   * The progress of loading the table:
+   *
+   * - undefined: the table has to be read
+   * - non-empty: these records were read, but the agreement can't restore them until peers send missing earlier records
+   * - empty: loading is done
+   */
+  #recordsToRestore: readonly SignedDay[] | undefined
+  /** The ids of the records in the table. */
+  readonly #storedIds = new Map<DayNumber, DayRecordId>()
+  /** Complete records that have not been written to the table yet. */
+  readonly #unsavedRecords = new Map<DayNumber, StoredDay>()
+  /** Records that were computed before the table changed. If the signers complete one of them, this node needs its rounds to save it. */
+  #supersededRecords: readonly ComputedDay[] = []
+  /** Days whose rounds don't fit into a message. Peers get only the signatures, and compute the rounds from their tables. */
+  readonly #oversizedDays = new Set<DayNumber>()
+
+  constructor(components: LedgerComponents) {
+    const { constants, key, signingHistory } = components
+    this.#components = components
+    this.#startedAtMs = components.clock.now().monoMs
+    this.#agreement = new DayAgreement({
+      localSigner: key.address,
+      getSigners: (day) => getDaySigners(day, constants),
+      areEnoughCurrentSigners: (signers) =>
+        hasEnoughCurrentSigners(signers, constants, getFirstRoundOfDay(this.#today, constants)),
+      isCurrentSigner: (signer) => this.#isCurrentSigner(signer),
+      signed: signingHistory.load(),
+    })
+    this.#openDays = new OpenDays(components, this.#agreement)
+
+    const curve = createCachingCurve(components.curve, SIGNATURE_CACHE_SIZE)
+    this.#exchange = new PeerExchange(components, {
+      encode: encodeDaysMessage,
+      decode: (bytes) => this.#decodeMessage(curve, bytes),
+      createMessage: (peerMessage) => this.#createMessage(peerMessage),
+      needsFollowUp: (followUp) => this.#containsCompleteRecords(followUp),
+      onMessage: (message) => this.#handleMessage(message),
+    })
+    this.#updateTask = new ScheduledTask(components, () => void this.#update())
+    this.#choiceTask = new ScheduledTask(components, () => {
+      // If signing fails, the next update tries again and reports the error.
+      this.#runExclusively(() => this.#signRecords()).catch(() => undefined)
+    })
+  }
+
+  /** Starts computing records and exchanging them with peers. */
+  start(streams: RequestStreams): void {
+    this.#exchange.connect(streams)
+    this.#updateTask.runWithin(this.#components.random() * UPDATE_INTERVAL_MS)
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#exchange.stop()
+    // Wait for the running operation before canceling, because it may schedule another update.
+    await this.#runExclusively(() => undefined)
+    this.#updateTask.cancel()
+    this.#choiceTask.cancel()
+  }
+
+  /** Reads the table again. Call this when the database may have lost records, was replaced, or is back after an outage. */
+  reload(): void {
+    // If an update has failed, the table is unread because of an outage, and not because the node has just started.
+    const isTableUnread = this.#recordsToRestore === undefined
+    const isStartingUp = isTableUnread && !this.#isFailing
+    if (isStartingUp) {
+      // Load immediately, because the API serves signed days from startup on. If this fails, the next update reports it.
+      void this.#runExclusively(() => this.#load()).catch(() => undefined)
+      return
+    }
+    this.#recordsToRestore = undefined
+    this.#updateTask.runWithin(SAVE_DELAY_MS)
+  }
+
+  /** Returns all complete records as this node has verified them. Tampering with the table doesn't affect the result. */
+  getSignedDays(): readonly SignedDay[] {
+    return this.#agreement.getCompleteDays().flatMap((day) => this.#agreement.get(day) ?? [])
+  }
+
+  /** Returns the days that are known to be signed, but whose record is missing from the table, in ascending order. */
+  getMissingDays(): readonly DayNumber[] {
+    const signedDays = new Set([
+      ...(this.#agreement.newest?.historyDays ?? []),
+      ...this.#agreement.getCompleteDays(),
+      ...this.#agreement.getUnknownDays(),
+    ])
+    return [...signedDays].filter((day) => !this.#hasRecordWithRounds(day)).toSorted((a, b) => a - b)
+  }
+
+  /** Returns the days that have been ready to sign for an hour and can still be signed, in ascending order. */
+  getOverdueDays(): readonly OverdueDay[] {
+    const { clock, constants, key, getSigningHistoryStartMs } = this.#components
+    const { wallMs, monoMs } = clock.now()
+    if (monoMs - this.#startedAtMs < STARTUP_GRACE_MS) return []
+
+    const agreement = this.#agreement
+    const { unsignedDays, isHistoryMissing } = this.#openDays
+    const openDays = agreement.getOpenDays(this.#today)
+    const isOverdue = (day: DayNumber): boolean =>
+      openDays.includes(day) && wallMs >= this.#openDays.getSettleTimeMs(day) + getOverdueDelayMs(constants)
+
+    return unsignedDays.filter(isOverdue).map((day) => {
+      const isSigningHistoryTooShort = getSigningHistoryStartMs() > this.#getDayEndMs(day)
+      const unableSigner = isSigningHistoryTooShort ? key.address : undefined
+      return { day, reason: explainOverdueDay(day, { agreement, constants, isHistoryMissing, unableSigner }) }
+    })
+  }
+
+  /** The periodic update: loads the table if necessary, then computes, signs and saves records. */
+  async #update(): Promise<void> {
+    const { logger } = this.#components
+    await this.#runExclusively(async () => {
+      await this.#load()
+      await this.#computeRecords()
+      await this.#signRecords()
+      await this.#saveRecords()
+      this.#isFailing = false
+    }).catch((error: unknown) => {
+      if (!this.#isFailing) logger.warn('cannot sign days while the database is unavailable or incomplete', { error })
+      this.#isFailing = true
+    })
+    if (!this.#isStopped) this.#updateTask.runWithin(this.#getNextUpdateDelayMs())
+  }
+
+  #getNextUpdateDelayMs(): number {
+    const { clock, constants } = this.#components
+    const { wallMs } = clock.now()
+    const { days, isHistoryMissing } = this.#openDays
+    let delayMs = this.#openDays.getNextSettleTimeMs(this.#today) - wallMs
+
+    const hasUnsignedDays = days.some(({ record }) => !this.#hasRecordWithRounds(record.day))
+    if (this.#isFailing || isHistoryMissing || hasUnsignedDays) {
+      const lastDay = days.at(-1)?.record.day ?? this.#today - 1
+      const isOverdue = wallMs - this.#openDays.getSettleTimeMs(lastDay) > getOverdueDelayMs(constants)
+      delayMs = Math.min(delayMs, isOverdue ? OVERDUE_UPDATE_INTERVAL_MS : UPDATE_INTERVAL_MS)
+    }
+    return Math.max(UPDATE_INTERVAL_MS, delayMs)
+  }
+
+  /** Restores the agreement from the table. If earlier records are missing, each update tries again until peers have sent them. */
+  async #load(): Promise<void> {
+    const { logger } = this.#components
+    if (this.#recordsToRestore === undefined) {
+      this.#recordsToRestore = await this.#readTable()
+      this.#storedIds.clear()
+      // Peers that use another database may have records that are missing from this table.
+      this.#exchange.scheduleBroadcast()
+    }
+
+    const records = this.#recordsToRestore
+    const isRestored = this.#agreement.restore(records)
+    if (!isRestored) {
+      // Log this error only once. If the previous update already found earlier records missing, it has logged the error.
+      const wasAlreadyMissing = this.#openDays.isHistoryMissing
+      if (!wasAlreadyMissing) {
+        logger.error('records of earlier days in signed_days are missing or do not match: run gossip-price verify')
+      }
+      this.#exchange.scheduleBroadcast()
+      return
+    }
+
+    for (const { id, record } of records) this.#storedIds.set(record.day, id)
+    if (records.some(({ id, record }) => this.#contradictsHistory(record.day, id))) {
+      logger.error('a record in signed_days conflicts with the history of later records: run gossip-price verify')
+    }
+    this.#recordsToRestore = []
+  }
+
+  /** Reads and verifies the records in the table, skipping invalid ones. */
+  async #readTable(): Promise<readonly SignedDay[]> {
+    const { curve, table, constants, logger } = this.#components
+    const days: SignedDay[] = []
+    for (const json of await table.readSignedDays()) {
+      try {
+        const day = parseSignedDay(curve, json, constants.network)
+        const { isSigner, requiredSignatures } = getDaySigners(day.record.day, constants)
+        const signerCount = [...day.signatures.keys()].filter(isSigner).length
+        if (signerCount < requiredSignatures) {
+          throw new InvalidDataError(`too few signatures: expected ${requiredSignatures}, got ${signerCount}`)
+        }
+        days.push(day)
+      } catch (error) {
+        logger.error('ignoring an invalid record in signed_days: run gossip-price verify', { error })
+      }
+    }
+    return days
+  }
+
+  async #computeRecords(): Promise<void> {
+    const days = [...this.#agreement.getOpenDays(this.#today), ...this.#getDaysWithoutRounds(MAX_RECORDS_PER_MESSAGE)]
+    const previous = [...this.#supersededRecords, ...this.#openDays.days]
+    await this.#openDays.compute(days)
+
+    const currentIds = new Set(this.#openDays.days.map(({ id }) => id))
+    this.#supersededRecords = previous
+      .filter(({ id, record }) => days.includes(record.day) && !currentIds.has(id))
+      .slice(-MAX_SUPERSEDED_RECORDS)
+  }
+
+  /** Creates all announcements, endorsements, signatures and confirmations that the agreement currently calls for. */
+  async #signRecords(): Promise<void> {
+    const { constants, key, getSigningHistoryStartMs } = this.#components
+    const signingHistoryStartMs = getSigningHistoryStartMs()
+    const startedAtMs = this.#monoMs
+
+    // The key must never sign a day twice, and a day can be signed only after it ends. So it is safe to sign a day if the signing
+    // history began before that day ended, because the history then contains any signature that the key has made for the day.
+    const safeToSign = this.#openDays.days.filter(
+      ({ record }) => this.#getDayEndMs(record.day) >= signingHistoryStartMs,
+    )
+    for (;;) {
+      const task = this.#agreement.getNextTask(safeToSign, this.#monoMs)
+      if (task === undefined) break
+      await this.#performTask(task)
+      this.#exchange.scheduleBroadcast()
+    }
+
+    const maySign = signingHistoryStartMs < Infinity
+    if (maySign) await this.#endorseRecords()
+    if (!this.#isStopped) this.#choiceTask.runWithin(this.#agreement.getNextChoiceTimeMs(startedAtMs) - this.#monoMs)
+
+    const daysToConfirm = maySign ? this.#agreement.getDaysToConfirm() : []
+    for (const { id, record } of daysToConfirm) {
+      const signature = await key.sign(getConfirmationDataToSign(constants.network, record.day, id))
+      this.#agreement.addConfirmation({ day: record.day, id, signer: key.address, signature })
+      this.#exchange.scheduleBroadcast()
+    }
+
+    // A complete record can be saved as soon as this node has computed the rounds that belong to it.
+    for (const computed of [...this.#openDays.days, ...this.#supersededRecords]) {
+      const complete = this.#agreement.get(computed.record.day)
+      const hasSamePrices = complete?.record.prices === computed.record.prices
+      if (hasSamePrices) this.#queueSave({ ...complete, rounds: computed.rounds })
+    }
+  }
+
+  async #endorseRecords(): Promise<void> {
+    const { constants, key } = this.#components
+    for (const { day, id } of this.#agreement.getRecordsToEndorse(this.#today, this.#monoMs)) {
+      const signature = await key.sign(getEndorsementDataToSign(constants.network, day, id))
+      this.#agreement.addEndorsement({ day, id, signer: key.address, signature })
+      this.#exchange.scheduleBroadcast()
+    }
+  }
+
+  async #performTask({ kind, day: unsignedDay }: DayTask): Promise<void> {
+    const { constants, key, signingHistory } = this.#components
+    const { id, record } = unsignedDay
+    if (kind === 'announce') {
+      const signature = await key.sign(getAnnouncementDataToSign(constants.network, record.day, id))
+      this.#agreement.addAnnouncement({ day: record.day, id, signer: key.address, signature })
+      return
+    }
+
+    // The decision is already on disk if this only recreates a signature that was lost in a crash.
+    if (!this.#agreement.hasSigned(record.day)) signingHistory.save(unsignedDay)
+    this.#agreement.recordSigned(unsignedDay)
+    const signature = await key.sign(getDayDataToSign(record))
+    this.#agreement.addSignatures({ ...unsignedDay, signatures: new Map([[key.address, signature]]) })
+  }
+
+  #queueSave(storedDay: StoredDay): void {
+    const { id, record, signatures } = storedDay
+    // Several peers can send the same record.
+    if (this.#hasRecordWithRounds(record.day)) return
+    this.#unsavedRecords.set(record.day, storedDay)
+    this.#updateTask.runWithin(SAVE_DELAY_MS)
+    this.#components.logger.info(`day ${record.day} is signed`, { id, signers: signatures.size })
+  }
+
+  async #saveRecords(): Promise<void> {
+    const { constants, table } = this.#components
+    for (const [dayNumber, storedDay] of this.#unsavedRecords) {
+      // While this record was waiting to be saved, a newer record may have made it invalid by leaving it out of its history.
+      const isStillValid = this.#agreement.get(dayNumber) !== undefined
+      if (!isStillValid) {
+        this.#unsavedRecords.delete(dayNumber)
+        continue
+      }
+      if (!this.#agreement.isFinal(dayNumber, this.#today)) continue
+
+      await table.saveDay(storedDay, getDayRounds(dayNumber, constants))
+      this.#storedIds.set(dayNumber, storedDay.id)
+      this.#unsavedRecords.delete(dayNumber)
+      // Peers that have not computed this record need its rounds.
+      this.#exchange.scheduleBroadcast()
+    }
+  }
+
+  /** @param peerMessage - the message that the receiving peer has sent, or undefined if this node sends first */
+  async #createMessage(peerMessage: DaysMessage | undefined): Promise<OutgoingDaysMessage> {
+    const today = this.#today
+    const recentDays = this.#getRecentDays(today)
+    const daysForPeer = peerMessage === undefined ? [] : this.#selectDaysForPeer(peerMessage, recentDays)
+    const daysToSend = daysForPeer.filter((day) => !this.#oversizedDays.has(day)).slice(0, MAX_RECORDS_PER_MESSAGE)
+    const complete = await this.#readRecordsForMessage(daysToSend)
+
+    // Complete records whose rounds are unknown or too large are sent without their rounds, in the wire field `incomplete`.
+    const oversized = daysForPeer.filter((day) => this.#oversizedDays.has(day)).toSorted((a, b) => b - a)
+    const signaturesOnly = [...this.#getDaysWithoutRounds(MAX_LOST_DAYS), ...oversized.slice(0, MAX_LOST_DAYS)]
+    const pending = this.#agreement.getPending(today)
+    return {
+      network: this.#components.constants.network,
+      has: recentDays,
+      needs: this.getMissingDays(),
+      complete,
+      earlier: this.#agreement.getHistoryForPeer(daysToSend, peerMessage?.has ?? []),
+      announcements: pending.announcements,
+      endorsements: pending.endorsements,
+      confirmations: pending.confirmations,
+      incomplete: [...pending.days, ...signaturesOnly.flatMap((day) => this.#agreement.get(day) ?? [])],
+    }
+  }
+
+  /** Whether a message contains a fully signed record for the peer, either with its rounds or, if those are too large, without. */
+  #containsCompleteRecords({ complete: withRounds, incomplete: withoutRounds }: OutgoingDaysMessage): boolean {
+    return withRounds.length > 0 || withoutRounds.some(({ record }) => this.#oversizedDays.has(record.day))
+  }
+
+  /** Returns the days whose records this node offers to its peers without being asked. */
+  #getRecentDays(today: DayNumber): readonly DayNumber[] {
+    // Peers need the records of all undecided days to compute the next history. If no day has been signed for a long time, those
+    // days go back further than RECENT_DAYS.
+    const lastDecidedDay = (this.#agreement.newest?.record.day ?? today) - HISTORY_DELAY_DAYS
+    const firstDay = Math.min(today - RECENT_DAYS, lastDecidedDay)
+    return [...this.#storedIds.keys(), ...this.#unsavedRecords.keys()].filter(
+      (day) => day >= firstDay && this.#hasRecordWithRounds(day),
+    )
+  }
+
+  /** Returns the available days that a peer has requested, followed by the recent days that it doesn't have. */
+  #selectDaysForPeer(
+    { has: peerDays, needs: requestedDays }: DaysMessage,
+    recentDays: readonly DayNumber[],
+  ): readonly DayNumber[] {
+    // Newest first, because those records tell the peer which earlier records exist.
+    const newToPeer = recentDays.filter((day) => !peerDays.includes(day)).toSorted((a, b) => b - a)
+    return [...new Set([...requestedDays, ...newToPeer])].filter((day) => this.#hasRecordWithRounds(day))
+  }
+
+  /** Reads as many of the records as fit into one message. */
+  async #readRecordsForMessage(days: readonly DayNumber[]): Promise<readonly JsonObject[]> {
+    const { table } = this.#components
+    const records: JsonObject[] = []
+    let totalSize = 0
+    for (const day of days) {
+      const unsaved = this.#unsavedRecords.get(day)
+      const rows = unsaved ? [toStoredDayJson(unsaved)] : await table.readStoredDays([day]).catch(() => undefined)
+      // If the database is unavailable, the peer still gets the other records.
+      if (rows === undefined) continue
+      // The table has lost this record, and may have lost others.
+      if (rows.length === 0) this.reload()
+
+      const size = JSON.stringify(rows).length
+      if (size > MAX_RECORDS_BYTES) this.#oversizedDays.add(day)
+      if (totalSize + size > MAX_RECORDS_BYTES) continue
+      totalSize += size
+      records.push(...rows)
+    }
+    return records
+  }
+
+  #decodeMessage(curve: Curve, bytes: Uint8Array): DaysMessage {
+    return decodeDaysMessage(curve, bytes, {
+      constants: this.#components.constants,
+      acceptedDays: new Set([...this.#agreement.getWantedDays(this.#today), ...this.#agreement.getUnknownDays()]),
+      isMissing: (day) => !this.#hasRecordWithRounds(day),
+      isCurrentSigner: (signer) => this.#isCurrentSigner(signer),
+    })
+  }
+
+  async #handleMessage(message: DaysMessage): Promise<void> {
+    await this.#runExclusively(async () => {
+      const hasChanged = this.#applyMessage(message)
+      if (!hasChanged) return
+      this.#exchange.scheduleBroadcast()
+      await this.#signRecords()
+    })
+  }
+
+  /** @returns whether the message contained anything new */
+  #applyMessage(message: DaysMessage): boolean {
+    const { complete, earlier, announcements, endorsements, confirmations, incomplete } = message
+    const agreement = this.#agreement
+    const results: boolean[] = []
+
+    // Confirmations come first, because records that only former signers have signed depend on them.
+    for (const confirmation of confirmations) results.push(agreement.addConfirmation(confirmation))
+
+    // Newest first, because the newest record decides which earlier records are valid.
+    for (const storedDay of complete.toSorted((a, b) => b.record.day - a.record.day)) {
+      results.push(agreement.addSignatures(storedDay, earlier))
+      const accepted = agreement.get(storedDay.record.day)
+      if (accepted?.id === storedDay.id) this.#queueSave({ ...accepted, rounds: storedDay.rounds })
+    }
+
+    // Twice, because an announcement beyond its signer's limit is accepted only after other announcements of the same record.
+    for (const announcement of [...announcements, ...announcements]) {
+      results.push(agreement.addAnnouncement(announcement))
+    }
+    for (const endorsement of endorsements) results.push(agreement.addEndorsement(endorsement))
+    for (const signedDay of incomplete) results.push(agreement.addSignatures(signedDay))
+    return results.includes(true)
+  }
+
+  /** Whether this node has the complete record of a day together with its rounds, in the table or waiting to be saved. */
+  #hasRecordWithRounds(day: DayNumber): boolean {
+    if (this.#unsavedRecords.has(day)) return true
+    const storedId = this.#storedIds.get(day)
+    return storedId !== undefined && !this.#contradictsHistory(day, storedId)
+  }
+
+  /** Whether the history of the newest record contains a different record for this day. */
+  #contradictsHistory(day: DayNumber, id: DayRecordId): boolean {
+    const decidedId = this.#agreement.getDecidedId(day)
+    return decidedId !== undefined && decidedId !== id
+  }
+
+  /** Returns the newest complete days whose rounds no peer has sent. The rounds may be computable from the local table. */
+  #getDaysWithoutRounds(limit: number): readonly DayNumber[] {
+    const days = this.#agreement.getCompleteDays().filter((day) => !this.#hasRecordWithRounds(day))
+    return days.toSorted((a, b) => b - a).slice(0, limit)
+  }
+
+  #isCurrentSigner(signer: Address): boolean {
+    const { constants } = this.#components
+    const round = getFirstRoundOfDay(this.#today, constants)
+    return constants.at(round).signers.allows(signer, round)
+  }
+
+  /** Returns the Unix time at which the last round of a day ends. */
+  #getDayEndMs(day: DayNumber): number {
+    const { constants } = this.#components
+    return getFirstRoundOfDay(day + 1, constants) * constants.intervalMs
+  }
+
+  get #monoMs(): number {
+    return this.#components.clock.now().monoMs
+  }
+
+  get #today(): DayNumber {
+    const { clock, constants } = this.#components
+    return getDayOfRound(getRoundAt(clock.now().wallMs, constants.intervalMs), constants)
+  }
+}

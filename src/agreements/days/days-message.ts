@@ -1,0 +1,197 @@
+import * as v from 'valibot'
+import { InvalidDataError } from '../../lib/errors.ts'
+import { type JsonObject, decodeJsonObject, parseObjectArray } from '../../lib/json.ts'
+import { unwrap } from '../../lib/result.ts'
+import type { Address } from '../../protocol/address.ts'
+import {
+  MAX_HISTORY_DAYS,
+  type StoredDay,
+  parseDayNumbers,
+  parseDayRecord,
+  parseSignedDay,
+  parseStoredDay,
+  toSignedDayJson,
+} from '../../protocol/days/day-json.ts'
+import {
+  type DayNumber,
+  type DayRecord,
+  type DayRecordId,
+  type SignedDay,
+  getAnnouncementDataToSign,
+  getConfirmationDataToSign,
+  getDaySigners,
+  getEndorsementDataToSign,
+} from '../../protocol/days/day-record.ts'
+import { isHash, toHex } from '../../protocol/hex.ts'
+import { type ConstantsByRound, MAX_PAIRS } from '../../protocol/network.ts'
+import type { Curve } from '../../protocol/signature.ts'
+import { isNonNegativeInteger } from '../../protocol/statement.ts'
+import { parseAndVerifySignature } from '../../protocol/members/version-json.ts'
+import type { Confirmation } from './confirmations.ts'
+import type { Announcement, EarlierRecords, Endorsement } from './day-agreement.ts'
+
+const MAX_MESSAGE_BYTES = 32 * 1024 * 1024
+
+export const DAYS_PROTOCOL = {
+  name: '/gossip-price/days/1',
+  requestLimit: MAX_MESSAGE_BYTES,
+  responseLimit: MAX_MESSAGE_BYTES,
+} as const
+
+/** The maximum number of complete records in a message. With four signers and one pair, each is about 40 kB. */
+export const MAX_RECORDS_PER_MESSAGE = 8
+/** The limit for the other lists in a message: 64 signers can announce 32 records for each of 7 days. */
+const MAX_LIST_ITEMS = 64 * 32 * 7
+/** A record contains one closing price per pair. There can be more than {@link MAX_PAIRS}, because the pairs can change during a day. */
+const MAX_CLOSES = 4 * MAX_PAIRS
+
+/**
+ * The message with which two nodes synchronize their day records, the signed summaries of each day's prices. A record is *complete*
+ * once it has enough signatures. The property names are part of the wire format.
+ */
+export interface DaysMessage {
+  readonly network: string
+  /** The recent days for which the sender has a complete record. */
+  readonly has: readonly DayNumber[]
+  /** The days whose records the sender requests. */
+  readonly needs: readonly DayNumber[]
+  /** Complete records that the receiver is missing. */
+  readonly complete: readonly StoredDay[]
+  /** Earlier records, with which the receiver verifies the `history` hash of the complete records. Release 0.3 doesn't send this field. */
+  readonly earlier: EarlierRecords
+  /** Each announcement is a signer's claim that it has computed a certain record. Signers announce a record before they sign it. */
+  readonly announcements: readonly Announcement[]
+  /** With endorsements, signers choose between announced records. Releases up to 1.0 don't send this field. */
+  readonly endorsements: readonly Endorsement[]
+  /** With a confirmation, a current signer vouches for a record that former signers have signed. Release 0.3 doesn't send this field. */
+  readonly confirmations: readonly Confirmation[]
+  /** Records without their *rounds*, the lists of statement ids that they summarize. Most don't have enough signatures yet. */
+  readonly incomplete: readonly SignedDay[]
+}
+
+/** The sender forwards complete records as the JSON that it reads from Postgres, and leaves their verification to the receiver. */
+export type OutgoingDaysMessage = Omit<DaysMessage, 'complete' | 'earlier'> & {
+  readonly complete: readonly JsonObject[]
+  readonly earlier: readonly DayRecord[]
+}
+
+/** Describes which items the receiving node needs. The decoder skips all other items in a message. */
+interface DaysMessageContext {
+  readonly constants: ConstantsByRound
+  /** The days for which the node accepts announcements and signatures. */
+  readonly acceptedDays: ReadonlySet<unknown>
+  /** Whether the node is missing the complete record of a day. */
+  readonly isMissing: (day: DayNumber) => boolean
+  readonly isCurrentSigner: (signer: Address) => boolean
+}
+
+const DayNumberSchema = v.custom<DayNumber>(isNonNegativeInteger)
+/** Announcements, endorsements and confirmations have the same fields. Their `signer` and `signature` are checked during verification. */
+const AnnouncementSchema = v.object({ day: DayNumberSchema, id: v.custom<DayRecordId>(isHash) })
+/** The part of a signed day that is needed to decide whether to parse the rest. */
+const DayHeaderSchema = v.object({ record: v.object({ day: DayNumberSchema }) })
+
+/** Encodes a message as JSON. These messages are rare, and Postgres stores the records in the same form. */
+export function encodeDaysMessage(message: OutgoingDaysMessage): Uint8Array {
+  const json = {
+    ...message,
+    announcements: message.announcements.map(toAnnouncementJson),
+    endorsements: message.endorsements.map(toAnnouncementJson),
+    confirmations: message.confirmations.map(toAnnouncementJson),
+    incomplete: message.incomplete.map(toSignedDayJson),
+  }
+  return new TextEncoder().encode(JSON.stringify(json))
+}
+
+/**
+ * Decodes a message, and verifies the items that this node needs. Signatures from non-signers are skipped without verification,
+ * because anybody can create any number of valid ones.
+ *
+ * @throws if a needed item is malformed or has an invalid signature
+ */
+export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: DaysMessageContext): DaysMessage {
+  const { constants, acceptedDays, isMissing, isCurrentSigner } = context
+  const { network } = constants
+  const json = decodeJsonObject(bytes)
+  if (json['network'] !== network) throw new InvalidDataError('the message is for a different network')
+
+  // Skip a record with too few signatures instead of failing, because this node may not know yet that its signers are members.
+  // Peers send the record again later.
+  const complete = parseObjectArray(json['complete'], MAX_RECORDS_PER_MESSAGE)
+    .filter((item) => isMissing(parseDayNumber(item)))
+    .map((item) => keepSignaturesOfSigners(item, constants))
+    .filter((item) => item.signatures.length >= getDaySigners(parseDayNumber(item), constants).requiredSignatures)
+  const isFromSignerOfAcceptedDay = ({ day, signer }: JsonObject): boolean =>
+    acceptedDays.has(day) && getDaySigners(day as DayNumber, constants).isSigner(signer as Address)
+  const announcements = parseObjectArray(json['announcements'], MAX_LIST_ITEMS).filter(isFromSignerOfAcceptedDay)
+  const endorsements = parseObjectArray(json['endorsements'] ?? [], MAX_LIST_ITEMS).filter(isFromSignerOfAcceptedDay)
+  const confirmations = parseObjectArray(json['confirmations'] ?? [], MAX_LIST_ITEMS).filter(({ signer }) =>
+    isCurrentSigner(signer as Address),
+  )
+  const incomplete = parseObjectArray(json['incomplete'], MAX_LIST_ITEMS).filter((item) =>
+    acceptedDays.has(parseDayNumber(item)),
+  )
+  const earlier = parseEarlierRecords(json['earlier'], complete, network)
+
+  return {
+    network,
+    has: parseDayNumbers(json['has']),
+    needs: parseDayNumbers(json['needs']),
+    complete: complete.map((item) => parseStoredDay(curve, item, network)),
+    earlier,
+    announcements: announcements.map((item) => parseAnnouncement(curve, item, network, getAnnouncementDataToSign)),
+    endorsements: endorsements.map((item) => parseAnnouncement(curve, item, network, getEndorsementDataToSign)),
+    confirmations: confirmations.map((item) => parseAnnouncement(curve, item, network, getConfirmationDataToSign)),
+    incomplete: incomplete.map((item) => parseIncompleteDay(curve, item, constants)),
+  }
+}
+
+function toAnnouncementJson({ day, id, signer, signature }: Announcement | Confirmation): JsonObject {
+  return { day, id, signer, signature: toHex(signature) }
+}
+
+/** Parses and verifies an announcement, an endorsement or a confirmation. They differ only in the data that is signed. */
+function parseAnnouncement(
+  curve: Curve,
+  json: JsonObject,
+  network: string,
+  getDataToSign: typeof getAnnouncementDataToSign,
+): Announcement {
+  if (!v.is(AnnouncementSchema, json)) throw new InvalidDataError('an announcement is malformed')
+  const { day, id } = json
+  const { digest } = getDataToSign(network, day, id)
+  return { day, id, ...unwrap(parseAndVerifySignature(curve, digest, json)) }
+}
+
+function parseIncompleteDay(curve: Curve, json: JsonObject, constants: ConstantsByRound): SignedDay {
+  const day = parseSignedDay(curve, keepSignaturesOfSigners(json, constants), constants.network)
+  // One signature is enough for this node to pass the record on to all its peers, so its size has to be limited.
+  if (day.record.closes.length > MAX_CLOSES) throw new InvalidDataError('a record has too many pairs')
+  return day
+}
+
+/** Returns the records with which the history of the complete records can be verified, including those records themselves. */
+function parseEarlierRecords(json: unknown, complete: readonly JsonObject[], network: string): EarlierRecords {
+  if (complete.length === 0) return new Map()
+  const items = [...parseObjectArray(json ?? [], MAX_HISTORY_DAYS), ...complete.map(({ record }) => record)]
+  const records = items.map((item) => parseDayRecord(item, network))
+  return new Map(records.map((record) => [record.day, record]))
+}
+
+/** Drops the signatures of non-signers, and keeps at most one signature for each signer of that day. Nothing is verified yet. */
+function keepSignaturesOfSigners(
+  json: JsonObject,
+  constants: ConstantsByRound,
+): JsonObject & { readonly signatures: readonly JsonObject[] } {
+  const { isSigner } = getDaySigners(parseDayNumber(json), constants)
+  const bySigner = new Map<unknown, JsonObject>()
+  for (const signature of parseObjectArray(json['signatures'], MAX_LIST_ITEMS)) {
+    if (isSigner(signature['signer'] as Address)) bySigner.set(signature['signer'], signature)
+  }
+  return { ...json, signatures: [...bySigner.values()] }
+}
+
+function parseDayNumber(signedDay: JsonObject): DayNumber {
+  if (!v.is(DayHeaderSchema, signedDay)) throw new InvalidDataError('the record of a day is malformed')
+  return signedDay.record.day
+}

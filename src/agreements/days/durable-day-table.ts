@@ -1,0 +1,78 @@
+import { type RoundRange, TableUnavailableError } from '../../core/consensus/price-rows.ts'
+import type { Components } from '../../lib/components.ts'
+import type { JsonObject } from '../../lib/json.ts'
+import { type StoredDay, parseStoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
+import type { DayNumber } from '../../protocol/days/day-record.ts'
+import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { Secp256k1 } from '../../protocol/signature.ts'
+import type { DayTable } from './day-ledger.ts'
+import { getDayRounds } from './open-days.ts'
+
+/** Copies of the newest fully signed day records, which are kept on the node's disk. */
+export interface SavedDays {
+  /** Returns each record as a JSON string. */
+  load(): readonly string[]
+  find(day: DayNumber): JsonObject | undefined
+  save(day: DayNumber, json: JsonObject): void
+}
+
+interface DurableDayTableComponents extends Pick<Components, 'logger'> {
+  readonly curve: Secp256k1
+  readonly table: DayTable
+  readonly disk: SavedDays
+  /** Counts the statements with a quorum that are missing from the `prices` table, and causes them to be written again. */
+  readonly countMissing: (rounds: RoundRange) => Promise<number>
+  readonly constants: ConstantsByRound
+}
+
+/**
+ * Wraps the table of *day records*, the signed summaries of each day's prices, to protect against a database that loses committed
+ * writes, as it can in a failover.
+ *
+ * Each record is also saved on the node's disk, and is written to the table again if necessary. In addition, no record is computed
+ * while the database is missing statements of that day.
+ */
+export function createDurableDayTable(components: DurableDayTableComponents): DayTable {
+  const { curve, table, disk, countMissing, constants, logger } = components
+
+  function parseSavedDay(text: string): StoredDay | undefined {
+    try {
+      return parseStoredDay(curve, JSON.parse(text) as JsonObject, constants.network)
+    } catch (error) {
+      const message = 'a signed day in node.sqlite is corrupt: if the database loses it, only peers can restore it'
+      logger.warn(message, { error })
+      return undefined
+    }
+  }
+
+  return {
+    /** Writes the copies from the disk to the table before reading it, in case the table has lost any of them. */
+    async readSignedDays() {
+      for (const text of disk.load()) {
+        const day = parseSavedDay(text)
+        if (day !== undefined) await table.saveDay(day, getDayRounds(day.record.day, constants))
+      }
+      return table.readSignedDays()
+    },
+
+    /** Falls back to the disk, so that peers can get the newest records while the database is unavailable. */
+    readStoredDays: (days) =>
+      table.readStoredDays(days).catch((error: unknown) => {
+        const saved = days.flatMap<JsonObject>((day) => disk.find(day) ?? [])
+        if (saved.length < days.length) throw error
+        return saved
+      }),
+
+    async saveDay(day, rounds) {
+      await table.saveDay(day, rounds)
+      disk.save(day.record.day, toStoredDayJson(day))
+    },
+
+    async readStatementsBetween(from, before) {
+      const missingCount = await countMissing({ from, before })
+      if (missingCount === 0) return table.readStatementsBetween(from, before)
+      const message = `The database is missing ${missingCount} signed prices, which are being written again.`
+      throw new TableUnavailableError('other', message)
+    },
+  }
+}

@@ -1,0 +1,166 @@
+import type { RoundRange } from '../../core/consensus/price-rows.ts'
+import type { Components } from '../../lib/components.ts'
+import { ScheduledTask } from '../../lib/scheduled-task.ts'
+import { formatCount, formatList, formatUtcTime } from '../../lib/text.ts'
+import { type DayNumber, formatDay, getDayStartMs } from '../../protocol/days/day-record.ts'
+import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { Round } from '../../protocol/statement.ts'
+import type { DayLedger } from './day-ledger.ts'
+import { getDayRounds } from './open-days.ts'
+
+/** A round in which some of a pair's signed prices are missing from the `prices` table. */
+export interface IncompleteRound {
+  readonly pair: string
+  readonly round: Round
+}
+
+export interface RoundsTable {
+  /**
+   * Finds the rounds in which the record of a day lists statements that are missing from the `prices` table.
+   *
+   * @param rounds - all rounds of the day
+   */
+  findIncompleteRounds(day: DayNumber, rounds: RoundRange): Promise<readonly IncompleteRound[]>
+}
+
+interface IncompleteRoundsComponents extends Pick<Components, 'clock' | 'logger'> {
+  readonly table: RoundsTable
+  readonly days: Pick<DayLedger, 'getSignedDays' | 'getMissingDays'>
+  readonly constants: ConstantsByRound
+  /** How far back this node syncs prices from its peers. Older days aren't checked. */
+  readonly historyMs: number
+}
+
+/** The delay before a comparison, which gives nodes time to restore lost rows from their disks. */
+export const RESTORE_GRACE_MS = 90_000
+/** How often days with missing prices are compared again. */
+const RECHECK_INTERVAL_MS = 60_000
+/** A comparison stops at this many incomplete rounds. Earlier days are compared once the number has dropped. */
+const MAX_INCOMPLETE_ROUNDS = 10_000
+
+/**
+ * Compares the `prices` table with the signed day records, which list every price of a day, and reports the missing prices.
+ *
+ * Nodes automatically restore recent rows from their disks. Older rows can only come from a backup or from peers that use another
+ * database, so the operator has to be told.
+ */
+export class IncompleteRoundsMonitor {
+  readonly #components: IncompleteRoundsComponents
+  readonly #compareTask: ScheduledTask
+  #roundsByDay: ReadonlyMap<DayNumber, readonly IncompleteRound[]> = new Map()
+  /** The signed days whose record is missing from the table, newest first. */
+  #daysWithoutRecord: readonly DayNumber[] = []
+  /** Whether the next comparison has to cover all signed days, instead of only those that were incomplete last time. */
+  #needsFullComparison = true
+  #isStopped = false
+
+  constructor(components: IncompleteRoundsComponents) {
+    this.#components = components
+    this.#compareTask = new ScheduledTask(components, () => void this.#compare())
+  }
+
+  /** Schedules a comparison of all signed days. Call this when the database may have lost rows or was replaced. */
+  compareSoon(): void {
+    this.#needsFullComparison = true
+    this.#compareTask.runWithin(RESTORE_GRACE_MS)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#compareTask.cancel()
+  }
+
+  getRounds(): readonly IncompleteRound[] {
+    return [...this.#roundsByDay.values()].flat()
+  }
+
+  /** Returns a message for the operator, or undefined if nothing is missing. */
+  describe(): string | undefined {
+    const { network, intervalMs } = this.#components.constants
+    if (this.#daysWithoutRecord.length > 0) {
+      const days = formatList(this.#daysWithoutRecord.map((day) => formatDay(day, network)))
+      return (
+        `the table signed_days is missing the records of ${days}, so the prices of those days and earlier days cannot be proven. ` +
+        'Check that this node is connected to nodes that have the records, or to their signers, which will sign them again. ' +
+        'Otherwise, restore the table from a backup'
+      )
+    }
+
+    const rounds = new Set(this.getRounds().map(({ round }) => round))
+    if (rounds.size === 0) return undefined
+    const from = formatUtcTime(Math.min(...rounds) * intervalMs)
+    const to = formatUtcTime(Math.max(...rounds) * intervalMs)
+    return (
+      `the database is missing signed prices of ${formatCount(rounds.size, 'round')} from ${from} to ${to}. ` +
+      'Connect to a node that uses another database, or restore a backup that contains them. ' +
+      'Run gossip-price verify to list these rounds'
+    )
+  }
+
+  async #compare(): Promise<void> {
+    const { clock, table, days, constants, historyMs, logger } = this.#components
+    const oldestMs = clock.now().wallMs - historyMs
+    const daysWithoutRecord = new Set(days.getMissingDays())
+    const newestFirst = [...new Set([...daysWithoutRecord, ...this.#getDaysToCompare()])].toSorted((a, b) => b - a)
+    // Clear the flag before the queries, so that a failover during the queries can set it again.
+    this.#needsFullComparison = false
+
+    const roundsByDay = new Map<DayNumber, readonly IncompleteRound[]>()
+    let roundCount = 0
+    try {
+      for (const day of newestFirst) {
+        if (getDayStartMs(day, constants) < oldestMs) break
+        const range = getDayRounds(day, constants)
+        // Without the record, it is unknown which rounds had prices, so all of them count as incomplete.
+        const rounds = daysWithoutRecord.has(day)
+          ? this.#listRounds(range)
+          : await table.findIncompleteRounds(day, range)
+        if (rounds.length > 0) roundsByDay.set(day, rounds)
+        roundCount += rounds.length
+        if (roundCount >= MAX_INCOMPLETE_ROUNDS) break
+      }
+    } catch (error) {
+      if (this.#isStopped) return
+      logger.debug('failed to compare the signed days with the prices table', { error })
+      this.#needsFullComparison = true
+      this.#compareTask.runWithin(RECHECK_INTERVAL_MS)
+      return
+    }
+
+    if (this.#isStopped) return
+    const wasCutShort = roundCount >= MAX_INCOMPLETE_ROUNDS
+    if (wasCutShort) this.#needsFullComparison = true
+    this.#recordResult(roundsByDay, [...daysWithoutRecord].toReversed())
+  }
+
+  #getDaysToCompare(): readonly DayNumber[] {
+    if (this.#needsFullComparison) return this.#components.days.getSignedDays().map(({ record }) => record.day)
+    return [...this.#roundsByDay.keys()]
+  }
+
+  /** Stores the result of a comparison, and logs when the table becomes incomplete or complete again. */
+  #recordResult(
+    roundsByDay: ReadonlyMap<DayNumber, readonly IncompleteRound[]>,
+    daysWithoutRecord: readonly DayNumber[],
+  ): void {
+    const { logger } = this.#components
+    const wasIncomplete = this.describe() !== undefined
+    this.#roundsByDay = roundsByDay
+    this.#daysWithoutRecord = daysWithoutRecord
+
+    const problem = this.describe()
+    if (problem !== undefined) {
+      this.#compareTask.runWithin(RECHECK_INTERVAL_MS)
+      if (!wasIncomplete) logger.warn(problem)
+    } else if (wasIncomplete) {
+      logger.info('the database contains all prices of the signed days again')
+    }
+  }
+
+  /** Lists every combination of pair and round in a range. */
+  #listRounds({ from, before }: RoundRange): readonly IncompleteRound[] {
+    const { constants } = this.#components
+    const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
+    return rounds.flatMap((round) => constants.at(round).pairs.map((pair) => ({ pair, round })))
+  }
+}

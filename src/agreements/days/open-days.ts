@@ -1,0 +1,157 @@
+import type { RoundRange } from '../../core/consensus/price-rows.ts'
+import type { Clock } from '../../lib/clock.ts'
+import {
+  type DayNumber,
+  type DayRecord,
+  type RoundContent,
+  type UnsignedDay,
+  createUnsignedDay,
+  getFirstRoundOfDay,
+  computeRecordId,
+} from '../../protocol/days/day-record.ts'
+import { computeFinalTimeMs } from '../../protocol/finality.ts'
+import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { Round } from '../../protocol/statement.ts'
+import type { DayAgreement } from './day-agreement.ts'
+
+/**
+ * How many days a signer waits for current signers to confirm earlier records that only former signers have signed. The wait gives
+ * operators time to restore those records. After the wait, signers may leave the unconfirmed records out of a new record's history.
+ */
+const CONFIRMATION_WAIT_DAYS = 3
+
+export interface StatementTable {
+  /**
+   * Reads the signed prices (statements) of a range of rounds, except those that conflict with another statement. They are grouped
+   * by pair, round and source, and ordered by price and id.
+   */
+  readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]>
+}
+
+export interface RoundStatements extends RoundContent {
+  readonly source: string
+}
+
+/** A record that this node has computed from its table. */
+export interface ComputedDay extends UnsignedDay {
+  readonly rounds: readonly RoundContent[]
+  /** Identifies the inputs. The record is reused while they stay the same, because hashing is slower than reading the table. */
+  readonly cacheKey: string
+}
+
+interface OpenDaysComponents {
+  readonly clock: Clock
+  readonly table: StatementTable
+  readonly constants: ConstantsByRound
+}
+
+/**
+ * Computes the records of the *open* days, which can still be signed, from the current contents of the `prices` table. A record
+ * summarizes the prices of its day, and contains a hash of earlier records, its *history*. A day is computed once it has *settled*,
+ * which means that all of its rows should have been written.
+ */
+export class OpenDays {
+  readonly #components: OpenDaysComponents
+  readonly #agreement: DayAgreement
+  /** The records from the last computation, in ascending order of day. */
+  days: readonly ComputedDay[] = []
+  /** The settled days that should get a record, because they have prices or come after a signed day. */
+  unsignedDays: readonly DayNumber[] = []
+  /** Whether a day's record could not be computed, because one of the earlier records that belong in its history is missing. */
+  isHistoryMissing = false
+
+  constructor(components: OpenDaysComponents, agreement: DayAgreement) {
+    this.#components = components
+    this.#agreement = agreement
+  }
+
+  /** Returns the Unix time at which a day settles. */
+  getSettleTimeMs(day: number): number {
+    const { constants } = this.#components
+    const lastRound = (getFirstRoundOfDay(day + 1, constants) - 1) as Round
+    return computeFinalTimeMs(lastRound, constants.intervalMs, constants.at(lastRound).quietPeriodMs)
+  }
+
+  /** Returns the Unix time at which the next unsigned day settles. */
+  getNextSettleTimeMs(today: DayNumber): number {
+    const { wallMs } = this.#components.clock.now()
+    const next = this.#agreement.getOpenDays(today).find((day) => this.getSettleTimeMs(day) > wallMs)
+    return this.getSettleTimeMs(next ?? today)
+  }
+
+  /** Computes the records of those `days` that have settled, and updates the public properties. */
+  async compute(days: readonly DayNumber[]): Promise<void> {
+    const { clock, constants, table } = this.#components
+    const { wallMs } = clock.now()
+    const computed: ComputedDay[] = []
+    const unsignedDays: DayNumber[] = []
+    this.isHistoryMissing = false
+
+    for (const day of days.toSorted((a, b) => a - b)) {
+      if (wallMs < this.getSettleTimeMs(day)) continue
+      const { from, before } = getDayRounds(day, constants)
+      // If rounds are longer than a day, some days have no round.
+      if (from === before) continue
+
+      const statements = await table.readStatementsBetween(from, before)
+      const isBeforeNetworkStart =
+        statements.length === 0 && this.#agreement.getCompleteDays().every((signedDay) => signedDay > day)
+      if (isBeforeNetworkStart) continue
+
+      unsignedDays.push(day)
+      const histories = this.#getPossibleHistories(day, wallMs)
+      // Don't sign with an incomplete history, because that would permanently drop the missing day.
+      if (histories.length === 0) this.isHistoryMissing = true
+      computed.push(...this.#computeRecords(day, statements, histories))
+    }
+
+    this.days = computed
+    this.unsignedDays = unsignedDays
+  }
+
+  /** Returns the histories that this node would sign for a day: the full one and, after a wait, one without unconfirmed records. */
+  #getPossibleHistories(day: DayNumber, nowMs: number): readonly (readonly DayRecord[])[] {
+    const histories = [this.#agreement.getHistory(day)]
+    const hasWaitedForConfirmations = nowMs >= this.getSettleTimeMs(day + CONFIRMATION_WAIT_DAYS)
+    if (hasWaitedForConfirmations) histories.push(this.#agreement.getConfirmedHistory(day))
+    return histories.filter((history) => history !== undefined)
+  }
+
+  /** Returns one record for each distinct history. */
+  #computeRecords(
+    day: DayNumber,
+    statements: readonly RoundStatements[],
+    histories: readonly (readonly DayRecord[])[],
+  ): readonly ComputedDay[] {
+    const { constants } = this.#components
+    const historiesByKey = new Map(
+      histories.map((history) => [JSON.stringify([statements, history.map(computeRecordId)]), history]),
+    )
+    return Array.from(historiesByKey, ([cacheKey, history]) => {
+      const cached = this.days.find((other) => other.record.day === day && other.cacheKey === cacheKey)
+      if (cached !== undefined) return cached
+      const rounds = listRoundContents(statements, day, constants)
+      return { ...createUnsignedDay({ network: constants.network, day }, rounds, history), rounds, cacheKey }
+    })
+  }
+}
+
+/** Returns the range of the rounds that begin in a day. */
+export function getDayRounds(day: DayNumber, constants: ConstantsByRound): RoundRange {
+  return { from: getFirstRoundOfDay(day, constants), before: getFirstRoundOfDay(day + 1, constants) }
+}
+
+/** Lists the statement ids for every round of a day and every pair of that round, including those without a price. */
+function listRoundContents(
+  statements: readonly RoundStatements[],
+  day: DayNumber,
+  constants: ConstantsByRound,
+): readonly RoundContent[] {
+  const { from, before } = getDayRounds(day, constants)
+  const idsByKey = new Map(statements.map(({ pair, round, source, ids }) => [`${pair} ${round} ${source}`, ids]))
+  const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
+  return rounds.flatMap((round) => {
+    const { pairs, source } = constants.at(round)
+    return pairs.toSorted().map((pair) => ({ pair, round, ids: idsByKey.get(`${pair} ${round} ${source}`) ?? [] }))
+  })
+}

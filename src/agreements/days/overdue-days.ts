@@ -1,0 +1,99 @@
+import type { Address } from '../../protocol/address.ts'
+import { type DayNumber, formatDayRange, getFirstRoundOfDay, getDayStartMs } from '../../protocol/days/day-record.ts'
+import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import type { DayAgreement } from './day-agreement.ts'
+
+/** A day that should have been signed by now. */
+export interface OverdueDay {
+  readonly day: DayNumber
+  /** Why the day isn't signed, and what the operator can do. */
+  readonly reason: string
+}
+
+interface OverdueContext {
+  readonly agreement: DayAgreement
+  readonly constants: ConstantsByRound
+  /** Whether this node is missing an earlier record, which the record of the overdue day has to include in its history hash. */
+  readonly isHistoryMissing: boolean
+  /** The local signer, if it can't sign the day because its list of past signatures doesn't go back far enough. */
+  readonly unableSigner: Address | undefined
+}
+
+/** A minimum is needed for simulated networks, where a day can last only minutes. */
+const MIN_OVERDUE_DELAY_MS = 300_000
+
+/** Returns how long a day may stay unsigned after it is ready to sign: a 24th of a day, which is normally one hour. */
+export function getOverdueDelayMs(constants: ConstantsByRound): number {
+  // Day 0 starts at time 0, so the start of day 1 equals the length of a day.
+  const dayLengthMs = getDayStartMs(1, constants)
+  return Math.max(MIN_OVERDUE_DELAY_MS, dayLengthMs / 24)
+}
+
+/** Explains to an operator why the signers have not agreed on a day's record, and what to do about it. */
+export function explainOverdueDay(day: DayNumber, context: OverdueContext): string {
+  const { agreement, constants, isHistoryMissing } = context
+  const unconfirmed = agreement.getUnconfirmedDays(day)
+  const [firstUnconfirmed] = unconfirmed
+  if (firstUnconfirmed !== undefined) {
+    const days = formatDayRange(firstUnconfirmed, unconfirmed.at(-1) ?? firstUnconfirmed, constants.network)
+    return (
+      `only former signers have signed the records of earlier days (${days}), and too few current signers have confirmed them. ` +
+      'Start and update all nodes that have these records, or restore their signed_days table from a backup and restart them. ' +
+      'Otherwise, new records are signed three days late and omit the missing records, which then no longer prove anything'
+    )
+  }
+
+  if (isHistoryMissing) {
+    return (
+      'this node is missing records of earlier days. ' +
+      'Connect it to nodes that have them, or restore the table signed_days from a backup'
+    )
+  }
+
+  if (agreement.isSplit(day)) {
+    return (
+      'the signers have signed different records of this day because their tables differed. A signer never signs twice, so the ' +
+      'day stays unsigned unless the remaining signers complete one of the records. Other days are not affected'
+    )
+  }
+
+  if (agreement.hasUsedUpAnnouncements(day)) {
+    return (
+      "this day's rows changed so often after it ended that this node may not announce another record of it. A dishonest signer " +
+      'can cause that by withholding rows: search the logs for "synced" and "late row" to see which peer supplied them. Other days ' +
+      'are not affected'
+    )
+  }
+
+  return explainMissingSigners(day, context)
+}
+
+function explainMissingSigners(day: DayNumber, { agreement, constants, unableSigner }: OverdueContext): string {
+  const formatSigners = (signers: readonly Address[]): string =>
+    signers.map((signer) => formatSignerLabel(constants, signer)).join(', ')
+  const round = getFirstRoundOfDay(day + 1, constants)
+  // A silent signer has supported no record of this day. A differing signer supports a record other than the most popular one.
+  const { silent, differing } = agreement.getMissingSigners(day, constants.at(round).signers.getSignersAt(round))
+  const absent = silent.filter((signer) => signer !== unableSigner)
+  const unable = silent.filter((signer) => signer === unableSigner)
+
+  const reasons: string[] = []
+  if (absent.length > 0) {
+    reasons.push(
+      `signatures of ${formatSigners(absent)} are missing. ` +
+        'Check that these nodes are running, are up to date, and can reach their databases and peers',
+    )
+  }
+  if (differing.length > 0) {
+    reasons.push(
+      `the prices in the tables of ${formatSigners(differing)} differ from the majority. ` +
+        'Update these nodes if they are outdated, and run gossip-price resync on them',
+    )
+  }
+  if (unable.length > 0) {
+    reasons.push(`${formatSigners(unable)} cannot sign this day, because the signing history of its key begins later`)
+  }
+
+  if (reasons.length === 0) return 'the signers have signed different records of this day'
+  return reasons.join('; ')
+}

@@ -1,0 +1,266 @@
+import * as v from 'valibot'
+import type { VerificationBudget } from '../../core/gossip/signature-verifier.ts'
+import { InvalidDataError } from '../../lib/errors.ts'
+import { type JsonObject, decodeJsonObject, parseObjectArray } from '../../lib/json.ts'
+import { unwrap } from '../../lib/result.ts'
+import { type Address, isAddress } from '../../protocol/address.ts'
+import { isHash, toHex } from '../../protocol/hex.ts'
+import { type VersionId, getVersionId, isMemberName } from '../../protocol/members/network-version.ts'
+import type { Curve } from '../../protocol/signature.ts'
+import { isNonNegativeInteger } from '../../protocol/statement.ts'
+import {
+  type SignedVersion,
+  type TrustRoot,
+  type VersionChain,
+  getElectors,
+} from '../../protocol/members/version-chain.ts'
+import {
+  type SignedVersionJson,
+  parseNetworkChange,
+  parseAndVerifySignature,
+  parseSignedVersion,
+  parseNetworkVersion,
+  toSignedVersionJson,
+} from '../../protocol/members/version-json.ts'
+import {
+  MAX_LIST_ITEMS,
+  toApprovalJson,
+  toCertificateJson,
+  toProposedVersionJson,
+  parseApprovals,
+  parseCertificates,
+} from './approval-json.ts'
+import type { PendingVersion } from './attempt-pool.ts'
+import { type SignedJoinRequest, getJoinRequestData } from './join-requests.ts'
+import { type ProposedVersion, NextVersion } from './next-version.ts'
+
+export const MEMBERS_PROTOCOL = {
+  name: '/gossip-price/members/1',
+  requestLimit: 1024 * 1024,
+  responseLimit: 16 * 1024 * 1024,
+} as const
+
+/** The message with which two nodes synchronize their network versions, pending changes and join requests. */
+export interface MembersMessage {
+  readonly network: string
+  /** The signer that the sender claims to be, or null if it has no key. Release 0.2 doesn't send this field. */
+  readonly sender?: Address | null | undefined
+  /** The sender requests all versions after this one, which is normally its newest. Null requests the whole chain. */
+  readonly newest: VersionId | null
+  /** The versions that the receiver may be missing, oldest first. */
+  readonly versions: VersionChain
+  readonly pending: PendingVersion
+  readonly requests: readonly SignedJoinRequest[]
+}
+
+/** The state of the receiving node, which determines what the decoder verifies and what it skips. */
+export interface MembersMessageContext {
+  readonly network: string
+  readonly root: TrustRoot
+  readonly chain: VersionChain
+  readonly next: NextVersion
+  /** Version ids from a trusted source, such as an invitation. These versions and their ancestors are proven by their hashes. */
+  readonly pins: readonly VersionId[]
+  /** Limits the time spent on verifying join requests, which anybody can sign. */
+  readonly budget: VerificationBudget
+}
+
+const NewestSchema = v.nullable(v.custom<VersionId>(isHash))
+const SenderSchema = v.nullish(v.custom<Address>(isAddress))
+/** Just enough of a signed version to read `version.parent`, and decide whether the rest is worth parsing. */
+const VersionOutlineSchema = v.object({ version: v.object({}) })
+const JoinRequestSchema = v.object({
+  name: v.pipe(v.string(), v.check(isMemberName)),
+  requestedAt: v.custom<number>(isNonNegativeInteger),
+})
+
+/** Encodes a message as JSON. These messages are rare, and the HTTP API and other implementations also use JSON for versions. */
+export function encodeMembersMessage(message: MembersMessage): Uint8Array {
+  const { network, sender, newest, versions, pending, requests } = message
+  const json = {
+    network,
+    sender,
+    newest,
+    versions: versions.map(toSignedVersionJson),
+    changes: pending.changes,
+    approvals: pending.approvals.map(toApprovalJson),
+    proposed: pending.proposed.map(toProposedVersionJson),
+    certificates: pending.certificates?.map(toCertificateJson),
+    requests: requests.map(toJoinRequestJson),
+  }
+  return new TextEncoder().encode(JSON.stringify(json))
+}
+
+/**
+ * Decodes a message, and verifies the items that this node can use. Anybody can create any number of valid signatures, so only the
+ * signatures of members are verified, and join requests only as long as the time budget lasts.
+ *
+ * @throws if an item that isn't skipped is malformed or has an invalid signature
+ */
+export function decodeMembersMessage(curve: Curve, bytes: Uint8Array, context: MembersMessageContext): MembersMessage {
+  const { network } = context
+  const json = decodeEnvelope(bytes, network)
+  const { newest, sender } = json
+  if (!v.is(NewestSchema, newest)) throw new InvalidDataError('newest is not a hash')
+  if (!v.is(SenderSchema, sender)) throw new InvalidDataError('sender is not an address')
+
+  const { versions, next } = parseOfferedVersions(curve, getUnverifiedVersions(json), context)
+  const pending = parsePending(curve, json, network, next)
+  const requests = parseJoinRequests(curve, json['requests'], context)
+  return { network, sender, newest, versions, pending, requests }
+}
+
+/**
+ * Returns the versions in a message without verifying or fully parsing them.
+ *
+ * @throws if the message is malformed or is for a different network
+ */
+export function decodeUnverifiedVersions(bytes: Uint8Array, network: string): readonly SignedVersionJson[] {
+  return getUnverifiedVersions(decodeEnvelope(bytes, network))
+}
+
+function toJoinRequestJson({ name, requestedAt, signer, signature }: SignedJoinRequest): JsonObject {
+  return { name, requestedAt, signer, signature: toHex(signature) }
+}
+
+function decodeEnvelope(bytes: Uint8Array, network: string): JsonObject {
+  const json = decodeJsonObject(bytes)
+  // Check this first, because signatures for a different network would just look invalid.
+  if (json['network'] !== network) throw new InvalidDataError('the message is for a different network')
+  return json
+}
+
+function getUnverifiedVersions({ versions }: JsonObject): readonly SignedVersionJson[] {
+  if (Array.isArray(versions) && versions.every(hasVersionOutline)) return versions
+  throw new InvalidDataError('versions are malformed')
+}
+
+/** This checks only that `version` is an object. Callers may compare the fields, but must parse them before any other use. */
+function hasVersionOutline(item: unknown): item is JsonObject & SignedVersionJson {
+  return v.is(VersionOutlineSchema, item)
+}
+
+/** Parses the items that concern the version after `next.parent`, and skips those for other positions in the chain. */
+function parsePending(curve: Curve, json: JsonObject, network: string, next: NextVersion): PendingVersion {
+  const electorate = { network, electors: next.electors, parentId: next.parentId }
+  const changes = parseObjectArray(json['changes'], MAX_LIST_ITEMS).map((item) => unwrap(parseNetworkChange(item)))
+  const approvals = parseApprovals(curve, json['approvals'], electorate)
+
+  const proposed: ProposedVersion[] = []
+  for (const item of parseObjectArray(json['proposed'], MAX_LIST_ITEMS)) {
+    if (!hasVersionOutline(item) || item.version.parent !== next.parentId) continue
+    const { id, version, signatures } = parseWithRequiredSignatures(curve, item, next)
+    if (signatures.size === 0) throw new InvalidDataError('a proposed version is not signed by any elector')
+    proposed.push({ id, version, signatures, approvals: parseApprovals(curve, item['approvals'], electorate) })
+  }
+
+  const certificates = parseCertificates(curve, json['certificates'] ?? [], electorate)
+  return { changes, approvals, proposed, certificates }
+}
+
+function parseJoinRequests(
+  curve: Curve,
+  json: unknown,
+  { network, budget }: MembersMessageContext,
+): readonly SignedJoinRequest[] {
+  const requests: SignedJoinRequest[] = []
+  for (const item of parseObjectArray(json, MAX_LIST_ITEMS)) {
+    if (budget.hasTime()) requests.push(budget.spend(() => parseJoinRequest(curve, item, network)))
+  }
+  return requests
+}
+
+function parseJoinRequest(curve: Curve, json: JsonObject, network: string): SignedJoinRequest {
+  const request = v.safeParse(JoinRequestSchema, json)
+  if (!request.success) throw new InvalidDataError('a join request is malformed')
+  const { digest } = getJoinRequestData(network, request.output)
+  return { ...request.output, ...unwrap(parseAndVerifySignature(curve, digest, json)) }
+}
+
+/**
+ * Parses the versions that a peer has sent. Anybody can create versions that list their own keys as members, so parsing stops after
+ * the first version that has too few signatures from its *electors*, the members of its parent. The signatures of that version's
+ * own members, and the versions after it, aren't worth verifying.
+ *
+ * @returns the parsed versions, and in `next` the rules for the version after the last sufficiently signed one
+ */
+function parseOfferedVersions(
+  curve: Curve,
+  items: readonly SignedVersionJson[],
+  context: MembersMessageContext,
+): { readonly versions: VersionChain; readonly next: NextVersion } {
+  const { root, chain, pins } = context
+  const trustedIds = addAncestorIds([...pins, ...chain.map(({ id }) => id)], items)
+  const versions: SignedVersion[] = []
+  let { next } = context
+
+  for (const item of items) {
+    const previous = versions.at(-1)
+    let rules = next
+    if (previous === undefined) {
+      // The first offered version can branch off anywhere in the local chain.
+      const parentIndex = chain.findIndex(({ id }) => id === item.version.parent)
+      rules = new NextVersion({ root }, chain.slice(0, parentIndex + 1))
+    } else if (item.version.parent !== previous.id) {
+      throw new InvalidDataError('versions do not follow each other')
+    }
+
+    const signed = parseWithRequiredSignatures(curve, item, rules)
+    if (trustedIds.has(signed.id)) {
+      // Keep the signatures of all members, because other nodes may need them when this node passes the version on.
+      const members = signed.version.members.map(({ signer }) => signer)
+      versions.push(unwrap(parseSignedVersion(curve, item, members)))
+    } else {
+      versions.push(signed)
+      if (!hasRequiredSignatures(signed, rules)) break
+    }
+    next = new NextVersion({ root }, versions)
+  }
+  return { versions, next }
+}
+
+/**
+ * Parses a version, and verifies only the signatures that it needs. Those are normally the signatures of its parent's members. A
+ * first version needs the signatures of all its own members, but these are verified only if the founder has signed it.
+ */
+function parseWithRequiredSignatures(
+  curve: Curve,
+  json: SignedVersionJson,
+  { founder, electors }: NextVersion,
+): SignedVersion {
+  const signed = unwrap(parseSignedVersion(curve, json, electors))
+  const isSignedByFounder = founder !== undefined && signed.signatures.has(founder)
+  if (!isSignedByFounder) return signed
+  return unwrap(parseSignedVersion(curve, json, getElectors(signed.version)))
+}
+
+function hasRequiredSignatures({ version, signatures }: SignedVersion, rules: NextVersion): boolean {
+  if (rules.founder === undefined) return signatures.size >= rules.approvalsNeeded
+  return getElectors(version).every((member) => signatures.has(member))
+}
+
+/**
+ * Extends a list of trusted version ids with the ids of their ancestors among `items`. A version contains the id of its parent, so a
+ * trusted version makes its parent trusted too. The items are therefore visited from newest to oldest.
+ *
+ * Hashing is slow, so apart from the last item, a version is hashed only if the `parent` field of its successor is a trusted id.
+ */
+function addAncestorIds(ids: readonly VersionId[], items: readonly SignedVersionJson[]): ReadonlySet<VersionId> {
+  const trustedIds = new Set(ids)
+  for (const [index, { version }] of [...items.entries()].toReversed()) {
+    const claimedId = items[index + 1]?.version.parent
+    const isLastItem = claimedId === undefined
+    if (isLastItem) {
+      if (trustedIds.has(computeVersionId(version))) trustedIds.add(version.parent)
+    } else if (trustedIds.has(claimedId)) {
+      if (computeVersionId(version) !== claimedId) break
+      trustedIds.add(version.parent)
+    }
+  }
+  return trustedIds
+}
+
+/** @throws if the JSON is not a valid version */
+function computeVersionId(json: unknown): VersionId {
+  return getVersionId(unwrap(parseNetworkVersion(json)))
+}

@@ -1,0 +1,474 @@
+import { type Err, isErr } from '../../lib/result.ts'
+import type { Address } from '../../protocol/address.ts'
+import type { Hex } from '../../protocol/hex.ts'
+import type { Approval, SignedApproval } from '../../protocol/members/approval.ts'
+import {
+  type NetworkChange,
+  type NetworkVersion,
+  getChangeId,
+  getVersionChangeId,
+  getVersionChange,
+  getVersionId,
+} from '../../protocol/members/network-version.ts'
+import {
+  type VersionChain,
+  getElectors,
+  getLastVersionNumber,
+  validateChain,
+} from '../../protocol/members/version-chain.ts'
+import { type Round, type Signature, getRoundAt } from '../../protocol/statement.ts'
+import { AttemptPool, type PendingVersion } from './attempt-pool.ts'
+import {
+  type Certificate,
+  type Lock,
+  NO_LOCK,
+  findCertificate,
+  isLockInForce,
+  withCertificate,
+  toLock,
+} from './certificates.ts'
+import { chooseChain } from './chain-choice.ts'
+import { LeaderTurns, getLeaderNumberLimit, getScheduledLeader, getNumberLimit } from './leader-turns.ts'
+import { type NetworkOrigin, NextVersion, type ProposedVersion, reportsOtherChange } from './next-version.ts'
+import { mergeSignatures, validateSignatures } from './version-signatures.ts'
+
+/**
+ * What this node must remember across restarts about the next version. It is written to network.json, with these property names,
+ * before each signature is created.
+ */
+export interface LocalDecisions {
+  /** The change that the operator approved last. */
+  readonly change: NetworkChange | undefined
+  /** The last approval that this node signed. */
+  readonly approval: Approval | undefined
+  /** The last version that this node signed as a successor of its current chain. */
+  readonly signed: NetworkVersion | undefined
+  /** This node's lock when it signed `approval`. Releases up to 0.5 don't save this field, because their approvals always contain the lock. */
+  readonly lock?: Lock | undefined
+  /** Other members need these certificates to release their locks. Releases up to 0.5 don't save them. */
+  readonly certificates?: readonly Certificate[] | undefined
+}
+
+export const NO_DECISIONS: LocalDecisions = { change: undefined, approval: undefined, signed: undefined }
+
+/** Something that this node has to sign. The caller must save `decisions` to disk before it signs. */
+export type SigningTask = { readonly decisions: LocalDecisions } & (
+  | { readonly kind: 'approval'; readonly approval: Approval }
+  | { readonly kind: 'version'; readonly version: NetworkVersion; readonly approvals: readonly SignedApproval[] }
+)
+
+export interface AgreementOptions extends NetworkOrigin {
+  readonly localSigner: Address
+  readonly chain: VersionChain
+  readonly decisions: LocalDecisions
+}
+
+/**
+ * The logic by which members agree on the next *version* of their network, which lists its members and settings. The versions form a
+ * chain. The agreement is safe even if some members are dishonest.
+ *
+ * The agreement proceeds in numbered *attempts*. Each has a leader and, as in PBFT, two phases:
+ *
+ * 1. Members sign *approvals* of a change. An approval is also a *promise* not to sign the version of any earlier attempt.
+ * 2. With enough approvals, the leader creates the version, and the members sign it. Signing *locks* a member to the change until a
+ *    *certificate* proves that the version was abandoned.
+ *
+ * A failed attempt is repeated with a higher number. So two *complete* (sufficiently signed) versions at the same position in the
+ * chain can differ in number and first round, but never in their change. The full rules are in docs/protocol.md, and
+ * simulation/model/agreement.pml models the rules that keep the chain from splitting.
+ *
+ * This class does no I/O. It receives messages and the wall-clock time, and {@link getNextTask} returns what to sign. The caller
+ * must have verified all signatures.
+ */
+export class NetworkAgreement {
+  readonly localSigner: Address
+  readonly #origin: NetworkOrigin
+  #chain: VersionChain
+  #pool: AttemptPool
+  #decisions: LocalDecisions
+  #turns = new LeaderTurns()
+  /** A better chain of the same length that this node has not switched to yet. See {@link receiveChain}. */
+  #deferredChain: VersionChain | undefined
+  /** Whether this node's next approval should start a new attempt. */
+  #isRetrying = false
+
+  constructor(options: AgreementOptions) {
+    const { localSigner, chain, decisions } = options
+    this.localSigner = localSigner
+    this.#origin = options
+    this.#chain = chain
+    this.#decisions = decisions
+    this.#pool = new AttemptPool(chain, new NextVersion(options, chain))
+    for (const certificate of decisions.certificates ?? []) this.#pool.addCertificate(certificate)
+  }
+
+  /** The complete versions. */
+  get chain(): VersionChain {
+    return this.#chain
+  }
+
+  /** Everything that this node knows about the next version, for its peers. */
+  get pending(): PendingVersion {
+    const { approvals, proposed, certificates } = this.#pool
+    const { change, signed } = this.#decisions
+    const changes = [...this.#pool.changes]
+    if (change) changes.push(change)
+    if (signed) changes.push(getVersionChange(signed))
+
+    const changesById = new Map(changes.map((known) => [getChangeId(known), known]))
+    return { changes: [...changesById.values()], approvals, proposed, certificates }
+  }
+
+  /** The same object is returned until a decision changes, so callers can compare by identity. */
+  get decisions(): LocalDecisions {
+    return this.#decisions
+  }
+
+  /** The rules for the version that the members are deciding on. */
+  get next(): NextVersion {
+    return this.#pool.next
+  }
+
+  /**
+   * The lock from the last version that this node has signed for this position in the chain. Peers send the node's own approvals and
+   * signatures back to it, so it recovers the lock even after losing its disk.
+   */
+  get lock(): Lock {
+    const { signed, approval: savedApproval, lock: savedLock } = this.#decisions
+    // An approval carries the lock that its signer reported at the time.
+    const locks: Lock[] = [savedLock ?? savedApproval ?? NO_LOCK]
+
+    // If peers know a later approval than the saved one, this node has lost its disk since then.
+    const knownApproval = this.#pool.getApprovalBy(this.localSigner)
+    if (knownApproval !== undefined && knownApproval.number > (savedApproval?.number ?? 0)) locks.push(knownApproval)
+
+    locks.push(...this.#pool.getVersionsSignedBy(this.localSigner).map(toLock))
+    if (signed) locks.push(toLock(signed))
+
+    const latest = locks.reduce((highest, lock) => (lock.signedNumber > highest.signedNumber ? lock : highest))
+    return { signedNumber: latest.signedNumber, signedChange: latest.signedChange }
+  }
+
+  /** Returns the round at a wall-clock time, or 0 while the length of a round is unknown. */
+  getRoundAt(nowMs: number): Round {
+    const version = this.next.parent ?? this.#pool.proposed.at(-1)?.version
+    if (version === undefined) return 0 as Round
+    return getRoundAt(nowMs, version.interval)
+  }
+
+  /**
+   * Adopts a peer's chain if it is better than the local one. Versions that both chains contain keep the signatures of both.
+   *
+   * Replacing the newest version with a repeat (a later version with the same change) ends the current attempt, and a dishonest
+   * member can collect repeats in order to reveal them one by one. So while a change is in progress, this node only switches
+   * when the member whose turn it is to lead has switched, or when this node starts an attempt itself.
+   *
+   * @param approvals - the approvals that arrived in the same message as the chain
+   * @returns why the chain is invalid, or undefined if it is valid, whether or not it is adopted
+   */
+  receiveChain(offered: VersionChain, nowMs: number, approvals: readonly SignedApproval[] = []): Err | undefined {
+    this.#chain = mergeSignatures(this.#chain, offered)
+    const chain = mergeSignatures(offered, this.#chain)
+    const invalid = validateChain(chain, this.#origin.root) ?? validateSignatures(chain, this.#chain)
+    if (invalid !== undefined) return invalid
+    const chosen = chooseChain(this.#chain, chain, this.getRoundAt(nowMs))
+    if (isErr(chosen)) return chosen
+    if (chosen === this.#chain) return undefined
+
+    if (chain.length > this.#chain.length) this.#extendChain(chain)
+    else this.#replaceOrDeferChain(chain, approvals, nowMs)
+    return undefined
+  }
+
+  /**
+   * Adds what a peer knows about the next version.
+   *
+   * @returns whether anything was new
+   */
+  receivePending({ changes, approvals, proposed, certificates = [] }: PendingVersion): boolean {
+    const knownChanges = [...this.pending.changes, ...changes]
+    const results: boolean[] = []
+    for (const certificate of certificates) results.push(this.#pool.addCertificate(certificate))
+    for (const approval of approvals) results.push(this.#pool.addApproval(approval, knownChanges))
+    for (const version of proposed) results.push(this.#addProposed(version))
+
+    this.#copyCertificatesToDecisions()
+    return results.includes(true)
+  }
+
+  /** Records that the operator approves a change, instead of any earlier one. The caller must then save the decisions. */
+  approve(change: NetworkChange): void {
+    this.#decisions = { ...this.#decisions, change }
+    this.#turns = new LeaderTurns()
+  }
+
+  /** Prepares a new attempt if the last one has failed. Call this at random intervals within `RETRY_MS`. */
+  retry(nowMs: number): void {
+    const changeId = this.#getApprovedChangeId()
+    const mayLead = this.#turns.mayFollow(this.localSigner, this.next, nowMs)
+    const maySwitchChain = mayLead || changeId === undefined
+    if (this.#deferredChain !== undefined && maySwitchChain) this.#replaceChain(this.#deferredChain)
+    if (changeId === undefined || !mayLead || this.#shouldWaitForProposedVersion(nowMs)) return
+
+    // A new attempt helps only if enough members approve the change, or if this node's lock has changed since its last approval.
+    const reportedNumber = this.#pool.getApprovalBy(this.localSigner)?.signedNumber
+    const isReportOutdated = reportedNumber !== this.#getLockToReport(changeId).signedNumber
+    const hasEnoughSupport = this.#pool.getApprovalsFor(changeId).length >= this.next.approvalsNeeded
+    this.#isRetrying = isReportOutdated || hasEnoughSupport
+  }
+
+  /** Returns what this node has to sign now, if anything. */
+  getNextTask(nowMs: number): SigningTask | undefined {
+    const round = this.getRoundAt(nowMs)
+    return this.#findVersionToSign(round) ?? this.#findVersionToCreate(round) ?? this.#findApprovalToSign(nowMs)
+  }
+
+  /** Applies a task after the caller has saved its decisions and signed it. */
+  completeTask(task: SigningTask, signature: Signature, nowMs: number): void {
+    this.#decisions = task.decisions
+    if (task.kind === 'approval') {
+      this.#addLocalApproval(task.approval, signature, nowMs)
+    } else {
+      const { version, approvals } = task
+      const signatures = new Map([[this.localSigner, signature]])
+      this.#addProposed({ id: getVersionId(version), version, approvals, signatures })
+    }
+    this.#copyCertificatesToDecisions()
+  }
+
+  #addLocalApproval(approval: Approval, signature: Signature, nowMs: number): void {
+    // Each member may lead only one attempt outside its turn. The attempt that starts when the operator approves a change is exempt,
+    // because if two such attempts collide, one of their leaders has to be able to try again.
+    const isInitialAttempt = approval.leader === this.localSigner && !this.#isRetrying
+    if (!isInitialAttempt) this.#turns.recordFollowed(approval.leader, this.next, nowMs)
+    this.#isRetrying = false
+    this.#pool.addApproval({ approval, signer: this.localSigner, signature }, this.pending.changes)
+  }
+
+  /** Whether a proposed version can still be completed, so that a new attempt would be premature. */
+  #shouldWaitForProposedVersion(nowMs: number): boolean {
+    // During its own turn a node doesn't wait, because a dishonest leader can keep creating versions that never complete.
+    const isLocalTurn = this.next.founder === undefined && getScheduledLeader(this.next, nowMs) === this.localSigner
+    if (isLocalTurn) return false
+    const round = this.getRoundAt(nowMs)
+    return this.#pool.proposed.some(({ version }) => this.next.isInTime(version, round))
+  }
+
+  /** Moves on to the next position in the chain, where no promises or locks exist yet. */
+  #extendChain(chain: VersionChain): void {
+    this.#chain = chain
+    this.#pool = new AttemptPool(chain, new NextVersion(this.#origin, chain))
+    this.#decisions = NO_DECISIONS
+    this.#deferredChain = undefined
+    this.#isRetrying = false
+  }
+
+  /** Handles a better chain of the same length, as described at {@link receiveChain}. */
+  #replaceOrDeferChain(chain: VersionChain, approvals: readonly SignedApproval[], nowMs: number): void {
+    const leader = getScheduledLeader(this.next, nowMs)
+    const tipId = chain.at(-1)?.id
+    const hasLeaderSwitched = approvals.some(({ signer, approval }) => signer === leader && approval.parent === tipId)
+    const isChangeInProgress = this.#getApprovedChangeId() !== undefined
+
+    if (!isChangeInProgress || hasLeaderSwitched) {
+      this.#replaceChain(chain)
+    } else if (getLastVersionNumber(chain) > getLastVersionNumber(this.#deferredChain)) {
+      this.#deferredChain = chain
+    }
+  }
+
+  /** Switches to an equally long chain. The position stays the same, so promises and locks remain in force. */
+  #replaceChain(chain: VersionChain): void {
+    this.#chain = chain
+    this.#pool = this.#pool.rebase(chain, new NextVersion(this.#origin, chain))
+    if (getLastVersionNumber(this.#deferredChain) <= getLastVersionNumber(chain)) this.#deferredChain = undefined
+    this.#copyCertificatesToDecisions()
+  }
+
+  /** If this node is a voting member, copies the pool's certificates to its decisions, so that they are saved to disk. */
+  #copyCertificatesToDecisions(): void {
+    const { certificates } = this.#pool
+    const haveChanged = certificates.length > 0 && certificates !== this.#decisions.certificates
+    if (haveChanged && this.#isElector()) this.#decisions = { ...this.#decisions, certificates }
+  }
+
+  /**
+   * Adds a proposed version or more signatures for it, and extends the chain once the version is complete.
+   *
+   * @returns whether anything was new
+   */
+  #addProposed(offered: ProposedVersion): boolean {
+    const merged = this.#pool.addProposed(offered)
+    if (merged === undefined) return false
+
+    const extendedChain = [...this.#chain, merged]
+    const isComplete = this.#mayComplete(merged) && validateChain(extendedChain, this.#origin.root) === undefined
+    if (isComplete) this.#extendChain(extendedChain)
+    return true
+  }
+
+  /**
+   * Whether this node may complete a version by collecting its signatures. Only the founder's node may complete a first version,
+   * because the founder may have chosen other members in the meantime. The other nodes receive that version as part of a chain.
+   */
+  #mayComplete({ version }: ProposedVersion): boolean {
+    const { founder } = this.next
+    if (founder === undefined) return true
+    return founder === this.localSigner && this.#getApprovedChangeId() === getVersionChangeId(version)
+  }
+
+  #isElector(): boolean {
+    return this.next.electors.includes(this.localSigner)
+  }
+
+  /** Returns the id of the change that the operator approved, unless that change is impossible or this node is not an elector. */
+  #getApprovedChangeId(): Hex | undefined {
+    const { change } = this.#decisions
+    if (change === undefined || !this.#isElector() || !this.next.allows(change)) return undefined
+    return getChangeId(change)
+  }
+
+  /**
+   * The highest attempt number that this node has approved, and has thereby promised not to sign any earlier attempt. If the node has
+   * lost its disk, the number comes from the approval that peers send back.
+   */
+  get #promisedNumber(): number {
+    const savedNumber = this.#decisions.approval?.number ?? 0
+    const knownNumber = this.#pool.getApprovalBy(this.localSigner)?.number ?? 0
+    return Math.max(savedNumber, knownNumber)
+  }
+
+  /** Phase 2: sign a version that a leader has created. */
+  #findVersionToSign(round: Round): SigningTask | undefined {
+    const proposed = this.#pool.proposed.find((candidate) => this.#maySign(candidate, round))
+    return proposed && this.#createVersionTask(proposed)
+  }
+
+  #maySign({ id, version, signatures }: ProposedVersion, round: Round): boolean {
+    if (signatures.has(this.localSigner) || !this.next.isInTime(version, round)) return false
+    if (!this.#supports(version) || version.number < this.#promisedNumber) return false
+
+    // A node signs at most one version per attempt. It may sign that version again if it crashed after saving the decision to sign.
+    const { signed } = this.#decisions
+    const isResumingAfterCrash = signed !== undefined && getVersionId(signed) === id
+    return version.number > this.lock.signedNumber || isResumingAfterCrash
+  }
+
+  /** A node supports the change that its operator approved. A network's first version needs no approval: every listed member supports it. */
+  #supports(version: NetworkVersion): boolean {
+    if (this.next.founder !== undefined) return getElectors(version).includes(this.localSigner)
+    return this.#getApprovedChangeId() === getVersionChangeId(version)
+  }
+
+  /** Phase 2, as the leader: create the version once enough members have approved this node's attempt. */
+  #findVersionToCreate(round: Round): SigningTask | undefined {
+    const { approval: attempt, change } = this.#decisions
+    if (attempt?.leader !== this.localSigner || attempt.parent !== this.next.parentId) return undefined
+    // The operator may have approved another change since the attempt began.
+    if (change === undefined || getChangeId(change) !== attempt.change) return undefined
+
+    const { parent, number, leader } = attempt
+    const hasSignedThisOrLaterAttempt = number <= this.lock.signedNumber
+    if (hasSignedThisOrLaterAttempt || number < this.#promisedNumber) return undefined
+
+    const approvals = this.#pool
+      .getApprovalsFor(attempt.change)
+      .filter(({ approval }) => approval.parent === parent && approval.number === number && approval.leader === leader)
+    if (!this.next.hasEnoughApprovals(approvals)) return undefined
+
+    const version = this.next.create(change, number, round)
+    if (version === undefined) return undefined
+    return this.#createVersionTask({ id: getVersionId(version), version, approvals, signatures: new Map() })
+  }
+
+  /** The certificate is saved together with the lock, because members that are locked to another change will need it. */
+  #createVersionTask(proposed: ProposedVersion): SigningTask {
+    const { version, approvals } = proposed
+    let certificates: readonly Certificate[] | undefined
+    if (this.next.founder === undefined) {
+      certificates = withCertificate(this.#pool.certificates, { ...proposed, ancestors: [] })
+    }
+    return { kind: 'version', version, approvals, decisions: { ...this.#decisions, signed: version, certificates } }
+  }
+
+  /** Phase 1: approve the operator's change, by joining another member's attempt or by starting a new one. */
+  #findApprovalToSign(nowMs: number): SigningTask | undefined {
+    const changeId = this.#getApprovedChangeId()
+    if (changeId === undefined) return undefined
+
+    // After a restart, the saved approval is not in the pool. It is signed again unchanged.
+    const known = this.#pool.getApprovalBy(this.localSigner)
+    const saved = this.#decisions.approval
+    if (known === undefined && saved !== undefined && this.#isCurrentApproval(saved, changeId)) {
+      return { kind: 'approval', approval: saved, decisions: this.#decisions }
+    }
+
+    if (!this.#isRetrying) {
+      const attempt = this.#findAttemptToJoin(changeId, nowMs)
+      if (attempt !== undefined) return this.#createApprovalTask(attempt)
+      const hasAlreadyApproved = known !== undefined && this.#isCurrentApproval(known, changeId)
+      if (hasAlreadyApproved) return undefined
+    }
+
+    const number = this.#getNewAttemptNumber(nowMs)
+    return this.#createApprovalTask({ number, leader: this.localSigner, change: changeId })
+  }
+
+  /** Whether an approval is for the given change and for the current parent version. */
+  #isCurrentApproval(approval: Approval, changeId: Hex): boolean {
+    return approval.parent === this.next.parentId && approval.change === changeId
+  }
+
+  /** Finds the highest-numbered attempt at a change that this node may join, and returns the approval of its leader. */
+  #findAttemptToJoin(changeId: Hex, nowMs: number): Approval | undefined {
+    const usedNumber = this.#getHighestUsedNumber()
+    let highest: Approval | undefined
+    for (const { signer, approval } of this.#pool.approvals) {
+      const { leader, number } = approval
+      if (signer !== leader || !this.#isCurrentApproval(approval, changeId)) continue
+      if (number <= usedNumber || number > getLeaderNumberLimit(leader, this.next, nowMs)) continue
+      if (!this.#turns.mayFollow(leader, this.next, nowMs)) continue
+      if (highest === undefined || number > highest.number) highest = approval
+    }
+    return highest
+  }
+
+  /** Returns the highest attempt number that is no longer available. This node only approves attempts above it. */
+  #getHighestUsedNumber(): number {
+    const parentNumber = this.next.parent?.number ?? 0
+    const certifiedNumber = this.#pool.certificates[0]?.version.number ?? 0
+    return Math.max(this.#promisedNumber, this.lock.signedNumber, parentNumber, certifiedNumber)
+  }
+
+  #getNewAttemptNumber(nowMs: number): number {
+    const usedNumbers = [this.#getHighestUsedNumber(), ...this.#pool.proposed.map(({ version }) => version.number)]
+    // A retry also needs a higher number than the attempts that other members have approved, or they would not join it.
+    if (this.#isRetrying) usedNumbers.push(this.#pool.getHighestNumberUpTo(getNumberLimit(this.next, nowMs)))
+    return Math.max(...usedNumbers) + 1
+  }
+
+  #createApprovalTask({ number, leader, change }: Pick<Approval, 'number' | 'leader' | 'change'>): SigningTask {
+    const { parent, parentId } = this.next
+    const network = parent?.network ?? ''
+    const approval: Approval = { network, parent: parentId, number, leader, change, ...this.#getLockToReport(change) }
+    return { kind: 'approval', approval, decisions: { ...this.#decisions, approval, lock: this.lock } }
+  }
+
+  /** Returns the lock that this node reports in the fields `signedNumber` and `signedChange` when it approves a change. */
+  #getLockToReport(changeId: Hex): Lock {
+    const { certificates } = this.#pool
+    const lock = isLockInForce(this.lock, certificates) ? this.lock : NO_LOCK
+
+    // Nodes of releases up to 0.5 never release a lock. If such a node is locked to another change, its approval is valid only if
+    // enough members, the *witnesses*, report a later version of the approved change. A node that holds a certificate for such a
+    // version can be a witness without having signed the version.
+    const isWitnessNeeded = this.#pool
+      .getApprovalsFor(changeId)
+      .some(({ signer, approval }) => signer !== this.localSigner && reportsOtherChange(approval))
+    const certifiedNumber = findCertificate(certificates, changeId)?.version.number ?? 0
+    if (isWitnessNeeded && certifiedNumber > lock.signedNumber) {
+      return { signedNumber: certifiedNumber, signedChange: changeId }
+    }
+    return lock
+  }
+}

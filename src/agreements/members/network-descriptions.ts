@@ -1,0 +1,213 @@
+import { getRecordSizeWarning } from '../../protocol/days/record-size.ts'
+import { UNISWAP } from '../../protocol/uniswap-v3.ts'
+import { escapeUnprintable, shortenId } from '../../lib/text.ts'
+import { isLoopback, isPublic } from '../../p2p/addresses.ts'
+import type { Invitation } from '../../protocol/members/invitation.ts'
+import { formatFaultTolerance, recommendQuorum } from './fault-tolerance.ts'
+import type { Membership } from './membership.ts'
+import { type Address, toChecksumAddress } from '../../protocol/address.ts'
+import { formatSource } from '../../core/sources/exchanges.ts'
+import { formatDecimal } from '../../protocol/price.ts'
+import type { Member, NetworkChange, NetworkVersion } from '../../protocol/members/network-version.ts'
+import { isDisputePossible } from '../../protocol/signer-set.ts'
+import { getApprovalsNeeded } from '../../protocol/members/version-chain.ts'
+
+// Descriptions of members and network changes for operators. Both the node's log and the commands use them.
+
+/** A member, or a signer that has requested to join. */
+export type NamedSigner = Pick<Member, 'signer' | 'name'>
+
+interface Setting {
+  readonly label: string
+  readonly format: (change: NetworkChange) => string
+}
+
+const SETTINGS: readonly Setting[] = [
+  { label: 'members', format: ({ members }) => String(members.length) },
+  { label: 'quorum, the signatures that a price needs', format: ({ minimum }) => String(minimum) },
+  { label: 'approvals that a change needs', format: (change) => String(getApprovalsNeeded(change)) },
+  { label: 'pairs', format: ({ pairs }) => pairs.toSorted().join(', ') },
+  { label: 'source', format: ({ source }) => formatSource(source) },
+  // The quiet period is stored in milliseconds, so in seconds it has 3 decimal places.
+  { label: 'quiet period', format: ({ quietPeriod }) => `${formatDecimal(BigInt(quietPeriod), 3)} s` },
+  // The deviation is stored in billionths, so as a percentage it has 7 decimal places.
+  { label: 'deviation', format: ({ deviation }) => `${formatDecimal(BigInt(deviation), 7)}%` },
+]
+
+/** The explanation for a network whose newest version begins too far in the future. */
+export const BLOCKED_NETWORK_MESSAGE =
+  'A member has postponed the last change so far that this network can never change again. It keeps running with its current ' +
+  'members and settings. To change them, create a new network with a different name, and keep an archive of this one.'
+
+/** Formats a member's name and address. The name is escaped, because it is untrusted text. */
+export function formatMember({ signer, name }: NamedSigner): string {
+  const address = toChecksumAddress(signer)
+  return name === '' ? address : `${escapeUnprintable(name)} ${address}`
+}
+
+/** Like {@link formatMember}, followed by whether the member's node is connected to this node. */
+export function formatMemberWithStatus(
+  member: NamedSigner,
+  { own, online }: Pick<Membership, 'own' | 'online'>,
+): string {
+  if (member.signer === own) return `${formatMember(member)} (this node)`
+  const status = online.includes(member.signer) ? 'connected' : 'not connected'
+  return `${formatMember(member)} (${status})`
+}
+
+/** Warns if an invitation has no public address. Without the warning, the invited operator would only see that no node responds. */
+export function getInvitationReachWarning({ addresses }: Pick<Invitation, 'addresses'>): string | undefined {
+  if (addresses.some(isPublic)) return undefined
+  const where = addresses.every(isLoopback) ? 'on this machine' : 'in this local network'
+  return (
+    `this invitation only works ${where}, because it has no public address. ` +
+    'To invite nodes elsewhere, start this node with GP_ANNOUNCEADDR, for example /dns4/node.example.com/tcp/8000'
+  )
+}
+
+/**
+ * Formats the command that adds the signers who have requested to join. It identifies them by address only, because a name is
+ * untrusted text that a shell might execute. The placeholder NAME follows each signer whose name is empty or already taken.
+ */
+export function formatAddCommand(
+  { members }: Pick<NetworkChange, 'members'>,
+  applicants: readonly NamedSigner[],
+): string {
+  const unusableNames = new Set(['', ...members.map(({ name }) => name.toLowerCase())])
+  const args: string[] = []
+  for (const { signer, name } of applicants) {
+    args.push(shortenId(signer))
+    if (unusableNames.has(name.toLowerCase())) args.push('NAME')
+    unusableNames.add(name.toLowerCase())
+  }
+  return `gossip-price members add ${args.join(' ')}`
+}
+
+/**
+ * Describes a change, with one line for each member that is added, removed or renamed, and for each setting that changes.
+ *
+ * @param before - pass undefined to describe all members and settings of `after`
+ */
+export function describeChange(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
+  const oldMembers = before?.members ?? []
+  const added = after.members.filter(({ signer }) => findMember(oldMembers, signer) === undefined)
+  const removed = oldMembers.filter(({ signer }) => findMember(after.members, signer) === undefined)
+  const renamed = after.members.filter(({ signer, name }) => {
+    const oldMember = findMember(oldMembers, signer)
+    return oldMember !== undefined && oldMember.name !== name
+  })
+  return [
+    ...added.map((member) => `+ ${formatMember(member)}`),
+    ...removed.map((member) => `- ${formatMember(member)}`),
+    ...renamed.map((member) => `new name: ${formatMember(member)}`),
+    ...describeSettingChanges(before, after),
+  ]
+}
+
+/** Like {@link describeChange}, but without the lines for individual members. */
+export function describeSettingChanges(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
+  const lines: string[] = []
+  for (const { label, format } of SETTINGS) {
+    const oldValue = before && format(before)
+    const newValue = format(after)
+    if (oldValue === undefined) lines.push(`${label}: ${newValue}`)
+    else if (oldValue !== newValue) lines.push(`${label}: ${oldValue} → ${newValue}`)
+  }
+  return lines
+}
+
+function findMember(members: readonly NamedSigner[], signer: Address): NamedSigner | undefined {
+  return members.find((member) => member.signer === signer)
+}
+
+/**
+ * Describes the fault tolerance after a change, with a recommendation if no dishonest member is tolerated. The result is empty if
+ * the number of members and the quorum stay the same.
+ */
+export function describeFaultTolerance(before: NetworkChange | undefined, after: NetworkChange): readonly string[] {
+  if (!changesFaultTolerance(before, after)) return []
+  const { members, minimum } = after
+  const lines = [formatFaultTolerance(members.length, minimum), recommendQuorum(members.length, minimum)]
+  return lines.filter((line) => line !== undefined)
+}
+
+export function changesFaultTolerance(before: NetworkChange | undefined, after: NetworkChange): boolean {
+  if (before === undefined) return true
+  return before.minimum !== after.minimum || before.members.length !== after.members.length
+}
+
+/**
+ * Lists the risks of running a network with the given settings and members.
+ *
+ * @param before - the current settings, if `change` replaces them
+ */
+export function getChangeWarnings(change: NetworkChange, before: NetworkChange = change): readonly string[] {
+  return [...getQuorumWarnings(change), ...getSourceWarnings(change, before)]
+}
+
+function getQuorumWarnings(change: NetworkChange): readonly string[] {
+  const quorum = change.minimum
+  const memberCount = change.members.length
+  const warnings: string[] = []
+  if (memberCount > 1 && quorum === memberCount) {
+    warnings.push(
+      `With this quorum, one lost key or offline node stops all prices: a price needs all ${memberCount} members.`,
+    )
+  }
+  if (memberCount > 1 && getApprovalsNeeded(change) === memberCount) {
+    warnings.push(
+      `If a key is lost or stolen, the others can never remove it: a change needs all ${memberCount} approvals.`,
+    )
+  }
+  if (memberCount > 1 && isDisputePossible(quorum, memberCount)) {
+    warnings.push(
+      `The quorum is unsafe: with ${quorum} of ${memberCount}, a dishonest signer can get two prices signed.`,
+    )
+  }
+
+  // A founder can change settings before adding enough members for a quorum. Make no recommendation until there are enough.
+  const recommendation = memberCount >= quorum ? recommendQuorum(memberCount, quorum) : undefined
+  if (recommendation !== undefined) warnings.push(recommendation)
+  return warnings
+}
+
+function getSourceWarnings({ source, deviation }: NetworkChange, before: NetworkChange): readonly string[] {
+  const isOnChain = source === UNISWAP.source
+  const isNewSource = source !== before.source
+  const warnings: string[] = []
+  if (isOnChain && deviation > 0) {
+    warnings.push(
+      `Honest nodes all get the same price from ${source}, so they need no deviation. With a deviation of 0, no signer can shift the price.`,
+    )
+  }
+  if (isOnChain && isNewSource) {
+    warnings.push('Every member has to update its node and set GP_RPC first, or that node will stop signing prices.')
+  }
+  if (isNewSource) {
+    warnings.push(
+      'Price feeds on blockchains are tied to one source, and will get no prices after this change. ' +
+        'Deploy new feeds first (docs/contracts.md).',
+    )
+  }
+  return warnings
+}
+
+/** Warns if the record of a day would be too large with these members and pairs. */
+export function getRecordSizeWarnings(
+  { network, interval }: Pick<Membership, 'network' | 'interval'>,
+  { pairs, members }: NetworkChange,
+): readonly string[] {
+  // Nodes of earlier releases don't report the length of a round.
+  if (interval === undefined) return []
+  const warning = getRecordSizeWarning({ network, intervalMs: interval, pairs, signerCount: members.length })
+  return warning === undefined ? [] : [warning]
+}
+
+/** If the local signer is not a member of the newest version, returns a warning that explains how it can be added. */
+export function getNonMemberWarnings(newest: NetworkVersion | undefined, localSigner: Address): readonly string[] {
+  if (newest === undefined) return []
+  const isMember = newest.members.some(({ signer, toRound }) => signer === localSigner && toRound === 0)
+  if (isMember) return []
+  const command = `gossip-price members add ${toChecksumAddress(localSigner)}`
+  return [`This node is not a member, so it does not sign prices. A member can add it with ${command}.`]
+}

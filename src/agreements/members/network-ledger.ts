@@ -1,0 +1,511 @@
+import { TimeBudget } from '../../core/gossip/signature-verifier.ts'
+import type { TypedDataSigner } from '../../core/keys/typed-data-signer.ts'
+import { getBeatDelayMs } from '../../lib/beat.ts'
+import type { Components } from '../../lib/components.ts'
+import { createSerialQueue, raceSignal } from '../../lib/async.ts'
+import type { Logger } from '../../lib/logger.ts'
+import { RecentMap } from '../../lib/recent-map.ts'
+import { isErr } from '../../lib/result.ts'
+import { ScheduledTask } from '../../lib/scheduled-task.ts'
+import { formatUtcTime } from '../../lib/text.ts'
+import { throttleWarnings } from '../../lib/throttle-warnings.ts'
+import { PeerExchange } from '../../p2p/sync/peer-exchange.ts'
+import type { RequestStreams } from '../../p2p/sync/request-streams.ts'
+import { type Address, toChecksumAddress } from '../../protocol/address.ts'
+import { getApprovalData } from '../../protocol/members/approval.ts'
+import type { DataToSign } from '../../protocol/eip712.ts'
+import type { Invitation } from '../../protocol/members/invitation.ts'
+import {
+  type NetworkChange,
+  type VersionId,
+  NETWORK_VERSION,
+  getChangeId,
+  getVersionChangeId,
+} from '../../protocol/members/network-version.ts'
+import { createCachingCurve } from '../../protocol/caching-curve.ts'
+import type { Secp256k1 } from '../../protocol/signature.ts'
+import type { Round } from '../../protocol/statement.ts'
+import type { VersionChain } from '../../protocol/members/version-chain.ts'
+import { parseNetworkChange } from '../../protocol/members/version-json.ts'
+import { JoinRequests, getJoinRequestData } from './join-requests.ts'
+import { type BootstrapDialer, selectInvitationAddresses, replaceDeadAddresses } from './known-addresses.ts'
+import { RETRY_MS } from './leader-turns.ts'
+import {
+  type MembersMessage,
+  type MembersMessageContext,
+  decodeMembersMessage,
+  encodeMembersMessage,
+} from './members-message.ts'
+import { type Membership, type MembershipControl, describeMembership } from './membership.ts'
+import { NetworkAgreement, type SigningTask } from './network-agreement.ts'
+import {
+  type DecisionLogger,
+  type OpenDecisions,
+  createDecisionLogger,
+  getOpenDecisions,
+  logNewVersion,
+} from './open-decisions.ts'
+import { type SavedNetwork, isInvitedElsewhere } from './saved-network.ts'
+import { getVersionToReport, validateSignatures } from './version-signatures.ts'
+
+/** The number of peers whose signer is remembered. It is above the connection limit. */
+const MAX_TRACKED_PEERS = 512
+/** How long a signature on the first version shows that a member is online. A status message counts for as long. */
+const MEMBER_STARTUP_MS = 45_000
+/** Verifying join requests may use 20% of the node's time, in bursts of up to 400 ms. Prices from unknown peers have the same budget. */
+const JOIN_REQUEST_BUDGET = { burstMs: 400, share: 0.2 }
+/** Stands in for the local signer on a bootstrap node, which has no key. */
+const NO_SIGNER = `0x${'00'.repeat(20)}` as Address
+
+interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
+  readonly curve: Secp256k1
+  /** Undefined on a bootstrap node. */
+  readonly key: TypedDataSigner | undefined
+  /** Writes network.json, and resolves once it is on disk. */
+  readonly save: (network: SavedNetwork) => Promise<void>
+  /** The invitation that was passed to this run of the node, as opposed to one that was saved earlier. */
+  readonly invitation?: Invitation | undefined
+  /** Whether the operator started the node with the `join` command. */
+  readonly isJoining?: boolean
+  /** Called if the invitation turns out to be for a different network with the same name as the saved network. */
+  readonly onOtherNetwork?: () => void
+}
+
+/** What the ledger needs from the node's libp2p host. */
+export interface LedgerConnection {
+  readonly streams: RequestStreams
+  /** The multiaddrs of this node. */
+  readonly addresses: readonly string[]
+  /** Returns the signers whose nodes are online, each with its multiaddrs if it is connected to this node. */
+  readonly getOnlineSigners: () => ReadonlyMap<Address, readonly string[]>
+  readonly dialer: BootstrapDialer
+}
+
+/**
+ * Keeps a node's chain of network versions up to date, and signs the changes that its operator approves. Each version lists the
+ * network's members and settings from a certain round on. {@link NetworkAgreement} makes the decisions, and this class connects it
+ * to network.json, the signing key and the peers.
+ */
+export class NetworkLedger implements MembershipControl {
+  readonly #components: LedgerComponents
+  readonly #agreement: NetworkAgreement
+  readonly #joinRequests: JoinRequests
+  readonly #exchange: PeerExchange<MembersMessage>
+  readonly #logDecisions: DecisionLogger
+  /** For warnings that every message from every peer could trigger again. */
+  readonly #throttledLogger: Logger
+  /** The signer that each peer claims to be. The claims are not verified. */
+  readonly #signersByPeer = new RecentMap<string, Address | null>({ limit: MAX_TRACKED_PEERS })
+  readonly #unreachableSinceMs = new Map<string, number>()
+  readonly #maintenanceTask: ScheduledTask
+  readonly #stopping = new AbortController()
+  /** Runs one operation at a time, so that nothing can change between saving a decision and signing it. */
+  readonly #runExclusively = createSerialQueue()
+  /** The contents of network.json. */
+  #saved: SavedNetwork
+  #connection: LedgerConnection | undefined
+  #hasSyncedWithPeer = false
+  /** When the wait for the network's first version ended, on the monotonic clock. */
+  #firstVersionAtMs = -Infinity
+  /** True from the operator's `join` command until this node is a member. After a later removal, another `join` is needed. */
+  #isJoining: boolean
+  #hasLoggedRemoval = false
+  /** The parent of the last version that {@link #warnAboutPostponedVersion} has reported, so that it warns only once. */
+  #lastPostponedParentId: VersionId | undefined
+  /** Resolves whenever a condition that {@link #waitUntil} waits for may have changed. */
+  #stateChanged = Promise.withResolvers<void>()
+
+  constructor(components: LedgerComponents, saved: SavedNetwork) {
+    this.#components = components
+    this.#saved = saved
+    this.#isJoining = components.isJoining ?? false
+    this.#logDecisions = createDecisionLogger(components.logger)
+    this.#throttledLogger = throttleWarnings(components)
+    this.#joinRequests = new JoinRequests(saved.dismissed)
+    this.#agreement = new NetworkAgreement({ ...saved, localSigner: components.key?.address ?? NO_SIGNER })
+
+    const { network, root } = saved
+    const curve = createCachingCurve(components.curve)
+    const budget = new TimeBudget(components, JOIN_REQUEST_BUDGET)
+    // A *pin* is a version id that this node trusts because it came from an invitation.
+    const pins = [root, components.invitation?.pin].filter((pin) => pin?.kind === 'version').map(({ id }) => id)
+    const getContext = (): MembersMessageContext => {
+      const { chain, next } = this.#agreement
+      return { network, root, chain, next, pins, budget }
+    }
+    this.#exchange = new PeerExchange(components, {
+      encode: encodeMembersMessage,
+      decode: (bytes) => decodeMembersMessage(curve, bytes, getContext()),
+      createMessage: (peerMessage) => this.#createMessage(peerMessage),
+      needsFollowUp: haveDifferentChains,
+      onMessage: (message, peerId) => this.#handleMessage(message, peerId),
+      onResponse: () => this.#onSynced(),
+    })
+    this.#maintenanceTask = new ScheduledTask(components, () => this.#runMaintenance())
+
+    const unsigned = validateSignatures(saved.chain)
+    if (unsigned !== undefined) {
+      components.logger.warn(
+        `network.json is missing signatures (${unsigned.error}), so this node cannot create receipts or prove changes to ` +
+          'clients. It will copy them from its peers. If it does not, connect it to a node that has been a member for longer',
+      )
+    }
+  }
+
+  /** The complete versions. The chain is empty until the network has a first version. */
+  get chain(): VersionChain {
+    return this.#agreement.chain
+  }
+
+  /** Returns the join requests and proposed changes that await a decision from this node's operator. */
+  getOpenDecisions(): OpenDecisions {
+    return getOpenDecisions(this.#agreement, this.#joinRequests.getPending(this.#agreement.next.parent))
+  }
+
+  /** Starts exchanging messages with peers. A new connection replaces the previous one. */
+  connect(connection: LedgerConnection): void {
+    this.#connection = connection
+    this.#notifyWaiters()
+    this.#exchange.connect(connection.streams)
+    this.#runMaintenance()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort(new Error('the node is stopping'))
+    this.#exchange.stop()
+    this.#maintenanceTask.cancel()
+    // Wait for the running operation to finish.
+    await this.#runExclusively(() => undefined)
+  }
+
+  /** Resolves once the network has a version. */
+  async waitForVersion(): Promise<void> {
+    await this.#waitUntil(() => this.chain.length > 0)
+    this.#firstVersionAtMs = this.#components.clock.now().monoMs
+  }
+
+  /** Resolves once a peer has had the chance to send newer versions, or immediately if no other node can have signed any. */
+  async waitForFirstSync(): Promise<void> {
+    const { localSigner, next } = this.#agreement
+    const isAlone = this.chain.length === 0 || next.electors.every((elector) => elector === localSigner)
+    await this.#waitUntil(() => this.#hasSyncedWithPeer || isAlone)
+  }
+
+  /** Waits until the node is listening, because the result includes an invitation with its addresses. */
+  async getMembership(): Promise<Membership> {
+    await this.#waitUntil(() => this.#connection !== undefined)
+    const connection = this.#connection as LedgerConnection
+    const { next } = this.#agreement
+    const online = connection.getOnlineSigners()
+    const nodes = { own: connection.addresses, members: next.electors.map((elector) => online.get(elector) ?? []) }
+    const heardFrom = new Set([...online.keys(), ...this.#getStartingMembers()])
+    return describeMembership(this.#agreement, {
+      saved: this.#saved,
+      // Nodes don't publish statuses before the first version, so until then only the claims of connected peers are available.
+      online: next.founder === undefined ? [...heardFrom] : this.#getConnectedSigners(),
+      requests: this.#joinRequests.getPending(next.parent),
+      addresses: selectInvitationAddresses(nodes, this.#saved.addresses, connection.dialer.getUnreachableAddresses()),
+      round: this.#getCurrentRound(),
+    })
+  }
+
+  async approve(uncheckedChange: NetworkChange): Promise<void> {
+    const { localSigner, next } = this.#agreement
+    if (!next.electors.includes(localSigner)) {
+      throw new Error(`the signer of this node, ${localSigner}, is not a member: a member has to add it first`)
+    }
+    const change = parseNetworkChange(uncheckedChange)
+    if (isErr(change)) throw new Error(`this change is not possible: ${change.error}`)
+
+    await this.#runExclusively(async () => {
+      const newest = this.chain.at(-1)?.version
+      if (newest !== undefined && getVersionChangeId(newest) === getChangeId(change)) {
+        throw new Error(`version ${newest.number} of the network already has this change: there is nothing to approve`)
+      }
+      this.#agreement.approve(change)
+      await this.#saveAgreement()
+      await this.#signPendingTasks()
+    })
+    this.#exchange.scheduleBroadcast()
+  }
+
+  async dismiss(signers: readonly Address[]): Promise<void> {
+    await this.#runExclusively(async () => {
+      for (const signer of signers) this.#joinRequests.dismiss(signer)
+      await this.#updateSaved({ dismissed: this.#joinRequests.dismissed })
+    })
+  }
+
+  /** Returns the signers that the connected peers claim to be. */
+  /** Returns the other members with which this node has just signed the first version. Their nodes send no status until they have started. */
+  #getStartingMembers(): readonly Address[] {
+    const { localSigner } = this.#agreement
+    const signatures = this.chain[0]?.signatures
+    const isRecent = this.#components.clock.now().monoMs - this.#firstVersionAtMs < MEMBER_STARTUP_MS
+    if (!isRecent || signatures?.has(localSigner) !== true) return []
+    return [...signatures.keys()].filter((signer) => signer !== localSigner)
+  }
+
+  #getConnectedSigners(): readonly Address[] {
+    return this.#exchange.getPeers().flatMap((peerId) => this.#signersByPeer.get(peerId) ?? [])
+  }
+
+  #getNowMs(): number {
+    return this.#components.clock.now().wallMs
+  }
+
+  #getCurrentRound(): Round {
+    return this.#agreement.getRoundAt(this.#getNowMs())
+  }
+
+  /** Writes fields to network.json. They take effect in memory only once they are on disk. */
+  async #updateSaved(fields: Partial<SavedNetwork>): Promise<void> {
+    const saved = { ...this.#saved, ...fields }
+    await this.#components.save(saved)
+    this.#saved = saved
+  }
+
+  /** Saves the chain and the local decisions if they have changed, and logs a new version. */
+  async #saveAgreement(): Promise<void> {
+    const { chain, decisions, localSigner } = this.#agreement
+    const { chain: previousChain, decisions: previousDecisions, root } = this.#saved
+    if (chain === previousChain && decisions === previousDecisions) return
+    await this.#updateSaved({ chain, decisions })
+    const hasNewChange = previousDecisions.change === undefined && decisions.change !== undefined
+    if (hasNewChange) this.#scheduleMaintenance()
+
+    const newest = chain.at(-1)
+    if (newest !== undefined && newest.id !== previousChain.at(-1)?.id) {
+      const configured = root.kind === 'configured' ? root.version : undefined
+      const previous = previousChain.at(-1)?.version ?? configured
+      logNewVersion(this.#components.logger, newest, { previous, localSigner })
+    }
+    const isRepaired = validateSignatures(previousChain) !== undefined && validateSignatures(chain) === undefined
+    if (isRepaired) this.#components.logger.info('peers have supplied the missing signatures of the network versions')
+    this.#notifyWaiters()
+  }
+
+  /**
+   * Signs everything that the agreement currently calls for. Each decision is on disk before it is signed.
+   *
+   * @returns whether anything was signed
+   */
+  async #signPendingTasks(): Promise<boolean> {
+    const { key, logger } = this.#components
+    if (key === undefined) return false
+
+    let hasSigned = false
+    try {
+      for (;;) {
+        const nowMs = this.#getNowMs()
+        const task = this.#agreement.getNextTask(nowMs)
+        if (task === undefined) break
+
+        await this.#components.save({ ...this.#saved, decisions: task.decisions })
+        const signature = await key.sign(getDataToSign(task))
+        this.#agreement.completeTask(task, signature, nowMs)
+        await this.#saveAgreement()
+        hasSigned = true
+      }
+    } catch (error) {
+      logger.error('failed to sign a network change; will retry', { error })
+    }
+    return hasSigned
+  }
+
+  /** Sends a join request if this node was invited and is not a member. After a removal, the operator has to run `join` first. */
+  async #requestToJoin(): Promise<void> {
+    const { key, clock } = this.#components
+    if (key === undefined || this.#saved.root.kind === 'configured') return
+
+    // Look only at pending requests, because peers can also send back the request with which this node joined earlier.
+    const { electors, parent } = this.#agreement.next
+    const hasRequested = this.#joinRequests.getPending(parent).some(({ signer }) => signer === key.address)
+    if (hasRequested || electors.includes(key.address)) return
+
+    // If this node was removed, wait until the removal takes effect. Members would treat an earlier request as already granted.
+    const formerMemberships = (parent?.members ?? []).filter(({ signer }) => signer === key.address)
+    if (formerMemberships.some(({ toRound }) => toRound >= this.#getCurrentRound())) return
+    if (formerMemberships.length > 0 && !this.#isJoining) {
+      this.#logRemovalOnce()
+      return
+    }
+
+    const request = { name: this.#saved.name, requestedAt: clock.now().wallMs }
+    const signature = await key.sign(getJoinRequestData(this.#saved.network, request))
+    this.#joinRequests.add({ ...request, signer: key.address, signature }, parent, [key.address])
+    this.#exchange.scheduleBroadcast()
+  }
+
+  #logRemovalOnce(): void {
+    if (this.#hasLoggedRemoval) return
+    this.#hasLoggedRemoval = true
+    this.#components.logger.warn(
+      'the members have removed this node. To request to join again, run gossip-price join INVITATION',
+    )
+  }
+
+  /** @param peerMessage - the message that the receiving peer has sent, or undefined if this node sends first */
+  #createMessage(peerMessage: MembersMessage | undefined): MembersMessage {
+    // Send the saved chain and not the one in memory, because peers assume that a node never forgets a version that it has reported.
+    const { network, root, chain } = this.#saved
+    let versions: VersionChain = []
+    if (peerMessage !== undefined) {
+      // If the peer's newest version is unknown here, the index is -1 and the peer gets the whole chain.
+      const peerIndex = chain.findIndex(({ id }) => id === peerMessage.newest)
+      versions = chain.slice(peerIndex + 1)
+    }
+    return {
+      network,
+      sender: this.#components.key?.address ?? null,
+      newest: getVersionToReport(chain, root),
+      versions,
+      pending: this.#agreement.pending,
+      requests: this.#joinRequests.all,
+    }
+  }
+
+  async #handleMessage(message: MembersMessage, peerId: string): Promise<void> {
+    this.#signersByPeer.set(peerId, getClaimedSigner(message))
+    const shouldBroadcast = await this.#runExclusively(async () => {
+      const previousChain = this.chain
+      await this.#receiveVersions(message, peerId)
+      const hasNewPending = this.#agreement.receivePending(message.pending)
+      const hasNewRequests = this.#receiveJoinRequests(message)
+      await this.#saveAgreement()
+
+      this.#logDecisions(this.getOpenDecisions(), this.#agreement.next.parent)
+      this.#warnAboutPostponedVersion()
+      const hasSigned = await this.#signPendingTasks()
+      return hasSigned || hasNewPending || hasNewRequests || this.chain !== previousChain
+    })
+    if (shouldBroadcast) this.#exchange.scheduleBroadcast()
+  }
+
+  async #receiveVersions({ versions, pending }: MembersMessage, peerId: string): Promise<void> {
+    const [first] = versions
+    if (first === undefined) return
+    const parentIndex = this.chain.findIndex(({ id }) => id === first.version.parent)
+    const offeredChain = [...this.chain.slice(0, parentIndex + 1), ...versions]
+    const invalid = this.#agreement.receiveChain(offeredChain, this.#getNowMs(), pending.approvals)
+    if (invalid === undefined) return
+
+    const { invitation, onOtherNetwork } = this.#components
+    const isForOtherNetwork = invitation !== undefined && isInvitedElsewhere(invitation, this.#saved, versions)
+    if (!isForOtherNetwork) {
+      this.#throttledLogger.warn(`a peer sent invalid network versions: ${invalid.error}`, { peer: peerId })
+      return
+    }
+
+    // The invitation's addresses were added to network.json at startup, but they belong to the other network.
+    const addresses = this.#saved.addresses.filter((address) => !invitation.addresses.includes(address))
+    await this.#updateSaved({ addresses })
+    onOtherNetwork?.()
+  }
+
+  /** @returns whether any request was new */
+  #receiveJoinRequests({ requests }: MembersMessage): boolean {
+    const { localSigner, next } = this.#agreement
+    const online = [localSigner, ...this.#getConnectedSigners()]
+    let hasNew = false
+    for (const request of requests) {
+      const isNew = this.#joinRequests.add(request, next.parent, online)
+      hasNew ||= isNew
+    }
+    return hasNew
+  }
+
+  #onSynced(): void {
+    this.#hasSyncedWithPeer = true
+    // Check the membership only after syncing, because the node may have been removed while it was offline.
+    const { localSigner, next } = this.#agreement
+    if (next.electors.includes(localSigner)) this.#isJoining = false
+    this.#notifyWaiters()
+  }
+
+  /** Explains, once per position in the chain, why this node doesn't sign a version that begins too late. */
+  #warnAboutPostponedVersion(): void {
+    const { next, pending } = this.#agreement
+    if (this.#lastPostponedParentId === next.parentId) return
+    const postponed = pending.proposed.find(({ version }) => next.beginsTooLate(version, this.#getCurrentRound()))
+    const leader = postponed?.approvals[0]?.approval.leader
+    if (postponed === undefined || leader === undefined) return
+
+    this.#lastPostponedParentId = next.parentId
+    const { firstRound, interval } = postponed.version
+    const start = formatUtcTime(firstRound * interval)
+    this.#components.logger.warn(
+      `${toChecksumAddress(leader)} proposes a change that would not take effect until ${start}, so this node does not sign it. ` +
+        'Check the clocks of both machines. Other members can still lead the change',
+    )
+  }
+
+  /** Maintenance is urgent only while this node waits for a change or for its admission. */
+  #scheduleMaintenance(): void {
+    const { clock, random, key } = this.#components
+    if (this.#connection === undefined || this.#stopping.signal.aborted) return
+    const { decisions, next } = this.#agreement
+    const mayRequestToJoin = key !== undefined && !next.electors.includes(key.address)
+    const isWaiting = decisions.change !== undefined || mayRequestToJoin
+    const delayMs = isWaiting ? RETRY_MS.from + random() * (RETRY_MS.to - RETRY_MS.from) : getBeatDelayMs(clock)
+    this.#maintenanceTask.runWithin(delayMs)
+  }
+
+  /** Periodically retries whatever may have failed, for example because a remote signer or other members were offline. */
+  #runMaintenance(): void {
+    const { logger } = this.#components
+    this.#scheduleMaintenance()
+    this.#runExclusively(async () => {
+      await this.#requestToJoin().catch((error: unknown) => {
+        logger.warn('failed to sign the request to join the network; will retry', { error })
+      })
+      await this.#replaceDeadAddresses()
+      if (this.#agreement.decisions.change === undefined) return
+
+      this.#agreement.retry(this.#getNowMs())
+      await this.#saveAgreement()
+      const hasSigned = await this.#signPendingTasks()
+      if (hasSigned) this.#exchange.scheduleBroadcast()
+    }).catch((error: unknown) => logger.warn('failed to write network.json', { error }))
+  }
+
+  async #replaceDeadAddresses(): Promise<void> {
+    const { clock, logger } = this.#components
+    if (this.#connection === undefined) return
+    const known = this.#saved.addresses
+    const outages = { sinceMs: this.#unreachableSinceMs, monoMs: clock.now().monoMs }
+    const addresses = replaceDeadAddresses(known, this.#connection.dialer, outages)
+    if (addresses === known) return
+
+    this.#saved = { ...this.#saved, addresses }
+    await this.#components.save(this.#saved)
+    const dead = known.filter((address) => !addresses.includes(address)).join(', ')
+    logger.info(`no longer dialing ${dead}: unreachable for an hour, and other nodes are available`)
+  }
+
+  #notifyWaiters(): void {
+    this.#stateChanged.resolve()
+    this.#stateChanged = Promise.withResolvers()
+  }
+
+  /** @throws if the ledger is stopped first */
+  async #waitUntil(condition: () => boolean): Promise<void> {
+    while (!condition()) await raceSignal(this.#stateChanged.promise, this.#stopping.signal)
+  }
+}
+
+function getClaimedSigner({ sender, requests }: MembersMessage): Address | null {
+  if (sender !== undefined) return sender
+  // Release 0.2 doesn't send `sender`, but while such a node waits for the founder, it lists its own join request first.
+  return requests[0]?.signer ?? null
+}
+
+function getDataToSign(task: SigningTask): DataToSign {
+  if (task.kind === 'approval') return getApprovalData(task.approval)
+  return NETWORK_VERSION.getDataToSign(task.version.network, task.version)
+}
+
+/** A node that is missing signatures reports an older version as `newest`, so the versions after that one have to be compared too. */
+function haveDifferentChains(local: MembersMessage, peer: MembersMessage): boolean {
+  return local.newest !== peer.newest || local.versions.at(-1)?.id !== peer.versions.at(-1)?.id
+}

@@ -1,0 +1,109 @@
+import { type Config, requireConfig } from '../../config/config.ts'
+import type { Clock } from '../../lib/clock.ts'
+import type { Logger } from '../../lib/logger.ts'
+import { SecretValue } from '../../lib/secret-value.ts'
+import {
+  type ConstantsByRound,
+  type NetworkConstants,
+  toAgreedConstants,
+  getConstantsAtTime,
+  describeConstantDifferences,
+  createFixedConstants,
+} from '../../protocol/network.ts'
+import { getVersionConstants } from '../../protocol/members/network-version.ts'
+import type { Secp256k1 } from '../../protocol/signature.ts'
+import { type VersionChain, createConstantsByRound } from '../../protocol/members/version-chain.ts'
+import { type FindNetworkOptions, type SavedNetwork, isAwaitingFirstVersion, findNetwork } from './saved-network.ts'
+
+type NetworkConfig = Pick<Config, 'constants' | 'dialAddresses' | 'networkKey'>
+
+/**
+ * The settings that a node actually runs with. If the members have signed a network *version*, which lists the agreed members and
+ * settings, it overrides the GP_* variables.
+ */
+export interface NetworkSettings<C> {
+  readonly constants: ConstantsByRound
+  /** The configuration, with the values from the invitation and from the current network version applied. */
+  readonly config: C
+}
+
+interface SettingsSources<C> {
+  readonly config: C
+  /** Returns the current chain of versions. It is empty only if the network is statically configured. */
+  readonly chain: () => VersionChain
+  readonly nowMs: number
+}
+
+const USE_CHANGE_COMMAND = 'change it with gossip-price network change'
+/** How to change each setting once the network has versions. Settings that aren't listed can never change. */
+const ADVICE_BY_VARIABLE: Readonly<Record<string, string>> = {
+  GP_SIGNERS: 'add, remove or replace signers with gossip-price members',
+  GP_MINIMUMSIGNERCOUNT: USE_CHANGE_COMMAND,
+  GP_PAIRS: USE_CHANGE_COMMAND,
+  GP_SOURCE: USE_CHANGE_COMMAND,
+  GP_QUIETPERIOD: USE_CHANGE_COMMAND,
+  GP_MAXDEVIATION: USE_CHANGE_COMMAND,
+}
+
+/**
+ * Reads the settings that a node last ran with, for commands that work on its data directory.
+ *
+ * @returns undefined if the node is still waiting for its network's first version
+ */
+export async function readLastSettings<C extends NetworkConfig & FindNetworkOptions['config']>(
+  { curve, clock }: { readonly curve: Secp256k1; readonly clock: Clock },
+  config: C,
+): Promise<NetworkSettings<C> | undefined> {
+  const saved = await findNetwork({ config, curve, localSigner: undefined })
+  if (saved === undefined) return { constants: createFixedConstants(config.constants), config }
+  if (isAwaitingFirstVersion(saved)) return undefined
+  return getNetworkSettings(saved, { config, chain: () => saved.chain, nowMs: clock.now().wallMs })
+}
+
+/** Combines a node's configuration with its saved network. */
+export function getNetworkSettings<C extends NetworkConfig>(
+  saved: SavedNetwork,
+  { config, chain, nowMs }: SettingsSources<C>,
+): NetworkSettings<C> {
+  // These constants apply to the rounds before the first version.
+  let configured: NetworkConstants | undefined
+  if (saved.root.kind === 'configured') {
+    // Until there is a version, they come from the current GP_* variables. After that, they are fixed in network.json.
+    configured = chain().length === 0 ? config.constants : getVersionConstants(saved.root.version)
+  }
+  const constants = createConstantsByRound({ chain, configured })
+  return { constants, config: { ...applyInvitation(config, saved), constants: getConstantsAtTime(constants, nowMs) } }
+}
+
+/** Adds the addresses and the network key that a node saved from its invitation. A configured key takes precedence. */
+export function applyInvitation<C extends NetworkConfig>(config: C, { addresses, networkKey }: SavedNetwork): C {
+  return {
+    ...config,
+    dialAddresses: [...new Set([...config.dialAddresses, ...addresses])],
+    networkKey: config.networkKey ?? (networkKey && new SecretValue(networkKey)),
+  }
+}
+
+/** Warns about each GP_* variable that is still set, but disagrees with the current network version and is therefore ignored. */
+export function warnAboutIgnoredVariables(
+  logger: Logger,
+  { configured, current }: { readonly configured: NetworkConstants; readonly current: NetworkConstants },
+): void {
+  // A variable counts as set if its value differs from the default.
+  const defaults = requireConfig({}).constants
+  const nonDefaultVariables = new Set(listDifferingVariables(configured, defaults))
+  for (const variable of listDifferingVariables(configured, current)) {
+    if (!nonDefaultVariables.has(variable)) continue
+    const advice = ADVICE_BY_VARIABLE[variable] ?? 'only a new network can have a different value'
+    logger.warn(
+      `${variable} has no effect, because the members of the network have agreed on a different value: ${advice}. ` +
+        'Remove the variable',
+    )
+  }
+}
+
+function listDifferingVariables(a: NetworkConstants, b: NetworkConstants): readonly string[] {
+  const differences = describeConstantDifferences(toAgreedConstants(a), toAgreedConstants(b))
+  // Each description starts with the name of its variable.
+  return differences.map((description) => description.split(' ')[0] ?? '')
+}

@@ -1,0 +1,185 @@
+import { formatCount } from '../../../../lib/text.ts'
+import { formatSource } from '../../../../core/sources/exchanges.ts'
+import {
+  describeAwaitedSigners,
+  getPriceProblems,
+  getReadinessProblems,
+  getSignerAvailability,
+  getSignersAt,
+} from '../signers/signer-status.ts'
+import type { Network } from '../state/api-types.ts'
+import { parsePageLink } from '../state/page-link.ts'
+import type { Page, PageState } from '../state/page-state.ts'
+import { type Content, el, getElement, patchChildren, setAttributes, setText } from '../ui/dom.ts'
+import { createCopyButton, createFactList, createList, createParagraph } from '../ui/elements.ts'
+import { localizeMessage, preventLineBreaks, shortenHex } from '../ui/format.ts'
+import { createSection } from '../ui/table.ts'
+import { formatDuration, formatInterval } from '../ui/time-format.ts'
+import { drawNetworkDiagram, highlightLinks } from './network-diagram.ts'
+import { summarizeNetwork, summarizePeer } from './node-condition.ts'
+import { getNodeDialog } from './node-details.ts'
+import { drawNodeTable } from './node-table.ts'
+import { drawStatementGroups } from './statement-groups.ts'
+
+const DEFAULT_HINT = 'Select a node to see its details.'
+
+const ROLE_NAMES = { signer: 'a signer', observer: 'an observer', bootstrap: 'a bootstrap node' } as const
+
+/** The signer address or peer id of the node that is hovered or focused. */
+let highlightedKey: string | undefined
+/** The serialized input of the last diagram. A large network has hundreds of links, so it is redrawn only if this changes. */
+let lastDiagramInput = ''
+
+/** Adds the network page's listeners. Hovering over a node in the table or the diagram highlights its connections. */
+export function initNetworkPage(getPage: () => Page): void {
+  const fingerprint = getElement('fingerprint')
+  fingerprint.after(' ', createCopyButton(fingerprint, 'Copy'))
+
+  const updateHighlight = ({ type, target }: Event): void => {
+    const isEntering = type === 'pointerover' || type === 'focusin'
+    const key = isEntering ? findNodeKey(target) : undefined
+    if (key !== highlightedKey) highlightNode(getPage(), key)
+  }
+  for (const type of ['pointerover', 'pointerleave', 'focusin', 'focusout']) {
+    getElement('network').addEventListener(type, updateHighlight)
+  }
+}
+
+/** Finds the key of the table row or diagram node that contains an event's target. */
+function findNodeKey(target: EventTarget | null): string | undefined {
+  if (!(target instanceof Element)) return undefined
+  return target.closest<HTMLElement | SVGElement>('#nodes tr, .node')?.dataset['key']
+}
+
+function highlightNode(state: PageState, key: string | undefined): void {
+  // A signer that has sent no status has a row, but no known peer.
+  const peerId = key?.startsWith('0x') === true ? state.nodes.get(key)?.node.peerId : key
+  highlightedKey = key
+  highlightLinks(getElement('diagram'), key)
+  const hint = peerId ? preventLineBreaks(summarizePeer(peerId, state)) : DEFAULT_HINT
+  setText(getElement('network-hint'), hint)
+}
+
+/** Renders the page for operators: this node's health, the network's settings, all nodes, and the recent rounds. */
+export function renderNetworkPage(page: Page, network: Network): void {
+  const nodes = Array.from(page.nodes.values(), ({ node }) => node)
+  const summary = summarizeNetwork(nodes, getSignerAvailability(page).conditions, page.bootstraps.size)
+  const openNode = (key: string): void => page.openDialog((currentPage) => getNodeDialog(currentPage, key))
+
+  setText(getElement('network-name'), network.network)
+  renderHealth(page, network)
+  patchChildren(getElement('settings'), drawSettings(page, network))
+  getElement('fingerprint-line').hidden = network.version === null
+  setText(getElement('fingerprint'), network.version?.id ?? '')
+
+  const nodeTable = drawNodeTable(page, network, openNode)
+  patchChildren(getElement('node-list'), createSection('nodes', 'Nodes', createParagraph(summary, 'soft'), nodeTable))
+  const recentRounds = network.role !== 'bootstrap' && drawStatementGroups(page)
+  patchChildren(getElement('network-details'), recentRounds, drawFooter(network, page))
+
+  const diagramInput = JSON.stringify([
+    nodes.map(({ peerId, signer, state, listed, connection }) => [peerId, signer, state, listed, connection]),
+    network.links,
+    network.names,
+    [...page.bootstraps],
+    page.selfPeerId,
+    summary,
+  ])
+  if (diagramInput === lastDiagramInput) return
+  lastDiagramInput = diagramInput
+  patchChildren(getElement('diagram'), drawNetworkDiagram(page, summary, openNode))
+  highlightNode(page, highlightedKey)
+}
+
+interface HealthReport {
+  /** The headline to show if there are any problems. */
+  readonly headline: string
+  readonly problems: readonly string[]
+  /** Problems with other nodes, which don't make this node unhealthy. */
+  readonly warnings: readonly string[]
+}
+
+function renderHealth(state: PageState, network: Network): void {
+  const { headline, problems, warnings } = getHealthReport(state, network)
+  const hasProblems = problems.length > 0
+  const verdict = hasProblems ? createParagraph(headline, 'bad strong') : drawHealthyMessage(network)
+  const messagesForOperator = network.requests
+  setAttributes(getElement('health'), { class: hasProblems && 'verdict' })
+  patchChildren(
+    getElement('health'),
+    verdict,
+    createList(problems),
+    warnings.map((warning) => createParagraph(warning, 'warn strong')),
+    createList(messagesForOperator),
+  )
+}
+
+function getHealthReport(state: PageState, { health, self }: Network): HealthReport {
+  if (state.connection === 'lost') {
+    const problems = ['The node is not responding, so this page may be out of date.']
+    return { headline: 'This node needs attention.', problems, warnings: [] }
+  }
+
+  const localize = (message: string): string => localizeMessage(message, state.nowMs)
+  const { local, external } = getReadinessProblems(state)
+  const priceProblems = getPriceProblems(state)
+  // An overdue price is not necessarily caused by this node.
+  const isOnlyOverdue = local.length === 0 && priceProblems.every(({ code }) => code === 'overdue')
+
+  const waitingMessage = describeAwaitedSigners(state) || localize(external.join(' '))
+  const othersNotSigning = health.notSigning.filter(({ signer }) => signer !== self)
+  return {
+    headline: isOnlyOverdue ? 'Prices are overdue.' : 'This node needs attention.',
+    problems: [...local, ...priceProblems.map(({ sentence }) => sentence)].map(localize),
+    warnings: [waitingMessage, ...othersNotSigning.map(({ sentence }) => localize(sentence))],
+  }
+}
+
+function drawHealthyMessage({ role }: Network): HTMLElement {
+  if (role === 'observer') {
+    return createParagraph('This node is healthy. It is an observer, so it does not sign prices.')
+  }
+  return createParagraph('This node is healthy.', 'healthy')
+}
+
+function drawSettings(state: PageState, { constants }: Network): Content {
+  // A bootstrap node without a list of signers doesn't know the network's settings.
+  if (constants === null) return null
+  const { pairs, source, intervalMs, quietPeriodMs, minimumSigners, maxDeviationPercent } = constants
+  const pairsLabel = pairs.length === 1 ? 'Pair' : 'Pairs'
+  return createFactList({
+    [pairsLabel]: pairs.join(', '),
+    Source: formatSource(source),
+    Rounds: `every ${formatInterval(intervalMs)}`,
+    Quorum: formatQuorum(minimumSigners, getSignersAt(state, state.nowMs)?.length),
+    'Quiet period': formatDuration(quietPeriodMs),
+    'Maximum deviation': `${maxDeviationPercent}%`,
+  })
+}
+
+/** `signerCount` is undefined in an open network, where anyone may sign. */
+function formatQuorum(minimumSigners: number, signerCount: number | undefined): string {
+  if (!signerCount) return formatCount(minimumSigners, 'signature')
+  return `${minimumSigners} of ${formatCount(signerCount, 'signer')}`
+}
+
+function drawFooter(network: Network, { selfPeerId }: PageState): HTMLElement {
+  return el('footer', {}, [
+    createParagraph(`This node is ${ROLE_NAMES[network.role]}. Its peer id is ${selfPeerId ?? 'unknown'}.`),
+    el('p', {}, el('a', { href: 'metrics' }, 'Metrics'), ' ', drawPinLink(network)),
+  ])
+}
+
+/**
+ * Draws a link to this page with the network's fingerprint in its `pin` parameter. The fingerprint is the hash of a signed list
+ * of members. A page that is opened with this link verifies prices against that list and its signed successors, instead of
+ * trusting the signers that the node reports.
+ */
+function drawPinLink({ version }: Network): Content {
+  if (version === null) return null
+  const { pin } = parsePageLink()
+  const url = new URL(location.href)
+  url.searchParams.set('pin', pin ?? version.id)
+  const label = pin === null ? 'Pin this fingerprint' : `Pinned: ${shortenHex(pin)}`
+  return el('a', { id: 'pin', href: url.href }, label)
+}

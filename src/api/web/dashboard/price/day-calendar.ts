@@ -1,0 +1,233 @@
+import type { ApiJson } from '../../../schemas/api-schemas.ts'
+import { formatCount } from '../../../../lib/text.ts'
+import type { TimeWindow } from '../chart/chart-data.ts'
+import { buildPath, fetchJson, formatError } from '../state/api-client.ts'
+import { toZoomChanges } from '../state/page-link.ts'
+import type { Page, PageState } from '../state/page-state.ts'
+import { type Content, el, getElement, patchChildren, setText } from '../ui/dom.ts'
+import { createButton, createFactList, createList, createReceiptLink } from '../ui/elements.ts'
+import { chooseDecimals, formatDisplayPrice } from '../ui/price-format.ts'
+import { MONTH_FORMAT, formatWindow } from '../ui/time-format.ts'
+
+/** The summary of one day's prices. `day` is the date as YYYY-MM-DD. */
+export type Day = ApiJson<'Days'>['days'][number]
+
+const DAY_STATE_LABELS = { signed: 'signed', waiting: 'not signed yet', unsigned: 'not signed' } as const
+
+type DayState = keyof typeof DAY_STATE_LABELS
+
+const MONTHS_PER_REQUEST = 6
+const WEEKDAYS = ['Mo', 'Tu', 'We', 'Th', 'Fr', 'Sa', 'Su']
+
+/** How far each arrow key moves in the list of days, which is sorted newest first. */
+const ARROW_KEY_STEPS: Readonly<Record<string, number>> = { ArrowLeft: 1, ArrowRight: -1, ArrowUp: 7, ArrowDown: -7 }
+
+/**
+ * Creates the calendar in the "Past prices" dialog. It has a square for each day, starting with the newest month, and shows the
+ * prices of the selected day.
+ *
+ * @param onPick - called with the date, as YYYY-MM-DD, whenever the user picks a day
+ */
+export async function createDayCalendar(page: Page, onPick: (date: string) => void): Promise<Content> {
+  const details = el('div', { class: 'day', 'aria-live': 'polite' })
+  const months = el('div', { class: 'months' })
+  const earlierButton = createButton('Show earlier months', () => void showEarlierMonths())
+  /** The loaded days, newest first. */
+  const days: Day[] = []
+  let selected: Day | undefined
+
+  function select(day: Day | undefined): void {
+    // Keep the details if the day is the same, or screen readers would announce them again.
+    if (day !== undefined && day !== selected) details.replaceChildren(...createDayDetails(day, page))
+    selected = day
+
+    const daysByMonth = Map.groupBy(days, ({ day: date }) => date.slice(0, 'YYYY-MM'.length))
+    const sections = Array.from(daysByMonth, ([month, monthDays]) => drawMonth(month, monthDays))
+    patchChildren(months, sections)
+  }
+
+  function pick(day: Day): void {
+    select(day)
+    onPick(day.day)
+  }
+
+  function drawMonth(month: string, monthDays: readonly Day[]): HTMLElement {
+    const squares = listDates(month).map((date) => {
+      const day = monthDays.find((loadedDay) => loadedDay.day === date)
+      if (day === undefined) return createEmptySquare(date)
+      return createDayButton(day, page, day === selected, () => pick(day))
+    })
+    const weekdays = WEEKDAYS.map((name) => el('span', { class: 'weekday', 'aria-hidden': 'true' }, name))
+    const heading = el('h3', {}, MONTH_FORMAT.format(toLocalMidnight(`${month}-01`)))
+    return el('section', {}, heading, el('div', { class: 'squares' }, weekdays, squares))
+  }
+
+  async function loadMonths(): Promise<void> {
+    const { loadedDays, mayHaveEarlierDays } = await fetchMonths(page.pair, days.at(-1)?.day)
+    earlierButton.hidden = !mayHaveEarlierDays
+    days.push(...loadedDays)
+    select(selected ?? days.find(({ rounds }) => rounds > 0))
+  }
+
+  async function showEarlierMonths(): Promise<void> {
+    earlierButton.disabled = true
+    try {
+      await loadMonths()
+    } catch (error) {
+      setText(earlierButton, `Earlier months could not be loaded: ${formatError(error)}`)
+    } finally {
+      earlierButton.disabled = false
+    }
+  }
+
+  months.addEventListener('keydown', (event) => {
+    const step = ARROW_KEY_STEPS[event.key]
+    if (step === undefined) return
+    event.preventDefault()
+    // The id of each square is its date.
+    const focusedIndex = days.findIndex(({ day }) => getElement(day) === event.target)
+    const target = days[focusedIndex + step]
+    if (target !== undefined) getElement(target.day).focus()
+  })
+
+  await loadMonths()
+  return [details, createLegend(), months, earlierButton]
+}
+
+/** Fetches the days of the months before `beforeDate`, newest first. Without a date, it fetches the most recent months. */
+async function fetchMonths(
+  pair: string | null,
+  beforeDate: string | undefined,
+): Promise<{ readonly loadedDays: readonly Day[]; readonly mayHaveEarlierDays: boolean }> {
+  // The Swedish locale formats dates as YYYY-MM-DD.
+  const from = getRequestStart(beforeDate).toLocaleDateString('sv')
+  const timezone = Intl.DateTimeFormat().resolvedOptions().timeZone
+  const path = buildPath('/v1/prices/daily', { pair, timezone, from, to: beforeDate })
+  const { days } = await fetchJson<ApiJson<'Days'>>(path)
+
+  const oldest = days.at(-1)
+  const mayHaveEarlierDays = oldest?.day === from
+  if (oldest === undefined || mayHaveEarlierDays) return { loadedDays: days, mayHaveEarlierDays }
+
+  // The response starts later than requested, so its oldest day is the network's first day. The network didn't exist for the
+  // first part of that day, so don't report those rounds as missing.
+  const firstDay = { ...oldest, missing: 0 }
+  return { loadedDays: [...days.slice(0, -1), firstDay], mayHaveEarlierDays }
+}
+
+/** Returns the first day of the oldest month that `fetchMonths` requests. */
+function getRequestStart(beforeDate: string | undefined): Date {
+  // The first request includes the current month.
+  if (beforeDate === undefined) return getEarlierMonthStart(new Date(), MONTHS_PER_REQUEST - 1)
+  return getEarlierMonthStart(toLocalMidnight(beforeDate), MONTHS_PER_REQUEST)
+}
+
+function getEarlierMonthStart(date: Date, monthsBack: number): Date {
+  const start = new Date(date)
+  start.setMonth(start.getMonth() - monthsBack, 1)
+  return start
+}
+
+function toLocalMidnight(date: string): Date {
+  return new Date(`${date}T00:00`)
+}
+
+/** Returns the window from midnight to midnight in the browser's time zone. */
+export function getDayWindow(date: string): TimeWindow {
+  const start = toLocalMidnight(date)
+  const end = toLocalMidnight(date)
+  end.setDate(end.getDate() + 1)
+  return { fromMs: start.getTime(), toMs: end.getTime() }
+}
+
+/**
+ * After a day ends, the signers sign a record of all its prices. Returns whether they have signed this day's record, may still
+ * sign it (`waiting`), or have not signed it in time (`unsigned`).
+ */
+export function getDayState({ day, signed: isSigned, final: isFinal }: Day, state: PageState): DayState {
+  if (isSigned) return 'signed'
+  if (!isFinal) return 'waiting'
+  // A network without a list of signers never signs days.
+  const isOpenNetwork = state.network?.signers === null
+  if (isOpenNetwork) return 'unsigned'
+
+  const dayEndMs = getDayWindow(day).toMs
+  const hasEndedBy = (time: string | undefined): boolean => time !== undefined && dayEndMs <= Date.parse(time)
+
+  // If the signers have already signed a later day, they have skipped this one.
+  const [newestSignedDay] = state.signedDays
+  if (hasEndedBy(newestSignedDay?.endTime)) return 'unsigned'
+  // The node reports a day as overdue if its record is late. Any earlier day that is still unsigned is then late too.
+  if (hasEndedBy(state.overdueDay?.endTime)) return 'unsigned'
+  return 'waiting'
+}
+
+function createLegend(): HTMLElement {
+  const labels = { ...DAY_STATE_LABELS, missing: 'some prices missing' }
+  const items = Object.entries(labels).map(([className, label]) => [
+    el('span', { class: ['square', className] }),
+    label,
+  ])
+  return createList(items, 'legend')
+}
+
+/** Lists all dates of a month, given as YYYY-MM. */
+function listDates(month: string): readonly string[] {
+  const lastDay = toLocalMidnight(`${month}-01`)
+  // Day 0 of the next month is the last day of this one.
+  lastDay.setMonth(lastDay.getMonth() + 1, 0)
+  return Array.from({ length: lastDay.getDate() }, (_, index) => `${month}-${String(index + 1).padStart(2, '0')}`)
+}
+
+/** Weeks start on Monday, so Sunday is in column 7 instead of 0. */
+function getGridColumn(date: Date): number {
+  return date.getDay() || 7
+}
+
+/** Creates the square of a day that is in the future, or from before the network's first price. Screen readers skip it. */
+function createEmptySquare(date: string): HTMLElement {
+  const midnight = toLocalMidnight(date)
+  const attributes = { class: 'square empty', 'aria-hidden': 'true', '--weekday': getGridColumn(midnight) }
+  return el('span', attributes, String(midnight.getDate()))
+}
+
+function createDayButton(day: Day, state: PageState, isSelected: boolean, onclick: () => void): HTMLButtonElement {
+  const dayState = getDayState(day, state)
+  const window = getDayWindow(day.day)
+  const date = new Date(window.fromMs)
+  let label = `${formatWindow(window)}: ${DAY_STATE_LABELS[dayState]}`
+  if (day.missing !== 0) label += `, ${formatCount(day.missing, 'price')} missing`
+
+  const attributes = {
+    type: 'button',
+    id: day.day,
+    tabindex: isSelected ? 0 : -1,
+    onclick,
+    'aria-pressed': String(isSelected),
+    'aria-label': label,
+    class: ['square', dayState, day.missing > 0 && 'missing'],
+    '--weekday': getGridColumn(date),
+  }
+  return el('button', attributes, String(date.getDate()))
+}
+
+/** Creates the summary of the selected day, with buttons to show the day in the chart and to save a receipt for its closing price. */
+function createDayDetails(day: Day, page: Page): readonly HTMLElement[] {
+  const { open, high, low, close, rounds, missing, closeId } = day
+  const window = getDayWindow(day.day)
+  let heading = `${formatWindow(window)}: ${DAY_STATE_LABELS[getDayState(day, page)]}, ${formatCount(rounds, 'price')}`
+  if (missing !== 0) heading += `, ${missing.toLocaleString('en')} missing`
+
+  const decimals = chooseDecimals([open, high, low, close].filter((price) => price !== null))
+  const format = (price: string | null): string | null => price && formatDisplayPrice(price, decimals)
+  const showButton = createButton('Show in the chart', () => {
+    page.navigate(toZoomChanges(window))
+    // On a phone, the chart is further down the page. Focusing it scrolls it into view.
+    getElement('chart').focus()
+  })
+  return [
+    el('h3', {}, heading),
+    createFactList({ Open: format(open), High: format(high), Low: format(low), Close: format(close) }),
+    el('p', { class: 'actions' }, showButton, closeId && createReceiptLink(closeId, 'Save closing receipt')),
+  ]
+}

@@ -1,0 +1,182 @@
+import { getMaxPriceAgeMs } from '../../../../protocol/price-rules.ts'
+import { getSignersAt } from '../signers/signer-status.ts'
+import type { RoundJson } from '../state/api-types.ts'
+import { type Page, type PageState, getConstants } from '../state/page-state.ts'
+import { el, getElement, patchChildren, setAttributes, showText } from '../ui/dom.ts'
+import {
+  chooseDecimalsForRounds,
+  formatDisplayPrice,
+  formatPercent,
+  getCurrencySymbol,
+  isDecimal,
+} from '../ui/price-format.ts'
+import { DAY_MS, formatAge, formatDuration, formatTime } from '../ui/time-format.ts'
+import { type CheckState, type RowCheck, getCheckState, roundToRow } from '../verification/row-checker.ts'
+
+/**
+ * Whether the latest price can be relied on:
+ * - `current`: it is recent
+ * - `old`: it is older than clients would accept
+ * - `lost`: the connection to the node is lost, so there may be a newer price
+ * - `none`: there is no price
+ */
+type Freshness = 'current' | 'old' | 'lost' | 'none'
+
+/** Renders the large price at the top of the page, with its age, verification result and daily change. Also sets the tab's title. */
+export function renderPrice(page: Page): void {
+  const [latest] = page.rounds
+  const freshness = getFreshness(page)
+  showPairs(getConstants(page).pairs, page.pair ?? '')
+  const priceChange = freshness === 'lost' ? '' : describePriceChange(page)
+  showText('change', priceChange)
+  if (latest === undefined) renderPlaceholder(page, freshness)
+  else renderLatestRound(page, latest, freshness)
+}
+
+function renderPlaceholder(state: PageState, freshness: Freshness): void {
+  const placeholder = getPlaceholder(state)
+  showPrice(freshness, { currency: '', amount: placeholder, age: '' })
+  showProof('', 'waiting', freshness)
+  showText('spread', '')
+  setAttributes(getElement('age'), { title: undefined })
+  document.title = formatTabTitle(state, placeholder, freshness)
+}
+
+function getPlaceholder({ roundsError, isLoaded }: PageState): string {
+  if (roundsError !== null) return 'Unavailable'
+  return isLoaded ? 'No price yet' : 'Loading…'
+}
+
+function renderLatestRound(page: Page, round: RoundJson, freshness: Freshness): void {
+  const check = page.checker.check(roundToRow(round))
+  const checkState = getCheckState(check)
+  const decimals = chooseDecimalsForRounds(page.rounds)
+  const currency = getCurrencySymbol(round.pair)
+  const amount = formatDisplayPrice(round.price, decimals)
+  const age = formatPriceAge(round, freshness, page.nowMs)
+  const priceState = checkState === 'invalid' ? 'invalid' : freshness
+  showPrice(priceState, { currency, amount, age })
+
+  const signerCount = getSignersAt(page, Date.parse(round.startTime))?.length
+  // During a database outage, `unstored` contains the signed prices that the node has not written yet.
+  const isStored = round.unstored === undefined
+  showProof(describeProof(check, signerCount, freshness, isStored), checkState, freshness)
+  showText('spread', describeSpread(round, decimals))
+  setAttributes(getElement('age'), { title: formatTime(Date.parse(round.time), page.nowMs) })
+  document.title = formatTabTitle(page, `${currency}${amount}`, freshness)
+}
+
+/** Shows the selected pair as a heading, or as a dropdown if the network has several pairs. */
+export function showPairs(pairs: readonly string[], selectedPair: string): void {
+  const hasSeveralPairs = pairs.length > 1
+  showText('pair-name', formatPair(selectedPair), { class: hasSeveralPairs && 'visually-hidden' })
+
+  const dropdown = getElement('pair', HTMLSelectElement)
+  dropdown.hidden = !hasSeveralPairs
+  patchChildren(dropdown, ...pairs.map((pair) => el('option', { value: pair }, formatPair(pair))))
+  if (dropdown.value !== selectedPair) dropdown.value = selectedPair
+}
+
+function formatPair(pair: string): string {
+  return pair.replace('-', ' / ')
+}
+
+/** Fills in the large price. The stylesheet uses `state` to gray it out or strike it through. */
+export function showPrice(
+  state: Freshness | 'invalid',
+  { currency, amount, age }: Readonly<Record<'currency' | 'amount' | 'age', string>>,
+): void {
+  // The stylesheet uses the length to give long prices a smaller font.
+  setAttributes(getElement('newest'), { 'data-state': state, '--length': currency.length + amount.length })
+  showText('currency', currency)
+  showText('amount', amount)
+  showText('age', age)
+}
+
+export function getFreshness({ connection, rounds, network, nowMs }: PageState): Freshness {
+  const [latest] = rounds
+  if (connection === 'lost') return 'lost'
+  if (latest === undefined) return 'none'
+  const ageMs = nowMs - Date.parse(latest.time)
+  const maxAgeMs = getMaxPriceAgeMs(network?.constants ?? undefined)
+  return ageMs > maxAgeMs ? 'old' : 'current'
+}
+
+function formatTabTitle({ pair, network }: PageState, price: string, freshness: Freshness): string {
+  if (network?.role === 'bootstrap') return `${network.network} · gossip-price`
+  if (freshness === 'lost') return 'No connection · gossip-price'
+  const title = `${price} · ${pair ?? 'gossip-price'}`
+  return freshness === 'old' ? `Outdated: ${title}` : title
+}
+
+function formatPriceAge({ time }: RoundJson, freshness: Freshness, nowMs: number): string {
+  const age = formatAge(nowMs - Date.parse(time))
+  if (freshness === 'lost') return `${age}, connection lost`
+  if (freshness === 'old') return `${age}, too old to use`
+  return age
+}
+
+function showProof(text: string, checkState: CheckState, freshness: Freshness): void {
+  showText('proof', text, { 'data-check': checkState, class: ['plain', getProofClasses(checkState, freshness)] })
+}
+
+function getProofClasses(checkState: CheckState, freshness: Freshness): string {
+  if (checkState === 'invalid') return 'bad strong'
+  if (checkState === 'valid' && freshness !== 'old') return 'good strong'
+  return 'soft'
+}
+
+/**
+ * Describes the verification result, for example as `✓ Signed by 3 of 4, verified in your browser`.
+ *
+ * @param signerCount - how many signers were allowed to sign the price, or undefined in an open network, where anyone may sign
+ */
+export function describeProof(
+  check: RowCheck,
+  signerCount: number | undefined,
+  freshness: Freshness = 'current',
+  isStored = true,
+): string {
+  if (check.kind === 'unverifiable') return 'Proof unavailable'
+  if (check.kind === 'waiting') return 'Verifying signatures…'
+  if (check.result.invalidReason !== undefined) return '✕ Invalid: do not use this price'
+
+  const signatureCount = check.result.signers.length
+  const signedBy = signerCount === undefined ? signatureCount : `${signatureCount} of ${signerCount}`
+  const status = isStored ? 'verified in your browser' : 'not in the database yet'
+  // Only a current price gets a check mark, because the mark suggests that the price is safe to use.
+  const checkMark = freshness === 'current' ? '✓ ' : ''
+  return `${checkMark}Signed by ${signedBy}, ${status}`
+}
+
+/** Describes how far apart the signers' proposals were. */
+export function describeSpread({ prices }: RoundJson, decimals: number | undefined): string {
+  const ascending = prices.filter(isDecimal).toSorted((a, b) => Number(a) - Number(b))
+  if (ascending.length === 0) return ''
+  if (ascending.length === 1) return 'Only one proposal'
+
+  const low = formatDisplayPrice(ascending[0] ?? '', decimals)
+  const high = formatDisplayPrice(ascending.at(-1) ?? '', decimals)
+  if (low === high) return `All ${ascending.length} proposals match`
+  return `Proposals from ${low} to ${high}`
+}
+
+/** Describes the price change over 24 hours, or since the oldest price if there is less history. */
+export function describePriceChange({ rounds }: Pick<PageState, 'rounds'>): string {
+  const [latest] = rounds
+  if (latest === undefined) return ''
+  const latestMs = Date.parse(latest.startTime)
+  const baseline = rounds.find(({ startTime }) => Date.parse(startTime) <= latestMs - DAY_MS) ?? rounds.at(-1)
+  if (baseline === undefined || baseline === latest) return ''
+
+  const change = Number(latest.price) / Number(baseline.price) - 1
+  const spanMs = latestMs - Date.parse(baseline.startTime)
+  const period = spanMs >= DAY_MS ? '24 h' : formatDuration(spanMs)
+  return `${getTrendSymbol(change)} ${formatPercent(Math.abs(change))} in ${period}`
+}
+
+function getTrendSymbol(change: number): string {
+  if (change < 0) return '▼'
+  if (change > 0) return '▲'
+  return '='
+}

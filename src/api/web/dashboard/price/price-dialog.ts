@@ -1,0 +1,226 @@
+/** The dialogs that show a round's price with its proposals, or a single statement (one signer's proposal) with its proof. */
+
+import type { ApiJson } from '../../../schemas/api-schemas.ts'
+import { formatCount, formatUtcTime, toSentence } from '../../../../lib/text.ts'
+import { loadExplanation } from '../round/explanation.ts'
+import { getSignersAt } from '../signers/signer-status.ts'
+import { buildPath, fetchJson, formatError } from '../state/api-client.ts'
+import type { PriceJson, RoundPrice } from '../state/api-types.ts'
+import { buildPageUrl, formatLinkTime } from '../state/page-link.ts'
+import { type Page, getConstants, getVisibleRounds } from '../state/page-state.ts'
+import { isStored } from '../state/unstored-rounds.ts'
+import type { DialogContent } from '../ui/dialog.ts'
+import { type Content, el } from '../ui/dom.ts'
+import { createButton, createCopyButton, createParagraph, createReceiptLink } from '../ui/elements.ts'
+import { localizeMessage } from '../ui/format.ts'
+import {
+  type PairPrice,
+  chooseDecimals,
+  chooseDecimalsForRounds,
+  formatDisplayPrice,
+  formatPriceWithSymbol,
+} from '../ui/price-format.ts'
+import { createSignerCell } from '../ui/table.ts'
+import { formatDateTime } from '../ui/time-format.ts'
+import { getCheckState, priceToRow, roundToRow } from '../verification/row-checker.ts'
+import { drawPriceDetails, drawVerificationResult } from './proof-details.ts'
+
+/** The user is waiting for the response, so retry only once. */
+const MAX_ATTEMPTS = 2
+/** How many of a round's proposals the dialog requests. Even the largest networks produce fewer. */
+const MAX_PROPOSALS = 500
+const FEWER_PROPOSALS_NOTE =
+  'A round has fewer proposals than signers if a signer is offline, or if a proposal is left out. That is normal for late proposals, and for the highest and the lowest if they are more than 0.1% from the others. It keeps any single signer from choosing the price.'
+
+export function openPriceDialog({ openDialog }: Page, round: RoundPrice | undefined): void {
+  openDialog((page) => round && getPriceDialog(page, round))
+}
+
+/** Opens a dialog with the price of a round, or with the reason why the round has no price. */
+export function openRoundByNumber(page: Page, roundNumber: number): void {
+  const round = getVisibleRounds(page).find((candidate) => candidate.round === roundNumber)
+  if (round !== undefined) {
+    openPriceDialog(page, round)
+    return
+  }
+
+  const title = `A round without a price\n${formatDateTime(roundNumber * getConstants(page).intervalMs)}`
+  page.openDialog(() => ({ title, load: () => loadExplanation(`/v1/rounds/${roundNumber}/why`) }))
+}
+
+/** Opens a dialog with the price that was current at a given time. If there was none, the dialog links to the nearest prices. */
+export function openPriceAtTime({ pair, openDialog, navigate }: Page, timeMs: number): void {
+  let round: RoundPrice | undefined
+
+  async function loadRound(): Promise<Content> {
+    try {
+      const path = buildPath('/v1/prices/at', { pair, time: formatLinkTime(timeMs) })
+      round = await fetchJson<ApiJson<'PriceAt'>>(path, MAX_ATTEMPTS)
+      // Now that `round` is set, the callback below returns the price dialog. This text is only a placeholder until then.
+      return createParagraph('Loading…')
+    } catch (error) {
+      return drawLookupError(error, navigate)
+    }
+  }
+
+  openDialog((page) => {
+    if (round !== undefined) return getPriceDialog(page, round, timeMs)
+    return { title: `${pair}\n${formatDateTime(timeMs)}`, load: loadRound }
+  })
+}
+
+/** Shows why there is no price at a time. The node's error includes the times of the nearest prices, which become buttons. */
+function drawLookupError(error: unknown, navigate: Page['navigate']): Content {
+  const { before, after } = ((error as Error).cause ?? {}) as Partial<ApiJson<'Problem'>>
+  const createPriceButton = (label: string, time: string): HTMLElement => {
+    const timeMs = Date.parse(time)
+    return createButton(`${label}: ${formatDateTime(timeMs)}`, () => navigate({ at: formatLinkTime(timeMs) }))
+  }
+  return [
+    createParagraph(toSentence(localizeMessage(formatError(error)))),
+    el('p', { class: 'actions' }, [
+      before && createPriceButton('Last price before', before),
+      after && createPriceButton('First price after', after),
+    ]),
+  ]
+}
+
+/** Formats a two-line title: the price, followed by the time when it was observed. */
+function formatDialogTitle(price: PairPrice, observedTime: string, decimals?: number): string {
+  return `${price.pair}: ${formatPriceWithSymbol(price, decimals)}\n${formatDateTime(Date.parse(observedTime))}`
+}
+
+/**
+ * Returns the dialog for a round's price.
+ *
+ * @param requestedMs - the time that the user looked up, which is usually later than the time when the price was observed
+ */
+function getPriceDialog(page: Page, round: RoundPrice, requestedMs = Date.parse(round.time)): DialogContent {
+  const shareUrl = buildPageUrl({
+    pair: round.pair,
+    at: formatLinkTime(requestedMs),
+    range: null,
+    from: null,
+    to: null,
+  })
+  shareUrl.hash = ''
+  const isDifferentTime = requestedMs !== Date.parse(round.time)
+  return {
+    title: formatDialogTitle(round, round.time, chooseDecimalsForRounds(page.rounds)),
+    body: isDifferentTime && createParagraph(`This was the latest price at ${formatDateTime(requestedMs)}.`),
+    load: () => loadRoundDetails(page, round, shareUrl.href),
+    version: round.id,
+  }
+}
+
+/** Loads a round's proposals, verifies them and the round's price, and returns the dialog's content. */
+async function loadRoundDetails(page: Page, round: RoundPrice, shareUrl: string): Promise<Content> {
+  const [check, proposals] = await Promise.all([page.checker.checkNow(roundToRow(round)), loadProposals(page, round)])
+  const isInDatabase = round.unstored === undefined
+  const hasReceipt = isInDatabase && getCheckState(check) !== 'invalid'
+  const signerCount = getSignersAt(page, Date.parse(round.time))?.length ?? 0
+  const decimals = chooseDecimals(proposals.map(({ price }) => price))
+  // The copy button needs an element whose text it can select.
+  const hiddenUrl = el('span', { class: 'visually-hidden' }, shareUrl)
+
+  return [
+    el('p', { class: 'actions' }, [
+      hasReceipt && createReceiptLink(round.id),
+      createCopyButton(hiddenUrl, 'Copy link'),
+      hiddenUrl,
+    ]),
+    drawVerificationResult(page, check),
+    createParagraph(describeProposals(proposals.length, round.final)),
+    proposals.length < signerCount && createParagraph(FEWER_PROPOSALS_NOTE),
+    !isInDatabase &&
+      createParagraph('This price is not in the database yet. You can save a receipt once it has been written.'),
+    await Promise.all(proposals.map((proposal) => verifyAndDrawProposal(page, proposal, round, decimals))),
+  ]
+}
+
+/** Loads the proposals that reached a quorum in a round, sorted by price. */
+async function loadProposals(page: Page, { pair, round, unstored }: RoundPrice): Promise<readonly PriceJson[]> {
+  // During a database outage, the proposals are not in the database, and the page has attached them to the round as `unstored`.
+  let proposals: readonly PriceJson[] | undefined = unstored
+  if (proposals === undefined) {
+    const { intervalMs } = getConstants(page)
+    const from = formatUtcTime(round * intervalMs)
+    const to = formatUtcTime((round + 1) * intervalMs)
+    const path = buildPath('/v1/prices', { pair, from, to, limit: MAX_PROPOSALS })
+    const response = await fetchJson<{ readonly prices: PriceJson[] }>(path)
+    proposals = response.prices
+  }
+  return proposals.filter((proposal) => proposal.round === round).toSorted((a, b) => Number(a.price) - Number(b.price))
+}
+
+function describeProposals(count: number, isFinal: boolean): string {
+  let description = 'This is the only proposal that reached a quorum in this round.'
+  if (count > 1) description = `This price is the median of the ${count} proposals that reached a quorum in this round.`
+  if (isFinal) return description
+  return `${description} The round is not final yet, so its price can still change.`
+}
+
+/** Draws a proposal as a collapsible section. The proposal that provides the round's price starts out expanded. */
+async function verifyAndDrawProposal(
+  page: Page,
+  proposal: PriceJson,
+  round: RoundPrice,
+  decimals: number,
+): Promise<HTMLElement> {
+  const check = await page.checker.checkNow(priceToRow(proposal))
+  const { invalidReason, signers = [] } = check.result ?? {}
+  const isValid = getCheckState(check) === 'valid'
+  const isPriceOfRound = proposal.id === round.id
+
+  const verdict = isValid ? `✓ ${formatCount(signers.length, 'signature')}` : '✕ not verified'
+  let remark = ''
+  if (proposal.disputed) remark = 'disputed'
+  else if (isPriceOfRound) remark = 'price of the round'
+  const summary = el('summary', {}, [
+    el('strong', {}, formatDisplayPrice(proposal.price, decimals)),
+    createSignerCell(proposal.proposer, page.network?.names),
+    el('span', { class: isValid ? 'good' : 'bad' }, verdict),
+    el('span', { class: 'soft' }, remark),
+  ])
+  // The round's own price needs no receipt link or error message here, because the top of the dialog already shows them.
+  if (isPriceOfRound) return el('details', { open: true }, summary, drawPriceDetails(page, check))
+
+  return el('details', {}, [
+    summary,
+    invalidReason && createParagraph(invalidReason),
+    drawPriceDetails(page, check),
+    isValid && isStored(proposal) && createReceiptLink(proposal.id),
+  ])
+}
+
+/**
+ * Returns the dialog for a single statement. While the statement is pending, the dialog explains what it is waiting for. Once it
+ * has been written, the dialog shows its verification result, its fields and its proof.
+ */
+export function getStatementDialog(page: Page, id: string): DialogContent | undefined {
+  const row = page.prices.find((price) => price.id === id)
+  if (row !== undefined) {
+    return {
+      title: formatDialogTitle(row, row.observedTime),
+      load: () => loadRowDetails(page, row),
+      version: 'committed',
+    }
+  }
+
+  const pending = page.statements.find((statement) => statement.id === id)
+  if (pending === undefined) return undefined
+  return {
+    title: formatDialogTitle(pending, pending.observedTime),
+    load: () => loadExplanation(`/v1/statements/${encodeURIComponent(id)}/why`),
+    version: [pending.phase, pending.signers.length, pending.refusals.length, pending.leftOut].join(),
+  }
+}
+
+async function loadRowDetails(page: Page, row: PriceJson): Promise<Content> {
+  const check = await page.checker.checkNow(priceToRow(row))
+  return [
+    getCheckState(check) === 'valid' && createReceiptLink(row.id),
+    drawVerificationResult(page, check),
+    check.kind === 'checked' && drawPriceDetails(page, check),
+  ]
+}

@@ -1,0 +1,67 @@
+/** Displays the outcome of verifying a row (one signed price), for the dialogs in `price-dialog.ts`. */
+
+import { formatCount } from '../../../../lib/text.ts'
+import { formatSource } from '../../../../core/sources/exchanges.ts'
+import type { Page } from '../state/page-state.ts'
+import { isStored } from '../state/unstored-rounds.ts'
+import { type Content, el } from '../ui/dom.ts'
+import { createCopyBlock, createFactList, createParagraph } from '../ui/elements.ts'
+import type { SignerNames } from '../ui/format.ts'
+import { createSignerCell } from '../ui/table.ts'
+import { formatDateTime } from '../ui/time-format.ts'
+import type { CompletedCheck } from '../verification/row-checker.ts'
+import { describeFinality } from './signed-days.ts'
+
+/** Draws the verdict about a row, and explains whose signatures were accepted and whether the price can still change. */
+export function drawVerificationResult(page: Page, check: CompletedCheck): Content {
+  if (check.kind === 'unverifiable') return createParagraph(check.reason)
+  const { invalidReason, signers, needsRecord = false, note } = check.result
+  if (invalidReason !== undefined) {
+    return [createParagraph('✕ This price is invalid.', 'verification bad'), createParagraph(invalidReason)]
+  }
+
+  const verdict = `✓ Verified in your browser: ${formatCount(signers.length, 'valid signature')}.`
+  const remarks = [describeSignerTrust(page, needsRecord), describeFinality(check, page), note]
+  return [createParagraph(verdict, 'verification good'), remarks.map((remark) => remark && createParagraph(remark))]
+}
+
+/**
+ * Explains why the page accepts a price's signers.
+ *
+ * @param needsRecord - true if some of the signers are not trusted, so the price relies on the signed record of its day
+ */
+function describeSignerTrust({ network, checker }: Page, needsRecord: boolean): string {
+  if (needsRecord) {
+    return 'Some of the signers have left the network. The price still counts, because the current signers have signed the record of its day.'
+  }
+  if (checker.pin !== null) return 'All signers are members of the network that you pinned.'
+  if (!network?.signers) return 'This is an open network, so anyone can sign.'
+  return "All signatures are from this node's list of signers."
+}
+
+/** Draws a row's fields, its signers if it is valid, and its proof. */
+export function drawPriceDetails({ network }: Page, check: CompletedCheck): Content {
+  if (check.kind === 'unverifiable') return createParagraph(check.reason)
+  const { row, result } = check
+  const proposerName = network?.names[row.proposer]
+  const facts = createFactList({
+    Price: row.price,
+    Observed: formatDateTime(Date.parse(row.observedTime)),
+    Source: formatSource(row.source),
+    Proposer: proposerName === undefined ? row.proposer : `${proposerName}, ${row.proposer}`,
+    'Statement id': row.id,
+    Written: isStored(row) ? formatDateTime(Date.parse(row.createdTime)) : 'not yet',
+    Disputed: row.disputed ? 'The proposer also signed a different price for this round.' : null,
+  })
+  return [
+    facts,
+    result.invalidReason === undefined && drawSigners(result.signers, network?.names),
+    createCopyBlock('Proof (EIP-712)', JSON.stringify(row.proof, null, 2)),
+  ]
+}
+
+function drawSigners(signers: readonly string[], names: SignerNames | undefined): Content {
+  // Show full addresses here, so that the user can compare them with a list that they trust.
+  const items = signers.map((address) => el('li', { class: 'good' }, '✓ ', createSignerCell(address, names, address)))
+  return [el('h3', {}, 'Signatures'), el('ul', {}, items)]
+}

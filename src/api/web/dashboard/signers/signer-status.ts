@@ -1,0 +1,125 @@
+/** Works out who the signers are, which of them are online, and whether there are enough for a quorum. */
+
+import { memoize } from '../../../../lib/memoize.ts'
+import { formatList } from '../../../../lib/text.ts'
+import { parseReportedSigners } from '../../../../protocol/signer-set.ts'
+import { getRoundAt } from '../../../../protocol/statement.ts'
+import { type NodeCondition, getNodeCondition, isOnline } from '../network/node-condition.ts'
+import type { Network } from '../state/api-types.ts'
+import { type PageState, getConstants } from '../state/page-state.ts'
+import { formatSigner } from '../ui/format.ts'
+import { formatTimeToMinute } from '../ui/time-format.ts'
+import { findRecentSigners } from './recent-signers.ts'
+
+const getSignerSet = memoize(({ signers }: Network) => parseReportedSigners(signers))
+
+/** Returns the addresses that may sign at a given time. Returns undefined in an open network, where anyone may sign. */
+export function getSignersAt({ network }: PageState, timeMs: number): readonly string[] | undefined {
+  if (!network?.constants) return undefined
+  const signerSet = getSignerSet(network)
+  if (signerSet.open) return undefined
+  return signerSet.getSignersAt(getRoundAt(timeMs, network.constants.intervalMs))
+}
+
+interface SignerAvailability {
+  /** The signers of the current round. In an open network, these are all known nodes. */
+  readonly signers: readonly string[]
+  /** The signers that this node can't reach. */
+  readonly offline: readonly string[]
+  readonly onlineCount: number
+  /** The condition of each signer, by address. */
+  readonly conditions: ReadonlyMap<string, NodeCondition>
+}
+
+export function getSignerAvailability(state: PageState): SignerAvailability {
+  const signers = getSignersAt(state, state.nowMs) ?? [...state.nodes.keys()].toSorted()
+  const recentSigners = findRecentSigners(state, state.nowMs)
+
+  const conditions = new Map<string, NodeCondition>()
+  const offline: string[] = []
+  for (const signer of signers) {
+    const node = state.nodes.get(signer)?.node
+    let condition = node === undefined ? 'unknown' : getNodeCondition(node)
+    // A recent signature proves that the signer is online, whatever its last status was. `here` is the API's word for online.
+    if (!isOnline(condition) && recentSigners.has(signer)) condition = 'here'
+    conditions.set(signer, condition)
+    if (!isOnline(condition)) offline.push(signer)
+  }
+  return { signers, offline, onlineCount: signers.length - offline.length, conditions }
+}
+
+/** After starting, nodes can take this long to find each other. */
+const STARTUP_PERIOD_MS = 60_000
+
+/** Whether this node started so recently that it may not have found the other nodes yet. */
+export function isStarting({ network, nodes, nowMs }: PageState): boolean {
+  const snapshot = nodes.get(network?.self ?? '')
+  if (snapshot === undefined) return false
+  const elapsedMs = nowMs - snapshot.receivedAtMs
+  const uptimeMs = (snapshot.node.uptimeMs ?? Infinity) + elapsedMs
+  return uptimeMs < STARTUP_PERIOD_MS
+}
+
+/** The codes of readiness problems that other nodes can cause, by being offline or not yet discovered. */
+const PEER_PROBLEM_CODES: ReadonlySet<string> = new Set(['signers', 'peers', 'mesh'])
+
+interface ReadinessProblems {
+  /** Problems with this node itself. */
+  readonly local: readonly string[]
+  /** Problems that are caused by other nodes being absent, or by a first response that is still pending. */
+  readonly external: readonly string[]
+}
+
+/** Returns the messages that explain why this node is not ready, split by their cause. */
+export function getReadinessProblems({ network, selfPeerId }: PageState): ReadinessProblems {
+  const { sentences: messages = [], codes = [] } = network?.health ?? {}
+  // If this node has no connections at all, it may be the one that is cut off, so all problems are reported as local.
+  const isConnected = network?.links.some(({ from }) => from === selfPeerId) === true
+
+  const local: string[] = []
+  const external: string[] = []
+  for (const [index, message] of messages.entries()) {
+    const code = codes[index] ?? ''
+    if (code === 'starting' || (isConnected && PEER_PROBLEM_CODES.has(code))) external.push(message)
+    else local.push(message)
+  }
+  return { local, external }
+}
+
+/** Whether a signer is online, but has not signed for several rounds. */
+export function isNotSigning({ network }: PageState, signer: string): boolean {
+  return network?.health.notSigning.some((entry) => entry.signer === signer) === true
+}
+
+/** Returns the problems with prices, such as overdue pairs. They make this node unhealthy even if it is ready. */
+export function getPriceProblems({ network }: PageState): Network['health']['problems'] {
+  return network?.health.problems ?? []
+}
+
+/** Lists the offline signers that the network is waiting for. Returns an empty string if enough signers are online. */
+export function describeAwaitedSigners(state: PageState): string {
+  const { onlineCount, offline } = getSignerAvailability(state)
+  if (onlineCount >= getConstants(state).minimumSigners) return ''
+  const descriptions = offline.map((signer) => describeOfflineSigner(signer, state))
+  return `The network is waiting for ${formatList(descriptions)}.`
+}
+
+function describeOfflineSigner(signer: string, { network, nodes, nowMs }: PageState): string {
+  const name = formatSigner(signer, network?.names)
+  const snapshot = nodes.get(signer)
+  if (snapshot === undefined) return name
+  const lastSeenMs = snapshot.receivedAtMs - snapshot.node.heardAgoMs
+  return `${name} (last seen ${formatTimeToMinute(lastSeenMs, nowMs)})`
+}
+
+/** Explains that too few signers are online for a new price. Returns an empty string if there are enough. */
+export function describeMissingQuorum(state: PageState): string {
+  const { signers, onlineCount } = getSignerAvailability(state)
+  const { minimumSigners } = getConstants(state)
+  if (onlineCount >= minimumSigners) return ''
+
+  const verb = onlineCount === 1 ? 'is' : 'are'
+  const shortage = `a price needs ${minimumSigners} signers, and ${onlineCount} of ${signers.length} ${verb} online`
+  if (isStarting(state)) return `The network is starting: ${shortage}.`
+  return `Prices are paused: ${shortage}. ${describeAwaitedSigners(state)}`
+}

@@ -1,0 +1,134 @@
+import { type Err, type Result, isErr } from '../../../../lib/result.ts'
+import { TIME_FORMAT_HINT, parseTime } from '../../../../lib/time.ts'
+import { type Hex, isHash } from '../../../../protocol/hex.ts'
+import { type RangeId, type TimeWindow, getTimeRange } from '../chart/chart-data.ts'
+import { SECOND_MS } from '../ui/time-format.ts'
+
+/** The part of the page's state that is kept in the URL, so that a reload or a shared link shows the same view. */
+export interface PageLink {
+  readonly pair: string | null
+  readonly range: RangeId
+  /** The time window that the chart is zoomed to, from the parameters `from` and `to`. */
+  readonly window: TimeWindow | undefined
+  /** The time whose price is shown in the dialog, from the parameter `at`. */
+  readonly atMs: number | undefined
+  /** The fingerprint (hash) of a signed list of members that the user trusts. If it is set, prices are verified against that list. */
+  readonly pin: string | null
+}
+
+/** Changes to the URL's query parameters. Null removes a parameter. */
+export type LinkChanges = Readonly<Partial<Record<'pair' | 'range' | 'at' | 'from' | 'to', string | null>>>
+
+/** Invalid values from the URL are truncated to these lengths in error messages. */
+const MAX_QUOTED_VALUE_LENGTH = 40
+const MAX_QUOTED_FINGERPRINT_LENGTH = 80
+
+/** Parses the URL's query string. Invalid times are ignored here, and {@link validatePageLink} reports them. */
+export function parsePageLink(search = location.search): PageLink {
+  const query = new URLSearchParams(search)
+  const fromMs = parseTimeParameter(query.get('from'))
+  const toMs = parseTimeParameter(query.get('to'))
+  const hasWindow = fromMs !== undefined && toMs !== undefined && fromMs < toMs
+  return {
+    pair: query.get('pair')?.toUpperCase() ?? null,
+    range: getTimeRange(query.get('range')).id,
+    window: hasWindow ? { fromMs, toMs } : undefined,
+    atMs: parseTimeParameter(query.get('at')),
+    pin: query.get('pin'),
+  }
+}
+
+/** Matches the space in `14:05 01:00`, which is what `14:05+01:00` decodes to if its plus sign wasn't URL-encoded. */
+const SPACE_BEFORE_UTC_OFFSET = /(?<timeEnd>:[\d.]+) (?=\d\d(?::?\d\d)?$)/
+
+function parseTimeParameter(value: string | null): number | undefined {
+  return parseTime((value ?? '').replace(SPACE_BEFORE_UTC_OFFSET, '$<timeEnd>+'))
+}
+
+/** Returns the page's URL with the changes applied. */
+export function buildPageUrl(changes: LinkChanges): URL {
+  const url = new URL(location.href)
+  for (const [name, value] of Object.entries(changes)) {
+    if (value === null) url.searchParams.delete(name)
+    else url.searchParams.set(name, value)
+  }
+  // Leave colons unescaped, so that times stay readable.
+  url.search = url.search.replaceAll('%3A', ':')
+  return url
+}
+
+/** Applies the changes to the page's URL, as a new entry in the browser's history. */
+export function pushLinkChanges(changes: LinkChanges): void {
+  const url = buildPageUrl(changes)
+  if (url.href !== location.href) history.pushState(null, '', url)
+}
+
+/** Formats a time for a URL, for example as `2026-12-03T14:05Z`. Seconds are included unless they are zero. */
+export function formatLinkTime(timeMs: number): string {
+  return new Date(timeMs).toISOString().replace(/(?::00)?\.000Z$/, 'Z')
+}
+
+/** Returns the changes that zoom the chart to a window, or that reset the zoom if there is no window. */
+export function toZoomChanges(window?: TimeWindow): LinkChanges {
+  if (window === undefined) return { from: null, to: null }
+  // Widen the window to whole seconds, which keeps the URL short.
+  const fromMs = Math.floor(window.fromMs / SECOND_MS) * SECOND_MS
+  const toMs = Math.ceil(window.toMs / SECOND_MS) * SECOND_MS
+  return { from: formatLinkTime(fromMs), to: formatLinkTime(toMs) }
+}
+
+/** Returns the requested pair if the network signs it, and otherwise the network's first pair. */
+export function choosePair(pairs: readonly string[], requestedPair: string | null): string | null {
+  return pairs.find((pair) => pair === requestedPair) ?? pairs[0] ?? null
+}
+
+/**
+ * Parses the network fingerprint in a link. An invalid fingerprint must not be treated like a missing one, because the page
+ * would then fall back to trusting its node.
+ *
+ * @param text - null if the link has no fingerprint, in which case the result is null too
+ */
+export function parseLinkFingerprint(text: string | null): Result<Hex | null> {
+  if (text === null) return null
+  const fingerprint = text.toLowerCase()
+  if (isHash(fingerprint)) return fingerprint
+  return {
+    error:
+      'The link to this page has an invalid network fingerprint: ' +
+      `expected 0x followed by 64 hexadecimal digits, got ${describeInvalidFingerprint(text)}. ` +
+      'Copy the whole link again, or ask its sender for a new one',
+  }
+}
+
+function describeInvalidFingerprint(text: string): string {
+  if (text === '') return 'nothing'
+  const digits = /^0x(?<digits>[0-9a-f]*)$/.exec(text.toLowerCase())?.groups?.['digits']
+  if (digits !== undefined) return `${digits.length} digits`
+  return `"${text.slice(0, MAX_QUOTED_FINGERPRINT_LENGTH)}"`
+}
+
+/** Validates the URL's query string. The error is a complete message for the user. */
+export function validatePageLink(search: string, pairs: readonly string[]): Err | undefined {
+  const query = new URLSearchParams(search)
+  const { pair, atMs, window, pin } = parsePageLink(search)
+
+  const fingerprint = parseLinkFingerprint(pin)
+  if (isErr(fingerprint)) return { error: `No price can be verified. ${fingerprint.error}.` }
+
+  if (query.has('at') && atMs === undefined) {
+    const value = query.get('at')?.slice(0, MAX_QUOTED_VALUE_LENGTH)
+    return { error: `The link to this page has the invalid time "${value}". It must be ${TIME_FORMAT_HINT}.` }
+  }
+  if ((query.has('from') || query.has('to')) && window === undefined) {
+    return {
+      error: `The link to this page has an invalid range: "from" must be earlier than "to", and each must be ${TIME_FORMAT_HINT}.`,
+    }
+  }
+  if (pair !== null && !pairs.includes(pair)) {
+    const value = query.get('pair')?.slice(0, MAX_QUOTED_VALUE_LENGTH)
+    return {
+      error: `The link to this page specifies the pair ${value}, which this network does not sign. Available pairs: ${pairs.join(', ')}.`,
+    }
+  }
+  return undefined
+}

@@ -1,0 +1,244 @@
+import { getDayOfRound, getDayStartMs } from '../../../../protocol/days/day-record.ts'
+import { getRoundAt } from '../../../../protocol/statement.ts'
+import { ROUNDS_PER_PAGE } from '../chart/chart-data.ts'
+import { createRowChecker } from '../verification/row-checker.ts'
+import { buildPath, fetchJson, formatError } from './api-client.ts'
+import type { Network, Peers, PendingStatement, PriceJson, RoundPage, SignedDaysJson } from './api-types.ts'
+import type { StreamMessage } from './event-stream.ts'
+import { fetchFailureReason } from './missing-rounds.ts'
+import { getNetworkTimeMs, updateClockOffset } from './network-time.ts'
+import { type PageLink, choosePair } from './page-link.ts'
+import {
+  EMPTY_STATE,
+  NO_ROUNDS,
+  type PageState,
+  findUnloadedBeforeMs,
+  getConstants,
+  getPricesLimit,
+} from './page-state.ts'
+import { applyEvent, withNetwork, withNewestRounds, withOlderRounds, withZoom } from './state-updates.ts'
+
+const RETRY_DELAY_MS = 3_000
+/** Events often arrive in bursts, so the reloads that they trigger are delayed and combined. */
+const NETWORK_RELOAD_DELAY_MS = 1_000
+const STATEMENTS_RELOAD_DELAY_MS = 200
+/** How many days back the store looks for signed days. The calendar loads older days separately. */
+const RECENT_DAYS = 8
+
+const STATEMENT_EVENT_KINDS: ReadonlySet<string> = new Set(['statement', 'signature', 'refusal', 'price'])
+
+/**
+ * Creates the store, which holds the page's state and loads it from the node. If a request fails, the page keeps the data
+ * that it already has.
+ *
+ * @param render - called after the state has changed, at most once per animation frame
+ */
+export function createStore(link: PageLink, render: () => void) {
+  let state = withZoom({ ...EMPTY_STATE, pair: link.pair, range: link.range }, link.window)
+  let scheduledFrame = 0
+  const checker = createRowChecker(link.pin, () => state.network, update)
+  /** The reasons why rounds have no price, keyed by pair and round. */
+  const failureReasons = new Map<string, string>()
+  /** The keys of the failure reasons that have been requested since the last reload. */
+  const requestedReasons = new Set<string>()
+
+  /** Loads everything, and retries until that succeeds. It is needed at startup, and whenever events were missed. */
+  const loadAll = coalesceLoads(() => loadState(ROUNDS_PER_PAGE), { delayMs: 0, retryDelayMs: RETRY_DELAY_MS })
+  const reloadNetwork = coalesceLoads(loadNetwork, { delayMs: NETWORK_RELOAD_DELAY_MS })
+  const reloadStatements = coalesceLoads(loadStatements, { delayMs: STATEMENTS_RELOAD_DELAY_MS })
+
+  function getState(): PageState {
+    return { ...state, nowMs: getNetworkTimeMs() }
+  }
+
+  /** Applies changes and schedules a render. Without changes, the render still updates ages and countdowns. */
+  function update(changes: Partial<PageState> = {}): void {
+    state = { ...state, ...changes }
+    cancelAnimationFrame(scheduledFrame)
+    scheduledFrame = requestAnimationFrame(render)
+  }
+
+  /** Applies a message from the event stream, and reloads the data that it has made outdated. */
+  function handleMessage(message: StreamMessage): void {
+    const previous = state
+    const { kind, data } = message
+    update(applyEvent(getState(), message))
+
+    if (kind === 'open' || kind === 'reset') loadAll()
+    // A change in health can mean that the database has gone down or come back.
+    if (kind === 'health') refresh()
+    if (STATEMENT_EVENT_KINDS.has(kind)) reloadStatements()
+
+    const hasNodeStateChanged = kind === 'node' && previous.nodes.get(data.signer)?.node.state !== data.state
+    // A proposal from this node means that it has just queried its sources, whose prices are part of `/v1/network`.
+    const isLocalProposal = kind === 'statement' && data.proposer === previous.network?.self
+    if (kind === 'peer' || hasNodeStateChanged || isLocalProposal) reloadNetwork()
+  }
+
+  /** Reloads the data that no event reports, such as the nodes' measurements and rows that were modified in the database. */
+  function refresh(): void {
+    const roundCount = state.isLoaded ? state.tableRowCount : ROUNDS_PER_PAGE
+    void runIgnoringErrors(loadState(roundCount))
+  }
+
+  /** Switches to the pair, range and zoom of a link, and loads the rounds that they need. */
+  function applyLink({ pair: requestedPair, range, window }: PageLink): void {
+    const pair = choosePair(getConstants(state).pairs, requestedPair)
+    if (pair === null) return
+    const isNewPair = pair !== state.pair
+    const isSameWindow = JSON.stringify(window) === JSON.stringify(state.zoom?.window)
+    if (!isNewPair && range === state.range && isSameWindow) return
+
+    const baseState = isNewPair ? { ...state, ...NO_ROUNDS } : state
+    update(withZoom({ ...baseState, pair, range }, window))
+    const newestRoundsLoaded = isNewPair ? loadNewestRounds(pair) : Promise.resolve()
+    void runIgnoringErrors(newestRoundsLoaded.then(() => loadOlderRounds(pair)))
+  }
+
+  /** Returns why a round has no price. The first call requests the reason, and the result is empty until it arrives. */
+  function getFailureReason(round: number): string {
+    const key = `${state.pair} ${round}`
+    if (!requestedReasons.has(key)) void runIgnoringErrors(loadFailureReason(key, round))
+    return failureReasons.get(key) ?? ''
+  }
+
+  async function loadFailureReason(key: string, round: number): Promise<void> {
+    requestedReasons.add(key)
+    failureReasons.set(key, await fetchFailureReason(state.pair, round))
+    update()
+  }
+
+  /** Loads the whole state, starting with the newest `roundCount` rounds. */
+  async function loadState(roundCount: number): Promise<void> {
+    checker.forgetUnverifiableChecks()
+    // A reason can change, because signatures and refusals may arrive late.
+    requestedReasons.clear()
+    await loadNetwork()
+
+    const { pair, network } = state
+    if (network?.role === 'bootstrap' || pair === null) {
+      update({ isPageRevealed: true })
+      return
+    }
+
+    await Promise.all([loadStatements(), loadNewestRounds(pair, roundCount)])
+    update({ isPageRevealed: true })
+    await Promise.all([loadOlderRounds(pair), runIgnoringErrors(loadSignedDays())])
+  }
+
+  async function loadNetwork(): Promise<void> {
+    const requestedAtMs = Date.now()
+    try {
+      const [network, peers] = await Promise.all([fetchJson<Network>('/v1/network'), fetchJson<Peers>('/v1/peers')])
+      updateClockOffset(network, requestedAtMs)
+      update({ ...withNetwork(getState(), network, peers), networkError: null })
+    } catch (error) {
+      update({ networkError: formatError(error) })
+      throw error
+    }
+  }
+
+  async function loadStatements(): Promise<void> {
+    const { statements } = await fetchJson<{ readonly statements: PendingStatement[] }>('/v1/statements')
+    update({ statements, statementsLoadedAtMs: getNetworkTimeMs() })
+  }
+
+  /** Loads the newest rounds of a pair, along with the newest rows of all pairs. */
+  async function loadNewestRounds(pair: string, roundCount = ROUNDS_PER_PAGE): Promise<void> {
+    // Don't retry here, so that the page can report a database outage immediately.
+    const maxAttempts = 1
+    try {
+      const pricesPath = buildPath('/v1/prices', { limit: getPricesLimit(state) })
+      const roundsPath = buildPath('/v1/rounds', { pair, limit: roundCount })
+      const [{ prices }, roundPage] = await Promise.all([
+        fetchJson<{ readonly prices: PriceJson[] }>(pricesPath, maxAttempts),
+        fetchJson<RoundPage>(roundsPath, maxAttempts),
+      ])
+      // The user may have selected another pair in the meantime.
+      if (state.pair !== pair) return
+      update({ ...withNewestRounds(state, roundPage), prices, isLoaded: true, roundsError: null })
+    } catch (error) {
+      update({ roundsError: formatError(error) })
+      throw error
+    }
+  }
+
+  /** Loads older rounds one page at a time, until the chart has all that it needs or the user selects another pair. */
+  async function loadOlderRounds(pair: string): Promise<void> {
+    function findNextPageEndMs(): number | undefined {
+      if (state.pair !== pair) return undefined
+      return findUnloadedBeforeMs(getState())
+    }
+
+    let toMs = findNextPageEndMs()
+    while (toMs !== undefined) {
+      const query = { pair, to: new Date(toMs).toISOString(), limit: ROUNDS_PER_PAGE }
+      const roundPage = await fetchJson<RoundPage>(buildPath('/v1/rounds', query))
+      // The user may have changed the pair, range or zoom while the request was in flight.
+      const isStillNeeded = findNextPageEndMs() === toMs
+      if (isStillNeeded) update(withOlderRounds(state, roundPage))
+      toMs = findNextPageEndMs()
+    }
+  }
+
+  /** Loads the recent signed days, whose prices are final. Nothing is requested if yesterday is already known to be signed. */
+  async function loadSignedDays(): Promise<void> {
+    const { network, signedDays } = state
+    // An open network has no list of signers, and doesn't sign day records.
+    if (network === null || network.signers === null) return
+    const constants = { ...getConstants(state), network: network.network }
+    const today = getDayOfRound(getRoundAt(getNetworkTimeMs(), constants.intervalMs), constants)
+    if (signedDays[0]?.day === today - 1) return
+
+    const from = new Date(getDayStartMs(today - RECENT_DAYS, constants)).toISOString()
+    const { days, overdue } = await fetchJson<SignedDaysJson>(buildPath('/v1/prices/signed-days', { from }))
+    const [newest] = days
+    const hasNewSignedDay = newest !== undefined && newest.id !== signedDays[0]?.id
+    if (hasNewSignedDay) checker.forgetChecksWithoutRecord(Date.parse(newest.endTime))
+    update({ signedDays: days, overdueDay: overdue })
+  }
+
+  return { checker, getState, update, handleMessage, loadAll, refresh, applyLink, getFailureReason }
+}
+
+interface CoalesceOptions {
+  /** All calls within this time share a single load. */
+  readonly delayMs: number
+  /** How long to wait before retrying a failed load. If it is omitted, failed loads are not retried. */
+  readonly retryDelayMs?: number
+}
+
+/** Returns a function that schedules `load`. Calling it while a load is running schedules another load afterwards. */
+function coalesceLoads(load: () => Promise<void>, { delayMs, retryDelayMs }: CoalesceOptions): () => void {
+  let isRequested = false
+  let isRunning = false
+
+  async function run(): Promise<void> {
+    isRunning = true
+    while (isRequested) {
+      await sleep(delayMs)
+      isRequested = false
+      const succeeded = await runIgnoringErrors(load())
+      if (!succeeded && retryDelayMs !== undefined) {
+        isRequested = true
+        await sleep(retryDelayMs)
+      }
+    }
+    isRunning = false
+  }
+
+  return () => {
+    isRequested = true
+    if (!isRunning) void run()
+  }
+}
+
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms))
+}
+
+/** Waits for a task without throwing, and returns whether it succeeded. Errors that users should see are already in the state. */
+async function runIgnoringErrors(task: Promise<unknown>): Promise<boolean> {
+  const [{ status }] = await Promise.allSettled([task])
+  return status === 'fulfilled'
+}

@@ -1,0 +1,180 @@
+import { createSerialQueue } from '../../../../lib/async.ts'
+import { RecentMap } from '../../../../lib/recent-map.ts'
+import { fetchJson, formatError } from '../state/api-client.ts'
+import type { Network, PriceJson, ProvedPrice, RoundPrice } from '../state/api-types.ts'
+import type { WorkerRequest } from '../verify-worker.ts'
+import { loadStoredVersions, storeVersions } from './stored-versions.ts'
+import type { ReportedConstants, RowResult, RowToVerify } from './verify-row.ts'
+
+/** A row that the page displays. It may come with its proof. If it doesn't, the proof is fetched from the node. */
+export type DisplayedRow = Pick<PriceJson, 'id' | 'pair' | 'price' | 'round' | 'observedTime'> &
+  Partial<ProvedPrice> &
+  Pick<RowToVerify, 'isPriceOfRound'>
+
+/** `checked` means that the row was found to be valid or invalid. A row is `unverifiable` if, for example, its proof didn't load. */
+export type CompletedCheck =
+  | { readonly kind: 'checked'; readonly row: ProvedPrice; readonly result: RowResult }
+  | { readonly kind: 'unverifiable'; readonly reason: string; readonly result?: undefined }
+
+export type RowCheck = CompletedCheck | { readonly kind: 'waiting'; readonly result?: undefined }
+
+/** The outcome of a check in one word. The stylesheet uses the same values. */
+export type CheckState = 'valid' | 'invalid' | 'waiting' | 'unverifiable'
+
+export function getCheckState(check: RowCheck): CheckState {
+  if (check.kind !== 'checked') return check.kind
+  return check.result.invalidReason === undefined ? 'valid' : 'invalid'
+}
+
+interface CacheEntry {
+  readonly row: DisplayedRow
+  readonly completion: PromiseWithResolvers<CompletedCheck>
+  check: RowCheck
+}
+
+const MAX_CACHED_CHECKS = 500
+
+export type RowChecker = ReturnType<typeof createRowChecker>
+
+/**
+ * Creates the row checker, which fetches the proofs of the displayed rows and verifies them in a worker. Rows are verified
+ * one at a time, in the order in which they are first displayed, and the results are cached.
+ *
+ * @param pin - the fingerprint of a network version (a signed list of members) that the user trusts. If it is null, the page
+ * trusts the signers that the node reports.
+ * @param onChecked - called whenever a check has completed
+ */
+export function createRowChecker(pin: string | null, getNetwork: () => Network | null, onChecked: () => void) {
+  const worker = new Worker(new URL('./verify-worker.js', import.meta.url), { type: 'module' })
+  const cache = new RecentMap<string, CacheEntry>({ limit: MAX_CACHED_CHECKS })
+  const runSerially = createSerialQueue()
+  let queue: CacheEntry[] = []
+  /**
+   * The id of the newest network version that has been loaded from the node and sent to the worker. It is null if the node
+   * reported no version, and undefined if the versions still have to be sent.
+   */
+  let loadedVersionId: string | null | undefined
+
+  /** Returns the current state of a row's check, and starts the check if the row is new. */
+  function check(row: DisplayedRow): RowCheck {
+    return getOrEnqueue(row).check
+  }
+
+  /** Moves a row to the front of the queue, and waits for its result. */
+  async function checkNow(row: DisplayedRow): Promise<CompletedCheck> {
+    const entry = getOrEnqueue(row)
+    if (queue.includes(entry)) queue = [entry, ...queue.filter((other) => other !== entry)]
+    return entry.completion.promise
+  }
+
+  /**
+   * Drops the results for rows before `beforeMs` whose proofs contained no signed day record. The store calls this when another
+   * day has been signed, so that those rows are verified again with the new record.
+   */
+  function forgetChecksWithoutRecord(beforeMs: number): void {
+    for (const [key, entry] of cache) {
+      const hadNoRecord = entry.check.kind === 'checked' && entry.check.result.role === undefined
+      if (hadNoRecord && Date.parse(entry.row.observedTime) < beforeMs) cache.delete(key)
+    }
+  }
+
+  /** Drops unverifiable checks so that they are retried. The next check also reloads the network versions, which may have changed. */
+  function forgetUnverifiableChecks(): void {
+    loadedVersionId = undefined
+    for (const [key, entry] of cache) {
+      if (entry.check.kind === 'unverifiable') cache.delete(key)
+    }
+  }
+
+  function getOrEnqueue(row: DisplayedRow): CacheEntry {
+    // The key contains all displayed fields, so a row is verified again if any of them changes.
+    const key = JSON.stringify(row)
+    const cached = cache.get(key)
+    if (cached !== undefined) return cached
+
+    const entry: CacheEntry = { row, completion: Promise.withResolvers(), check: { kind: 'waiting' } }
+    cache.set(key, entry)
+    queue.push(entry)
+    void runSerially(verifyNext)
+    return entry
+  }
+
+  async function verifyNext(): Promise<void> {
+    const entry = queue.shift()
+    if (entry === undefined) return
+    entry.check = await verify(entry.row).catch((error: unknown): CompletedCheck => {
+      return { kind: 'unverifiable', reason: `The proof could not be loaded: ${formatError(error)}.` }
+    })
+    entry.completion.resolve(entry.check)
+    onChecked()
+  }
+
+  /** Verifies a row against the network version of its round, or against the node's settings if there are no versions. */
+  async function verify(displayedRow: DisplayedRow): Promise<CompletedCheck> {
+    const network = getNetwork()
+    const newestVersionId = network?.version?.id ?? null
+    const trustedFingerprint = pin ?? newestVersionId
+    if (trustedFingerprint !== null && loadedVersionId !== newestVersionId) {
+      await sendVersionsToWorker(trustedFingerprint)
+      loadedVersionId = newestVersionId
+    }
+
+    const row = await loadProof(displayedRow)
+    const result = await callWorker<RowResult>({ row, constants: getReportedConstants(network) })
+    return { kind: 'checked', row, result }
+  }
+
+  async function sendVersionsToWorker(fingerprint: string): Promise<void> {
+    const versions = await fetchJson<readonly unknown[]>('/v1/network/versions')
+    const knownVersions = loadStoredVersions(fingerprint)
+    const verifiedVersions = await callWorker<readonly unknown[]>({ pin: fingerprint, versions, knownVersions })
+    if (pin !== null && verifiedVersions.length > 0) storeVersions({ pin, versions: verifiedVersions })
+  }
+
+  /** Only one request is in flight at a time, so the worker's next message is the response. */
+  async function callWorker<T>(request: WorkerRequest): Promise<T> {
+    return new Promise((resolve, reject) => {
+      worker.addEventListener('message', ({ data }: MessageEvent<T>) => resolve(data), { once: true })
+      worker.addEventListener('error', () => reject(new Error('the verification failed')), { once: true })
+      worker.postMessage(request)
+    })
+  }
+
+  return { pin, check, checkNow, forgetChecksWithoutRecord, forgetUnverifiableChecks }
+}
+
+function getReportedConstants(network: Network | null): ReportedConstants | null {
+  if (!network?.constants) return null
+  return { ...network.constants, network: network.network, signers: network.signers }
+}
+
+/**
+ * Fetches a row's proof, and returns the row that will be verified. Where the displayed row and the fetched row differ, the
+ * displayed values win. Otherwise, a node could show one price and supply a valid proof for another.
+ */
+async function loadProof(row: DisplayedRow): Promise<RowToVerify> {
+  if (hasProof(row)) return row
+  const fetched = await fetchJson<ProvedPrice>(`/v1/prices/${encodeURIComponent(row.id)}`)
+  return { ...fetched, ...row }
+}
+
+/** A row already includes its proof only during a database outage, when the page builds rows from pending statements. */
+function hasProof<Row extends object>(row: Row): row is Row & ProvedPrice {
+  return 'proof' in row
+}
+
+/** Returns the row that provides a round's price. */
+export function roundToRow({ id, pair, price, round, time, unstored }: RoundPrice): DisplayedRow {
+  const unstoredRow = unstored?.find((row) => row.id === id)
+  return { ...unstoredRow, id, pair, price, round, observedTime: time, isPriceOfRound: true }
+}
+
+/**
+ * Returns the fields of a price that the page's lists display. The signers are omitted, because more signatures can arrive until
+ * the round is final.
+ */
+export function priceToRow(row: PriceJson | ProvedPrice): DisplayedRow {
+  if (hasProof(row)) return row
+  const { id, pair, price, round, observedTime, proposer } = row
+  return { id, pair, price, round, observedTime, proposer }
+}

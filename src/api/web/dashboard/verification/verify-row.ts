@@ -1,0 +1,139 @@
+/**
+ * Verifies rows of the `prices` table in the browser, so that the user doesn't have to trust the node. Besides signatures, a row's
+ * proof can include a day record, the signed list of all prices of its day. This code runs in `verify-worker.ts`.
+ */
+
+import { isInvalidData } from '../../../../lib/errors.ts'
+import { type Result, isErr } from '../../../../lib/result.ts'
+import { toSentence } from '../../../../lib/text.ts'
+import type { Address } from '../../../../protocol/address.ts'
+import type { VersionId } from '../../../../protocol/members/network-version.ts'
+import { buildPinnedChain } from '../../../../protocol/members/pinned-chain.ts'
+import { createRulesByRound } from '../../../../protocol/members/version-chain.ts'
+import {
+  type SignedVersionJson,
+  parseVersionChain,
+  toSignedVersionJson,
+} from '../../../../protocol/members/version-json.ts'
+import { nobleSecp256k1 } from '../../../../protocol/noble-secp256k1.ts'
+import type { PriceRules } from '../../../../protocol/price-rules.ts'
+import { parsePrice } from '../../../../protocol/price.ts'
+import { type PriceRole, evaluatePrice, verifySignedPrice } from '../../../../protocol/proofs/verify-price.ts'
+import { parseReportedSigners } from '../../../../protocol/signer-set.ts'
+import type { Round } from '../../../../protocol/statement.ts'
+import type { Network, ProvedPrice } from '../state/api-types.ts'
+
+/** The rules that a round's rows must meet. Fields that are missing are not checked. */
+interface RowRules extends PriceRules {
+  readonly network?: string
+}
+
+type RulesLookup = (round: Round) => RowRules
+
+export interface RowToVerify extends ProvedPrice {
+  /** True if the page presents the row as the price of its round, and not just as one of the proposals. */
+  readonly isPriceOfRound?: boolean
+}
+
+export interface RowResult {
+  /** A message that explains why the row is invalid. Undefined if the row is valid. */
+  readonly invalidReason?: string | undefined
+  /** The signers whose signatures were accepted. Empty if the row is invalid. */
+  readonly signers: readonly Address[]
+  /**
+   * Whether the signed record of the row's day lists it as the price of its round or as a proposal. Undefined if the proof
+   * contains no trusted record.
+   */
+  readonly role?: PriceRole | undefined
+  /** True if some of the row's signers are not trusted, so the row is valid only because the signed record of its day lists it. */
+  readonly needsRecord?: boolean
+  /** A caveat to display with a valid row. */
+  readonly note?: string | undefined
+}
+
+export function createInvalidResult(invalidReason: string): RowResult {
+  return { invalidReason, signers: [] }
+}
+
+/**
+ * Verifies a row in the same way as a receipt: it rebuilds the statement from the row's fields, and checks the proof against
+ * that statement. It never throws, whatever the row contains.
+ *
+ * @param getRules - if omitted, any signer and any network are accepted
+ */
+export function verifyRow(row: RowToVerify, getRules: RulesLookup = () => ({})): RowResult {
+  try {
+    const { signatures, signedDay } = row.proof
+    const statement = { ...row, price: parsePrice(row.price), observedAt: Date.parse(row.observedTime) }
+    const price = verifySignedPrice({ id: row.id, statement, signatures, signedDay })
+
+    const { network } = getRules(price.statement.round)
+    if (network !== undefined && network !== row.network) {
+      return createInvalidResult(`It belongs to the network ${row.network}, not to ${network}.`)
+    }
+
+    const { problem, signers: trustedSigners, role, note } = evaluatePrice(price, getRules)
+    if (problem !== undefined) return createInvalidResult(toSentence(problem.message))
+    if (role === 'proposal' && row.isPriceOfRound === true) {
+      return createInvalidResult('The signed record of this day has a different price for this round.')
+    }
+
+    const needsRecord = role !== undefined && trustedSigners.length < price.signers.length
+    const signers = needsRecord ? price.signers : trustedSigners
+    return { signers, role, needsRecord, note: note && toSentence(note) }
+  } catch (error) {
+    const reason = isInvalidData(error) ? error.message : 'its proof is malformed'
+    return createInvalidResult(toSentence(reason))
+  }
+}
+
+export interface PinnedVersions {
+  /** The fingerprint (hash) of the network version that the user trusts. A version is a signed list of members and settings. */
+  readonly pin: string
+  /** The network versions that the node reports. They are untrusted. */
+  readonly versions: readonly unknown[]
+  /** The versions that this browser has verified earlier. They take precedence over versions that conflict with them. */
+  readonly knownVersions: readonly unknown[]
+}
+
+export interface PinnedRules {
+  readonly getRules: RulesLookup
+  /** The versions that could be verified against the pinned fingerprint. */
+  readonly verifiedVersions: readonly SignedVersionJson[]
+}
+
+/** Verifies the network versions against a pinned fingerprint, and derives the rules of each round from them. */
+export function computePinnedRules({ pin, versions, knownVersions }: PinnedVersions): Result<PinnedRules> {
+  const parsedChain = parseVersionChain(nobleSecp256k1, knownVersions)
+  const knownChain = isErr(parsedChain) ? [] : parsedChain
+  const chain = buildPinnedChain(nobleSecp256k1, versions, pin.toLowerCase() as VersionId, knownChain)
+  if (isErr(chain)) {
+    const hasConflict = chain.rivals !== undefined
+    if (hasConflict) return { error: `This node has invalid network versions: ${chain.error}.` }
+    return { error: `This node has no network versions that lead to the one that you pinned: ${chain.error}.` }
+  }
+
+  const getVersionRules = createRulesByRound(chain)
+  const network = chain[0]?.version.network ?? ''
+  return {
+    getRules: (round) => ({ network, ...getVersionRules(round) }),
+    verifiedVersions: chain.map(toSignedVersionJson),
+  }
+}
+
+/** The network settings that a node reports. They are used if the network has no signed versions. */
+export type ReportedConstants = Pick<Network, 'network' | 'signers'> &
+  Pick<NonNullable<Network['constants']>, 'minimumSigners' | 'intervalMs'>
+
+/**
+ * Converts the node's current settings to rules for all rounds. The pairs and the source are not checked, because they may
+ * have been different in earlier rounds.
+ */
+export function toReportedRules({ network, signers, minimumSigners, intervalMs }: ReportedConstants): RowRules {
+  if (signers === null) return { network, minimumSigners, intervalMs, signers: undefined }
+
+  // A list without any valid entries would parse as an open network, which allows everybody. Override that to allow nobody.
+  const signerSet = parseReportedSigners(signers)
+  const allows = (signer: Address, round: Round): boolean => signerSet.getSignersAt(round).includes(signer)
+  return { network, minimumSigners, intervalMs, signers: { ...signerSet, open: false, allows } }
+}

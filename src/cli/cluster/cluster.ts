@@ -1,0 +1,298 @@
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { requireConfig, requireVariables } from '../../config/config.ts'
+import type { Environment } from '../../config/variables.ts'
+import { fetchPrices } from '../../core/fetch/price-source.ts'
+import { connectionFile } from '../../db/connection/connection-file.ts'
+import { clearPgVariables } from '../../db/connection/database-target.ts'
+import { migrate } from '../../db/connection/migrations.ts'
+import { lockFile } from '../../db/disk/sqlite.ts'
+import { startEmbeddedPostgres } from '../../db/embedded/embedded-postgres.ts'
+import { getErrorCode } from '../../lib/errors.ts'
+import { findBusyPort, findFreePortRange } from '../../lib/free-port.ts'
+import type { Err } from '../../lib/result.ts'
+import { createControlClient } from '../../agreements/members/control-socket.ts'
+import { provisionSigner } from '../../node/data-directory.ts'
+import { markAsEmbedded } from '../../node/database-record.ts'
+import { Shutdown } from '../../node/shutdown.ts'
+import { type ProvisionedKey, updateSignerList } from '../../node/signer-list.ts'
+import { openUniswapPool } from '../../node/uniswap-pool.ts'
+import type { NetworkConstants } from '../../protocol/network.ts'
+import { formatSignerEntry } from '../../protocol/signer-set.ts'
+import { UNISWAP } from '../../protocol/uniswap-v3.ts'
+import { startSimulatedPriceServer } from '../../core/sources/simulated-price-server.ts'
+import { createExchangeSources } from '../../core/sources/source-prices.ts'
+import {
+  type ClusterOptions,
+  type PlannedProcess,
+  getNodeNames,
+  isSimulationRequested,
+  planProcesses,
+} from './cluster-plan.ts'
+import { type NodeProcess, type NodeProcessComponents, startNodeProcess } from './node-process.ts'
+
+/** How long stopping a cluster may take. The nodes are stopped first, and Postgres after them. */
+export const CLUSTER_STOP_TIMEOUT_MS = 25_000
+/** The search for a free port for Postgres starts here. */
+const FIRST_POSTGRES_PORT = 5431
+/** All clusters use the same seed, so that simulated prices don't jump when a cluster is restarted. */
+const SIMULATION_SEED = 'gossip-price'
+
+interface ClusterComponents extends NodeProcessComponents {
+  /**
+   * Reports how many signing nodes have started. The first call, with 0, means that Postgres is running. The callback can throw to
+   * abort the startup.
+   */
+  readonly onProgress?: (startedNodes: number) => void
+}
+
+/** Each startup step registers its cleanup with `shutdown`. */
+type StartupComponents = ClusterComponents & { readonly shutdown: Shutdown }
+
+export interface Cluster {
+  /** The network settings that the nodes use. */
+  readonly constants: NetworkConstants
+  /** Undefined if GP_HTTPADDR is empty. */
+  readonly dashboardUrl: string | undefined
+  readonly isSimulated: boolean
+  /** Set if the cluster fell back to simulated prices. It reports which price source is unreachable, and why. */
+  readonly sourceWarning: string | undefined
+  stop(): Promise<void>
+}
+
+/**
+ * Starts a complete network on this machine: Postgres, a bootstrap node and several signing nodes, each in its own process.
+ *
+ * @throws an error with a message for the user, after stopping everything that was already started
+ */
+export async function startCluster(
+  components: ClusterComponents,
+  options: ClusterOptions,
+  env: Environment,
+): Promise<Cluster> {
+  const shutdown = new Shutdown()
+  try {
+    return await startServices({ ...components, shutdown }, options, env)
+  } catch (error) {
+    await shutdown.run(components)
+    throw error
+  }
+}
+
+async function startServices(
+  components: StartupComponents,
+  options: ClusterOptions,
+  env: Environment,
+): Promise<Cluster> {
+  const { shutdown } = components
+  shutdown.add('lock', lockDataDirectory(options.dataDir))
+
+  // Prices are simulated if the user asks for that, or as a fallback if the real price source is unreachable.
+  const wantsSimulation = isSimulationRequested(env, options)
+  const sourceWarning = wantsSimulation ? undefined : (await checkPriceSource(components, env, options))?.error
+  const isSimulated = wantsSimulation || sourceWarning !== undefined
+
+  const firstPort = await chooseFirstPort(options)
+  await assertPortsFree(firstPort, options)
+  const keys = await provisionKeys(components, options)
+
+  let simulatedUrl: string | undefined
+  if (isSimulated) {
+    // A user who selects simulated prices with GP_SOURCE or GP_NETWORK can point GP_PRICEURL to a running price server. In all
+    // other cases, including `--simulate`, the cluster starts its own server.
+    const isSelectedByEnvironment = wantsSimulation && options.simulate !== true
+    const existingUrl = isSelectedByEnvironment ? env['GP_PRICEURL']?.trim() : undefined
+    simulatedUrl = existingUrl || (await serveSimulatedPrices(components))
+  }
+
+  // Validate the configuration of every node before starting Postgres. The placeholder URL is never connected to.
+  const plan = { options, env, simulatedUrl, signers: keys.map(({ address }) => address), firstPort }
+  const [bootstrapNode, ...signingNodes] = planProcesses({ ...plan, databaseUrl: 'postgres://localhost' })
+  const { constants } = requireConfig(bootstrapNode.env)
+  for (const node of signingNodes) requireConfig(node.env)
+
+  // The list includes the signers of earlier runs, whose rows are still in the database.
+  const signersFile = join(options.dataDir, 'signers.txt')
+  const getIntervalMs = (): number => constants.intervalMs
+  const { entries } = await updateSignerList(components, { file: signersFile, keys, getIntervalMs })
+  const signers = entries.map(formatSignerEntry)
+
+  const { databaseUrl, nodeEnv } = await prepareDatabase(components, options, env)
+
+  // Choose the ports again, because another cluster may have taken them while Postgres was starting.
+  const processes = planProcesses({
+    ...plan,
+    signers,
+    env: nodeEnv,
+    databaseUrl,
+    firstPort: await chooseFirstPort(options),
+  })
+  const dashboardUrl = await startNodes(components, processes)
+
+  const quietPeriodMs = (await readQuietPeriodMs(components, options.dataDir)) ?? constants.quietPeriodMs
+  return {
+    constants: { ...constants, quietPeriodMs },
+    dashboardUrl,
+    isSimulated,
+    sourceWarning,
+    stop: () => shutdown.run(components),
+  }
+}
+
+/**
+ * Prevents a second cluster from using the data directory.
+ *
+ * @returns a function that releases the lock
+ * @throws if another cluster is using the directory
+ */
+function lockDataDirectory(directory: string): () => void {
+  mkdirSync(directory, { recursive: true, mode: 0o700 })
+  const release = lockFile(join(directory, 'cluster.lock'))
+  if (release !== undefined) return release
+  throw new Error(`a cluster is already running in ${directory}: stop it, or choose another directory with --data-dir`)
+}
+
+/** Tries the configured price source once, and returns a warning for the user if it is unreachable. */
+async function checkPriceSource(
+  { clock, logger }: ClusterComponents,
+  env: Environment,
+  { interval }: ClusterOptions,
+): Promise<Err | undefined> {
+  const sourceEnv = interval === undefined ? env : { ...env, GP_FETCHPRICEINTERVAL: String(interval) }
+  const settings = requireVariables(sourceEnv, ['rpc', 'priceUrl', 'source', 'pairs', 'intervalMs', 'maxDeviation'])
+  const { source: sources, rpc, pairs } = settings
+
+  let reason: string | undefined
+  if (rpc !== undefined && sources.includes(UNISWAP.source)) {
+    // Test only the connection, without fetching a price: the chain may not have confirmed the current round's price yet.
+    reason = (await openUniswapPool(rpc, clock)).connectionProblem
+  } else {
+    const priceSource = createExchangeSources({ clock, logger }, { ...settings, sources })
+    const result = await fetchPrices({ priceSource, logger }, pairs.slice(0, 1), new AbortController().signal)
+    reason = result.failures[0]?.reason
+  }
+  if (reason === undefined) return undefined
+  return { error: `${sources.join(', ').toUpperCase()} CANNOT BE REACHED: ${reason}` }
+}
+
+/** Returns the first of a range of ports: one for the bootstrap node, and one for each signing node. */
+async function chooseFirstPort({ portBase, nodes }: ClusterOptions): Promise<number> {
+  return portBase ?? findFreePortRange(nodes + 1)
+}
+
+async function assertPortsFree(firstPort: number, { nodes }: ClusterOptions): Promise<void> {
+  const busyPort = await findBusyPort(nodes + 1, firstPort)
+  if (busyPort !== undefined) {
+    throw new Error(`port ${busyPort} is in use: stop the program that uses it, or choose other ports with --port-base`)
+  }
+}
+
+/** Creates a signing key for each node that doesn't have one yet, and returns all keys. */
+async function provisionKeys(
+  { clock, logger }: ClusterComponents,
+  { dataDir, nodes }: ClusterOptions,
+): Promise<ProvisionedKey[]> {
+  const keys: ProvisionedKey[] = []
+  for (const name of getNodeNames(nodes)) {
+    const directory = join(dataDir, name)
+    keys.push({ address: await provisionSigner({ clock, logger: logger.child(name) }, { directory }), directory })
+  }
+  return keys
+}
+
+async function serveSimulatedPrices({ clock, logger, shutdown }: StartupComponents): Promise<string> {
+  const server = await startSimulatedPriceServer(
+    { clock, logger: logger.child('prices') },
+    { seed: SIMULATION_SEED, host: '127.0.0.1', port: 0 },
+  )
+  shutdown.add('simulated prices', () => server.close())
+  return server.url
+}
+
+/** Starts Postgres unless GP_DATABASEURL is set, migrates the database, and saves its URL so that commands can find it. */
+async function prepareDatabase(
+  components: StartupComponents,
+  options: ClusterOptions,
+  env: Environment,
+): Promise<{ readonly databaseUrl: string; readonly nodeEnv: Environment }> {
+  const { logger, shutdown } = components
+  const nodeEnv = { ...env }
+  let databaseUrl = env['GP_DATABASEURL']?.trim() ?? ''
+  const isEmbedded = databaseUrl === ''
+  if (isEmbedded) {
+    // The user's PG* variables are meant for some other server, and must not apply to the embedded one.
+    clearPgVariables(process.env)
+    clearPgVariables(nodeEnv)
+    databaseUrl = await startPostgres(components, options)
+  }
+
+  await migrate({ logger: logger.child('postgres') }, { url: databaseUrl })
+  await connectionFile.write(options.dataDir, databaseUrl)
+  shutdown.add('connection file', () => connectionFile.remove(options.dataDir))
+  return { databaseUrl: isEmbedded ? markAsEmbedded(databaseUrl) : databaseUrl, nodeEnv }
+}
+
+async function startPostgres({ clock, logger, shutdown }: StartupComponents, options: ClusterOptions): Promise<string> {
+  const { dataDir, portBase, nodes } = options
+  // With --port-base, Postgres uses the port after those of the bootstrap node and the signing nodes.
+  let port = portBase === undefined ? await findFreePortRange(1, FIRST_POSTGRES_PORT) : portBase + nodes + 1
+  for (;;) {
+    try {
+      const settings = { directory: `${dataDir}/postgres`, port, database: 'prices' }
+      const postgres = await startEmbeddedPostgres({ clock, logger: logger.child('postgres') }, settings)
+      shutdown.add('Postgres', () => postgres.stop())
+      return postgres.url
+    } catch (error) {
+      if (portBase !== undefined || getErrorCode(error) !== 'port-in-use') throw error
+      // Another cluster that is starting at the same time took the port first.
+      port = await findFreePortRange(1, port + 1)
+    }
+  }
+}
+
+/**
+ * Starts all node processes, and waits until they are ready.
+ *
+ * @param planned - the bootstrap node, followed by the signing nodes
+ * @returns the URL of the dashboard, which the first signing node serves
+ */
+async function startNodes(
+  components: StartupComponents,
+  planned: readonly PlannedProcess[],
+): Promise<string | undefined> {
+  const { logger, onProgress, shutdown } = components
+  onProgress?.(0)
+
+  const processes: NodeProcess[] = []
+  shutdown.add('nodes', () => Promise.all(processes.map((node) => node.stop())))
+  for (const node of planned) processes.push(startNodeProcess({ ...components, logger: logger.child('nodes') }, node))
+
+  let startedNodes = 0
+  async function waitUntilReady(node: NodeProcess, index: number): Promise<string | undefined> {
+    const { httpUrl } = await node.ready
+    const isSigningNode = index > 0
+    if (isSigningNode) {
+      startedNodes++
+      onProgress?.(startedNodes)
+    }
+    return httpUrl
+  }
+  const [, dashboardUrl] = await Promise.all(processes.map(waitUntilReady))
+  return dashboardUrl
+}
+
+/**
+ * Reads the quiet period (the wait between a price's last signature and its database write) from the first node. After
+ * `gossip-price network change`, it can differ from the configured value.
+ */
+async function readQuietPeriodMs({ logger }: ClusterComponents, dataDir: string): Promise<number | undefined> {
+  try {
+    const membership = await createControlClient(join(dataDir, 'node1')).getMembership()
+    // `before` is set only while the newest settings are waiting to take effect.
+    const { before: expiringSettings, current: newestSettings } = membership
+    return (expiringSettings ?? newestSettings)?.quietPeriod
+  } catch (error) {
+    logger.warn('cannot read the quiet period from node1, so the configured value is shown', { error })
+    return undefined
+  }
+}

@@ -1,0 +1,112 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { Components } from '../../lib/components.ts'
+import { EXIT_CODES } from '../../node/stop-signals.ts'
+import { PACKAGE_DIRECTORY } from '../../version.ts'
+import type { PlannedProcess } from './cluster-plan.ts'
+
+/**
+ * Reduces the memory use of each node by fixing the size of V8's semi-space at 2 MB. V8's young generation is three times that
+ * size, so it stays at 6 MB instead of growing to 48 MB. The semi-space shouldn't shrink below 2 MB either, because more objects
+ * would then be promoted to the old generation and stay there until a full garbage collection.
+ */
+export const NODE_FLAGS = ['--min-semi-space-size=2', '--max-semi-space-size=2']
+
+const MAIN_SCRIPT = join(PACKAGE_DIRECTORY, 'dist/main.js')
+const MIN_RESTART_DELAY_MS = 1_000
+const MAX_RESTART_DELAY_MS = 30_000
+/** The restart delay is reset once a node has been running for this long. */
+const STABLE_UPTIME_MS = 30_000
+/** How long to wait after SIGTERM before sending SIGKILL. It is a little longer than a node's own shutdown timeout of 10 seconds. */
+const KILL_TIMEOUT_MS = 12_000
+
+/** The message that a node sends over the IPC channel when it has started. */
+interface ReadyMessage {
+  readonly kind: 'ready'
+  /** Undefined if the node doesn't serve HTTP. */
+  readonly httpUrl?: string
+}
+
+export interface NodeProcessComponents extends Pick<Components, 'clock' | 'logger'> {
+  /** Called with each line that a node prints. */
+  readonly onLine: (name: string, line: string) => void
+  /** Called when a node has exited and restarting it can't help. The caller should stop the cluster. */
+  readonly onFatal: (error: Error) => void
+}
+
+export interface NodeProcess {
+  /** Resolves when the node has started for the first time, and rejects if it exits before that. */
+  readonly ready: Promise<ReadyMessage>
+  /** Sends SIGTERM, followed by SIGKILL if necessary, and resolves when the process has exited. */
+  stop(): Promise<void>
+}
+
+/** Runs one node of a cluster in a child process, and restarts it with exponential backoff whenever it exits. */
+export function startNodeProcess(components: NodeProcessComponents, { name, env }: PlannedProcess): NodeProcess {
+  const { clock, logger, onLine, onFatal } = components
+  const ready = Promise.withResolvers<ReadyMessage>()
+  let hasBeenReady = false
+  let restartDelayMs = MIN_RESTART_DELAY_MS
+  let cancelRestart: (() => void) | undefined
+  let child: ChildProcess
+  let startedAtMs: number
+
+  function start(): void {
+    startedAtMs = clock.now().monoMs
+    child = spawn(process.execPath, [...NODE_FLAGS, MAIN_SCRIPT, 'node'], {
+      env,
+      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      // In a separate process group, the node doesn't receive Ctrl-C. Only the cluster does, so it can stop everything in order.
+      detached: true,
+    })
+
+    for (const input of [child.stdout, child.stderr]) {
+      if (input !== null) createInterface({ input }).on('line', (line) => onLine(name, line))
+    }
+    child.on('message', (message: ReadyMessage) => {
+      if (message.kind !== 'ready') return
+      hasBeenReady = true
+      ready.resolve(message)
+    })
+    child.once('error', (cause) => ready.reject(new Error(`failed to spawn ${name}`, { cause })))
+    child.once('exit', onExit)
+  }
+
+  function onExit(code: number | null, signal: string | null): void {
+    const exitStatus = signal ?? `exit code ${code}`
+    if (!hasBeenReady) {
+      ready.reject(new Error(`${name} failed to start (${exitStatus}); see its last log lines`))
+      return
+    }
+    if (code === EXIT_CODES.configuration) {
+      onFatal(new Error(`${name} exited with a fatal error; see its last log lines`))
+      return
+    }
+
+    if (clock.now().monoMs - startedAtMs >= STABLE_UPTIME_MS) restartDelayMs = MIN_RESTART_DELAY_MS
+    logger.warn(`${name} exited (${exitStatus}); restarting it in ${restartDelayMs / 1000} s`)
+    cancelRestart = clock.after(restartDelayMs, start)
+    restartDelayMs = Math.min(2 * restartDelayMs, MAX_RESTART_DELAY_MS)
+  }
+
+  async function stop(): Promise<void> {
+    cancelRestart?.()
+    child.off('exit', onExit)
+    const hasExited = child.exitCode !== null || child.signalCode !== null
+    if (hasExited) return
+
+    const exited = once(child, 'exit')
+    child.kill('SIGTERM')
+    const cancelKill = clock.after(KILL_TIMEOUT_MS, () => {
+      logger.warn(`${name} did not exit in time and was killed`)
+      child.kill('SIGKILL')
+    })
+    await exited
+    cancelKill()
+  }
+
+  start()
+  return { ready: ready.promise, stop }
+}

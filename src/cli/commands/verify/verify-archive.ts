@@ -1,0 +1,105 @@
+import { ArchiveChecker } from '../../../addons/archive/archive-checker.ts'
+import { ArchiveDirectory } from '../../../addons/archive/archive-directory.ts'
+import { escapeUnprintable, toSentence } from '../../../lib/text.ts'
+import { EXIT_CODES } from '../../../node/stop-signals.ts'
+import { getIndexDays } from '../../../protocol/days/day-files.ts'
+import type { DatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
+import {
+  type VerifiedIndex,
+  UNRECOGNIZED_DAYS_ADVICE,
+  describeDays,
+  formatDays,
+} from '../../../addons/archive/archive.ts'
+import { type JsonFlag, printResult } from '../../output/terminal.ts'
+import { resolveArchiveTrust } from '../../connect/pinned-versions.ts'
+import type { VerifyContext } from './verify-context.ts'
+import { describeRecordTimestamps, toTimestampJson } from './verify-timestamps.ts'
+
+const REPAIR_ADVICE =
+  'Move these files to another directory, and run gossip-price publish to restore them. Keep the old files until it succeeds, because they may be the last copies.'
+const UNTRUSTED_ADVICE =
+  'Too few of your current signers have signed the newest day, so nothing in this archive is proven. Check --signers, --threshold or --pin. If the signers were replaced after the archive was last updated, keep all its files and run gossip-price publish again once they have signed a day.'
+const UNCONFIRMED_MEMBERS = 'the member list, which too few of your signers have signed (use --pin to check it)'
+
+/**
+ * `gossip-price verify DIRECTORY` checks every file of an archive. The exit code is 1 if a file is invalid, and 2 if some days
+ * have too few signatures from the trusted signers.
+ */
+export async function verifyArchive(directory: string, context: VerifyContext): Promise<void> {
+  const archive = new ArchiveDirectory(directory)
+  const checker = new ArchiveChecker(archive)
+  const index = await checker.checkDays((versionsText) =>
+    resolveArchiveTrust(versionsText, context.trusted, context.pin),
+  )
+  if (index === undefined) {
+    printInvalidFiles(archive, checker, context)
+    return
+  }
+
+  const { recordComparison } = context
+  const records = await recordComparison.verifyTimestamps(
+    index.days,
+    archive.getTimestampSource(index.network),
+    index.rules,
+  )
+  // Unrecognized days have too few trusted signatures, so anybody could have forged them. Don't compare their records with other
+  // copies, because a conflict wouldn't prove that the trusted signers have rewritten a day.
+  const recognizedRecords = records.filter(({ day }) => !index.unrecognizedDays.includes(day))
+  await recordComparison.addRecords(archive.resolvePath(''), recognizedRecords, index.rules)
+  await checker.checkTimestampFiles(index, records)
+
+  if (checker.problems.size > 0) printInvalidFiles(archive, checker, context)
+  else printIntactArchive({ directory, index, records, areMembersConfirmed: checker.areMembersConfirmed }, context)
+}
+
+function printInvalidFiles(archive: ArchiveDirectory, checker: ArchiveChecker, flags: JsonFlag): void {
+  const sortedProblems = [...checker.problems].toSorted(([pathA], [pathB]) => (pathA < pathB ? -1 : 1))
+  for (const [path, reason] of sortedProblems) {
+    const file = archive.resolvePath(path)
+    printResult(flags, { file, valid: false, fault: reason }, [`${escapeUnprintable(file)}: INVALID: ${reason}`])
+  }
+
+  process.exitCode = EXIT_CODES.failed
+  if (flags.json !== true) process.stderr.write(`${checker.isUntrusted ? UNTRUSTED_ADVICE : REPAIR_ADVICE}\n`)
+}
+
+interface IntactArchive {
+  readonly directory: string
+  readonly index: VerifiedIndex
+  readonly records: readonly DatedRecord[]
+  readonly areMembersConfirmed: boolean
+}
+
+/** Prints the verdict for an archive whose files are all intact. It is NOT PROVEN if some days have too few trusted signatures. */
+function printIntactArchive({ directory, index, records, areMembersConfirmed }: IntactArchive, flags: JsonFlag): void {
+  const { network, pairs, unrecognizedDays } = index
+  const { summary, gaps } = describeDays(index)
+  const unprovenClaims = areMembersConfirmed ? gaps : [...gaps, UNCONFIRMED_MEMBERS]
+  const json = {
+    network,
+    pairs,
+    days: getIndexDays(index).length,
+    notProven: unprovenClaims,
+    stamps: records.map(toTimestampJson),
+  }
+  const name = escapeUnprintable(directory)
+  const timestampLine = escapeUnprintable(describeRecordTimestamps(records).map(toSentence).join(' '))
+
+  if (unrecognizedDays.length === 0) {
+    const verdict = `${name}: valid: ${summary}. It does not prove ${unprovenClaims.join('; ')}`
+    printResult(flags, { file: directory, valid: true, ...json }, [verdict, timestampLine])
+    return
+  }
+
+  process.exitCode ??= EXIT_CODES.notVerified
+  const reason = `too few of your signers have signed ${formatDays(unrecognizedDays, network)}`
+  printResult(
+    flags,
+    { file: directory, valid: false, fault: reason, ...json, notProven: [reason, ...unprovenClaims] },
+    [
+      `${name}: NOT PROVEN: ${reason}. ${UNRECOGNIZED_DAYS_ADVICE}`,
+      `The archive has ${summary}. Its other days are valid. It also does not prove ${unprovenClaims.join('; ')}`,
+      timestampLine,
+    ],
+  )
+}

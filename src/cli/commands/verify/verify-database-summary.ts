@@ -1,0 +1,216 @@
+/**
+ * The summary that `gossip-price verify` prints after it has checked a database, as text or as JSON. A finding is an invalid row,
+ * or a problem with a signed day: a day whose list of prices the signers have signed, so that missing rows can be detected.
+ */
+
+import { type Result, isErr } from '../../../lib/result.ts'
+import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
+import { type DayNumber, formatDay, formatDayRange } from '../../../protocol/days/day-record.ts'
+import type { DatedRecord, UndatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
+import type { RowRange } from '../../../db/verify/row-sql.ts'
+import type { TrustSettings } from '../../../db/verify/trust-settings.ts'
+import type { NetworkDaysSummary } from '../../../db/verify/verify-days.ts'
+import type { VerifiedTables } from '../../../db/verify/verify-tables.ts'
+import { formatJsonLine } from '../../output/terminal.ts'
+import { wrapLine } from './verify-database-findings.ts'
+import { type LocalComparison, describeLocalComparison } from './verify-local-signers.ts'
+import { describeRecordTimestamps } from './verify-timestamps.ts'
+
+const MAX_LISTED_UNSIGNED_DAYS = 5
+
+const FORMER_SIGNER_ADVICE =
+  'if signers have left or joined, list the current signers in --signers and GP_SIGNERS, and list each former one as ADDRESS@-ROUND with its last round'
+
+/** What the user can do about a finding, keyed by the finding's code. */
+const ADVICE_BY_CODE: Readonly<Record<string, string>> = {
+  'below-threshold': FORMER_SIGNER_ADVICE,
+  'signer-not-allowed': FORMER_SIGNER_ADVICE,
+  'missing-rows':
+    'running nodes restore missing rows of the last 14 days within two minutes; gossip-price resync copies older rows from nodes with another database',
+  'removed-days':
+    'if you deleted those days on purpose, pass that date with --from; otherwise restore a backup, or run gossip-price resync',
+  'missing-record': 'running nodes restore missing day records, or copy them from other nodes',
+}
+
+/** The signed days that the node at `--url` reports. */
+export interface NodeSignedDays {
+  readonly network: string
+  readonly days: readonly UndatedRecord[]
+}
+
+/** The result of recomputing the rows' prices from the blockchain, with `--rpc`. */
+export interface ChainReport {
+  readonly comparedCount: number
+  /** An error message, if some rows could not be compared. */
+  readonly failure: string | undefined
+}
+
+/** The result of verifying a database. */
+export interface DatabaseReport extends VerifiedTables {
+  /** The number of invalid rows. */
+  readonly invalidRows: number
+  /** The number of problems with signed days. */
+  readonly dayProblems: number
+  /** The codes of all findings, in the order in which they first occurred. */
+  readonly codes: ReadonlySet<string>
+  /** A summary of each network's signed days, or undefined if the table of signed days can't be read. */
+  readonly networks: readonly NetworkDaysSummary[] | undefined
+  /** The day records with their verified timestamps, keyed by network. */
+  readonly timestamps: ReadonlyMap<string, readonly DatedRecord[]>
+  /** The signed days of the node at `--url`, or an error if that node doesn't serve them. Undefined without `--url`. */
+  readonly nodeSignedDays: Result<NodeSignedDays> | undefined
+  /** Set with `--rpc`. */
+  readonly chain: ChainReport | undefined
+  /** Set if the user passed neither `--signers` nor `--pin`, and the rows were compared with a local node's signers instead. */
+  readonly local: LocalComparison | undefined
+  readonly trusted: TrustSettings
+  readonly range: RowRange
+  /** How long the verification took. */
+  readonly seconds: number
+}
+
+/** Formats the summary for `--json`. Scripts read these fields, so they can't be renamed. */
+export function formatSummaryJson(report: DatabaseReport): string {
+  const { rows, invalidRows, dayProblems, networks = [], timestamps, chain, range, seconds } = report
+  const { signers, minimumSigners, versions } = report.trusted
+  const isValid = invalidRows + dayProblems === 0
+  return formatJsonLine({
+    kind: 'summary',
+    // Scripts read the verdict from a field that is named "true".
+    true: isValid,
+    rows,
+    falseRows: invalidRows,
+    dayFaults: dayProblems,
+    signedDays: networks.map((days) => toSignedDaysJson(days, timestamps.get(days.network))),
+    computedRows: chain?.comparedCount,
+    computeFault: chain?.failure,
+    from: toOptionalIsoTime(range.fromMs),
+    to: toOptionalIsoTime(range.toMs),
+    network: range.network,
+    signersChecked: signers !== undefined || versions !== undefined,
+    thresholdChecked: minimumSigners !== undefined || versions !== undefined,
+    version: versions?.at(-1)?.id,
+    localSigners: report.local,
+    seconds: Math.round(seconds * 1_000) / 1_000,
+  })
+}
+
+/** Formats the verdict, advice about the findings, and what the verification did and didn't cover. */
+export function formatSummary(report: DatabaseReport, width: number): string {
+  const { rows, invalidRows, dayProblems, codes, areConflictsTruncated, chain, local, trusted, seconds } = report
+  const findingCount = invalidRows + dayProblems
+  if (rows.prices + rows.equivocations + findingCount === 0) return 'no rows: nothing was verified\n'
+
+  let checked = `${formatCount(rows.prices, 'row')} of prices`
+  if (rows.equivocations > 0) checked += ` and ${rows.equivocations.toLocaleString('en')} of equivocations`
+  const verdict = findingCount === 0 ? 'all are valid' : `${formatCount(findingCount, 'finding')} above`
+  const lines = [`${checked} verified in ${seconds.toFixed(1)} s: ${verdict}`]
+
+  if (chain !== undefined) {
+    lines.push(chain.failure ?? `${formatCount(chain.comparedCount, 'row')} recomputed from the chain`)
+  }
+  if (areConflictsTruncated) lines.push('more rows contradict each other than are listed')
+
+  for (const code of codes) {
+    const advice = ADVICE_BY_CODE[code]
+    // The advice about former signers only applies if the user has listed the signers.
+    if (advice === FORMER_SIGNER_ADVICE && trusted.signers === undefined) continue
+    if (advice !== undefined && !lines.includes(advice)) lines.push(advice)
+  }
+
+  lines.push(...(local === undefined ? describeTrust(trusted) : describeLocalComparison(local)))
+  lines.push(...describeSignedDays(report))
+  return lines.map((line) => wrapLine(line, width)).join('')
+}
+
+/** Describes what the signers were checked against, and warns about checks that were skipped because an option is missing. */
+function describeTrust({ signers, minimumSigners, versions }: TrustSettings): readonly string[] {
+  const newest = versions?.at(-1)
+  if (newest !== undefined) {
+    return [`checked against the signed versions of ${newest.version.network}; the newest is ${newest.id}`]
+  }
+
+  const lines: string[] = []
+  if (signers === undefined) {
+    lines.push(
+      'the signer set was not checked: pass the trusted signers with --signers, or use --pin if gossip-price members prints a fingerprint',
+    )
+  }
+  if (minimumSigners === undefined) lines.push('the number of signers was not checked: set the quorum with --threshold')
+  return lines
+}
+
+/** Describes on which days missing rows would have been detected, and on which they wouldn't. */
+function describeSignedDays(report: DatabaseReport): readonly string[] {
+  const { networks, nodeSignedDays } = report
+  if (networks === undefined) {
+    return [
+      'missing rows cannot be detected: this role cannot read the table signed_days, or gossip-price migrate has not run',
+    ]
+  }
+
+  const lines = networks.flatMap((days) => describeNetworkDays(days, report))
+  if (isErr(nodeSignedDays)) lines.push(`signed days were not compared: ${nodeSignedDays.error}`)
+  return lines
+}
+
+function describeNetworkDays(
+  { network, signed: signedDays, unsigned: unsignedDays, lateRows }: NetworkDaysSummary,
+  { nodeSignedDays, timestamps }: DatabaseReport,
+): readonly string[] {
+  const firstDay = signedDays[0]
+  const newestDay = signedDays.at(-1)
+  if (firstDay === undefined || newestDay === undefined) {
+    return [`${network} has no signed day yet, so missing rows cannot be detected`]
+  }
+
+  const lines = [
+    `${network} has ${formatCount(signedDays.length, 'signed day')}, covering ${formatDayRange(firstDay, newestDay, network)}`,
+    'missing rows cannot be detected on other days, such as today',
+  ]
+  if (unsignedDays.length > 0) {
+    const dayNames = unsignedDays.slice(0, MAX_LISTED_UNSIGNED_DAYS).map((day) => formatDay(day, network))
+    if (unsignedDays.length > dayNames.length) dayNames.push('…')
+    lines.push(`${formatCount(unsignedDays.length, 'day')} in that range not signed: ${dayNames.join(', ')}`)
+  }
+  if (lateRows > 0) {
+    lines.push(
+      `${formatCount(lateRows, 'row')} not used for any price: disputed, or written after their day was signed`,
+    )
+  }
+
+  if (nodeSignedDays === undefined) {
+    lines.push(
+      'anyone who can delete rows can also delete the newest signed days: use --url to compare them with a node',
+    )
+  } else if (!isErr(nodeSignedDays) && nodeSignedDays.network === network) {
+    const isNodeUpToDate = nodeSignedDays.days.some(({ day }) => day === newestDay)
+    if (!isNodeUpToDate) lines.push('the node does not have the newest signed day yet')
+  }
+
+  const records = timestamps.get(network) ?? []
+  if (records.length > 0) lines.push(...describeRecordTimestamps(records).map(escapeUnprintable))
+  return lines
+}
+
+function toSignedDaysJson(
+  { network, signed, unsigned, lateRows }: NetworkDaysSummary,
+  records: readonly DatedRecord[] = [],
+): object {
+  const formatOptionalDay = (day: DayNumber | undefined): string | null =>
+    day === undefined ? null : formatDay(day, network)
+  const timestampedInTime = records.filter(({ stamp, isLate }) => stamp !== undefined && !isLate)
+  return {
+    network,
+    signed: signed.length,
+    first: formatOptionalDay(signed[0]),
+    newest: formatOptionalDay(signed.at(-1)),
+    unsigned: unsigned.length,
+    lateRows,
+    stamped: timestampedInTime.length,
+  }
+}
+
+function toOptionalIsoTime(ms: number | undefined): string | undefined {
+  return ms === undefined ? undefined : new Date(ms).toISOString()
+}

@@ -1,0 +1,256 @@
+import * as v from 'valibot'
+import { loadSecp256k1 } from '../../../core/keys/native-secp256k1.ts'
+import { type Result, isErr } from '../../../lib/result.ts'
+import type { SecretValue } from '../../../lib/secret-value.ts'
+import { EXIT_CODES } from '../../../node/stop-signals.ts'
+import { type DayNumber, type DayRecordId, getDayStartMs } from '../../../protocol/days/day-record.ts'
+import { isHash } from '../../../protocol/hex.ts'
+import { isNonNegativeInteger, isValidName } from '../../../protocol/statement.ts'
+import type { DatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
+import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
+import { type ChainRow, compareWithChain, toChainRow } from '../../../db/verify/chain-comparison.ts'
+import type { RowReader } from '../../../db/verify/row-reader.ts'
+import type { RawRow, RowRange } from '../../../db/verify/row-sql.ts'
+import { type SignedRecords, excludeProvenRows, loadSignedRecords } from '../../../db/verify/signed-records.ts'
+import { type InvalidRow, isTampered } from '../../../db/verify/validate-row.ts'
+import { ValidationPool, chooseThreadCount } from '../../../db/verify/validation-pool.ts'
+import { type NetworkDaysSummary, verifyDays } from '../../../db/verify/verify-days.ts'
+import { verifyTables } from '../../../db/verify/verify-tables.ts'
+import { computeChainPrices } from '../../connect/chain-prices.ts'
+import { queryDatabase, withPriceReader, withRowReader } from '../../connect/database.ts'
+import { findNode } from '../../connect/node-api.ts'
+import { CommandError } from '../../errors.ts'
+import { createProgressBar } from '../../output/progress-bar.ts'
+import { getOutputWidth } from '../../output/terminal.ts'
+import { readPinnedVersions } from '../../connect/pinned-versions.ts'
+import type { VerifyContext } from './verify-context.ts'
+import { FindingFormatter } from './verify-database-findings.ts'
+import {
+  type ChainReport,
+  type DatabaseReport,
+  type NodeSignedDays,
+  formatSummary,
+  formatSummaryJson,
+} from './verify-database-summary.ts'
+import { LocalSignerCheck } from './verify-local-signers.ts'
+
+const SIGNED_DAYS_PATH = '/v1/prices/signed-days'
+
+const SignedDaysSchema = v.object({
+  network: v.custom<string>(isValidName),
+  days: v.array(v.object({ day: v.custom<DayNumber>(isNonNegativeInteger), id: v.custom<DayRecordId>(isHash) })),
+})
+
+/**
+ * `gossip-price verify` without arguments checks all rows and signed days in the database, and prints whatever is invalid or
+ * missing. The exit code is 1 if it finds anything.
+ */
+export async function verifyDatabase(context: VerifyContext): Promise<void> {
+  const trusted = context.pin === undefined ? context.trusted : await readPinnedVersions(context.pin, context)
+
+  // Query the node before reading the database. If the node writes to this database and signs a day during the check, a later
+  // query would include that day, and we would report it as missing from the database.
+  const nodeSignedDays = context.url === undefined ? undefined : await fetchNodeSignedDays(context.url)
+  // With --pin, a node without signed days is not an error, because the user may have passed --url only for the network versions.
+  if (isErr(nodeSignedDays) && context.pin === undefined) throw new CommandError(nodeSignedDays.error)
+
+  const report = await queryDatabase(context, (url) =>
+    withRowReader(url, (reader) => new DatabaseVerification(url, reader, { ...context, trusted }).run(nodeSignedDays)),
+  )
+
+  const hasFindings = report.invalidRows + report.dayProblems > 0
+  if (hasFindings) process.exitCode = EXIT_CODES.failed
+  else if (report.chain?.failure !== undefined) throw new CommandError(report.chain.failure)
+
+  if (context.json === true) process.stdout.write(formatSummaryJson(report))
+  else process.stdout.write(formatSummary(report, getOutputWidth(process.stdout)))
+}
+
+/**
+ * Fetches the list of signed days from the node at `url`. Returns an error if the node doesn't serve such a list.
+ *
+ * @throws {CommandError} if the request fails, or the response is malformed
+ */
+async function fetchNodeSignedDays(url: string): Promise<Result<NodeSignedDays>> {
+  const node = await findNode({ url })
+  const { status } = await node.request(SIGNED_DAYS_PATH)
+  // Older releases respond with 400, because they mistake "signed-days" in the path for a malformed price id.
+  if (status === 400 || status === 404) {
+    return { error: `${url} has no list of signed days: it is a bootstrap node, or runs an older release` }
+  }
+
+  const parsed = v.safeParse(SignedDaysSchema, await node.get<unknown>(SIGNED_DAYS_PATH))
+  if (!parsed.success) {
+    throw new CommandError(`invalid response from ${url}${SIGNED_DAYS_PATH}: expected a list of signed days`)
+  }
+  return parsed.output
+}
+
+/** One pass over a database. Findings are printed as they occur, and {@link run} returns the data for the summary. */
+class DatabaseVerification {
+  readonly #url: string
+  readonly #reader: RowReader
+  readonly #context: VerifyContext
+  readonly #range: RowRange
+  readonly #findings: FindingFormatter
+  readonly #progressBar = createProgressBar(process.stderr)
+  /** Tampered rows are already reported as invalid. The check of signed days needs their ids, so as not to report them as missing too. */
+  readonly #tamperedRowIds = new Set<string>()
+  /** The rows whose prices are recomputed from the blockchain. They are only collected with `--rpc`. */
+  readonly #chainRows: ChainRow[] = []
+
+  constructor(url: string, reader: RowReader, context: VerifyContext) {
+    this.#url = url
+    this.#reader = reader
+    this.#context = context
+    this.#range = { fromMs: context.from, toMs: context.to, network: context.trusted.network }
+    this.#findings = new FindingFormatter({ json: context.json ?? false, width: getOutputWidth(process.stdout) })
+  }
+
+  async run(nodeSignedDays: Result<NodeSignedDays> | undefined): Promise<DatabaseReport> {
+    const { rpc, trusted, recordComparison } = this.#context
+    const startMs = performance.now()
+    const threadCount = chooseThreadCount(await this.#reader.countBlocks())
+    const { curve, fallback } = loadSecp256k1()
+    if (fallback !== undefined) {
+      process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fallback.reason}\n`)
+    }
+
+    const pool = new ValidationPool({ threads: threadCount, trusted })
+    try {
+      const records = await loadSignedRecords({ source: this.#reader.days, curve, expected: trusted })
+      const localSigners = await LocalSignerCheck.open(this.#url, this.#context)
+
+      const tables = await verifyTables({
+        source: this.#reader,
+        validate: async (page) => {
+          if (rpc !== undefined) this.#collectChainRows(page)
+          const invalidRows = await pool.validate(page)
+          localSigners?.checkRows(page, invalidRows)
+          // A row whose only problem is untrusted signers is accepted anyway if the signed record of its day includes it.
+          return excludeProvenRows(invalidRows, page, records)
+        },
+        range: this.#range,
+        // Keep two pages in flight per thread, so that no thread has to wait for the database.
+        concurrency: 2 * threadCount,
+        onInvalidRow: (row) => this.#reportInvalidRow(row),
+        onProgress: (rowCount, fraction) => {
+          this.#progressBar.update(fraction, (elapsedMs) => formatProgress(rowCount, fraction, elapsedMs))
+        },
+      })
+      const chain = rpc && (await this.#compareWithChain(rpc))
+
+      const daysToCompare = isErr(nodeSignedDays) ? undefined : nodeSignedDays
+      const networks = records && (await this.#verifySignedDays(records, daysToCompare))
+      this.#print(this.#findings.finish())
+
+      const timestamps = new Map<string, readonly DatedRecord[]>()
+      for (const networkRecords of records ?? []) {
+        timestamps.set(networkRecords.network, await this.#verifyTimestamps(networkRecords))
+      }
+      const conflictCount = recordComparison.reportConflicts()
+      const local = await localSigners?.finish({ source: this.#reader.days, curve }, records)
+
+      const { invalidRows, dayProblems, codes } = this.#findings.counts
+      return {
+        ...tables,
+        invalidRows,
+        dayProblems: dayProblems + conflictCount,
+        codes,
+        networks,
+        timestamps,
+        nodeSignedDays,
+        chain,
+        local,
+        trusted,
+        range: this.#range,
+        seconds: (performance.now() - startMs) / 1_000,
+      }
+    } finally {
+      this.#progressBar.clear()
+      await pool.close()
+    }
+  }
+
+  #collectChainRows(page: readonly RawRow[]): void {
+    for (const row of page) {
+      const chainRow = toChainRow(row)
+      if (chainRow !== undefined) this.#chainRows.push(chainRow)
+    }
+  }
+
+  async #compareWithChain(rpc: SecretValue<string>): Promise<ChainReport> {
+    const rows = this.#chainRows
+    if (rows.length === 0) {
+      return { comparedCount: 0, failure: `--rpc recomputes rows of the source ${UNISWAP.source}, and there are none` }
+    }
+
+    const roundStartsMs = rows.map(({ startMs }) => startMs)
+    const { prices, failure } = await computeChainPrices(rpc, roundStartsMs)
+    const { comparedCount, differingRows } = compareWithChain(rows, prices)
+    for (const row of differingRows) this.#reportInvalidRow(row)
+
+    if (failure === undefined && comparedCount < rows.length) {
+      return { comparedCount, failure: 'the chain has not confirmed the newest rows yet: try again' }
+    }
+    return { comparedCount, failure }
+  }
+
+  /** Compares each network's rows with its signed day records (hashes of a day's prices), and the records with those at `--url`. */
+  async #verifySignedDays(
+    records: readonly SignedRecords[],
+    nodeSignedDays: NodeSignedDays | undefined,
+  ): Promise<readonly NetworkDaysSummary[]> {
+    if (nodeSignedDays !== undefined && !records.some(({ network }) => network === nodeSignedDays.network)) {
+      throw new CommandError(
+        `the node belongs to ${nodeSignedDays.network}, but no prices of that network were verified: specify a node of the right network`,
+      )
+    }
+
+    const summaries: NetworkDaysSummary[] = []
+    for (const networkRecords of records) {
+      const summary = await verifyDays(networkRecords, {
+        source: this.#reader.days,
+        range: this.#range,
+        changedRows: this.#tamperedRowIds,
+        nodeRecords: nodeSignedDays?.network === networkRecords.network ? nodeSignedDays.days : [],
+        onProblem: (problem) => this.#print(this.#findings.formatDayProblem(problem)),
+      })
+      summaries.push(summary)
+    }
+    return summaries
+  }
+
+  /** Verifies the timestamps of the signed days that overlap the time range. */
+  async #verifyTimestamps(records: SignedRecords): Promise<readonly DatedRecord[]> {
+    const { from = -Infinity, to = Infinity, recordComparison } = this.#context
+    const { network, rules } = records
+    const days = records.days.filter((day) => getDayStartMs(day, rules) < to && getDayStartMs(day + 1, rules) > from)
+    const recordIds = Object.fromEntries(days.map((day) => [day, records.getRecordId(day) as DayRecordId]))
+
+    let recordsWithTimestamps: readonly DatedRecord[] = []
+    if (days.length > 0) {
+      recordsWithTimestamps = await withPriceReader({ database: this.#url, network }, (prices) =>
+        recordComparison.verifyTimestamps(recordIds, prices.getReader(network).timestamps, rules),
+      )
+    }
+    await recordComparison.addRecords(`${network} in the database`, recordsWithTimestamps, rules)
+    return recordsWithTimestamps
+  }
+
+  #reportInvalidRow(invalid: InvalidRow): void {
+    if (invalid.row.id !== null && isTampered(invalid)) this.#tamperedRowIds.add(invalid.row.id)
+    this.#print(this.#findings.formatInvalidRow(invalid))
+  }
+
+  #print(text: string): void {
+    this.#progressBar.clear()
+    process.stdout.write(text)
+  }
+}
+
+function formatProgress(rowCount: number, fraction: number, elapsedMs: number): string {
+  if (fraction >= 1) return 'looking for rows that are missing or contradict each other'
+  const rowsPerSecond = Math.round((1_000 * rowCount) / elapsedMs)
+  return `${rowCount.toLocaleString('en')} rows, ${rowsPerSecond.toLocaleString('en')}/s`
+}

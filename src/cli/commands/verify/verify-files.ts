@@ -1,0 +1,145 @@
+import { describeReadError } from '../../../config/parse.ts'
+import { readFileBytes, readStreamBytes } from '../../../lib/files.ts'
+import { escapeUnprintable } from '../../../lib/text.ts'
+import { EXIT_CODES } from '../../../node/stop-signals.ts'
+import { type ComparedTables, compareTables } from '../../../addons/payments/proof/compare-tables.ts'
+import { matchTables } from '../../../addons/payments/proof/match-tables.ts'
+import type { PriceList } from '../../../protocol/proofs/price-list.ts'
+import { type CheckOptions, type FileResult, checkFile } from '../../../addons/receipts/check-file.ts'
+import { MAX_PROOF_FILE_MB, readDocuments } from '../../../addons/receipts/other-files.ts'
+import { isNotAProofError } from '../../../addons/receipts/proof-file-error.ts'
+import { createPriceRulesLookup } from '../../../db/verify/trust-settings.ts'
+import { CommandError, formatError } from '../../errors.ts'
+import { withDefaultThreshold } from '../../options/trust-flags.ts'
+import { createPinResolver } from '../../connect/pinned-versions.ts'
+import type { VerifyContext } from './verify-context.ts'
+import { printFileResult } from './verify-files-output.ts'
+
+/** The file kind of a proof of payments, which contains the price at the moment of each payment. */
+const PAYMENTS_PROOF_KIND = 'moments'
+
+interface CheckedFile {
+  /** The file's name, followed by a line number if the file has one proof per line. */
+  readonly name: string
+  readonly result: FileResult
+}
+
+/** The error codes that even a genuine file can cause, if the network's signers have changed since it was signed. */
+const UNKNOWN_SIGNER_CODES = new Set(['below-threshold', 'proposer-missing'])
+
+/** `ADDRESS@-ROUND` is the `--signers` syntax `ADDRESS@FIRST-LAST` without a first round, so ROUND is the signer's last round. */
+const FORMER_SIGNERS_ADVICE = `Signers may have changed since your list or the file was created. Ask for the current list of signers and for a new file
+(gossip-price prove ID --html): once a price's day is signed, the current signers confirm it. You can also list former signers
+as ADDRESS@-ROUND.`
+
+/**
+ * `gossip-price verify FILE...` prints a verdict for each proof file. The exit code is 1 if a file is invalid, or else 2 if a file
+ * is not proven or can't be read.
+ */
+export async function verifyFiles(paths: readonly string[], context: VerifyContext): Promise<void> {
+  const { url, pin, table: tablePaths } = context
+  if (url !== undefined && pin === undefined) {
+    throw new CommandError('for files, --url is only used to read the network versions for --pin: add --pin')
+  }
+
+  let files: AsyncIterable<CheckedFile> | readonly CheckedFile[] = checkFiles(paths, context)
+  let comparisons: ReadonlyMap<PriceList, ComparedTables> | undefined
+  if (tablePaths !== undefined) {
+    // A spreadsheet can belong to any of the proofs, so all proofs must be read before the first verdict is printed.
+    const allFiles: CheckedFile[] = []
+    for await (const file of files) allFiles.push(file)
+    comparisons = await catchAndReport('--table', () => compareWithTables(allFiles, tablePaths))
+    files = allFiles
+  }
+
+  let hasUnknownSigners = false
+  for await (const { name, result } of files) {
+    const paymentPrices = getPaymentPrices(result)
+    printFileResult(name, result, { flags: context, tables: paymentPrices && comparisons?.get(paymentPrices) })
+    if (result.status === 'invalid' && UNKNOWN_SIGNER_CODES.has(result.code)) hasUnknownSigners = true
+  }
+  if (hasUnknownSigners) process.stderr.write(`${FORMER_SIGNERS_ADVICE}\n`)
+}
+
+async function* checkFiles(paths: readonly string[], context: VerifyContext): AsyncGenerator<CheckedFile> {
+  const options = createCheckOptions(context)
+
+  async function checkDocument(name: string, text: string): Promise<FileResult> {
+    const result = await checkFile(text, options)
+    if (result.status !== 'invalid') await context.recordComparison.addRecords(name, result.records, result.dayRules)
+    return result
+  }
+
+  for (const path of paths) {
+    const fileName = path === '-' ? 'input' : path
+    const documents = await catchAndReport(fileName, async () => readDocuments(await readInput(path, fileName)))
+    if (documents === undefined) continue
+
+    for (const [index, text] of documents.entries()) {
+      const name = documents.length === 1 ? fileName : `${fileName}:${index + 1}`
+      const result = await catchAndReport(name, () => checkDocument(name, text))
+      if (result !== undefined) yield { name, result }
+    }
+  }
+}
+
+function createCheckOptions(context: VerifyContext): CheckOptions {
+  const resolvePin = context.pin && createPinResolver(context.pin, context)
+  return {
+    // The comparison of signed day records verifies timestamps too, so it already holds the trusted roots (`--stamp-roots`).
+    timestampTrust: context.recordComparison.timestampTrust,
+    async resolveTrust(fileVersions) {
+      const trusted = (await resolvePin?.(fileVersions)) ?? withDefaultThreshold(context.trusted)
+      return { getRules: createPriceRulesLookup(trusted), network: trusted.network, versions: trusted.versions }
+    },
+  }
+}
+
+/** If `action` fails, this prints the error and returns undefined, so that the remaining files are still checked. */
+async function catchAndReport<T>(fileName: string, action: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await action()
+  } catch (cause) {
+    let error = cause
+    if (isNotAProofError(cause)) error = new CommandError(`${fileName} has no price: ${cause.message}`, { cause })
+    process.stderr.write(formatError(error, { stack: false }))
+    process.exitCode ??= EXIT_CODES.notVerified
+    return undefined
+  }
+}
+
+/** Reads a file, or standard input if the path is `-`. */
+async function readInput(path: string, displayName: string): Promise<Uint8Array> {
+  try {
+    if (path === '-') return await readStreamBytes(process.stdin, displayName, MAX_PROOF_FILE_MB)
+    return readFileBytes(path, MAX_PROOF_FILE_MB)
+  } catch (cause) {
+    throw new CommandError(`${displayName} cannot be read: ${describeReadError(cause)}`, { cause })
+  }
+}
+
+/** Compares the spreadsheets in `--table` with the proofs that `gossip-price value` wrote for them. */
+async function compareWithTables(
+  files: readonly CheckedFile[],
+  tablePaths: readonly string[],
+): Promise<ReadonlyMap<PriceList, ComparedTables>> {
+  const proofs = files.flatMap(({ result }) => getPaymentPrices(result) ?? [])
+  const [firstProof] = proofs
+  if (firstProof === undefined) throw new CommandError('--table needs a valid proof from gossip-price value')
+
+  const tables = await Promise.all(tablePaths.map(async (name) => ({ name, bytes: await readInput(name, name) })))
+  // With a single proof there is nothing to match. If a table doesn't belong to that proof, the comparison reports why.
+  if (proofs.length === 1) return new Map([[firstProof, await compareTables(tables, firstProof)]])
+
+  const { comparisons, unmatched } = await matchTables(tables, proofs)
+  for (const { name } of unmatched) {
+    process.stderr.write(`${escapeUnprintable(name)} does not belong to any of these proofs.\n`)
+    process.exitCode = EXIT_CODES.failed
+  }
+  return comparisons
+}
+
+/** Returns the prices in a proof of payments, or undefined for any other file. */
+function getPaymentPrices(result: FileResult): PriceList | undefined {
+  return result.status !== 'invalid' && result.kind === PAYMENTS_PROOF_KIND ? result.list : undefined
+}

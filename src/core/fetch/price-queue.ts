@@ -1,0 +1,210 @@
+import { type BackoffOptions, computeRetryDelayMs } from '../../lib/backoff.ts'
+import type { Components } from '../../lib/components.ts'
+import type { Observation } from '../../protocol/price.ts'
+import type { Round } from '../../protocol/statement.ts'
+import type { ObservationPeriod, RecheckRequest } from '../consensus/price-check.ts'
+import { type PairFailure, type PriceSource, type SourceResponse, fetchPrices } from './price-source.ts'
+
+/**
+ * A statement can be 60 s old when it is checked, and is compared with observations from up to 60 s before it. The third
+ * minute is a margin for clock skew.
+ */
+const OBSERVATION_RETENTION_MS = 3 * 60_000
+const MAX_OBSERVATIONS_PER_PAIR = 128
+
+export interface PriceQueueComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
+  readonly priceSource: PriceSource
+}
+
+interface PollOptions {
+  /** Returns the pairs that are still needed, and is called before each request. An empty list ends the polling. */
+  readonly pairs: () => readonly string[]
+  /** The backoff between this caller's attempts. */
+  readonly retry: BackoffOptions
+  /** The minimum time between the next request and the previous one, even if the previous one was sent for another caller. */
+  readonly spacingMs: number
+  readonly signal: AbortSignal
+}
+
+/** A caller that is waiting for the next response. */
+interface Waiter extends Pick<PollOptions, 'pairs' | 'spacingMs'> {
+  /** The earliest time at which this caller wants a request to be sent, on the monotonic clock. */
+  readonly dueAtMs: number
+  /** Called without a response if the wait is canceled. */
+  readonly resolve: (response?: SourceResponse) => void
+}
+
+/**
+ * Fetches and caches the prices of one base currency from one source. Callers queue up for the next request, which they share.
+ *
+ * At most one request is in flight, and its response goes to all callers that are waiting when it arrives. If the source asks
+ * clients to back off, no request is sent before that time has passed.
+ */
+export class PriceQueue {
+  /** Set if the source has one price per round, in which case this queue only serves that round. */
+  readonly round: Round | undefined
+  readonly #components: PriceQueueComponents
+  readonly #observations = new Map<string, readonly Observation[]>()
+  readonly #waiters = new Set<Waiter>()
+  /** Called after each response, and when the queue stops. */
+  readonly #listeners = new Set<() => void>()
+  /** The current request, plus any aborted requests that haven't settled yet. */
+  readonly #unsettledRequests = new Set<Promise<void>>()
+  #currentRequest: AbortController | undefined
+  #cancelTimer: (() => void) | undefined
+  #lastFailures: readonly PairFailure[] = []
+  /** On the monotonic clock. */
+  #lastRequestAtMs = Number.NEGATIVE_INFINITY
+  /** The end of the backoff that the source asked for, on the monotonic clock. */
+  #blockedUntilMs = Number.NEGATIVE_INFINITY
+  #isStopping = false
+
+  constructor(components: PriceQueueComponents, round: Round | undefined) {
+    this.round = round
+    this.#components = components
+  }
+
+  /**
+   * Finds the cached observation that is nearest to `observedAtMs`. It must be within the period, and pass `query.fits` if that
+   * is given. If the source has one price per round, the period is ignored.
+   */
+  findNearest(pair: string, query: ObservationPeriod & Partial<Pick<RecheckRequest, 'fits'>>): Observation | undefined {
+    const getDistanceMs = ({ observedAtMs }: Observation): number => Math.abs(observedAtMs - query.observedAtMs)
+    const candidates = (this.#observations.get(pair) ?? []).filter((observation) => {
+      const isInPeriod = this.round !== undefined || getDistanceMs(observation) <= query.withinMs
+      return isInPeriod && (query.fits?.(observation) ?? true)
+    })
+    return candidates.toSorted((a, b) => getDistanceMs(a) - getDistanceMs(b))[0]
+  }
+
+  /** Waits until any response contains an observation that matches `request`. Resolves with undefined after an abort or a stop. */
+  waitForMatch(pair: string, request: RecheckRequest): Promise<Observation | undefined> {
+    const { signal } = request
+    return new Promise((resolve) => {
+      const check = (): void => {
+        const observation = this.findNearest(pair, request)
+        const isDone = observation !== undefined || signal.aborted || this.#isStopping
+        if (!isDone) return
+        this.#listeners.delete(check)
+        signal.removeEventListener('abort', check)
+        resolve(observation)
+      }
+      this.#listeners.add(check)
+      signal.addEventListener('abort', check)
+      check()
+    })
+  }
+
+  /** Requests the price of a pair as soon as the source allows it, without retrying. */
+  requestOnce(pair: string, signal: AbortSignal): void {
+    void this.#waitForResponse({ pairs: () => [pair], spacingMs: 0, signal }, 0)
+  }
+
+  /** Explains why the last request returned no price for a pair. The reason is cleared when the next request is sent. */
+  getFailureReason(pair: string): string | undefined {
+    return this.#lastFailures.find((failure) => failure.pair === pair)?.reason
+  }
+
+  /**
+   * Keeps requesting prices while the caller needs any, and yields every response. Requests are shared, so a response may
+   * cover more or fewer pairs than the caller needs. `retryInMs` is the time until the next request, if there is one.
+   */
+  async *poll(options: PollOptions): AsyncGenerator<SourceResponse & { readonly retryInMs: number }, void> {
+    let delayMs = 0
+    for (let failures = 0; ; failures++) {
+      const response = await this.#waitForResponse(options, delayMs)
+      if (response === undefined) return
+      delayMs = computeRetryDelayMs(this.#components.random, { ...options.retry, failures })
+      yield { ...response, retryInMs: Math.max(delayMs, response.retryAfterMs ?? 0) }
+    }
+  }
+
+  /** Cancels all waits, and resolves when every request has settled. */
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    for (const { resolve } of this.#waiters) resolve()
+    for (const listener of this.#listeners) listener()
+    await Promise.all(this.#unsettledRequests)
+  }
+
+  #waitForResponse(
+    { pairs, spacingMs, signal }: Omit<PollOptions, 'retry'>,
+    delayMs: number,
+  ): Promise<SourceResponse | undefined> {
+    if (this.#isStopping || signal.aborted || pairs().length === 0) return Promise.resolve(undefined)
+
+    return new Promise((resolvePromise) => {
+      const resolve: Waiter['resolve'] = (response) => {
+        signal.removeEventListener('abort', onAbort)
+        this.#waiters.delete(waiter)
+        if (this.#waiters.size === 0) this.#resetRequest()
+        resolvePromise(response)
+      }
+      const onAbort = (): void => resolve()
+      const waiter: Waiter = { pairs, spacingMs, dueAtMs: this.#components.clock.now().monoMs + delayMs, resolve }
+
+      signal.addEventListener('abort', onAbort)
+      this.#waiters.add(waiter)
+      this.#scheduleRequest()
+    })
+  }
+
+  /** Called when the last waiter has left. Cancels the timer and any unfinished request, so that a new request can be scheduled. */
+  #resetRequest(): void {
+    this.#cancelTimer?.()
+    this.#currentRequest?.abort()
+    this.#currentRequest = undefined
+  }
+
+  /** Schedules the next request for the earliest time at which any waiter wants one and the source allows it. */
+  #scheduleRequest(): void {
+    if (this.#currentRequest !== undefined || this.#waiters.size === 0) return
+    this.#cancelTimer?.()
+
+    let wantedAtMs = Number.POSITIVE_INFINITY
+    for (const { dueAtMs, spacingMs } of this.#waiters) {
+      wantedAtMs = Math.min(wantedAtMs, Math.max(dueAtMs, this.#lastRequestAtMs + spacingMs))
+    }
+
+    const { clock } = this.#components
+    const delayMs = Math.max(this.#blockedUntilMs, wantedAtMs) - clock.now().monoMs
+    if (delayMs > 0) this.#cancelTimer = clock.after(delayMs, () => this.#startRequest())
+    else this.#startRequest()
+  }
+
+  #startRequest(): void {
+    for (const waiter of this.#waiters) {
+      if (waiter.pairs().length === 0) waiter.resolve()
+    }
+    if (this.#waiters.size === 0) return
+
+    const pairs = new Set([...this.#waiters].flatMap((waiter) => waiter.pairs()))
+    this.#currentRequest = new AbortController()
+    const request = this.#fetch([...pairs], this.#currentRequest.signal).finally(() => {
+      this.#unsettledRequests.delete(request)
+    })
+    this.#unsettledRequests.add(request)
+  }
+
+  async #fetch(pairs: readonly string[], signal: AbortSignal): Promise<void> {
+    const { clock } = this.#components
+    this.#lastFailures = []
+    this.#lastRequestAtMs = clock.now().monoMs
+    const response = await fetchPrices(this.#components, pairs, signal, this.round)
+    if (signal.aborted) return
+
+    this.#blockedUntilMs = clock.now().monoMs + (response.retryAfterMs ?? 0)
+    this.#lastFailures = response.failures
+    for (const observation of response.observations) this.#cache(observation)
+    // Each waiter removes itself when it is resolved. The last one calls #resetRequest, which clears #currentRequest.
+    for (const { resolve } of this.#waiters) resolve(response)
+    for (const listener of this.#listeners) listener()
+  }
+
+  #cache(observation: Observation): void {
+    const oldestMs = this.#components.clock.now().wallMs - OBSERVATION_RETENTION_MS
+    const all = [...(this.#observations.get(observation.pair) ?? []), observation]
+    const recent = all.filter(({ observedAtMs }) => observedAtMs >= oldestMs)
+    this.#observations.set(observation.pair, recent.slice(-MAX_OBSERVATIONS_PER_PAIR))
+  }
+}

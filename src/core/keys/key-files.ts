@@ -1,0 +1,184 @@
+import { randomBytes, randomUUID } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { link, mkdir, rename, stat, unlink, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { getErrorCode } from '../../lib/errors.ts'
+import { TextFileError, decodeText } from '../../lib/decode-text.ts'
+import { canChangeMode, quoteForShell, readFileBytes, syncToDisk, ignoreMissingFile } from '../../lib/files.ts'
+import type { Logger } from '../../lib/logger.ts'
+import { SecretValue } from '../../lib/secret-value.ts'
+import { getFirstLine } from '../../lib/text.ts'
+import { KeyError } from './key-error.ts'
+import { type KeystoreCost, type PrivateKey, decryptKeystore, encryptKeystore } from './keystore.ts'
+
+/** The paths of a keystore and of its password file. The password is the first line of that file. */
+export interface KeyFiles {
+  readonly file: string
+  readonly passwordFile: string
+}
+
+const GENERATED_PASSWORD_BYTES = 24
+const READABLE_BY_GROUP = 0o040
+const READABLE_BY_ALL = 0o004
+
+/** Returns the paths of the signing key in a data directory. */
+export function getKeyFiles(directory: string): KeyFiles {
+  return { file: join(directory, 'signing-key.json'), passwordFile: join(directory, 'signing-key.password') }
+}
+
+/**
+ * Reads a keystore, and decrypts it with the password in its password file.
+ *
+ * @returns undefined if the keystore doesn't exist
+ * @throws {KeyError} if a file is unreadable or corrupt, or the password is missing or wrong
+ */
+export async function readKeyFiles(files: KeyFiles, logger: Logger): Promise<PrivateKey | undefined> {
+  const { file, passwordFile } = files
+  const keystoreBytes = await readPrivateFile(file, logger)
+  if (keystoreBytes === undefined) return undefined
+  const keystore = decodeText(keystoreBytes, file)
+
+  const passwordBytes = await readPasswordFile(files, logger)
+  for (const password of getPasswordCandidates(passwordBytes)) {
+    try {
+      return await decryptKeystore(keystore, new SecretValue(password), file)
+    } catch (error) {
+      const isWrongPassword = error instanceof KeyError && error.code === 'wrong-password'
+      if (!isWrongPassword) throw error
+    }
+  }
+
+  const failure = `cannot decrypt ${file}: the password is wrong, or the file is corrupt`
+  if (getFirstLine(decodeText(passwordBytes, passwordFile)) === '') {
+    throw new KeyError('wrong-password', `${failure}. The first line of ${passwordFile} is empty`)
+  }
+  throw new KeyError('wrong-password', failure)
+}
+
+/**
+ * Writes a key to a new keystore. If there is no password file, one with a random password is written first, so that a keystore
+ * never exists without its password.
+ *
+ * @throws {KeyError} with the code `exists` if the keystore already exists. It is left unchanged
+ */
+export async function writeKeyFiles(
+  files: KeyFiles,
+  { privateKey, cost }: { readonly privateKey: SecretValue<Uint8Array>; readonly cost: KeystoreCost },
+  logger: Logger,
+): Promise<void> {
+  const { file, passwordFile } = files
+  if (existsSync(file)) throw new KeyError('exists', `${file} already exists`)
+  if (!existsSync(passwordFile)) await generatePasswordFile(passwordFile)
+
+  const password = getFirstLine(decodeText(await readPasswordFile(files, logger), passwordFile))
+  // An empty password is accepted only for reading keystores that other programs have written.
+  if (password === '') {
+    const advice = 'put a password there, or delete the file to have one generated'
+    throw new KeyError('no-password', `the first line of ${passwordFile} is empty: ${advice}`)
+  }
+
+  const keystore = await encryptKeystore(privateKey, { password: new SecretValue(password), cost })
+  await createPrivateFile(file, keystore)
+}
+
+async function generatePasswordFile(passwordFile: string): Promise<void> {
+  try {
+    await createPrivateFile(passwordFile, `${randomBytes(GENERATED_PASSWORD_BYTES).toString('hex')}\n`)
+  } catch (error) {
+    // Another process may have created the file at the same time. Its password is then used instead.
+    if (!isFileExistsError(error)) throw error
+  }
+}
+
+/** @throws {KeyError} with the code `no-password` or `unreadable` */
+async function readPasswordFile({ file, passwordFile }: KeyFiles, logger: Logger): Promise<Uint8Array> {
+  const bytes = await readPrivateFile(passwordFile, logger)
+  if (bytes !== undefined) return bytes
+  throw new KeyError('no-password', `${passwordFile} does not exist: create it with the password of ${file}`)
+}
+
+/**
+ * Returns the passwords that the contents of a password file could stand for, most likely first. Some wallets normalize the
+ * Unicode of a password and others don't, and `echo` on Windows appends a space.
+ */
+function getPasswordCandidates(bytes: Uint8Array): ReadonlySet<string> {
+  // Release 0.1 decoded every password file as UTF-8, even a UTF-16 file, so its keystores may be encrypted with that garbled text.
+  const utf8Line = getFirstLine(Buffer.from(bytes).toString())
+  let line = utf8Line
+  try {
+    line = getFirstLine(decodeText(bytes, ''))
+  } catch (error) {
+    if (!(error instanceof TextFileError)) throw error
+  }
+  return new Set([line, line.normalize('NFKC'), line.trim(), utf8Line])
+}
+
+/**
+ * Atomically creates a file that only its owner can read, and flushes it to disk. If several processes create the same file at
+ * the same time, only one of them succeeds.
+ *
+ * @throws {KeyError} with the code `exists` if the file already exists, which is then left unchanged, or `unwritable`
+ */
+export async function createPrivateFile(file: string, content: string | Uint8Array): Promise<void> {
+  const temporaryFile = `${file}.${randomUUID()}.tmp`
+  try {
+    await mkdir(dirname(file), { recursive: true })
+    await writeFile(temporaryFile, content, { flag: 'wx', mode: 0o600, flush: true })
+    await renameWithoutOverwriting(temporaryFile, file)
+    await syncToDisk(dirname(file))
+  } catch (cause) {
+    const code = getErrorCode(cause)
+    if (code === 'EEXIST') throw new KeyError('exists', `${file} already exists`, { cause })
+    const advice = 'check that this user can write to the directory, and that the disk is not full'
+    throw new KeyError('unwritable', `cannot write ${file} (${code}): ${advice}`, { cause })
+  }
+}
+
+/** Uses a hard link, which unlike `rename` fails if the target exists. `rename` is the fallback for file systems without links. */
+async function renameWithoutOverwriting(from: string, to: string): Promise<void> {
+  try {
+    await link(from, to)
+  } catch (error) {
+    if (getErrorCode(error) === 'EEXIST' || existsSync(to)) throw error
+    await rename(from, to)
+  } finally {
+    await unlink(from).catch(ignoreMissingFile)
+  }
+}
+
+/**
+ * Reads a file that contains a secret, and logs a warning if other users can read it.
+ *
+ * @returns undefined if the file doesn't exist
+ * @throws {KeyError} with the code `unreadable`
+ */
+export async function readPrivateFile(file: string, logger: Logger): Promise<Uint8Array | undefined> {
+  try {
+    const bytes = readFileBytes(file)
+    await warnIfReadableByOthers(file, logger)
+    return bytes
+  } catch (cause) {
+    if (getErrorCode(cause) === 'ENOENT') return undefined
+    const reason = cause instanceof TextFileError ? cause.reason : getErrorCode(cause)
+    throw new KeyError('unreadable', `cannot read ${file} (${reason}): check that this user can read it`, { cause })
+  }
+}
+
+async function warnIfReadableByOthers(file: string, logger: Logger): Promise<void> {
+  const { mode, uid } = await stat(file)
+  // Windows doesn't have these permission bits, and always reports them as set.
+  if (process.platform === 'win32' || (mode & (READABLE_BY_GROUP | READABLE_BY_ALL)) === 0) return
+
+  const problem = `other users of this machine can read ${file}`
+  if (await canChangeMode(file, uid)) {
+    logger.warn(`${problem}: run chmod 600 ${quoteForShell(file)}`)
+  } else if ((mode & READABLE_BY_ALL) !== 0) {
+    // Access for the group is not a mistake here: it is how the file's owner shares it with this user.
+    const advice = "give it mode 0440 and this user's group (for a Kubernetes Secret, set defaultMode and fsGroup)"
+    logger.warn(`${problem}, and this user cannot change that: where the file is provided, ${advice}`)
+  }
+}
+
+export function isFileExistsError(error: unknown): boolean {
+  return error instanceof KeyError && error.code === 'exists'
+}

@@ -1,0 +1,236 @@
+import * as v from 'valibot'
+import type { Clock } from '../../../lib/clock.ts'
+import { CodedError } from '../../../lib/errors.ts'
+import type { Logger } from '../../../lib/logger.ts'
+import type { SecretValue } from '../../../lib/secret-value.ts'
+import { escapeUnprintable, tryParseJson } from '../../../lib/text.ts'
+import { TokenBucket } from '../../../lib/token-bucket.ts'
+import type { Hex } from '../../../protocol/hex.ts'
+import { type RpcEndpoint, parseEndpoint, redactSecrets } from './rpc-endpoint.ts'
+import { type RpcErrorKind, classifyRpcError } from './rpc-errors.ts'
+import { isFromFile } from './rpc-url-file.ts'
+
+const REQUEST_TIMEOUT_MS = 10_000
+/** How many characters of the endpoint's error message we quote. */
+const MAX_MESSAGE_LENGTH = 200
+/** How many times a request is sent if it keeps failing with a temporary error. */
+const MAX_ATTEMPTS = 3
+const RETRY_DELAY_MS = 1_000
+
+/**
+ * RPC providers charge credits for each request. We pace our requests according to the credits that Infura charges, so that we stay
+ * below its free plan's limit of 500 credits per second.
+ */
+const REQUEST_CREDITS = 80
+const ESTIMATE_GAS_CREDITS = 300
+const CREDIT_BUDGET = { capacity: 100, refillPerSecond: 400 }
+
+/** Every rate-limit error halves our request rate, down to this fraction (1/16) of the normal rate. */
+const MAX_SLOWDOWN = 16
+/** The request rate doubles again after this long without a rate-limit error. */
+const SLOWDOWN_RECOVERY_MS = 600_000
+/** The longest `Retry-After` that we honor. */
+const MAX_PAUSE_MS = 3_600_000
+
+/** A body that isn't a JSON object is treated as a response without any fields. */
+const RpcResponseSchema = v.fallback(
+  v.object({ id: v.optional(v.unknown()), result: v.optional(v.unknown()), error: v.optional(v.unknown()) }),
+  {},
+)
+
+/** The subset of `fetch` that the client needs. */
+export type Fetch = (
+  url: string,
+  options: { method: 'POST'; headers: Readonly<Record<string, string>>; body: string; signal: AbortSignal },
+) => Promise<Pick<Response, 'status' | 'text'> & { readonly headers: Pick<Headers, 'get'> }>
+
+interface HttpResponse {
+  readonly status: number
+  readonly headers: Pick<Headers, 'get'>
+  readonly body: string
+}
+
+interface ChainClientOptions {
+  /** The endpoint's name in error messages. It defaults to the URL's host, so set it if the host is secret too. */
+  readonly name?: string
+  /** Replaces the global `fetch`. */
+  readonly send?: Fetch
+  /** Long-running processes pass a logger, which turns on reloading: a URL that came from a file is then read again for each request. */
+  readonly logger?: Logger | undefined
+}
+
+/** `wrong-chain` means that the endpoint serves a different chain than we need. */
+type ChainErrorCode = RpcErrorKind | 'wrong-chain'
+
+interface ChainErrorOptions {
+  readonly code?: ChainErrorCode
+  readonly data?: Hex | undefined
+  readonly isTemporary?: boolean
+}
+
+/** A request to an RPC endpoint failed, or returned something unusable. The message contains no secrets. */
+export class ChainError extends CodedError<ChainErrorCode> {
+  override readonly name = 'ChainError'
+  /** The revert data of a contract call, if the endpoint reported it. */
+  readonly data: Hex | undefined
+  /** Whether the same request may succeed if it is retried soon. */
+  readonly isTemporary: boolean
+
+  constructor(message: string, { code = 'other', data, isTemporary = false }: ChainErrorOptions = {}) {
+    super(code, message)
+    this.data = data
+    this.isTemporary = isTemporary
+  }
+}
+
+/**
+ * An Ethereum JSON-RPC client with retries and rate limiting.
+ *
+ * Any component of the URL except the host may contain an API key. Errors therefore only mention the host, and the other components
+ * are redacted even if the endpoint echoes them back.
+ */
+export class ChainClient {
+  /** The endpoint's name in messages. */
+  readonly host: string
+  readonly #getUrl: () => string
+  readonly #isHostSecret: boolean
+  readonly #clock: Clock
+  readonly #send: Fetch | undefined
+  readonly #creditBudget: TokenBucket
+  #lastRequestId = 0
+  /** The factor by which the request rate is currently reduced. */
+  #slowdown = 1
+  /** When we were last rate-limited, or last raised our request rate again, on the monotonic clock. */
+  #slowdownChangedAtMs = -Infinity
+  /** No request is sent before this time on the monotonic clock. */
+  #pausedUntilMs = -Infinity
+
+  constructor(url: SecretValue<string>, clock: Clock, { name, send, logger }: ChainClientOptions = {}) {
+    this.#send = send
+    this.host = name ?? new URL(url.reveal()).host
+    this.#isHostSecret = name !== undefined
+    this.#getUrl = isFromFile(url) && logger !== undefined ? url.follow(logger) : () => url.reveal()
+    this.#clock = clock
+    this.#creditBudget = new TokenBucket(CREDIT_BUDGET, clock.now().monoMs)
+  }
+
+  /**
+   * Calls a method and returns its result. Temporary errors are retried.
+   *
+   * @throws {ChainError}
+   */
+  async call(method: string, ...params: readonly unknown[]): Promise<unknown> {
+    for (let attempt = 1; ; attempt++) {
+      await this.#waitForRateLimit(method)
+      try {
+        return await this.#request(method, params)
+      } catch (error) {
+        const isTemporary = error instanceof ChainError && error.isTemporary
+        if (!isTemporary || attempt === MAX_ATTEMPTS) throw error
+        await this.#clock.sleep(RETRY_DELAY_MS)
+      }
+    }
+  }
+
+  /**
+   * Calls a method whose result is a number.
+   *
+   * @throws {ChainError}
+   */
+  async callForNumber(method: string, ...params: readonly unknown[]): Promise<bigint> {
+    const result = await this.call(method, ...params)
+    if (isQuantity(result)) return BigInt(result)
+    throw new ChainError(`${this.host} returned an invalid result for ${method}: expected a number`)
+  }
+
+  /** Waits until we may send another request. If the endpoint asked for a long pause, this throws instead of blocking the caller. */
+  async #waitForRateLimit(method: string): Promise<void> {
+    const nowMs = this.#clock.now().monoMs
+    const pauseMs = this.#pausedUntilMs - nowMs
+    if (pauseMs > REQUEST_TIMEOUT_MS) {
+      const message = `${this.host} reported too many requests, so requests are paused for ${Math.ceil(pauseMs / 1_000)} s`
+      throw new ChainError(message, { code: 'rate-limited' })
+    }
+
+    if (this.#slowdown > 1 && nowMs >= this.#slowdownChangedAtMs + SLOWDOWN_RECOVERY_MS) {
+      this.#slowdown /= 2
+      this.#slowdownChangedAtMs = nowMs
+    }
+
+    const credits = method === 'eth_estimateGas' ? ESTIMATE_GAS_CREDITS : REQUEST_CREDITS
+    this.#creditBudget.charge(credits * this.#slowdown, nowMs)
+    const waitMs = Math.max(pauseMs, this.#creditBudget.getDebtMs(nowMs))
+    if (waitMs > 0) await this.#clock.sleep(waitMs)
+  }
+
+  /** Reacts to a rate-limit error by pausing, and by lowering the request rate. */
+  #slowDown(retryAfter: string | null): void {
+    const { monoMs, wallMs } = this.#clock.now()
+    // Requests that were already in flight when the pause began hit the same limit, so their errors don't lower the rate again.
+    const isPaused = monoMs < this.#pausedUntilMs
+    if (!isPaused) this.#slowdown = Math.min(2 * this.#slowdown, MAX_SLOWDOWN)
+    this.#slowdownChangedAtMs = monoMs
+
+    const pauseMs = Math.max(parseRetryAfterMs(retryAfter, wallMs), RETRY_DELAY_MS * this.#slowdown)
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, monoMs + Math.min(pauseMs, MAX_PAUSE_MS))
+  }
+
+  async #request(method: string, params: readonly unknown[]): Promise<unknown> {
+    this.#lastRequestId++
+    const id = this.#lastRequestId
+    const requestBody = JSON.stringify({ jsonrpc: '2.0', id, method, params })
+    const endpoint = parseEndpoint(this.#getUrl(), { isHostSecret: this.#isHostSecret })
+    const { status, headers, body } = await this.#post(endpoint, requestBody)
+
+    const response = v.parse(RpcResponseSchema, tryParseJson(body))
+    const hasError = response.error !== undefined && response.error !== null
+    if (hasError || status >= 300) {
+      const { kind, isTemporary, message, data, advice } = classifyRpcError(status, response.error)
+      if (kind === 'rate-limited') this.#slowDown(headers.get('retry-after'))
+      const reason = message === undefined ? `HTTP ${status}` : quoteMessage(message, endpoint)
+      let description = `${this.host} responded to ${method} with ${reason}`
+      if (advice !== undefined) description += `: ${advice}`
+      throw new ChainError(description, { code: kind, isTemporary, data })
+    }
+
+    if (response.result === undefined || response.id !== id) {
+      throw new ChainError(`${this.host} sent an invalid JSON-RPC response to ${method}: check the URL`)
+    }
+    return response.result
+  }
+
+  async #post(endpoint: RpcEndpoint, body: string): Promise<HttpResponse> {
+    const send = this.#send ?? fetch
+    try {
+      const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
+      const response = await send(endpoint.url, { method: 'POST', headers: endpoint.headers, body, signal })
+      return { status: response.status, headers: response.headers, body: await response.text() }
+    } catch (error) {
+      const { name, message, cause } = error as Error & { readonly cause?: { readonly code?: string } }
+      const hasTimedOut = name === 'TimeoutError'
+      // In Node.js, the error's message is only "fetch failed". The useful error code is in its `cause`.
+      const reason = hasTimedOut ? `timed out after ${REQUEST_TIMEOUT_MS / 1_000} s` : (cause?.code ?? message)
+      const description = `${this.host} cannot be reached: ${redactSecrets(reason, endpoint)}`
+      throw new ChainError(description, { isTemporary: !hasTimedOut })
+    }
+  }
+}
+
+/** Whether a value is a JSON-RPC quantity: a number written as a hexadecimal string. */
+export function isQuantity(value: unknown): value is Hex {
+  return typeof value === 'string' && /^0x[0-9a-f]+$/i.test(value)
+}
+
+/** Parses a `Retry-After` header, which contains either seconds or a date. Returns 0 if it is missing or invalid. */
+function parseRetryAfterMs(header: string | null, nowMs: number): number {
+  if (header === null) return 0
+  const seconds = Number(header)
+  if (!Number.isNaN(seconds)) return seconds * 1_000
+  const dateMs = Date.parse(header)
+  return Number.isNaN(dateMs) ? 0 : dateMs - nowMs
+}
+
+function quoteMessage(message: string, endpoint: RpcEndpoint): string {
+  const safeMessage = escapeUnprintable(redactSecrets(message, endpoint))
+  return `"${safeMessage.slice(0, MAX_MESSAGE_LENGTH)}"`
+}

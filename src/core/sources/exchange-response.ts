@@ -1,0 +1,254 @@
+import { tryParseJson, escapeInvisibleInJson } from '../../lib/text.ts'
+import { type Err, type Result, isErr } from '../../lib/result.ts'
+import type { Exchange } from './exchanges.ts'
+import { type Price, isPriceParseError, parseTruncatedPrice } from '../../protocol/price.ts'
+import {
+  type PairResult,
+  type SourceResponse,
+  SourceError,
+  toSourceResponse,
+  getBaseCurrency,
+} from '../fetch/price-source.ts'
+
+/** An exchange that serves an older price than this is considered broken. */
+const MAX_PRICE_AGE_MS = 5 * 60_000
+/** We treat Unix times below this value as seconds. Read as milliseconds, they would be dates in 1973 or earlier. */
+export const MIN_MILLISECOND_TIMESTAMP = 1e11
+/** How many characters of a response are quoted in a message. */
+const MAX_QUOTED_LENGTH = 60
+
+/** The paths at which the various exchanges put their error messages. */
+const ERROR_MESSAGE_PATHS = ['errors.0.message', 'error.0', 'response_explanation', 'message']
+
+/** Matches the error messages with which exchanges report a rate limit, even if the status is not 429. */
+const RATE_LIMIT_MESSAGE = /too many requests|rate.?limit|throttled/i
+
+const INVALID_PRICE_REASONS: Readonly<Record<Exclude<ReturnType<typeof parseTruncatedPrice>, Price>, string>> = {
+  'not-decimal': 'is not a plain decimal number',
+  zero: 'is zero to 18 decimal places',
+  'too-large': 'is 10^18 or more',
+}
+
+const CHECK_PAIRS = 'check GP_PAIRS if this persists'
+const CHECK_CLOCK = 'check the clock of this machine. If it is right, a cache may be serving old responses'
+
+/** The timing information in a response's headers. */
+export interface ResponseTimes {
+  /** The `Age` header: how long the response has been in a cache. It doesn't depend on the local clock. */
+  readonly cacheAgeMs: number | undefined
+  /** The `Date` header: when the response was created, by the server's clock. */
+  readonly dateMs: number | undefined
+}
+
+export interface ResponseContext {
+  readonly exchange: Exchange
+  /** The server's name. Messages start with it. */
+  readonly serverName: string
+  /** The pairs that were requested. They share one URL, and therefore one base currency. */
+  readonly pairs: readonly string[]
+  /** When the response was fully received. */
+  readonly observedAtMs: number
+  readonly times?: ResponseTimes
+}
+
+/**
+ * Extracts the prices from the body of an exchange's response. A problem with a single pair is returned as a failure for that pair.
+ *
+ * Prices must be JSON strings, because a JSON number passes through binary floating point and loses its exact digits. Decimals beyond
+ * the 18th, which Coinbase returns for pairs such as ETH-BRL, are truncated.
+ *
+ * @throws {SourceError} if the response as a whole is unusable
+ */
+export function parseExchangeResponse(body: string, context: ResponseContext): SourceResponse {
+  const { serverName, pairs, observedAtMs } = context
+  const json = tryParseJson(body)
+  if (json === undefined) throw createNotJsonError(body, serverName)
+  if (!hasPriceContainer(json, context)) throw createUnexpectedResponseError(body, json, context)
+  checkBaseCurrency(json, context)
+
+  const results = pairs.map((pair): PairResult => {
+    const price = extractPrice(json, pair, context)
+    if (isErr(price)) return { pair, reason: `${serverName} ${price.error}` }
+    return { pair, price, observedAtMs }
+  })
+  return toSourceResponse(results)
+}
+
+function createNotJsonError(body: string, serverName: string): SourceError {
+  if (body.trimStart().startsWith('<')) {
+    const advice = 'check GP_PAIRS and GP_PRICEURL, and whether a proxy or a login page intercepts the request'
+    return new SourceError('not-json', `${serverName} returned HTML instead of JSON: ${advice}`)
+  }
+  return new SourceError('not-json', `${serverName} returned invalid JSON: ${quoteRemoteValue(body)}`)
+}
+
+/** Whether the response has the array or object that should contain the price. The price itself may still be missing. */
+function hasPriceContainer(json: unknown, { exchange, pairs }: ResponseContext): boolean {
+  const location = locatePath(json, fillTemplate(exchange.pricePath, pairs[0] ?? '', exchange))
+  if (location === undefined) return false
+  const expectsArray = isArrayIndex(exchange.pricePath.split('.').at(-1) ?? '')
+  return Array.isArray(location.parent) === expectsArray
+}
+
+function createUnexpectedResponseError(body: string, json: unknown, context: ResponseContext): SourceError {
+  const { exchange, serverName } = context
+  const [pair = ''] = context.pairs
+
+  // Kraken reports errors with the status 200.
+  const errorMessage = findErrorMessage(body)
+  if (errorMessage !== undefined) {
+    if (isRateLimitMessage(errorMessage)) return createRateLimitError(serverName, errorMessage)
+    return new SourceError('error-answer', `${serverName} returned the error ${errorMessage}: ${CHECK_PAIRS}`)
+  }
+  if (Array.isArray(json) && json.length === 0) {
+    return new SourceError('unexpected-shape', `${serverName} has no recent trades for ${pair}: ${CHECK_PAIRS}`)
+  }
+
+  const excerpt = escapeInvisibleInJson(JSON.stringify(json)).slice(0, MAX_QUOTED_LENGTH)
+  return new SourceError(
+    'unexpected-shape',
+    `${serverName} returned an unexpected response without ${exchange.pricePath} (${excerpt}): check that it lists ${pair} ` +
+      '(GP_PAIRS), and that any server in GP_PRICEURL uses the same format',
+  )
+}
+
+/** Throws if the response is for a different base currency than we requested. */
+function checkBaseCurrency(json: unknown, { exchange, serverName, pairs }: ResponseContext): void {
+  if (exchange.basePath === undefined) return
+  const [requested] = pairs.map(getBaseCurrency)
+  const returned = getValueAt(json, exchange.basePath)
+  if (returned === undefined || returned === requested) return
+  const message = `${serverName} returned the wrong currency: expected ${requested}, got ${quoteRemoteValue(returned)}`
+  throw new SourceError('unexpected-shape', message)
+}
+
+/** Returns the price of one pair. Its error messages start with a verb, because the caller puts the server's name in front of them. */
+function extractPrice(json: unknown, pair: string, context: ResponseContext): Result<Price> {
+  const { exchange } = context
+  const quote = pair.slice(getBaseCurrency(pair).length + 1)
+  const value = getValueAt(json, fillTemplate(exchange.pricePath, pair, exchange))
+  if (value === undefined) return { error: `returned no ${quote} price: ${CHECK_PAIRS}` }
+  if (typeof value === 'number') {
+    return { error: `returned the ${quote} price as a JSON number, which is not exact: expected a string` }
+  }
+  if (typeof value !== 'string') return { error: `returned an invalid ${quote} price: expected a string` }
+
+  const price = parseTruncatedPrice(value)
+  if (isPriceParseError(price)) {
+    return { error: `returned an invalid ${quote} price: ${quoteRemoteValue(value)} ${INVALID_PRICE_REASONS[price]}` }
+  }
+  return validateFreshness(json, pair, context) ?? price
+}
+
+/** Checks that a price is recent, judging by both the age of the response and the time of the trade. */
+function validateFreshness(json: unknown, pair: string, context: ResponseContext): Err | undefined {
+  const { exchange, observedAtMs, times } = context
+  const { cacheAgeMs = 0, dateMs = observedAtMs } = times ?? {}
+  if (cacheAgeMs > MAX_PRICE_AGE_MS) {
+    const advice = 'check for a caching proxy or CDN between this node and the source'
+    return { error: `returned a cached ${pair} price that is ${formatMinutes(cacheAgeMs)} old (Age header): ${advice}` }
+  }
+  if (exchange.timePath === undefined) return undefined
+
+  const timeValue = getValueAt(json, exchange.timePath)
+  if (timeValue === undefined) return { error: `returned a price for ${pair} without a timestamp` }
+  const timestamp = Number(timeValue)
+  if (Number.isNaN(timestamp) || timestamp <= 0) {
+    return {
+      error: `returned an invalid timestamp for ${pair}: expected a Unix time, got ${quoteRemoteValue(timeValue)}`,
+    }
+  }
+
+  const tradeMs = timestamp < MIN_MILLISECOND_TIMESTAMP ? timestamp * 1_000 : timestamp
+  const ageMs = observedAtMs - tradeMs
+  if (ageMs <= MAX_PRICE_AGE_MS) return undefined
+
+  const age = formatMinutes(ageMs)
+  const ageByServerClockMs = dateMs + cacheAgeMs - tradeMs
+  if (ageByServerClockMs > MAX_PRICE_AGE_MS) return { error: `returned a stale price for ${pair} that is ${age} old` }
+  return {
+    error: `returned a price for ${pair} that is current by its own clock, but ${age} old by this machine's: ${CHECK_CLOCK}`,
+  }
+}
+
+/**
+ * Returns a warning if a response has an old `Date` header but no `Age` header. Such a response may come from a cache, but we still accept
+ * its price, because the local clock or the server's may simply be wrong.
+ */
+export function getOldDateWarning({ serverName, observedAtMs, times }: ResponseContext): string | undefined {
+  if (times?.dateMs === undefined || times.cacheAgeMs !== undefined) return undefined
+  const aheadMs = observedAtMs - times.dateMs
+  if (aheadMs <= MAX_PRICE_AGE_MS) return undefined
+  return `The clock of this machine is ${formatMinutes(aheadMs)} ahead of the Date header from ${serverName}: ${CHECK_CLOCK}`
+}
+
+/** Returns the exchange's error message from a response body, quoted for use in our own message. */
+export function findErrorMessage(body: string): string | undefined {
+  const json = tryParseJson(body)
+  for (const path of ERROR_MESSAGE_PATHS) {
+    const message = getValueAt(json, path)
+    if (typeof message === 'string') return quoteRemoteValue(message)
+  }
+  return undefined
+}
+
+export function isRateLimitMessage(errorMessage: string): boolean {
+  return RATE_LIMIT_MESSAGE.test(errorMessage)
+}
+
+/** @param details - how the server reported the limit */
+export function createRateLimitError(serverName: string, details: string, retryAfterMs?: number): SourceError {
+  const likelyCause = 'other nodes or programs may be sending requests from the same IP address'
+  const message = `${serverName} is rate limiting requests (${details}): ${likelyCause}`
+  return new SourceError('rate-limited', message, { retryAfterMs })
+}
+
+/** Fills in the currencies of a pair, such as `ETH-USD`, in an {@link Exchange}'s URL or path. */
+export function fillTemplate(template: string, pair: string, { symbols }: Pick<Exchange, 'symbols'>): string {
+  const [base = '', quote = ''] = pair.split('-')
+  const baseSymbol = symbols?.get(base) ?? base
+  const quoteSymbol = symbols?.get(quote) ?? quote
+  return template
+    .replace('{BASE}', baseSymbol)
+    .replace('{QUOTE}', quoteSymbol)
+    .replace('{base}', baseSymbol.toLowerCase())
+    .replace('{quote}', quoteSymbol.toLowerCase())
+}
+
+/** Resolves a path (see {@link Exchange.pricePath}) to the array or object that contains the value, and the value's key in it. */
+export function locatePath(json: unknown, path: string): { readonly parent: object; readonly key: string } | undefined {
+  const lastDot = path.lastIndexOf('.')
+  const parent = lastDot === -1 ? json : getValueAt(json, path.slice(0, lastDot))
+  const segment = path.slice(lastDot + 1)
+  if (typeof parent !== 'object' || parent === null) return undefined
+
+  if (Array.isArray(parent)) {
+    if (!isArrayIndex(segment)) return undefined
+    const isFromEnd = segment.startsWith('-')
+    return { parent, key: isFromEnd ? String(parent.length + Number(segment)) : segment }
+  }
+  if (segment === '*') return { parent, key: Object.keys(parent)[0] ?? segment }
+  return { parent, key: segment }
+}
+
+function getValueAt(json: unknown, path: string): unknown {
+  const location = locatePath(json, path)
+  if (location === undefined) return undefined
+  // Unlike `parent[key]`, this ignores inherited properties such as `constructor`.
+  return Object.getOwnPropertyDescriptor(location.parent, location.key)?.value
+}
+
+function isArrayIndex(segment: string): boolean {
+  return /^-?\d+$/.test(segment)
+}
+
+function formatMinutes(ms: number): string {
+  return `${Math.round(ms / 60_000)} min`
+}
+
+/** Quotes the start of a value from a remote server, and escapes it so that it can't forge a log line. */
+function quoteRemoteValue(value: unknown): string {
+  const text = typeof value === 'string' ? value : JSON.stringify(value)
+  const excerpt = text.length > MAX_QUOTED_LENGTH ? `${text.slice(0, MAX_QUOTED_LENGTH)}…` : text
+  return escapeInvisibleInJson(JSON.stringify(excerpt))
+}

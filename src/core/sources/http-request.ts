@@ -1,0 +1,272 @@
+import { Agent as HttpAgent } from 'node:http'
+import { Agent as HttpsAgent } from 'node:https'
+import process from 'node:process'
+import {
+  type AxiosError,
+  type AxiosRequestConfig,
+  type AxiosResponse,
+  create as createAxios,
+  isAxiosError,
+} from 'axios'
+import { SourceError } from '../fetch/price-source.ts'
+import type { Clock } from '../../lib/clock.ts'
+import { isLoopback } from '../../lib/loopback.ts'
+import { DAY_MS } from '../../lib/time.ts'
+import { type ResponseTimes, createRateLimitError, findErrorMessage, isRateLimitMessage } from './exchange-response.ts'
+
+/** We cap `Retry-After` at a day, because a longer delay must be a mistake. Timers also can't wait for more than 24.8 days. */
+const MAX_RETRY_AFTER_MS = DAY_MS
+const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/
+
+const http = createAxios({
+  headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
+  responseType: 'text',
+  // This limit applies after decompression. Bitstamp returns all trades of the last hour, which is usually about 170 kB, but several
+  // times as much on a volatile day.
+  maxContentLength: 5_000_000,
+  maxRedirects: 3,
+  validateStatus: () => true,
+})
+
+/** A proxy that is configured in the environment. */
+interface Proxy {
+  /** The name of the variable, for example `HTTPS_PROXY`. */
+  readonly variable: string
+  /** The host and port, without credentials. */
+  readonly address: string
+  /** Whether it is an HTTP proxy, which is the only kind that we support. */
+  readonly isHttp: boolean
+}
+
+/** Describes where a request went, for error messages. */
+interface Route {
+  /** The source's name and host, and any proxy. Messages start with it. */
+  readonly serverName: string
+  /** The host and port of the URL. */
+  readonly host: string
+  /** Undefined for a direct connection. */
+  readonly proxy: Proxy | undefined
+  /** The host of the last redirect, if it differs from `host`. */
+  readonly redirectedTo: string | undefined
+}
+
+interface RequestOptions {
+  /** The source's name, for messages. */
+  readonly source: string
+  /** How long the caller waits before it aborts the signal. This value is only used in the error message. */
+  readonly timeoutMs: number
+  readonly clock: Clock
+}
+
+interface SuccessfulResponse {
+  readonly body: string
+  readonly serverName: string
+  readonly times: ResponseTimes
+}
+
+/**
+ * Sends a GET request to a price source, through the proxy from the environment if there is one.
+ *
+ * @param signal - must abort when the request times out. We don't use axios's timeout, because every received byte restarts it.
+ * @throws {SourceError} with advice for the operator, if the request fails or the response's status is not 2xx
+ */
+export async function sendRequest(
+  url: string,
+  { source, timeoutMs, clock }: RequestOptions,
+  signal: AbortSignal,
+): Promise<SuccessfulResponse> {
+  const parsedUrl = new URL(url)
+  const { host } = parsedUrl
+  const isLocal = isLoopback(parsedUrl)
+  const connectedHosts = new Set<string>()
+  let redirectedTo: string | undefined
+
+  const config: AxiosRequestConfig = {
+    httpAgent: createAgent(HttpAgent, connectedHosts, signal),
+    httpsAgent: createAgent(HttpsAgent, connectedHosts, signal),
+    signal,
+    beforeRedirect(to, _response, from) {
+      const isDowngrade = from.url.startsWith('https:') && to['protocol'] !== 'https:'
+      if (isDowngrade) throw new Error('redirect from HTTPS to an unencrypted URL')
+      const targetHost = new URL(String(to['href'])).host
+      redirectedTo = targetHost === host ? undefined : targetHost
+    },
+  }
+  if (isLocal) config.proxy = false
+  const outcome = await http.get<string>(url, config).catch((error: unknown) => ({ error }))
+
+  // axios doesn't report whether it used a proxy, so we check whether any connection went directly to the server.
+  const hostWithoutBrackets = parsedUrl.hostname.replace(/^\[|\]$/g, '')
+  const wasDirect = isLocal || connectedHosts.has(hostWithoutBrackets)
+  const proxy = wasDirect ? undefined : findEnvironmentProxy(parsedUrl)
+  const via = proxy === undefined ? '' : ` through ${describeProxy(proxy)}`
+  const route = { serverName: `${source} (${host}${via})`, host, proxy, redirectedTo }
+
+  if ('error' in outcome) throw explainFailedRequest(outcome.error, route, { timeoutMs, hasTimedOut: signal.aborted })
+  if (outcome.status < 200 || outcome.status > 299) throw createStatusError(outcome, route, clock.now().wallMs)
+  return { body: outcome.data, serverName: route.serverName, times: parseResponseTimes(outcome) }
+}
+
+/**
+ * Creates an agent for a single request, which records the hosts that it connects to.
+ *
+ * @param signal - closes the agent's connections. axios would otherwise leave a connection to an unresponsive proxy open.
+ */
+function createAgent(Agent: typeof HttpAgent, connectedHosts: Set<string>, signal: AbortSignal): HttpAgent {
+  // Requests are minutes apart, so the server would close an idle connection before we could reuse it.
+  const options = { keepAlive: false, signal }
+  const agent = new Agent(options)
+  const createConnection = agent.createConnection.bind(agent)
+  agent.createConnection = (target, callback) => {
+    connectedHosts.add(String(target.host))
+    return createConnection(target, callback)
+  }
+  return agent
+}
+
+/** Finds the proxy for a URL. It checks the variables in the same order as axios. */
+function findEnvironmentProxy(url: URL): Proxy | undefined {
+  const schemeVariable = `${url.protocol.slice(0, -1)}_proxy`
+  const candidates = [schemeVariable, schemeVariable.toUpperCase(), 'all_proxy', 'ALL_PROXY']
+  const variable = candidates.find((name) => process.env[name])
+  if (variable === undefined) return undefined
+
+  const value = process.env[variable] ?? ''
+  // If the value has no scheme, axios uses the scheme of the requested URL.
+  const proxyUrl = URL.parse(value.includes('://') ? value : `${url.protocol}//${value}`)
+  return {
+    variable,
+    // A value that isn't a URL is not shown, because it may be a password.
+    address: proxyUrl?.host || '(invalid URL)',
+    isHttp: value.startsWith('https://') || proxyUrl?.protocol === 'http:',
+  }
+}
+
+function describeProxy({ address, variable }: Proxy): string {
+  return `the proxy ${address} from ${variable}`
+}
+
+/** Creates the error for a response whose status is not 2xx. */
+function createStatusError(response: AxiosResponse<string>, { serverName, proxy }: Route, nowMs: number): SourceError {
+  const { status, headers, data } = response
+  if (status === 407 && proxy !== undefined) {
+    const advice = `set ${proxy.variable} to http://USER:PASSWORD@HOST:PORT`
+    return new SourceError('unreachable', `Authentication is required by ${describeProxy(proxy)} (HTTP 407): ${advice}`)
+  }
+
+  const retryAfterMs = parseRetryAfter({ retryAfter: headers['retry-after'], date: headers['date'] }, nowMs)
+  const retryHint = retryAfterMs === undefined ? '' : `, retry after ${Math.ceil(retryAfterMs / 1000)} s`
+  if (status === 429) return createRateLimitError(serverName, `HTTP 429${retryHint}`, retryAfterMs)
+
+  const errorMessage = findErrorMessage(data)
+  const details =
+    errorMessage === undefined ? `HTTP ${status}${retryHint}` : `HTTP ${status} ${errorMessage}${retryHint}`
+  if (isRateLimitMessage(errorMessage ?? '')) return createRateLimitError(serverName, details, retryAfterMs)
+
+  const message = `${serverName} returned ${details}: ${getStatusAdvice(status, proxy)}`
+  return new SourceError('http-status', message, { retryAfterMs })
+}
+
+function getStatusAdvice(status: number, proxy: Proxy | undefined): string {
+  if (status < 500) return 'check GP_PAIRS and GP_PRICEURL'
+  if (proxy === undefined) return 'the problem is on the server'
+  return 'the problem is on the server, or the proxy cannot reach it'
+}
+
+/** Returns the error to throw for a request that got no complete response. Unexpected errors are returned unchanged. */
+function explainFailedRequest(
+  error: unknown,
+  route: Route,
+  { timeoutMs, hasTimedOut }: { readonly timeoutMs: number; readonly hasTimedOut: boolean },
+): unknown {
+  const { serverName, proxy } = route
+  if (proxy?.isHttp === false) {
+    const advice = `${proxy.variable} must be the URL of an HTTP proxy, such as http://HOST:PORT`
+    // We don't attach the original error as the cause, because it could reveal a password in the variable.
+    return new SourceError('unreachable', `Cannot connect to ${serverName}: ${advice}`)
+  }
+  if (hasTimedOut) {
+    const advice = "check this machine's network connection if this persists"
+    return new SourceError('timeout', `${serverName} timed out after ${timeoutMs / 1000} s: ${advice}`)
+  }
+  return isAxiosError(error) ? convertAxiosError(error, route) : error
+}
+
+function convertAxiosError(error: AxiosError, route: Route): SourceError {
+  const { serverName } = route
+  // axios has no separate code for this error.
+  if (error.message.startsWith('maxContentLength')) {
+    return new SourceError('unexpected-shape', `${serverName} returned a response that is too large: check GP_PRICEURL`)
+  }
+
+  // The axios error itself must not become the cause, because it contains the whole request, including any credentials.
+  const options = error.cause === undefined ? {} : { cause: error.cause }
+  const code = error.code ?? 'no code'
+  const advice = 'check GP_PAIRS and GP_PRICEURL'
+  if (code === 'ERR_FR_TOO_MANY_REDIRECTS') {
+    return new SourceError('http-status', `${serverName} redirected too many times: ${advice}`, options)
+  }
+  if (code === 'ERR_FR_REDIRECTION_FAILURE') {
+    return new SourceError('http-status', `${serverName} redirected to an unsafe address: ${advice}`, options)
+  }
+  return new SourceError('unreachable', describeConnectionError(code, route), options)
+}
+
+function describeConnectionError(code: string, { serverName, host, proxy, redirectedTo }: Route): string {
+  const target = redirectedTo ?? host
+  const details = redirectedTo === undefined ? `(${code})` : `(${code}, after a redirect from ${host})`
+
+  if (/CERT|SELF_SIGNED|TLS/.test(code)) {
+    const advice = "check this machine's clock, and whether something intercepts TLS"
+    return `The certificate of ${target} is not trusted ${details}: ${advice}`
+  }
+  if (proxy !== undefined) {
+    const advice = `start the proxy, correct ${proxy.variable}, or add ${target} to NO_PROXY`
+    return `The connection to ${describeProxy(proxy)} failed ${details}: ${advice}`
+  }
+  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
+    return `Cannot resolve ${target} ${details}: check this machine's network connection and DNS, and GP_PRICEURL`
+  }
+  if (code === 'ECONNREFUSED') {
+    return `Connection refused by ${target} ${details}: start the price server, or correct GP_PRICEURL`
+  }
+  const advice = "check this machine's network connection and GP_PRICEURL"
+  return `The connection to ${redirectedTo ?? serverName} failed ${details}: ${advice}`
+}
+
+/**
+ * Parses a `Retry-After` header, which contains either seconds or a date. A date is compared with the response's own `Date` header if
+ * it has one, so that clock skew doesn't matter.
+ *
+ * @returns the delay in milliseconds, which is at most one day, or undefined if the header is missing or malformed
+ * @see https://www.rfc-editor.org/rfc/rfc9110#name-retry-after
+ */
+export function parseRetryAfter(
+  { retryAfter, date }: { readonly retryAfter: unknown; readonly date: unknown },
+  nowMs: number,
+): number | undefined {
+  if (typeof retryAfter === 'string' && /^\d{1,15}$/.test(retryAfter)) {
+    return Math.min(Number(retryAfter) * 1000, MAX_RETRY_AFTER_MS)
+  }
+
+  const retryAtMs = parseHttpDate(retryAfter)
+  if (retryAtMs === undefined) return undefined
+  const delayMs = retryAtMs - (parseHttpDate(date) ?? nowMs)
+  return Math.min(Math.max(0, delayMs), MAX_RETRY_AFTER_MS)
+}
+
+/** @see https://www.rfc-editor.org/rfc/rfc9111#name-age */
+function parseResponseTimes({ headers }: AxiosResponse<string>): ResponseTimes {
+  // If the header is a list, only its first value is used. An invalid value is ignored.
+  const ageSeconds = /^(?<seconds>\d+)\s*(?:,|$)/.exec(String(headers['age']))?.groups?.['seconds']
+  return {
+    cacheAgeMs: ageSeconds === undefined ? undefined : Number(ageSeconds) * 1_000,
+    dateMs: parseHttpDate(headers['date']),
+  }
+}
+
+function parseHttpDate(header: unknown): number | undefined {
+  if (typeof header !== 'string' || !HTTP_DATE.test(header)) return undefined
+  const timeMs = Date.parse(header)
+  return Number.isNaN(timeMs) ? undefined : timeMs
+}

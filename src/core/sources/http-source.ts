@@ -1,0 +1,117 @@
+import { raceSignal, withTimeout } from '../../lib/async.ts'
+import type { Components } from '../../lib/components.ts'
+import type { Counters, Histograms } from '../../lib/measurements.ts'
+import type { Exchange } from './exchanges.ts'
+import { type ResponseContext, fillTemplate, getOldDateWarning, parseExchangeResponse } from './exchange-response.ts'
+import { sendRequest } from './http-request.ts'
+import { RequestPacer } from './request-pacer.ts'
+import { type SourceResponse, SourceError, type PriceSource, getBaseCurrency } from '../fetch/price-source.ts'
+
+/** The timeout covers the whole request, including the wait for its turn, redirects and the last byte of the body. */
+export const DEFAULT_REQUEST_TIMEOUT_MS = 5_000
+
+export interface SourceComponents extends Pick<Components, 'clock' | 'logger'> {
+  readonly counters?: Counters
+  readonly histograms?: Histograms
+}
+
+interface HttpSourceOptions {
+  /** The source's name, for messages. */
+  readonly source: string
+  readonly exchange: Exchange
+  /** The length of a round. */
+  readonly intervalMs: number
+  readonly timeoutMs?: number
+}
+
+/**
+ * Creates a source that fetches prices from one exchange over HTTP.
+ *
+ * `fetch` doesn't retry, and keeps to the exchange's rate limit. After a `Retry-After` header or a rate limit error, it sends no
+ * requests for a while, and immediately fails with a `rate-limited` error that contains the remaining time.
+ */
+export function createHttpSource(components: SourceComponents, options: HttpSourceOptions): PriceSource {
+  const { clock, logger } = components
+  const { source, exchange, intervalMs, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
+  const server = `${source} (${new URL(exchange.url).host})`
+  const pacer = new RequestPacer(clock, server, { rateLimit: exchange.rateLimit, timeoutMs, intervalMs })
+  /** The URLs whose last response had an old `Date` header. The warning is only logged for the first of them, so that it isn't repeated. */
+  const urlsWithOldDate = new Set<string>()
+
+  function warnAboutOldDate(url: string, context: ResponseContext): void {
+    const warning = getOldDateWarning(context)
+    if (warning === undefined) {
+      urlsWithOldDate.delete(url)
+      return
+    }
+    if (urlsWithOldDate.size === 0) logger.warn(warning)
+    urlsWithOldDate.add(url)
+  }
+
+  async function fetchUrl(url: string, pairs: readonly string[], signal: AbortSignal): Promise<SourceResponse> {
+    const remainingMs = await pacer.waitForTurn(url, signal)
+    try {
+      const request = withTimeout({ clock, ms: remainingMs, signal }, (timeoutSignal) =>
+        sendRequest(url, { source, timeoutMs, clock }, timeoutSignal),
+      )
+      // Unlike `server`, which has the configured host, `serverName` describes the actual route, including any proxy.
+      const { body, serverName, times } = await raceSignal(request, signal)
+      const context = { exchange, serverName, pairs, times, observedAtMs: clock.now().wallMs }
+      warnAboutOldDate(url, context)
+      const response = parseExchangeResponse(body, context)
+      pacer.recordSuccess()
+      return response
+    } catch (error) {
+      throw error instanceof SourceError ? pacer.recordFailure(error) : error
+    }
+  }
+
+  return {
+    async fetch(allPairs, signal) {
+      signal.throwIfAborted()
+      // Some exchanges return several pairs in one response.
+      const pairsByUrl = Map.groupBy(allPairs, (pair) => fillTemplate(exchange.url, pair, exchange))
+      const requests = [...pairsByUrl].map(async ([url, pairs]): Promise<SourceResponse> => {
+        try {
+          return await measureRequest(components, { server, pairs, signal }, () => fetchUrl(url, pairs, signal))
+        } catch (error) {
+          // One failed request must not fail the pairs in the other requests, because the exchange may simply not list this pair.
+          if (pairsByUrl.size === 1 || !(error instanceof SourceError)) throw error
+          return { observations: [], failures: pairs.map((pair) => ({ pair, reason: error.message })) }
+        }
+      })
+
+      const responses = await Promise.all(requests)
+      return {
+        observations: responses.flatMap(({ observations }) => observations),
+        failures: responses.flatMap(({ failures }) => failures),
+      }
+    },
+  }
+}
+
+/** Runs a request to a source, and records its outcome and duration in the metrics and the debug log. */
+export async function measureRequest(
+  { clock, logger, counters, histograms }: SourceComponents,
+  request: { readonly server: string; readonly pairs: readonly string[]; readonly signal: AbortSignal },
+  send: () => Promise<SourceResponse>,
+): Promise<SourceResponse> {
+  const { server, pairs, signal } = request
+  const [base = ''] = pairs.map(getBaseCurrency)
+  const startMs = clock.now().monoMs
+  let outcome = 'internal-error'
+  try {
+    const response = await send()
+    // The metric label `unsound` means that the response had no usable price for at least one pair.
+    outcome = response.failures.length === 0 ? 'answered' : 'unsound'
+    return response
+  } catch (error) {
+    if (signal.aborted) outcome = 'aborted'
+    else if (error instanceof SourceError) outcome = error.code
+    throw error
+  } finally {
+    counters?.add('gp_feed_requests_total', { base, outcome })
+    histograms?.observe('gp_feed_seconds', (clock.now().monoMs - startMs) / 1_000, { base, outcome })
+    logger.debug(`Requested ${base} prices from ${server}: ${outcome}`, { base, pairs, outcome })
+  }
+}

@@ -1,0 +1,86 @@
+import { getErrorMessage } from '../../lib/errors.ts'
+import { FATAL_TABLE_ERROR_CODES, TableUnavailableError } from '../consensus/price-rows.ts'
+import type { Components } from '../../lib/components.ts'
+import { computeRetryDelayMs } from '../../lib/backoff.ts'
+
+export interface TableOutageComponents extends Pick<Components, 'clock' | 'random' | 'counters' | 'logger'> {
+  /** Called once if this node must never write to the table. The writer makes no further attempts after that. */
+  readonly onFatal: (error: Error) => void
+}
+
+/** The failures since the last successful write. Times are on the monotonic clock. */
+interface Outage {
+  /** The message of the latest failure. */
+  readonly reason: string
+  readonly startedAtMs: number
+  readonly loggedAtMs: number
+  readonly failureCount: number
+}
+
+const RETRY_BACKOFF = { firstMs: 500, capMs: 15_000 }
+const REMINDER_MS = 60_000
+
+/**
+ * Tracks whether the database is unavailable, and computes the backoff between attempts. It logs each new reason for an outage,
+ * a reminder every minute, and the recovery.
+ */
+export class TableOutage {
+  readonly #components: TableOutageComponents
+  #current: Outage | undefined
+
+  constructor(components: TableOutageComponents) {
+    this.#components = components
+  }
+
+  /** Why the last attempt failed, or undefined if there is no outage. */
+  get reason(): string | undefined {
+    return this.#current?.reason
+  }
+
+  /** How long the outage has lasted, or undefined if there is none. */
+  get durationMs(): number | undefined {
+    if (this.#current === undefined) return undefined
+    return this.#components.clock.now().monoMs - this.#current.startedAtMs
+  }
+
+  /**
+   * @param waiting - the number of rows that are waiting to be written, which is included in the log line
+   * @returns the delay before the next attempt, or Infinity if the error is fatal
+   */
+  recordFailure(error: unknown, waiting: number): number {
+    const { clock, random, counters, logger, onFatal } = this.#components
+    const nowMs = clock.now().monoMs
+    if (error instanceof TableUnavailableError && FATAL_TABLE_ERROR_CODES.has(error.code)) {
+      this.#current = { reason: error.message, startedAtMs: nowMs, loggedAtMs: nowMs, failureCount: 1 }
+      logger.error(error.message)
+      onFatal(error)
+      return Number.POSITIVE_INFINITY
+    }
+
+    counters.add('gp_table_failures_total', { code: error instanceof TableUnavailableError ? error.code : 'other' })
+    const reason = getErrorMessage(error)
+    const { failureCount = 0, startedAtMs = nowMs, loggedAtMs = nowMs } = this.#current ?? {}
+    const shouldLog = reason !== this.reason || nowMs - loggedAtMs >= REMINDER_MS
+    this.#current = { reason, startedAtMs, loggedAtMs: shouldLog ? nowMs : loggedAtMs, failureCount: failureCount + 1 }
+    if (shouldLog) this.#logFailure(error, waiting)
+
+    return computeRetryDelayMs(random, { ...RETRY_BACKOFF, failures: failureCount })
+  }
+
+  recordSuccess(waiting: number): void {
+    if (this.#current === undefined) return
+    const { clock, logger } = this.#components
+    const seconds = Math.round((clock.now().monoMs - this.#current.startedAtMs) / 1_000)
+    this.#current = undefined
+    logger.info('the database is accepting rows again', { seconds, waiting })
+  }
+
+  #logFailure(error: unknown, waiting: number): void {
+    const { logger } = this.#components
+    if (error instanceof TableUnavailableError) {
+      logger.warn(`${getErrorMessage(error)} Rows are queued in the meantime.`, { code: error.code, waiting })
+    } else {
+      logger.error('unexpected error while writing to the database; please report this', { error, waiting })
+    }
+  }
+}

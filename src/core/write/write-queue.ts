@@ -1,0 +1,108 @@
+import type { Clock } from '../../lib/clock.ts'
+import type { Components } from '../../lib/components.ts'
+import type { Round, StatementId } from '../../protocol/statement.ts'
+import type { PriceRow } from '../consensus/price-rows.ts'
+import { DeferredRows } from './deferred-rows.ts'
+
+/** A row that is waiting to be written. Times are on the monotonic clock. */
+export interface QueuedRow {
+  readonly row: PriceRow
+  /** Whether the database once had this row and has lost it. */
+  readonly isLost: boolean
+  /** How long this node waits for other nodes to write the row first. */
+  readonly turnDelayMs: number
+  readonly waitingSinceMs: number
+  /** When it is this node's turn to write the row. */
+  turnAtMs: number
+}
+
+export function getQueuedRound({ row }: QueuedRow): Round {
+  return row.attestation.statement.round
+}
+
+/**
+ * The rows that a node still has to write to the database. A row stays here until its outcome is known.
+ *
+ * A row is *scheduled* while it waits for this node's turn or is being written. It is *deferred* if the database rejected it
+ * for a reason that an operator can fix. During a retry, it is both.
+ */
+export class WriteQueue {
+  readonly #clock: Clock
+  readonly #scheduled = new Map<StatementId, QueuedRow>()
+  readonly deferred: DeferredRows<QueuedRow>
+
+  constructor(components: Pick<Components, 'clock' | 'logger'>) {
+    this.#clock = components.clock
+    this.deferred = new DeferredRows(components)
+  }
+
+  get scheduledCount(): number {
+    return this.#scheduled.size
+  }
+
+  get isEmpty(): boolean {
+    return this.#scheduled.size === 0 && this.deferred.size === 0
+  }
+
+  find(id: StatementId): QueuedRow | undefined {
+    return this.#scheduled.get(id) ?? this.deferred.get(id)
+  }
+
+  isScheduled(id: StatementId): boolean {
+    return this.#scheduled.has(id)
+  }
+
+  /** Lists every row once, whether it is scheduled, deferred or both. */
+  list(): QueuedRow[] {
+    return [...new Set([...this.#scheduled.values(), ...this.deferred.list()])]
+  }
+
+  schedule(queued: QueuedRow): void {
+    this.#scheduled.set(queued.row.attestation.id, queued)
+  }
+
+  defer(queued: QueuedRow, reason: string): void {
+    const { id } = queued.row.attestation
+    this.#scheduled.delete(id)
+    this.deferred.add(id, queued, reason)
+  }
+
+  remove(id: StatementId): void {
+    this.#scheduled.delete(id)
+    this.deferred.remove(id)
+  }
+
+  /** Schedules the deferred rows whose retry is due, so that they are written immediately. */
+  retryDeferred(): void {
+    for (const queued of this.deferred.startRetry()) {
+      queued.turnAtMs = this.#clock.now().monoMs
+      this.schedule(queued)
+    }
+  }
+
+  /** Makes all scheduled rows wait for their turns again, so that nodes don't all write at once after an outage. */
+  restartTurns(): void {
+    const nowMs = this.#clock.now().monoMs
+    for (const queued of this.#scheduled.values()) queued.turnAtMs = nowMs + queued.turnDelayMs
+  }
+
+  /** Returns the earliest turn of any scheduled row, or Infinity if there is none. */
+  getNextTurnAtMs(): number {
+    let nextTurnAtMs = Number.POSITIVE_INFINITY
+    for (const { turnAtMs } of this.#scheduled.values()) nextTurnAtMs = Math.min(nextTurnAtMs, turnAtMs)
+    return nextTurnAtMs
+  }
+
+  /** Lists the scheduled rows whose turn comes at or before `untilMs`, in the order in which they were scheduled. */
+  listDue(untilMs: number): QueuedRow[] {
+    return [...this.#scheduled.values()].filter(({ turnAtMs }) => turnAtMs <= untilMs)
+  }
+
+  /** Returns how long the oldest row has been waiting, or undefined if the queue is empty. */
+  getOldestWaitMs(): number | undefined {
+    if (this.isEmpty) return undefined
+    let oldestMs = Number.POSITIVE_INFINITY
+    for (const { waitingSinceMs } of this.list()) oldestMs = Math.min(oldestMs, waitingSinceMs)
+    return this.#clock.now().monoMs - oldestMs
+  }
+}

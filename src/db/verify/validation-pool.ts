@@ -1,0 +1,81 @@
+import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
+import { Worker } from 'node:worker_threads'
+import { PACKAGE_DIRECTORY } from '../../version.ts'
+import type { RawRow, RowTable } from './row-sql.ts'
+import type { TrustSettings } from './trust-settings.ts'
+import type { InvalidRow } from './validate-row.ts'
+
+/** The build bundles `validation-worker.ts` into this file. */
+const WORKER_PATH = join(PACKAGE_DIRECTORY, 'dist/validation-worker.js')
+
+/** A block is an 8 kB page of a Postgres table. For fewer blocks, starting another thread takes longer than validating them. */
+const MIN_BLOCKS_PER_THREAD = 128
+const MAX_THREADS = 16
+
+/** Returns how many threads are worth starting on this machine, given the number of blocks in each table. */
+export function chooseThreadCount({ prices, equivocations }: Readonly<Record<RowTable, number>>): number {
+  const usefulThreads = Math.ceil((prices + equivocations) / MIN_BLOCKS_PER_THREAD)
+  return Math.max(1, Math.min(usefulThreads, availableParallelism(), MAX_THREADS))
+}
+
+interface ValidationPoolOptions {
+  /** At least 1. */
+  readonly threads: number
+  /** The network and the signers that rows must come from. By default, any are accepted. */
+  readonly trusted?: TrustSettings
+}
+
+interface Thread {
+  readonly worker: Worker
+  /** The batches that the worker has not finished yet. It responds to them in this order. */
+  readonly pending: PromiseWithResolvers<readonly InvalidRow[]>[]
+}
+
+/** Validates batches of rows in worker threads. Nearly all of the work is recovering signers, which is limited by the CPU. */
+export class ValidationPool {
+  readonly #threads: readonly Thread[]
+  #failure: Error | undefined
+
+  constructor({ threads, trusted = {} }: ValidationPoolOptions) {
+    this.#threads = Array.from({ length: threads }, () => this.#startThread(trusted))
+  }
+
+  /**
+   * Validates rows in the least busy thread, and returns the invalid ones in the same order.
+   *
+   * @throws if any thread has failed, or if the pool is closed
+   */
+  async validate(rows: readonly RawRow[]): Promise<readonly InvalidRow[]> {
+    if (this.#failure !== undefined) throw this.#failure
+
+    const thread = this.#threads.reduce((a, b) => (b.pending.length < a.pending.length ? b : a))
+    const response = Promise.withResolvers<readonly InvalidRow[]>()
+    thread.pending.push(response)
+    thread.worker.postMessage(rows)
+    return response.promise
+  }
+
+  /** Terminates all threads. It is safe to call this more than once. */
+  async close(): Promise<void> {
+    this.#fail(new Error('the row validation threads are closed'))
+    await Promise.all(this.#threads.map(({ worker }) => worker.terminate()))
+  }
+
+  #startThread(trusted: TrustSettings): Thread {
+    const worker = new Worker(WORKER_PATH, { workerData: trusted })
+    const pending: Thread['pending'] = []
+    worker.on('message', (invalidRows: readonly InvalidRow[]) => pending.shift()?.resolve(invalidRows))
+    worker.on('error', (cause) => this.#fail(new Error('a row validation thread failed', { cause })))
+    worker.on('exit', () => this.#fail(new Error('a row validation thread exited unexpectedly')))
+    return { worker, pending }
+  }
+
+  /** Rejects all pending and future batches, so that rows that were never validated can't be mistaken for valid ones. */
+  #fail(error: Error): void {
+    this.#failure ??= error
+    for (const { pending } of this.#threads) {
+      for (const { reject } of pending.splice(0)) reject(this.#failure)
+    }
+  }
+}

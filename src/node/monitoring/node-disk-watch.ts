@@ -1,0 +1,81 @@
+import { constants } from 'node:fs'
+import { access, statfs } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import type { NodeDisk } from '../../db/disk/node-disk.ts'
+import { describeFullDisk, toNodeDiskError } from '../../db/disk/sqlite.ts'
+import { getBeatDelayMs } from '../../lib/beat.ts'
+import type { Components } from '../../lib/components.ts'
+
+/** Test writes are less frequent than the other checks, because each one wears an SD card by a few kilobytes. */
+const TEST_WRITE_INTERVAL_MS = 60_000
+/** A disk with less free space than this counts as full, because a node fills that space with signatures within a few hours. */
+const MIN_FREE_BYTES = 1_048_576
+
+export interface DiskWatch {
+  /** Returns the problem that the last check found, if any. */
+  getProblem(): string | undefined
+  /** Checks the disk now, and then on every beat. Idempotent. */
+  start(): void
+  /** Resolves when any running check has ended. Idempotent. */
+  stop(): Promise<void>
+}
+
+/**
+ * Watches whether the data directory is writable, so that a problem is reported before the next round needs the disk.
+ *
+ * Every check looks at free space and permissions, because SQLite keeps working on a full disk for a while, in the space that
+ * its journal already occupies. A test write follows once a minute, or at every check while there is a problem.
+ */
+export function createDiskWatch(
+  { clock, logger }: Pick<Components, 'clock' | 'logger'>,
+  disk: Pick<NodeDisk, 'file' | 'checkWritable'>,
+): DiskWatch {
+  const { file } = disk
+  const stopping = new AbortController()
+  /** On the monotonic clock. */
+  let nextTestWriteAtMs = Number.NEGATIVE_INFINITY
+  let lastProblem: string | undefined
+  let running: Promise<void> | undefined
+
+  async function run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const problem = await findProblem().catch((error: unknown) => toNodeDiskError(error, file).message)
+      if (signal.aborted) return
+      if (problem !== lastProblem) logChange(problem)
+      lastProblem = problem
+      await clock.sleep(getBeatDelayMs(clock), signal).catch(() => undefined)
+    }
+  }
+
+  function logChange(problem: string | undefined): void {
+    if (problem === undefined) logger.info('the disk of GP_DATADIR is writable again')
+    else logger.error(`${problem}. This node cannot sign anything that it cannot save to disk`)
+  }
+
+  async function findProblem(): Promise<string | undefined> {
+    const { blocks, bavail: availableBlocks, bsize: blockSize } = await statfs(file)
+    // Some file systems don't report their size.
+    const isSizeKnown = blocks > 0
+    if (isSizeKnown && availableBlocks * blockSize < MIN_FREE_BYTES) return describeFullDisk(file)
+
+    await access(dirname(file), constants.W_OK)
+
+    const nowMs = clock.now().monoMs
+    if (nowMs >= nextTestWriteAtMs || lastProblem !== undefined) {
+      disk.checkWritable()
+      nextTestWriteAtMs = nowMs + TEST_WRITE_INTERVAL_MS
+    }
+    return undefined
+  }
+
+  return {
+    getProblem: () => lastProblem,
+    start() {
+      running ??= run(stopping.signal)
+    },
+    async stop() {
+      stopping.abort()
+      await running
+    },
+  }
+}

@@ -1,0 +1,178 @@
+import type { ApiJson } from '../../api/schemas/api-schemas.ts'
+import type { Clock } from '../../lib/clock.ts'
+import { formatCount, formatList } from '../../lib/text.ts'
+import type { KnownNode, NodeDirectory } from '../../p2p/notices/node-directory.ts'
+import type { Address } from '../../protocol/address.ts'
+import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import { getRoundAt } from '../../protocol/statement.ts'
+
+/** A message lists at most this many signers, and counts the rest. */
+const MAX_LISTED_SIGNERS = 3
+
+const CHECK_BOOTSTRAP =
+  'check that GP_BOOTSTRAPADDR points to a running node, and that no firewall blocks the connection'
+const CHECK_SIGNERS =
+  'check that enough signers are running with the same GP_NETWORK and can connect to their GP_BOOTSTRAPADDR'
+const OPEN_A_PORT =
+  "open the port of one node to all the others and set that node's GP_ANNOUNCEADDR to its public address"
+
+/** Whether a node is a signer that this node can exchange messages with. `listed` means that it is in the signer set. */
+export function isReachableSigner({ listed, state, connection }: ApiJson<'Node'>): boolean {
+  return listed && state !== 'gone' && connection !== 'none'
+}
+
+/** Why this node can't exchange messages with enough signers for a quorum. */
+export interface ReachProblem {
+  /** An opaque key that changes whenever the cause does. */
+  readonly about: string
+  /** The cause, and what to do about it. */
+  readonly reason: string
+}
+
+export interface ReachabilityOptions {
+  readonly directory: Pick<NodeDirectory, 'getNodes'>
+  /** Returns the ids of all connected peers, including bootstrap nodes. */
+  readonly connectedPeers: () => readonly string[]
+  /** Returns the number of peers that receive this node's price messages. */
+  readonly topicPeers: () => number
+  readonly clock: Clock
+  readonly constants: ConstantsByRound
+  /** The peer ids in GP_ALLOWPEERS. If there are none, any peer is allowed. */
+  readonly allowedPeers?: readonly string[] | undefined
+  readonly localSigner: Address
+}
+
+/** This node's connections to the other signers, at a time when they aren't enough for a quorum. */
+interface Connectivity {
+  /** How many other signers a quorum requires. */
+  readonly requiredOtherSigners: number
+  readonly hasConnections: boolean
+  readonly hasTopicPeers: boolean
+  /** The signers that are connected directly or through other nodes. */
+  readonly reached: readonly KnownNode[]
+  /** The signers that have sent a status, but that this node can't reach, either directly or through other nodes. */
+  readonly unconnected: readonly KnownNode[]
+  /** The signers that have sent no status. */
+  readonly offline: readonly Address[]
+}
+
+/** Returns a function that explains why this node can't reach a quorum of signers, or returns undefined if it can. */
+export function createReachCheck(options: ReachabilityOptions): () => ReachProblem | undefined {
+  const { directory, connectedPeers, topicPeers, clock, constants, localSigner } = options
+  const { signers, intervalMs } = constants
+  return () => {
+    const round = getRoundAt(clock.now().wallMs, intervalMs)
+    const { minimumSigners } = constants.at(round)
+    const requiredOtherSigners = signers.allows(localSigner, round) ? minimumSigners - 1 : minimumSigners
+    const hasTopicPeers = topicPeers() > 0
+    const isEnough = (reachable: readonly KnownNode[]): boolean => {
+      // Connections are of no use as long as no peer receives this node's prices.
+      const usableCount = hasTopicPeers ? reachable.length : 0
+      return usableCount >= requiredOtherSigners
+    }
+
+    // Usually enough signers are connected directly, so there is no need to search for indirect paths.
+    const connected = new Set(connectedPeers())
+    const nodes = directory.getNodes()
+    const otherSigners = nodes.filter(({ signer, listed }) => listed && signer !== localSigner)
+    if (isEnough(otherSigners.filter(({ status }) => connected.has(status.peerId)))) return undefined
+
+    const reachablePeers = findReachablePeers(connected, nodes)
+    const reached = otherSigners.filter(({ status }) => reachablePeers.has(status.peerId))
+    if (isEnough(reached)) return undefined
+
+    const unconnected = otherSigners.filter(({ status }) => !reachablePeers.has(status.peerId))
+    const online = new Set(otherSigners.map(({ signer }) => signer))
+    const offline = signers.getSignersAt(round).filter((signer) => signer !== localSigner && !online.has(signer))
+    const hasConnections = connected.size > 0
+    return {
+      about: [hasConnections, hasTopicPeers, reached.length, unconnected.length, offline.length].join(' '),
+      reason: explainConnectivity(
+        { requiredOtherSigners, hasConnections, hasTopicPeers, reached, unconnected, offline },
+        options,
+      ),
+    }
+  }
+}
+
+function explainConnectivity(connectivity: Connectivity, options: ReachabilityOptions): string {
+  const { hasConnections, hasTopicPeers, reached, unconnected } = connectivity
+  if (!hasConnections) return `this node is not connected to any other node: ${CHECK_BOOTSTRAP}`
+  if (!hasTopicPeers && reached.length > 0) {
+    const signers = `the ${formatCount(reached.length, 'signer')} it is connected to`
+    return `this node is not exchanging messages with ${signers}: if this continues, check their logs`
+  }
+
+  let summary = 'this node cannot reach any other signer'
+  if (reached.length > 0) summary = `this node can reach only ${formatCount(reached.length, 'other signer')}`
+
+  if (unconnected.length === 0) return `${summary}: ${explainOfflineSigners(connectivity, options)}`
+  return `${summary}: ${explainUnconnectedSigners(connectivity, options)}`
+}
+
+function explainOfflineSigners({ reached, offline }: Connectivity, { constants }: ReachabilityOptions): string {
+  const clauses: string[] = []
+  if (offline.length > 0) clauses.push(describeSigners(constants, offline, 'not online'))
+  clauses.push(CHECK_SIGNERS)
+  // In an open network, a bootstrap node forwards no statuses, so nodes behind NAT don't even know about each other.
+  if (reached.length === 0) clauses.push(`if all nodes are behind NAT or firewalls, ${OPEN_A_PORT}`)
+  return clauses.join('; ')
+}
+
+function explainUnconnectedSigners(connectivity: Connectivity, options: ReachabilityOptions): string {
+  const { requiredOtherSigners, reached, unconnected, offline } = connectivity
+  const { constants, allowedPeers = [] } = options
+
+  const unconnectedSigners = unconnected.map(({ signer }) => signer)
+  let cause = describeSigners(constants, unconnectedSigners, 'known but not connected')
+  const areOfflineSignersNeeded = reached.length + unconnected.length < requiredOtherSigners
+  if (areOfflineSignersNeeded && offline.length > 0) {
+    cause += `, and ${describeSigners(constants, offline, 'not online')}`
+  }
+
+  const unconnectedPeers = unconnected.map(({ status }) => status.peerId)
+  const excludedPeers = unconnectedPeers.filter((peerId) => allowedPeers.length > 0 && !allowedPeers.includes(peerId))
+  if (excludedPeers.length === 0) {
+    return `${cause}; ${OPEN_A_PORT}, or upgrade all nodes so that the bootstrap node can relay messages between them`
+  }
+
+  const peerIds = excludedPeers.slice(0, MAX_LISTED_SIGNERS).join(',')
+  return `${cause}; GP_ALLOWPEERS on this node excludes the peer ids of some signers: add ${peerIds}, and check that their GP_ALLOWPEERS includes this node`
+}
+
+/** Returns a clause such as `0x12345678 and 0x23456789 are not online`. */
+function describeSigners(constants: ConstantsByRound, signers: readonly Address[], state: string): string {
+  const names = signers.map((signer) => formatSignerLabel(constants, signer, 10))
+  const verb = names.length === 1 ? 'is' : 'are'
+  return `${formatList(names, MAX_LISTED_SIGNERS)} ${verb} ${state}`
+}
+
+/**
+ * Finds the ids of all peers that can exchange messages with this node, by following the connections that their statuses
+ * report. A peer without a status, such as a bootstrap node, forwards nothing.
+ *
+ * @param connected - the ids of this node's direct peers
+ */
+export function findReachablePeers(
+  connected: Iterable<string>,
+  nodes: readonly Pick<KnownNode, 'status'>[],
+): ReadonlySet<string> {
+  const reached = new Set<string>()
+  /** The peers that this node or a reached node lists as a connection. */
+  const neighbors = new Set(connected)
+
+  let hasGrown = true
+  while (hasGrown) {
+    const previousSize = reached.size + neighbors.size
+    for (const { status } of nodes) {
+      const { peers } = status.report
+      // A status lists only some of a node's connections if it has many, so it is enough if either end lists the other.
+      const isAdjacent = neighbors.has(status.peerId) || peers.some((peer) => reached.has(peer))
+      if (!isAdjacent) continue
+      reached.add(status.peerId)
+      for (const peer of peers) neighbors.add(peer)
+    }
+    hasGrown = reached.size + neighbors.size > previousSize
+  }
+  return reached
+}

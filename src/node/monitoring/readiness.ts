@@ -1,0 +1,196 @@
+import { getSourceDelayMs } from '../../core/consensus/timing.ts'
+import type { Clock } from '../../lib/clock.ts'
+import { formatCount, formatUtcTime } from '../../lib/text.ts'
+import { formatSource } from '../../core/sources/exchanges.ts'
+import type { SourcePrice } from '../../core/sources/source-prices.ts'
+import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from '../../protocol/network.ts'
+import { toChecksumAddress } from '../../protocol/address.ts'
+import { getRoundAt } from '../../protocol/statement.ts'
+import type { MonitoredNode } from './monitored-node.ts'
+
+/** How long a node may take to connect after startup, and to receive a price after the start of a round. */
+const GRACE_MS = 60_000
+/** If rounds are shorter than {@link GRACE_MS}, a price counts as missing after two rounds plus this margin. */
+const SHORT_ROUND_MARGIN_MS = 10_000
+/** A row that has waited this long is a problem. Waiting for a turn to write, or for a retry, takes much less time. */
+const MAX_ROW_WAIT_MS = 300_000
+
+type PeerProblemCode = 'peers' | 'mesh' | 'signers'
+type LocalProblemCode = 'price' | 'clock' | 'disk' | 'signer' | 'shared-key' | 'table' | 'waiting-row'
+
+/** A reason why a node can't do its work right now. */
+export interface ReadinessProblem {
+  /** `starting` means that the node is waiting for the first response from its price source or database, and none has failed. */
+  readonly code: PeerProblemCode | LocalProblemCode | 'starting'
+  /**
+   * A key for detecting that a problem has changed although its code is the same. `reason` can't serve as that key, because it
+   * may contain measurements that change all the time.
+   */
+  readonly about?: string | number
+  readonly reason: string
+}
+
+export interface ReadinessOptions {
+  readonly node: Pick<
+    MonitoredNode,
+    'writer' | 'clockMonitor' | 'findReachProblem' | 'lastPriceAtMs' | 'hasReachedDatabase'
+  > & {
+    readonly signer: Pick<MonitoredNode['signer'], 'getProblem'>
+    readonly topics: { readonly prices: Pick<MonitoredNode['topics']['prices'], 'countPeers' | 'countMeshPeers'> }
+  }
+  /** Explains why the data directory is not writable, if it is known not to be. */
+  readonly getDiskProblem: () => string | undefined
+  /** Explains why the remote signer is failing, if it is known to be. The result follows the words "the remote signer". */
+  readonly getSigningProblem: () => string | undefined
+  /** Explains why this node's configuration can't provide prices for these network settings, if it can't. */
+  readonly getSourceProblem: (constants: NetworkConstants) => string | undefined
+  /** Returns the latest result from each exchange. */
+  readonly sources: () => readonly SourcePrice[]
+  /** Whether the price source returned a price when it was tested at startup. */
+  readonly hasSourceProbeSucceeded: () => boolean
+  readonly clock: Clock
+  readonly constants: ConstantsByRound
+}
+
+/** Returns a function that lists everything that keeps a gossip node from doing its work. An empty list means it is ready. */
+export function createReadinessCheck(options: ReadinessOptions): () => readonly ReadinessProblem[] {
+  const startedAtMs = options.clock.now().monoMs
+  return () => {
+    const peerProblem = findPeerProblem(options, startedAtMs)
+    const localProblems = listLocalProblems(options, startedAtMs)
+    return peerProblem === undefined ? localProblems : [peerProblem, ...localProblems]
+  }
+}
+
+/**
+ * Explains why a node is not signing, although it may be ready. A ready node with a new data directory sits out the current
+ * round, for example, so restarting another signer at that time can cost the quorum.
+ */
+export function findSigningDelay(
+  node: Pick<MonitoredNode, 'hasProposed'> & {
+    readonly signer: Pick<MonitoredNode['signer'], 'address' | 'completeFromMs'>
+  },
+  { clock, constants }: Pick<ReadinessOptions, 'clock' | 'constants'>,
+): string | undefined {
+  const { address, completeFromMs } = node.signer
+  const { signers, intervalMs } = constants
+  const round = getRoundAt(clock.now().wallMs, intervalMs)
+  if (!signers.allows(address, round)) {
+    return `this node's key ${toChecksumAddress(address)} is not a signer in the current round: check the key, and GP_SIGNERS or the list of members`
+  }
+
+  const firstCompleteRound = Math.ceil(completeFromMs / intervalMs)
+  if (round < firstCompleteRound) {
+    const startTime = formatUtcTime(firstCompleteRound * intervalMs)
+    return `GP_DATADIR contains no complete signing history for this key: signing starts with the round at ${startTime}`
+  }
+  return node.hasProposed()
+    ? undefined
+    : 'this node has not signed a price since it started: if this continues, check its log'
+}
+
+function findPeerProblem(options: ReadinessOptions, startedAtMs: number): ReadinessProblem | undefined {
+  const { node, clock, constants } = options
+  const { monoMs, wallMs } = clock.now()
+  const { minimumSigners } = getConstantsAtTime(constants, wallMs)
+  const { prices: topic } = node.topics
+  const peerCount = topic.countPeers()
+
+  const reachProblem = node.findReachProblem()
+  if (reachProblem !== undefined) {
+    const isStartupOver = monoMs - startedAtMs > GRACE_MS
+    if (isStartupOver) {
+      const reason = `a quorum requires ${formatCount(minimumSigners, 'signer')}, but ${reachProblem.reason}`
+      return { code: 'signers', about: reachProblem.about, reason }
+    }
+
+    // Until the first statuses arrive, we don't know which peers are signers, so all we can do is count them.
+    const requiredPeers = minimumSigners - 1
+    if (peerCount < requiredPeers) {
+      const reason = `this node is connected to ${formatCount(peerCount, 'other node')}, but a quorum requires ${formatCount(requiredPeers, 'other signer')}`
+      return { code: 'peers', about: peerCount, reason }
+    }
+  }
+
+  if (peerCount > 0 && topic.countMeshPeers() === 0) {
+    const reason = 'this node is not exchanging messages with any peer yet: its gossipsub mesh is empty'
+    return { code: 'mesh', reason }
+  }
+  return undefined
+}
+
+/** Lists the problems that have nothing to do with peers. */
+function listLocalProblems(options: ReadinessOptions, startedAtMs: number): readonly ReadinessProblem[] {
+  const { node, clock, getDiskProblem, getSigningProblem } = options
+  const problems: ReadinessProblem[] = []
+  const addIfPresent = (code: LocalProblemCode, reason: string | undefined): void => {
+    if (reason) problems.push({ code, reason })
+  }
+
+  const priceProblem = findPriceProblem(options, startedAtMs)
+  if (priceProblem !== undefined) problems.push(priceProblem)
+  addIfPresent('clock', node.clockMonitor.getProblem())
+  addIfPresent('disk', getDiskProblem())
+
+  const signingProblem = getSigningProblem()
+  if (signingProblem) {
+    problems.push({ code: 'signer', reason: `this node cannot sign: the remote signer ${signingProblem}` })
+  }
+  addIfPresent('shared-key', node.signer.getProblem())
+
+  const tableProblem = node.writer.getProblem()
+  if (tableProblem !== undefined) {
+    const reason = `the database table cannot be written: ${tableProblem}`
+    problems.push({ code: 'table', reason, about: reason })
+  } else if (!node.hasReachedDatabase()) {
+    problems.push({ code: 'starting', reason: 'this node has not reached its database yet' })
+  }
+
+  const oldestWaitMs = node.writer.getOldestWaitMs() ?? 0
+  if (oldestWaitMs > MAX_ROW_WAIT_MS) {
+    const since = formatUtcTime(clock.now().wallMs - oldestWaitMs)
+    const reason = `a price has been waiting to be written to the database since ${since}`
+    problems.push({ code: 'waiting-row', reason })
+  }
+  return problems
+}
+
+function findPriceProblem(options: ReadinessOptions, startedAtMs: number): ReadinessProblem | undefined {
+  const { node, clock, constants, getSourceProblem } = options
+  const { monoMs, wallMs } = clock.now()
+  const current = getConstantsAtTime(constants, wallMs)
+  const sourceProblem = getSourceProblem(current)
+  if (sourceProblem !== undefined) return { code: 'price', reason: sourceProblem }
+
+  const lastPriceAtMs = node.lastPriceAtMs()
+  const waitedMs = monoMs - (lastPriceAtMs ?? startedAtMs)
+  const waitingSinceMs = wallMs - waitedMs
+  const lastPriceWallMs = lastPriceAtMs === undefined ? undefined : waitingSinceMs
+  const maxWaitMs = getMaxPriceWaitMs(constants, lastPriceWallMs) + getSourceDelayMs(current.source)
+  const isOverdue = waitedMs > maxWaitMs
+  const hasResponded = lastPriceAtMs !== undefined || options.hasSourceProbeSucceeded()
+  if (hasResponded && !isOverdue) return undefined
+
+  const noPrice = `no price has been received from ${formatSource(current.source)}`
+  const failure = options.sources().find(({ problem }) => problem !== undefined)?.problem
+  if (failure === undefined && !isOverdue) return { code: 'starting', reason: `${noPrice} yet` }
+
+  const cause = failure === undefined ? '' : `: ${failure}`
+  return { code: 'price', reason: `${noPrice} since ${formatUtcTime(waitingSinceMs)}${cause}` }
+}
+
+/**
+ * Returns how long a node may wait for its next price before that price counts as missing.
+ *
+ * @param lastPriceWallMs - when the previous price arrived, or undefined if the node is waiting for its first one
+ */
+function getMaxPriceWaitMs({ intervalMs }: ConstantsByRound, lastPriceWallMs: number | undefined): number {
+  if (intervalMs < GRACE_MS) {
+    const maxWaitMs = 2 * intervalMs + SHORT_ROUND_MARGIN_MS
+    return lastPriceWallMs === undefined ? Math.max(maxWaitMs, GRACE_MS) : maxWaitMs
+  }
+
+  if (lastPriceWallMs === undefined) return GRACE_MS
+  const untilNextRoundMs = intervalMs - (lastPriceWallMs % intervalMs)
+  return untilNextRoundMs + GRACE_MS
+}

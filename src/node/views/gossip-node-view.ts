@@ -1,0 +1,305 @@
+import type { NodeEvent } from '../../api/node-view.ts'
+import { toProvisionalFields, toWholeMsOrNull, toStatementFields, formatApiTime } from '../../api/formats/price-json.ts'
+import type { ApiJson } from '../../api/schemas/api-schemas.ts'
+import type { EngineEffect } from '../../core/consensus/engine.ts'
+import type { StatementSnapshot } from '../../core/consensus/statement-state.ts'
+import { getPriceExpectedAtMs } from '../../core/consensus/timing.ts'
+import type { DayLedger } from '../../agreements/days/day-ledger.ts'
+import type { DayTimestamper } from '../../agreements/days/day-timestamper.ts'
+import type { IncompleteRoundsMonitor } from '../../agreements/days/incomplete-rounds.ts'
+import type { PriceReader } from '../../db/read/price-reader.ts'
+import type { SourcePrice } from '../../core/sources/source-prices.ts'
+import { toSentence, formatUtcTime } from '../../lib/text.ts'
+import { BLOCKED_NETWORK_MESSAGE, getNonMemberWarnings } from '../../agreements/members/network-descriptions.ts'
+import { isChainBlocked } from '../../agreements/members/next-version.ts'
+import { type OpenDecisions, describeOpenDecisions } from '../../agreements/members/open-decisions.ts'
+import type { MonitoredNode } from '../monitoring/monitored-node.ts'
+import { type ReadinessOptions, createReadinessCheck, findSigningDelay } from '../monitoring/readiness.ts'
+import { describeRemoval } from '../monitoring/removed-signer.ts'
+import { hasQuorumWithOtherSigners, listSettingsMismatches } from '../monitoring/settings-mismatch.ts'
+import { formatPrice } from '../../protocol/price.ts'
+import { getDayStartMs } from '../../protocol/days/day-record.ts'
+import type { ConstantsByRound } from '../../protocol/network.ts'
+import { type Round, getRoundAt } from '../../protocol/statement.ts'
+import { AGENT_VERSION } from '../../version.ts'
+import { type NetworkViewOptions, type RunningView, createNetworkView } from './network-view.ts'
+import { PriceHealth } from './price-health.ts'
+import { RoundExplainer } from './round-explainer.ts'
+import { SeenNodes } from './seen-nodes.ts'
+import { StatementExplainer, toRefusalJson } from './statement-explainer.ts'
+
+export interface GossipNodeViewOptions extends NetworkViewOptions, ReadinessOptions {
+  readonly node: MonitoredNode
+  readonly prices: Pick<PriceReader, 'getLatestRounds'>
+  /** Tracks the signed days, which are daily records of all prices. It is undefined if the node doesn't sign days. */
+  readonly days: Pick<DayLedger, 'getSignedDays' | 'getOverdueDays'> | undefined
+  /** Tracks the rounds whose signed prices are missing from the table. It is undefined if the node doesn't sign days. */
+  readonly incompleteRounds: Pick<IncompleteRoundsMonitor, 'getRounds' | 'describe'> | undefined
+  /** Undefined if the node doesn't request timestamps. */
+  readonly timestamper: Pick<DayTimestamper, 'getProblem'> | undefined
+  /** The certificates of additional timestamp authorities, in base64. */
+  readonly stampRoots: readonly string[]
+  /** Returns the join requests and proposed changes that are waiting for the operator's decision. */
+  readonly openDecisions: () => OpenDecisions
+  /** Describes an unconfirmed switch from an external database to an embedded Postgres, if there is one. */
+  readonly getDatabaseChange: () => string | undefined
+  /** Whether this node's key had signed prices in this network before the node started. */
+  readonly hasSigned: boolean
+}
+
+/**
+ * Creates the view behind the HTTP API of a gossip node, which is any node except a bootstrap node. The view turns the node's state
+ * and events into API JSON. It only observes the node, and nothing in the node depends on it.
+ */
+export function createGossipNodeView(options: GossipNodeViewOptions): RunningView {
+  const { node, peerList, clock, constants, days, incompleteRounds, hasSigned } = options
+  const { directory, engine } = node
+  const localSigner = node.signer.address
+  const getCurrentRound = (): Round => getRoundAt(clock.now().wallMs, constants.intervalMs)
+  const isSigner = (): boolean => constants.signers.allows(localSigner, getCurrentRound())
+
+  const seenNodes = new SeenNodes({
+    directory,
+    peerList,
+    clock,
+    localSigner,
+    getTiming: () => constants.at(getCurrentRound()),
+    getLocalNode() {
+      const { monoMs, wallMs } = clock.now()
+      const status = { peerId: peerList.peerId, agent: AGENT_VERSION, sentAt: wallMs, report: node.report() }
+      return { signer: localSigner, listed: isSigner(), receivedAtMs: monoMs, status }
+    },
+  })
+  const explainerOptions = { node, clock, constants, localSigner }
+  const statements = new StatementExplainer({
+    ...explainerOptions,
+    pool: engine.pool,
+    nodes: () => seenNodes.listAll(),
+  })
+  const rounds = new RoundExplainer({ ...explainerOptions, statements, incompleteRounds })
+  const priceHealth = new PriceHealth({
+    ...options,
+    localSigner,
+    getRemoval: () => describeRemoval(constants, { address: localSigner, hasSigned }, getCurrentRound()),
+    isSignerListDisputed: () => hasQuorumWithOtherSigners(directory.getNodes(), constants, clock.now().wallMs),
+    writer: node.writer,
+    hasReachedDatabase: () => node.hasReachedDatabase(),
+    nodes: () => seenNodes.listRecent(),
+    statements,
+    rounds,
+  })
+
+  const view = createNetworkView(options, {
+    directory,
+    seenNodes,
+    getReadinessProblems: createReadinessCheck(options),
+    priceHealth,
+    describeRole: () => ({
+      self: localSigner,
+      role: isSigner() ? 'signer' : 'observer',
+      nodes: seenNodes.listRecent(),
+      outage: toOutageJson(options),
+      nextPrice: toNextPriceJson(options, getCurrentRound()),
+      // The API field `requests` lists warnings and open decisions for the operator.
+      requests: [...listOperatorMessages(options, getCurrentRound()), ...priceHealth.getWarnings()],
+      // The offset is positive if this node's clock is behind the other signers' clocks.
+      clockOffsetMs: toWholeMsOrNull(node.clockMonitor.getOthersAheadMs()),
+      sources: options.sources().map(toSourceJson),
+      stampRoots: options.stampRoots,
+    }),
+    onCheck() {
+      rounds.recordConnections(getCurrentRound(), node.topics.prices.countPeers(), node.findReachProblem()?.reason)
+      priceHealth.tick()
+    },
+  })
+
+  function handleEngineEffects(effects: readonly EngineEffect[]): void {
+    for (const [index, effect] of effects.entries()) {
+      const isNewStatement = effect.kind === 'held'
+      if (isNewStatement) {
+        const state = engine.pool.get(effect.id)
+        if (state !== undefined) rounds.recordStatement(state.statement)
+      }
+      if (!view.hasSubscribers()) continue
+      const event = toNodeEvent(options, effect, effects[index + 1])
+      if (event !== undefined) view.publish(event)
+    }
+  }
+
+  node.events.subscribe((activity) => {
+    statements.handle(activity)
+    priceHealth.handle(activity)
+    if (activity.kind === 'engine') {
+      handleEngineEffects(activity.effects)
+    } else if (activity.kind === 'not-proposed') {
+      rounds.recordNotProposed(activity.round, activity.pair, activity.reason)
+    } else if (activity.kind === 'status') {
+      seenNodes.record(activity.signed, activity)
+      const sender = view.hasSubscribers() ? seenNodes.describe(activity.signed, activity) : undefined
+      if (sender !== undefined) view.publish({ kind: 'node', data: sender })
+    } else if (activity.kind === 'table') {
+      view.publish({ kind: 'written' })
+    }
+  })
+
+  return {
+    ...view,
+    getSigningFailures() {
+      const delay = findSigningDelay(node, options)
+      const failures = view.getReadinessFailures()
+      return delay === undefined ? failures : [...failures, toSentence(delay)]
+    },
+    getSignedDays: () => days?.getSignedDays() ?? [],
+    getOverdueDays: () => days?.getOverdueDays() ?? [],
+    getPendingStatements: () => listPendingStatements(options),
+    explainStatement: (id, row) => statements.explain(id, row),
+    explainRound: (round, page) => rounds.explain(round, page),
+  }
+}
+
+/** Describes the current database outage, or returns null if there is none. */
+function toOutageJson({ node, clock }: GossipNodeViewOptions): ApiJson<'Network'>['outage'] {
+  const outageMs = node.writer.getOutageMs()
+  if (outageMs === undefined) return null
+  return { since: formatApiTime(clock.now().wallMs - outageMs), waitingRows: node.writer.countWaiting() }
+}
+
+/** The next price is expected for the round after the newest row, or for the current round if there is no row yet. */
+function toNextPriceJson(
+  { node, constants }: GossipNodeViewOptions,
+  currentRound: Round,
+): ApiJson<'Network'>['nextPrice'] {
+  const { lastCommittedAtMs } = node.report()
+  let round = currentRound
+  if (lastCommittedAtMs !== undefined) round = (getRoundAt(lastCommittedAtMs, constants.intervalMs) + 1) as Round
+  return { round, time: formatApiTime(getPriceExpectedAtMs(round, constants.at(round))) }
+}
+
+/** Returns the statements that are still on their way to the table, most recently observed first. */
+function listPendingStatements({ node, clock, constants }: GossipNodeViewOptions): readonly ApiJson<'Statement'>[] {
+  const { pool } = node.engine
+  const pending: StatementSnapshot[] = []
+  for (const id of pool.getIds()) {
+    const snapshot = pool.get(id)?.snapshot(clock.now())
+    if (snapshot === undefined) continue
+    const { phase } = snapshot
+    if (phase !== 'committed' && phase !== 'disputed' && phase !== 'expired') pending.push(snapshot)
+  }
+  pending.sort((a, b) => b.statement.observedAt - a.statement.observedAt)
+  return pending.map((snapshot) => toStatementJson(snapshot, constants))
+}
+
+/** Lists everything that needs the operator's attention: decisions to make, and problems to fix or to raise with other members. */
+function listOperatorMessages(options: GossipNodeViewOptions, round: Round): readonly string[] {
+  const { node, versions, openDecisions, incompleteRounds, timestamper, getSourceProblem, constants } = options
+  const newestVersion = versions().at(-1)?.version
+
+  const messages: string[] = []
+  if (isChainBlocked(versions(), round)) messages.push(BLOCKED_NETWORK_MESSAGE)
+  messages.push(
+    ...getNonMemberWarnings(newestVersion, node.signer.address),
+    ...describeOpenDecisions(openDecisions()),
+    ...listSettingsMismatches(node.directory.getNodes(), constants),
+  )
+
+  // The source is checked against the newest version, so that the operator is warned before that version takes effect.
+  const sourceProblem = getSourceProblem(constants.at(newestVersion?.firstRound ?? round))
+  for (const problem of [sourceProblem, incompleteRounds?.describe(), timestamper?.getProblem()]) {
+    if (problem !== undefined) messages.push(toSentence(problem))
+  }
+  return [...messages, ...describeUnsignedDays(options)]
+}
+
+/** Returns one sentence for each reason why past days haven't been signed. */
+function describeUnsignedDays({ days, constants }: GossipNodeViewOptions): readonly string[] {
+  const daysByReason = Map.groupBy(days?.getOverdueDays() ?? [], ({ reason }) => reason)
+  return Array.from(daysByReason, ([reason, overdueDays]) => {
+    const lastDay = overdueDays.at(-1)?.day ?? 0
+    const endedAt = formatUtcTime(getDayStartMs(lastDay + 1, constants))
+    if (overdueDays.length === 1) return toSentence(`The day that ended at ${endedAt} is not signed: ${reason}`)
+    return toSentence(`${overdueDays.length} days up to ${endedAt} are not signed: ${reason}`)
+  })
+}
+
+/**
+ * Converts an effect of the consensus engine to an event for API clients. Returns undefined for effects that clients don't receive.
+ *
+ * Clients receive these kinds of effect:
+ *
+ * - `held`: a statement was added to this node's statement pool
+ * - `moved`: a statement entered a new phase. The effect's field `held` is a snapshot of the statement at that time.
+ * - `refused`: a signer refused to sign a statement
+ * - `signature`: a signature was added
+ *
+ * @param nextEffect - the effect after this one, which shows whether a signature completed a quorum
+ */
+function toNodeEvent(
+  { node, clock, constants }: GossipNodeViewOptions,
+  effect: EngineEffect,
+  nextEffect: EngineEffect | undefined,
+): NodeEvent | undefined {
+  if (effect.kind === 'moved') {
+    const { held: snapshot } = effect
+    return { kind: 'statement', data: toStatementJson(snapshot, constants) }
+  }
+  const isNewStatement = effect.kind === 'held'
+  if (!isNewStatement && effect.kind !== 'refused' && effect.kind !== 'signature') return undefined
+
+  const { id } = effect
+  const state = node.engine.pool.get(id)
+  if (state === undefined) return undefined
+  if (isNewStatement) {
+    return { kind: 'statement', data: toStatementJson(state.snapshot(clock.now()), constants) }
+  }
+  if (effect.kind === 'refused') {
+    return { kind: 'refusal', data: { id, ...toRefusalJson(effect.refusal, state.statement, constants) } }
+  }
+  if (effect.late) return undefined
+
+  // The signature that completes a quorum is directly followed by the phase change. The event for that signature includes all signatures
+  // so far as a provisional proof, so that clients can verify the price before its row is written.
+  const completesQuorum = nextEffect?.kind === 'moved' && nextEffect.to === 'quorum'
+  // On a `moved` effect, the field `held` is a snapshot of the statement and its signatures. It is unrelated to the effect kind `held`.
+  const quorumSnapshot = completesQuorum ? nextEffect.held : undefined
+  const proof = toProvisionalFields(quorumSnapshot)
+  const { pair, round } = state.statement
+  const time = formatApiTime(clock.now().wallMs)
+  return { kind: 'signature', data: { id, pair, round, signer: effect.signer, time, ...proof } }
+}
+
+function toSourceJson(sourcePrice: SourcePrice): ApiJson<'Network'>['sources'][number] {
+  const { name, pair, price, observedAtMs, problem } = sourcePrice
+  return {
+    name,
+    pair,
+    price: price === undefined ? null : formatPrice(price),
+    time: observedAtMs === undefined ? null : formatApiTime(observedAtMs),
+    problem: problem ?? null,
+  }
+}
+
+function toStatementJson(snapshot: StatementSnapshot, constants: ConstantsByRound): ApiJson<'Statement'> {
+  const { id, statement, phase, signatures, signedAtMs, refusals, quietEndsInMs, closesInMs, leftOut } = snapshot
+  const { minimumSigners, maximumSigners } = constants.at(statement.round)
+  const signers = Array.from(signatures.keys(), (signer) => {
+    const timeMs = signedAtMs.get(signer)
+    return timeMs === undefined ? { signer } : { signer, time: formatApiTime(timeMs) }
+  })
+  const leftOutField = leftOut === undefined ? {} : { leftOut }
+  const hasQuorum = phase === 'quorum' || phase === 'closed'
+
+  return {
+    id,
+    ...toStatementFields(statement),
+    phase,
+    signers,
+    missing: constants.signers.getSignersAt(statement.round).filter((signer) => !signatures.has(signer)),
+    refusals: Array.from(refusals.values(), (refusal) => toRefusalJson(refusal, statement, constants)),
+    minimum: minimumSigners,
+    maximum: maximumSigners,
+    quietEndsInMs: toWholeMsOrNull(quietEndsInMs),
+    closesInMs: toWholeMsOrNull(closesInMs),
+    ...leftOutField,
+    ...toProvisionalFields(hasQuorum ? snapshot : undefined),
+  }
+}

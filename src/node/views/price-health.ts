@@ -1,0 +1,286 @@
+import type { ApiJson } from '../../api/schemas/api-schemas.ts'
+import { getPriceExpectedAtMs } from '../../core/consensus/timing.ts'
+import type { NodeActivity } from '../../core/events.ts'
+import type { PriceReader } from '../../db/read/price-reader.ts'
+import { waitAtMost } from '../../lib/async.ts'
+import type { Components } from '../../lib/components.ts'
+import { getOrInsert } from '../../lib/memoize.ts'
+import { toSentence, formatList, formatUtcTime } from '../../lib/text.ts'
+import type { MonitoredNode } from '../monitoring/monitored-node.ts'
+import {
+  type OverduePrice,
+  OverduePrices,
+  type RefreshOptions,
+  WRITE_ALLOWANCE_MS,
+} from '../monitoring/overdue-prices.ts'
+import { isReachableSigner } from '../monitoring/reachability.ts'
+import { RoundGaps } from '../monitoring/round-gaps.ts'
+import { type MissedPair, SignerActivity } from '../monitoring/signer-activity.ts'
+import type { Address } from '../../protocol/address.ts'
+import { type ConstantsByRound, getConstantsAtTime, formatSignerLabel } from '../../protocol/network.ts'
+import { type Attestation, type Round, getRoundAt } from '../../protocol/statement.ts'
+import { describeRoundFailure } from './explanation-text.ts'
+import type { RoundExplainer } from './round-explainer.ts'
+import type { StatementExplainer } from './statement-explainer.ts'
+
+/** A health check waits at most this long for the database, which is well within the timeouts of monitoring tools. */
+const CHECK_TIMEOUT_MS = 2_000
+/** How many characters of a signer's address are shown when a log line lists several signers. */
+const SHORT_ADDRESS_LENGTH = 10
+
+/** The problems that make a node unhealthy even if it passes the readiness check, and the signers that have stopped signing. */
+export type PriceProblems = Pick<ApiJson<'Health'>, 'problems' | 'notSigning'>
+
+type Problem = PriceProblems['problems'][number]
+
+export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'> {
+  readonly constants: ConstantsByRound
+  /** This node's signer. */
+  readonly localSigner: Address
+  /** Explains that this node's key is no longer a signer, if it isn't. */
+  readonly getRemoval: () => string | undefined
+  /** Whether a quorum of other signers has a different list of signers, which may not include this node. */
+  readonly isSignerListDisputed: () => boolean
+  /** Describes an unconfirmed switch from an external database to an embedded Postgres, if there is one. */
+  readonly getDatabaseChange: () => string | undefined
+  readonly writer: Pick<MonitoredNode['writer'], 'getProblem'>
+  readonly hasReachedDatabase: () => boolean
+  readonly prices: Pick<PriceReader, 'getLatestRounds'>
+  readonly nodes: () => readonly ApiJson<'Node'>[]
+  readonly statements: Pick<StatementExplainer, 'explain'>
+  readonly rounds: Pick<RoundExplainer, 'explain'>
+}
+
+/** Pairs whose prices stopped in the same round for the same reason, and which therefore share one message. */
+interface OverdueGroup {
+  readonly firstPrice: OverduePrice
+  readonly cause: string
+  readonly pairs: string[]
+}
+
+/** Reports overdue prices and signers that have stopped signing, with the same explanations as `gossip-price why`. */
+export class PriceHealth {
+  readonly #options: PriceHealthOptions
+  readonly #overduePrices: OverduePrices
+  readonly #signerActivity = new SignerActivity()
+  readonly #roundGaps = new RoundGaps()
+  /** For each pair, why this node is currently failing to propose a price. An entry is removed when the node observes a price. */
+  readonly #proposalFailures = new Map<string, string>()
+  #overdueProblems: readonly Problem[] = []
+  #refreshing: Promise<void> | undefined
+  /** The inactive signers that have already been logged. */
+  #loggedSigners: ReadonlySet<string> = new Set()
+
+  constructor(options: PriceHealthOptions) {
+    this.#options = options
+    this.#overduePrices = new OverduePrices({ ...options, isTableDown: () => this.#isDatabaseDown() })
+  }
+
+  /** Call this with every event of the node. */
+  handle(activity: NodeActivity): void {
+    if (activity.kind === 'observed') {
+      this.#proposalFailures.delete(activity.observation.pair)
+    } else if (activity.kind === 'not-proposed') {
+      this.#proposalFailures.set(activity.pair, activity.reason)
+    } else if (activity.kind === 'table' && activity.event.kind === 'committed') {
+      for (const { attestation } of activity.event.rows) this.#recordRow(attestation)
+    } else if (activity.kind === 'engine') {
+      for (const effect of activity.effects) {
+        // A statement is `closed` once it has a quorum and accepts no more signatures, so its list of signers is complete.
+        if (effect.kind !== 'moved' || effect.to !== 'closed') continue
+        const { held: snapshot } = effect
+        this.#recordQuorum(snapshot)
+      }
+    }
+  }
+
+  /** Keeps {@link getProblems} up to date. Call it every few seconds. */
+  tick(): void {
+    const { clock, constants, nodes } = this.#options
+    const reachableNodes = nodes().filter(isReachableSigner)
+    const reachableSigners = reachableNodes.map(({ signer }) => signer as Address)
+    const { pairs } = getConstantsAtTime(constants, clock.now().wallMs)
+    this.#signerActivity.watch(reachableSigners, pairs)
+
+    this.#logNewlyInactiveSigners()
+    // A periodic refresh may skip the table query, and rely on the rows that the database writer has confirmed as written.
+    if (this.#overduePrices.needsRefresh()) void this.#refresh({ mayUseConfirmations: true })
+  }
+
+  /** Queries the table now. If the database is slow, this resolves without waiting, and {@link getProblems} reflects the result later. */
+  async check(): Promise<void> {
+    await waitAtMost(this.#options.clock, CHECK_TIMEOUT_MS, this.#refresh({ mayUseConfirmations: false }))
+  }
+
+  getProblems(): PriceProblems {
+    const notSigning = Array.from(this.#signerActivity.findInactiveSigners(), ([signer, missedPairs]) => ({
+      signer,
+      pairs: missedPairs.map(({ pair }) => pair),
+      sentence: this.#describeInactiveSigner(signer, missedPairs),
+    }))
+
+    const problems = [...this.#overdueProblems]
+    const { readError } = this.#overduePrices
+    // The readiness check already reports an outage. It also covers startup, when the tables may not have been created yet.
+    if (readError !== undefined && !this.#isDatabaseDown() && this.#options.hasReachedDatabase()) {
+      const sentence = toSentence(`prices cannot be read from the database: ${readError}`)
+      problems.push({ code: 'unreadable', pairs: [], sentence })
+    }
+
+    const databaseChange = this.#options.getDatabaseChange()
+    if (databaseChange !== undefined) {
+      problems.push({ code: 'database-changed', pairs: [], sentence: toSentence(databaseChange) })
+    }
+
+    const removal = this.#options.getRemoval()
+    if (removal !== undefined) problems.push({ code: 'removed', pairs: [], sentence: toSentence(removal) })
+
+    // An inactive signer only makes this node unhealthy if it is this node's own signer.
+    const local = notSigning.find(({ signer }) => signer === this.#options.localSigner)
+    if (local !== undefined) problems.push({ code: 'not-signing', pairs: local.pairs, sentence: local.sentence })
+    return { problems, notSigning }
+  }
+
+  /** Returns warnings about the prices that the operator should see, but that don't make the node unhealthy. */
+  getWarnings(): readonly string[] {
+    const { clock, constants } = this.#options
+    return this.#roundGaps.getWarnings(getRoundAt(clock.now().wallMs, constants.intervalMs))
+  }
+
+  /**
+   * This node always accepts its own signatures, even if the others have removed it from their lists. While the lists differ, only
+   * a quorum for one of its own proposals shows that the others accept its signatures too.
+   */
+  #recordQuorum({ id, statement, signatures }: Attestation): void {
+    const { localSigner, isSignerListDisputed } = this.#options
+    const acceptedSignatures = new Map(signatures)
+    if (statement.proposer !== localSigner && isSignerListDisputed()) acceptedSignatures.delete(localSigner)
+    this.#signerActivity.recordQuorum({ id, statement, signatures: acceptedSignatures })
+  }
+
+  /** @param attestation - undefined if another node wrote the row, and we only know its id */
+  #recordRow(attestation: Attestation | undefined): void {
+    if (attestation === undefined) {
+      this.#overduePrices.recordUnknownRow()
+      return
+    }
+    this.#overduePrices.recordRow(attestation.statement)
+    this.#roundGaps.recordRow(attestation.statement)
+  }
+
+  #isDatabaseDown(): boolean {
+    return this.#options.writer.getProblem() !== undefined
+  }
+
+  /** Updates the overdue prices. Concurrent callers share one query. */
+  #refresh(options: RefreshOptions): Promise<void> {
+    this.#refreshing ??= this.#updateOverdueProblems(options).finally(() => {
+      this.#refreshing = undefined
+    })
+    return this.#refreshing
+  }
+
+  async #updateOverdueProblems(options: RefreshOptions): Promise<void> {
+    try {
+      await this.#overduePrices.refresh(options)
+      this.#overdueProblems = this.#describeOverdue(this.#overduePrices.overdue)
+    } catch (error) {
+      this.#options.logger.error('The health check failed. Please report this', { error })
+    }
+  }
+
+  #describeOverdue(overduePrices: readonly OverduePrice[]): readonly Problem[] {
+    if (overduePrices.length === 0) return []
+    const { constants, rounds } = this.#options
+    const round = this.#getLastDueRound()
+    // An overdue pair has no usable row in that round, so we can pass an empty page instead of querying the table.
+    const { statements } = rounds.explain(round, { prices: [], next: undefined })
+
+    const groups = new Map<string, OverdueGroup>()
+    for (const price of overduePrices) {
+      const pairStatements = statements.filter(({ statement }) => statement?.pair === price.pair)
+      const cause = describeRoundFailure(pairStatements, {
+        formatSigner: (signer) => formatSignerLabel(constants, signer),
+        localFailure: this.#proposalFailures.get(price.pair),
+        isDatabaseDown: this.#isDatabaseDown(),
+      })
+      const stoppedInRound = getRoundAt(price.newestAtMs ?? price.watchedSinceMs, constants.intervalMs)
+      const group = getOrInsert(groups, `${stoppedInRound} ${cause}`, () => ({ firstPrice: price, cause, pairs: [] }))
+      group.pairs.push(price.pair)
+    }
+    return Array.from(groups.values(), (group) => toOverdueProblem(group, round))
+  }
+
+  /** Returns the newest round whose price should be in the table by now. That round may still be running. */
+  #getLastDueRound(): Round {
+    const { clock, constants } = this.#options
+    const { wallMs } = clock.now()
+    // Round 0 starts at time 0, so the time at which its price is due equals the delay from the start of any round.
+    const delayMs = getPriceExpectedAtMs(0 as Round, getConstantsAtTime(constants, wallMs)) + WRITE_ALLOWANCE_MS
+    return getRoundAt(wallMs - delayMs, constants.intervalMs)
+  }
+
+  #describeInactiveSigner(signer: Address, missedPairs: readonly MissedPair[]): string {
+    const { constants, localSigner } = this.#options
+    const subject = signer === localSigner ? 'This node' : `Signer ${formatSignerLabel(constants, signer)}`
+    const pairs = formatList(missedPairs.map(({ pair }) => pair))
+    const sentences = [
+      `${subject} is online but not signing ${pairs}: the others have reached a quorum without it for several rounds.`,
+    ]
+
+    const [example] = missedPairs
+    if (example !== undefined) {
+      const explanation = this.#explainAbsence(signer, example)
+      if (explanation !== undefined) sentences.push(explanation)
+      sentences.push(formatWhyHint(example.lastRound))
+    }
+    return sentences.join(' ')
+  }
+
+  #explainAbsence(signer: Address, { pair, lastStatement }: MissedPair): string | undefined {
+    const { constants, localSigner, statements, isSignerListDisputed } = this.#options
+    const localFailure = signer === localSigner ? this.#proposalFailures.get(pair) : undefined
+    if (localFailure !== undefined) return toSentence(`it is not proposing a price: ${localFailure}`)
+    if (signer === localSigner && isSignerListDisputed()) {
+      return 'The others have a different GP_SIGNERS, and may have removed this node.'
+    }
+
+    // We only need the missing signers, so we skip the row lookup and explain the statement as a node without a table would.
+    const { missing } = statements.explain(lastStatement, 'no table')
+    const absence = missing.find((entry) => entry.signer === signer)
+    // The previous sentence already identifies the signer, so its label is replaced with a pronoun.
+    return absence?.sentence.replace(formatSignerLabel(constants, signer), 'It')
+  }
+
+  /** Warns about signers that have stopped signing. Nothing else would log this, because every round still has a price. */
+  #logNewlyInactiveSigners(): void {
+    const { constants, logger } = this.#options
+    const { notSigning } = this.getProblems()
+    const [first, ...others] = notSigning.filter(({ signer }) => !this.#loggedSigners.has(signer))
+    if (first !== undefined) {
+      let message = first.sentence
+      if (others.length > 0) {
+        const labels = others.map(({ signer }) => formatSignerLabel(constants, signer as Address, SHORT_ADDRESS_LENGTH))
+        message += ` Also not signing: ${formatList(labels)}. "gossip-price health" gives the reasons.`
+      }
+      logger.warn(message)
+    }
+    this.#loggedSigners = new Set(notSigning.map(({ signer }) => signer))
+  }
+}
+
+function toOverdueProblem({ firstPrice, cause, pairs }: OverdueGroup, round: Round): Problem {
+  const subject = `${formatList(pairs, Infinity)} ${pairs.length === 1 ? 'is' : 'are'} overdue`
+  const explanation = toSentence(`round ${round}: ${cause}`)
+  const sentence = `${subject}: ${describeNewestPrice(firstPrice)}. ${explanation} ${formatWhyHint(round)}`
+  return { code: 'overdue', pairs, sentence }
+}
+
+function describeNewestPrice({ newestAtMs, watchedSinceMs }: OverduePrice): string {
+  if (newestAtMs === undefined) return `no price has been written since ${formatUtcTime(watchedSinceMs)}`
+  return `the newest price in the table is from ${formatUtcTime(newestAtMs)}`
+}
+
+function formatWhyHint(round: Round): string {
+  return `For details, run "gossip-price why ${round}".`
+}

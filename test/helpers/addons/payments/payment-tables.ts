@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict'
+import { formatMappingFile, parseMappingFile } from '../../../../src/addons/payments/mapping/mapping-file.ts'
+import { type Answers, type Question, QuestionError } from '../../../../src/addons/payments/mapping/questions.ts'
+import { type PaymentFile, createMappingFile, readPaymentFiles } from '../../../../src/addons/payments/read-files.ts'
+
+const NOW = Date.parse('2026-12-21T12:00:00Z')
+
+interface ReadOptions extends Answers {
+  readonly name?: string
+  /** The text of a mapping file. */
+  readonly mapping?: string
+}
+
+/** Reads a table in which `@1` to `@9` stand for 14:05 UTC on that day of November 2026. */
+export function readTable(
+  content: string | Uint8Array,
+  { name = 'a.csv', mapping, ...answers }: ReadOptions = {},
+): Promise<readonly PaymentFile[]> {
+  const bytes = typeof content === 'string' ? Buffer.from(content.replace(/@(\d)/g, '2026-11-0$1T14:05:00Z')) : content
+  const mappingFile = mapping === undefined ? undefined : parseMappingFile('mapping.json', mapping)
+  return readPaymentFiles([{ name, bytes }], { base: 'ETH', nowMs: NOW, answers, mappingFile })
+}
+
+/** Returns each row's amount if it is a payment, and its kind otherwise. */
+export async function readOutcomes(content: string | Uint8Array, options?: ReadOptions): Promise<string> {
+  const tables = (await readTable(content, options)).flatMap((file) => file.tables)
+  const rows = tables.flatMap(({ payments, others }) => [...payments, ...others].toSorted((a, b) => a.row - b.row))
+  return rows.map((row) => ('kind' in row ? row.kind : row.amount)).join(', ')
+}
+
+export async function readQuestions(content: string | Uint8Array, options?: ReadOptions): Promise<readonly Question[]> {
+  const error = await readTable(content, options).catch((thrown: unknown) => thrown)
+  assert.ok(error instanceof QuestionError, 'expected a question')
+  return error.questions
+}
+
+/** Returns the text that `--save-mapping` would write. */
+export async function saveMapping(content: string | Uint8Array, options?: ReadOptions): Promise<string> {
+  return formatMappingFile(createMappingFile(await readTable(content, options)))
+}

@@ -1,0 +1,75 @@
+import type { Membership, MembershipControl } from '../../../../src/agreements/members/membership.ts'
+import type { Address } from '../../../../src/protocol/address.ts'
+import { type Member, type NetworkChange, getChangeId } from '../../../../src/protocol/members/network-version.ts'
+import type { VersionId } from '../../../../src/protocol/members/network-version.ts'
+import { round, testSigners } from '../../protocol/statements.ts'
+
+export const ADDRESSES = testSigners(6).map(({ address }) => address)
+const NAMES = ['lagos', 'oslo', 'lima', 'pune']
+
+/** Four members of the network `acme-eth`, and a fifth node that asks to become one. */
+export function testMembership(changed: Partial<Membership> = {}): Membership {
+  const [own = assertNever()] = ADDRESSES
+  const members = ADDRESSES.slice(0, 4).map((signer, index): Member => ({
+    signer,
+    name: NAMES[index] ?? '',
+    fromRound: round(0),
+    toRound: round(0),
+  }))
+  return {
+    network: 'acme-eth',
+    state: 'agreed',
+    version: { id: `0x${'12'.repeat(32)}` as VersionId, number: 3, firstRound: round(7) },
+    own,
+    current: {
+      pairs: ['ETH-USD'],
+      source: 'coinbase',
+      quietPeriod: 30_000,
+      minimum: 3,
+      deviation: 10_000_000,
+      members: members.map(({ signer, name }) => ({ signer, name })),
+    },
+    members,
+    online: ADDRESSES.slice(0, 3),
+    requests: ADDRESSES.slice(4, 5).map((signer) => ({ signer, name: 'kyoto', requestedAt: 0 })),
+    pending: [],
+    electors: members.map(({ signer }) => signer),
+    needed: 3,
+    invitation: 'gp1qtest',
+    ...changed,
+  }
+}
+
+function assertNever(): never {
+  throw new Error('there are test signers')
+}
+
+/** A node whose operator approves changes, which it lists as pending. */
+export class TestControl implements MembershipControl {
+  readonly approved: NetworkChange[] = []
+  state: Membership
+  fault: Error | undefined
+
+  constructor(state: Membership = testMembership()) {
+    this.state = state
+  }
+
+  async getMembership(): Promise<Membership> {
+    return this.state
+  }
+
+  async approve(change: NetworkChange): Promise<void> {
+    if (this.fault !== undefined) throw this.fault
+    this.approved.push(change)
+    const { own, pending } = this.state
+    const id = getChangeId(change)
+    const known = pending.find((each) => each.id === id) ?? { id, change, approvedBy: [], comesFirst: false }
+    const others = pending.filter((each) => each.id !== id)
+    this.state = { ...this.state, pending: [...others, { ...known, approvedBy: [...known.approvedBy, own] }] }
+  }
+
+  async dismiss(signers: readonly Address[]): Promise<void> {
+    const requests = this.state.requests.filter(({ signer }) => !signers.includes(signer))
+    this.state = { ...this.state, requests }
+  }
+}

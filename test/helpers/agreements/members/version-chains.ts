@@ -1,0 +1,89 @@
+import { fromHex } from '../../../../src/protocol/hex.ts'
+import {
+  type NetworkChange,
+  type NetworkVersion,
+  NO_VERSION,
+  applyChange,
+  getChangeId,
+  getVersionChange,
+  getVersionId,
+} from '../../../../src/protocol/members/network-version.ts'
+import type { Approval, SignedApproval } from '../../../../src/protocol/members/approval.ts'
+import type { Round } from '../../../../src/protocol/statement.ts'
+import type { SignedVersion, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
+import { INTERVAL_MS, type TestSigner, alice, bob, carol, testCurve } from '../../protocol/statements.ts'
+
+export function signVersion(version: NetworkVersion, signers: readonly TestSigner[]): SignedVersion {
+  const id = getVersionId(version)
+  const sign = ({ address, privateKey }: TestSigner) =>
+    [address, testCurve.sign(fromHex(id), privateKey.reveal())] as const
+  return { id, version, signatures: new Map(signers.map(sign)) }
+}
+
+/** The first version of `test-network`, signed by its members, from round 0 on. */
+export function firstVersion(
+  members: readonly (readonly [signer: TestSigner, name: string])[],
+  change: Partial<NetworkVersion> = {},
+): SignedVersion {
+  const version: NetworkVersion = {
+    network: 'test-network',
+    number: 1,
+    parent: NO_VERSION,
+    firstRound: 0 as Round,
+    pairs: ['ETH-USD'],
+    source: 'coinbase',
+    interval: INTERVAL_MS,
+    quietPeriod: 30_000,
+    minimum: 3,
+    maximum: 16,
+    deviation: 10_000_000,
+    members: members
+      .map(([{ address }, name]) => ({ signer: address, name, fromRound: 0 as Round, toRound: 0 as Round }))
+      .toSorted((a, b) => (a.signer < b.signer ? -1 : 1)),
+    ...change,
+  }
+  return signVersion(
+    version,
+    members.map(([signer]) => signer),
+  )
+}
+
+/** The version that follows `parent` by a change. */
+export function nextVersion(
+  { version: parent }: SignedVersion,
+  change: Partial<NetworkChange> & { readonly firstRound: number; readonly number?: number },
+  signers: readonly TestSigner[],
+): SignedVersion {
+  const { firstRound, number = parent.number + 1, ...changed } = change
+  const at = { number, firstRound: firstRound as Round }
+  return signVersion(applyChange(parent, { ...getVersionChange(parent), ...changed }, at), signers)
+}
+
+/** The approval of a change after `parent` in attempt 5, which alice leads. Its signature is not valid. */
+export function approvalBy(
+  { address: signer }: TestSigner,
+  {
+    parent,
+    change,
+    ...changed
+  }: { readonly parent: SignedVersion; readonly change: NetworkChange } & Partial<Omit<Approval, 'parent' | 'change'>>,
+): SignedApproval {
+  const attempt = { network: parent.version.network, parent: parent.id, change: getChangeId(change) }
+  const signed = { signedNumber: 0, signedChange: NO_VERSION }
+  const approval = { ...attempt, number: 5, leader: alice.address, ...signed, ...changed }
+  return { approval, signer, signature: new Uint8Array(65) }
+}
+
+/** Names that members can have, and that something might take for more than text. */
+export const HOSTILE_NAMES = {
+  [alice.address]: `<img src=x onerror="alert(1)">'&amp;`,
+  [bob.address]: '=HYPERLINK("http://127.0.0.1/","bob")',
+  [carol.address]: 'שלום {x="1"} \\n',
+}
+
+/** Two versions of `test-network`, which alice, bob and carol signed. */
+export const TEST_CHAIN: VersionChain = (() => {
+  const members = [alice, bob, carol]
+  const first = firstVersion(members.map((signer) => [signer, HOSTILE_NAMES[signer.address] ?? '']))
+  return [first, nextVersion(first, { quietPeriod: 10_000, firstRound: 10 }, members)]
+})()

@@ -1,0 +1,89 @@
+import { once } from 'node:events'
+import { type IncomingMessage, type RequestListener, type ServerResponse, createServer } from 'node:http'
+import { type ServerOptions, createServer as createTlsServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
+import type { TestContext } from 'node:test'
+import { TLSSocket } from 'node:tls'
+import { type TypedDataDefinition, hashTypedData } from 'viem'
+import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
+import { defer } from '../../defer.ts'
+import type { TestSigner } from '../../protocol/statements.ts'
+import { testCurve } from '../../protocol/statements.ts'
+
+interface JsonRpcRequest {
+  readonly id: unknown
+  readonly method: string
+  readonly params: readonly unknown[]
+}
+
+/** Answers in place of the mock. */
+type Answer = (response: ServerResponse) => void
+
+/** A server with the JSON-RPC interface of Web3signer in its eth1 mode. */
+export interface Web3signerMock {
+  readonly url: string
+  readonly requests: {
+    readonly authorization: string | undefined
+    /** Of the TLS client certificate. */
+    readonly clientFingerprint: string | undefined
+    readonly method: string
+    readonly params: readonly unknown[]
+  }[]
+  /** Used for the next requests, one each. */
+  readonly answers: Answer[]
+  /** Closes every connection without an answer. */
+  isAway: boolean
+  /** Changes signatures, which are r‖s‖v. */
+  change: (signature: Uint8Array) => Uint8Array
+}
+
+export async function startWeb3signerMock(
+  t: TestContext,
+  keys: readonly TestSigner[],
+  tls?: ServerOptions,
+): Promise<Web3signerMock> {
+  const handle: RequestListener = (request, response) => void answer(request, response)
+  const server = tls === undefined ? createServer(handle) : createTlsServer(tls, handle)
+  server.listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  defer(t, () => {
+    server.closeAllConnections()
+    server.close()
+  })
+  const { port } = server.address() as AddressInfo
+  const mock: Web3signerMock = {
+    url: `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${port}`,
+    requests: [],
+    answers: [],
+    isAway: false,
+    change: (signature) => signature,
+  }
+
+  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { id, method, params } = JSON.parse(await text(request)) as JsonRpcRequest
+    const { socket } = request
+    const clientFingerprint = socket instanceof TLSSocket ? socket.getPeerCertificate().fingerprint256 : undefined
+    mock.requests.push({ authorization: request.headers.authorization, clientFingerprint, method, params })
+    const instead = mock.answers.shift()
+    if (mock.isAway) response.destroy()
+    else if (instead !== undefined) instead(response)
+    else if (request.url !== '/') response.writeHead(404).end()
+    else if (method === 'eth_accounts') reply(response, { id, result: keys.map(({ address }) => address) })
+    else {
+      const [address, data] = params as readonly [string, TypedDataDefinition]
+      const key = method === 'eth_signTypedData' ? keys.find((each) => each.address === address) : undefined
+      const result = key && toHex(mock.change(testCurve.sign(fromHex(hashTypedData(data)), key.privateKey.reveal())))
+      reply(response, result === undefined ? { id, error: NO_KEY } : { id, result })
+    }
+  }
+  return mock
+}
+
+const NO_KEY = { code: -32_000, message: 'No unlocked account matches the Sender' }
+
+/** A response of the JSON-RPC server; errors have HTTP status 500. */
+export function reply(response: ServerResponse, content: Readonly<Record<string, unknown>>): void {
+  response.writeHead('error' in content ? 500 : 200, { 'Content-Type': 'application/json' })
+  response.end(JSON.stringify({ jsonrpc: '2.0', ...content }))
+}

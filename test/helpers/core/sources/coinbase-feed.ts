@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict'
+import { resolveExchanges } from '../../../../src/core/sources/source-prices.ts'
+import { type SourceComponents, createHttpSource } from '../../../../src/core/sources/http-source.ts'
+import type { PriceSource } from '../../../../src/core/fetch/price-source.ts'
+import { RecordingLogger } from '../../recorders.ts'
+
+/** The feed of a node whose GP_PRICEURL is `url`, and whose GP_SOURCE has one name. */
+export function createCoinbaseFeed(
+  components: Omit<SourceComponents, 'logger'>,
+  { url, source = 'coinbase' }: { readonly url: string; readonly source?: string },
+): PriceSource {
+  const exchange = resolveExchanges({ sources: [source], priceUrl: new URL(url) }).get(source)
+  assert.ok(exchange)
+  return createHttpSource({ ...components, logger: new RecordingLogger() }, { source, exchange, intervalMs: 600_000 })
+}

@@ -1,0 +1,80 @@
+import type { Clock } from '../../../../src/lib/clock.ts'
+import {
+  type SourceResponse,
+  SourceError,
+  type SourceErrorCode,
+  type PriceSource,
+} from '../../../../src/core/fetch/price-source.ts'
+import { type Observation, isPriceParseError, parsePrice } from '../../../../src/protocol/price.ts'
+
+export interface FeedCall {
+  readonly pairs: readonly string[]
+  readonly signal: AbortSignal
+  /** The monotonic clock at the time of the call, milliseconds. */
+  readonly atMs: number
+}
+
+/** The behaviour of the feed in one call. */
+export type Step = (call: FeedCall, clock: Clock) => Promise<SourceResponse>
+
+/** A feed with scripted behaviour, which records its calls. */
+export class ScriptedFeed implements PriceSource {
+  readonly calls: FeedCall[] = []
+  readonly #clock: Clock
+  readonly #script: Step[] = []
+  /** The behaviour in calls without a scripted step. */
+  always: Step = priced()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  next(...steps: readonly Step[]): void {
+    this.#script.push(...steps)
+  }
+
+  fetch(pairs: readonly string[], signal: AbortSignal): Promise<SourceResponse> {
+    const call = { pairs, signal, atMs: this.#clock.now().monoMs }
+    this.calls.push(call)
+    const step = this.#script.shift() ?? this.always
+    return step(call, this.#clock)
+  }
+}
+
+export function observationOf(pair: string, price: string, observedAtMs: number): Observation {
+  const parsed = parsePrice(price)
+  if (isPriceParseError(parsed)) throw new Error(`${price}: ${parsed}`)
+  return { pair, price: parsed, observedAtMs }
+}
+
+/** Every pair has a price, except the named ones, which have a fault. */
+export function priced(options: { readonly price?: string; readonly without?: readonly string[] } = {}): Step {
+  return async ({ pairs }, clock) => {
+    const { wallMs } = clock.now()
+    const without = options.without ?? []
+    return {
+      observations: pairs
+        .filter((pair) => !without.includes(pair))
+        .map((pair) => observationOf(pair, options.price ?? '3021.455', wallMs)),
+      failures: without.map((pair) => ({ pair, reason: `the source has no ${pair}` })),
+    }
+  }
+}
+
+export function failing(code: SourceErrorCode = 'unreachable', retryAfterMs?: number): Step {
+  return () => Promise.reject(new SourceError(code, `the source is ${code}`, { retryAfterMs }))
+}
+
+/** Answers like `step` when it is released; ignores an abort. */
+export function held(step: Step): { readonly step: Step; readonly release: () => void } {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  return { step: (call, clock) => promise.then(() => step(call, clock)), release: resolve }
+}
+
+/** Never answers, and rejects when aborted. */
+export function hanging(): Step {
+  return ({ signal }) =>
+    new Promise((_resolve, reject) => {
+      signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true })
+    })
+}

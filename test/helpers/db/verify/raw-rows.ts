@@ -1,0 +1,49 @@
+import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
+import { toHex } from '../../../../src/protocol/hex.ts'
+import type { Attestation } from '../../../../src/protocol/statement.ts'
+import type { RawRow } from '../../../../src/db/verify/row-sql.ts'
+import { type RowProblemCode, type ExpectedRules, findRowProblems } from '../../../../src/db/verify/validate-row.ts'
+import { INTERVAL_MS, alice, attestBy, bob, carol, statement } from '../../protocol/statements.ts'
+
+const { curve } = loadSecp256k1()
+
+/** Creates attestations with fast fake signatures. */
+export const attestFast = attestBy(curve)
+
+/** A row proposed by alice, with a quorum, as it is read from the table. */
+export function rawRow(
+  attestation: Attestation = attestFast(statement(), alice, bob, carol),
+  changes: Partial<RawRow> = {},
+): RawRow {
+  const { id, statement: said, signatures } = attestation
+  const [whole, places] = decimals(said.price)
+  const signData = Array.from(signatures, ([signer, signature]) => ({ signer, signature: toHex(signature) }))
+  return {
+    table: 'prices',
+    place: '(0,1)',
+    id,
+    price: `${whole}.${places}`,
+    firstSigner: said.proposer,
+    signData: JSON.stringify(signData.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))),
+    network: said.network,
+    pair: said.pair,
+    round: `${said.round}`,
+    source: said.source,
+    observedMs: `${said.observedAt}`,
+    signerCount: `${signatures.size}`,
+    lastSignedMs: `${said.observedAt + 1_234}`,
+    createdFinite: 'true',
+    intervalMs: `${INTERVAL_MS}`,
+    ...changes,
+  }
+}
+
+/** The distinct fault codes of a row. */
+export function codesOf(row: RawRow, expected?: ExpectedRules): RowProblemCode[] {
+  return [...new Set(findRowProblems(row, { curve, expected }).map(({ code }) => code))]
+}
+
+function decimals(value: bigint): [string, string] {
+  const digits = value.toString().padStart(19, '0')
+  return [digits.slice(0, -18), digits.slice(-18)]
+}

@@ -1,0 +1,136 @@
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import type { TestContext } from 'node:test'
+import type { StoredDay } from '../../../../src/protocol/days/day-json.ts'
+import {
+  DAY_INDEX_PATH,
+  VERSIONS_PATH,
+  createDayIndex,
+  getDayFilePath,
+  serializeDayFile,
+  serializeDayIndex,
+} from '../../../../src/protocol/days/day-files.ts'
+import {
+  type DayNumber,
+  HISTORY_DELAY_DAYS,
+  type RoundContent,
+  getFirstRoundOfDay,
+  computePairPath,
+  getMedianId,
+} from '../../../../src/protocol/days/day-record.ts'
+import { toHex } from '../../../../src/protocol/hex.ts'
+import type { Price } from '../../../../src/protocol/price.ts'
+import type { PriceStatement, Round, StatementId } from '../../../../src/protocol/statement.ts'
+import { defer } from '../../defer.ts'
+import { signDay } from '../../protocol/signed-days.ts'
+import { INTERVAL_MS, type TestSigner, alice, digest, statement } from '../../protocol/statements.ts'
+
+const CONSTANTS = { network: 'test-network', intervalMs: INTERVAL_MS }
+
+interface SampleOptions {
+  readonly first: number
+  readonly count: number
+  /** @default ETH-USD */
+  readonly pairs?: readonly string[]
+  /** Who proposes a price in each round, with one more unit each. @default alice */
+  readonly proposers?: readonly TestSigner[]
+  /** Of all days, or of each. @default alice, bob and carol */
+  readonly signers?: readonly TestSigner[] | ((day: number) => readonly TestSigner[])
+  /** Days without a record. */
+  readonly unsigned?: readonly number[]
+  /** Whether the network has a pair in a round. @default always */
+  readonly hasPair?: (pair: string, round: Round) => boolean
+  /** Pairs that never have a price. */
+  readonly unpriced?: readonly string[]
+}
+
+/** Signed days of `test-network`, in which each price is the number of its round in units of 10^-6. */
+export interface SampleDays {
+  readonly days: readonly StoredDay[]
+  /** Of all prices. */
+  readonly statements: ReadonlyMap<StatementId, PriceStatement>
+}
+
+export function sampleDays({
+  first,
+  count,
+  pairs = ['ETH-USD'],
+  proposers = [alice],
+  signers,
+  unsigned = [],
+  hasPair = () => true,
+  unpriced = [],
+}: SampleOptions): SampleDays {
+  const days: StoredDay[] = []
+  const statements = new Map<StatementId, PriceStatement>()
+  const contentOf = (pair: string, round: Round): RoundContent => {
+    const ids = (unpriced.includes(pair) ? [] : proposers).map(({ address: proposer }, index) => {
+      const price = (BigInt(round) * 10n ** 12n + BigInt(index)) as Price
+      const made = statement({ pair, price, observedAt: round * INTERVAL_MS + index, proposer })
+      const id = digest(made)
+      statements.set(id, made)
+      return id
+    })
+    return { pair, round, ids }
+  }
+  for (let day = first; day < first + count; day++) {
+    if (unsigned.includes(day)) continue
+    const [from, before] = [getFirstRoundOfDay(day, CONSTANTS), getFirstRoundOfDay(day + 1, CONSTANTS)]
+    const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
+    const contents = pairs.flatMap((pair) =>
+      rounds.filter((round) => hasPair(pair, round)).map((round) => contentOf(pair, round)),
+    )
+    const history = days.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
+    days.push(
+      signDay(day as DayNumber, contents, { history, signers: typeof signers === 'function' ? signers(day) : signers }),
+    )
+  }
+  return { days, statements }
+}
+
+/** The files of an archive by their paths, as a node serves them. @param versions - JSON of the versions of the network */
+export function archiveFiles({ days, statements }: SampleDays, versions = '[]'): Map<string, string> {
+  const pairs = [...new Set(days.flatMap(({ rounds }) => rounds.map(({ pair }) => pair)))]
+  const index = createDayIndex(days, { ...CONSTANTS, pairs })
+  if (index === undefined) throw new Error('there are no days')
+  const files = new Map([
+    [DAY_INDEX_PATH, serializeDayIndex(index)],
+    [VERSIONS_PATH, versions],
+  ])
+  for (const { record, rounds } of days) {
+    for (const pair of new Set(rounds.map((each) => each.pair))) {
+      const own = rounds.filter((each) => each.pair === pair)
+      const listed = own.map(({ round, ids }) => {
+        const median = statements.get(getMedianId(ids) as StatementId)
+        if (median === undefined) return { round, ids, price: null }
+        const { price, observedAt, source, proposer } = median
+        return { round, ids, price: { price: `${price}`, observedAt: `${observedAt}`, source, proposer } }
+      })
+      const text = serializeDayFile({ record, pairPath: computePairPath(rounds, pair).map(toHex), rounds: listed })
+      files.set(getDayFilePath(pair, record.day, CONSTANTS.network), text)
+    }
+  }
+  return files
+}
+
+export interface FileServer {
+  readonly url: string
+  /** The paths that were requested so far. */
+  readonly requested: string[]
+}
+
+/** A plain web server with these files, below a path. */
+export async function serveFiles(t: TestContext, files: ReadonlyMap<string, string>): Promise<FileServer> {
+  const requested: string[] = []
+  const server = createServer(({ url = '' }, response) => {
+    const path = url.replace(/^\/archive\//, '')
+    requested.push(path)
+    const text = files.get(path.replace(/\?.*/, ''))
+    response
+      .writeHead(text === undefined ? 404 : 200, { 'content-type': 'text/html' })
+      .end(text ?? '<h1>Not found</h1>')
+  })
+  defer(t, () => new Promise((resolve) => server.close(resolve).closeAllConnections()))
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/archive`, requested }
+}

@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict'
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, it } from 'node:test'
+import { DAY_MS, findDayStartingAt } from '../../../../../src/lib/time.ts'
+import { runCli } from '../../../../helpers/cli/run-cli.ts'
+import { archiveFiles, sampleDays, serveFiles } from '../../../../helpers/db/verify/sample-archive.ts'
+import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
+import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
+
+const FIRST = Math.floor(Date.now() / DAY_MS) - 5
+const TRUST = ['--network', 'test-network', '--signers', [alice, bob, carol].map(({ address }) => address).join()]
+const TIMES = [0, 1, 2].map((day) => `${findDayStartingAt((FIRST + day) * DAY_MS)}T12:05:00Z`)
+
+/** Values three payments by an archive. */
+async function valuePayments(t: TestContext) {
+  const directory = await temporaryDirectory(t)
+  const { url } = await serveFiles(t, archiveFiles(sampleDays({ first: FIRST, count: 4 })))
+  const run = (...args: string[]) => runCli([...args, ...TRUST], { directory })
+  const write = (name: string, lines: readonly string[]) => writeFile(join(directory, name), `${lines.join('\n')}\n`)
+  await write('paid.csv', ['Time,Amount', ...TIMES.map((time) => `${time},2 ETH`)])
+  const { exitCode, stderr } = await run('value', 'paid.csv', '--url', url)
+  assert.equal(exitCode, 0, stderr)
+  const valued = (await readFile(join(directory, 'paid-valued.csv'), 'utf8')).trimEnd().split('\n')
+  return { run, write, url, valued }
+}
+
+function listVerdicts(stdout: string): readonly string[] {
+  return stdout.match(/^\S+: (?:valid|INVALID)/gm) ?? []
+}
+
+it('verify --table reports the rows that differ from their proof', async (t) => {
+  const { run, write, valued } = await valuePayments(t)
+  const verify = (table: string, ...args: string[]) => run('verify', 'paid-proof.html', '--table', table, ...args)
+  const right = await verify('paid-valued.csv', '--json')
+  assert.deepEqual([right.exitCode, JSON.parse(right.stdout).tables.isRight], [0, true])
+
+  await write('changed.csv', valued.with(2, valued[2]?.replace('2 ETH', '3 ETH') ?? ''))
+  const changed = await verify('changed.csv')
+  assert.deepEqual([changed.exitCode, changed.stdout.match(/^ {2}[A-Z]+(?=: )/gm)], [1, ['  CHANGED']])
+  assert.equal((await verify('paid.csv')).exitCode, 1)
+})
+
+it('verify --table finds the proof of each table by content, and gives one verdict for both', async (t) => {
+  const { run, write, url, valued } = await valuePayments(t)
+  await write('other.csv', ['Time,Amount', `${TIMES[0]?.slice(0, 10)} 14:05,5 ETH`])
+  assert.equal((await run('value', 'other.csv', '--url', url, '--timezone', '+01:00')).exitCode, 0)
+  await write('renamed.csv', valued.with(2, valued[2]?.replace('2 ETH', '3 ETH') ?? ''))
+  const verify = (...tables: string[]) =>
+    run('verify', 'paid-proof.html', 'other-proof.html', ...tables.flatMap((table) => ['--table', table]))
+
+  const right = await verify('other-valued.csv', 'paid-valued.csv')
+  assert.deepEqual(
+    [right.exitCode, listVerdicts(right.stdout)],
+    [0, ['paid-proof.html: valid', 'other-proof.html: valid']],
+  )
+  const changed = await verify('other-valued.csv', 'renamed.csv')
+  assert.equal(changed.exitCode, 1)
+  assert.deepEqual(listVerdicts(changed.stdout), ['paid-proof.html: INVALID', 'other-proof.html: valid'])
+  const unrelated = await verify('paid.csv')
+  assert.deepEqual([unrelated.exitCode, unrelated.stderr], [1, 'paid.csv does not belong to any of these proofs.\n'])
+})
+
+it('value --check reports the rows that no rule explains', async (t) => {
+  const { run, write, url } = await valuePayments(t)
+  const { prices } = JSON.parse((await run('verify', 'paid-proof.html', '--json')).stdout)
+  const lines = TIMES.map((time, index) => `${time},2 ETH,${index === 1 ? '1.5' : prices[index].price}`)
+  await write('ledger.csv', ['Time,Amount,Booked', ...lines])
+  const check = (...args: string[]) => run('value', 'ledger.csv', '--url', url, '--timezone', 'UTC', '--check', ...args)
+  const { exitCode, stdout, stderr } = await check('Booked')
+  assert.equal(exitCode, 1, stderr)
+  assert.match(stdout, /^last price before the payment +2 of 3 /m)
+  assert.match(stdout, /^no rule explains row 3$/m)
+  assert.equal(JSON.parse((await check('Booked', '--json')).stdout).lines[1].row, 3)
+  const unknown = await check('Other')
+  assert.deepEqual([unknown.exitCode, unknown.stdout, unknown.stderr.includes('Other')], [1, '', true])
+})

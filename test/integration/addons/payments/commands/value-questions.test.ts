@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, it } from 'node:test'
+import { DAY_MS, findDayStartingAt } from '../../../../../src/lib/time.ts'
+import { runCli } from '../../../../helpers/cli/run-cli.ts'
+import * as fc from '../../../../helpers/fast-check.ts'
+import {
+  LAYOUTS,
+  type Ledger,
+  arbitraryLedger,
+  chooseAnswers,
+  getRightTotal,
+} from '../../../../helpers/addons/payments/generated-ledgers.ts'
+import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
+import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
+import { archiveFiles, sampleDays, serveFiles } from '../../../../helpers/db/verify/sample-archive.ts'
+
+const FIRST_DAY = Math.floor(Date.now() / DAY_MS) - 5
+const DAY = findDayStartingAt((FIRST_DAY + 1) * DAY_MS) ?? ''
+const TRUST = ['--network', 'test-network', '--signers', [alice, bob, carol].map(({ address }) => address).join()]
+
+/** Returns a function that values a ledger with `--json`. */
+async function setUp(t: TestContext) {
+  const directory = await temporaryDirectory(t)
+  const { url } = await serveFiles(t, archiveFiles(sampleDays({ first: FIRST_DAY, count: 3 })))
+  return async ({ name, text }: Pick<Ledger, 'name' | 'text'>, flags: readonly string[]) => {
+    await writeFile(join(directory, name), text)
+    return runCli(['value', name, '--json', '--url', url, ...TRUST, ...flags], { directory })
+  }
+}
+
+/** Reads the choices at the end of a question, such as `--amount Gross or --amount "Net amount"`. */
+function parseQuestion(line: string) {
+  const offers = [...line.slice(line.lastIndexOf(': ')).matchAll(/(--[\w-]+) (?:"([^"]*)"|(\S+))/g)]
+  const values = offers.map(([, , quoted, plain]) => quoted ?? plain ?? '')
+  const flag = offers[0]?.[1] ?? assert.fail(line)
+  return { flag, choices: line.includes('all or some of') ? values.join().split(',') : values }
+}
+
+/** Runs the command with the right answers until it succeeds, and fails if a question is repeated. */
+async function answerQuestions(value: Awaited<ReturnType<typeof setUp>>, ledger: Ledger) {
+  const answers = new Map<string, string>()
+  const seenLines = new Set<string>()
+  for (;;) {
+    const flags = [...answers].flat()
+    const { exitCode, stdout, stderr } = await value(ledger, flags)
+    if (exitCode === 0) return { flags, stderr, result: JSON.parse(stdout) }
+
+    for (const line of stderr.match(/^ {2}- .*/gm) ?? assert.fail(stderr)) {
+      assert.ok(!seenLines.has(line), `asked again: ${line}`)
+      seenLines.add(line)
+      const { flag, choices } = parseQuestion(line)
+      const option = flag === '--other-side' ? 'otherSide' : flag.slice(2)
+      answers.set(flag, chooseAnswers([ledger], option, choices).join())
+    }
+  }
+}
+
+it('value leads from the offered answers and warnings to the right total', async (t) => {
+  const value = await setUp(t)
+  for (const layout of Object.values(LAYOUTS)) {
+    const property = fc.asyncProperty(arbitraryLedger({ day: DAY, layouts: [layout] }), async (ledger) => {
+      const { flags, result } = await answerQuestions(value, ledger)
+      const settlingFlags = result.warnings.flatMap((warning: { flags: Record<string, string[]> }) => {
+        const choices = Object.values(warning.flags).map(([, answer = '']) => answer)
+        return chooseAnswers([ledger], 'treat', choices).flatMap((answer) => ['--treat', answer])
+      })
+      const settled = await value(ledger, [...flags, ...settlingFlags])
+      const { amount, warnings } = JSON.parse(settled.stdout)
+      assert.deepEqual([settled.exitCode, settled.stderr, amount, warnings], [0, '', getRightTotal([ledger]), []])
+    })
+    await fc.assert(property, { numRuns: 2, endOnFailure: true })
+  }
+})
+
+it('value warns about each assumed direction, with the total that the other direction gives', async (t) => {
+  const value = await setUp(t)
+  const property = fc.asyncProperty(arbitraryLedger({ day: DAY, layouts: [LAYOUTS.unsigned] }), async (ledger) => {
+    const { flags, stderr, result } = await answerQuestions(value, ledger)
+    fc.pre(result.warnings.length > 0)
+
+    for (const { code, message, rows, assumed, otherwise, flags: settlingFlags } of result.warnings) {
+      assert.equal(code, 'assumed-direction')
+      assert.ok(stderr.includes(message))
+      for (const row of rows) assert.match(ledger.text.split('\n')[row - 1] ?? '', /payouts|refund|buy|sell/)
+      const reversed = await value(ledger, [...flags, ...settlingFlags[assumed === 'in' ? 'out' : 'in']])
+      const { amount, total } = JSON.parse(reversed.stdout)
+      assert.deepEqual({ amount, total }, otherwise)
+    }
+  })
+  await fc.assert(property, { numRuns: 3, endOnFailure: true })
+})
+
+const PAYOUTS = {
+  name: 'shop.csv',
+  text: `Date (UTC),Type,Amount,Asset,Price\n${DAY} 10:05,Deposit,2,ETH,3000\n${DAY} 11:05,Payouts,0.4,ETH,3000`,
+}
+
+it('value warns that a saved mapping stores an assumed direction, even if it stops with a question', async (t) => {
+  const value = await setUp(t)
+  const withoutZone = { ...PAYOUTS, text: PAYOUTS.text.replace(' (UTC)', '') }
+  for (const ledger of [PAYOUTS, withoutZone]) {
+    const { stderr } = await value(ledger, ['--save-mapping', 'shop.json'])
+    assert.match(stderr, /^Warning: shop\.json .*payouts=out.*--treat payouts=in$/m)
+  }
+})
+
+it('value --check warns about an assumed direction', async (t) => {
+  const value = await setUp(t)
+  const { stdout, stderr } = await value(PAYOUTS, ['--check', 'Price'])
+  const [warning] = JSON.parse(stdout).warnings
+  assert.deepEqual([warning.code, warning.rows, warning.otherwise], ['assumed-direction', [3], { amount: '2.4' }])
+  assert.ok(stderr.includes(warning.message))
+})

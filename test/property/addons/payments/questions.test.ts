@@ -1,0 +1,123 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { type Answers, type Question, QuestionError } from '../../../../src/addons/payments/mapping/questions.ts'
+import { readPaymentFiles } from '../../../../src/addons/payments/read-files.ts'
+import * as fc from '../../../helpers/fast-check.ts'
+import {
+  LAYOUTS,
+  type Ledger,
+  arbitraryLedger,
+  chooseAnswers,
+} from '../../../helpers/addons/payments/generated-ledgers.ts'
+
+const NOW = Date.parse('2026-12-21T12:00:00Z')
+const MAX_ROUNDS = 7
+const RUNS = { numRuns: 25 }
+
+const oneLedger = fc.tuple(arbitraryLedger())
+const twoLedgers = fc.tuple(arbitraryLedger({ name: 'a.csv' }), arbitraryLedger({ name: 'b.csv', day: '2026-11-06' }))
+
+/** Returns the tables, or the questions that prevent them from being read. */
+async function read(ledgers: readonly Ledger[], answers: Answers) {
+  const inputs = ledgers.map(({ name, text }) => ({ name, bytes: Buffer.from(text) }))
+  try {
+    const files = await readPaymentFiles(inputs, { base: 'ETH', nowMs: NOW, answers })
+    return { tables: files.flatMap(({ tables }) => tables), questions: [] }
+  } catch (error) {
+    if (!(error instanceof QuestionError)) throw error
+    return { tables: [], questions: error.questions }
+  }
+}
+
+function addAnswers(ledgers: readonly Ledger[], answers: Answers, questions: readonly Question[]): Answers {
+  const questionsByOption = Map.groupBy(questions, ({ option }) => option)
+  const newAnswers = Array.from(questionsByOption, ([option, sameOption]) => {
+    const chosen = sameOption.flatMap((question) => chooseAnswers(ledgers, option, question.answers))
+    return [option, option === 'treat' ? chosen : chosen.join()]
+  })
+  return { ...answers, ...Object.fromEntries(newAnswers) }
+}
+
+/** Answers the questions until there are none. */
+async function answerQuestions(ledgers: readonly Ledger[]) {
+  let answers: Answers = {}
+  const seenTexts = new Set<string>()
+  for (let round = 0; round < MAX_ROUNDS; round++) {
+    const { tables, questions } = await read(ledgers, answers)
+    if (questions.length === 0) return { tables, answers }
+    for (const { text } of questions) {
+      assert.ok(!seenTexts.has(text), `asked again: ${text}`)
+      seenTexts.add(text)
+    }
+    answers = addAnswers(ledgers, answers, questions)
+  }
+  return assert.fail('the questions never end')
+}
+
+function listAmounts({ payments }: { payments: readonly { row: number; amount: string }[] }) {
+  return new Map(payments.map(({ row, amount }) => [row + 1, amount]))
+}
+
+describe('a generated ledger', () => {
+  it('has a guess for exactly the rows whose direction comes from an ambiguous word', async () => {
+    const property = fc.asyncProperty(arbitraryLedger({ layouts: [LAYOUTS.unsigned] }), async (ledger) => {
+      const { tables, answers } = await answerQuestions([ledger])
+      const [table = assert.fail()] = tables
+      for (const { row, amount, typeValues } of table.payments) {
+        const [type = ''] = typeValues
+        const guess = table.guesses.find(({ rows }) => rows.includes(row))
+        const wasAsked = type === 'payouts' && answers.sent !== undefined && guess === undefined
+        const isAmbiguous = ['payouts', 'refund', 'buy', 'sell'].includes(type) && !wasAsked
+        assert.equal(guess !== undefined, isAmbiguous)
+        if (guess === undefined) assert.equal(amount, ledger.payments.get(row + 1))
+        else assert.equal(guess.direction, amount.startsWith('-') ? 'out' : 'in')
+      }
+    })
+    await fc.assert(property, RUNS)
+  })
+
+  it('applies an answer about one column to no other, even if the answer leaves out the column', async () => {
+    const property = fc.asyncProperty(arbitraryLedger({ layouts: [LAYOUTS.signed] }), async (ledger) => {
+      const { questions } = await read([ledger], {})
+      const question = questions.find(({ option }) => option === 'types')
+      fc.pre(question !== undefined && !question.text.includes('"Type"'))
+
+      const types = question.answers.join().replaceAll('status:', '')
+      const [table = assert.fail()] = (await read([ledger], { types, sent: 'none' })).tables
+      const typeColumn = table.mapping.types.find(({ column }) => column === 'Type') ?? assert.fail()
+      assert.ok(!Object.values(typeColumn.values).includes('skip'))
+    })
+    await fc.assert(property, RUNS)
+  })
+
+  for (const [title, ledgerList] of Object.entries({ alone: oneLedger, 'next to another one': twoLedgers })) {
+    it(`gets the right amounts from the offered answers, without a repeated question: ${title}`, async () => {
+      const property = fc.asyncProperty(ledgerList as fc.Arbitrary<Ledger[]>, async (ledgers) => {
+        const { tables, answers } = await answerQuestions(ledgers)
+        const guesses = tables.flatMap((table) => table.guesses)
+        const settled = await read(ledgers, addAnswers(ledgers, answers, guesses))
+        assert.deepEqual(
+          settled.tables.map(listAmounts),
+          ledgers.map(({ payments }) => payments),
+        )
+        assert.deepEqual(
+          settled.tables.flatMap((table) => table.guesses),
+          [],
+        )
+      })
+      await fc.assert(property, RUNS)
+    })
+  }
+
+  it('explains why a question comes back after a partial answer, and still offers that answer', async () => {
+    const property = fc.asyncProperty(arbitraryLedger({ layouts: [LAYOUTS.signed] }), async (ledger) => {
+      const first = (await read([ledger], {})).questions.find(({ option }) => option === 'types')
+      fc.pre(first !== undefined && first.text.includes('"Type"') && first.text.includes('"Status"'))
+
+      const second = (await read([ledger], { types: 'completed' })).questions.find(({ option }) => option === 'types')
+      assert.match(second?.text ?? '', /"completed".*"Type"/)
+      assert.ok(second?.answers.includes('completed') === true && second.answers.includes('deposit'))
+    })
+    await fc.assert(property, { numRuns: 10 })
+  })
+})

@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { privFromLegacyKeystore, privToLegacyKeystore } from 'micro-eth-signer/keystore.js'
+import { KeyError } from '../../../../src/core/keys/key-error.ts'
+import { type PrivateKey, decryptKeystore } from '../../../../src/core/keys/keystore.ts'
+import { SecretValue } from '../../../../src/lib/secret-value.ts'
+import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
+import { cpuTimeMs } from '../../../helpers/cpu-time.ts'
+import * as fc from '../../../helpers/fast-check.ts'
+
+/** Much weaker than a secure setting, so that a hundred keystores are fast. */
+const WEAK_PARAMETERS = { n: 2, r: 1, p: 1 }
+/** Maximum time for a rejection without key derivation, in milliseconds; the slowest derivation takes ten seconds. */
+const TIME_LIMIT_MS = 1_000
+
+const key = fc
+  .uint8Array({ minLength: 32, maxLength: 32 })
+  .filter((bytes) => nobleSecp256k1.getAddress(bytes) !== undefined)
+const password = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 60 })
+
+function open(keystore: unknown, secret: string): Promise<PrivateKey> {
+  const text = typeof keystore === 'string' ? keystore : JSON.stringify(keystore)
+  return decryptKeystore(text, new SecretValue(secret), 'key.json')
+}
+
+/** The error of a failed attempt, which must have the expected class and contain no secrets. */
+async function errorOf(keystore: unknown, secret: string): Promise<KeyError> {
+  const error: unknown = await open(keystore, secret).then(
+    () => undefined,
+    (reason: unknown) => reason,
+  )
+  assert.ok(error instanceof KeyError, String(error))
+  return error
+}
+
+/** Hexadecimal bytes with the lowest bit of one byte flipped. */
+function flipped(hex: string, at: number): string {
+  const bytes = Buffer.from(hex, 'hex')
+  const place = at % bytes.length
+  bytes.writeUInt8(bytes.readUInt8(place) ^ 1, place)
+  return bytes.toString('hex')
+}
+
+describe('keystores', () => {
+  it('return the stored key with the correct password, for any password', async () => {
+    await fc.assert(
+      fc.asyncProperty(key, password, async (bytes, secret) => {
+        const opened = await open(await privToLegacyKeystore(bytes.slice(), secret, WEAK_PARAMETERS), secret)
+        assert.deepEqual(Buffer.from(opened.privateKey.reveal()), Buffer.from(bytes))
+        assert.equal(opened.address, nobleSecp256k1.getAddress(bytes))
+      }),
+      { numRuns: 25 },
+    )
+  })
+
+  it('reject a wrong password, without a password in the error', async () => {
+    await fc.assert(
+      fc.asyncProperty(key, password, fc.stringMatching(/^[A-Z]{20}$/), async (bytes, secret, other) => {
+        const error = await errorOf(await privToLegacyKeystore(bytes.slice(), secret, WEAK_PARAMETERS), other)
+        assert.equal(error.code, 'wrong-password')
+        assert.ok(!error.message.includes(other))
+      }),
+      { numRuns: 25 },
+    )
+  })
+
+  it('reject a modified ciphertext, salt or checksum', async () => {
+    const sealed = await privToLegacyKeystore(new Uint8Array(32).fill(7), 'right', WEAK_PARAMETERS)
+    const { crypto } = sealed
+    await fc.assert(
+      fc.asyncProperty(fc.constantFrom('ciphertext', 'mac', 'salt'), fc.nat({ max: 31 }), async (part, at) => {
+        const kdfparams = { ...crypto.kdfparams, salt: flipped(crypto.kdfparams.salt, at) }
+        const modified = part === 'salt' ? { ...crypto, kdfparams } : { ...crypto, [part]: flipped(crypto[part], at) }
+        assert.equal((await errorOf({ ...sealed, crypto: modified }, 'right')).code, 'wrong-password')
+      }),
+      { numRuns: 25 },
+    )
+    assert.ok(await privFromLegacyKeystore(sealed, 'right'))
+  })
+
+  it('reject any other JSON with the expected error class', async () => {
+    const crypto = fc.record(
+      {
+        kdf: fc.oneof(fc.constantFrom('scrypt', 'pbkdf2'), fc.jsonValue()),
+        kdfparams: fc.jsonValue(),
+        cipher: fc.oneof(fc.constant('aes-128-ctr'), fc.jsonValue()),
+        cipherparams: fc.jsonValue(),
+        ciphertext: fc.jsonValue(),
+        mac: fc.jsonValue(),
+      },
+      { requiredKeys: [] },
+    )
+    const nearlyValid = fc.record({
+      version: fc.constant(3),
+      crypto: fc.oneof(crypto, fc.jsonValue()),
+      address: fc.jsonValue(),
+    })
+    await fc.assert(
+      fc.asyncProperty(fc.oneof(nearlyValid, fc.jsonValue(), fc.string()), async (keystore) => {
+        const { code } = await errorOf(keystore, 'right')
+        assert.ok(code === 'not-a-keystore' || code === 'damaged', code)
+      }),
+      { numRuns: 200 },
+    )
+  })
+
+  it('reject excessive memory or time parameters before key derivation', async () => {
+    const sealed = await privToLegacyKeystore(new Uint8Array(32).fill(7), 'right', WEAK_PARAMETERS)
+    const { crypto } = sealed
+    const large = fc.integer({ min: 21, max: 52 }).map((exponent) => 2 ** exponent)
+    const excessive = fc.oneof(
+      large.map((n) => ({ n })),
+      large.map((r) => ({ r })),
+      large.map((p) => ({ p })),
+      large.map((dklen) => ({ dklen })),
+      fc.constant({ n: 2 ** 20, r: 8, p: 1 }),
+      fc.constant({ n: 2 ** 18, r: 8, p: 8.5 }),
+    )
+    await fc.assert(
+      fc.asyncProperty(excessive, async (cost) => {
+        const kdfparams = { ...crypto.kdfparams, ...cost }
+        const startMs = cpuTimeMs()
+        const { code } = await errorOf({ ...sealed, crypto: { ...crypto, kdfparams } }, 'right')
+        assert.equal(code, 'damaged')
+        assert.ok(cpuTimeMs() - startMs < TIME_LIMIT_MS)
+      }),
+      { numRuns: 100 },
+    )
+  })
+})

@@ -1,0 +1,165 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { isErr } from '../../../../src/lib/result.ts'
+import { buildPeerPageLink } from '../../../../src/api/web/dashboard/price/peer-page-link.ts'
+import { parseLinkFingerprint } from '../../../../src/api/web/dashboard/state/page-link.ts'
+import { PeerDatabase } from '../../../../src/addons/browser-peer/database.ts'
+import { PriceStore } from '../../../../src/addons/browser-peer/price-store.ts'
+import {
+  type PinnedNetwork,
+  TrustedNetwork,
+  formatSignerList,
+} from '../../../../src/addons/browser-peer/trusted-network.ts'
+import { type NetworkConstants, toAgreedConstants } from '../../../../src/protocol/network.ts'
+import { createConfiguredVersion } from '../../../../src/protocol/members/network-version.ts'
+import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import type { Round } from '../../../../src/protocol/statement.ts'
+import { computeConstantsDigest } from '../../../../src/protocol/typed-data.ts'
+import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
+import { describePriceHistory } from '../../../helpers/db/price-history-contract.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { INTERVAL_MS, alice, bob, carol, dave, price } from '../../../helpers/protocol/statements.ts'
+import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+
+describePriceHistory('in a browser', async () => {
+  const store = await PriceStore.open(new PeerDatabase(), () => undefined)
+  return { history: store, table: store }
+})
+
+const founders = [alice, bob, carol]
+const members = [...founders, dave].map(({ address }) => ({ signer: address, name: '' }))
+
+const CONSTANTS: NetworkConstants = {
+  network: 'test-network',
+  pairs: ['ETH-USD'],
+  source: 'coinbase',
+  intervalMs: INTERVAL_MS,
+  quietPeriodMs: 30_000,
+  minimumSigners: 3,
+  maximumSigners: 16,
+  maxDeviation: 12_345_678n,
+  signers: createSignerSet(founders.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
+}
+
+/** Describes a network's constants in the way that a node reports them. */
+function networkOf(signers: readonly string[], changes: object = {}): PinnedNetwork['network'] {
+  const { maxDeviation: _maxDeviation, signers: _signers, ...constants } = CONSTANTS
+  return {
+    network: CONSTANTS.network,
+    constants: { ...constants, maxDeviationPercent: '1.2345678', ...changes },
+    signers,
+  } as unknown as PinnedNetwork['network']
+}
+
+const known = networkOf(founders.map(({ address }) => address))
+const pin = computeConstantsDigest(toAgreedConstants(CONSTANTS))
+
+describe('a browser peer', () => {
+  it('trusts the network versions that follow from the pinned version', () => {
+    const first = firstVersion(founders.map((signer) => [signer, '']))
+    const second = nextVersion(first, { members, firstRound: 10 }, founders)
+    const forged = nextVersion(second, { minimum: 1, firstRound: 20 }, [dave])
+    const network = new TrustedNetwork({ pin: first.id, network: known, versions: [toSignedVersionJson(first)] })
+    assert.equal(network.constants.signers.allows(dave.address, 10 as Round), false)
+    assert.equal(network.update([second, forged].map(toSignedVersionJson)), true)
+    assert.equal(network.constants.signers.allows(dave.address, 10 as Round), true)
+    assert.equal(network.newestVersionId, second.id)
+  })
+
+  it('lists the signers of a round, without former or future signers', () => {
+    const first = firstVersion(founders.map((signer) => [signer, '']))
+    const staying = [bob, carol].map(({ address }) => ({ signer: address, name: '' }))
+    const change = { members: [...staying, { signer: dave.address, name: 'lima' }], firstRound: 10 }
+    const versions = [first, nextVersion(first, change, founders)].map(toSignedVersionJson)
+    const { constants } = new TrustedNetwork({ pin: first.id, network: known, versions })
+    const linesAt = (round: number): ReadonlySet<string> => new Set(formatSignerList(constants, round as Round))
+    assert.deepEqual(linesAt(9), new Set([alice.address, bob.address, carol.address]))
+    assert.deepEqual(linesAt(10), new Set([bob.address, carol.address, `${dave.address} lima`]))
+  })
+
+  it('trusts constants that match the pinned hash, and later versions that their signers agree on', () => {
+    const network = new TrustedNetwork({ pin, network: known, versions: [] })
+    assert.deepEqual(network.constants.at(0 as Round).maxDeviation, CONSTANTS.maxDeviation)
+    const adopted = nextVersion(
+      { ...firstVersion([]), version: createConfiguredVersion(CONSTANTS) },
+      { members, firstRound: 10, number: 1 },
+      founders,
+    )
+    assert.equal(network.update([toSignedVersionJson({ ...adopted, signatures: new Map() })]), false)
+    assert.equal(network.update([toSignedVersionJson(adopted)]), true)
+    assert.equal(network.constants.signers.allows(dave.address, 10 as Round), true)
+  })
+
+  it('keeps its verified versions when it receives conflicting ones, and reports the conflict', () => {
+    const first = firstVersion(founders.map((signer) => [signer, '']))
+    const second = nextVersion(first, { members, firstRound: 10 }, founders)
+    const other = nextVersion(first, { minimum: 1, firstRound: 10 }, founders)
+    const third = nextVersion(second, { quietPeriod: 10_000, firstRound: 20 }, founders)
+    const both = [first, second, other].map(toSignedVersionJson)
+    const trusted = { pin: first.id, network: known }
+    assert.throws(() => new TrustedNetwork({ ...trusted, versions: both }), /contradict.*newer version/)
+    assert.equal(new TrustedNetwork({ ...trusted, pin: second.id, versions: both }).newestVersionId, second.id)
+
+    const network = new TrustedNetwork({ ...trusted, versions: both.slice(0, 2) })
+    assert.equal(network.versionConflict, undefined)
+    assert.equal(network.update([other, third].map(toSignedVersionJson)), true)
+    assert.equal(network.newestVersionId, third.id)
+    assert.match(network.versionConflict ?? '', /contradict each other/)
+  })
+
+  it('does not trust a node that reports different signers or a different quorum', () => {
+    const signers = [alice, bob, dave].map(({ address }) => address)
+    for (const network of [networkOf(signers), networkOf(known.signers ?? [], { minimumSigners: 1 })]) {
+      assert.throws(() => new TrustedNetwork({ pin, network, versions: [] }), /does not match the fingerprint/)
+    }
+  })
+
+  it('rejects a link with an invalid fingerprint instead of falling back to trusting its node', () => {
+    const hash = `0x${'1a'.repeat(32)}`
+    assert.equal(parseLinkFingerprint(hash), hash)
+    assert.equal(parseLinkFingerprint(hash.toUpperCase()), hash)
+    assert.equal(parseLinkFingerprint(null), null)
+    const malformed = [
+      hash.slice(0, -1),
+      `${hash}0`,
+      `${hash}.`,
+      hash.replace('a', 'g'),
+      hash.slice(1),
+      hash.slice(0, 2),
+    ]
+    for (const text of [...malformed, '', ` ${hash}`, `${hash}%20`]) {
+      const result = parseLinkFingerprint(text)
+      assert.ok(isErr(result), text)
+      assert.match(result.error, /invalid network fingerprint.*whole link/, text)
+    }
+  })
+
+  it('shows the same round price as nodes do, using the source with the most statements', async () => {
+    const store = await PriceStore.open(new PeerDatabase(), () => undefined)
+    await store.write([
+      priceRow({ proposer: alice.address, price: price('3005'), source: 'kraken' }),
+      priceRow({ proposer: bob.address, price: price('3001') }),
+      priceRow({ proposer: carol.address, price: price('3002') }),
+    ])
+    assert.deepEqual(
+      store.getLatestRoundPrices('ETH-USD', 10).map(({ statement }) => statement.price),
+      [price('3001')],
+    )
+  })
+
+  it('gets a link that phones can open, if the node has such an address', () => {
+    const addresses = ['/ip4/127.0.0.1/tcp/8080/ws/p2p/Q', '/ip4/10.1.2.3/tcp/8000', '/ip4/10.1.2.3/tcp/8080/ws/p2p/Q']
+    assert.deepEqual(buildPeerPageLink('http://127.0.0.1:8080/', { addresses, pin: '0x12' }), {
+      link: 'http://10.1.2.3:8080/peer#0x12',
+      isLocal: false,
+    })
+    assert.deepEqual(buildPeerPageLink('http://localhost:8080/', { addresses: addresses.slice(0, 2), pin: '0x12' }), {
+      link: 'http://localhost:8080/peer#0x12',
+      isLocal: true,
+    })
+    assert.deepEqual(buildPeerPageLink('https://example.com/eth/', { addresses, pin: '0x12' }), {
+      link: 'https://example.com/eth/peer#0x12',
+      isLocal: false,
+    })
+  })
+})

@@ -1,0 +1,215 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { deflateRawSync } from 'node:zlib'
+import { writeXlsx } from 'hucre/xlsx'
+import type { PriceOptions } from '../../../../../src/client/client.d.ts'
+import { compareTables } from '../../../../../src/addons/payments/proof/compare-tables.ts'
+import { readOfficialRates } from '../../../../../src/addons/payments/valuation/official-rates.ts'
+import { readPaymentFiles } from '../../../../../src/addons/payments/read-files.ts'
+import { valuePayments } from '../../../../../src/addons/payments/valuation/value-payments.ts'
+import type { PriceList } from '../../../../../src/protocol/proofs/price-list.ts'
+import { verifyMomentsProof } from '../../../../../src/protocol/proofs/verify-moments.ts'
+import { archiveFiles, sampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
+import { simulateNodes } from '../../../../helpers/client/simulated-nodes.ts'
+import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
+
+const DAY_MS = 86_400_000
+/** 2025-03-29. */
+const FIRST = 20_176
+const NOW = (FIRST + 12) * DAY_MS
+const files = archiveFiles(sampleDays({ first: FIRST, count: 12 }))
+const client = {
+  nodes: ['http://node'],
+  signers: [alice, bob, carol].map(({ address }) => address),
+  network: 'test-network',
+} as PriceOptions
+
+const TABLE = 'Time (UTC),Name,ETH\n2025-04-01 10:05:12,Ada,1000\n2025-04-02 10:05,Ben,-50.5\n2025-04-05 10:05,Cleo,7\n'
+/** As the European Central Bank writes them: the second day is a Friday. */
+const RATES =
+  'Date,USD,JPY,\n2025-04-07,1.0950,160,\n2025-04-04,1.1057,161,\n2025-04-02,1.0803,N/A,\n2025-04-01,1.0788,160,\n'
+
+interface Valued {
+  readonly text: string
+  readonly list: PriceList
+}
+
+async function value(t: TestContext, table = TABLE, rates?: string): Promise<Valued> {
+  const run = simulateNodes(t, { node: { files } }, NOW)
+  const read = await readPaymentFiles([{ name: 'a.csv', bytes: Buffer.from(table) }], { base: 'ETH', nowMs: NOW })
+  const official =
+    rates === undefined
+      ? undefined
+      : await readOfficialRates({ name: 'rates.csv', bytes: Buffer.from(rates) }, { from: 'USD', to: 'EUR' })
+  const { added, proof } = await run(valuePayments(read, { pair: 'ETH-USD', client, rates: official }))
+  const text = Buffer.from((await read[0]?.file.write(added)) ?? []).toString()
+  return { text, list: verifyMomentsProof(JSON.parse(JSON.stringify(proof))) }
+}
+
+/** What is wrong with a table, by state. */
+async function faultsOf(bytes: string | Uint8Array, list: PriceList): Promise<readonly string[]> {
+  const file = { name: 'a.csv', bytes: Buffer.from(bytes) }
+  const { rows, isRight } = await compareTables([file], list)
+  const wrong = rows.filter(({ state }) => state !== 'right')
+  assert.equal(isRight, wrong.length === 0)
+  return wrong.map(({ state, text }) => `${state}: ${text}`)
+}
+
+describe('comparing a table with its proof', () => {
+  it('succeeds after the rows are reordered, and after a spreadsheet has saved the table', async (t) => {
+    const { text, list } = await value(t)
+    const [heading = '', ...lines] = text.trimEnd().split('\n')
+    assert.deepEqual(await faultsOf([heading, ...lines.toReversed()].join('\n'), list), [])
+    // Excel leaves out seconds, and writes numbers and dates in the way of its language.
+    const german = lines.map((line) =>
+      line
+        .replaceAll(';', ' ')
+        .replace(/(\d{4})-(\d\d)-(\d\d) (\d\d:\d\d)(?::\d\d)?/g, '$3.$2.$1 $4')
+        .split(',')
+        .map((cell) => (/^-?\d+\.\d+$/.test(cell) ? cell.replace('.', ',') : cell))
+        .join(';'),
+    )
+    assert.deepEqual(await faultsOf([heading.replaceAll(',', ';'), ...german].join('\r\n'), list), [])
+    const rows = [heading, ...lines].map((line) =>
+      line.split(',').map((cell) => (/^-?\d+(?:\.\d+)?$/.test(cell) ? Number(cell) : cell)),
+    )
+    assert.deepEqual(await faultsOf(await writeXlsx({ sheets: [{ name: 'Sheet', rows }] }), list), [])
+  })
+
+  it('reports changed, removed and added rows', async (t) => {
+    const { text, list } = await value(t)
+    const [heading = '', first = '', second = '', third = ''] = text.trimEnd().split('\n')
+    const [, right = ''] = /,(29\d\d\.\d\d),/.exec(first) ?? []
+    const changed = first.replace(right, String(Number(right) + 12))
+    const faults = await faultsOf([heading, changed, second, second, 'x,x,x,x,x,50,x,x'].join('\n'), list)
+    assert.deepEqual(
+      faults.map((fault) => fault.split(':')[0]),
+      ['changed', 'added', 'added', 'missing'],
+    )
+    assert.match(faults[0] ?? '', new RegExp(`but should be ${right.replace('2', '2,')}$`))
+    assert.match(faults[3] ?? '', / 7 ETH at 2025-04-05 10:05:00/)
+    assert.match(
+      (await faultsOf([heading, first.replace(',1000,', ',1001,'), second, third].join('\n'), list))[0] ?? '',
+      /"ETH" is 1001/,
+    )
+  })
+
+  it('fails for the proof of another month', async (t) => {
+    const { list } = await value(t)
+    t.mock.reset()
+    t.mock.timers.reset()
+    const { text } = await value(t)
+    const { isRight, sentence } = await compareTables([{ name: 'a.csv', bytes: Buffer.from(text) }], list)
+    assert.deepEqual([isRight, /another proof/.test(sentence)], [false, true])
+  })
+
+  it('reveals no amounts or names to someone who has only the proof', async (t) => {
+    const { list } = await value(t)
+    const plain = Buffer.from(list.payments ?? assert.fail(), 'base64').toString('latin1')
+    assert.doesNotMatch(plain, /1000|50\.5|Ada|rows/)
+  })
+})
+
+describe('rows without a value', () => {
+  const table = `Time (UTC),Name,Amount,Coin,Status
+2025-04-01 10:05:12,Ada,1.5,ETH,completed
+2025-04-02 10:05:30,Ben,7.25,ETH,failed
+2025-04-03 10:05:00,Cleo,900.125,USDC,completed
+`
+
+  it('are bound to the proof, along with the mapping', async (t) => {
+    const { text, list } = await value(t, table)
+    const [header = '', paid = '', failed = '', other = ''] = text.trimEnd().split('\n')
+    const compare = async (...rows: readonly string[]) =>
+      (await faultsOf([header, ...rows].join('\n'), list)).join('\n')
+    assert.equal(await compare(other, paid, failed), '')
+    assert.equal(
+      await compare(
+        paid,
+        failed.replace('2025-04-02 10:05:30', '02.04.2025 10:05'),
+        other.replace('900.125', '900.1250'),
+      ),
+      '',
+    )
+    assert.match(
+      await compare(paid, failed.replace('failed', 'completed'), other),
+      /^changed: "Status" is completed, but should be failed$/,
+    )
+    assert.match(await compare(paid, failed, other.replace('USDC', 'ETH')), /^changed: "Coin" is ETH/)
+    assert.match(
+      await compare(paid, failed, other, '2025-04-04 10:05,Dora,9,ETH,completed,,,,,a remark'),
+      /^added: .* 9, ETH/,
+    )
+    assert.match(await compare(paid, failed, other, ',Dora,9,ETH,completed'), /^added/)
+    assert.match(await compare(paid, failed, failed, other), /^added/)
+    assert.match(await compare(paid, other), /^missing: .*7\.25/)
+    assert.equal(await compare(paid, failed, other, ',Total,1.5'), '')
+
+    const { mappings } = await compareTables([{ name: 'a.csv', bytes: Buffer.from(text) }], list)
+    assert.deepEqual(mappings?.[0]?.types[0]?.values, { failed: 'skip', completed: 'as signed' })
+  })
+
+  it('are hidden from readers of the proof, and cannot be removed from it', async (t) => {
+    const { text, list } = await value(t, table)
+    assert.doesNotMatch(atob(list.ledger ?? assert.fail()), /7\.25|USDC|failed|Status/)
+    for (const ledger of [undefined, list.payments])
+      assert.match((await faultsOf(text, { ...list, ledger })).join(), /^missing/)
+  })
+})
+
+describe('values that a table already contains', () => {
+  it("may differ from the network's by a few percent", async (t) => {
+    assert.match((await value(t, withValues('29.06', '29.90', '28.50'))).text, /,29\.06,2025-04-01/)
+  })
+
+  it('cause a question if a single row differs by more', async (t) => {
+    await assert.rejects(value(t, withValues('29.06', '40.00', '29.06')), {
+      name: 'QuestionError',
+      message: /in row 3/,
+    })
+  })
+
+  it('reveal that the amounts are in another unit', async (t) => {
+    await assert.rejects(value(t, withValues('10.01', '10.02').replaceAll(',10,', ',100,')), { message: /--unit/ })
+  })
+})
+
+describe('values in another currency', () => {
+  it('use the most recent official rate, and state which one', async (t) => {
+    const { text, list } = await value(t, TABLE, RATES)
+    const [heading = '', ...lines] = text.trimEnd().split('\n')
+    assert.match(heading, /,Value \(EUR\),USD per EUR,Rate date,Rate source$/)
+    assert.deepEqual(
+      lines.map((line) => line.split(',').slice(-3).join()),
+      ['1.0788,2025-04-01,rates.csv', '1.0803,2025-04-02,rates.csv', '1.1057,2025-04-04,rates.csv'],
+    )
+    const cells = lines[0]?.split(',') ?? []
+    assert.equal(Number(cells.at(-4)), Math.round((100 * 1000 * Number(cells[4])) / 1.0788) / 100)
+    assert.deepEqual(await faultsOf(text, list), [])
+  })
+
+  it('are computed from the ZIP archive as it is downloaded', async () => {
+    const content = deflateRawSync(RATES)
+    const [head, directory, end] = [Buffer.alloc(30), Buffer.alloc(46), Buffer.alloc(22)]
+    head.write('PK\x03\x04')
+    head.writeUInt16LE(8, 8)
+    directory.writeUInt32LE(content.length, 20)
+    end.write('PK\x05\x06')
+    end.writeUInt32LE(head.length + content.length, 16)
+    const bytes = Buffer.concat([head, content, directory, end])
+    const currencies = { from: 'USD', to: 'EUR' }
+    const rates = await readOfficialRates({ name: 'downloads/rates.zip', bytes }, currencies)
+    assert.deepEqual([rates.source, Reflect.get(rates.findRate('2025-04-06'), 'rate')], ['rates.zip', '1.1057'])
+    await assert.rejects(readOfficialRates({ name: 'rates.zip', bytes: bytes.subarray(0, 60) }, currencies), {
+      message: /incomplete/,
+    })
+  })
+
+  it("are missing for days after the file's last rate", async (t) => {
+    const { text } = await value(t, TABLE, RATES.replace(/2025-04-0[47].*\n/g, ''))
+    assert.match(text, /rates\.csv has no rate for 2025-04-05/)
+  })
+})
+
+const withValues = (...values: readonly string[]): string =>
+  ['Time (UTC),ETH,Value (USD)', ...values.map((each, index) => `2025-04-0${index + 1} 10:05,10,${each}`)].join('\n')

@@ -1,0 +1,302 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import type { PriceOptions } from '../../../../../src/client/client.d.ts'
+import { InvalidDataError } from '../../../../../src/lib/errors.ts'
+import { isErr } from '../../../../../src/lib/result.ts'
+import { checkPrices } from '../../../../../src/addons/payments/valuation/check-prices.ts'
+import { type ChainPrices, fetchDayPrices } from '../../../../../src/addons/payments/valuation/day-prices.ts'
+import type { ValuationRule } from '../../../../../src/addons/payments/mapping/mapping.ts'
+import { readPaymentFiles } from '../../../../../src/addons/payments/read-files.ts'
+import { type ValuedPayments, valuePayments } from '../../../../../src/addons/payments/valuation/value-payments.ts'
+import { toSignedVersionJson } from '../../../../../src/protocol/members/version-json.ts'
+import { evaluatePriceList } from '../../../../../src/protocol/proofs/price-list.ts'
+import { verifyMomentsProof } from '../../../../../src/protocol/proofs/verify-moments.ts'
+import { createSignerSet } from '../../../../../src/protocol/signer-set.ts'
+import { archiveFiles, sampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
+import { simulateNodes } from '../../../../helpers/client/simulated-nodes.ts'
+import {
+  INTERVAL_MS,
+  type TestSigner,
+  alice,
+  attest,
+  bob,
+  carol,
+  dave,
+  price,
+  statement,
+} from '../../../../helpers/protocol/statements.ts'
+import { firstVersion } from '../../../../helpers/agreements/members/version-chains.ts'
+
+const DAY_MS = 86_400_000
+/** 2025-03-29. */
+const FIRST = 20_176
+const COUNT = 12
+const END = (FIRST + COUNT) * DAY_MS
+const NOW = END + 4.5 * INTERVAL_MS
+const SIGNERS = [alice, bob, carol]
+const files = archiveFiles(sampleDays({ first: FIRST, count: COUNT, proposers: SIGNERS }))
+/** Of today, whose day is not signed. */
+const rows = [4, 3, 2, 1, 0].map((round) =>
+  attest(statement({ observedAt: END + round * INTERVAL_MS, price: price('7') }), ...SIGNERS),
+)
+
+async function value(
+  t: TestContext,
+  lines: readonly string[],
+  {
+    rule,
+    timeZone = 'UTC',
+    archive,
+    chain,
+  }: { rule?: ValuationRule; timeZone?: string; archive?: ReadonlyMap<string, string>; chain?: ChainPrices } = {},
+): Promise<ValuedPayments> {
+  const nodes = { node: archive === undefined ? { rows, files } : { files: archive } }
+  const run = simulateNodes(t, nodes, NOW)
+  const named = { name: 'a.csv', bytes: new TextEncoder().encode(['time,ETH', ...lines].join('\n')) }
+  const read = await readPaymentFiles([named], { base: 'ETH', nowMs: NOW, answers: { rule, timezone: timeZone } })
+  const signers = SIGNERS.map(({ address }) => address)
+  const client = { nodes: ['http://node'], signers, network: 'test-network' } as PriceOptions
+  return run(valuePayments(read, { pair: 'ETH-USD', client, chain }))
+}
+
+/** What is added to a row after the code of the proof, as text. */
+function rowOf({ added }: ValuedPayments, row: number): readonly string[] {
+  const [cells] = [...added.values()]
+  return (cells?.get(row) ?? []).slice(1).map((cell) => Object.values(cell ?? { text: '' }).join(''))
+}
+
+/** The price of a round in the archive, in units of 10^-6. */
+const priceAt = (time: string): string => (Math.floor(Date.parse(time) / INTERVAL_MS) / 1e6).toFixed(6)
+
+const trust = (...signers: readonly TestSigner[]) => {
+  const set = createSignerSet(signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })))
+  return () => ({ signers: set, minimumSigners: 3 })
+}
+
+describe('valuing payments', () => {
+  for (const archive of [undefined, files]) {
+    it(`computes a price only where ${archive ? 'an archive' : 'a node'} has none, and leaves it out of the proof`, async (t) => {
+      const asked: number[] = []
+      const compute: ChainPrices['compute'] = async (starts) => {
+        asked.push(...starts)
+        return new Map(starts.map((startMs) => [startMs, { startMs, price: price('9'), block: 77 }]))
+      }
+      const chain = { chooseIntervalMs: (networkIntervalMs = 1) => networkIntervalMs, compute }
+      const valued = await value(t, ['2024-06-01 10:05,2', '2025-04-01 10:05,1'], {
+        chain,
+        ...(archive && { archive }),
+      })
+      assert.deepEqual(asked, [Date.parse('2024-06-01T10:00Z')])
+      assert.deepEqual(rowOf(valued, 1), ['9', '18.00', '2024-06-01 10:00:52', 'computed, not signed: block 77'])
+      assert.deepEqual([valued.count, valued.proven, valued.computed, valued.oldestUnprovenMs], [2, 1, 1, undefined])
+      assert.deepEqual(valued.proof?.moments, [{ at: Date.parse('2025-04-01T10:05Z') }])
+    })
+  }
+
+  it('uses the last price before each payment, rounds each row, and sums the rounded values', async (t) => {
+    const valued = await value(t, ['2025-04-01 10:05,1000', '2025-04-02 10:00:00.001,-1.5', '2025-04-02 10:00,1.5'])
+    // The price of the round at 10:00 is of one millisecond later.
+    assert.deepEqual(rowOf(valued, 1).slice(0, 3), [
+      `${priceAt('2025-04-01T10:00Z')}000000000001`,
+      '2905.84',
+      '2025-04-01 10:00:00',
+    ])
+    assert.deepEqual(rowOf(valued, 2)[2], '2025-04-02 10:00:00')
+    assert.deepEqual(rowOf(valued, 3)[2], '2025-04-02 09:50:00')
+    const cents = [1, 2, 3].map((row) => Math.round(100 * Number(rowOf(valued, row)[1])))
+    assert.equal(valued.total, (cents.reduce((a, b) => a + b) / 100).toFixed(2))
+    assert.deepEqual([valued.count, valued.amount, valued.proven, valued.others.length], [3, '1000', 3, 0])
+  })
+
+  it('requests prices for whole days', async (t) => {
+    await value(t, ['2025-04-01 10:05,1', '2025-04-04 23:59,1'])
+    const { mock } = globalThis.fetch as unknown as { mock: { calls: { arguments: [string] }[] } }
+    const texts = mock.calls.map((call) => decodeURIComponent(call.arguments[0]))
+    assert.ok(texts.length > 3)
+    assert.deepEqual(
+      texts.filter((text) => /T(?!00:00:00)\d\d:/.test(text)),
+      [],
+    )
+  })
+
+  it('reports that a payment made today can be proven later', async (t) => {
+    const valued = await value(t, ['2025-04-10 00:15,2', '2025-04-01 10:05,1'])
+    assert.deepEqual([valued.count, valued.proven, rowOf(valued, 1)[1]], [2, 1, '14.00'])
+    const {
+      results,
+      problem: fault,
+      notes,
+    } = evaluatePriceList(verifyMomentsProof(JSON.parse(JSON.stringify(valued.proof))), trust(...SIGNERS))
+    assert.deepEqual([results, fault, notes.length], [['proven', 'signed'], undefined, 1])
+  })
+
+  it("can use a day's close or mean in a given time zone", async (t) => {
+    const close = await value(t, ['2025-04-02,1000'], { rule: 'close', timeZone: 'Asia/Tokyo', archive: files })
+    assert.deepEqual(rowOf(close, 1)[2], '2025-04-02 23:50:00')
+    t.mock.reset()
+    t.mock.timers.reset()
+    const mean = await value(t, ['2025-04-02,1000'], { rule: 'mean', timeZone: 'Asia/Tokyo', archive: files })
+    const first = Date.parse('2025-04-01T15:00Z') / INTERVAL_MS
+    assert.equal(Number(rowOf(mean, 1)[0]).toFixed(7), ((first + 71.5) / 1e6).toFixed(7))
+    for (const { proof } of [close, mean]) {
+      const { results } = evaluatePriceList(verifyMomentsProof(JSON.parse(JSON.stringify(proof))), trust(...SIGNERS))
+      assert.deepEqual(results, ['proven'])
+    }
+  })
+
+  it('gives the reason when a payment has no price', async (t) => {
+    const lines = ['2025-01-01 10:05,1', '2025-04-01 10:05,1', '2025-04-10 00:15,2']
+    const valued = await value(t, lines, { archive: files })
+    assert.deepEqual(
+      [valued.count, valued.others.map(({ row, kind }) => `${row} ${kind}`)],
+      [1, ['1 refused', '3 refused']],
+    )
+    // Its offsets are those of the prices.
+    assert.ok((valued.proof?.offsets?.[0]?.from ?? 0) >= (FIRST - 1) * DAY_MS)
+    assert.match(rowOf(valued, 3)[3] ?? '', /ETH-USD end at/)
+  })
+})
+
+describe('payments on a day when the network signed the pair for only part of the day', () => {
+  const noon = (FIRST + 5.5) * DAY_MS
+  const changing = archiveFiles(
+    sampleDays({
+      first: FIRST,
+      count: COUNT,
+      pairs: ['ETH-EUR', 'ETH-USD'],
+      hasPair: (pair, round) =>
+        pair === 'ETH-EUR' || (round * INTERVAL_MS < noon ? round * INTERVAL_MS < noon - DAY_MS : true),
+    }),
+  )
+  for (const [rule, lines, count] of [
+    // Removed at noon of April 2, and added again at that of April 3.
+    ['moment', ['2025-04-02 12:05,1', '2025-04-03 12:00:01,1', '2025-04-03 08:00,1'], 2],
+    ['close', ['2025-04-02,1', '2025-04-03,1'], 2],
+    ['mean', ['2025-04-02,1', '2025-04-03,1'], 2],
+  ] as const) {
+    it(`are proven with the help of the other pairs for the rule ${rule}`, async (t) => {
+      const valued = await value(t, lines, { rule, archive: changing })
+      assert.deepEqual([valued.count, valued.proven], [count, count])
+      const text = JSON.stringify(valued.proof)
+      const { results, problem } = evaluatePriceList(verifyMomentsProof(JSON.parse(text)), trust(...SIGNERS))
+      assert.deepEqual([results, problem], [['proven', 'proven'], undefined])
+    })
+  }
+})
+
+describe('payments on many days without a record', () => {
+  it('get a reason for each day that has only prices from former signers, without rereading everything for each day', async (t) => {
+    // Eight rounds on each of 32 days.
+    const former = Array.from({ length: 256 }, (_, index) => {
+      const observedAt = NOW - Math.floor(index / 8) * DAY_MS - (index % 8) * INTERVAL_MS
+      return attest(statement({ observedAt, price: price('7') }), ...(index < 16 ? SIGNERS : [dave, bob, carol]))
+    })
+    const run = simulateNodes(t, { node: { rows: former } }, NOW)
+    const lines = Array.from({ length: 30 }, (_, day) => `${new Date(NOW - (day + 2) * DAY_MS).toISOString()},1`)
+    const bytes = new TextEncoder().encode(['time,amount', ...lines].join('\n'))
+    const options = { base: 'ETH', nowMs: NOW, answers: { timezone: 'UTC' } }
+    const found = await readPaymentFiles([{ name: 'a.csv', bytes }], options)
+    const signers = SIGNERS.map(({ address }) => address)
+    const client = { nodes: ['http://node'], signers, network: 'test-network' } as PriceOptions
+    const { others } = await run(valuePayments(found, { pair: 'ETH-USD', client }))
+    const { mock } = globalThis.fetch as unknown as { mock: { calls: { arguments: [string] }[] } }
+    // Only the first, longest parts take more than a page.
+    const later = mock.calls.filter((call) => new URL(call.arguments[0]).searchParams.has('cursor'))
+    assert.equal(others.filter(({ kind }) => kind === 'refused').length, 30)
+    assert.ok(later.length < 10, `${later.length} further pages were read`)
+  })
+})
+
+describe('a payment in a round that is not yet part of a signed day', () => {
+  const windowEndMs = END + 4 * INTERVAL_MS
+  const paidAt = END + 2.5 * INTERVAL_MS
+
+  async function findPrice(t: TestContext, nowMs: number, quietPeriod?: number): Promise<string> {
+    const version = firstVersion(
+      SIGNERS.map((signer) => [signer, ''] as const),
+      { quietPeriod: quietPeriod ?? 1 },
+    )
+    const run = simulateNodes(t, { node: { rows, versions: [toSignedVersionJson(version)] } }, nowMs)
+    const signers = SIGNERS.map(({ address }) => address)
+    const trusted = quietPeriod === undefined ? { signers, network: 'test-network' } : { pin: version.id }
+    const client = { nodes: ['http://node'], ...trusted } as PriceOptions
+    const { find } = await run(fetchDayPrices([{ at: paidAt }], 'UTC', { pair: 'ETH-USD', client }))
+    const found = find({ at: paidAt })
+    return isErr(found) ? found.error : found.price
+  }
+
+  it('has no price while the last rows of its round may still be in their quiet period', async (t) => {
+    assert.match(await findPrice(t, windowEndMs + 89_000), /can still change: try again after .*00:41:30/)
+  })
+
+  it('has a price once its round is final', async (t) => {
+    assert.equal(await findPrice(t, windowEndMs + 90_000), '7')
+  })
+
+  it('waits for the quiet period of a pinned network', async (t) => {
+    assert.match(await findPrice(t, windowEndMs + 90_000, 120_000), /can still change: try again after .*00:43:00/)
+  })
+})
+
+describe('the proof of payments', () => {
+  it('contains only times, prices and ids, and is invalid after any change', async (t) => {
+    const { proof } = await value(t, ['2025-04-02 10:00,1.2345', '2025-04-01 10:05,99'])
+    const text = JSON.stringify(proof)
+    assert.doesNotMatch(text, /1\.2345|"99"|amount/)
+    assert.deepEqual(
+      verifyMomentsProof(JSON.parse(text)).prices.map(({ texts }) => texts[2]),
+      ['2025-04-01 10:00:00', '2025-04-02 09:50:00'],
+    )
+    const change = (path: readonly (string | number)[], changed: unknown): unknown => {
+      const copy = JSON.parse(text) as Record<string, unknown>
+      const parent = path.slice(0, -1).reduce((at, key) => at[key] as Record<string, unknown>, copy)
+      parent[path.at(-1) ?? ''] = changed
+      return copy
+    }
+    const changes = [
+      // Without the round of the payment, an earlier price could be one of several.
+      change(['days', 1, 'rounds'], proof?.days[1]?.rounds.slice(0, 1)),
+      change(['days', 0, 'rounds', 0, 'ids'], proof?.days[0]?.rounds[0]?.ids.toReversed()),
+      change(['days', 0, 'rounds', 0, 'price', 'price'], '1'),
+      change(['moments', 0, 'at'], NOW - DAY_MS),
+      change(['signed', 0, 'record', 'prices'], proof?.signed[0]?.record.history),
+      change(['pair'], 'ETH-EUR'),
+    ]
+    for (const changed of changes) assert.throws(() => verifyMomentsProof(changed), InvalidDataError)
+  })
+
+  it('is valid only for those who trust its signers', async (t) => {
+    const { proof } = await value(t, ['2025-04-02 10:00,1'])
+    const prices = verifyMomentsProof(proof)
+    assert.deepEqual(evaluatePriceList(prices, trust(...SIGNERS)).results, ['proven'])
+    const { results, problem } = evaluatePriceList(prices, trust(alice, bob, dave))
+    assert.deepEqual([results, typeof problem], [['invalid'], 'string'])
+  })
+})
+
+describe('the prices in a ledger', () => {
+  it("are compared with each rule's prices, which reveals a month that follows another rule", async (t) => {
+    const run = simulateNodes(t, { node: { files } }, NOW)
+    // In this archive, each price is the number of its round.
+    const lines = [1, 2, 3, 4, 5, 6].map((day) => {
+      const date = `2025-04-0${day}`
+      const round = Date.parse(date) / INTERVAL_MS + (day < 5 ? 143 : 60)
+      return `${date} 10:05,2,${day === 3 ? '3.5' : (round / 1e6).toFixed(6)}`
+    })
+    const bytes = new TextEncoder().encode(['time,amount,price', ...lines].join('\n'))
+    const answers = { rule: 'close', timezone: 'UTC' } as const
+    const [file] = await readPaymentFiles([{ name: 'a.csv', bytes }], { base: 'ETH', nowMs: NOW, answers })
+    const found = file?.tables[0] ?? assert.fail()
+    const signers = SIGNERS.map(({ address }) => address)
+    const client = { nodes: ['http://node'], signers, network: 'test-network' } as PriceOptions
+    const { lines: checked, rules, areValues } = await run(checkPrices(found, 'price', { pair: 'ETH-USD', client }))
+    assert.deepEqual(
+      checked.map(({ explainedBy }) => explainedBy[0]),
+      ['close', 'close', undefined, 'close', 'moment', 'moment'],
+    )
+    assert.deepEqual(
+      [areValues, rules.map(({ rule, explained }) => `${rule} ${explained}`)],
+      [false, ['close 3', 'moment 2', 'mean 0']],
+    )
+  })
+})

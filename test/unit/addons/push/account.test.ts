@@ -1,0 +1,188 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { Transaction } from 'micro-eth-signer'
+import type { Err } from '../../../../src/lib/result.ts'
+import type { Hex } from '../../../../src/protocol/hex.ts'
+import { Account, type AccountState, type TransactionRequest } from '../../../../src/addons/push/account.ts'
+import { Chain } from '../../../../src/addons/push/chain.ts'
+import { SignedTransactions } from '../../../../src/addons/push/signed-transactions.ts'
+import * as fc from '../../../helpers/fast-check.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { alice, bob } from '../../../helpers/protocol/statements.ts'
+
+interface SentTransaction {
+  readonly raw: {
+    readonly nonce: bigint
+    readonly data: Hex
+    readonly maxFeePerGas: bigint
+    readonly maxPriorityFeePerGas: bigint
+  }
+}
+
+const GWEI = 10n ** 9n
+const REPLACE_AFTER_MS = 30_000
+
+describe('Account', () => {
+  it('replaces an underpriced transaction on a chain without tips, each time the fees rise', async () => {
+    const { clock, chain, account } = start()
+    const push = createRequest(1)
+    for (const [step, baseFee] of [1n, 10n, 100n, 1_000n].entries()) {
+      assert.equal(await account.send(push, createState(baseFee * GWEI)), step === 0 ? 'sent' : 'replaced')
+      clock.compute(REPLACE_AFTER_MS)
+    }
+    assertReplaceable(chain.sent)
+  })
+
+  it('replaces an underpriced transaction after the tips have fallen', async () => {
+    const { clock, chain, account } = start()
+    const push = createRequest(1)
+    chain.tip = 30n * GWEI
+    await account.send(push, createState(GWEI))
+    chain.tip = GWEI
+    clock.compute(REPLACE_AFTER_MS)
+    assert.equal(await account.send(push, createState(100n * GWEI)), 'replaced')
+    assertReplaceable(chain.sent)
+  })
+
+  it("reports the fee limit only while the pending transaction is below the chain's fees", async () => {
+    const { clock, account } = start()
+    // Pays for 100,000 units of gas at 2 gwei.
+    const push = { ...createRequest(1), maxFee: 200_000n * GWEI }
+    assert.equal(await account.send(push, createState(GWEI)), 'sent')
+    clock.compute(REPLACE_AFTER_MS)
+    assert.equal(await account.send(push, createState(GWEI)), 'pending')
+    assert.equal(await account.send(push, createState(3n * GWEI)), 'fee-limit')
+  })
+
+  it('raises the tip immediately if an RPC endpoint rejects it, and reports other rejections', async () => {
+    const { chain, account } = start()
+    const push = createRequest(1)
+    const results: string[] = []
+    chain.getRejection = (tip) =>
+      tip < 25n * GWEI ? 'transaction underpriced: gas tip cap 1, minimum needed 2' : undefined
+    chain.tip = 10n * GWEI
+    for (let step = 0; step < 4; step++) results.push(await account.send(push, createState(GWEI)))
+    assert.deepEqual(results, ['refused', 'refused', 'replaced', 'pending'])
+
+    const other = start()
+    other.chain.getRejection = () => 'sender is blocked'
+    assert.equal(await other.account.send(push, createState(GWEI)), 'refused')
+    assert.equal(other.account.rejectionReason, 'sender is blocked')
+    other.chain.getRejection = () => undefined
+    assert.equal(await other.account.send(push, createState(GWEI)), 'sent')
+  })
+
+  it('reserves fees for the heartbeat when the daily fees approach their limit', async () => {
+    const { account } = start()
+    // A transaction can cost 200,000 gwei.
+    const maxFeePerDay = 2_100_000n * GWEI
+    const results: string[] = []
+    for (let round = 1; round <= 12; round++) {
+      const reserved = round > 8 ? 0n : 3n
+      results.push(
+        await account.send(
+          { ...createRequest(round), maxFeePerDay, reservedTransactions: reserved },
+          createState(GWEI, BigInt(round)),
+        ),
+      )
+    }
+    assert.deepEqual(results.slice(0, 8), [...Array.from({ length: 7 }, () => 'sent'), 'day-limit'])
+    assert.deepEqual(results.slice(8), ['sent', 'sent', 'sent', 'day-limit'])
+  })
+
+  it('signs each price with only one nonce, whatever the RPC endpoints respond', async () => {
+    const step = fc.record({
+      round: fc.integer({ min: 1, max: 4 }),
+      nonce: fc.integer({ min: 0, max: 4 }),
+      fee: fc.integer({ min: 1, max: 50 }),
+      waitMs: fc.constantFrom(0, REPLACE_AFTER_MS),
+      refusal: fc.constantFrom(undefined, 'underpriced', 'nonce too low', 'timeout'),
+    })
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+        const { clock, chain, account } = start()
+        for (const { round, nonce, fee, waitMs, refusal } of steps) {
+          chain.getRejection = () => refusal
+          clock.compute(waitMs)
+          const state = createState(BigInt(fee) * GWEI, BigInt(nonce))
+          await account.settle(state)
+          await account.send(createRequest(round), state)
+        }
+        const nonces = Map.groupBy(chain.sent, ({ raw }) => raw.data)
+        for (const sent of nonces.values()) assert.equal(new Set(sent.map(({ raw }) => raw.nonce)).size, 1)
+      }),
+      { numRuns: 50 },
+    )
+  })
+})
+
+describe('SignedTransactions', () => {
+  it('counts the largest fee of each nonce for 24 hours', () => {
+    const signed = new SignedTransactions()
+    signed.add(1, { nonce: 1n, atMs: 0, fee: 10n })
+    signed.add(1, { nonce: 1n, atMs: 1_000, fee: 15n })
+    signed.add(2, { nonce: 2n, atMs: 2_000, fee: 20n })
+    assert.deepEqual([signed.getDailyFees(2_000), signed.getDailyFees(2_000, 2n)], [35n, 15n])
+    assert.deepEqual([signed.getDailyFees(86_401_000), signed.getDailyFees(86_402_000)], [20n, 0n])
+  })
+})
+
+function start(): { readonly clock: ManualClock; readonly chain: PricedChain; readonly account: Account } {
+  const clock = new ManualClock()
+  const chain = new PricedChain(clock)
+  return { clock, chain, account: new Account({ clock, chain }, alice) }
+}
+
+function createRequest(round: number): TransactionRequest {
+  return {
+    to: bob.address,
+    sequence: round,
+    data: `0x0${round % 10}`,
+    estimateGas: async () => 80_000n,
+    maxFee: 10n ** 18n,
+    maxFeePerDay: 10n ** 20n,
+    reservedTransactions: 0n,
+  }
+}
+
+let blocks = 0
+
+/** What the account has in a new block. */
+function createState(baseFee: bigint, nonce = 0n): AccountState {
+  return { block: { tag: '0x1', number: ++blocks, baseFee, timeMs: 0 }, nonce, balance: 10n ** 20n }
+}
+
+/** Ethereum nodes refuse a replacement unless both fees are higher by a tenth. */
+function assertReplaceable(sent: readonly SentTransaction[]): void {
+  const fees = sent.map(({ raw }) => [raw.maxFeePerGas, raw.maxPriorityFeePerGas] as const)
+  for (const [index, [limit, tip]] of fees.slice(1).entries()) {
+    const [earlierLimit = 0n, earlierTip = 0n] = fees[index] ?? []
+    assert.ok(limit * 10n >= earlierLimit * 11n && tip * 10n >= earlierTip * 11n && tip > earlierTip, `${index}`)
+  }
+}
+
+/** Keeps all transactions pending. */
+class PricedChain extends Chain {
+  tip = 0n
+  getRejection: (tip: bigint) => string | undefined = () => undefined
+  readonly sent: SentTransaction[] = []
+
+  constructor(clock: ManualClock) {
+    super(clock, [], 5n)
+  }
+
+  override async callForNumber(method: string): Promise<bigint> {
+    return method === 'eth_maxPriorityFeePerGas' ? this.tip : 0n
+  }
+
+  override async call(): Promise<unknown> {
+    return null
+  }
+
+  override async broadcast(raw: string): Promise<Err | undefined> {
+    const transaction = Transaction.fromHex(raw) as SentTransaction
+    this.sent.push(transaction)
+    const error = this.getRejection(transaction.raw.maxPriorityFeePerGas)
+    return error === undefined ? undefined : { error }
+  }
+}

@@ -1,0 +1,339 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { DayAgreement, type EarlierRecords } from '../../../../src/agreements/days/day-agreement.ts'
+import { STEP_MS } from '../../../../src/agreements/days/record-choice.ts'
+import type { Address } from '../../../../src/protocol/address.ts'
+import {
+  type DayNumber,
+  type SignedDay,
+  type UnsignedDay,
+  createUnsignedDay,
+} from '../../../../src/protocol/days/day-record.ts'
+import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
+
+const SIGNERS = [1, 2, 3, 4].map((digit) => `0x${`${digit}`.repeat(40)}` as Address)
+const [OWN, ...OTHERS] = SIGNERS as [Address, ...Address[]]
+const SIGNATURE = new Uint8Array(65)
+/** How long four signers take to choose a record. */
+const CHOICE_MS = 2 * STEP_MS
+
+function dayWith(day: number, statement: number, history: readonly UnsignedDay[] = []): UnsignedDay {
+  const id = `0x${statement.toString(16).padStart(64, '0')}` as StatementId
+  const contents = [{ pair: 'ETH-USD', round: 1 as Round, ids: [id] }]
+  return createUnsignedDay(
+    { network: 'test-network', day: day as DayNumber },
+    contents,
+    history.map(({ record }) => record),
+  )
+}
+
+/** @param signed - what the key has signed */
+function createAgreement(signed: readonly UnsignedDay[] = [], own = OWN): DayAgreement {
+  return new DayAgreement({
+    localSigner: own,
+    signed: new Map(signed.map((day) => [day.record.day, day])),
+    getSigners: () => ({ isSigner: (signer) => SIGNERS.includes(signer), requiredSignatures: 3 }),
+    areEnoughCurrentSigners: (signers) => [...signers].includes(OWN),
+    isCurrentSigner: (signer) => signer === OWN,
+  })
+}
+
+function complete(day: UnsignedDay, signers: readonly Address[] = SIGNERS): SignedDay {
+  return { ...day, signatures: new Map(signers.map((signer) => [signer, SIGNATURE])) }
+}
+
+function recordsOf(...days: readonly Pick<UnsignedDay, 'record'>[]): EarlierRecords {
+  return new Map(days.map(({ record }) => [record.day, record]))
+}
+
+/** Endorses the permitted records of recent days at time 0. */
+function endorse(agreement: DayAgreement): void {
+  for (const record of agreement.getRecordsToEndorse(102 as DayNumber, 0)) {
+    agreement.addEndorsement({ ...record, signer: OWN, signature: SIGNATURE })
+  }
+}
+
+/** Announces and signs all there is, and fails if that never ends. */
+function perform(agreement: DayAgreement, computed: readonly UnsignedDay[]): void {
+  for (let turn = 0; turn < 10; turn++) {
+    endorse(agreement)
+    const task = agreement.getNextTask(computed, CHOICE_MS)
+    if (task === undefined) return
+    const { day, kind } = task
+    if (kind === 'announce') {
+      agreement.addAnnouncement({ day: day.record.day, id: day.id, signer: OWN, signature: SIGNATURE })
+    } else {
+      agreement.recordSigned(day)
+      agreement.addSignatures({ ...day, signatures: new Map([[OWN, SIGNATURE]]) })
+    }
+  }
+  assert.fail('there is always something to sign')
+}
+
+const [BOB, CAROL, DAVE] = OTHERS as [Address, Address, Address]
+const STRANGER = `0x${'9'.repeat(40)}` as Address
+
+function announce(agreement: DayAgreement, { id, record }: UnsignedDay, ...signers: readonly Address[]): boolean {
+  return signers
+    .map((signer) => agreement.addAnnouncement({ day: record.day, id, signer, signature: SIGNATURE }))
+    .includes(true)
+}
+
+describe('DayAgreement', () => {
+  it('accepts up to 32 distinct announcements per signer and day, until the day is complete', () => {
+    const agreement = createAgreement()
+    const records = Array.from({ length: 33 }, (_, index) => dayWith(100, index))
+    const [first, last] = [records[0] ?? assert.fail(), records[32] ?? assert.fail()]
+    assert.equal(announce(agreement, first, STRANGER), false)
+    for (const each of records.slice(0, 32)) assert.equal(announce(agreement, each, BOB), true)
+    assert.deepEqual([announce(agreement, first, BOB), announce(agreement, last, BOB)], [false, false])
+    assert.equal(announce(agreement, last, CAROL), true)
+    assert.equal(agreement.getPending(101 as DayNumber).announcements.length, 33)
+    agreement.addSignatures(complete(first))
+    assert.equal(announce(agreement, first, DAVE), false)
+    assert.deepEqual(agreement.getPending(101 as DayNumber).announcements, [])
+  })
+
+  it('signs a record that enough signers have announced, choosing the lowest id if there are several', () => {
+    const agreement = createAgreement()
+    const records = [dayWith(100, 1), dayWith(100, 2)] as const
+    for (const each of records) {
+      assert.deepEqual(agreement.getNextTask([each], 0), { kind: 'announce', day: each })
+      announce(agreement, each, OWN, BOB)
+      assert.equal(agreement.getNextTask([each], 0), undefined)
+    }
+    for (const each of records) announce(agreement, each, CAROL)
+    const [lowest] = records.toSorted((one, other) => (one.id < other.id ? -1 : 1))
+    for (const { id, record } of records)
+      agreement.addEndorsement({ day: record.day, id, signer: BOB, signature: SIGNATURE })
+    endorse(agreement)
+    assert.equal(agreement.getNextTask(records, CHOICE_MS - 1), undefined)
+    for (const each of records)
+      assert.deepEqual(agreement.getNextTask([each], CHOICE_MS), { kind: 'sign', day: lowest })
+  })
+
+  it('signs a record without waiting only if that record is permitted and no other can be completed', () => {
+    const [own, other] = [dayWith(100, 1), dayWith(100, 2)]
+    const taskAfter = (announcers: readonly Address[], signers: readonly Address[], signed: UnsignedDay[] = []) => {
+      const agreement = createAgreement(signed)
+      perform(agreement, [own])
+      announce(agreement, other, ...announcers)
+      agreement.addSignatures(complete(other, signers))
+      return agreement.getNextTask([own], 0)
+    }
+    assert.deepEqual(taskAfter(OTHERS, [BOB, CAROL]), { kind: 'sign', day: other })
+    assert.equal(taskAfter(OTHERS, [BOB]), undefined)
+    assert.equal(taskAfter([BOB, CAROL], [BOB, CAROL]), undefined, 'two dishonest signers cannot make a record up')
+    assert.equal(taskAfter(OTHERS, [BOB, CAROL], [own]), undefined, 'it never signs two records')
+  })
+
+  it('signs nothing for a day on which it is not a signer, or that others have completed', () => {
+    const day = dayWith(100, 1)
+    const observer = createAgreement([], STRANGER)
+    announce(observer, day, BOB, CAROL, DAVE)
+    assert.equal(observer.getNextTask([day], 0), undefined)
+    const agreement = createAgreement()
+    agreement.addSignatures(complete(day))
+    assert.equal(agreement.getNextTask([dayWith(100, 2)], 0), undefined)
+  })
+
+  it('accepts signatures only from signers, once each, and for at most four records per day', () => {
+    const agreement = createAgreement()
+    const sign = (statement: number, ...signers: readonly Address[]): boolean =>
+      agreement.addSignatures(complete(dayWith(100, statement), signers))
+    assert.deepEqual([sign(1, STRANGER), sign(1, BOB), sign(1, BOB), sign(1, BOB, CAROL)], [false, true, false, true])
+    assert.deepEqual(
+      [2, 3, 4, 5].map((statement) => sign(statement, BOB)),
+      [true, true, true, false],
+    )
+    assert.equal(agreement.getPending(101 as DayNumber).days[0]?.signatures.size, 2)
+    assert.equal(sign(1, OWN), true)
+    assert.deepEqual(agreement.getCompleteDays(), [100])
+    assert.equal(sign(1, DAVE), true, 'it is added to a complete record')
+    assert.equal(sign(2, DAVE), false)
+    assert.equal(agreement.get(100 as DayNumber)?.signatures.size, 4)
+  })
+
+  it('sorts earlier records by day, regardless of when they were completed', () => {
+    const agreement = createAgreement()
+    for (const day of [3, 1, 2]) agreement.addSignatures(complete(dayWith(day, day)))
+    assert.deepEqual(
+      agreement.getHistory(10 as DayNumber)?.map(({ day }) => day),
+      [1, 2],
+    )
+  })
+
+  it('reports silent signers, and signers whose record differs from the majority', () => {
+    const agreement = createAgreement()
+    announce(agreement, dayWith(100, 1), OWN)
+    announce(agreement, dayWith(100, 2), BOB)
+    agreement.addSignatures(complete(dayWith(100, 2), [CAROL]))
+    assert.deepEqual(agreement.getMissingSigners(100 as DayNumber, SIGNERS), { silent: [DAVE], differing: [OWN] })
+    assert.deepEqual(agreement.getMissingSigners(99 as DayNumber, SIGNERS), { silent: SIGNERS, differing: [] })
+  })
+
+  it('still signs other days when disputes keep changing the rows of one day', () => {
+    const agreement = createAgreement()
+    const other = dayWith(101, 0)
+    for (let change = 0; change < 50; change++) perform(agreement, [dayWith(100, change)])
+    for (const signer of OTHERS) {
+      agreement.addAnnouncement({ day: other.record.day, id: other.id, signer, signature: SIGNATURE })
+    }
+    perform(agreement, [dayWith(100, 50), other])
+    assert.deepEqual([agreement.hasSigned(100 as DayNumber), agreement.hasSigned(101 as DayNumber)], [false, true])
+  })
+
+  it('postpones recreating a lost signature while earlier records are also missing', () => {
+    const first = complete(dayWith(1, 1))
+    const signed = dayWith(9, 2, [first])
+    const agreement = createAgreement()
+    agreement.recordSigned(signed)
+    perform(agreement, [dayWith(9, 3)])
+    assert.deepEqual(agreement.getPending(10 as DayNumber).days, [])
+    agreement.addSignatures(first)
+    perform(agreement, [signed])
+    assert.deepEqual(
+      agreement.getPending(10 as DayNumber).days.map(({ id }) => id),
+      [signed.id],
+    )
+  })
+
+  it('abandons a record that was completed only on this node when a later record omits it', () => {
+    const [late, later, newest] = [dayWith(1, 1), dayWith(9, 2), dayWith(10, 3, [dayWith(1, 1)])].map((day) =>
+      complete(day),
+    ) as [SignedDay, SignedDay, SignedDay]
+    const agreement = createAgreement()
+    agreement.addSignatures(late)
+    assert.deepEqual(agreement.getCompleteDays(), [1])
+    assert.deepEqual(
+      [9, 10, 17, 18].map((today) => agreement.isFinal(late.record.day, today as DayNumber)),
+      [true, false, false, true],
+    )
+    agreement.addSignatures(later)
+    assert.deepEqual([agreement.getCompleteDays(), agreement.get(late.record.day)], [[9], undefined])
+    // A record that was completed without knowing that one.
+    agreement.addSignatures(newest)
+    assert.deepEqual(agreement.getCompleteDays(), [1, 9, 10])
+    assert.equal(agreement.isFinal(late.record.day, 17 as DayNumber), true)
+  })
+
+  it('replaces a record by former signers that the newest record does not contain', () => {
+    const [first, forged] = [complete(dayWith(1, 1), OTHERS), complete(dayWith(1, 7), OTHERS)]
+    const second = complete(dayWith(2, 2))
+    const newest = complete(dayWith(10, 3, [first, second]))
+    const table = [forged, second, newest]
+    const agreement = createAgreement()
+    assert.equal(agreement.restore(table), false)
+    assert.equal(agreement.getHistory(11 as DayNumber), undefined)
+    assert.equal(agreement.addSignatures(newest, recordsOf(first, second)), true)
+    assert.equal(agreement.restore(table), true)
+    assert.deepEqual(agreement.getCompleteDays(), [10, 2])
+    assert.equal(agreement.getDecidedId(first.record.day), first.id)
+    assert.equal(agreement.addSignatures(forged), false)
+    assert.equal(agreement.addSignatures(first), true)
+    assert.equal(agreement.get(first.record.day)?.id, first.id)
+  })
+
+  it('restores the records that the newest one contains without computing each history', () => {
+    const first = complete(dayWith(1, 1))
+    const second = complete(dayWith(9, 2, [first]))
+    const newest = complete(dayWith(17, 3, [first, second]))
+    const agreement = createAgreement()
+    const unread = {
+      ...second,
+      get historyDays(): never {
+        return assert.fail('its history was computed')
+      },
+    }
+    assert.equal(agreement.restore([first, unread, newest]), true)
+    assert.deepEqual(agreement.getCompleteDays(), [17, 9, 1])
+  })
+
+  it('accepts a record signed only by former signers once a later record contains it', () => {
+    const [first, later] = [complete(dayWith(1, 1), OTHERS), complete(dayWith(8, 2))]
+    const newest = complete(dayWith(9, 3, [first]))
+    const agreement = createAgreement()
+    agreement.addSignatures(later)
+    agreement.addSignatures(first)
+    assert.deepEqual(agreement.getCompleteDays(), [8])
+    agreement.addSignatures(newest, recordsOf(first))
+    agreement.addSignatures(first)
+    assert.deepEqual(agreement.getCompleteDays(), [8, 9, 1])
+  })
+
+  it('waits for a record signed only by former signers, and accepts it once current signers confirm it', () => {
+    const former = complete(dayWith(1, 1), OTHERS)
+    const { day } = former.record
+    const confirmedBy = (signer: Address) => ({ day, id: former.id, signer, signature: SIGNATURE })
+    const agreement = createAgreement()
+    assert.equal(agreement.addSignatures(former), false)
+    assert.deepEqual([agreement.getCompleteDays(), agreement.getUnconfirmedDays(9 as DayNumber)], [[], [1]])
+    assert.deepEqual([agreement.getHistory(8 as DayNumber), agreement.getHistory(9 as DayNumber)], [[], undefined])
+    assert.deepEqual(agreement.getConfirmedHistory(9 as DayNumber), [])
+    assert.equal(agreement.addConfirmation(confirmedBy(OTHERS[0] as Address)), false)
+    assert.equal(agreement.addSignatures(former), false)
+    assert.equal(agreement.addConfirmation(confirmedBy(OWN)), true)
+    assert.equal(agreement.addConfirmation(confirmedBy(OWN)), false)
+    assert.equal(agreement.addSignatures(former), true)
+    for (const history of [agreement.getHistory(9 as DayNumber), agreement.getConfirmedHistory(9 as DayNumber)]) {
+      assert.deepEqual(history, [former.record])
+    }
+  })
+
+  it('needs only the ids of earlier records, which it gets from its disk or from peers', () => {
+    const [first, second] = [dayWith(1, 1), dayWith(2, 2)]
+    const newest = complete(dayWith(10, 3, [first, second]))
+    const peer = createAgreement()
+    assert.equal(peer.restore([complete(second), newest]), false)
+    assert.deepEqual(peer.getUnknownDays(), [1])
+    const signer = createAgreement([first])
+    assert.equal(signer.restore([complete(second), newest]), true)
+    const earlier = signer.getHistoryForPeer([newest.record.day], [])
+    assert.equal(peer.addSignatures(newest, recordsOf(...earlier.map((record) => ({ record })))), true)
+    for (const agreement of [signer, peer]) {
+      assert.deepEqual(
+        agreement.getHistory(11 as DayNumber)?.map(({ day }) => day),
+        [1, 2],
+      )
+    }
+  })
+
+  it("sends a peer only the earlier records that the peer's own records do not prove", () => {
+    const days = [dayWith(1, 1)]
+    for (let day = 2; day <= 20; day++) days.push(dayWith(day, day, days.slice(0, Math.max(0, day - 8))))
+    const agreement = createAgreement()
+    assert.equal(agreement.restore(days.map((day) => complete(day))), true)
+    const sent = (has: readonly number[]): unknown =>
+      agreement.getHistoryForPeer([19, 20] as DayNumber[], has as DayNumber[]).map(({ day }) => day)
+    assert.deepEqual(sent([]), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
+    assert.deepEqual(sent([3, 17]), [10, 11, 12])
+  })
+
+  it('requests earlier records from nodes that do not send them automatically', () => {
+    const former = complete(dayWith(1, 1), OTHERS)
+    const second = complete(dayWith(2, 2))
+    const newest = complete(dayWith(10, 3, [former, second]))
+    const agreement = createAgreement()
+    assert.equal(agreement.addSignatures(newest), true)
+    assert.deepEqual([agreement.getCompleteDays(), agreement.getUnknownDays()], [[], [1, 2]])
+    for (const day of [former, second]) assert.equal(agreement.addSignatures(day), true)
+    assert.deepEqual(agreement.getUnknownDays(), [])
+    assert.equal(agreement.addSignatures(newest), true)
+    assert.equal(agreement.newest?.id, newest.id)
+    assert.equal(agreement.addSignatures(former), true)
+    assert.deepEqual(agreement.getCompleteDays(), [2, 10, 1])
+  })
+
+  it('rejects a record whose list of history days differs from the one it was signed with', () => {
+    const [first, second] = [complete(dayWith(1, 1)), complete(dayWith(2, 2))]
+    const newest = complete(dayWith(10, 3, [first]))
+    for (const historyDays of [[], [2], [1, 2]] as DayNumber[][]) {
+      const agreement = createAgreement()
+      assert.equal(agreement.restore([first, second]), true)
+      agreement.addSignatures({ ...newest, historyDays })
+      assert.equal(agreement.get(newest.record.day), undefined)
+      agreement.addSignatures(newest)
+      assert.deepEqual(agreement.get(newest.record.day)?.historyDays, [1])
+    }
+  })
+})

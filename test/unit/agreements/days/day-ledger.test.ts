@@ -1,0 +1,699 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { DayLedger, type DayTable, type DaySigningHistory } from '../../../../src/agreements/days/day-ledger.ts'
+import type { RoundStatements } from '../../../../src/agreements/days/open-days.ts'
+import type { RequestHandler, RequestStreams } from '../../../../src/p2p/sync/request-streams.ts'
+import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
+import {
+  type DayNumber,
+  type DayRecordId,
+  type UnsignedDay,
+  getAnnouncementDataToSign,
+  createUnsignedDay,
+} from '../../../../src/protocol/days/day-record.ts'
+import { MAX_RECORDS_BYTES } from '../../../../src/protocol/days/record-size.ts'
+import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
+import { type ConstantsByRound, createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
+import { defer } from '../../../helpers/defer.ts'
+import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { type TestSigner, testSigners } from '../../../helpers/protocol/statements.ts'
+
+const DAY_MS = 86_400_000
+/** The longest with which a day is signed within half an hour: nodes hash each round. */
+const INTERVAL_MS = 1_200_000
+const FIRST_DAY = Date.UTC(2025, 0, 1) / DAY_MS
+const FIRST_ROUND = ((FIRST_DAY * DAY_MS) / INTERVAL_MS) as Round
+const SIGNERS = testSigners(4)
+/** Until the first day. */
+const RETIRED = testSigners(7).slice(4)
+const CURVE = createKeyedHashCurve()
+
+/** A node with the records of days, and a table in memory. */
+class DayNode implements DayTable, DaySigningHistory {
+  readonly clock: ManualClock
+  readonly signer: TestSigner
+  readonly log = new RecordingLogger()
+  readonly stored = new Map<DayNumber, StoredDay>()
+  readonly signed = new Map<DayNumber, UnsignedDay>()
+  /** Statements that this table lacks, by round. */
+  readonly lacks = new Set<number>()
+  isAway = false
+  /** Statements in each round; there are as many as signers, but a large number stands in for short rounds. */
+  statementsPerRound = 1
+  signingHistoryStartMs = 0
+  ledger: DayLedger
+  handler: RequestHandler | undefined
+  readonly #constants: ConstantsByRound
+  readonly #others: readonly DayNode[]
+
+  constructor(clock: ManualClock, signer: TestSigner, others: readonly DayNode[], constants = CONSTANTS) {
+    this.#constants = constants
+    this.clock = clock
+    this.signer = signer
+    this.#others = others
+    this.ledger = this.start()
+  }
+
+  /** With what is on the disk and in the table. */
+  start(): DayLedger {
+    const { address, privateKey } = this.signer
+    this.ledger = new DayLedger({
+      clock: this.clock,
+      random: () => 0.5,
+      logger: this.log,
+      curve: CURVE,
+      key: {
+        address,
+        isRemote: false,
+        sign: async ({ digest }) => CURVE.sign(fromHex(digest), privateKey.reveal()),
+        getFailureReason: () => undefined,
+        stop: () => undefined,
+      },
+      table: this,
+      signingHistory: this,
+      getSigningHistoryStartMs: () => this.signingHistoryStartMs,
+      constants: this.#constants,
+    })
+    this.ledger.start(this.#streams())
+    return this.ledger
+  }
+
+  #streams(): RequestStreams {
+    const find = (peerId: string): DayNode | undefined => this.#others.find(({ signer }) => signer.address === peerId)
+    return {
+      peers: () => this.#others.filter((node) => node !== this && node.handler).map(({ signer }) => signer.address),
+      onPeer: () => () => undefined,
+      serve: (handler) => void (this.handler = handler),
+      async request(peerId, request) {
+        const response = await find(peerId)?.handler?.(request, 'peer')
+        return response ?? assert.fail('there is no response')
+      },
+    }
+  }
+
+  load(): ReadonlyMap<DayNumber, UnsignedDay> {
+    return this.signed
+  }
+
+  save(day: UnsignedDay): void {
+    assert.ok(!this.signed.has(day.record.day), 'a second record of a day')
+    this.signed.set(day.record.day, day)
+  }
+
+  async readSignedDays(): Promise<readonly Readonly<Record<string, unknown>>[]> {
+    this.#answer()
+    return Array.from(this.stored.values(), toSignedDayJson)
+  }
+
+  async readStoredDays(days: readonly DayNumber[]): Promise<readonly Readonly<Record<string, unknown>>[]> {
+    this.#answer()
+    return days.flatMap((day) => this.stored.get(day) ?? []).map(toStoredDayJson)
+  }
+
+  async saveDay(day: StoredDay): Promise<void> {
+    this.#answer()
+    this.stored.set(day.record.day, day)
+  }
+
+  async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
+    this.#answer()
+    const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
+    const idsOf = (round: Round) => Array.from({ length: this.statementsPerRound }, () => idOf(round))
+    return rounds
+      .filter((round) => !this.lacks.has(round) && round * this.#constants.intervalMs >= FIRST_DAY * DAY_MS)
+      .map((round) => ({ pair: 'ETH-USD', source: 'coinbase', round, ids: idsOf(round) }))
+  }
+
+  #answer(): void {
+    if (this.isAway) throw new Error('the database does not answer')
+  }
+}
+
+function idOf(number: number): StatementId {
+  return `0x${number.toString(16).padStart(64, '0')}` as StatementId
+}
+
+const CONSTANTS: ConstantsByRound = createFixedConstants({
+  network: 'test-network',
+  pairs: ['ETH-USD'],
+  source: 'coinbase',
+  intervalMs: INTERVAL_MS,
+  quietPeriodMs: 30_000,
+  minimumSigners: 3,
+  maximumSigners: 16,
+  maxDeviation: 10_000_000n,
+  signers: createSignerSet([
+    ...SIGNERS.map(({ address }) => ({ address, fromRound: FIRST_ROUND, toRound: undefined })),
+    ...RETIRED.map(({ address }) => ({ address, fromRound: undefined, toRound: (FIRST_ROUND - 1) as Round })),
+  ]),
+})
+
+/** A complete record with a single round. */
+function signedDay(
+  day: number,
+  signers: readonly TestSigner[],
+  history: readonly UnsignedDay[] = [],
+  rounds = [{ pair: 'ETH-USD', round: 1 as Round, ids: [idOf(day)] }],
+): StoredDay {
+  const unsigned = createUnsignedDay(
+    { network: 'test-network', day: day as DayNumber },
+    rounds,
+    history.map(({ record }) => record),
+  )
+  const signatures = signers.map(
+    ({ address, privateKey }) => [address, CURVE.sign(fromHex(unsigned.id), privateKey.reveal())] as const,
+  )
+  return { ...unsigned, rounds, signatures: new Map(signatures) }
+}
+
+function messageOf(content: object): Uint8Array {
+  const empty = { has: [], needs: [], complete: [], announcements: [], incomplete: [] }
+  return new TextEncoder().encode(JSON.stringify({ network: 'test-network', ...empty, ...content }))
+}
+
+/** Runs nodes from the middle of the first day on, or from another one. */
+function startNodes(
+  t: Parameters<typeof defer>[0],
+  count = 4,
+  day = 0.5,
+): { readonly nodes: DayNode[]; readonly clock: ManualClock } {
+  const clock = new ManualClock({ wallMs: (FIRST_DAY + day) * DAY_MS })
+  const nodes: DayNode[] = []
+  for (const signer of SIGNERS.slice(0, count)) nodes.push(new DayNode(clock, signer, nodes))
+  defer(t, () => Promise.all(nodes.map(({ ledger }) => ledger.stop())))
+  return { nodes, clock }
+}
+
+/** Days of the table, counted from the first one. */
+function daysOf({ stored }: DayNode): readonly number[] {
+  return [...stored.keys()].map((day) => day - FIRST_DAY).toSorted((a, b) => a - b)
+}
+
+const MINUTE_MS = 60_000
+
+/** Runs nodes until this time. Before the last hour they work for a minute in each quarter of an hour, and are busy otherwise. */
+async function runTo(clock: ManualClock, day: number): Promise<void> {
+  const leftMs = (): number => (FIRST_DAY + day) * DAY_MS - clock.now().wallMs
+  while (leftMs() > 90 * MINUTE_MS) {
+    clock.compute(59 * MINUTE_MS)
+    await clock.advance(MINUTE_MS)
+  }
+  await clock.advance(leftMs())
+  // Signatures are exchanged in several steps.
+  for (let turn = 0; turn < 20; turn++) await clock.settle()
+}
+
+describe('DayLedger', () => {
+  it('stores one record per day in every table, and lets offline nodes catch up', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    const [away] = nodes as [DayNode]
+    away.isAway = true
+    await runTo(clock, 2.5)
+    assert.deepEqual(nodes.map(daysOf), [[], [0, 1], [0, 1], [0, 1]])
+    assert.notDeepEqual(away.log.at('warn'), [])
+    away.isAway = false
+    await runTo(clock, 3.5)
+    assert.deepEqual(nodes.map(daysOf), [
+      [0, 1, 2],
+      [0, 1, 2],
+      [0, 1, 2],
+      [0, 1, 2],
+    ])
+    const ids = nodes.map(({ stored }) =>
+      Array.from(stored.values(), ({ id }) => id)
+        .toSorted()
+        .join(),
+    )
+    assert.equal(new Set(ids).size, 1)
+  })
+
+  it('signs a day as soon as the database is available again', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    await runTo(clock, 0.9)
+    for (const node of nodes) node.isAway = true
+    await runTo(clock, 1.1)
+    // Nodes that start meanwhile have never read the table, and the others are too few.
+    for (const node of nodes.slice(2)) {
+      await node.ledger.stop()
+      node.start()
+    }
+    await runTo(clock, 1.2)
+    for (const node of nodes) {
+      node.isAway = false
+      node.ledger.reload()
+    }
+    await runTo(clock, 1.2 + 1 / 1440)
+    assert.deepEqual(
+      nodes.map(daysOf),
+      nodes.map(() => [0]),
+    )
+  })
+
+  it('signs every day while four databases are down in turn, for two days each', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    for (let day = 1; day <= 9; day++) {
+      for (const [index, node] of nodes.entries()) node.isAway = Math.floor(day / 2) % 4 === index
+      await runTo(clock, day + 0.5)
+    }
+    for (const node of nodes) node.isAway = false
+    await runTo(clock, 10.5)
+    const all = Array.from({ length: 10 }, (_, day) => day)
+    assert.deepEqual(
+      nodes.map(daysOf),
+      nodes.map(() => all),
+    )
+  })
+
+  it('resumes after a long pause, even if some nodes are missing the last record before it', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    await runTo(clock, 2.5)
+    await Promise.all(nodes.map(({ ledger }) => ledger.stop()))
+    for (const node of nodes.slice(2)) node.stored.delete((FIRST_DAY + 1) as DayNumber)
+    await runTo(clock, 30.5)
+    for (const node of nodes) node.start()
+    await runTo(clock, 31.5)
+    for (const node of nodes) assert.deepEqual(daysOf(node).slice(0, 2).concat(daysOf(node).slice(-1)), [0, 1, 30])
+  })
+
+  it('waits until the tables agree, and signs the record of the majority', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    const round = (FIRST_DAY * DAY_MS) / INTERVAL_MS + 50
+    for (const node of nodes.slice(0, 2)) node.lacks.add(round)
+    await runTo(clock, 1.5)
+    assert.deepEqual(nodes.map(daysOf), [[], [], [], []])
+    const [{ reason } = assert.fail('the day is overdue')] = nodes[0]?.ledger.getOverdueDays() ?? []
+    assert.equal(SIGNERS.filter(({ address }) => reason.includes(address)).length, 2)
+    assert.match(reason, /gossip-price resync/)
+    for (const node of nodes) node.lacks.clear()
+    await runTo(clock, 2.5)
+    assert.deepEqual(nodes.map(daysOf), [
+      [0, 1],
+      [0, 1],
+      [0, 1],
+      [0, 1],
+    ])
+  })
+
+  describe('with a signer that announces a record and never signs it', () => {
+    const day = FIRST_DAY as DayNumber
+    const lateRound = FIRST_ROUND + 50
+    const announce = async (to: DayNode, id: DayRecordId) => {
+      const { address, privateKey } = SIGNERS[3] ?? assert.fail()
+      const { digest } = getAnnouncementDataToSign('test-network', day, id)
+      const signature = toHex(CURVE.sign(fromHex(digest), privateKey.reveal()))
+      await to.handler?.(messageOf({ announcements: [{ day, id, signer: address, signature }] }), 'peer')
+    }
+    const recordOf = async (node: DayNode) => {
+      const statements = await node.readStatementsBetween(FIRST_ROUND, (FIRST_ROUND + DAY_MS / INTERVAL_MS) as Round)
+      const ids = (round: number) => statements.find((statement) => statement.round === round)?.ids ?? []
+      const rounds = Array.from({ length: DAY_MS / INTERVAL_MS }, (_, index) => (FIRST_ROUND + index) as Round)
+      const contents = rounds.map((round) => ({ pair: 'ETH-USD', round, ids: ids(round) }))
+      return createUnsignedDay({ network: 'test-network', day }, contents, []).id
+    }
+
+    it('signs the day although one of the three honest tables differs', async (t) => {
+      const { nodes, clock } = startNodes(t, 3)
+      const [first, second] = nodes as [DayNode, DayNode]
+      for (const node of [first, second]) node.lacks.add(lateRound)
+      await runTo(clock, 1.1)
+      const id = await recordOf(first)
+      await announce(first, id)
+      await runTo(clock, 1.11)
+      for (const node of nodes) assert.equal(node.stored.get(day)?.id, id)
+    })
+
+    it('keeps the rounds of that record even if the local table has changed since', async (t) => {
+      const { nodes, clock } = startNodes(t, 3)
+      const [first, second, third] = nodes as [DayNode, DayNode, DayNode]
+      for (const node of [first, second]) node.lacks.add(lateRound)
+      third.lacks.add(lateRound + 1)
+      await runTo(clock, 1.1)
+      const id = await recordOf(first)
+      for (const node of [first, second]) node.lacks.clear()
+      await runTo(clock, 1.2)
+      await announce(first, id)
+      await runTo(clock, 1.21)
+      for (const node of nodes) assert.equal(node.stored.get(day)?.id, id)
+    })
+
+    it('leaves the day unsigned and explains why if honest signers have signed different records', async (t) => {
+      const { nodes, clock } = startNodes(t, 3)
+      const [first, second, third] = nodes as [DayNode, DayNode, DayNode]
+      for (const node of [first, second]) node.lacks.add(lateRound)
+      await runTo(clock, 1.1)
+      second.lacks.clear()
+      await runTo(clock, 1.2)
+      // Each record has two honest announcements. Both get a third one at the same time, at different nodes.
+      await announce(first, await recordOf(first))
+      await announce(third, await recordOf(third))
+      await announce(second, await recordOf(third))
+      await runTo(clock, 2.5)
+      assert.deepEqual(nodes.map(daysOf), [[1], [1], [1]], 'only the next day is signed')
+      assert.equal(new Set(nodes.map(({ signed }) => signed.get(day)?.id)).size, 2)
+      assert.match(third.ledger.getOverdueDays()[0]?.reason ?? '', /signed different records/)
+    })
+  })
+
+  it('completes a record that is too large for a message on nodes that were offline', async (t) => {
+    const { nodes, clock } = startNodes(t, 3)
+    const statementsPerRound = Math.ceil(MAX_RECORDS_BYTES / (DAY_MS / INTERVAL_MS) / JSON.stringify(idOf(1)).length)
+    for (const node of nodes) node.statementsPerRound = statementsPerRound
+    await runTo(clock, 1.1)
+    const late = new DayNode(clock, SIGNERS[3] ?? assert.fail(), nodes)
+    late.statementsPerRound = statementsPerRound
+    nodes.push(late)
+    await runTo(clock, 1.11)
+    assert.deepEqual(nodes.map(daysOf), [[0], [0], [0], [0]])
+  })
+
+  it('does not keep the rounds of signed days in memory', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    await runTo(clock, 1.5)
+    for (const { ledger } of nodes) {
+      assert.deepEqual(Object.keys(ledger.getSignedDays()[0] ?? {}).toSorted(), [
+        'historyDays',
+        'id',
+        'record',
+        'signatures',
+      ])
+    }
+  })
+
+  it('resumes from the disk and the table after a restart', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    for (const [index, node] of nodes.entries()) {
+      await runTo(clock, index + 1.5)
+      await node.ledger.stop()
+      node.start()
+    }
+    await runTo(clock, 6.5)
+    assert.deepEqual(daysOf(nodes[0] as DayNode), [0, 1, 2, 3, 4, 5])
+  })
+
+  it('loads the signed days as soon as the table is available after startup', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    const [node] = nodes as [DayNode]
+    await runTo(clock, 2.5)
+    await node.ledger.stop()
+    const ledger = node.start()
+    assert.equal(ledger.getSignedDays().length, 0)
+    ledger.reload()
+    await clock.settle()
+    assert.equal(ledger.getSignedDays().length, 2)
+  })
+
+  it('ignores invalid records in its table', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    const [manipulated] = nodes as [DayNode]
+    await runTo(clock, 2.5)
+    await manipulated.ledger.stop()
+    for (const [day, stored] of manipulated.stored) {
+      const record = { ...stored.record, day: (day + 100) as DayNumber }
+      manipulated.stored.set(day, day === FIRST_DAY ? { ...stored, record } : { ...stored, signatures: new Map() })
+    }
+    const ledger = manipulated.start()
+    await runTo(clock, 3.5)
+    assert.equal(manipulated.log.at('error').length, 2)
+    // Its peers have them.
+    assert.equal(ledger.getSignedDays().length, 3)
+  })
+
+  it('replaces records by former signers that later records do not contain, and signs nothing until then', async (t) => {
+    const { nodes, clock } = startNodes(t, 4, 9.5)
+    const first = signedDay(FIRST_DAY - 2, RETIRED)
+    const newest = signedDay(FIRST_DAY + 8, SIGNERS, [first])
+    const rounds = [{ pair: 'ETH-USD', round: 1 as Round, ids: [idOf(7)] }]
+    const forged = signedDay(FIRST_DAY - 2, RETIRED, [], rounds)
+    for (const node of nodes) {
+      await node.ledger.stop()
+      for (const day of [forged, newest]) node.stored.set(day.record.day, day)
+      node.start()
+    }
+    await runTo(clock, 10.5)
+    assert.deepEqual(
+      nodes.map(({ signed }) => signed.size),
+      [0, 0, 0, 0],
+    )
+    const [honest, other] = nodes as [DayNode, DayNode]
+    assert.notDeepEqual(honest.ledger.getOverdueDays(), [])
+    assert.match(honest.log.at('error').join(), /gossip-price verify/)
+
+    await honest.ledger.stop()
+    honest.stored.set(first.record.day, first)
+    honest.start()
+    await runTo(clock, 12.5)
+    assert.equal(other.stored.get(first.record.day)?.id, first.id)
+    assert.ok(other.signed.size > 0)
+  })
+
+  for (const { count, having, isKept } of [
+    { count: 4, having: 2, isKept: true },
+    // Too few to sign with the record, and too few to sign without it.
+    { count: 3, having: 1, isKept: false },
+  ]) {
+    it(`keeps signing when ${having} of ${count} signers have a record whose signers have all left`, async (t) => {
+      const { nodes, clock } = startNodes(t, count, 9.5)
+      const former = signedDay(FIRST_DAY - 2, RETIRED)
+      const first = former.record.day
+      nodes.push(new DayNode(clock, RETIRED[0] as TestSigner, nodes))
+      for (const node of [...nodes.slice(0, having), ...nodes.slice(-1)]) {
+        await node.ledger.stop()
+        node.stored.set(first, former)
+        node.start()
+      }
+      // The first record that could contain it.
+      const next = (FIRST_DAY + 6) as DayNumber
+      await runTo(clock, 9.6)
+      for (const { ledger, stored } of nodes) {
+        assert.equal(stored.has(next), isKept)
+        const reason = ledger.getOverdueDays().find(({ day }) => day === next)?.reason
+        assert.equal(reason && /only former signers .*\(2024-12-30\)/.test(reason), !isKept || undefined)
+      }
+      await runTo(clock, 10.1)
+      for (const { ledger } of nodes) {
+        const records = new Map(ledger.getSignedDays().map(({ record, historyDays }) => [record.day, historyDays]))
+        assert.deepEqual([records.has(first), records.get(next)], [isKept, isKept ? [first] : []])
+        assert.ok(records.has((FIRST_DAY + 9) as DayNumber))
+      }
+    })
+  }
+
+  it('recovers from lost rows in signed_days using the ids on the disks of signers and peers', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    const [away] = nodes as [DayNode]
+    await runTo(clock, 2.5)
+    // It signs neither the day that is lost below nor the next one, and gets their records from peers.
+    away.signingHistoryStartMs = Infinity
+    await runTo(clock, 4.5)
+    away.signingHistoryStartMs = 0
+    await runTo(clock, 12.5)
+    await Promise.all(nodes.map(({ ledger }) => ledger.stop()))
+    // An early one, and the newest ones, as after a backup was restored.
+    for (const { stored } of nodes) for (const day of [2, 9, 10, 11]) stored.delete((FIRST_DAY + day) as DayNumber)
+    for (const node of nodes) node.start()
+    await runTo(clock, 14.5)
+    assert.deepEqual(
+      nodes.map(daysOf),
+      nodes.map(() => [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]),
+    )
+    const [newest] = nodes.map(({ ledger }) =>
+      ledger.getSignedDays().find(({ record }) => record.day === FIRST_DAY + 13),
+    )
+    assert.deepEqual(
+      newest?.historyDays.map((day) => day - FIRST_DAY),
+      [0, 1, 2, 3, 4, 5],
+    )
+  })
+
+  it('immediately sends a new record to a node that has not computed it', async (t) => {
+    const { nodes, clock } = startNodes(t, 4, 0.999)
+    const [late, other] = nodes as [DayNode, DayNode]
+    late.isAway = true
+    const pass = async (seconds: number, isDone: () => boolean = () => false): Promise<void> => {
+      for (let second = 0; second < seconds && !isDone(); second++) {
+        await clock.advance(1_000)
+        for (let turn = 0; turn < 20; turn++) await clock.settle()
+      }
+    }
+    await pass(3_600, () => other.signed.size > 0)
+    late.isAway = false
+    await pass(10)
+    assert.deepEqual(nodes.map(daysOf), [[0], [0], [0], [0]])
+  })
+
+  it('sends all past records to a new node', async (t) => {
+    const { nodes, clock } = startNodes(t, 1, 40.5)
+    const [node] = nodes as [DayNode]
+    await node.ledger.stop()
+    const days: StoredDay[] = []
+    for (let day = FIRST_DAY; day < FIRST_DAY + 40; day++) days.push(signedDay(day, SIGNERS, days.slice(0, -7)))
+    for (const day of days) node.stored.set(day.record.day, day)
+    node.start()
+    await runTo(clock, 40.51)
+    const added = new DayNode(clock, SIGNERS[1] as TestSigner, nodes)
+    nodes.push(added)
+    await runTo(clock, 40.53)
+    assert.deepEqual(
+      [...added.stored.values()].toSorted((one, other) => one.record.day - other.record.day),
+      days,
+    )
+  })
+
+  it('does not sign days that ended before the signing history of its key begins', async (t) => {
+    const { nodes, clock } = startNodes(t, 3)
+    const [restored] = nodes as [DayNode]
+    restored.signingHistoryStartMs = (FIRST_DAY + 1.1) * DAY_MS
+    await runTo(clock, 3.5)
+    const [first = assert.fail('the first day is overdue')] = restored.ledger.getOverdueDays()
+    assert.equal(first.day, FIRST_DAY)
+    assert.ok(first.reason.includes(restored.signer.address))
+    assert.deepEqual(
+      [...restored.signed.keys()].map((day) => day - FIRST_DAY),
+      [1, 2],
+    )
+    assert.deepEqual(daysOf(restored), [1, 2])
+  })
+
+  it('signs the first day of a network whose keys were generated elsewhere', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    for (const node of nodes) node.signingHistoryStartMs = (FIRST_DAY + 0.5) * DAY_MS + 10_000
+    await runTo(clock, 1.1)
+    assert.deepEqual(nodes.map(daysOf), [[0], [0], [0], [0]])
+  })
+
+  it('signs each day within half an hour, even after a restart at any minute around midnight', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    for (let minute = -2; minute < 13; minute++) {
+      const midnight = minute + 3
+      await runTo(clock, midnight + minute / 1_440)
+      await Promise.all(nodes.map(({ ledger }) => ledger.stop()))
+      for (const node of nodes) node.start()
+      await runTo(clock, midnight + 30 / 1_440)
+      assert.deepEqual(
+        nodes.map((node) => daysOf(node).at(-1)),
+        nodes.map(() => midnight - 1),
+        `minute ${minute}`,
+      )
+    }
+  })
+
+  it('signs each day on time while an earlier day has no record', async (t) => {
+    const { nodes, clock } = startNodes(t)
+    for (const node of nodes) node.signingHistoryStartMs = (FIRST_DAY + 1.1) * DAY_MS
+    await runTo(clock, 7.9)
+    assert.deepEqual(nodes[0]?.ledger.getOverdueDays()[0]?.day, FIRST_DAY)
+    // Now the first day can no longer be signed.
+    await runTo(clock, 8.03)
+    assert.deepEqual(
+      nodes.map(daysOf),
+      nodes.map(() => [1, 2, 3, 4, 5, 6, 7]),
+    )
+  })
+
+  it('skips days without a round', async (t) => {
+    const intervalMs = 2 * DAY_MS
+    const signers = createSignerSet(
+      SIGNERS.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })),
+    )
+    const constants = createFixedConstants({ ...CONSTANTS.at(FIRST_ROUND), intervalMs, signers })
+    const clock = new ManualClock({ wallMs: (FIRST_DAY + 0.5) * DAY_MS })
+    const nodes: DayNode[] = []
+    for (const signer of SIGNERS) nodes.push(new DayNode(clock, signer, nodes, constants))
+    defer(t, () => Promise.all(nodes.map(({ ledger }) => ledger.stop())))
+    await runTo(clock, 9.5)
+    const [days = []] = nodes.map(daysOf)
+    assert.ok(days.length >= 2, `${days.length} days`)
+    assert.ok(days.every((day) => (day + FIRST_DAY) % 2 === 0))
+    assert.deepEqual(
+      nodes.flatMap(({ log }) => log.at('warn')),
+      [],
+    )
+  })
+
+  it('neither verifies nor stores anything that it cannot use', async (t) => {
+    const { nodes, clock } = startNodes(t, 1)
+    const [node] = nodes as [DayNode]
+    await runTo(clock, 1.5)
+    const size = async (): Promise<number> => (await node.handler?.(messageOf({}), 'peer'))?.length ?? assert.fail()
+    const before = await size()
+    const [, member] = SIGNERS as [TestSigner, TestSigner]
+    const [stranger] = RETIRED as [TestSigner]
+    const id = idOf(1) as string as DayRecordId
+    const announce = ({ address, privateKey }: TestSigner, day: number): object => {
+      const { digest } = getAnnouncementDataToSign('test-network', day as DayNumber, id)
+      return { day, id, signer: address, signature: toHex(CURVE.sign(fromHex(digest), privateKey.reveal())) }
+    }
+    const days = Array.from({ length: 100 }, (_, index) => FIRST_DAY + 1 + index)
+    const announcements = [...days.map((day) => announce(member, day)), announce(stranger, FIRST_DAY)]
+    await node.handler?.(messageOf({ announcements }), 'peer')
+    assert.equal(await size(), before)
+    // As many as the largest network can have.
+    const one = announce(member, FIRST_DAY)
+    const most = Array.from({ length: 64 * 32 * 7 }, () => one)
+    await node.handler?.(messageOf({ announcements: most }), 'peer')
+    assert.ok((await size()) > before)
+  })
+
+  it('rejects a past record that former signers sign today', async (t) => {
+    const { nodes, clock } = startNodes(t, 1)
+    const [node] = nodes as [DayNode]
+    const send = async (day: StoredDay): Promise<void> => {
+      await node.handler?.(messageOf({ complete: [toStoredDayJson(day)] }), 'peer')
+      await clock.advance(1_000)
+      await clock.settle()
+    }
+    await send(signedDay(FIRST_DAY - 100, RETIRED))
+    assert.deepEqual(daysOf(node), [])
+    // A day that can still be signed, in two parts.
+    const recent = signedDay(FIRST_DAY - 2, RETIRED)
+    for (const signer of RETIRED) {
+      const part = toSignedDayJson(signedDay(FIRST_DAY - 2, [signer]))
+      await node.handler?.(messageOf({ incomplete: [part] }), 'peer')
+    }
+    await send(recent)
+    assert.deepEqual([daysOf(node), node.ledger.getSignedDays()], [[], []])
+    await send(signedDay(FIRST_DAY - 1, SIGNERS.slice(1)))
+    assert.deepEqual(daysOf(node), [-1])
+  })
+
+  it('keeps signing when the members change at midnight', async (t) => {
+    const clock = new ManualClock({ wallMs: (FIRST_DAY + 0.5) * DAY_MS })
+    const change = (FIRST_ROUND + (2 * DAY_MS) / INTERVAL_MS) as Round
+    const [leaving, ...others] = testSigners(5)
+    const signers = createSignerSet([
+      ...others.slice(0, 3).map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })),
+      { address: others[3]?.address ?? assert.fail(), fromRound: change, toRound: undefined },
+      { address: leaving?.address ?? assert.fail(), fromRound: undefined, toRound: (change - 1) as Round },
+    ])
+    const constants = createFixedConstants({ ...CONSTANTS.at(FIRST_ROUND), signers })
+    const nodes: DayNode[] = []
+    for (const signer of testSigners(5)) nodes.push(new DayNode(clock, signer, nodes, constants))
+    defer(t, () => Promise.all(nodes.map(({ ledger }) => ledger.stop())))
+    await runTo(clock, 4.5)
+    assert.deepEqual(
+      nodes.map(daysOf),
+      nodes.map(() => [0, 1, 2, 3]),
+    )
+    // The signers of a day are those of the first round after it.
+    const signed = nodes.map((node) => [...node.signed.keys()].map((day) => day - FIRST_DAY).toSorted((a, b) => a - b))
+    assert.deepEqual([signed[0], signed[4]], [[0], [1, 2, 3]])
+  })
+
+  it('creates no records while too few signers participate', async (t) => {
+    const { nodes, clock } = startNodes(t, 2)
+    await runTo(clock, 3.5)
+    assert.deepEqual(nodes.map(daysOf), [[], []])
+    const overdue = nodes[0]?.ledger.getOverdueDays() ?? assert.fail()
+    assert.deepEqual(
+      overdue.map(({ day }) => day - FIRST_DAY),
+      [0, 1, 2],
+    )
+    const [{ reason } = assert.fail()] = overdue
+    const named = SIGNERS.map(({ address }) => reason.includes(address))
+    assert.deepEqual(named, [false, false, true, true])
+  })
+})

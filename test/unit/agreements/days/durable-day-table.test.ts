@@ -1,0 +1,76 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { it } from 'node:test'
+import type { DayTable } from '../../../../src/agreements/days/day-ledger.ts'
+import { createDurableDayTable } from '../../../../src/agreements/days/durable-day-table.ts'
+import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
+import { type StoredDay, parseStoredDay } from '../../../../src/protocol/days/day-json.ts'
+import {
+  type DayNumber,
+  createUnsignedDay,
+  getDayDataToSign,
+  getFirstRoundOfDay,
+} from '../../../../src/protocol/days/day-record.ts'
+import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { alice, round, testCurve } from '../../../helpers/protocol/statements.ts'
+import { constants as constantsOf } from '../../../helpers/core/test-driver.ts'
+
+const constants = createFixedConstants(constantsOf([alice]))
+
+async function signedDay(number: number): Promise<StoredDay> {
+  const day = number as DayNumber
+  const rounds = [{ pair: 'ETH-USD', round: getFirstRoundOfDay(day, constants), ids: [] }]
+  const computed = createUnsignedDay({ network: constants.network, day }, rounds, [])
+  const signature = await createLocalSigner(testCurve, alice).sign(getDayDataToSign(computed.record))
+  return { ...computed, rounds, signatures: new Map([[alice.address, signature]]) }
+}
+
+it('rewrites signed days that the database has lost, and computes no record while rows are missing', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'lasting-days-'))
+  const disk = new NodeDisk({ clock: new ManualClock(), logger: new RecordingLogger() }, { directory })
+  t.after(() => {
+    disk.close()
+    rmSync(directory, { recursive: true })
+  })
+  const saved = new Map<DayNumber, StoredDay>()
+  const table: DayTable = {
+    readSignedDays: async () => [...saved.values()].map(({ id }) => ({ id })),
+    readStoredDays: async () => (isAway ? Promise.reject(new Error('the database is away')) : []),
+    saveDay: async (day) => void saved.set(day.record.day, day),
+    readStatementsBetween: async () => [],
+  }
+  let missing = 0
+  let isAway = false
+  const completeDays = disk.openDayBackup(constants.network)
+  const logger = new RecordingLogger()
+  const days = createDurableDayTable({
+    logger,
+    curve: testCurve,
+    table,
+    disk: completeDays,
+    countMissing: async () => missing,
+    constants,
+  })
+  const known = await Promise.all([20_000, 20_001, 20_020].map(signedDay))
+  for (const day of known) await days.saveDay(day, { from: round(0), before: round(1) })
+  saved.clear()
+  completeDays.save(20_019 as DayNumber, { record: 'damaged' })
+  await days.readSignedDays()
+  // Those of two weeks.
+  assert.deepEqual([...saved.values()], known.slice(2))
+  assert.equal(logger.at('warn').length, 1)
+  assert.deepEqual(await days.readStoredDays([20_020 as DayNumber]), [])
+  isAway = true
+  const [json = assert.fail('the disk has it')] = await days.readStoredDays([20_020 as DayNumber])
+  assert.deepEqual(parseStoredDay(testCurve, json, constants.network), known[2])
+  await assert.rejects(days.readStoredDays([20_000 as DayNumber]), /the database is away/)
+  missing = 3
+  await assert.rejects(days.readStatementsBetween(round(0), round(1)), { name: 'TableUnavailableError' })
+  missing = 0
+  assert.deepEqual(await days.readStatementsBetween(round(0), round(1)), [])
+})

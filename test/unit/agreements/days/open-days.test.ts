@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { DayAgreement } from '../../../../src/agreements/days/day-agreement.ts'
+import { OpenDays } from '../../../../src/agreements/days/open-days.ts'
+import { encodeUtf8 } from '../../../../src/lib/text.ts'
+import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
+import { toHex } from '../../../../src/protocol/hex.ts'
+import { keccak256 } from '../../../../src/protocol/keccak.ts'
+import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { alice } from '../../../helpers/protocol/statements.ts'
+import { CONSTANTS } from '../../../helpers/p2p/test-sync.ts'
+
+const DAY_MS = 86_400_000
+
+async function readStatementsBetween(round: Round) {
+  return [{ pair: 'ETH-USD', source: 'coinbase', round, ids: [] }]
+}
+
+function idOf(round: Round, pair: string): StatementId {
+  return toHex(keccak256(encodeUtf8(`${round} ${pair}`))) as StatementId
+}
+
+function createAgreement(): DayAgreement {
+  return new DayAgreement({
+    localSigner: alice.address,
+    signed: new Map(),
+    getSigners: () => ({ isSigner: () => true, requiredSignatures: 1 }),
+    areEnoughCurrentSigners: () => true,
+    isCurrentSigner: () => true,
+  })
+}
+
+it('the record of a day is computed one quiet period and one minute after its last round', async () => {
+  const { intervalMs, quietPeriodMs } = CONSTANTS
+  const today = (Date.UTC(2025, 0, 2) / DAY_MS) as DayNumber
+  const completeMs = today * DAY_MS + intervalMs + quietPeriodMs + 60_000
+  const clock = new ManualClock({ wallMs: completeMs - 1 })
+  const agreement = createAgreement()
+  const open = new OpenDays(
+    { clock, constants: createFixedConstants(CONSTANTS), table: { readStatementsBetween: readStatementsBetween } },
+    agreement,
+  )
+  await open.compute(agreement.getOpenDays(today))
+  assert.ok(open.days.every(({ record }) => record.day < today - 1))
+  await clock.advance(1)
+  await open.compute(agreement.getOpenDays(today))
+  assert.equal(open.days.at(-1)?.record.day, today - 1)
+})
+
+it('the record of a day on which the pairs change matches the one that earlier releases sign', async () => {
+  const day = (Date.UTC(2025, 0, 2) / DAY_MS) as DayNumber
+  const [added, removed] = [day * 144 + 50, day * 144 + 100]
+  const pairsAt = (round: number): readonly string[] => {
+    return round < added ? ['ETH-USD'] : round < removed ? ['ETH-USD', 'BTC-USD'] : ['BTC-USD']
+  }
+  const constants = {
+    ...createFixedConstants(CONSTANTS),
+    at: (round: Round) => ({ ...CONSTANTS, network: 'mixed', pairs: pairsAt(round) }),
+    network: 'mixed',
+  }
+  const table = {
+    async readStatementsBetween(from: Round, before: Round) {
+      const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
+      return rounds.flatMap((round) =>
+        pairsAt(round).map((pair) => ({ pair, source: 'coinbase', round, ids: [idOf(round, pair)] })),
+      )
+    },
+  }
+  const open = new OpenDays(
+    { clock: new ManualClock({ wallMs: (day + 2) * DAY_MS }), constants, table },
+    createAgreement(),
+  )
+  await open.compute([day])
+  // Releases 0.3 and 0.4 compute this same id.
+  assert.deepEqual(
+    open.days.map(({ id }) => id),
+    ['0x51f7aa301460176701d79c8463c363e4d7de90e43d58d1d5bde3a687cf01ba24'],
+  )
+})

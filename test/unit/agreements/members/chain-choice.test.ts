@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { DAY_MS } from '../../../../src/lib/time.ts'
+import { isErr } from '../../../../src/lib/result.ts'
+import { chooseChain } from '../../../../src/agreements/members/chain-choice.ts'
+import type { Round } from '../../../../src/protocol/statement.ts'
+import { type TestSigner, testSigners } from '../../../helpers/protocol/statements.ts'
+import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+
+const signers = testSigners(12)
+const founders = signers.slice(0, 4)
+const first = firstVersion(founders.map((signer) => [signer, '']))
+const ROUNDS_PER_DAY = DAY_MS / first.version.interval
+const dayRound = (day: number): Round => (day * ROUNDS_PER_DAY) as Round
+
+/** A version from the given day on that has these members, signed by all founders. */
+function versionWith(members: readonly TestSigner[], { day, number }: { day: number; number: number }) {
+  const change = { members: members.map(({ address }) => ({ signer: address, name: '' })) }
+  return nextVersion(first, { ...change, firstRound: dayRound(day), number }, founders)
+}
+
+function acceptsRepeat(
+  members: readonly TestSigner[],
+  { repeatDay, today }: { repeatDay: number; today: number },
+): boolean {
+  const known = [first, versionWith(members, { day: 1, number: 2 })]
+  const offered = [first, versionWith(members, { day: repeatDay, number: 3 })]
+  return chooseChain(known, offered, dayRound(today)) === offered
+}
+
+test('former members can repeat their removal only during its first week, and by at most a week', () => {
+  const oneStays = signers.slice(3, 7)
+  assert.equal(acceptsRepeat(oneStays, { repeatDay: 2, today: 7 }), true)
+  assert.equal(acceptsRepeat(oneStays, { repeatDay: 2, today: 9 }), false)
+  assert.equal(acceptsRepeat(oneStays, { repeatDay: 9, today: 2 }), false)
+})
+
+test('a late repeat requires signatures from more current members than can be dishonest', () => {
+  const late = { repeatDay: 30, today: 30 }
+  const twoStayOf = (count: number): readonly TestSigner[] => signers.slice(2, 2 + count)
+  assert.equal(acceptsRepeat(signers.slice(3, 6), late), false, 'one of three')
+  assert.equal(acceptsRepeat(twoStayOf(3), late), true)
+  assert.equal(acceptsRepeat(twoStayOf(6), late), true)
+  assert.equal(acceptsRepeat(twoStayOf(7), late), false, 'seven members tolerate two dishonest ones')
+})
+
+test('a longer chain with the same changes wins at any age, and an older repeat is not an error', () => {
+  const members = signers.slice(3, 7)
+  const [early, late] = [versionWith(members, { day: 1, number: 2 }), versionWith(members, { day: 30, number: 3 })]
+  const known = [first, late]
+  const longer = [first, early, nextVersion(early, { deviation: 1, firstRound: dayRound(40) }, members)]
+  assert.equal(chooseChain(known, [first, early], dayRound(40)), known)
+  assert.equal(chooseChain(known, longer, dayRound(40)), longer)
+})
+
+test('a chain with a different change is rejected regardless of its length', () => {
+  const known = [first, versionWith(signers.slice(1, 4), { day: 1, number: 2 })]
+  const rival = versionWith(signers.slice(0, 3), { day: 1, number: 3 })
+  const longer = [first, rival, nextVersion(rival, { deviation: 1, firstRound: dayRound(2) }, founders)]
+  assert.ok(isErr(chooseChain(known, longer, dayRound(2))))
+})

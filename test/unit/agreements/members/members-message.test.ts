@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { TimeBudget } from '../../../../src/core/gossip/signature-verifier.ts'
+import { getJoinRequestData } from '../../../../src/agreements/members/join-requests.ts'
+import {
+  type MembersMessage,
+  type MembersMessageContext,
+  decodeMembersMessage,
+  encodeMembersMessage,
+} from '../../../../src/agreements/members/members-message.ts'
+import { NextVersion } from '../../../../src/agreements/members/next-version.ts'
+import { fromHex } from '../../../../src/protocol/hex.ts'
+import { getApprovalData } from '../../../../src/protocol/members/approval.ts'
+import { getVersionChangeId } from '../../../../src/protocol/members/network-version.ts'
+import type { TrustRoot, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import {
+  type TestSigner,
+  alice,
+  bob,
+  carol,
+  dave,
+  testCurve,
+  testSigners,
+} from '../../../helpers/protocol/statements.ts'
+import { firstVersion, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
+
+const network = 'test-network'
+const members = [alice, bob, carol]
+const strangers = testSigners(40).slice(10)
+const first = firstVersion(members.map((signer) => [signer, '']))
+const EMPTY: MembersMessage = {
+  network,
+  newest: null,
+  versions: [],
+  pending: { changes: [], approvals: [], proposed: [], certificates: [] },
+  requests: [],
+}
+
+/** Reads a message as a node that has `chain`. @returns what it has read, and how many signatures it has verified */
+function read(
+  message: Partial<MembersMessage>,
+  { root = { kind: 'version', id: first.id }, chain = [first] }: { root?: TrustRoot; chain?: VersionChain } = {},
+  changes: Partial<MembersMessageContext> = {},
+): MembersMessage & { readonly verified: number } {
+  let verified = 0
+  const recover: typeof testCurve.recover = (...signed) => {
+    verified++
+    return testCurve.recover(...signed)
+  }
+  const pins = root.kind === 'version' ? [root.id] : []
+  const budget = { hasTime: () => true, spend: <T>(work: () => T): T => work() }
+  const wanted = { network, root, chain, next: new NextVersion({ root }, chain), pins, budget, ...changes }
+  const decoded = decodeMembersMessage({ recover }, encodeMembersMessage({ ...EMPTY, ...message }), wanted)
+  return { ...decoded, verified }
+}
+
+function ownersOf(signers: readonly TestSigner[]) {
+  return signers.map(({ address }) => ({ signer: address, name: '' }))
+}
+
+describe('decoding a members message', () => {
+  it('verifies only the signatures of electors', () => {
+    const everybody = [...strangers, ...members]
+    const second = nextVersion(first, { members: ownersOf([...members, dave]), firstRound: 10 }, everybody)
+    const third = nextVersion(second, { minimum: 2, firstRound: 20 }, [...strangers, alice, bob, dave])
+    const { versions, verified } = read({ versions: [second, third] })
+    assert.deepEqual(
+      versions.map(({ signatures }) => new Set(signatures.keys())),
+      [members, [alice, bob, dave]].map((signers) => new Set(signers.map(({ address }) => address))),
+    )
+    assert.equal(verified, 6)
+  })
+
+  it('does not verify versions whose members were never approved', () => {
+    const invented = nextVersion(first, { members: ownersOf(strangers), firstRound: 10 }, strangers)
+    const next = nextVersion(invented, { minimum: 2, firstRound: 20 }, strangers)
+    const other = firstVersion(strangers.map((signer) => [signer, '']))
+    const founder = { kind: 'founder', founder: alice.address } as const
+    for (const offered of [
+      read({ versions: [invented, next] }),
+      read({ versions: [other] }),
+      read({ versions: [other] }, { chain: [] }),
+      read({ versions: [other] }, { chain: [], root: founder }),
+    ]) {
+      assert.deepEqual([offered.versions.length, offered.verified], [1, 0])
+    }
+    const pending = { ...EMPTY.pending, proposed: [{ ...invented, approvals: [] }] }
+    assert.throws(() => read({ pending }), /not signed by any elector/)
+  })
+
+  it('gives a joining node all versions up to the pinned one, with their signatures', () => {
+    const second = nextVersion(first, { members: ownersOf([bob, carol, dave]), firstRound: 10 }, members)
+    const third = nextVersion(second, { minimum: 2, firstRound: 20 }, [bob, carol, dave])
+    const versions = [first, second, third]
+    for (const pin of versions) {
+      const joined = read({ versions }, { root: { kind: 'version', id: pin.id }, chain: [] })
+      assert.deepEqual(joined.versions, versions)
+    }
+    const founded = read({ versions }, { root: { kind: 'founder', founder: alice.address }, chain: [] })
+    assert.deepEqual(founded.versions, versions)
+  })
+
+  it('checks approvals against the versions in the same message', () => {
+    const second = nextVersion(first, { members: ownersOf([...members, dave]), firstRound: 10 }, members)
+    const proposed = nextVersion(second, { minimum: 2, firstRound: 20 }, [dave])
+    const change = getVersionChangeId(proposed.version)
+    const approval = { network, parent: second.id, number: 3, leader: dave.address, change }
+    const signed = { ...approval, signedNumber: 0, signedChange: first.version.parent }
+    const approvals = [dave, ...strangers].map(({ address, privateKey }) => ({
+      approval: signed,
+      signer: address,
+      signature: testCurve.sign(fromHex(getApprovalData(signed).digest), privateKey.reveal()),
+    }))
+    const pending = { changes: [], approvals, proposed: [{ ...proposed, approvals }] }
+    const decoded = read({ versions: [second], pending })
+    assert.deepEqual(decoded.pending, {
+      changes: [],
+      approvals: approvals.slice(0, 1),
+      proposed: [{ ...proposed, approvals: approvals.slice(0, 1) }],
+      certificates: [],
+    })
+    assert.deepEqual(read({ pending }).pending, EMPTY.pending)
+  })
+
+  it('skips join requests while the verification budget is used up', () => {
+    const clock = new ManualClock()
+    const budget = new TimeBudget({ clock }, { burstMs: 1, share: 0.2 })
+    const [name, requestedAt] = ['lagos', 1]
+    const digest = fromHex(getJoinRequestData(network, { name, requestedAt }).digest)
+    const requests = strangers.map(({ address, privateKey }) => {
+      return { name, requestedAt, signer: address, signature: testCurve.sign(digest, privateKey.reveal()) }
+    })
+    assert.deepEqual(read({ requests }, {}, { budget }).requests, requests)
+    budget.spend(() => clock.compute(10))
+    const second = signVersion(nextVersion(first, { minimum: 2, firstRound: 10 }, []).version, members)
+    const decoded = read({ requests, versions: [second] }, {}, { budget })
+    assert.deepEqual([decoded.requests, decoded.versions], [[], [second]])
+  })
+})

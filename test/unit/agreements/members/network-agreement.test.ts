@@ -1,0 +1,363 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  NO_DECISIONS,
+  NetworkAgreement,
+  type LocalDecisions,
+  type SigningTask,
+} from '../../../../src/agreements/members/network-agreement.ts'
+import { TURN_MS, getScheduledLeader, getNumberLimit } from '../../../../src/agreements/members/leader-turns.ts'
+import { isChainBlocked } from '../../../../src/agreements/members/next-version.ts'
+import { getSignatureClaims } from '../../../../src/agreements/members/signature-claims.ts'
+import type { Approval, SignedApproval } from '../../../../src/protocol/members/approval.ts'
+import { NO_VERSION, getChangeId, getVersionChange } from '../../../../src/protocol/members/network-version.ts'
+import { validateChain } from '../../../../src/protocol/members/version-chain.ts'
+import type { Round } from '../../../../src/protocol/statement.ts'
+import { type TestSigner, alice, bob, carol, dave, testSigner } from '../../../helpers/protocol/statements.ts'
+import {
+  approvalBy,
+  firstVersion,
+  nextVersion,
+  signVersion,
+} from '../../../helpers/agreements/members/version-chains.ts'
+
+const first = firstVersion([alice, bob, carol, dave].map((signer) => [signer, '']))
+const CHANGE = { ...getVersionChange(first.version), quietPeriod: 10_000 }
+const OTHER = { ...CHANGE, quietPeriod: 20_000 }
+const ROUND = 100 as Round
+const NOW_MS = ROUND * first.version.interval
+const of = { parent: first, change: CHANGE }
+
+/** What the node of bob knows and decides after the first version. */
+function agreementOf(decisions: Partial<LocalDecisions> = {}): NetworkAgreement {
+  const root = { kind: 'version', id: first.id } as const
+  return new NetworkAgreement({
+    root,
+    localSigner: bob.address,
+    chain: [first],
+    decisions: { ...NO_DECISIONS, ...decisions },
+  })
+}
+
+/** The start of the next turn of a member, which is still in {@link ROUND}. */
+function turnOf({ address }: TestSigner): number {
+  const { next } = agreementOf()
+  const starts = [0, 1, 2, 3].map((turn) => NOW_MS + turn * TURN_MS)
+  return starts.find((startMs) => getScheduledLeader(next, startMs) === address) ?? assert.fail()
+}
+
+/** Signs the next task. @returns its approval, if it is one */
+function signNext(agreement: NetworkAgreement, nowMs: number): Approval | undefined {
+  const task = agreement.getNextTask(nowMs)
+  if (task !== undefined) agreement.completeTask(task, new Uint8Array(65), nowMs)
+  return task?.kind === 'approval' ? task.approval : undefined
+}
+
+/** The version that alice has created of {@link CHANGE}, in an attempt that three members approved. */
+function proposal(number = 5) {
+  const approvals = [alice, bob, carol].map((signer) => approvalBy(signer, { ...of, number }))
+  return { ...nextVersion(first, { ...CHANGE, firstRound: ROUND + 3, number }, [alice]), approvals }
+}
+
+test('the newest approval of each member counts, if its change is known and possible', () => {
+  const agreement = agreementOf()
+  const takes = (signed: SignedApproval, changes = [CHANGE]): boolean =>
+    agreement.receivePending({ changes, approvals: [signed], proposed: [] })
+  const impossible = { ...CHANGE, minimum: 5 }
+  assert.equal(takes(approvalBy(alice, of), []), false, 'nobody has sent the change')
+  assert.equal(takes(approvalBy(alice, { parent: first, change: impossible }), [impossible]), false)
+  assert.equal(takes(approvalBy(testSigner(9), of)), false)
+  assert.equal(takes(approvalBy(alice, { ...of, parent: proposal() })), false, 'it is for another place')
+  for (const [number, isTaken] of [
+    [5, true],
+    [5, false],
+    [4, false],
+    [6, true],
+  ] as const) {
+    assert.equal(takes(approvalBy(alice, { ...of, number })), isTaken, `${number}`)
+  }
+  assert.deepEqual(
+    agreement.pending.approvals.map(({ approval }) => approval.number),
+    [6],
+  )
+  assert.equal(takes(approvalBy(alice, { parent: first, change: OTHER, number: 7 }), [OTHER]), true)
+  assert.deepEqual(agreement.pending.changes, [OTHER], 'nobody approves the other one any more')
+})
+
+test('a node signs the version of a change that its operator approved, unless it has promised or signed something newer', () => {
+  const version = proposal()
+  const { approval } = approvalBy(bob, { ...of, number: 6, leader: carol.address })
+  const newer = nextVersion(first, { ...CHANGE, firstRound: ROUND + 3, number: 6 }, [])
+  const cases: Readonly<Record<string, readonly [decisions: Partial<LocalDecisions>, round: number, signs: boolean]>> =
+    {
+      'it approved the change': [{ change: CHANGE }, ROUND, true],
+      'it approved another change': [{ change: OTHER }, ROUND, false],
+      'it approved none': [{}, ROUND, false],
+      'it approved a later attempt': [{ change: CHANGE, approval }, ROUND, false],
+      'it signed a later version': [{ change: CHANGE, signed: newer.version }, ROUND, false],
+      'it signed this one before a crash': [{ change: CHANGE, signed: version.version }, ROUND, true],
+      'nodes could learn of it in time': [{ change: CHANGE }, ROUND + 1, true],
+      'it begins too soon': [{ change: CHANGE }, ROUND + 2, false],
+    }
+  for (const [name, [decisions, round, signs]] of Object.entries(cases)) {
+    const agreement = agreementOf(decisions)
+    agreement.receivePending({ changes: [CHANGE], approvals: [], proposed: [version] })
+    const task = agreement.getNextTask(round * first.version.interval)
+    assert.equal(task?.kind === 'version', signs, name)
+    if (task?.kind !== 'version') continue
+    assert.deepEqual(task.decisions.signed, version.version)
+    agreement.completeTask(task, new Uint8Array(65), NOW_MS)
+    assert.notEqual(agreement.getNextTask(round * first.version.interval)?.kind, 'version', 'it has signed')
+  }
+})
+
+test('a node joins the newest attempt for its change, and leads its own if there is none', () => {
+  const attemptAfter = (...approvals: readonly SignedApproval[]): readonly unknown[] => {
+    const agreement = agreementOf({ change: CHANGE })
+    agreement.receivePending({ changes: [CHANGE, OTHER], approvals, proposed: [] })
+    const task = agreement.getNextTask(turnOf(dave))
+    assert.ok(task?.kind === 'approval')
+    agreement.completeTask(task, new Uint8Array(65), NOW_MS)
+    assert.equal(agreement.getNextTask(turnOf(dave)), undefined, 'it has approved')
+    return [task.approval.leader, task.approval.number]
+  }
+  const byCarol = approvalBy(carol, { ...of, leader: carol.address, number: 7 })
+  assert.deepEqual(attemptAfter(), [bob.address, 2])
+  assert.deepEqual(attemptAfter(approvalBy(alice, of)), [alice.address, 5])
+  assert.deepEqual(attemptAfter(approvalBy(alice, of), byCarol), [carol.address, 7])
+  assert.deepEqual(attemptAfter(approvalBy(carol, of)), [bob.address, 2], 'its leader has not approved it')
+  assert.deepEqual(attemptAfter(approvalBy(alice, { parent: first, change: OTHER })), [bob.address, 2])
+  const limit = getNumberLimit(agreementOf().next, turnOf(dave))
+  assert.deepEqual(attemptAfter(approvalBy(alice, { ...of, number: limit })), [alice.address, limit])
+  assert.deepEqual(
+    attemptAfter(approvalBy(alice, { ...of, number: limit + 1 })),
+    [bob.address, 2],
+    'it uses up numbers',
+  )
+})
+
+test('the member that leads an attempt creates the version once enough others have approved the same attempt', () => {
+  const taskAfter = (...numbers: readonly number[]): SigningTask | undefined => {
+    const own = approvalBy(bob, { ...of, leader: bob.address })
+    const agreement = agreementOf({ change: CHANGE, approval: own.approval })
+    const others = numbers.map((number, index) =>
+      approvalBy([alice, carol][index] ?? dave, { ...of, leader: bob.address, number }),
+    )
+    agreement.receivePending({ changes: [CHANGE], approvals: [own, ...others], proposed: [] })
+    return agreement.getNextTask(turnOf(dave))
+  }
+  const task = taskAfter(5, 5)
+  assert.ok(task?.kind === 'version')
+  assert.deepEqual(
+    [task.version.number, task.version.firstRound, getVersionChange(task.version)],
+    [5, ROUND + 3, CHANGE],
+  )
+  assert.equal(task.approvals.length, 3)
+  assert.equal(taskAfter(5), undefined)
+  assert.equal(taskAfter(5, 4), undefined)
+})
+
+test('a new attempt begins when an approved attempt produced no version, or the member has signed a version since', () => {
+  const own = approvalBy(bob, { ...of, leader: bob.address })
+  const others = [alice, carol].map((signer) => approvalBy(signer, { ...of, leader: bob.address }))
+  const { version: signed } = nextVersion(first, { ...CHANGE, firstRound: ROUND + 1, number: 5 }, [])
+  const version = proposal()
+  for (const [approvals, proposed, decisions, number] of [
+    [others, [], { signed }, 6],
+    [others.slice(1), [], {}, undefined],
+    [others.slice(1), [], { signed }, 6],
+    [others, [version], { signed: version.version }, undefined],
+  ] as const) {
+    const agreement = agreementOf({ change: CHANGE, approval: own.approval, ...decisions })
+    agreement.receivePending({ changes: [CHANGE], approvals: [own, ...approvals], proposed })
+    agreement.retry(turnOf(dave))
+    const task = agreement.getNextTask(turnOf(dave))
+    assert.equal(task?.kind === 'approval' ? task.approval.number : undefined, number)
+  }
+})
+
+test('a node follows each leader once, and then only in its turn', () => {
+  const agreement = agreementOf({ change: CHANGE })
+  const follows = (leader: TestSigner, number: number, nowMs: number): boolean => {
+    const approvals = [approvalBy(leader, { ...of, leader: leader.address, number })]
+    agreement.receivePending({ changes: [CHANGE], approvals, proposed: [] })
+    return signNext(agreement, nowMs)?.number === number
+  }
+  assert.equal(follows(alice, 5, turnOf(dave)), true)
+  assert.equal(follows(alice, 6, turnOf(dave)), false)
+  assert.equal(follows(alice, 7, turnOf(alice)), true)
+  assert.equal(follows(carol, 8, turnOf(alice)), false, 'it stays with the leader on turn')
+  assert.equal(follows(carol, 9, turnOf(dave)), true)
+})
+
+test('in its turn, a node outbids all attempts within the limit, and does not wait for their versions', () => {
+  const agreement = agreementOf({ change: CHANGE })
+  signNext(agreement, turnOf(dave))
+  const approvals = [
+    approvalBy(alice, of),
+    approvalBy(carol, { ...of, number: 9 }),
+    approvalBy(dave, { ...of, number: 2 ** 40 }),
+  ]
+  agreement.receivePending({ changes: [CHANGE], approvals, proposed: [proposal()] })
+  signNext(agreement, turnOf(dave))
+  agreement.retry(turnOf(dave))
+  assert.equal(signNext(agreement, turnOf(dave)), undefined)
+  agreement.retry(turnOf(bob))
+  assert.equal(signNext(agreement, turnOf(bob))?.number, 10)
+})
+
+test('a leader does not count the approvals of another leader with the same number', () => {
+  const own = approvalBy(bob, { ...of, leader: bob.address })
+  const agreement = agreementOf({ change: CHANGE, approval: own.approval })
+  const approvals = [
+    own,
+    approvalBy(alice, { ...of, leader: bob.address }),
+    approvalBy(dave, { ...of, leader: dave.address }),
+  ]
+  agreement.receivePending({ changes: [CHANGE], approvals, proposed: [] })
+  assert.equal(agreement.getNextTask(NOW_MS), undefined)
+})
+
+test('a peer cannot replace the approvals of a known version', () => {
+  const agreement = agreementOf()
+  const known = proposal()
+  const stripped = { ...signVersion(known.version, [dave]), approvals: [] }
+  for (const proposed of [known, stripped])
+    agreement.receivePending({ changes: [], approvals: [], proposed: [proposed] })
+  const [merged] = agreement.pending.proposed
+  assert.deepEqual([merged?.signatures.size, merged?.approvals], [2, known.approvals])
+})
+
+test('a node reports the change that it signed until a later attempt at another change is certified', () => {
+  const signed = nextVersion(first, { ...OTHER, firstRound: ROUND, number: 4 }, []).version
+  const reportAfter = (number: number): readonly unknown[] => {
+    const agreement = agreementOf({ change: CHANGE, signed })
+    agreement.receivePending({
+      changes: [],
+      approvals: [],
+      proposed: [],
+      certificates: [{ ...proposal(number), ancestors: [] }],
+    })
+    return [signNext(agreement, NOW_MS)?.signedNumber, getSignatureClaims(agreement, getChangeId(OTHER)).comesFirst]
+  }
+  assert.deepEqual(reportAfter(3), [4, true])
+  assert.deepEqual(reportAfter(5), [0, false])
+})
+
+test('a node is a witness for members of release 0.5 that stay locked, without becoming locked itself', () => {
+  const agreement = agreementOf({ change: CHANGE })
+  const locked = approvalBy(carol, {
+    ...of,
+    number: 6,
+    leader: carol.address,
+    signedNumber: 3,
+    signedChange: getChangeId(OTHER),
+  })
+  const certificates = [{ ...proposal(), ancestors: [] }]
+  agreement.receivePending({ changes: [CHANGE], approvals: [locked], proposed: [], certificates })
+  const witness = signNext(agreement, NOW_MS)
+  assert.deepEqual([witness?.signedNumber, witness?.signedChange], [5, getChangeId(CHANGE)])
+  assert.equal(agreementOf(agreement.decisions).lock.signedNumber, 0)
+})
+
+test('a node stays locked even if it learns what it has signed only from its own approval', () => {
+  const report = { signedNumber: 4, signedChange: getChangeId(OTHER) }
+  const returned = approvalBy(bob, { ...of, ...report })
+  assert.deepEqual(agreementOf({ approval: returned.approval }).lock, report, 'saved by release 0.5')
+
+  const afterDiskLoss = agreementOf()
+  afterDiskLoss.receivePending({ changes: [CHANGE], approvals: [returned], proposed: [] })
+  afterDiskLoss.approve(OTHER)
+  assert.equal(signNext(afterDiskLoss, NOW_MS)?.number, 6)
+  assert.deepEqual(agreementOf(afterDiskLoss.decisions).lock, report)
+})
+
+test('a longer chain resets the decisions of the node, and an equally long chain does not', () => {
+  const [second, replacing] = [2, 3].map((number) => {
+    return nextVersion(first, { ...CHANGE, firstRound: ROUND, number }, [alice, bob, carol])
+  })
+  assert.ok(second && replacing)
+  const agreement = agreementOf({ change: CHANGE })
+  agreement.receivePending({ changes: [CHANGE], approvals: [approvalBy(alice, of)], proposed: [proposal()] })
+  assert.equal(agreement.receiveChain([first, second], NOW_MS), undefined)
+  assert.deepEqual(agreement.pending, { changes: [], approvals: [], proposed: [], certificates: [] })
+  assert.deepEqual([agreement.decisions, agreement.next.parentId], [NO_DECISIONS, second.id])
+
+  agreement.approve(OTHER)
+  assert.equal(agreement.receiveChain([first], NOW_MS), undefined)
+  assert.equal(agreement.receiveChain([first, replacing], NOW_MS), undefined)
+  assert.equal(agreement.next.parentId, second.id, 'a change is under way')
+  agreement.retry(NOW_MS)
+  assert.deepEqual([agreement.decisions.change, agreement.next.parentId], [OTHER, replacing.id])
+  const contradicting = nextVersion(first, { ...OTHER, firstRound: ROUND, number: 4 }, [alice, bob, carol])
+  assert.notEqual(agreement.receiveChain([first, contradicting], NOW_MS), undefined)
+  assert.equal(agreement.next.parentId, replacing.id)
+})
+
+test('only the sixteen proposed versions with the highest numbers are kept', () => {
+  const agreement = agreementOf()
+  for (let number = 20; number > 2; number--) {
+    agreement.receivePending({ changes: [CHANGE], approvals: [], proposed: [proposal(number)] })
+  }
+  const numbers = agreement.pending.proposed.map(({ version }) => version.number)
+  assert.deepEqual([numbers.length, Math.min(...numbers)], [16, 5])
+})
+
+test('a proposed version drops signatures from non-members, who can create any number of them', () => {
+  const { version } = firstVersion([alice, bob, carol].map((signer) => [signer, '']))
+  const agreement = new NetworkAgreement({
+    root: { kind: 'founder', founder: alice.address },
+    localSigner: bob.address,
+    chain: [],
+    decisions: NO_DECISIONS,
+  })
+  const takes = (...signers: readonly TestSigner[]): boolean => {
+    const proposed = [{ ...signVersion(version, signers), approvals: [] }]
+    return agreement.receivePending({ changes: [], approvals: [], proposed })
+  }
+  assert.deepEqual([takes(alice, dave), takes(alice, dave), takes(carol)], [true, false, true])
+  assert.deepEqual([...(agreement.pending.proposed[0]?.signatures.keys() ?? [])], [alice.address, carol.address])
+})
+
+test('members refuse a version that begins so late that it would block later changes, and create another', () => {
+  const change = { ...getVersionChange(first.version), quietPeriod: 10_000 }
+  const now = 100 as Round
+  /** What bob has to sign after alice has led this change to a version that begins then. */
+  const taskFor = (firstRound: number): SigningTask | undefined => {
+    const root = { kind: 'version', id: first.id } as const
+    const agreement = new NetworkAgreement({ root, localSigner: bob.address, chain: [first], decisions: NO_DECISIONS })
+    const approvals = [alice, bob, carol, dave].map((each) => approvalBy(each, { parent: first, change, number: 2 }))
+    const proposed = { ...nextVersion(first, { ...change, firstRound }, [alice]), approvals }
+    agreement.approve(change)
+    assert.equal(agreement.receivePending({ changes: [change], approvals, proposed: [proposed] }), true)
+    agreement.retry(NOW_MS)
+    return agreement.getNextTask(NOW_MS)
+  }
+  const slackRounds = Math.ceil(60_000 / first.version.interval)
+  assert.equal(taskFor(now + 3 + slackRounds)?.kind, 'version')
+  for (const firstRound of [now + 4 + slackRounds, 9e15]) {
+    const task = taskFor(firstRound)
+    assert.ok(task?.kind === 'approval')
+    assert.deepEqual([task.approval.leader, task.approval.number], [bob.address, 3])
+  }
+  // Where enough dishonest members have signed one, all nodes take it: the network would split otherwise.
+  const late = nextVersion(first, { ...change, firstRound: 9e15 }, [alice, bob, carol])
+  assert.equal(validateChain([first, late], { kind: 'version', id: first.id }), undefined)
+  assert.deepEqual([isChainBlocked([first], now), isChainBlocked([first, late], now)], [false, true])
+})
+
+test('changes that no member approves are not hashed', () => {
+  const { version } = firstVersion([alice, bob, carol].map((signer) => [signer, '']))
+  const root = { kind: 'configured', version } as const
+  const agreement = new NetworkAgreement({ root, localSigner: alice.address, chain: [], decisions: NO_DECISIONS })
+  const change = {
+    ...getVersionChange(version),
+    get members(): never {
+      return assert.fail('it was hashed')
+    },
+  }
+  const approval = { network: version.network, parent: NO_VERSION, number: 1, leader: dave.address }
+  const signed = { ...approval, change: NO_VERSION, signedNumber: 0, signedChange: NO_VERSION }
+  const approvals = [{ approval: signed, signer: dave.address, signature: new Uint8Array(65) }]
+  assert.equal(agreement.receivePending({ changes: [change], approvals, proposed: [] }), false)
+})

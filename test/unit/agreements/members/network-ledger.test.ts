@@ -1,0 +1,584 @@
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
+import { toPrivateKey } from '../../../../src/core/keys/keystore.ts'
+import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
+import { isErr } from '../../../../src/lib/result.ts'
+import { SecretValue } from '../../../../src/lib/secret-value.ts'
+import { JoinRequests, getJoinRequestData } from '../../../../src/agreements/members/join-requests.ts'
+import { type MembersMessage, encodeMembersMessage } from '../../../../src/agreements/members/members-message.ts'
+import { DEAD_ADDRESS_AFTER_MS, selectInvitationAddresses } from '../../../../src/agreements/members/known-addresses.ts'
+import { NO_DECISIONS } from '../../../../src/agreements/members/network-agreement.ts'
+import { NetworkLedger } from '../../../../src/agreements/members/network-ledger.ts'
+import {
+  type SavedNetwork,
+  acceptInvitation,
+  createConfiguredNetwork,
+  createFounderNetwork,
+} from '../../../../src/agreements/members/saved-network.ts'
+import type { RequestHandler, RequestStreams } from '../../../../src/p2p/sync/request-streams.ts'
+import type { Address } from '../../../../src/protocol/address.ts'
+import { type Hex, fromHex } from '../../../../src/protocol/hex.ts'
+import { type Invitation, parseInvitation } from '../../../../src/protocol/members/invitation.ts'
+import type { NetworkConstants } from '../../../../src/protocol/network.ts'
+import { type NetworkChange, getVersionConstants } from '../../../../src/protocol/members/network-version.ts'
+import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import type { SignedVersion } from '../../../../src/protocol/members/version-chain.ts'
+import { alice, round, testSigners } from '../../../helpers/protocol/statements.ts'
+import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+
+const { curve } = loadSecp256k1()
+const CONSTANTS: NetworkConstants = {
+  network: 'acme-eth',
+  pairs: ['ETH-USD'],
+  source: 'coinbase',
+  intervalMs: 600_000,
+  quietPeriodMs: 30_000,
+  minimumSigners: 3,
+  maximumSigners: 16,
+  maxDeviation: 10_000_000n,
+  signers: createSignerSet([]),
+}
+
+/** Nodes that are all connected with each other. */
+class Members {
+  readonly clock = new ManualClock()
+  readonly #handlers = new Map<string, RequestHandler>()
+  readonly #listeners = new Map<string, (peerId: string) => void>()
+  readonly ledgers: NetworkLedger[] = []
+  readonly disks: SavedNetwork[] = []
+  readonly loggers: RecordingLogger[] = []
+  /** The changes that each node approved, by its index and the number of the attempt. */
+  readonly approvals = new Map<string, ReadonlySet<Hex>>()
+
+  addressOf(index: number): Address {
+    return toPrivateKey(keyOf(index)).address
+  }
+
+  /** Starts a node with what is on its disk. */
+  start(
+    index: number,
+    saved: SavedNetwork = this.disks[index] ?? assert.fail('nothing is saved'),
+    invited: {
+      readonly invitation?: Invitation
+      readonly isJoining?: boolean
+      readonly onOtherNetwork?: () => void
+    } = {},
+  ): NetworkLedger {
+    const key = createLocalSigner(curve, toPrivateKey(keyOf(index)))
+    this.disks[index] = saved
+    const save = async (network: SavedNetwork): Promise<void> => {
+      this.disks[index] = structuredClone(network)
+      const { change, number = 0 } = network.decisions.approval ?? {}
+      if (change !== undefined)
+        this.approvals.set(`${index} ${number}`, new Set(this.approvals.get(`${index} ${number}`)).add(change))
+    }
+    const logger = (this.loggers[index] = new RecordingLogger())
+    const ledger = new NetworkLedger(
+      { clock: this.clock, random: () => index / 5, logger, curve, key, save, ...invited },
+      saved,
+    )
+    this.ledgers[index] = ledger
+    const name = `peer${index}`
+    this.#handlers.delete(name)
+    ledger.connect({
+      streams: this.#streams(name),
+      addresses: [`/ip4/10.0.0.${index}/tcp/8000`],
+      getOnlineSigners: () => new Map(),
+      dialer: {
+        getUnreachableAddresses: () => [],
+        getReachedAddresses: () => [],
+        removeBootstrapAddress: () => undefined,
+      },
+    })
+    for (const other of this.#handlers.keys()) {
+      if (other === name) continue
+      this.#listeners.get(name)?.(other)
+      this.#listeners.get(other)?.(name)
+    }
+    return ledger
+  }
+
+  /** Sends what a peer has that is not one of these nodes. */
+  async send(index: number, message: MembersMessage): Promise<void> {
+    await this.#handlers.get(`peer${index}`)?.(encodeMembersMessage(message), 'stranger')
+  }
+
+  disconnect(index: number): void {
+    this.#handlers.delete(`peer${index}`)
+  }
+
+  /** @param options - `away`: a first member whose node disconnects before it is named */
+  async createNetwork({ away }: { readonly away?: number } = {}): Promise<void> {
+    const founder = this.addressOf(0)
+    const ledger = this.start(0, createFounderNetwork(CONSTANTS, { founder, name: 'oslo', networkKey: undefined }))
+    const { invitation } = await ledger.getMembership()
+    const read = parseInvitation(invitation)
+    if (isErr(read)) assert.fail(read.error)
+    for (const index of [1, 2, 3]) this.start(index, acceptInvitation(read, `city${index}`))
+    await this.clock.advance(1_000)
+    const { current, requests } = await this.membership(0)
+    if (away !== undefined) this.disconnect(away)
+    await this.ledgers[0]?.approve({ ...current, members: [...current.members, ...requests] })
+    await this.clock.advance(1_000)
+  }
+
+  /** The membership as a member knows it, which has constants to start from. */
+  async membership(index: number) {
+    const membership = (await this.ledgers[index]?.getMembership()) ?? assert.fail('the node has not started')
+    return { ...membership, current: membership.current ?? assert.fail('the node waits for the founder') }
+  }
+
+  async approve(change: NetworkChange, ...by: readonly number[]): Promise<void> {
+    for (const index of by) await this.ledgers[index]?.approve(change)
+    // Those who approve at the same moment begin an attempt each, and one of them another one.
+    await this.clock.advance(30_000)
+  }
+
+  #streams(name: string): RequestStreams {
+    return {
+      peers: () => [...this.#handlers.keys()].filter((other) => other !== name),
+      onPeer: (listener) => {
+        this.#listeners.set(name, listener)
+        return () => this.#listeners.delete(name)
+      },
+      request: async (peerId, request) => {
+        const handler = this.#handlers.has(name) ? this.#handlers.get(peerId) : undefined
+        return (await handler?.(request, name)) ?? assert.fail('there is no connection')
+      },
+      serve: (handler) => void this.#handlers.set(name, handler),
+    }
+  }
+}
+
+function keyOf(index: number): SecretValue<Uint8Array> {
+  return new SecretValue(new Uint8Array(32).fill(index + 1))
+}
+
+describe('NetworkLedger', () => {
+  test('completes the first version once every member that the founder added has signed it', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    const [version, ...others] = await Promise.all(
+      [0, 1, 2, 3].map(async (index) => (await members.membership(index)).version),
+    )
+    assert.ok(version !== undefined)
+    for (const other of others) assert.deepEqual(other, version)
+    assert.deepEqual(
+      new Set((await members.membership(2)).members.map(({ name }) => name)),
+      new Set(['oslo', 'city1', 'city2', 'city3']),
+    )
+  })
+
+  test('shows the other first members as online while their nodes start, before any status has arrived', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    await members.ledgers[1]?.waitForVersion()
+    const otherMembers = [0, 2, 3].map((index) => members.addressOf(index))
+    assert.deepEqual(new Set((await members.membership(1)).online), new Set(otherMembers))
+
+    await members.clock.advance(45_000)
+    assert.deepEqual((await members.membership(1)).online, [])
+  })
+
+  for (const moment of ['before it became a member', 'as a member']) {
+    test(`does not request to join again after its removal if it was started with join ${moment}`, async () => {
+      const members = new Members()
+      await members.createNetwork()
+      const { current, invitation } = await members.membership(0)
+      const read = parseInvitation(invitation)
+      if (isErr(read)) assert.fail(read.error)
+      const isNewcomer = moment === 'before it became a member'
+      const index = isNewcomer ? 4 : 3
+      members.start(index, isNewcomer ? acceptInvitation(read, 'city4') : undefined, { isJoining: true })
+      await members.clock.advance(30_000)
+      const { requests } = await members.membership(0)
+      assert.equal(requests.length, isNewcomer ? 1 : 0)
+      if (isNewcomer) await members.approve({ ...current, members: [...current.members, ...requests] }, 0, 1, 2)
+      await members.clock.advance(5 * CONSTANTS.intervalMs)
+
+      const others = current.members.filter(({ signer }) => signer !== members.addressOf(index))
+      await members.approve({ ...current, members: others }, 0, 1, 2)
+      await members.clock.advance(5 * CONSTANTS.intervalMs)
+      const after = await members.membership(0)
+      assert.equal(after.current.members.length, others.length)
+      assert.deepEqual(after.requests, [])
+    })
+  }
+
+  test('sends no join request after its removal until its operator runs join again', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    const { current } = await members.membership(0)
+    const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
+    await members.approve({ ...current, members: present }, 0, 1, 2)
+    await members.clock.advance(5 * CONSTANTS.intervalMs)
+    const requestsAfter = async (isJoining: boolean): Promise<readonly string[]> => {
+      members.start(3, undefined, { isJoining })
+      await members.clock.advance(30_000)
+      return (await members.membership(0)).requests.map(({ name }) => name)
+    }
+    assert.deepEqual(await requestsAfter(false), [])
+    assert.match(members.loggers[3]?.at('warn').join() ?? '', / gossip-price join /)
+    assert.deepEqual(await requestsAfter(true), ['city3'])
+  })
+
+  test('receives a new join request from a node that rejoins after being removed while offline', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    const { current } = await members.membership(0)
+    const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
+    members.disconnect(3)
+    await members.approve({ ...current, members: present }, 0, 1, 2)
+    await members.clock.advance(5 * CONSTANTS.intervalMs)
+    members.start(3, undefined, { isJoining: true })
+    await members.clock.advance(30_000)
+    assert.deepEqual(
+      (await members.membership(0)).requests.map(({ name }) => name),
+      ['city3'],
+    )
+  })
+
+  test('keeps an old change when former members sign it again to postpone it', async () => {
+    const signers = [0, 1, 2, 3].map((index) => toPrivateKey(keyOf(index)))
+    const first = firstVersion(signers.map((signer) => [signer, '']))
+    const present = [0, 4, 5].map((index) => ({ signer: toPrivateKey(keyOf(index)).address, name: '' }))
+    const versionFrom = (firstRound: number, number: number): SignedVersion =>
+      nextVersion(first, { minimum: 2, members: present, firstRound, number }, signers)
+    const changed = async (daysAgo: number): Promise<boolean> => {
+      const members = new Members()
+      const now = Math.floor(members.clock.now().wallMs / CONSTANTS.intervalMs)
+      const known = versionFrom(now - 144 * daysAgo, 2)
+      const repeated = versionFrom(known.version.firstRound + 144, 3)
+      for (const [index, last] of [known, repeated].entries()) {
+        const root = { kind: 'version', id: first.id } as const
+        const origin = { network: 'test-network', name: '', addresses: [], networkKey: undefined }
+        members.start(index, { ...origin, root, chain: [first, last], decisions: NO_DECISIONS })
+      }
+      await members.clock.advance(1_000)
+      assert.equal(members.loggers[0]?.at('warn').length !== 0, daysAgo > 7)
+      return members.ledgers[0]?.chain.at(-1)?.id === repeated.id
+    }
+    assert.deepEqual([await changed(6), await changed(8)], [true, false])
+  })
+
+  test('creates the network without a member that never signs, once the founder has removed that member', async () => {
+    const members = new Members()
+    await members.createNetwork({ away: 3 })
+    const { current, version, pending } = await members.membership(0)
+    assert.equal(version, undefined)
+    assert.deepEqual(new Set(pending[0]?.signedBy), new Set([0, 1, 2].map((index) => members.addressOf(index))))
+    assert.deepEqual((await members.ledgers[1]?.getMembership())?.pending[0]?.signedBy?.length, 3)
+    const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
+    await members.approve({ ...current, members: present }, 0)
+    const founded = (await members.membership(2)).version
+    assert.ok(founded !== undefined)
+    const returned = members.start(3)
+    await members.clock.advance(1_000)
+    assert.deepEqual((await returned.getMembership()).version, founded)
+    assert.deepEqual(
+      (await members.membership(0)).requests.map(({ name }) => name),
+      ['city3'],
+    )
+  })
+
+  test('receives a real join request even after fake requests have filled the list', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    const { network, invitation: text } = await members.membership(0)
+    const invitation = parseInvitation(text)
+    if (isErr(invitation)) assert.fail(invitation.error)
+    const [name, requestedAt] = ['invented', members.clock.now().wallMs]
+    const digest = fromHex(getJoinRequestData(network, { name, requestedAt }).digest)
+    const requests = testSigners(64).map(({ address, privateKey }) => {
+      return { name, requestedAt, signer: address, signature: curve.sign(digest, privateKey.reveal()) }
+    })
+    const pending = { changes: [], approvals: [], proposed: [] }
+    await members.send(0, { network, sender: null, newest: null, versions: [], pending, requests })
+    await members.clock.advance(1_000)
+    members.start(4, acceptInvitation(invitation, 'lagos'))
+    await members.clock.advance(1_000)
+    for (const index of [0, 1, 2, 3]) {
+      const names = (await members.membership(index)).requests.map((each) => each.name)
+      assert.deepEqual([names.length, names.includes('lagos')], [64, true])
+    }
+  })
+
+  test('ignores a dismissed join request until the signer sends a new one', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    const invitation = parseInvitation((await members.membership(0)).invitation)
+    if (isErr(invitation)) assert.fail(invitation.error)
+    members.start(4, acceptInvitation(invitation, 'lagos'))
+    await members.clock.advance(1_000)
+    const requests = async () => (await members.membership(0)).requests.length
+    assert.equal(await requests(), 1)
+    await members.ledgers[0]?.dismiss([members.addressOf(4)])
+    members.start(0)
+    await members.clock.advance(1_000)
+    assert.equal(await requests(), 0)
+    members.start(4)
+    await members.clock.advance(1_000)
+    assert.equal(await requests(), 1)
+  })
+
+  test('applies a change once enough members have approved it, and an offline node learns of it later', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    members.disconnect(3)
+    const { current, version } = await members.membership(0)
+    const change = { ...current, minimum: 4, pairs: ['BTC-USD', 'ETH-USD'] }
+    await members.approve(change, 0, 1)
+    assert.deepEqual((await members.membership(1)).version, version)
+    assert.deepEqual((await members.membership(2)).pending[0]?.approvedBy.length, 2)
+    await members.approve(change, 2)
+    assert.equal((await members.membership(1)).current.minimum, 4)
+    // As when two operators run the same command, and one of them is late.
+    await assert.rejects(members.approve(change, 1), /already has this change/)
+    assert.deepEqual((await members.membership(1)).pending, [])
+
+    const returned = members.start(3)
+    assert.equal((await returned.getMembership()).current?.minimum, 3)
+    let isCurrent = false
+    void returned.waitForFirstSync().then(() => (isCurrent = true))
+    await members.clock.advance(1_000)
+    assert.equal(isCurrent, true)
+    assert.deepEqual((await returned.getMembership()).version, (await members.membership(0)).version)
+    assert.equal(getVersionConstants(returned.chain.at(-1)?.version ?? assert.fail()).minimumSigners, 4)
+  })
+
+  test('logs open decisions, completed changes and the removal of the local node', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    const { current, invitation: text } = await members.membership(0)
+    const invitation = parseInvitation(text)
+    if (isErr(invitation)) assert.fail(invitation.error)
+    members.start(4, acceptInvitation(invitation, 'lagos'))
+    await members.clock.advance(1_000)
+    const without3 = current.members.filter(({ signer }) => signer !== members.addressOf(3))
+    await members.approve({ ...current, members: without3 }, 0)
+    const log = (index: number): string => members.loggers[index]?.at('info').join('\n') ?? ''
+    assert.match(log(1), /0x\w+ "lagos" asks/)
+    assert.match(log(1), /- city3 0x\w+; members: 4 → 3/)
+    assert.doesNotMatch(log(0) + log(4), /- city3/)
+    const counts = (): readonly (readonly number[])[] =>
+      members.ledgers.map((ledger) => {
+        const { requests, changes } = ledger.getOpenDecisions()
+        return [requests.length, changes.length]
+      })
+    assert.deepEqual(counts(), [
+      [1, 0],
+      [1, 1],
+      [1, 1],
+      [1, 1],
+      [0, 0],
+    ])
+
+    await members.approve({ ...current, members: without3 }, 1, 2)
+    assert.deepEqual(counts(), [
+      [1, 0],
+      [1, 0],
+      [1, 0],
+      [0, 0],
+      [0, 0],
+    ])
+    assert.match(log(0), /- city3 0x\w+; members: 4 → 3/)
+    const warnings = members.loggers.map((logger) => logger.at('warn').join())
+    assert.deepEqual(
+      warnings.map((warning) => warning.includes('removed')),
+      [false, false, false, true, false],
+    )
+  })
+
+  test('lets a node join by a version hash, and shows its request to the members', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    const invitation = parseInvitation((await members.membership(1)).invitation)
+    if (isErr(invitation)) assert.fail(invitation.error)
+    assert.equal(invitation.pin.kind, 'version')
+    const joined = members.start(4, acceptInvitation(invitation, 'lagos'))
+    await members.clock.advance(1_000)
+    assert.deepEqual((await joined.getMembership()).version, (await members.membership(0)).version)
+    assert.deepEqual((await members.membership(2)).requests, [
+      {
+        signer: members.addressOf(4),
+        name: 'lagos',
+        requestedAt: (await members.membership(2)).requests[0]?.requestedAt,
+      },
+    ])
+    await assert.rejects(joined.approve((await members.membership(0)).current), /a member has to add /)
+  })
+
+  test('restores a member from an invitation, including what it has signed', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    const { current, invitation: text } = await members.membership(0)
+    await members.approve({ ...current, minimum: 4 }, 2)
+    const invitation = parseInvitation(text)
+    if (isErr(invitation)) assert.fail(invitation.error)
+    members.start(2, acceptInvitation(invitation, 'city2'))
+    await members.clock.advance(1_000)
+
+    const other = { ...current, pairs: ['BTC-USD', 'ETH-USD'] }
+    await members.approve(other, 2)
+    const { pending } = await members.membership(1)
+    assert.deepEqual(
+      pending.filter(({ approvedBy }) => approvedBy.includes(members.addressOf(2))).map(({ change }) => change),
+      [other],
+    )
+    await members.approve(other, 0, 1)
+    assert.deepEqual((await members.membership(2)).current.pairs, other.pairs)
+    assert.deepEqual((await members.membership(3)).version, (await members.membership(2)).version)
+    for (const [attempt, changes] of members.approvals) assert.equal(changes.size, 1, attempt)
+  })
+
+  test('reports an invitation to a different network with the same name', async () => {
+    const members = new Members()
+    await members.createNetwork()
+    const { version = assert.fail(), network } = await members.membership(0)
+    const first = firstVersion([[alice, 'alice']], { network, minimum: 1 })
+    const invitation = {
+      network,
+      pin: { kind: 'version' as const, id: version.id },
+      addresses: ['/ip4/10.0.0.1/tcp/1'],
+      networkKey: undefined,
+    }
+    const known = {
+      ...invitation,
+      pin: { kind: 'version' as const, id: first.id },
+      addresses: [...invitation.addresses, '/ip4/10.0.0.2/tcp/2'],
+    }
+    let reports = 0
+    const saved = { ...acceptInvitation(known, ''), chain: [first] }
+    members.start(4, saved, { invitation, onOtherNetwork: () => reports++ })
+    await members.clock.advance(1_000)
+    assert.ok(reports > 0)
+    assert.deepEqual(members.disks[4]?.addresses, ['/ip4/10.0.0.2/tcp/2'])
+  })
+
+  test('takes over a statically configured network, including the round ranges of its signers', async () => {
+    const members = new Members()
+    const [first, ...others] = [0, 1, 2, 3].map((index) => ({
+      address: members.addressOf(index),
+      fromRound: undefined,
+      toRound: undefined,
+    }))
+    assert.ok(first !== undefined)
+    const earlier = { ...first, toRound: 100 } as never
+    const later = { ...first, fromRound: 200 } as never
+    const signers = createSignerSet([earlier, later, ...others])
+    for (const index of [0, 1, 2, 3])
+      members.start(index, createConfiguredNetwork({ ...CONSTANTS, signers }, undefined))
+    await members.clock.advance(1_000)
+    await members.approve((await members.membership(0)).current, 0, 1, 2)
+    const { state, members: named } = await members.membership(3)
+    assert.equal(state, 'agreed')
+    assert.deepEqual(
+      named.filter(({ signer }) => signer === first.address).map(({ fromRound, toRound }) => [fromRound, toRound]),
+      [
+        [0, 100],
+        [200, 0],
+      ],
+    )
+  })
+})
+
+test('a full disk is logged with its actual cause', async () => {
+  const clock = new ManualClock()
+  const logger = new RecordingLogger()
+  const ledger = new NetworkLedger(
+    {
+      clock,
+      random: () => 0.5,
+      logger,
+      curve,
+      key: undefined,
+      save: () => Promise.reject(new Error('no space is left')),
+    },
+    { ...createConfiguredNetwork(CONSTANTS, undefined), addresses: [addressAt('10.0.0.8')] },
+  )
+  ledger.connect({
+    streams: {
+      peers: () => [],
+      onPeer: () => () => undefined,
+      request: async () => assert.fail('there is no peer'),
+      serve: () => undefined,
+    },
+    addresses: [],
+    getOnlineSigners: () => new Map(),
+    dialer: {
+      getUnreachableAddresses: () => [addressAt('10.0.0.8')],
+      getReachedAddresses: () => [addressAt('10.0.0.1'), addressAt('10.0.0.2')],
+      removeBootstrapAddress: () => undefined,
+    },
+  })
+  await clock.advance(DEAD_ADDRESS_AFTER_MS + 30_000)
+  await ledger.stop()
+  assert.match(logger.at('warn').join('\n'), /^failed to write network\.json/)
+})
+
+test('a join request is resolved once its signer is a member, until the signer leaves and sends a new one', () => {
+  const { version } = firstVersion([[alice, 'oslo']])
+  const [member = assert.fail()] = version.members
+  const left = { ...version, members: [{ ...member, toRound: round(10) }] }
+  const requests = new JoinRequests()
+  const request = { signer: alice.address, name: 'oslo', signature: new Uint8Array(65) }
+  assert.equal(requests.add({ ...request, requestedAt: 5 * version.interval }, undefined), true)
+  assert.deepEqual(
+    [undefined, version, left].map((newest) => requests.getPending(newest).length),
+    [1, 0, 0],
+  )
+  assert.equal(requests.add({ ...request, requestedAt: 4 * version.interval }, left), false)
+  assert.equal(requests.add({ ...request, requestedAt: 11 * version.interval }, left), true)
+  assert.equal(requests.getPending(left).length, 1)
+})
+
+test('join requests are limited, and requests from members do not count toward the limit', () => {
+  const { version } = firstVersion([[alice, 'oslo']])
+  const [member = assert.fail()] = version.members
+  const signers = Array.from({ length: 65 }, (_, index) => `0x${index.toString(16).padStart(40, '0')}` as Address)
+  const [last = assert.fail(), ...first] = signers.toReversed()
+  const requests = new JoinRequests()
+  const isTaken = (signer: Address, newest: typeof version): boolean =>
+    requests.add({ signer, name: '', signature: new Uint8Array(65), requestedAt: 0 }, newest)
+  assert.ok(first.every((signer) => isTaken(signer, version)))
+  assert.equal(isTaken(last, version), false)
+  const joined = { ...version, members: first.map((signer) => ({ ...member, signer })) }
+  assert.equal(isTaken(last, joined), true)
+  // Nodes that do not know the members yet send it again and again.
+  assert.equal(isTaken(first[0] ?? assert.fail(), joined), false)
+})
+
+test('join requests from connected nodes replace fake ones when the list is full', () => {
+  const signers = Array.from({ length: 66 }, (_, index) => `0x${index.toString(16).padStart(40, '0')}` as Address)
+  const [late = assert.fail(), connected = assert.fail(), ...invented] = signers
+  const requests = new JoinRequests()
+  const isTaken = (signer: Address): boolean =>
+    requests.add({ signer, name: '', signature: new Uint8Array(65), requestedAt: 0 }, undefined, [connected])
+  assert.ok(invented.every(isTaken))
+  assert.deepEqual([late, connected, ...invented.slice(0, 1)].map(isTaken), [false, true, false])
+  assert.deepEqual(
+    requests.all.map(({ signer }) => signer),
+    [...invented.slice(1), connected],
+  )
+})
+
+function addressAt(host: string): string {
+  return `/ip4/${host}/tcp/8000`
+}
+
+test('an invitation lists several connected members, and no unreachable address', () => {
+  const known = {
+    own: [addressAt('127.0.0.1'), addressAt('10.0.0.1'), addressAt('198.18.0.1')],
+    members: [[addressAt('10.0.0.2'), '/dns4/oslo.example.com/tcp/8000'], [], [addressAt('10.0.0.3')]],
+    unreachable: [addressAt('10.0.0.8')],
+  }
+  assert.deepEqual(
+    new Set(selectInvitationAddresses(known, [addressAt('10.0.0.8'), addressAt('10.0.0.9')], known.unreachable)),
+    new Set(['/dns4/oslo.example.com/tcp/8000', ...['10.0.0.1', '10.0.0.3', '10.0.0.9', '198.18.0.1'].map(addressAt)]),
+  )
+  const local = { own: [addressAt('127.0.0.1')], members: [] }
+  assert.deepEqual(new Set(selectInvitationAddresses(local, [], [])), new Set(local.own))
+})

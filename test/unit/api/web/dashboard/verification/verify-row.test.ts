@@ -1,0 +1,230 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { isErr, unwrap } from '../../../../../../src/lib/result.ts'
+import type { ProofJson, ProvedPrice } from '../../../../../../src/api/web/dashboard/state/api-types.ts'
+import {
+  type ReportedConstants,
+  type RowResult,
+  type RowToVerify,
+  computePinnedRules,
+  toReportedRules,
+  verifyRow,
+} from '../../../../../../src/api/web/dashboard/verification/verify-row.ts'
+import { type Price, formatPrice } from '../../../../../../src/protocol/price.ts'
+import type { Round } from '../../../../../../src/protocol/statement.ts'
+
+import { toSignedVersionJson } from '../../../../../../src/protocol/members/version-json.ts'
+import { textOf } from '../../../../../helpers/documents.ts'
+import { SampleNetwork } from '../../../../../helpers/browser/sample-network.ts'
+import { INTERVAL_MS, alice, bob, carol } from '../../../../../helpers/protocol/statements.ts'
+import { firstVersion, nextVersion } from '../../../../../helpers/agreements/members/version-chains.ts'
+
+const VECTORS = 'test/vectors/signed-days.json'
+const sample = new SampleNetwork({ rounds: 2 })
+const constants = {
+  network: sample.network,
+  signers: sample.members.map(({ address }) => address),
+  minimumSigners: 3,
+  intervalMs: INTERVAL_MS,
+}
+const validRow = rowAt(0)
+const otherRow = rowAt(1)
+
+describe('row verification in the browser', () => {
+  it('accepts a valid row, and counts its signers', () => {
+    assert.deepEqual(verify(validRow, constants), {
+      signers: validRow.signers,
+      role: undefined,
+      needsRecord: false,
+      note: undefined,
+    })
+  })
+
+  const changes: Readonly<Record<string, Partial<ProvedPrice>>> = {
+    price: { price: '3999.5' },
+    pair: { pair: 'BTC-USD' },
+    network: { network: 'another' },
+    source: { source: 'another' },
+    round: { round: validRow.round + 1 },
+    'time of observation': { observedTime: new Date(Date.parse(validRow.observedTime) + 1).toISOString() },
+    proposer: { proposer: otherRow.proposer },
+    id: { id: otherRow.id },
+  }
+  for (const [field, change] of Object.entries(changes))
+    it(`rejects a row whose ${field} was changed`, () => {
+      assertInvalid(verify({ ...validRow, ...change }, constants), /not what was signed/)
+    })
+
+  it('does not count invalid signatures', () => {
+    const { signatures } = validRow.proof
+    const other = signatures.find(({ signer }) => signer !== validRow.proposer)
+    assert.ok(other)
+    const swapped = signatures.map(({ signer }) => ({ signer, signature: other.signature }))
+    const result = verify(withSignatures(swapped), { ...constants, minimumSigners: 1 })
+    assertInvalid(result, /proposer/)
+    assertInvalid(verify(withSignatures(swapped), constants), /^It is signed by 1 trusted signer, but needs 3\.$/)
+  })
+
+  it('rejects a row with too few signers for a quorum', () => {
+    const kept = validRow.proof.signatures.filter(({ signer }) => signer === validRow.proposer)
+    assertInvalid(verify(withSignatures(kept), constants), /^It is signed by 1 trusted signer, but needs 3\.$/)
+  })
+
+  it('does not count signers outside the signer set', () => {
+    const other = validRow.signers.find((signer) => signer !== validRow.proposer)
+    const signers = constants.signers.filter((signer) => signer !== other)
+    const { invalidReason, signers: counted } = verify(validRow, { ...constants, signers, minimumSigners: 2 })
+    assert.deepEqual([invalidReason, counted], [undefined, validRow.signers.filter((signer) => signer !== other)])
+    assertInvalid(verify(validRow, { ...constants, signers: [] }), /^It is signed by 0 trusted signers,/)
+    assert.equal(verify(validRow, { ...constants, signers: null }).invalidReason, undefined)
+  })
+
+  it('respects the range of rounds in which a signer is in the set', () => {
+    for (const range of [`${validRow.round}-`, `-${validRow.round}`, `0-${validRow.round}`])
+      assert.equal(verifyWithRounds(range).invalidReason, undefined, range)
+    for (const range of [`${validRow.round + 1}-`, `-${validRow.round - 1}`])
+      assertInvalid(verifyWithRounds(range), /^It is signed by 0 trusted signers,/)
+  })
+
+  it('rejects a row from another network, even with valid signatures', () => {
+    assertInvalid(verify(validRow, { ...constants, network: 'another' }), /test-network.* another/)
+  })
+
+  it('rejects a row whose proposer has not signed', () => {
+    const kept = validRow.proof.signatures.filter(({ signer }) => signer !== validRow.proposer)
+    assertInvalid(verify(withSignatures(kept), { ...constants, minimumSigners: 1 }), /proposer/)
+  })
+
+  it('counts each signer only once', () => {
+    const [first] = validRow.proof.signatures
+    assert.ok(first)
+    const { signers } = verify(withSignatures([...validRow.proof.signatures, first]), constants)
+    assert.deepEqual(signers, validRow.signers)
+  })
+
+  it('rejects a price with more than 18 decimals', () => {
+    const [, places = ''] = validRow.price.split('.')
+    assertInvalid(
+      verify({ ...validRow, price: `${validRow.price}${'0'.repeat(18 - places.length)}1` }, constants),
+      /price is invalid/,
+    )
+  })
+
+  it('rejects a row whose round does not match its observation time', () => {
+    assertInvalid(verify(validRow, { ...constants, intervalMs: 60_000 }), / round /)
+  })
+
+  it('rejects malformed rows without throwing', () => {
+    const malformed: readonly Partial<Record<keyof ProvedPrice, unknown>>[] = [
+      { price: '1e9' },
+      { price: '<img src=x onerror=alert(1)>' },
+      { price: '1.0000000000000000001' },
+      { round: -1 },
+      { round: 1.5 },
+      { observedTime: 'yesterday' },
+      { proposer: 'me' },
+      { proof: undefined },
+      { proof: { typedData: null, signatures: [{}] } },
+      { proof: { ...validRow.proof, signatures: [{ signer: null, signature: 7 }] } },
+    ]
+    for (const change of malformed) {
+      assertInvalid(verify({ ...validRow, ...change } as ProvedPrice, constants), /^\w.*\.$/)
+    }
+  })
+})
+
+describe('a row of a signed day', () => {
+  const world = new SampleNetwork({ rounds: 150, nodes: 9 })
+  const present = world.members.slice(6)
+  const { pair, round } = world.table.rows.at(-1)?.attestation.statement ?? assert.fail()
+  const { id } = world.round(pair, round)
+  const ofRound = world.table.rows.filter(({ attestation: { statement } }) => statement.round === round)
+  const [price, other] = [true, false].map((isPrice) =>
+    ofRound.find(({ attestation }) => (attestation.id === id) === isPrice),
+  )
+  assert.ok(price && other)
+  const own = { ...constants, signers: world.members.map(({ address }) => address) }
+  const later = { ...constants, signers: present.map(({ address }) => address) }
+
+  it('shows whether it is the price of its round', () => {
+    world.signDays()
+    assert.equal(verify(world.proved(price), own).role, 'price')
+    assert.equal(verify(world.proved(other), own).role, 'proposal')
+    assertInvalid(verify({ ...world.proved(other), isPriceOfRound: true }, own), /different price/)
+  })
+
+  it('is valid after its signers have left, if the current signers have signed the day', () => {
+    assertInvalid(verify(sample.proved(price), later), /^It is signed by \d trusted signers?, but needs 3/)
+    world.signDays(present)
+    const { invalidReason, role, needsRecord } = verify(world.proved(price), later)
+    assert.deepEqual([invalidReason, role, needsRecord], [undefined, 'price', true])
+  })
+
+  it('counts the same record signatures as all other verifiers', () => {
+    const { signers, minimum, interval: intervalMs, signatures, proof } = JSON.parse(textOf(VECTORS))
+    const [{ observedAt, ...signed }] = proof.prices
+    const row = {
+      ...signed,
+      network: 'vectors',
+      price: formatPrice(BigInt(signed.price) as Price),
+      round: Number(signed.round),
+    }
+    const observedTime = new Date(Number(observedAt)).toISOString()
+    for (const { what, minimum: minimumSigners = minimum, signatures: listed, valid } of signatures.cases) {
+      const signedDay = { ...proof.signedDay, signed: { record: signatures.record, signatures: listed } }
+      const { role } = verify(
+        { ...row, observedTime, proof: { signatures: [], signedDay } },
+        { network: 'vectors', signers, minimumSigners, intervalMs },
+      )
+      assert.equal(role, valid ? 'price' : undefined, what)
+    }
+  })
+
+  it('is invalid if its record is invalid', () => {
+    world.signDays()
+    const row = world.proved(price)
+    const signedDay = { ...(row.proof.signedDay ?? assert.fail()), path: [] }
+    assertInvalid(verify({ ...row, proof: { ...row.proof, signedDay } }, own), /record/)
+  })
+})
+
+function verify(row: RowToVerify, reported: ReportedConstants): RowResult {
+  return verifyRow(row, () => toReportedRules(reported))
+}
+
+function verifyWithRounds(range: string): RowResult {
+  return verify(validRow, { ...constants, signers: constants.signers.map((signer) => `${signer}@${range}`) })
+}
+
+function rowAt(at: number): ProvedPrice {
+  return sample.proved(sample.table.rows[at] ?? assert.fail())
+}
+
+function withSignatures(signatures: ProofJson['signatures']): ProvedPrice {
+  return { ...validRow, proof: { ...validRow.proof, signatures } }
+}
+
+function assertInvalid(result: RowResult, reason: RegExp): void {
+  assert.match(result.invalidReason ?? '', reason)
+}
+
+describe('network versions that the dashboard verifies against a pinned version', () => {
+  const signers = [alice, bob, carol]
+  const first = firstVersion(signers.map((signer) => [signer, '']))
+  const second = nextVersion(first, { quietPeriod: 10_000, firstRound: 10 }, signers)
+  const other = nextVersion(first, { minimum: 1, firstRound: 10 }, signers)
+  const versions = [first, second, other].map(toSignedVersionJson)
+
+  it('are rejected if they conflict, unless this browser has already verified one of them', () => {
+    const refused = computePinnedRules({ pin: first.id, versions, knownVersions: [] })
+    assert.ok(isErr(refused))
+    assert.match(refused.error, /invalid network versions: .* newer version/)
+
+    const before = unwrap(computePinnedRules({ pin: first.id, versions: versions.slice(0, 2), knownVersions: [] }))
+    const { getRules, verifiedVersions } = unwrap(
+      computePinnedRules({ pin: first.id, versions, knownVersions: before.verifiedVersions }),
+    )
+    assert.deepEqual(verifiedVersions, before.verifiedVersions)
+    assert.equal(getRules(10 as Round).minimumSigners, 3)
+  })
+})

@@ -1,0 +1,111 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
+import { isErr } from '../../../../src/lib/result.ts'
+import { toHex } from '../../../../src/protocol/hex.ts'
+import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
+import { type Secp256k1, recoverSigner } from '../../../../src/protocol/signature.ts'
+import type { Signature } from '../../../../src/protocol/statement.ts'
+import * as fc from '../../../helpers/fast-check.ts'
+import {
+  FIELD,
+  LARGEST,
+  ORDER,
+  bytes32,
+  partsOf,
+  signatureOf,
+  twinOf,
+} from '../../../helpers/core/keys/secp256k1-numbers.ts'
+
+const { curve: native, fallback: fault } = loadSecp256k1()
+
+const number = fc.oneof(
+  { weight: 3, arbitrary: fc.bigInt({ min: 0n, max: LARGEST }) },
+  { weight: 1, arbitrary: fc.bigInt({ min: 0n, max: 20n }) },
+  {
+    weight: 1,
+    arbitrary: fc.constantFrom(
+      ORDER / 2n,
+      ORDER / 2n + 1n,
+      ORDER - 1n,
+      ORDER,
+      ORDER + 1n,
+      FIELD - ORDER,
+      FIELD,
+      LARGEST,
+    ),
+  },
+)
+const lowNumber = number.map((value) => value % (ORDER / 2n))
+const key = fc.bigInt({ min: 1n, max: ORDER - 1n })
+
+type Modification = (signature: Signature) => Signature
+const changed = (change: Partial<ReturnType<typeof partsOf>>): Modification => {
+  return (signature) => signatureOf({ ...partsOf(signature), ...change })
+}
+const modification: fc.Arbitrary<Modification> = fc.oneof(
+  fc.constant<Modification>((signature) => signature),
+  fc.constant<Modification>(twinOf),
+  fc.nat({ max: 65 * 8 - 1 }).map(
+    (bit): Modification =>
+      (signature) =>
+        flip(signature, bit),
+  ),
+  number.map((r) => changed({ r })),
+  number.map((s) => changed({ s })),
+  lowNumber.map((s) => changed({ s })),
+  fc.constantFrom(27, 28, 29, 30).map((v) => changed({ v })),
+  fc.nat({ max: 255 }).map((v) => changed({ v })),
+  fc.record({ r: fc.bigInt({ min: 1n, max: 2n ** 128n }), v: fc.constantFrom(29, 30) }).map(changed),
+  fc.constantFrom(0, 1, 64, 66, 130).map(
+    (length): Modification =>
+      (signature) =>
+        resized(signature, length),
+  ),
+)
+
+function flip(signature: Signature, bit: number): Signature {
+  return signature.map((byte, index) => (index === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte))
+}
+
+function resized(signature: Signature, length: number): Signature {
+  const bytes = new Uint8Array(length)
+  bytes.set(signature.subarray(0, length))
+  return bytes
+}
+
+/** The results of recovery with all validity checks and of the bare curve operation, which must agree without them. */
+function answersOf(curve: Secp256k1, digest: Uint8Array, signature: Signature) {
+  const checked = recoverSigner(curve, { id: toHex(digest), signature })
+  return { checked, bare: curve.recover(digest, signature) }
+}
+
+describe('libsecp256k1 and @noble/secp256k1', { skip: fault?.reason ?? false }, () => {
+  it('return the same result for modified signatures', () => {
+    const seen = new Set<string>()
+    fc.assert(
+      fc.property(number, key, modification, (digest, privateKey, modify) => {
+        const signature = modify(native.sign(bytes32(digest), bytes32(privateKey)))
+        const answers = answersOf(native, bytes32(digest), signature)
+        assert.deepEqual(answers, answersOf(nobleSecp256k1, bytes32(digest), signature), toHex(signature))
+        seen.add(isErr(answers.checked) ? answers.checked.error : 'signer')
+      }),
+      { numRuns: 100 },
+    )
+    const kinds = ['signer', 'signature-length', 'signature-v', 'signature-range', 'high-s', 'unrecoverable']
+    assert.deepEqual(seen, new Set(kinds))
+  })
+
+  it('create identical signatures and addresses', () => {
+    fc.assert(
+      fc.property(number, number, (digest, privateKey) => {
+        const address = nobleSecp256k1.getAddress(bytes32(privateKey))
+        assert.equal(native.getAddress(bytes32(privateKey)), address)
+        if (address === undefined) return
+        const signature = native.sign(bytes32(digest), bytes32(privateKey))
+        assert.deepEqual(signature, nobleSecp256k1.sign(bytes32(digest), bytes32(privateKey)))
+      }),
+      { numRuns: 30 },
+    )
+  })
+})

@@ -1,0 +1,353 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { resolveExchanges } from '../../../../src/core/sources/source-prices.ts'
+import {
+  fillTemplate,
+  parseExchangeResponse,
+  findErrorMessage,
+} from '../../../../src/core/sources/exchange-response.ts'
+import { SourceError } from '../../../../src/core/fetch/price-source.ts'
+import { parseRetryAfter } from '../../../../src/core/sources/http-request.ts'
+import { createSimulatedResponse } from '../../../../src/core/sources/simulated-price-server.ts'
+import { computeSimulatedRates } from '../../../../src/core/sources/simulated-prices.ts'
+import { EXCHANGES, EXCHANGE_NAMES, type ExchangeName } from '../../../../src/core/sources/exchanges.ts'
+import { formatPrice } from '../../../../src/protocol/price.ts'
+
+const { coinbase } = EXCHANGES
+const REQUEST = {
+  exchange: coinbase,
+  serverName: 'coinbase (api.coinbase.com)',
+  pairs: ['ETH-USD'],
+  observedAtMs: 1_735_689_600_123,
+}
+
+/** Returns the only fault reported for a USD rate, given as JSON. */
+function faultOf(rateAsJson: string): string {
+  const { observations, failures: faults } = parseExchangeResponse(
+    `{"data":{"currency":"ETH","rates":{"USD":${rateAsJson}}}}`,
+    REQUEST,
+  )
+  assert.deepEqual(observations, [])
+  assert.equal(faults.length, 1)
+  assert.equal(faults[0]?.pair, 'ETH-USD')
+  return faults[0].reason
+}
+
+function errorOf(body: string): SourceError {
+  try {
+    parseExchangeResponse(body, REQUEST)
+  } catch (error) {
+    assert.ok(error instanceof SourceError)
+    return error
+  }
+  return assert.fail('a FeedError was expected')
+}
+
+describe('reading exchange rates', () => {
+  it('converts a decimal string to an observation without loss of precision', () => {
+    const body = '{"data":{"currency":"ETH","rates":{"USD":"184975.168378801279090430","EUR":"2781.40"}}}'
+    const { observations, failures: faults } = parseExchangeResponse(body, {
+      ...REQUEST,
+      pairs: ['ETH-EUR', 'ETH-USD'],
+    })
+    assert.deepEqual(
+      observations.map(({ pair, price, observedAtMs }) => [pair, formatPrice(price), observedAtMs]),
+      [
+        ['ETH-EUR', '2781.4', REQUEST.observedAtMs],
+        ['ETH-USD', '184975.16837880127909043', REQUEST.observedAtMs],
+      ],
+    )
+    assert.deepEqual(faults, [])
+  })
+
+  for (const [rate, price] of [
+    ['16283.2713089053819997129', '16283.271308905381999712'],
+    ['0.9999999999999999999', '0.999999999999999999'],
+    [`3021.${'9'.repeat(40)}`, `3021.${'9'.repeat(18)}`],
+    ['1.0000000000000000000', '1'],
+  ] as const) {
+    it(`truncates a rate of ${rate} to 18 decimals without rounding`, () => {
+      const body = JSON.stringify({ data: { currency: 'ETH', rates: { BRL: rate } } })
+      const { observations, failures: faults } = parseExchangeResponse(body, { ...REQUEST, pairs: ['ETH-BRL'] })
+      assert.deepEqual(faults, [])
+      assert.deepEqual(
+        observations.map((each) => formatPrice(each.price)),
+        [price],
+      )
+    })
+  }
+
+  it('accepts a response without a currency', () => {
+    const { observations } = parseExchangeResponse('{"data":{"rates":{"USD":"3021.455"}}}', REQUEST)
+    assert.equal(observations.length, 1)
+  })
+
+  it('reports a missing or invalid rate, and returns the other rates', () => {
+    const body = '{"data":{"currency":"ETH","rates":{"USD":"NaN","EUR":"2781.40"}}}'
+    const { observations, failures: faults } = parseExchangeResponse(body, {
+      ...REQUEST,
+      pairs: ['ETH-USD', 'ETH-EUR', 'ETH-GBP'],
+    })
+    assert.deepEqual(
+      observations.map(({ pair }) => pair),
+      ['ETH-EUR'],
+    )
+    assert.deepEqual(
+      faults.map(({ pair }) => pair),
+      ['ETH-USD', 'ETH-GBP'],
+    )
+  })
+
+  const wrong = ['', 'NaN', '-1', '0', '0.000', '1e999', ' 3021', '1000000000000000000', '0.0000000000000000009']
+  for (const text of [...wrong, '1'.repeat(40), `3021.${'1'.repeat(70)}`]) {
+    const rate = JSON.stringify(text)
+    it(`rejects a rate of ${rate}, and quotes it`, () => assert.ok(faultOf(rate).includes(` ${rate.slice(0, 60)}`)))
+  }
+  for (const rate of ['3021.455', 'null', '["3021.455"]']) {
+    it(`rejects a rate of ${rate}, which is not a string`, () => assert.doesNotMatch(faultOf(rate), /3021/))
+  }
+
+  it('reports a quote as missing when only the object prototype has a property of that name', () => {
+    const { failures: faults } = parseExchangeResponse('{"data":{"rates":{}}}', {
+      ...REQUEST,
+      pairs: ['ETH-constructor'],
+    })
+    assert.match(faults[0]?.reason ?? '', / constructor\b.*GP_PAIRS/)
+  })
+
+  it('shortens an invalid rate in the message and escapes line breaks', () => {
+    const reason = faultOf(JSON.stringify(`\n${'x'.repeat(1_000)}`))
+    assert.ok(reason.length < 200)
+    assert.ok(!reason.includes('\n'))
+  })
+
+  it('truncates invalid text to 60 characters followed by an ellipsis', () => {
+    const [whole, longer] = ['x'.repeat(60), 'x'.repeat(61)]
+    assert.ok(faultOf(JSON.stringify(whole)).includes(`"${whole}"`))
+    assert.ok(faultOf(JSON.stringify(longer)).includes(`"${whole}…"`))
+    assert.ok(errorOf(longer).message.endsWith(`"${whole}…"`))
+    assert.ok(errorOf(`{"data":{"currency":"${longer}","rates":{}}}`).message.endsWith(`"${whole}…"`))
+  })
+
+  it('escapes control characters in all error messages', () => {
+    const text = '\u001b\u007f\u0085\u009b\u009f\u2028\u2029'
+    const shown = '\\u001b\\u007f\\u0085\\u009b\\u009f\\u2028\\u2029'
+    assert.ok(faultOf(JSON.stringify(text)).includes(`"${shown}"`))
+    assert.ok(errorOf(text).message.endsWith(`"${shown}"`))
+    const currency = JSON.stringify({ data: { currency: text, rates: {} } })
+    assert.ok(errorOf(currency).message.endsWith(`"${shown}"`), errorOf(currency).message)
+    assert.ok(findErrorMessage(JSON.stringify({ errors: [{ message: text }] }))?.includes(shown))
+  })
+
+  it('reports HTML in the error message', () => {
+    const error = errorOf('<!DOCTYPE html><title>Just a moment...</title>')
+    assert.equal(error.code, 'not-json')
+    assert.match(error.message, / HTML .*GP_PRICEURL/)
+  })
+
+  it('mentions GP_PAIRS however an exchange responds to a pair that it does not list', () => {
+    for (const body of ['<html>', '{"status":"error","reason":"Invalid pair"}', '"unknown"', '[{"pair":"BTC/USD"}]']) {
+      for (const name of EXCHANGE_NAMES) {
+        const read = () =>
+          parseExchangeResponse(body, { ...REQUEST, exchange: EXCHANGES[name] }).failures[0]?.reason ?? ''
+        let message: string
+        try {
+          message = read()
+        } catch (error) {
+          message = (error as Error).message
+        }
+        assert.match(message, /GP_PAIRS/, `${name}: ${body}`)
+      }
+    }
+  })
+
+  for (const body of ['', '{"data":', 'Service Unavailable', '{"data":{"rates":{"USD":NaN}}}']) {
+    it(`reports a body of ${JSON.stringify(body)} as not JSON`, () => assert.equal(errorOf(body).code, 'not-json'))
+  }
+
+  for (const body of [
+    'null',
+    '[]',
+    '"x"',
+    '{}',
+    '{"data":null}',
+    '{"data":{}}',
+    '{"data":{"rates":[]}}',
+    '{"rates":{}}',
+  ]) {
+    it(`reports ${body} as an unexpected shape`, () => assert.equal(errorOf(body).code, 'unexpected-shape'))
+  }
+
+  for (const currency of ['"BTC"', '"eth"', 'null', '7']) {
+    it(`rejects a response for currency ${currency} when ETH was requested`, () => {
+      const error = errorOf(`{"data":{"currency":${currency},"rates":{"USD":"3021.455"}}}`)
+      assert.equal(error.code, 'unexpected-shape')
+      assert.match(error.message, / expected ETH, got "[^"\\]*"$/)
+    })
+  }
+})
+
+describe('reading an error response', () => {
+  it('quotes the first error message', () => {
+    const body = '{"errors":[{"id":"invalid_request","message":"Invalid currency (XYZ)"}]}'
+    assert.equal(findErrorMessage(body), '"Invalid currency (XYZ)"')
+  })
+
+  for (const body of ['', '<html>', '{}', '{"errors":[]}', '{"errors":[7]}', '{"errors":[{"message":7}]}']) {
+    it(`returns no message for ${JSON.stringify(body)}`, () => assert.equal(findErrorMessage(body), undefined))
+  }
+})
+
+const ask = (name: ExchangeName, answer: unknown, observedAtMs = REQUEST.observedAtMs) =>
+  parseExchangeResponse(JSON.stringify(answer), {
+    ...REQUEST,
+    exchange: EXCHANGES[name],
+    serverName: name,
+    observedAtMs,
+  })
+
+describe('exchange responses', () => {
+  for (const name of EXCHANGE_NAMES) {
+    const exchange = EXCHANGES[name]
+
+    it(`are parsed from the example for ${name}`, () => {
+      const { observations, failures: faults } = ask(name, exchange.example, 0)
+      const { pricePath: at, timePath: time } = exchange
+      assert.ok(
+        faults.length === 0,
+        `${faults[0]?.reason}: compare the example with its price, ${at}, and time, ${time}`,
+      )
+      const [price = ''] = observations.map((each) => formatPrice(each.price))
+      assert.ok(price !== '' && JSON.stringify(exchange.example).includes(price), price)
+    })
+
+    it(`are simulated for ${name}`, () => {
+      const url = new URL(fillTemplate(exchange.url, 'ETH-USD', exchange))
+      const at = { seed: 'test', timeMs: REQUEST.observedAtMs }
+      const answer = (failure?: 'stale') => createSimulatedResponse(name, url.pathname + url.search, { ...at, failure })
+      const prices = ask(name, answer()).observations.map(({ price }) => formatPrice(price))
+      assert.deepEqual(prices.map(Number), [Number(computeSimulatedRates('ETH', at)['USD'])])
+      if (exchange.timePath === undefined) return
+      assert.match(ask(name, answer('stale')).failures[0]?.reason ?? '', /ETH-USD .* 60 min old/)
+    })
+  }
+
+  it('are simulated at the URLs that release 0.2 requests', () => {
+    const at = { seed: 'test', timeMs: REQUEST.observedAtMs, failure: undefined }
+    const { last } = createSimulatedResponse('bitstamp', '/api/v2/ticker/ethusd/', at) as { readonly last: string }
+    assert.equal(Number(last), Number(computeSimulatedRates('ETH', at)['USD']))
+    assert.equal(createSimulatedResponse('bitstamp', '/api/v2/tickers/', at), undefined)
+  })
+
+  it('are rejected when their price is more than five minutes old', () => {
+    const answer = [{ price: '1', timestampms: REQUEST.observedAtMs }]
+    const limitMs = REQUEST.observedAtMs + 5 * 60_000
+    assert.equal(ask('gemini', answer, limitMs).observations.length, 1)
+    assert.match(ask('gemini', answer, limitMs + 1).failures[0]?.reason ?? '', /ETH-USD .* 5 min old/)
+  })
+
+  it("blame the local clock when a price is current according to the exchange's clock", () => {
+    const serverMs = REQUEST.observedAtMs - 3_600_000
+    const reasonFor = (tradeMs: number) => {
+      const asked = { ...REQUEST, exchange: EXCHANGES.gemini, times: { dateMs: serverMs, cacheAgeMs: undefined } }
+      return (
+        parseExchangeResponse(JSON.stringify([{ price: '1', timestampms: tradeMs }]), asked).failures[0]?.reason ?? ''
+      )
+    }
+    assert.match(reasonFor(serverMs - 1_000), /current by its own clock.*check the clock of this machine/)
+    assert.match(reasonFor(serverMs - 600_000), /that is 70 min old$/)
+  })
+
+  it('are rejected when the time of the price is missing or not a Unix time', () => {
+    const answers = [[{ price: '1' }], [{ price: '1', date: '2025-01-01' }]]
+    const [missing, invalid] = answers.map((answer) => ask('bitstamp', answer).failures[0]?.reason)
+    assert.match(missing ?? '', /^bitstamp .*ETH-USD /)
+    assert.match(invalid ?? '', /^bitstamp .* ETH-USD: .*"2025-01-01"$/)
+  })
+
+  it('can report an error with status 200, as Kraken does', () => {
+    assert.throws(() => ask('kraken', { error: ['EQuery:Unknown asset pair'] }), {
+      code: 'error-answer',
+      message: /^kraken .* "EQuery:Unknown asset pair": .*GP_PAIRS/,
+    })
+  })
+
+  it("report Kraken's rate limits as such, without blaming the pair", () => {
+    for (const message of [
+      'EGeneral:Too many requests',
+      'EAPI:Rate limit exceeded',
+      'EService:Throttled: 1700000000',
+    ]) {
+      assert.throws(() => ask('kraken', { error: [message] }), { code: 'rate-limited', message: /^(?!.*GP_PAIRS)/ })
+    }
+  })
+
+  for (const [name, answer, message] of [
+    ['coinbase', { errors: [{ id: 'rate_limit_exceeded', message: 'Too many requests' }] }, '"Too many requests"'],
+    ['bitstamp', { response_code: '400.002', response_explanation: 'Too many' }, '"Too many"'],
+    ['gemini', { result: 'error', reason: 'InvalidSymbol', message: 'Unsupported symbol' }, '"Unsupported symbol"'],
+  ] as const) {
+    it(`include the message when ${name} reports an error`, () =>
+      assert.equal(findErrorMessage(JSON.stringify(answer)), message))
+  }
+
+  it('yield no price if they contain no trade', () => {
+    for (const name of ['bitstamp', 'gemini'] as const) {
+      assert.throws(() => ask(name, []), { code: 'unexpected-shape', message: /ETH-USD: .*GP_PAIRS/ })
+    }
+    assert.throws(() => ask('kraken', { error: [], result: { XETHZUSD: [], last: '0' } }), { code: 'unexpected-shape' })
+  })
+})
+
+function urlOf(sources: readonly string[], priceUrl: string | undefined, name: string): string {
+  const options = { sources, priceUrl: priceUrl === undefined ? undefined : new URL(priceUrl) }
+  const exchange = resolveExchanges(options).get(name)
+  assert.ok(exchange)
+  return fillTemplate(exchange.url, 'BTC-USD', exchange)
+}
+
+describe('the URL of an exchange', () => {
+  const SEVERAL = ['coinbase', 'kraken', 'bitstamp', 'gemini']
+  for (const [sources, priceUrl, name, expected] of [
+    [['coinbase'], undefined, 'coinbase', 'https://api.coinbase.com/v2/exchange-rates?currency=BTC'],
+    [['kraken'], undefined, 'kraken', 'https://api.kraken.com/0/public/Trades?pair=XBTUSD&count=1'],
+    [['mine'], 'http://h', 'mine', 'http://h/v2/exchange-rates?currency=BTC'],
+    [['kraken'], 'http://h/rates?key=1&currency=X', 'kraken', 'http://h/rates?key=1&currency=BTC'],
+    [SEVERAL, undefined, 'bitstamp', 'https://www.bitstamp.net/api/v2/transactions/btcusd/?time=hour'],
+    [SEVERAL, 'http://h/', 'bitstamp', 'http://h/bitstamp/api/v2/transactions/btcusd/?time=hour'],
+    [SEVERAL, 'http://h/proxy', 'gemini', 'http://h/proxy/gemini/v1/trades/BTCUSD?limit_trades=1'],
+  ] as const) {
+    it(`for ${name} in GP_SOURCE=${sources.join(',')} is ${expected}${priceUrl ? ` at ${priceUrl}` : ''}`, () =>
+      assert.equal(urlOf(sources, priceUrl, name), expected))
+  }
+})
+
+const ANSWERED_MS = Date.UTC(2025, 0, 1, 12, 0, 0)
+const DAY_MS = 86_400_000
+
+describe('Retry-After', () => {
+  const cases: readonly [title: string, retryAfter: unknown, date: unknown, expectedMs: number | undefined][] = [
+    ['accepts a number of seconds', '120', undefined, 120_000],
+    ['accepts zero seconds', '0', undefined, 0],
+    ['converts a date to the time until then', 'Wed, 01 Jan 2025 12:00:30 GMT', undefined, 30_000],
+    [
+      'compares a date with the Date header of the response',
+      'Wed, 01 Jan 2025 15:00:30 GMT',
+      'Wed, 01 Jan 2025 15:00:00 GMT',
+      30_000,
+    ],
+    ['returns 0 for a date in the past', 'Wed, 01 Jan 2025 11:00:00 GMT', undefined, 0],
+    ['limits a number of seconds to one day', '999999999', undefined, DAY_MS],
+    ['limits a date to one day from now', 'Fri, 01 Jan 2125 12:00:00 GMT', undefined, DAY_MS],
+    ['ignores a missing header', undefined, undefined, undefined],
+    ['ignores an empty header', '', undefined, undefined],
+    ['ignores a negative number', '-5', undefined, undefined],
+    ['ignores a fraction', '1.5', undefined, undefined],
+    ['ignores text that is not a date', 'soon', undefined, undefined],
+    ['ignores a date in another format', '2025-01-01T12:00:30Z', undefined, undefined],
+    ['ignores an invalid date', 'Xxx, 99 Foo 2025 12:00:30 GMT', undefined, undefined],
+  ]
+  for (const [title, retryAfter, date, expectedMs] of cases) {
+    it(title, () => assert.equal(parseRetryAfter({ retryAfter, date }, ANSWERED_MS), expectedMs))
+  }
+})

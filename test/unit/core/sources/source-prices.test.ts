@@ -1,0 +1,111 @@
+import assert from 'node:assert/strict'
+import { beforeEach, describe, it } from 'node:test'
+import { combineSources } from '../../../../src/core/sources/source-prices.ts'
+import { formatPrice } from '../../../../src/protocol/price.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { ScriptedFeed, failing, priced } from '../../../helpers/core/sources/scripted-feed.ts'
+
+const NAMES = ['coinbase', 'kraken', 'bitstamp', 'gemini']
+const never = new AbortController().signal
+
+describe('the prices of several exchanges', () => {
+  const clock = new ManualClock()
+  let logger: RecordingLogger
+  beforeEach(() => {
+    logger = new RecordingLogger()
+  })
+
+  /** One exchange for each price; those without one cannot be reached. */
+  const sourcesOf = (...prices: readonly (string | undefined)[]) => {
+    const feeds = new Map(NAMES.slice(0, prices.length).map((name) => [name, new ScriptedFeed(clock)]))
+    const sources = combineSources({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 10_000_000n })
+    const give = (next: typeof prices): void => {
+      for (const [index, feed] of [...feeds.values()].entries()) {
+        const price = next[index]
+        feed.always = price === undefined ? failing() : priced({ price })
+      }
+    }
+    give(prices)
+    return { sources, give }
+  }
+  const priceOf = async ({ sources }: ReturnType<typeof sourcesOf>) => {
+    const { observations, failures: faults } = await sources.fetch(['ETH-USD'], never)
+    assert.equal(observations.length + faults.length, 1)
+    return observations[0] === undefined ? faults[0]?.reason : formatPrice(observations[0].price)
+  }
+
+  const cases: readonly [title: string, prices: (string | undefined)[], expected: string | RegExp][] = [
+    ['the price of one', ['3000.5'], '3000.5'],
+    ['the mean of two', ['3000', '3001'], '3000.5'],
+    ['a mean without the digits after the 18th decimal', ['1.000000000000000001', '1'], '1'],
+    ['the middle one of three', ['3002', '3000', '3001'], '3001'],
+    ['the mean of the middle two of four', ['3003', '3000', '3002', '3001'], '3001.5'],
+    ['the median of those that answer', ['3003', undefined, '3002', '3001'], '3002'],
+    ['the median without one that is far away', ['3000', '3003', '3900', '3001'], '3001'],
+    ['no price when half of them answer', ['3000', undefined, undefined, '3000'], / 2 .* 4 .* 3 /],
+    ['no price when one of two is far away', ['3000', '3100'], / 0 .* 2 .*3100 .*ETH-USD.* 1\.639%/],
+    ['no price when two disagree with two', ['3000', '3000', '3900', '3900'], / 0 .* 4 /],
+  ]
+  for (const [title, prices, expected] of cases) {
+    it(`are combined to ${title}`, async () => {
+      const price = await priceOf(sourcesOf(...prices))
+      if (typeof expected === 'string') assert.equal(price, expected)
+      else assert.match(price ?? '', expected)
+    })
+  }
+
+  it('log when an exchange is excluded and when it is used again, but not in every round', async () => {
+    const network = sourcesOf('3000', '3000', undefined)
+    await priceOf(network)
+    await priceOf(network)
+    assert.match(logger.at('warn').join('\n'), /^.*ETH-USD: the source is unreachable$/)
+    network.give(['3000', '3000', '3000'])
+    await priceOf(network)
+    await priceOf(network)
+    assert.match(logger.at('info').join('\n'), /^Including bitstamp .*ETH-USD again$/)
+    assert.equal(logger.at('warn').length, 1)
+  })
+
+  it('show the latest price of each exchange, with its problem', async () => {
+    const network = sourcesOf('3000', undefined, '3900', '3001')
+    await priceOf(network)
+    network.give([undefined, undefined, '3900', '3001'])
+    await priceOf(network)
+    assert.deepEqual(
+      network.sources
+        .getLatestPrices()
+        .map(({ name, price, problem }) => [name, price && formatPrice(price), problem !== undefined]),
+      [
+        ['coinbase', '3000', true],
+        ['kraken', undefined, true],
+        ['bitstamp', '3900', true],
+        ['gemini', '3001', true],
+      ],
+    )
+  })
+})
+
+describe('the price of a single exchange', () => {
+  it('passes on its error with the retry delay, and shows it', async () => {
+    const clock = new ManualClock()
+    const feed = new ScriptedFeed(clock)
+    const logger = new RecordingLogger()
+    const feeds = new Map([['coinbase', feed]])
+    const sources = combineSources({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 0n })
+    feed.next(failing('rate-limited', 30_000))
+    const { failures: faults, retryAfterMs } = await sources.fetch(['ETH-USD'], never)
+    assert.deepEqual(faults, [{ pair: 'ETH-USD', reason: 'the source is rate-limited' }])
+    assert.equal(retryAfterMs, 30_000)
+    assert.deepEqual(
+      sources.getLatestPrices().map(({ problem }) => problem),
+      ['the source is rate-limited'],
+    )
+    await sources.fetch(['ETH-USD'], never)
+    assert.deepEqual(
+      sources.getLatestPrices().map(({ problem }) => problem),
+      [undefined],
+    )
+    assert.deepEqual(logger.lines, [])
+  })
+})

@@ -1,0 +1,172 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
+import { BATCH_SIZE, POLL_INTERVAL_MS } from '../../../../src/core/write/table-writer.ts'
+import { DAY_MS } from '../../../../src/lib/time.ts'
+import type { Price } from '../../../../src/protocol/price.ts'
+import type { StatementId } from '../../../../src/protocol/statement.ts'
+import { computeStatementId } from '../../../../src/protocol/typed-data.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { INTERVAL_MS, OBSERVED_AT, round } from '../../../helpers/protocol/statements.ts'
+import { type TestWriter, createTestWriter, idsOf } from '../../../helpers/core/test-writer.ts'
+
+const NOW = OBSERVED_AT / INTERVAL_MS
+const rowOf = (roundsAgo: number): PriceRow => {
+  return priceRow({ round: round(NOW - roundsAgo), observedAt: OBSERVED_AT - roundsAgo * INTERVAL_MS })
+}
+const recent = rowOf(1)
+const old = [rowOf(300), rowOf(1_900)]
+
+/** Creates a node that remembers these rows from an earlier run, with a table that contains them. */
+function createNode(rows: readonly PriceRow[], options: Parameters<typeof createTestWriter>[0] = {}): TestWriter {
+  const node = createTestWriter(options)
+  for (const row of rows) {
+    node.store.written.set(row.attestation.id, row)
+    node.table.committed.add(row.attestation.id)
+  }
+  return node
+}
+
+function lose({ table }: TestWriter, rows: readonly PriceRow[]): void {
+  for (const id of idsOf(rows)) table.committed.delete(id)
+}
+
+const sorted = (ids: readonly StatementId[]): readonly StatementId[] => ids.toSorted()
+
+describe('rows that a database has lost', () => {
+  it('are rewritten after a failover, including rows that are two weeks old', async () => {
+    const node = createNode([recent, ...old])
+    const { writer, table, clock, logger } = node
+    writer.start()
+    await clock.advance(60_000)
+    assert.deepEqual(table.writes, [])
+    assert.deepEqual(logger.at('warn'), [])
+    lose(node, [recent, ...old])
+    table.server = '0x02'
+    await clock.advance(POLL_INTERVAL_MS + 1_000)
+    assert.deepEqual(sorted(table.writes.flat()), sorted(idsOf([recent, ...old])))
+    assert.equal(logger.at('warn').length, 1)
+    assert.equal(logger.lines.find(({ level }) => level === 'warn')?.facts['rows'], 3)
+    assert.equal(node.store.written.size, 3)
+  })
+
+  it('are rewritten at startup if the database was restored while the node was down', async () => {
+    const node = createNode(old)
+    lose(node, old)
+    node.writer.start()
+    await node.clock.advance(1_000)
+    assert.deepEqual(sorted(node.table.writes.flat()), sorted(idsOf(old)))
+  })
+
+  it('are written by the node that has the first turn', async () => {
+    const node = createNode(old, { turnDelayMs: ({ statement }) => (statement.round === NOW - 300 ? 0 : 500) })
+    const { table, clock } = node
+    lose(node, old)
+    node.writer.start()
+    await clock.advance(200)
+    assert.deepEqual(table.writes, [idsOf(old.slice(0, 1))])
+    // Another node writes the other row.
+    table.committed.add(old[1]?.attestation.id ?? assert.fail())
+    await clock.advance(1_000)
+    assert.equal(table.writes.length, 1)
+    assert.equal(node.writer.countWaiting(), 0)
+  })
+
+  it('are reported as an outcome to a node that has collected their signatures again', async () => {
+    const node = createNode(old, { turnDelayMs: () => 500 })
+    lose(node, old)
+    node.writer.start()
+    await node.clock.advance(200)
+    for (const row of old) node.writer.enqueue(row)
+    await node.clock.advance(2_000)
+    assert.deepEqual(
+      node.outcomes.map(([, { kind }]) => kind),
+      ['written', 'written'],
+    )
+  })
+
+  it('are searched for one day at a time, and between rounds only among the most recent rounds', async () => {
+    const { writer, table, clock } = createNode([])
+    writer.start()
+    await clock.advance(1_000)
+    const days = table.reads.slice(1)
+    assert.equal(days.length, 14)
+    assert.deepEqual(new Set(days.map(({ from, before }) => before - from)), new Set([DAY_MS / INTERVAL_MS]))
+    table.reads.length = 0
+    await clock.advance(2 * POLL_INTERVAL_MS)
+    assert.deepEqual(new Set(table.reads.map(({ from, before }) => before - from)), new Set([3]))
+    assert.equal(table.reads.length, 2)
+  })
+
+  it('are found after rows were changed or removed, or after the server was rolled back', async () => {
+    const node = createNode(old)
+    const { writer, table, clock } = node
+    table.insertions = 3
+    writer.start()
+    await clock.advance(1_000)
+    const ways: [insertions: number, removals: string, isCompared: boolean][] = [
+      [4, '', false],
+      [4, '1', true],
+      [3, '1', true],
+    ]
+    for (const [insertions, removals, isCompared] of ways) {
+      lose(node, old)
+      Object.assign(table, { insertions, removals })
+      await clock.advance(POLL_INTERVAL_MS + 1_000)
+      assert.equal(table.committed.has(idsOf(old)[0] ?? assert.fail()), isCompared)
+    }
+  })
+
+  it('are searched for immediately after a database connection breaks', async () => {
+    const node = createNode(old)
+    const { writer, table, clock } = node
+    writer.start()
+    await clock.advance(1_000)
+    lose(node, old)
+    table.server = '0x02'
+    table.loseConnection()
+    await clock.advance(1_000)
+    assert.deepEqual(sorted(table.writes.flat()), sorted(idsOf(old)))
+  })
+
+  it('are written in several batches when there are thousands', async () => {
+    const { attestation } = rowOf(1_000)
+    const many = Array.from({ length: 2_500 }, (_, index) => {
+      const statement = { ...attestation.statement, price: BigInt(index + 1) as Price }
+      return { attestation: { ...attestation, statement, id: computeStatementId(statement) }, lastSignedAtMs: 0 }
+    })
+    const node = createNode(many)
+    lose(node, many)
+    node.writer.start()
+    await node.clock.advance(1_000)
+    assert.equal(new Set(node.table.writes.flat()).size, many.length)
+    assert.ok(node.table.writes.every(({ length }) => length <= BATCH_SIZE))
+  })
+
+  it('are parked with the reason when the database rejects them', async () => {
+    const node = createNode(old)
+    const { table, clock, store } = node
+    const id = old[0]?.attestation.id ?? assert.fail()
+    lose(node, old.slice(0, 1))
+    table.outcomes.set(id, { kind: 'refused', reason: 'price_range' })
+    node.writer.start()
+    await clock.advance(60_000)
+    assert.deepEqual([...store.reasons], [[id, 'price_range']])
+    assert.equal(table.writes.length, 1)
+  })
+})
+
+describe('statements that are missing from the table', () => {
+  it("are counted and written before a day's record is computed", async () => {
+    const node = createNode(old)
+    const { writer, table, clock } = node
+    writer.start()
+    await clock.advance(1_000)
+    lose(node, old)
+    const rounds = { from: round(NOW - 320), before: round(NOW - 280) }
+    assert.equal(await writer.countMissing(rounds), 1)
+    await clock.advance(1_000)
+    assert.equal(await writer.countMissing(rounds), 0)
+    assert.deepEqual(table.writes, [idsOf(old.slice(0, 1))])
+  })
+})

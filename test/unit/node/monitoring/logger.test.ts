@@ -1,0 +1,196 @@
+import assert from 'node:assert/strict'
+import { PassThrough, Writable } from 'node:stream'
+import { describe, it } from 'node:test'
+import { SecretValue } from '../../../../src/lib/secret-value.ts'
+import { type LoggerOptions, createLogger } from '../../../../src/node/monitoring/logger.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+
+function logging(options: Partial<LoggerOptions> = {}) {
+  const stream = new PassThrough()
+  const logger = createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'json', ...options })
+  const text = (): string => String(stream.read() ?? '')
+  const records = (): Record<string, unknown>[] =>
+    text()
+      .split('\n')
+      .filter((line) => line !== '')
+      .map((line) => JSON.parse(line) as Record<string, unknown>)
+  return { logger, stream, text, records }
+}
+
+/** Creates a stream that accepts the next chunk only after `take` is called. */
+function stalled() {
+  const taken: string[] = []
+  let done: (() => void) | undefined
+  const stream = new Writable({
+    highWaterMark: 10,
+    write(chunk: Buffer, _encoding, callback) {
+      taken.push(String(chunk))
+      done = callback
+    },
+  })
+  const take = (): void => done?.()
+  return { stream, taken, take }
+}
+
+describe('a log record', () => {
+  it('in JSON contains level, time, component, message and fields', () => {
+    const { logger, records } = logging()
+    logger.child('gossip').info('received a price', { pair: 'ETH-USD', round: 7 })
+    assert.deepEqual(records(), [
+      {
+        level: 'info',
+        time: '2025-01-01T00:00:00.000Z',
+        part: 'gossip',
+        msg: 'received a price',
+        pair: 'ETH-USD',
+        round: 7,
+      },
+    ])
+  })
+
+  it('contains only the name of the innermost component', () => {
+    const { logger, text } = logging()
+    logger.child('gossip').child('inbox').warn('x')
+    assert.equal(text().match(/"part"/g)?.length, 1)
+  })
+
+  it('is written only at or above the configured level', () => {
+    const { logger, records } = logging({ level: 'warn' })
+    logger.debug('a')
+    logger.info('b')
+    logger.warn('c')
+    logger.error('d')
+    assert.deepEqual(
+      records().map(({ msg }) => msg),
+      ['c', 'd'],
+    )
+  })
+
+  it('keeps its standard fields when additional fields have the same names', () => {
+    const { logger, records } = logging()
+    logger.info('sentence', { msg: 1, time: 2, level: 3, part: 4 })
+    const [record] = records()
+    assert.deepEqual([record?.['msg'], record?.['level'], record?.['msg_']], ['sentence', 'info', 1])
+  })
+
+  it('is text on a terminal and JSON otherwise when the format is auto', () => {
+    const piped = logging({ format: 'auto' })
+    piped.logger.info('x')
+    assert.match(piped.text(), /^\{/)
+    const stream = Object.assign(new PassThrough(), { isTTY: true })
+    createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'auto' }).info('x', { a: 1 })
+    assert.match(String(stream.read()), /^\d\d:\d\d:\d\d INFO {2}x {2}a=1\n$/)
+  })
+
+  it('can contain values that JSON does not support', () => {
+    const { logger, records } = logging()
+    const round: Record<string, unknown> = {
+      big: 10n,
+      no: undefined,
+      nan: Number.NaN,
+      fn: () => 1,
+      symbol: Symbol('s'),
+    }
+    round['self'] = round
+    const fields = {
+      ...round,
+      map: new Map([['k', 1n]]),
+      set: new Set([1]),
+      bytes: Uint8Array.of(1, 255),
+      url: new URL('http://h/'),
+    }
+    const throwing = {
+      get broken(): never {
+        throw new Error('no')
+      },
+    }
+    logger.info('one', fields)
+    logger.info('two', { throwing })
+    const [one, two] = records()
+    assert.deepEqual(
+      [one?.['big'], one?.['nan'], one?.['map'], one?.['set'], one?.['bytes']],
+      ['10', 'NaN', { k: '1' }, [1], '0x01ff'],
+    )
+    assert.equal(two?.['msg'], 'two')
+  })
+
+  it('contains message, code and causes of an error, and its stack trace only at level debug', () => {
+    const error = Object.assign(new Error('outer', { cause: new Error('inner') }), { code: 'E' })
+    const quiet = logging()
+    quiet.logger.error('x', { error })
+    assert.deepEqual(quiet.records()[0]?.['error'], { message: 'outer', code: 'E', cause: { message: 'inner' } })
+    const verbose = logging({ level: 'debug' })
+    verbose.logger.error('x', { error })
+    assert.match(verbose.text(), /logger\.test\.ts/)
+  })
+
+  it('contains no secrets', () => {
+    const { logger, text } = logging()
+    const url = 'postgres://user:hunter2@host/db'
+    logger.error(`cannot reach ${url}`, {
+      url,
+      password: 'hunter2',
+      privateKey: 'hunter2',
+      deep: { networkKey: 'hunter2', list: [url], PASSWORD: 'hunter2' },
+      wrapped: new SecretValue('hunter2'),
+      error: new Error(`refused by ${url}`, { cause: new Error(url) }),
+    })
+    const line = text()
+    assert.ok(!line.includes('hunter2'), line)
+    assert.ok(line.includes('postgres://user:[redacted]@host/db'), line)
+  })
+})
+
+describe('a logger with a troubled output stream', () => {
+  it('drops lines if the stream is slow, and logs how many it dropped', async () => {
+    const { stream, taken, take } = stalled()
+    const logger = createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'json' })
+    for (let line = 0; line < 10; line++) logger.info(`line ${line} ${'x'.repeat(2 ** 20)}`)
+    for (let line = 0; line < 9; line++) {
+      take()
+      await new Promise(setImmediate)
+    }
+    const messages = taken.map((line) => (JSON.parse(line) as { readonly msg: string }).msg)
+    const kept = messages.filter((message) => message.startsWith('line'))
+    assert.ok(kept.length < 10)
+    const dropped = `${10 - kept.length} log lines were dropped: the reader of this log is too slow`
+    assert.deepEqual(messages, [...kept, dropped])
+  })
+
+  it('does not throw if the stream is closed', async () => {
+    const stream = new Writable({
+      write: (_chunk, _encoding, callback) => callback(Object.assign(new Error('EPIPE'), { code: 'EPIPE' })),
+    })
+    const logger = createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'json' })
+    logger.info('one')
+    await new Promise(setImmediate)
+    logger.info('two')
+    await logger.flush()
+  })
+
+  it('waits at most two seconds in flush if the stream is blocked', async () => {
+    const { stream } = stalled()
+    const clock = new ManualClock()
+    const logger = createLogger({ stream, clock }, { level: 'info', format: 'json' })
+    logger.info('one')
+    const flushed = logger.flush()
+    await clock.advance(2_000)
+    await flushed
+  })
+
+  it('writes all lines before flush resolves if the stream is working', async () => {
+    const { stream, taken, take } = stalled()
+    const logger = createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'json' })
+    logger.info('one')
+    logger.info('two')
+    let flushed = false
+    const flushing = logger.flush().then(() => (flushed = true))
+    for (const isFlushed of [false, false, true]) {
+      take()
+      await new Promise(setImmediate)
+      assert.equal(flushed, isFlushed)
+    }
+    await flushing
+    assert.equal(taken.filter((line) => line !== '').length, 2)
+  })
+})

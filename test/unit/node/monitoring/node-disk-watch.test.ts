@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, describe, it } from 'node:test'
+import { createDiskWatch } from '../../../../src/node/monitoring/node-disk-watch.ts'
+import { defer } from '../../../helpers/defer.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+import { until } from '../../../helpers/until.ts'
+
+/** Starts a watch and waits for its first check; `checks` runs the given number of further checks. */
+async function startWatch(t: TestContext, disk: { tryToWrite(): void }) {
+  const file = join(await temporaryDirectory(t), 'node.sqlite')
+  await writeFile(file, '')
+  const clock = new ManualClock()
+  const logger = new RecordingLogger()
+  const watch = createDiskWatch({ clock, logger }, { file, checkWritable: () => disk.tryToWrite() })
+  defer(t, () => watch.stop())
+  const isDone = (): Promise<unknown> => until(() => clock.pending === 1, 'the check is done')
+  watch.start()
+  await isDone()
+  const checks = async (count: number): Promise<void> => {
+    for (let check = 0; check < count; check++) {
+      await clock.advance(15_000)
+      await isDone()
+    }
+  }
+  return { watch, logger, checks }
+}
+
+describe('disk watch', () => {
+  it('writes to the disk once a minute', async (t) => {
+    let writes = 0
+    const { watch, checks } = await startWatch(t, { tryToWrite: () => void writes++ })
+    assert.equal(writes, 1)
+    await checks(3)
+    assert.equal(writes, 1)
+    await checks(1)
+    assert.equal(writes, 2)
+    assert.equal(watch.getProblem(), undefined)
+  })
+
+  it('retries at every check while writing fails, and logs the failure and the recovery once each', async (t) => {
+    let isBroken = true
+    const { watch, logger, checks } = await startWatch(t, {
+      tryToWrite() {
+        if (isBroken) throw new Error('disk I/O error')
+      },
+    })
+    await checks(2)
+    assert.match(watch.getProblem() ?? '', /disk I\/O error/)
+    isBroken = false
+    await checks(1)
+    assert.equal(watch.getProblem(), undefined)
+    assert.equal(logger.at('error').length, 1)
+    assert.match(logger.at('info').join('\n'), /^.* GP_DATADIR .* again$/)
+  })
+})

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { NodeActivity } from '../../../../src/core/events.ts'
+import { hasQuorumWithOtherSigners } from '../../../../src/node/monitoring/settings-mismatch.ts'
+import type { KnownNode } from '../../../../src/p2p/notices/node-directory.ts'
+import { ZERO_HASH } from '../../../../src/protocol/hex.ts'
+import { createFixedConstants, toAgreedConstants } from '../../../../src/protocol/network.ts'
+import { PriceHealth, type PriceHealthOptions } from '../../../../src/node/views/price-health.ts'
+import { seenNode } from '../../../helpers/api/test-api.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { CONSTANTS } from '../../../helpers/p2p/test-sync.ts'
+import { alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+
+const SIGNERS = [alice.address, bob.address, carol.address, dave.address]
+const OTHERS = SIGNERS.slice(1)
+
+/**
+ * Returns the problem codes of Alice's node after ten rounds in which, as she sees it, everybody has signed the given proposers'
+ * statements.
+ */
+function getProblemCodes(proposers: readonly string[], { nodesWithOtherList }: { nodesWithOtherList: number }) {
+  const constants = createFixedConstants({ ...CONSTANTS, minimumSigners: 3 })
+  const status = { sentAt: 0, constants: { ...toAgreedConstants(CONSTANTS), signersHash: ZERO_HASH } }
+  const knownNodes = OTHERS.slice(0, nodesWithOtherList).map((signer) => ({ signer, listed: true, status }))
+  const health = new PriceHealth({
+    clock: new ManualClock(),
+    logger: new RecordingLogger(),
+    constants,
+    localSigner: alice.address,
+    getRemoval: () => undefined,
+    getDatabaseChange: () => undefined,
+    isSignerListDisputed: () => hasQuorumWithOtherSigners(knownNodes as unknown as KnownNode[], constants, 0),
+    writer: { getProblem: () => undefined },
+    hasReachedDatabase: () => true,
+    prices: { getLatestRounds: () => Promise.resolve([]) },
+    nodes: () => SIGNERS.map((signer) => seenNode({ signer })),
+  } as unknown as PriceHealthOptions)
+  health.tick()
+
+  const signatures = new Map(SIGNERS.map((signer) => [signer, new Uint8Array()]))
+  for (let round = 0; round < 10; round++) {
+    const effects = proposers.map((proposer) => {
+      const statement = { pair: 'ETH-USD', round, proposer }
+      return { kind: 'moved', to: 'closed', held: { id: ZERO_HASH, statement, signatures } }
+    })
+    health.handle({ kind: 'engine', effects } as unknown as NodeActivity)
+  }
+  return health.getProblems().problems.map(({ code }) => code)
+}
+
+describe('a signer whose list of signers differs from the others', () => {
+  it('is not signing if none of its own proposals reaches a quorum', () => {
+    assert.deepEqual(getProblemCodes(OTHERS, { nodesWithOtherList: 3 }), ['not-signing'])
+  })
+
+  it('stays healthy while the others still sign its proposals', () => {
+    assert.deepEqual(getProblemCodes(SIGNERS, { nodesWithOtherList: 3 }), [])
+  })
+
+  it('stays healthy if fewer signers than a quorum claim to have another list', () => {
+    assert.deepEqual(getProblemCodes(OTHERS, { nodesWithOtherList: 2 }), [])
+  })
+})
