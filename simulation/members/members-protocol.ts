@@ -11,9 +11,8 @@ import { type Approval, getApprovalData } from '../../src/protocol/members/appro
 import { getVersionId } from '../../src/protocol/members/network-version.ts'
 import { parseNetworkVersion } from '../../src/protocol/members/version-json.ts'
 import type { Curve } from '../../src/protocol/signature.ts'
+import { UNLIMITED_BUDGET } from '../../test/helpers/core/unlimited-budget.ts'
 import type { JsonProtocol } from '../exchange/json-dialect.ts'
-
-const UNLIMITED_BUDGET = { hasTime: () => true, spend: <T>(work: () => T): T => work() }
 
 export function describeMembersProtocol(network: string): JsonProtocol {
   return {

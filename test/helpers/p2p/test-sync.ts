@@ -23,6 +23,7 @@ import { RULES, attestFake } from '../core/test-engine.ts'
 import { HistoryInMemory } from '../db/history-in-memory.ts'
 import { ALLOWED, type TestInbox, createTestInbox } from '../core/test-inbox.ts'
 import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
+import { UNLIMITED_BUDGET } from '../core/unlimited-budget.ts'
 import { INTERVAL_MS, OBSERVED_AT, statement } from '../protocol/statements.ts'
 
 export const CONSTANTS: NetworkConstants = {
@@ -157,7 +158,7 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
           curve: createKeyedHashCurve(),
           yieldToEventLoop: () => Promise.resolve(),
         }),
-        budget: { hasTime: () => true, spend: (task) => task() },
+        budget: UNLIMITED_BUDGET,
         clock,
         counters,
         logger,

@@ -17,6 +17,7 @@ import { type NetworkChange, NO_VERSION, getVersionChange } from '../../../../sr
 import type { VersionChain } from '../../../../src/protocol/members/version-chain.ts'
 import { createCachingCurve } from '../../../../src/protocol/caching-curve.ts'
 import { createRandomStreams } from '../../../../simulation/runtime/random-streams.ts'
+import { UNLIMITED_BUDGET } from '../../core/unlimited-budget.ts'
 import { ManualClock } from '../../manual-clock.ts'
 import { RecordingLogger } from '../../recorders.ts'
 import { type TestSigner, alice, bob, carol, dave } from '../../protocol/statements.ts'
@@ -120,9 +121,9 @@ export class AttackedLedgers {
 
   #decode(from: TestSigner, bytes: Uint8Array): Pending {
     const { chain } = this.ledgerOf(from)
-    const budget = { hasTime: () => true, spend: <Result>(work: () => Result): Result => work() }
     const next = new NextVersion({ root: ROOT }, chain)
-    return decodeMembersMessage(this.#curve, bytes, { network, root: ROOT, chain, next, pins: [], budget }).pending
+    const context = { network, root: ROOT, chain, next, pins: [], budget: UNLIMITED_BUDGET }
+    return decodeMembersMessage(this.#curve, bytes, context).pending
   }
 
   #start(member: TestSigner): void {

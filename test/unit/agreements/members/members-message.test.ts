@@ -13,6 +13,7 @@ import { fromHex } from '../../../../src/protocol/hex.ts'
 import { getApprovalData } from '../../../../src/protocol/members/approval.ts'
 import { getVersionChangeId } from '../../../../src/protocol/members/network-version.ts'
 import type { TrustRoot, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
+import { UNLIMITED_BUDGET } from '../../../helpers/core/unlimited-budget.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import {
   type TestSigner,
@@ -49,8 +50,8 @@ function read(
     return testCurve.recover(...signed)
   }
   const pins = root.kind === 'version' ? [root.id] : []
-  const budget = { hasTime: () => true, spend: <T>(work: () => T): T => work() }
-  const wanted = { network, root, chain, next: new NextVersion({ root }, chain), pins, budget, ...changes }
+  const next = new NextVersion({ root }, chain)
+  const wanted = { network, root, chain, next, pins, budget: UNLIMITED_BUDGET, ...changes }
   const decoded = decodeMembersMessage({ recover }, encodeMembersMessage({ ...EMPTY, ...message }), wanted)
   return { ...decoded, verified }
 }
