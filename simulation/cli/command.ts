@@ -2,8 +2,9 @@ import type { ProgressBar } from '../../src/cli/output/progress-bar.ts'
 import { type RunSummary, runScenario } from '../run-summary.ts'
 import type { ScenarioOptions } from '../scenario.ts'
 import { runCampaign, shrinkScenario } from './campaign.ts'
-import { type CommandOptions, HELP, getNthSeed, getScenarioOptions, isUsageError, parseOptions } from './options.ts'
+import { type CommandOptions, HELP, getNthSeed, getScenarioOptions, parseOptions } from './options.ts'
 import { formatReport, formatScenario, formatViolation } from './report.ts'
+import { runOrPrintUsage } from './usage.ts'
 
 const SHRINK_TIME_LIMIT_MS = 120_000
 
@@ -32,22 +33,17 @@ export interface CommandComponents {
  *
  * @returns the exit code
  */
-export async function runCommand(components: CommandComponents, args: readonly string[]): Promise<number> {
-  const { write, writeError, generateSeed } = components
-  let options: CommandOptions
-  try {
-    options = parseOptions(args)
-  } catch (error) {
-    if (!isUsageError(error)) throw error
-    writeError(`${error.message}\n(--help lists the options)\n`)
-    return 1
-  }
-  if (options.help) {
-    write(HELP)
-    return 0
-  }
+export function runCommand(components: CommandComponents, args: readonly string[]): Promise<number> {
+  return runOrPrintUsage(components, {
+    help: HELP,
+    helpArgs: '--help',
+    parse: () => parseOptions(args),
+    run: (options) => runSeeds(components, options),
+  })
+}
 
-  const seed = options.seed ?? generateSeed()
+function runSeeds(components: CommandComponents, options: CommandOptions): Promise<number> {
+  const seed = options.seed ?? components.generateSeed()
   if (options.seeds === 1) return runSingleSeed(components, options, seed)
   return runManySeeds(components, options, seed)
 }

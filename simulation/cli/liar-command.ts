@@ -2,15 +2,8 @@ import { LIAR_INVARIANTS, type Violation } from '../checks/violation.ts'
 import { AGREEMENTS, type AgreementName, simulateAgreementLiar } from '../liar/agreement-runs.ts'
 import { type LiarRun, simulateLiar } from '../liar/liar-simulation.ts'
 import type { CommandComponents } from './command.ts'
-import {
-  MAX_SEED,
-  createUsageError,
-  formatDefinitions,
-  getNthSeed,
-  isUsageError,
-  parseFlags,
-  parseIntegerOption,
-} from './options.ts'
+import { MAX_SEED, formatDefinitions, getNthSeed, parseFlags, parseIntegerOption } from './options.ts'
+import { createUsageError, runOrPrintUsage } from './usage.ts'
 
 const DEFAULT_SEED_COUNT = 100
 /** The report lists this many example seeds for each invariant. */
@@ -49,17 +42,13 @@ type Components = Pick<CommandComponents, 'write' | 'writeError' | 'createProgre
  *
  * @returns the exit code
  */
-export async function runLiarCommand(components: Components, args: readonly string[]): Promise<number> {
-  try {
-    const values = parseFlags(args, FLAGS)
-    if (values.help !== true) return await runSeeds(components, values)
-    components.write(HELP)
-    return 0
-  } catch (error) {
-    if (!isUsageError(error)) throw error
-    components.writeError(`${error.message}\n(liar --help lists the options)\n`)
-    return 1
-  }
+export function runLiarCommand(components: Components, args: readonly string[]): Promise<number> {
+  return runOrPrintUsage(components, {
+    help: HELP,
+    helpArgs: 'liar --help',
+    parse: () => parseFlags(args, FLAGS),
+    run: (values) => runSeeds(components, values),
+  })
 }
 
 async function runSeeds({ write, createProgressBar, generateSeed }: Components, values: FlagValues): Promise<number> {

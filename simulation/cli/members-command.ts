@@ -8,7 +8,8 @@ import {
 } from '../members/removal-simulation.ts'
 import { createRandomStreams } from '../runtime/random-streams.ts'
 import type { CommandComponents } from './command.ts'
-import { MAX_SEED, createUsageError, getNthSeed, isUsageError, parseFlags, parseIntegerOption } from './options.ts'
+import { MAX_SEED, getNthSeed, parseFlags, parseIntegerOption } from './options.ts'
+import { createUsageError, runOrPrintUsage } from './usage.ts'
 
 const DEFAULT_SEED_COUNT = 100
 const DEFAULT_MEMBERS = 4
@@ -55,19 +56,13 @@ type Components = Pick<CommandComponents, 'write' | 'writeError' | 'createProgre
  *
  * @returns the exit code
  */
-export async function runMembersCommand(components: Components, args: readonly string[]): Promise<number> {
-  try {
-    const values = parseFlags(args, FLAGS)
-    if (values.help === true) {
-      components.write(HELP)
-      return 0
-    }
-    return await runSeeds(components, values)
-  } catch (error) {
-    if (!isUsageError(error)) throw error
-    components.writeError(`${error.message}\n(members --help lists the options)\n`)
-    return 1
-  }
+export function runMembersCommand(components: Components, args: readonly string[]): Promise<number> {
+  return runOrPrintUsage(components, {
+    help: HELP,
+    helpArgs: 'members --help',
+    parse: () => parseFlags(args, FLAGS),
+    run: (values) => runSeeds(components, values),
+  })
 }
 
 async function runSeeds({ write, createProgressBar, generateSeed }: Components, values: FlagValues): Promise<number> {

@@ -1,10 +1,11 @@
 import { type ParseArgsOptionsConfig, parseArgs } from 'node:util'
-import { CodedError, getErrorMessage } from '../../src/lib/errors.ts'
+import { getErrorMessage } from '../../src/lib/errors.ts'
 import { MAX_SIGNATURES } from '../../src/protocol/network.ts'
 import { INVARIANTS } from '../checks/violation.ts'
 import { MAX_DAY_SIGNERS } from '../days/day-simulation.ts'
 import { createRandomStreams, drawInteger } from '../runtime/random-streams.ts'
 import { ALL_FAULTS, FAULTS, type Fault, type ScenarioOptions } from '../scenario.ts'
+import { createUsageError } from './usage.ts'
 
 export const MAX_SEED = 2 ** 32 - 1
 const MAX_NODES = 1_600
@@ -92,15 +93,6 @@ export interface CommandOptions extends ScenarioFlags {
 interface IntegerRange {
   readonly min: number
   readonly max: number
-}
-
-/** Creates the error for an invalid command line. Commands print its message without a stack trace. */
-export function createUsageError(message: string, options?: ErrorOptions): CodedError<'usage'> {
-  return new CodedError('usage', message, options)
-}
-
-export function isUsageError(error: unknown): error is CodedError<'usage'> {
-  return error instanceof CodedError && error.code === 'usage'
 }
 
 /** @throws a usage error if the arguments are invalid */
