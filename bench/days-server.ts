@@ -13,7 +13,7 @@ import { type HttpServer, startListening } from '../src/lib/http-server.ts'
 import { HOST } from './node-process.ts'
 
 export const SIGNERS = testSigners(4)
-export const CONSTANTS = { network: statement().network, intervalMs: INTERVAL_MS }
+export const SETTINGS = { network: statement().network, intervalMs: INTERVAL_MS }
 export const PAIR = 'ETH-USD'
 export const attest = attestBy(loadSecp256k1().curve)
 
@@ -85,7 +85,7 @@ function createPageRenderer(files: ReadonlyMap<string, string>): (query: URLSear
     const recordId = index.days[day] as (typeof recordIds)[number]
     const historyPath = isSignedItself ? [] : computeRecordsPath(recordIds, recordId).map(toHex)
     const proofFields = `"historyPath":${JSON.stringify(historyPath)},"signedBy":${signedBy}`
-    const fileWithoutOpeningBrace = files.get(getDayFilePath(PAIR, day, CONSTANTS.network))?.slice(1)
+    const fileWithoutOpeningBrace = files.get(getDayFilePath(PAIR, day, SETTINGS.network))?.slice(1)
     return `{${proofFields},${fileWithoutOpeningBrace}`
   }
 

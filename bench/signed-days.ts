@@ -13,7 +13,7 @@ import { DAY_MS } from '../src/lib/time.ts'
 import { DAY_INDEX_PATH } from '../src/protocol/days/day-files.ts'
 import { getFirstRoundOfDay } from '../src/protocol/days/day-record.ts'
 import { INTERVAL_MS } from '../test/helpers/protocol/statements.ts'
-import { CONSTANTS, PAIR, SIGNERS, type SampleDays, attest, createRecentDays, serveSignedDays } from './days-server.ts'
+import { SETTINGS, PAIR, SIGNERS, type SampleDays, attest, createRecentDays, serveSignedDays } from './days-server.ts'
 import { HOST, NodeProcess, type Version } from './node-process.ts'
 import type { Measurement } from './report.ts'
 import { type Workbench, logger } from './workbench.ts'
@@ -134,7 +134,7 @@ http {
  */
 async function runClient({ directory }: Version, url: string): Promise<number> {
   const client = pathToFileURL(join(directory, 'dist/client/index.js')).href
-  const options = { nodes: [url], network: CONSTANTS.network, signers: SIGNERS.map(({ address }) => address) }
+  const options = { nodes: [url], network: SETTINGS.network, signers: SIGNERS.map(({ address }) => address) }
   const program = `
 import { prices } from ${JSON.stringify(client)}
 const end = Math.floor(Date.now() / ${DAY_MS}) * ${DAY_MS}
@@ -157,7 +157,7 @@ async function startNodeWithDays(workbench: Workbench, version: Version, sample:
   const httpPort = peerPort + 1
   const unusedPort = peerPort + 2
   const node = new NodeProcess(version, workbench.createDirectoryPath(), {
-    GP_NETWORK: CONSTANTS.network,
+    GP_NETWORK: SETTINGS.network,
     GP_SIGNERS: SIGNERS.map(({ address }) => address).join(','),
     GP_FETCHPRICEINTERVAL: `${INTERVAL_MS / 1_000}`,
     // The price source and the bootstrap node are unreachable, so the node has nothing else to do.
@@ -172,7 +172,7 @@ async function startNodeWithDays(workbench: Workbench, version: Version, sample:
 }
 
 async function insertSample(url: string, { days, statements }: SampleDays): Promise<void> {
-  const table = new PostgresPriceTable({ logger, counters: noopMetrics.counters }, { url, ...CONSTANTS })
+  const table = new PostgresPriceTable({ logger, counters: noopMetrics.counters }, { url, ...SETTINGS })
   const rows = Array.from(statements.values(), (statement) => ({
     attestation: attest(statement, ...SIGNERS),
     lastSignedAtMs: statement.observedAt + 100,
@@ -180,8 +180,8 @@ async function insertSample(url: string, { days, statements }: SampleDays): Prom
   for (const batch of splitIntoChunks(rows, ROWS_PER_BATCH)) await table.write(batch)
 
   for (const signedDay of days) {
-    const from = getFirstRoundOfDay(signedDay.record.day, CONSTANTS)
-    const before = getFirstRoundOfDay(signedDay.record.day + 1, CONSTANTS)
+    const from = getFirstRoundOfDay(signedDay.record.day, SETTINGS)
+    const before = getFirstRoundOfDay(signedDay.record.day + 1, SETTINGS)
     await table.saveDay(signedDay, { from, before })
   }
   await table.close()

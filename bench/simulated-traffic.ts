@@ -22,7 +22,7 @@ export async function measureSimulatedTraffic(signers: number): Promise<Measurem
   const violation = warmUpRun.violation ?? fullRun.violation
   if (violation !== undefined) throw violation
 
-  const { network, intervalMs } = fullRun.scenario.constants
+  const { network, intervalMs } = fullRun.scenario.settings
   const { prices, status } = getTopicNames(network)
   const countPerRound = (topic: string, key: 'messages' | 'bytes'): number => {
     const total = fullRun.traffic.get(topic)?.[key] ?? 0

@@ -54,7 +54,7 @@ export function scheduleFaults(
   { fromUs, untilUs }: { readonly fromUs: number; readonly untilUs: number },
 ): void {
   const { scheduler, streams, scenario, trace } = cluster.world
-  const roundUs = scenario.constants.intervalMs * 1_000
+  const roundUs = scenario.settings.intervalMs * 1_000
 
   for (const fault of scenario.faults) {
     const schedule = SCHEDULES[fault]

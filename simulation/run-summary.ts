@@ -46,8 +46,8 @@ export async function runScenario(
     violation = error
   }
 
-  const { constants, tables, dishonest, isDisputable } = scenario
-  const { minimumSigners, maximumSigners, intervalMs, quietPeriodMs } = constants
+  const { settings, tables, dishonest, isDisputable } = scenario
+  const { minimumSigners, maximumSigners, intervalMs, quietPeriodMs } = settings
   return {
     ...totals,
     options,
@@ -60,7 +60,7 @@ export async function runScenario(
     maximumSigners,
     intervalMs,
     quietPeriodMs,
-    pairCount: constants.pairs.length,
+    pairCount: settings.pairs.length,
   }
 }
 

@@ -1,5 +1,5 @@
 import process from 'node:process'
-import { createFixedConstants } from '../src/protocol/network.ts'
+import { createFixedSettings } from '../src/protocol/network.ts'
 import { checkNoLostRows, checkSameHistory, checkSamePending } from './checks/final-checks.ts'
 import { InvariantChecker, type RunCounters } from './checks/invariant-checker.ts'
 import { Violation } from './checks/violation.ts'
@@ -144,16 +144,16 @@ function createCluster(world: World, checker: InvariantChecker, disabledGuards: 
  * if a quorum needs all signers, so the returned world reports the quorum size as the number of signers.
  */
 function disableRangeCheck(world: World): World {
-  const { constants } = world.scenario
-  const signers = { ...constants.signers, getSizeAt: () => constants.minimumSigners }
-  return { ...world, constants: createFixedConstants({ ...constants, signers }) }
+  const { settings } = world.scenario
+  const signers = { ...settings.signers, getSizeAt: () => settings.minimumSigners }
+  return { ...world, settings: createFixedSettings({ ...settings, signers }) }
 }
 
 /** Schedules the start of all signers, the faults, and the check that follows the faults. */
 function scheduleRun(cluster: Cluster, checker: InvariantChecker): void {
   const { world, machines } = cluster
   const { scheduler, streams, scenario } = world
-  const { intervalMs } = scenario.constants
+  const { intervalMs } = scenario.settings
   const faultFreeRounds = Math.max(MIN_FAULT_FREE_ROUNDS, Math.ceil(MIN_FAULT_FREE_MS / intervalMs))
   const faultsEndUs = Math.max(1, scenario.rounds - faultFreeRounds) * intervalMs * 1_000
 
@@ -177,7 +177,7 @@ async function runRounds(
   checker: InvariantChecker,
   onProgress: SimulationOptions['onProgress'],
 ): Promise<void> {
-  const roundUs = scenario.constants.intervalMs * 1_000
+  const roundUs = scenario.settings.intervalMs * 1_000
   for (let round = 1; round <= scenario.rounds && !checker.hasFailed; round++) {
     await scheduler.run(round * roundUs, () => !checker.hasFailed)
     onProgress?.(round / scenario.rounds)
@@ -189,7 +189,7 @@ async function runRounds(
  */
 async function settle(cluster: Cluster, checker: InvariantChecker): Promise<void> {
   const { scheduler, scenario } = cluster.world
-  const { intervalMs, quietPeriodMs } = scenario.constants
+  const { intervalMs, quietPeriodMs } = scenario.settings
   const runFor = (ms: number): Promise<void> => scheduler.run(scheduler.nowUs + ms * 1_000, () => !checker.hasFailed)
   for (const { sourceState } of cluster.machines) sourceState.isDown = true
 

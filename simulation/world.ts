@@ -1,5 +1,5 @@
 import { loadSecp256k1 } from '../src/core/keys/native-secp256k1.ts'
-import { type ConstantsByRound, createFixedConstants } from '../src/protocol/network.ts'
+import { type SettingsByRound, createFixedSettings } from '../src/protocol/network.ts'
 import type { Secp256k1 } from '../src/protocol/signature.ts'
 import { createKeyedHashCurve } from '../test/helpers/core/keys/keyed-hash-curve.ts'
 import { GossipNetwork } from './network/gossip-network.ts'
@@ -18,7 +18,7 @@ import { type Trace, createTrace } from './runtime/trace.ts'
 export interface World {
   readonly scenario: Scenario
   /** The network settings that the nodes use. */
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   readonly scheduler: Scheduler
   readonly streams: RandomStreams
   readonly network: GossipNetwork
@@ -40,7 +40,7 @@ export function createWorld(
   const streams = createRandomStreams(scenario.seed)
   return {
     scenario,
-    constants: createFixedConstants(scenario.constants),
+    settings: createFixedSettings(scenario.settings),
     scheduler,
     streams,
     network: new GossipNetwork(scheduler, streams),

@@ -3,7 +3,7 @@ import { Engine } from '../../src/core/consensus/engine.ts'
 import { MAX_STATEMENTS_PER_SLOT } from '../../src/core/consensus/statement-pool.ts'
 import { Inbox } from '../../src/core/gossip/inbox.ts'
 import type { PeerScores } from '../../src/core/gossip/peer-scores.ts'
-import { type MessageRules, createPriceValidator } from '../../src/core/gossip/price-validator.ts'
+import { type ValidatorSettings, createPriceValidator } from '../../src/core/gossip/price-validator.ts'
 import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
 import { WIRE_VERSION, readMessageVersion } from '../../src/core/gossip/header.ts'
 import {
@@ -17,7 +17,7 @@ import {
 import { isErr } from '../../src/lib/result.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Attestation, getRoundAt } from '../../src/protocol/statement.ts'
-import { RULES, engineRulesOf } from '../../test/helpers/core/test-engine.ts'
+import { ENGINE_SETTINGS, engineSettings } from '../../test/helpers/core/test-engine.ts'
 import { UNRECOVERABLE, createKeyedHashCurve } from '../../test/helpers/core/keys/keyed-hash-curve.ts'
 import { ManualClock } from '../../test/helpers/manual-clock.ts'
 import { silentTopic } from '../../test/helpers/core/silent-topic.ts'
@@ -42,10 +42,10 @@ const OPEN_ROUNDS = 2
 /** A *slot* is a combination of proposer, pair and round. The pool keeps a limited number of statements for each. */
 const MAX_STATEMENTS = ALLOWED_SIGNERS.length * PAIRS.length * MAX_STATEMENTS_PER_SLOT * OPEN_ROUNDS
 
-const PRICE_RULES: MessageRules = {
+const VALIDATOR_SETTINGS: ValidatorSettings = {
   network: NETWORK,
   intervalMs: INTERVAL_MS,
-  maximumSigners: RULES.maximumSigners,
+  maximumSigners: ENGINE_SETTINGS.maximumSigners,
   at: () => ({ pairs: PAIRS, source: statement().source }),
   signers: createSignerSet(
     ALLOWED_SIGNERS.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })),
@@ -132,7 +132,7 @@ export const priceMessage: Target = {
 }
 
 function checkParsingIsLossless(wire: WireAttestation): void {
-  const parsed = parseWireAttestation(wire, PRICE_RULES)
+  const parsed = parseWireAttestation(wire, VALIDATOR_SETTINGS)
   if (isErr(parsed)) return
 
   const { round, observedAt, pair, source } = parsed.statement
@@ -153,12 +153,12 @@ function checkAccepted(attestation: Attestation, engine: Engine): void {
   const isProposalKnown = engine.pool.get(id)?.signatures.has(proposer) === true
   assertRule(isProposalKnown || signatures.has(proposer), 'only statements that their proposer signed are accepted')
   for (const signer of signatures.keys()) {
-    assertRule(PRICE_RULES.signers.allows(signer, round), 'only signatures of allowed signers are accepted')
+    assertRule(VALIDATOR_SETTINGS.signers.allows(signer, round), 'only signatures of allowed signers are accepted')
   }
 }
 
 function createReceiver(): (input: Uint8Array) => Promise<string> {
-  const engine = new Engine(engineRulesOf())
+  const engine = new Engine(engineSettings())
   const clock = new ManualClock({ wallMs: OBSERVED_AT + 10_000 })
 
   // The inbox catches and logs errors, including violated rules. They are rethrown below, so that the fuzzer sees them.
@@ -186,7 +186,7 @@ function createReceiver(): (input: Uint8Array) => Promise<string> {
         }
       },
     },
-    PRICE_RULES,
+    VALIDATOR_SETTINGS,
   )
   const scores = createLenientScores()
   const inbox = new Inbox(

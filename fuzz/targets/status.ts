@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isErr } from '../../src/lib/result.ts'
 import { StatusMessage, encodeStatusMessage, parseStatus } from '../../src/p2p/notices/status-message.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
-import { type NetworkConstants, toAgreedConstants } from '../../src/protocol/network.ts'
+import { type NetworkSettings, toStatusSettings } from '../../src/protocol/network.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { NodeStatus, SignedStatus } from '../../src/protocol/status.ts'
 import { getStatusDataToSign } from '../../src/protocol/typed-data.ts'
@@ -16,7 +16,7 @@ const SIGNER = testSigner(1)
 /** The maximum length of `peers` and of `received` in a status. */
 const MAX_LIST_LENGTH = 32
 
-const OPEN_NETWORK: NetworkConstants = {
+const OPEN_NETWORK: NetworkSettings = {
   network: statement().network,
   pairs: ['ETH-USD'],
   source: 'coinbase',
@@ -103,14 +103,14 @@ function checkStrings(nodeStatus: NodeStatus): void {
 }
 
 /** Creates a status whose signature is well-formed but invalid. That is enough, because this target doesn't verify signatures. */
-function createStatus(overrides: Partial<NodeStatus>, constants: NetworkConstants): SignedStatus {
+function createStatus(overrides: Partial<NodeStatus>, settings: NetworkSettings): SignedStatus {
   const content: NodeStatus = {
     peerId: PEER_ID,
     instance: `0x${'a5'.repeat(16)}` satisfies Hex,
     sequence: 7,
     sentAt: Date.UTC(2025, 0, 1),
     agent: 'gossip-price/0.1.0',
-    constants: toAgreedConstants(constants),
+    constants: toStatusSettings(settings),
     report: report(),
     ...overrides,
   }

@@ -64,7 +64,7 @@ export class ContentCheck {
   }
 
   #findAttestationProblem({ id, statement, signatures }: Attestation): string | undefined {
-    const { pairs, source, intervalMs } = this.#world.scenario.constants
+    const { pairs, source, intervalMs } = this.#world.scenario.settings
     const { pair, round, observedAt, proposer } = statement
     if (!pairs.includes(pair)) return `a price for the pair ${pair}`
     if (statement.source !== source) return `a price from the source ${statement.source}`

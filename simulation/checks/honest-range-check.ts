@@ -91,8 +91,8 @@ export class HonestRangeCheck {
 
   /** Checks whether the guarantee applies to the round, because few enough signers were dishonest, offline or late. */
   #isCovered(round: RoundRecord): boolean {
-    const { nodes, constants } = this.#scenario
-    const quorum = constants.minimumSigners
+    const { nodes, settings } = this.#scenario
+    const quorum = settings.minimumSigners
     const maxFaultySigners = Math.min(Math.floor((quorum - 1) / 2), nodes - quorum)
     return nodes - this.#countPunctualSigners(round) <= maxFaultySigners
   }
@@ -102,7 +102,7 @@ export class HonestRangeCheck {
    * time, and stayed online.
    */
   #countPunctualSigners({ honestProposals, views }: RoundRecord): number {
-    const allowedDelayMs = Math.min(MAX_DELAY_MS, this.#scenario.constants.intervalMs / 2)
+    const allowedDelayMs = Math.min(MAX_DELAY_MS, this.#scenario.settings.intervalMs / 2)
     const firstObservedAt = Math.min(...Array.from(honestProposals.values(), ({ statement }) => statement.observedAt))
 
     const hasReceivedInTime = (receiver: Address, proposer: Address): boolean => {

@@ -144,10 +144,10 @@ export class InvariantChecker implements ProcessObserver {
     const { scenario, trace } = this.#world
     const { name, key } = process.machine
     trace.record(name, `sends ${data.length} bytes on ${topic}`)
-    if (topic !== getTopicNames(scenario.constants.network).prices) return
+    if (topic !== getTopicNames(scenario.settings.network).prices) return
 
     for (const wireAttestation of PriceMessage.decode(data).attestations) {
-      const parsed = parseWireAttestation(wireAttestation, scenario.constants)
+      const parsed = parseWireAttestation(wireAttestation, scenario.settings)
       if (isErr(parsed)) {
         this.fail('no-internal-error', `${name} published a malformed statement: ${parsed.error}`)
         return
@@ -233,7 +233,7 @@ export class InvariantChecker implements ProcessObserver {
   #getTimeline(process: NodeProcess): ProcessTimeline {
     let timeline = this.#timelines.get(process)
     if (timeline === undefined) {
-      timeline = new ProcessTimeline(this.#world.scenario.constants)
+      timeline = new ProcessTimeline(this.#world.scenario.settings)
       this.#timelines.set(process, timeline)
     }
     return timeline
@@ -302,11 +302,11 @@ export class InvariantChecker implements ProcessObserver {
 
   #checkMemory({ engine, machine }: NodeProcess): void {
     if (engine === undefined) return
-    const { nodes, constants } = this.#world.scenario
+    const { nodes, settings } = this.#world.scenario
     const { quorum, closed, ...otherPhases } = engine.pool.countByPhase()
 
     const otherCount = Object.values(otherPhases).reduce((sum, count) => sum + count, 0)
-    const limit = nodes * constants.pairs.length * MAX_OPEN_ROUNDS * MAX_STATEMENTS_PER_SLOT
+    const limit = nodes * settings.pairs.length * MAX_OPEN_ROUNDS * MAX_STATEMENTS_PER_SLOT
     if (otherCount > limit) {
       this.fail('bounded-memory', `${machine.name} holds ${otherCount} statements, but the limit is ${limit}`)
     }
@@ -321,7 +321,7 @@ export class InvariantChecker implements ProcessObserver {
   }
 
   #validateRow({ attestation: { id, statement, signatures } }: PriceRow): Err | undefined {
-    const { signers, minimumSigners } = this.#world.scenario.constants
+    const { signers, minimumSigners } = this.#world.scenario.settings
     if (computeStatementId(statement) !== id) return { error: "the id doesn't match the statement" }
     for (const [signer, signature] of signatures) {
       if (!this.#isSignedBy(signer, id, signature)) return { error: `invalid signature from ${signer}` }
@@ -344,8 +344,8 @@ export class InvariantChecker implements ProcessObserver {
    * proposer, and two quorums that only have dishonest signers in common.
    */
   #canHaveTwoQuorums(proposer: string): boolean {
-    const { constants, nodes, dishonest } = this.#world.scenario
-    const minOverlap = 2 * constants.minimumSigners - nodes
+    const { settings, nodes, dishonest } = this.#world.scenario
+    const minOverlap = 2 * settings.minimumSigners - nodes
     return !this.#honestSigners.has(proposer) && minOverlap <= dishonest
   }
 }

@@ -105,14 +105,14 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
    * @returns the number of checked rounds. Each pair counts separately
    */
   checkRounds(signers: readonly MachineResources[]): number {
-    const { rounds, constants } = this.#world.scenario
-    const firstRound = getRoundAt(SIMULATION_START_MS, constants.intervalMs) + 1
+    const { rounds, settings } = this.#world.scenario
+    const firstRound = getRoundAt(SIMULATION_START_MS, settings.intervalMs) + 1
     const allRounds = Array.from({ length: rounds }, (_, index) => (firstRound + index) as Round)
     const dueRounds = allRounds.filter((round) => signers.every((signer) => this.#ranThroughout(signer, round)))
     for (const round of dueRounds) {
-      for (const pair of constants.pairs) this.#checkRound(signers, pair, round)
+      for (const pair of settings.pairs) this.#checkRound(signers, pair, round)
     }
-    return dueRounds.length * constants.pairs.length
+    return dueRounds.length * settings.pairs.length
   }
 
   #checkRound(signers: readonly MachineResources[], pair: string, round: Round): void {
@@ -145,7 +145,7 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
   }
 
   #ranThroughout(signer: MachineResources, round: Round): boolean {
-    const { intervalMs } = this.#world.constants
+    const { intervalMs } = this.#world.settings
     const startMs = round * intervalMs
     return this.#uptimes.some(
       ({ process, fromMs, untilMs }) =>

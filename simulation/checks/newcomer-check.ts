@@ -1,5 +1,5 @@
 import { type PoolView, StatementPool } from '../../src/core/consensus/statement-pool.ts'
-import { createEngineRules } from '../../src/core/consensus/statement-state.ts'
+import { createEngineSettings } from '../../src/core/consensus/statement-state.ts'
 import type { Validator } from '../../src/core/gossip/inbox.ts'
 import type { TopicLabel } from '../../src/core/gossip/incompatible-peers.ts'
 import { PriceMessage } from '../../src/core/gossip/price-message.ts'
@@ -54,19 +54,19 @@ function countSignatures(label: TopicLabel, data: Uint8Array): number {
 }
 
 function createNewcomerValidator(
-  { constants, curve }: World,
+  { settings, curve }: World,
   { clock, engine }: NodeProcess,
   label: TopicLabel,
 ): Validator {
   const verifier = new SignatureVerifier({ curve, yieldToEventLoop: () => Promise.resolve() })
   if (label === 'status') {
     const directory = new NodeDirectory({ clock }, { open: false })
-    return new StatusReceiver({ ...noopMetrics, logger: SILENT_LOGGER, clock, constants, directory, verifier })
+    return new StatusReceiver({ ...noopMetrics, logger: SILENT_LOGGER, clock, settings, directory, verifier })
   }
 
-  const pool = new StatementPool(createEngineRules(constants))
+  const pool = new StatementPool(createEngineSettings(settings))
   const components = { verifier, clock, deliver: () => undefined }
-  if (label === 'prices') return createPriceValidator({ ...components, pool, getPeerSigners: () => [] }, constants)
+  if (label === 'prices') return createPriceValidator({ ...components, pool, getPeerSigners: () => [] }, settings)
 
   // A refusal is only verified if its statement is known, so this newcomer has the statements, but nothing about them.
   const getBareStatement: PoolView['get'] = (id) => {
@@ -74,5 +74,5 @@ function createNewcomerValidator(
     return statement && (pool.get(id) ?? pool.hold({ id, statement }, clock.now()))
   }
   const poolOfBareStatements = { get: getBareStatement, acceptsSigner: () => true }
-  return createRefusalValidator({ ...components, pool: poolOfBareStatements }, constants)
+  return createRefusalValidator({ ...components, pool: poolOfBareStatements }, settings)
 }

@@ -120,14 +120,14 @@ export class PeerTreatmentCheck {
    * node forwards them, which the protocol accepts. Any more than that are a violation.
    */
   #countWastedSignature(peerId: string): void {
-    const { nodes, constants } = this.#world.scenario
-    const round = Math.floor(this.#process.clock.now().wallMs / constants.intervalMs)
+    const { nodes, settings } = this.#world.scenario
+    const round = Math.floor(this.#process.clock.now().wallMs / settings.intervalMs)
     const key = `${peerId} ${round}`
     const count = (this.#wasteCounts.get(key) ?? 0) + 1
     this.#wasteCounts.set(key, count)
 
     // Two rounds are open at a time, and the liar has two statements per pair in each.
-    const openStatements = 2 * (nodes + 1) * constants.pairs.length
+    const openStatements = 2 * (nodes + 1) * settings.pairs.length
     if (count > 2 * openStatements) {
       this.#failIfHonest('not-penalized', peerId, `counts ${count} wasted signatures in one round against`)
     }

@@ -4,7 +4,7 @@ import { getCollectWindowEndMs } from '../../src/core/consensus/timing.ts'
 import type { Instant } from '../../src/lib/clock.ts'
 import type { Err } from '../../src/lib/result.ts'
 import type { Address } from '../../src/protocol/address.ts'
-import type { NetworkConstants } from '../../src/protocol/network.ts'
+import type { NetworkSettings } from '../../src/protocol/network.ts'
 import type { Attestation, SignatureSet, StatementId } from '../../src/protocol/statement.ts'
 import type { Invariant } from './violation.ts'
 
@@ -30,15 +30,15 @@ interface StatementTimes {
  * signature.
  */
 export class ProcessTimeline {
-  readonly #constants: NetworkConstants
+  readonly #settings: NetworkSettings
   readonly #statements = new Map<StatementId, StatementTimes>()
   /** For each statement that reached the database, the wall-clock time until which its round accepts signatures. */
   readonly #collectWindowEndsMs = new Map<StatementId, number>()
   /** The latest time that the wall clock has shown. It differs from the current time after the clock jumps back. */
   #latestWallMs = Number.NEGATIVE_INFINITY
 
-  constructor(constants: NetworkConstants) {
-    this.#constants = constants
+  constructor(settings: NetworkSettings) {
+    this.#settings = settings
   }
 
   /**
@@ -80,7 +80,7 @@ export class ProcessTimeline {
     for (const [settledId, untilMs] of this.#collectWindowEndsMs) {
       if (untilMs <= this.#latestWallMs) this.#collectWindowEndsMs.delete(settledId)
     }
-    this.#collectWindowEndsMs.set(id, getCollectWindowEndMs(statement.round, this.#constants.intervalMs))
+    this.#collectWindowEndsMs.set(id, getCollectWindowEndMs(statement.round, this.#settings.intervalMs))
   }
 
   forget(id: StatementId): void {
@@ -101,7 +101,7 @@ export class ProcessTimeline {
       return { invariant: 'not-before-quiet', error: 'committed without having been received' }
     }
 
-    const { quietPeriodMs } = this.#constants
+    const { quietPeriodMs } = this.#settings
     const waitedMs = nowMs - lastSignatureMs
     const isEarly = waitedMs < quietPeriodMs - EARLY_TOLERANCE_MS
     const isLate = waitedMs > quietPeriodMs + LATE_TOLERANCE_MS
@@ -126,7 +126,7 @@ export class ProcessTimeline {
     const lastSignatureMs = this.#findLastSignatureMs(row)
     if (lastSignatureMs === undefined) return { error: 'written by a process that never collected it' }
 
-    const { quietPeriodMs } = this.#constants
+    const { quietPeriodMs } = this.#settings
     const waitedMs = nowMs - lastSignatureMs
     if (waitedMs >= quietPeriodMs - EARLY_TOLERANCE_MS) return undefined
     return { error: `written ${waitedMs} ms after its last signature, but the quiet period is ${quietPeriodMs} ms` }
@@ -148,7 +148,7 @@ export class ProcessTimeline {
 
   /** Removes old statements that never reached a quorum, such as those for which only late signatures arrived. */
   #prune(nowMs: number): void {
-    const { intervalMs, quietPeriodMs } = this.#constants
+    const { intervalMs, quietPeriodMs } = this.#settings
     // The cutoff is generous, so that no statement that is still collecting signatures is removed.
     const cutoffMs = nowMs - 3 * intervalMs - 4 * quietPeriodMs
     for (const [id, { firstSeenMs, quorumMs }] of this.#statements) {

@@ -4,7 +4,7 @@ import {
   getFirstRoundOfDay,
   hasEnoughCurrentSigners,
 } from '../../src/protocol/days/day-record.ts'
-import type { ConstantsByRound } from '../../src/protocol/network.ts'
+import type { SettingsByRound } from '../../src/protocol/network.ts'
 import { Violation } from '../checks/violation.ts'
 import type { DayNode } from './day-node.ts'
 
@@ -14,13 +14,13 @@ import type { DayNode } from './day-node.ts'
  */
 export class DayChecker {
   readonly #nodes: readonly DayNode[]
-  readonly #constants: ConstantsByRound
+  readonly #settings: SettingsByRound
   /** For each day, the id of the first record that any node was seen to accept. */
   readonly #recordIdsByDay = new Map<DayNumber, string>()
 
-  constructor(nodes: readonly DayNode[], constants: ConstantsByRound) {
+  constructor(nodes: readonly DayNode[], settings: SettingsByRound) {
     this.#nodes = nodes
-    this.#constants = constants
+    this.#settings = settings
   }
 
   /** Returns true if `checkOneRecordPerDay` has ever seen a record for the day. */
@@ -52,12 +52,12 @@ export class DayChecker {
     const signedDaysByNode = this.#nodes.map(({ ledger }) => ledger?.getSignedDays() ?? [])
     const allSignedDays = signedDaysByNode.flat()
     const lastDayInHistory = Math.max(...allSignedDays.map(({ record }) => record.day)) - HISTORY_DELAY_DAYS
-    const currentRound = getFirstRoundOfDay(today, this.#constants)
+    const currentRound = getFirstRoundOfDay(today, this.#settings)
 
     const requiredDays = new Set<DayNumber>()
     for (const { record, signatures } of allSignedDays) {
       const isRecoverable =
-        record.day <= lastDayInHistory || hasEnoughCurrentSigners(signatures.keys(), this.#constants, currentRound)
+        record.day <= lastDayInHistory || hasEnoughCurrentSigners(signatures.keys(), this.#settings, currentRound)
       if (isRecoverable) requiredDays.add(record.day)
     }
 

@@ -4,7 +4,7 @@ import type { TypedDataSigner } from '../../src/core/keys/typed-data-signer.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import type { DayNumber, UnsignedDay } from '../../src/protocol/days/day-record.ts'
 import { fromHex } from '../../src/protocol/hex.ts'
-import type { ConstantsByRound } from '../../src/protocol/network.ts'
+import type { SettingsByRound } from '../../src/protocol/network.ts'
 import type { Secp256k1 } from '../../src/protocol/signature.ts'
 import type { SimulatedDayTable } from './day-table.ts'
 import type { ExchangePeer } from '../exchange/exchange-peer.ts'
@@ -20,7 +20,7 @@ export interface DayNodeOptions {
   readonly random: Random
   readonly curve: Secp256k1
   readonly key: PrivateKey
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   readonly table: SimulatedDayTable
   readonly peer: ExchangePeer
   /** Decides whether the process is killed after it has saved its decision to sign, but before it signs. */
@@ -58,7 +58,7 @@ export class DayNode {
   /** Kills the process if there is one, and starts a new one. */
   restart(): void {
     this.kill()
-    const { scheduler, random, curve, constants } = this.#options
+    const { scheduler, random, curve, settings } = this.#options
     const clock = new ProcessClock(scheduler, this.#machineClock)
     const ledger = new DayLedger({
       clock,
@@ -69,7 +69,7 @@ export class DayNode {
       table: this.table,
       signingHistory: this.#createSigningHistory(clock),
       getSigningHistoryStartMs: () => 0,
-      constants,
+      settings,
     })
     this.#process = { ledger, clock }
     ledger.start(this.peer.createStreams(clock))

@@ -5,7 +5,7 @@ import {
   getDayOfRound,
   getFirstRoundOfDay,
 } from '../../src/protocol/days/day-record.ts'
-import { type ConstantsByRound, createFixedConstants } from '../../src/protocol/network.ts'
+import { type SettingsByRound, createFixedSettings } from '../../src/protocol/network.ts'
 import { type SignerEntry, createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Round, type StatementId, getRoundAt } from '../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from '../../test/helpers/core/keys/keyed-hash-curve.ts'
@@ -79,7 +79,7 @@ class DaySimulation {
   readonly #random: Random
   readonly #options: DaySimulationOptions
   readonly #scheduler = new Scheduler()
-  readonly #constants: ConstantsByRound
+  readonly #settings: SettingsByRound
   /** The original signers' nodes, followed by those of their replacements. All of them run from the start. */
   readonly #nodes: readonly DayNode[]
   readonly #tables: readonly SimulatedDayTable[]
@@ -99,11 +99,11 @@ class DaySimulation {
     this.#enabledFaults = new Set(faults)
 
     const signerEntries = drawSignerEntries(random, options)
-    this.#constants = createConstants(signerEntries, signers)
+    this.#settings = createSettings(signerEntries, signers)
     this.#recordLossRound = drawRecordLossRound(random, signerEntries.slice(0, signers))
     this.#nodes = this.#createNodes(signerEntries.length)
     this.#tables = [...new Set(this.#nodes.map(({ table }) => table))]
-    this.#checker = new DayChecker(this.#nodes, this.#constants)
+    this.#checker = new DayChecker(this.#nodes, this.#settings)
   }
 
   async run(): Promise<void> {
@@ -128,7 +128,7 @@ class DaySimulation {
   }
 
   countUnsignedDays(): number {
-    const firstDay = getDayOfRound(FIRST_ROUND, this.#constants)
+    const firstDay = getDayOfRound(FIRST_ROUND, this.#settings)
     const days = Array.from({ length: this.#options.days }, (_, index) => (firstDay + index) as DayNumber)
     return days.filter((day) => !this.#checker.wasSigned(day)).length
   }
@@ -138,17 +138,17 @@ class DaySimulation {
   }
 
   get #today(): DayNumber {
-    return getDayOfRound(this.#round, this.#constants)
+    return getDayOfRound(this.#round, this.#settings)
   }
 
   #createNodes(count: number): readonly DayNode[] {
     const random = this.#random
     const { dishonest } = this.#options
-    const constants = this.#constants
+    const settings = this.#settings
     const curve = createMemoizedCurve(createKeyedHashCurve())
     const shared = { scheduler: this.#scheduler, random, curve }
     const sharedTable = random() < 0.3 ? new SimulatedDayTable(PAIR_AND_SOURCE) : undefined
-    const decodeAsNewcomer = (message: Uint8Array): void => decodeDaysAsNewcomer(curve, message, constants)
+    const decodeAsNewcomer = (message: Uint8Array): void => decodeDaysAsNewcomer(curve, message, settings)
 
     return getSimulatedKeys(count).map((key, index) => {
       const peer = new ExchangePeer({
@@ -168,7 +168,7 @@ class DaySimulation {
         ...shared,
         key,
         peer,
-        constants,
+        settings,
         table: sharedTable ?? new SimulatedDayTable(PAIR_AND_SOURCE),
         shouldCrash: () => this.#enabledFaults.has('crash') && random() < 0.02,
       })
@@ -197,7 +197,7 @@ class DaySimulation {
 
   /** Stands in for history sync, by which real nodes copy the rows that their table has missed or lost. */
   #syncTables(): void {
-    const firstRound = getFirstRoundOfDay(this.#today - 2 * HISTORY_DELAY_DAYS, this.#constants)
+    const firstRound = getFirstRoundOfDay(this.#today - 2 * HISTORY_DELAY_DAYS, this.#settings)
     const lastRound = this.#round
     for (const table of this.#tables) {
       const hasConnectedNode = this.#nodes.some(
@@ -291,8 +291,8 @@ class DaySimulation {
   }
 }
 
-function createConstants(signerEntries: readonly SignerEntry[], signers: number): ConstantsByRound {
-  return createFixedConstants({
+function createSettings(signerEntries: readonly SignerEntry[], signers: number): SettingsByRound {
+  return createFixedSettings({
     network: NETWORK,
     pairs: [PAIR_AND_SOURCE.pair],
     source: PAIR_AND_SOURCE.source,

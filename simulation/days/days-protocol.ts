@@ -12,7 +12,7 @@ import {
   getEndorsementDataToSign,
 } from '../../src/protocol/days/day-record.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
-import type { ConstantsByRound } from '../../src/protocol/network.ts'
+import type { SettingsByRound } from '../../src/protocol/network.ts'
 import type { Curve } from '../../src/protocol/signature.ts'
 import type { JsonProtocol } from '../exchange/json-dialect.ts'
 
@@ -45,10 +45,10 @@ export function describeDaysProtocol(network: string): JsonProtocol {
 }
 
 /** @throws if a node that is interested in every day and every signer would drop the message */
-export function decodeDaysAsNewcomer(curve: Curve, message: Uint8Array, constants: ConstantsByRound): void {
+export function decodeDaysAsNewcomer(curve: Curve, message: Uint8Array, settings: SettingsByRound): void {
   const { announcements, incomplete } = decodeJsonObject(message)
   const records = parseObjectArray(incomplete, Infinity).map(({ record }) => record)
   const datedEntries = [...parseObjectArray(announcements, Infinity), ...records.filter(isObject)]
   const acceptedDays = new Set(datedEntries.map(({ day }) => day))
-  decodeDaysMessage(curve, message, { constants, acceptedDays, isMissing: () => true, isCurrentSigner: () => true })
+  decodeDaysMessage(curve, message, { settings, acceptedDays, isMissing: () => true, isCurrentSigner: () => true })
 }

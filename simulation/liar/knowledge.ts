@@ -52,7 +52,7 @@ export class Knowledge {
   }
 
   get currentRound(): Round {
-    return getRoundAt(this.nowMs, this.world.constants.intervalMs)
+    return getRoundAt(this.nowMs, this.world.settings.intervalMs)
   }
 
   /** Decides whether to follow a habit this time. */
@@ -83,7 +83,7 @@ export class Knowledge {
   /** Adds the valid signatures of an attestation to those that are known. */
   remember(wire: WireAttestation): void {
     const { curve, scenario } = this.world
-    const parsed = parseWireAttestation(wire, scenario.constants)
+    const parsed = parseWireAttestation(wire, scenario.settings)
     if (isErr(parsed)) return
 
     const { statement } = parsed
@@ -93,7 +93,7 @@ export class Knowledge {
       const recovered = recoverSigner(curve, { id, signature })
       if (isErr(recovered)) continue
       const { signer } = recovered
-      const isUsable = signer === statement.proposer || scenario.constants.signers.allows(signer, statement.round)
+      const isUsable = signer === statement.proposer || scenario.settings.signers.allows(signer, statement.round)
       if (isUsable) signatures.set(signer, signature)
     }
     if (signatures.has(statement.proposer)) this.statements.set(id, { id, statement, signatures })

@@ -134,7 +134,7 @@ function drawScenario(random: Random, seed: number, { rounds, intervalMs, pairCo
   const scenario = createScenario({ seed, nodes: SIGNERS, rounds, quorum: QUORUM, maximumSigners, faults })
   // Pairs must be in alphabetical order.
   const pairs = Array.from({ length: pairCount }, (_, index) => `P${10 + index}-USD`)
-  return { ...scenario, constants: { ...scenario.constants, intervalMs, quietPeriodMs: QUIET_PERIOD_MS, pairs } }
+  return { ...scenario, settings: { ...scenario.settings, intervalMs, quietPeriodMs: QUIET_PERIOD_MS, pairs } }
 }
 
 function createSigners(

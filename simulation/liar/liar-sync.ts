@@ -65,7 +65,7 @@ export class LiarSync {
   /** @param honestPeerId - the peer to which the request may be passed on */
   async respond(twin: GossipPeer, data: Uint8Array, honestPeerId: string): Promise<Uint8Array | undefined> {
     const { world, random, habits } = this.#knowledge
-    const request = decodeSyncRequest(data, world.constants)
+    const request = decodeSyncRequest(data, world.settings)
     if (typeof request === 'string') return undefined
     this.#requests.add(request)
     this.#mutator.learn(request)
@@ -77,7 +77,7 @@ export class LiarSync {
     if (origin === 'received') response = await this.#request(twin, honestPeerId, request)
 
     const sent = this.#falsify(response ?? this.#createResponse(request))
-    return attempt(() => encodeSyncResponse(sent, world.constants))
+    return attempt(() => encodeSyncResponse(sent, world.settings))
   }
 
   #falsify<Message extends SyncRequest | SyncResponse>(message: Message): Message {
@@ -86,8 +86,8 @@ export class LiarSync {
 
   /** Sends a request, and records the response. Returns undefined if there is no valid response. */
   async #request(twin: GossipPeer, peerId: string, request: SyncRequest): Promise<SyncResponse | undefined> {
-    const { router, network, constants, scheduler } = this.#knowledge.world
-    const data = attempt(() => encodeSyncRequest(request, constants))
+    const { router, network, settings, scheduler } = this.#knowledge.world
+    const data = attempt(() => encodeSyncRequest(request, settings))
     if (data === undefined) return undefined
 
     const streams = createSimulatedStreams({ localPeer: twin, router, findPeer: (id) => network.findPeer(id) })
@@ -96,7 +96,7 @@ export class LiarSync {
     const responseBytes = await streams.request(peerId, data, timeout.signal).catch(() => undefined)
     cancelTimeout()
 
-    const response = responseBytes && decodeSyncResponse(responseBytes, constants)
+    const response = responseBytes && decodeSyncResponse(responseBytes, settings)
     if (typeof response !== 'object') return undefined
     this.#mutator.learn(response)
     getOrInsert(this.#responsesByRequestKind, request.kind, () => new Recent(16)).add(response)

@@ -76,7 +76,7 @@ export class Liar {
     const createChannel = <Item>(topic: string, dialect: Dialect<Item>) => {
       return { topic, dialect, recombiner: new Recombiner(dialect, random, habits) }
     }
-    const topics = getTopicNames(world.constants.network)
+    const topics = getTopicNames(world.settings.network)
     const statusDialect = createStatusDialect(knowledge, () => this.#mainTwin)
     const prices = createChannel(topics.prices, createPriceDialect(knowledge))
     this.#channels = {
@@ -185,8 +185,8 @@ export class Liar {
    */
   #planRound(number: number): void {
     const { random, world, nowMs, currentRound } = this.#knowledge
-    const { nodes, dishonest, constants } = world.scenario
-    const { intervalMs, pairs } = constants
+    const { nodes, dishonest, settings } = world.scenario
+    const { intervalMs, pairs } = settings
     const { idleRounds, messagesPerRound, activeWithinMs } = this.habits
     const untilStartMs = (currentRound + 1) * intervalMs - nowMs
     this.#after((untilStartMs + intervalMs / 5) * 1_000, () => this.#planRound(number + 1))

@@ -12,7 +12,7 @@ import {
 } from '../../src/p2p/notices/refusal-message.ts'
 import { MAX_STATUS_BYTES, StatusMessage, type WireStatus, parseStatus } from '../../src/p2p/notices/status-message.ts'
 import { ZERO_HASH, fromHex, toHex } from '../../src/protocol/hex.ts'
-import { toAgreedConstants } from '../../src/protocol/network.ts'
+import { toStatusSettings } from '../../src/protocol/network.ts'
 import { REFUSAL_REASONS } from '../../src/protocol/refusal.ts'
 import { MAX_REPORTED_PEERS } from '../../src/protocol/status.ts'
 import { getRefusalDataToSign, getStatusDataToSign } from '../../src/protocol/typed-data.ts'
@@ -26,7 +26,7 @@ const MAX_CLOCK_ERRORS_MS = [30_000, 1_200_000]
 
 export function createRefusalDialect(knowledge: Knowledge): Dialect<WireRefusal> {
   const { world, random } = knowledge
-  const { network } = world.constants
+  const { network } = world.settings
   // Parsing requires a well-formed signature, and the data to sign is only available after parsing.
   const placeholder = knowledge.sign(ZERO_HASH)
   let attempt = 0
@@ -74,7 +74,7 @@ export function createStatusDialect(
   getPeer: () => { readonly peerId: string; connectedPeers(): readonly string[] },
 ): Dialect<WireStatus> {
   const { world, random } = knowledge
-  const { network, ...constants } = toAgreedConstants(world.scenario.constants)
+  const { network, ...constants } = toStatusSettings(world.scenario.settings)
   const placeholder = knowledge.sign(ZERO_HASH)
   const instance = drawHex(random, 32)
 

@@ -21,7 +21,7 @@ const PROPOSAL_RATE = 0.3
 
 export function createPriceDialect(knowledge: Knowledge): Dialect<WireAttestation> {
   const { world, random, habits } = knowledge
-  const { constants } = world.scenario
+  const { settings } = world.scenario
   /** Makes every message unique, so that gossipsub doesn't drop it as a duplicate. */
   let attempt = 0
 
@@ -42,7 +42,7 @@ export function createPriceDialect(knowledge: Knowledge): Dialect<WireAttestatio
     const all = [...known.signatures]
     const signatures = new Map([
       ...all.filter(([signer]) => signer === known.statement.proposer),
-      ...drawSome(random, all, drawInteger(random, 0, Math.max(0, constants.maximumSigners - 2))),
+      ...drawSome(random, all, drawInteger(random, 0, Math.max(0, settings.maximumSigners - 2))),
     ])
     const key = knowledge.drawKey()
     if (knowledge.chance('coSign')) signatures.set(key.address, knowledge.sign(known.id, key))
@@ -61,7 +61,7 @@ export function createPriceDialect(knowledge: Knowledge): Dialect<WireAttestatio
 
     encode(attestations) {
       attempt += 1
-      return PriceMessage.encode({ version: WIRE_VERSION, network: constants.network, attempt, attestations })
+      return PriceMessage.encode({ version: WIRE_VERSION, network: settings.network, attempt, attestations })
     },
 
     create() {
@@ -74,7 +74,7 @@ export function createPriceDialect(knowledge: Knowledge): Dialect<WireAttestatio
 
     sign(wire) {
       const key = knowledge.drawKey()
-      const parsed = parseWireAttestation({ ...wire, proposer: fromHex(key.address) }, constants)
+      const parsed = parseWireAttestation({ ...wire, proposer: fromHex(key.address) }, settings)
       return isErr(parsed) ? undefined : toWireAttestation(knowledge.attest(parsed.statement, [key]))
     },
 
@@ -85,7 +85,7 @@ export function createPriceDialect(knowledge: Knowledge): Dialect<WireAttestatio
       return signatureLists.map((signatures) => Object.assign({}, wire, { signatures }))
     },
 
-    isWellFormed: (wire) => !isErr(parseWireAttestation(wire, constants)),
+    isWellFormed: (wire) => !isErr(parseWireAttestation(wire, settings)),
     getSubject: ({ pair, observedAt, proposer, price }) => `${pair} ${observedAt} ${toHex(proposer)} ${toHex(price)}`,
   }
 }

@@ -18,7 +18,7 @@ const MAX_TIME_OFFSETS_MS = [0, 0, MAX_CO_SIGN_AHEAD_MS, 3 * MAX_CO_SIGN_AHEAD_M
 
 export function drawProposal(knowledge: Knowledge, proposer: Address): PriceStatement {
   const { random, world } = knowledge
-  const { network, source, pairs, intervalMs } = world.scenario.constants
+  const { network, source, pairs, intervalMs } = world.scenario.settings
   const pair = drawOne(random, pairs)
   const observedAt = drawObservationTime(knowledge)
   const round = getRoundAt(observedAt, intervalMs)
@@ -31,7 +31,7 @@ export function drawProposal(knowledge: Knowledge, proposer: Address): PriceStat
 
 function drawObservationTime(knowledge: Knowledge): number {
   const { random, nowMs, currentRound, world } = knowledge
-  const { intervalMs } = world.constants
+  const { intervalMs } = world.settings
   const roundStartMs = currentRound * intervalMs
   if (knowledge.chance('otherRound')) {
     // The start of the previous or the next round, or the end of the previous round.

@@ -218,10 +218,10 @@ export class Machine implements MachineResources {
 
   /** Assembles a node from the same parts as src/node/start-gossip-node.ts, but with simulated backends. */
   async #startNode(process: NodeProcess): Promise<void> {
-    const { curve, constants } = this.#world
+    const { curve, settings } = this.#world
     const { components, clock, shutdown } = process
     const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, () => Promise.resolve()) })
-    const context = { ...components, curve, verifier, constants, shutdown }
+    const context = { ...components, curve, verifier, settings, shutdown }
     const backends = createBackends(process, { world: this.#world, observer: this.#observer, random: this.#random })
     const network = await joinPeers(context, backends.connect, { isBootstrap: this.#isBootstrap })
     this.#observer.onJoined?.(process, network)

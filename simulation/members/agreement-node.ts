@@ -1,5 +1,5 @@
 // A simulated member of a network, and the steps that the simulations in this folder are built from. Each node runs the
-// real `NetworkAgreement`, which decides on the next version of the network (its members and constants).
+// real `NetworkAgreement`, which decides on the next version of the network (its members and settings).
 
 import type { PendingVersion } from '../../src/agreements/members/attempt-pool.ts'
 import { isLockInForce } from '../../src/agreements/members/certificates.ts'

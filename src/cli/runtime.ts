@@ -16,7 +16,7 @@ import { supportsColor } from './output/terminal.ts'
  *
  * @throws {ConfigError}
  */
-export function readSettings<Key extends VariableKey>(...keys: readonly Key[]): Pick<VariableValues, Key> {
+export function readVariables<Key extends VariableKey>(...keys: readonly Key[]): Pick<VariableValues, Key> {
   return requireVariables(readEnvironment(), keys)
 }
 

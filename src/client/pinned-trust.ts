@@ -1,5 +1,5 @@
 import { type Err, isErr } from '../lib/result.ts'
-import { getVersionConstants } from '../protocol/members/network-version.ts'
+import { getVersionSettings } from '../protocol/members/network-version.ts'
 import { buildPinnedChain, describeDissent } from '../protocol/members/pinned-chain.ts'
 import { type SignedVersion, createRulesByRound } from '../protocol/members/version-chain.ts'
 import type { NodeProblem } from './client.d.ts'
@@ -47,7 +47,7 @@ export async function refreshTrust(settings: Settings): Promise<Err<readonly Nod
 
   // The newest version lists former members too, so its signers cover all rounds.
   const newest = chain.at(-1) as SignedVersion
-  const { network, signers } = getVersionConstants(newest.version)
+  const { network, signers } = getVersionSettings(newest.version)
   settings.trust = { network, signers, at: createRulesByRound(chain), versions: chain }
   return undefined
 }

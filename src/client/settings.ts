@@ -13,7 +13,7 @@ import {
 } from '../lib/time.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
-import type { ConstantsByRound, NetworkConstants } from '../protocol/network.ts'
+import type { SettingsByRound, NetworkSettings } from '../protocol/network.ts'
 import { type PriceRules, getMaxPriceAgeMs } from '../protocol/price-rules.ts'
 import { type SignerEntry, createSignerSet, parseSignerEntry } from '../protocol/signer-set.ts'
 import { type Round, isNonNegativeInteger, isPair, isValidName } from '../protocol/statement.ts'
@@ -60,11 +60,11 @@ export interface Settings extends Pick<NodeOptions, 'signal' | 'onProblem' | 'on
 }
 
 /** Defines which signers are trusted, and how many of them make a quorum. */
-interface Trust extends Pick<ConstantsByRound, 'network' | 'signers'> {
+interface Trust extends Pick<SettingsByRound, 'network' | 'signers'> {
   /** The network versions that have been verified from the pin so far. */
   readonly versions?: VersionChain
   /** Returns the rules that apply to a round. */
-  at(round: Round): PriceRules & Pick<NetworkConstants, 'minimumSigners'>
+  at(round: Round): PriceRules & Pick<NetworkSettings, 'minimumSigners'>
 }
 
 /** A period in milliseconds since the Unix epoch. `fromMs` is inclusive, and `toMs` is exclusive. */

@@ -1,7 +1,7 @@
 import type { RemoteSignerSource } from '../core/keys/remote-signer.ts'
 import type { SigningKeySource } from '../core/keys/signing-key.ts'
 import { isErr } from '../lib/result.ts'
-import { type NetworkConstants, SIMULATED_SOURCE, isSimulatedNetwork } from '../protocol/network.ts'
+import { type NetworkSettings, SIMULATED_SOURCE, isSimulatedNetwork } from '../protocol/network.ts'
 import { toSignedSource } from '../core/sources/exchanges.ts'
 import { findConflicts } from './conflicts.ts'
 import type { FileReader, ParseProblem, ParseResult } from './parse.ts'
@@ -27,12 +27,12 @@ export type KeySource = SigningKeySource | RemoteSignerSource
 
 /**
  * A node's validated configuration. It has a field for each of the {@link VARIABLES}, except that the network settings are grouped in
- * `constants`, and the variables for the signing key are combined into `keySource`.
+ * `settings`, and the variables for the signing key are combined into `keySource`.
  */
-export interface Config extends Omit<VariableValues, keyof NetworkConstants | Exclude<KeyVariable, 'dataDir'>> {
-  readonly constants: NetworkConstants
+export interface Config extends Omit<VariableValues, keyof NetworkSettings | Exclude<KeyVariable, 'dataDir'>> {
+  readonly settings: NetworkSettings
   readonly keySource: KeySource
-  /** The names listed in GP_SOURCE. `constants.source` contains the same names, joined into the single string that is signed. */
+  /** The names listed in GP_SOURCE. `settings.source` contains the same names, joined into the single string that is signed. */
   readonly sources: readonly string[]
 }
 
@@ -60,7 +60,7 @@ export function requireConfig(env: Environment, files?: FileReader): Config {
 
   // A simulated network always uses the simulated source, even on a bootstrap node that leaves GP_SOURCE at its default.
   const source = isSimulatedNetwork(network) ? SIMULATED_SOURCE : toSignedSource(sources)
-  const constants = {
+  const settings = {
     network,
     pairs,
     source,
@@ -74,7 +74,7 @@ export function requireConfig(env: Environment, files?: FileReader): Config {
 
   // The key variables are removed, so that `keySource` is the only way to access the key.
   for (const key of KEY_VARIABLES) Reflect.deleteProperty(nodeSettings, key)
-  return { ...nodeSettings, dataDir, sources, constants, keySource: getKeySource(values) }
+  return { ...nodeSettings, dataDir, sources, settings, keySource: getKeySource(values) }
 }
 
 /** Chooses where the signing key comes from. The values must already have been checked for conflicts. */

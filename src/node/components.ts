@@ -8,7 +8,7 @@ import type { ReadablePriceTable } from '../core/consensus/price-rows.ts'
 import type { TableEvent } from '../core/events.ts'
 import { createCachingCurve } from '../protocol/caching-curve.ts'
 import type { PriceHistory } from '../protocol/history.ts'
-import type { ConstantsByRound } from '../protocol/network.ts'
+import type { SettingsByRound } from '../protocol/network.ts'
 import type { Secp256k1 } from '../protocol/signature.ts'
 import type { Metrics } from './monitoring/metrics.ts'
 import type { Shutdown } from './shutdown.ts'
@@ -39,7 +39,7 @@ export interface NodeContext extends NodeComponents {
 
 /** The context once the network's settings are known. It has no `config`, so that the simulator can provide it too. */
 export interface NetworkContext extends Omit<NodeContext, 'config'> {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
 }
 
 /** Loads the fastest secp256k1 implementation that works on this machine, and logs which one it is. */

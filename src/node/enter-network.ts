@@ -5,10 +5,10 @@ import type { TypedDataSigner } from '../core/keys/typed-data-signer.ts'
 import { startControlServer } from '../agreements/members/control-socket.ts'
 import { NetworkLedger } from '../agreements/members/network-ledger.ts'
 import {
-  getNetworkSettings,
+  getEffectiveConfig,
   warnAboutIgnoredVariables,
   applyInvitation,
-} from '../agreements/members/network-settings.ts'
+} from '../agreements/members/effective-config.ts'
 import { registerDecisionMetrics } from '../agreements/members/open-decisions.ts'
 import {
   type EntryOptions,
@@ -20,7 +20,7 @@ import {
   writeNetwork,
 } from '../agreements/members/saved-network.ts'
 import { logPlannedNetwork, logTimestampAdvice } from './monitoring/start-log.ts'
-import { createFixedConstants } from '../protocol/network.ts'
+import { createFixedSettings } from '../protocol/network.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import type { NetworkContext, NodeContext } from './components.ts'
 import { serveWaitingRoom } from './http-server.ts'
@@ -67,8 +67,8 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
   const saved = await findNetwork({ config, curve, localSigner: key?.address, entry })
   if (saved === undefined) {
     if (managedKeystore !== undefined) requireNoNetwork(managedKeystore)
-    if (hasKey) await openControlSocket(context, config.constants.network, undefined)
-    return { ...context, constants: createFixedConstants(config.constants), ledger: undefined, versions: () => [] }
+    if (hasKey) await openControlSocket(context, config.settings.network, undefined)
+    return { ...context, settings: createFixedSettings(config.settings), ledger: undefined, versions: () => [] }
   }
   if (managedKeystore !== undefined && entry?.createsNetwork === true) {
     requireNewNetwork(managedKeystore, saved.network, config.dataDir)
@@ -91,8 +91,8 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
   let { listenAddresses } = config
   let waitingRoom: ApiServer | undefined
   if (isAwaitingFirstVersion(saved)) {
-    const constants = { ...config.constants, network: saved.network }
-    const waitingConfig = { ...applyInvitation(config, saved), constants }
+    const settings = { ...config.settings, network: saved.network }
+    const waitingConfig = { ...applyInvitation(config, saved), settings }
     const waitingContext = { ...membersContext, config: waitingConfig, shutdown: new Shutdown() }
     waitingRoom = await serveWaitingRoom(membersContext, {
       getReason: () => (ledger.chain.length > 0 ? STARTING_REASON : describeWait(saved)),
@@ -102,18 +102,18 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
   }
 
   const versions = (): VersionChain => ledger.chain
-  const settings = getNetworkSettings(saved, {
+  const effective = getEffectiveConfig(saved, {
     config: { ...config, listenAddresses },
     chain: versions,
     nowMs: clock.now().wallMs,
   })
   if (ledger.chain.length > 0) {
     warnAboutIgnoredVariables(membersContext.logger, {
-      configured: config.constants,
-      current: settings.config.constants,
+      configured: config.settings,
+      current: effective.config.settings,
     })
   }
-  return { ...context, ...settings, ledger, versions, waitingRoom }
+  return { ...context, ...effective, ledger, versions, waitingRoom }
 }
 
 function createLedger(context: NodeContext, saved: SavedNetwork, options: EnterOptions): NetworkLedger {

@@ -3,7 +3,7 @@ import { TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { getHistoryRange } from '../p2p/sync/history-sync.ts'
 import type { Hex } from '../protocol/hex.ts'
 import { type UtcDayHash, computeHistoryRoot } from '../protocol/history.ts'
-import type { ConstantsByRound } from '../protocol/network.ts'
+import type { SettingsByRound } from '../protocol/network.ts'
 import type { TableBackend } from './components.ts'
 
 /** A cached root is no longer reported if it couldn't be checked against the table for this long. */
@@ -13,7 +13,7 @@ const READ_PAUSE_FACTOR = 20
 const MIN_READ_PAUSE_MS = 10_000
 
 interface HistoryRootOptions {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** How far back the history goes. */
   readonly historyMs: number
 }
@@ -33,10 +33,10 @@ interface CachedRoot {
  */
 export function createHistoryRoot(
   { history, clock, logger }: Pick<TableBackend, 'history'> & Pick<Components, 'clock' | 'logger'>,
-  { constants, historyMs }: HistoryRootOptions,
+  { settings, historyMs }: HistoryRootOptions,
 ): () => Hex | undefined {
   // In an open network, anybody can sign, so there is no history to agree on.
-  if (historyMs === 0 || constants.signers.open) return () => undefined
+  if (historyMs === 0 || settings.signers.open) return () => undefined
 
   let cached: CachedRoot | undefined
   let nextReadAtMs = Number.NEGATIVE_INFINITY
@@ -51,7 +51,7 @@ export function createHistoryRoot(
     const startedAtMs = clock.now().monoMs
     nextReadAtMs = Number.POSITIVE_INFINITY
     try {
-      const range = getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs })
+      const range = getHistoryRange(settings, { wallMs: clock.now().wallMs, historyMs })
       updateRoot(await history.readDays(range))
     } catch (error) {
       if (error instanceof TableUnavailableError) return
@@ -64,7 +64,7 @@ export function createHistoryRoot(
 
   return () => {
     const { monoMs, wallMs } = clock.now()
-    const days = history.getCachedDays(getHistoryRange(constants, { wallMs, historyMs }))
+    const days = history.getCachedDays(getHistoryRange(settings, { wallMs, historyMs }))
     if (days !== undefined) updateRoot(days)
     else if (monoMs >= nextReadAtMs) void readFromDatabase()
 

@@ -48,8 +48,8 @@ interface Libp2pOptions extends Partial<ConnectOptions> {
 export async function openLibp2pNetwork(context: NodeContext, options: Libp2pOptions = {}): Promise<Libp2pNetwork> {
   const { access, receivesFrom, getPeerGoal, savedPeers } = options
   const { config, logger, metrics, shutdown } = context
-  const { bootstrap, constants, allowedPeers } = config
-  const topics = getTopicNames(constants.network)
+  const { bootstrap, settings, allowedPeers } = config
+  const topics = getTopicNames(settings.network)
 
   const host = await createHost(withChildLogger(context, 'libp2p'), {
     privateKey: await loadPeerKey(config.dataDir, logger.child('keys')),
@@ -63,7 +63,7 @@ export async function openLibp2pNetwork(context: NodeContext, options: Libp2pOpt
     onHeartbeat: metrics && ((seconds) => recordHeartbeat(metrics.registry, seconds)),
     gossipsub: {
       topics: bootstrap ? [topics.status] : Object.values(topics),
-      signerCount: constants.signers.getSizeAt(getRoundAt(context.clock.now().wallMs, constants.intervalMs)),
+      signerCount: settings.signers.getSizeAt(getRoundAt(context.clock.now().wallMs, settings.intervalMs)),
       metrics: metrics && createGossipsubMetrics(metrics.registry),
     },
   })

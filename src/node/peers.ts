@@ -9,7 +9,7 @@ import { type PeerGoal, getSignerPeerGoal } from '../p2p/peer-selection.ts'
 import { PeerScores } from '../core/gossip/peer-scores.ts'
 import { type Topic, getTopicNames } from '../core/gossip/topics.ts'
 import { getTrafficLimits } from '../core/gossip/traffic-limits.ts'
-import { getConstantsAtTime } from '../protocol/network.ts'
+import { getSettingsAtTime } from '../protocol/network.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 import type { NetworkContext } from './components.ts'
 
@@ -60,7 +60,7 @@ export async function joinPeers<Network extends PeerNetwork>(
   connect: (options: ConnectOptions) => Promise<Network>,
   { isBootstrap }: { readonly isBootstrap: boolean },
 ): Promise<JoinedNetwork<Network>> {
-  const { clock, constants } = context
+  const { clock, settings } = context
   const peersContext = withChildLogger(context, 'peers')
   // This stays undefined until `connect` resolves, but the callbacks below can be called before that.
   let peers: Network | undefined
@@ -69,9 +69,9 @@ export async function joinPeers<Network extends PeerNetwork>(
   const directory = createDirectory(context, isBootstrap, connectedPeers)
   const getProtectedRoles = (peerId: string): readonly string[] => {
     // In an open network, anybody can be a signer.
-    const claimants = constants.signers.open ? [] : directory.getLastClaimants(peerId)
-    const round = getRoundAt(clock.now().wallMs, constants.intervalMs)
-    const signers = claimants.filter((signer) => constants.signers.allows(signer, round))
+    const claimants = settings.signers.open ? [] : directory.getLastClaimants(peerId)
+    const round = getRoundAt(clock.now().wallMs, settings.intervalMs)
+    const signers = claimants.filter((signer) => settings.signers.allows(signer, round))
     if (signers.length > 0) return signers
 
     const bootstrapAddress = peers?.findBootstrapAddress?.(peerId)
@@ -86,11 +86,11 @@ export async function joinPeers<Network extends PeerNetwork>(
       connectedPeers,
       hangUp: (peerId) => peers?.hangUp(peerId),
     },
-    () => getTrafficLimits(getConstantsAtTime(constants, clock.now().wallMs)),
+    () => getTrafficLimits(getSettingsAtTime(settings, clock.now().wallMs)),
   )
 
   const getPeerGoal = (): PeerGoal => {
-    const signerCount = constants.signers.getSizeAt(getRoundAt(clock.now().wallMs, constants.intervalMs))
+    const signerCount = settings.signers.getSizeAt(getRoundAt(clock.now().wallMs, settings.intervalMs))
     const signerPeers = directory.getSignerPeers().filter((peerId) => peerId !== peers?.peerId)
     return getSignerPeerGoal(signerCount, signerPeers)
   }
@@ -102,9 +102,9 @@ export async function joinPeers<Network extends PeerNetwork>(
 
   const listPeers = (): readonly PeerSummary[] =>
     peers.peerList?.peers() ?? connectedPeers().map((peerId) => ({ peerId }))
-  const incompatiblePeers = new IncompatiblePeers({ ...peersContext, peers: listPeers, scores }, constants)
+  const incompatiblePeers = new IncompatiblePeers({ ...peersContext, peers: listPeers, scores }, settings)
 
-  const topicNames = getTopicNames(constants.network)
+  const topicNames = getTopicNames(settings.network)
   const topics = {
     prices: peers.openTopic(topicNames.prices),
     status: peers.openTopic(topicNames.status),
@@ -118,11 +118,11 @@ export async function joinPeers<Network extends PeerNetwork>(
 }
 
 function createDirectory(
-  { clock, constants }: NetworkContext,
+  { clock, settings }: NetworkContext,
   isBootstrap: boolean,
   connectedPeers: () => readonly string[],
 ): NodeDirectory {
-  const { open } = constants.signers
+  const { open } = settings.signers
   if (isBootstrap && open) {
     // Without a signer list, a bootstrap node only keeps track of the nodes that are directly connected to it.
     return new NodeDirectory({ clock }, { open: false, isConnected: (peerId) => connectedPeers().includes(peerId) })

@@ -4,7 +4,7 @@ import { NodeDiskError } from '../db/disk/sqlite.ts'
 import { TableWriter } from '../core/write/table-writer.ts'
 import type { Clock } from '../lib/clock.ts'
 import { withChildLogger } from '../lib/components.ts'
-import { readLastSettings } from '../agreements/members/network-settings.ts'
+import { readEffectiveConfig } from '../agreements/members/effective-config.ts'
 import { watchFinalPrices } from './monitoring/final-prices.ts'
 import { type HistoryProgress, HistorySync, type HistorySyncResult, getHistoryRange } from '../p2p/sync/history-sync.ts'
 import { SyncPeer } from '../p2p/sync/sync-peer.ts'
@@ -62,10 +62,10 @@ export async function resync(
   const common = withChildLogger(components, 'sync')
   const { clock } = common
   const { curve, verifier } = loadCurve(common)
-  const settings = await readLastSettings({ curve, clock }, localConfig)
-  if (settings === undefined) throw new Error('the members of the network have not signed its first version yet')
+  const effective = await readEffectiveConfig({ curve, clock }, localConfig)
+  if (effective === undefined) throw new Error('the members of the network have not signed its first version yet')
 
-  const { config, constants } = settings
+  const { config, settings } = effective
   assertCanResync(config, options)
 
   const { historyMs, signal, onPeer, onProgress } = options
@@ -75,8 +75,8 @@ export async function resync(
     const disk = openDisk(components, config)
     shutdown.add('disk', () => disk.close())
     const { table, history, onEvent } = await openTable(context)
-    const watchedTable = watchFinalPrices({ ...common, constants, formatPeer: (peerId) => `peer ${peerId}` }, table)
-    const writer = new TableWriter({ ...components, constants, table: watchedTable, onEvent })
+    const watchedTable = watchFinalPrices({ ...common, settings, formatPeer: (peerId) => `peer ${peerId}` }, table)
+    const writer = new TableWriter({ ...components, settings, table: watchedTable, onEvent })
 
     // This queries an empty range of rounds, just to throw if the database is unavailable.
     const assertDatabaseAvailable = (): Promise<unknown> =>
@@ -97,7 +97,7 @@ export async function resync(
 
     const syncComponents = {
       ...common,
-      constants,
+      settings,
       streams,
       penalize,
       history,
@@ -116,7 +116,7 @@ export async function resync(
     }
     const peers = await syncWithPeers({ peers: () => streams.peers(), clock, sync, onPeer }, signal)
 
-    const days = await history.readDays(getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs }))
+    const days = await history.readDays(getHistoryRange(settings, { wallMs: clock.now().wallMs, historyMs }))
     // Each row is one leaf in the hash of its day.
     const rows = days.reduce((sum, { leaves: rowsOfDay }) => sum + rowsOfDay, 0)
     return { peers, history: { rows, days: days.length } }
@@ -125,11 +125,11 @@ export async function resync(
   }
 }
 
-function assertCanResync({ bootstrap, constants }: Config, { historyMs }: ResyncOptions): void {
+function assertCanResync({ bootstrap, settings }: Config, { historyMs }: ResyncOptions): void {
   if (bootstrap) throw new Error('a bootstrap node has no database to fill: unset GP_BOOTSTRAP')
-  if (constants.signers.open) {
+  if (settings.signers.open) {
     throw new Error(
-      `${constants.network} is an open network, in which anybody could forge a history: list its signers in GP_SIGNERS`,
+      `${settings.network} is an open network, in which anybody could forge a history: list its signers in GP_SIGNERS`,
     )
   }
   if (historyMs === 0) throw new Error('GP_HISTORY is off: specify a start date with --from DATE, or set it to all')

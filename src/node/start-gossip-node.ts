@@ -8,6 +8,7 @@ import { loadSigningKey } from '../core/keys/signing-key.ts'
 import { type TypedDataSigner, createLocalSigner } from '../core/keys/typed-data-signer.ts'
 import type { Instant } from '../lib/clock.ts'
 import { withChildLogger } from '../lib/components.ts'
+import type { PriceRulesLookup } from '../protocol/price-rules.ts'
 import { createDiskWatch } from './monitoring/node-disk-watch.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
 import { createPostgresPriceReader } from '../db/read/postgres-price-reader.ts'
@@ -18,11 +19,10 @@ import { createNetworkSource } from '../core/sources/source-prices.ts'
 import { findRecentSignersInPool } from './monitoring/recent-signers.ts'
 import type { Address } from '../protocol/address.ts'
 import { toHex } from '../protocol/hex.ts'
-import { type NetworkConstants, getConstantsAtTime, isSimulatedNetwork } from '../protocol/network.ts'
+import { type NetworkSettings, getSettingsAtTime, isSimulatedNetwork } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
 import { createDurableDayTable } from '../agreements/days/durable-day-table.ts'
 import { IncompleteRoundsMonitor } from '../agreements/days/incomplete-rounds.ts'
-import type { ExpectedRules } from '../db/verify/validate-row.ts'
 import { type GossipNode, createGossipNode } from './gossip-node.ts'
 import { serveNode } from './http-server.ts'
 import { type Libp2pNetwork, openLibp2pNetwork } from './libp2p-network.ts'
@@ -58,21 +58,21 @@ export async function startGossipNode(
   // A new key's history must be created right away. Otherwise it would count as incomplete, and the node would wait to sign.
   disk.openSigningHistory(key.address, { isNew })
   const context = await enterNetwork(initialContext, { key, managedKeystore, entry })
-  const { config, constants, ledger, versions } = context
+  const { config, settings, ledger, versions } = context
   const common = { ...context, logger }
 
   // Entering the network can take a long time, during which the key may have signed elsewhere. So open the history again: if it
   // is incomplete, that moves the time from which it counts as complete to now.
   const signingHistory = disk.openSigningHistory(key.address, { isNew: false })
-  const isFirstStart = isNew || disk.quorums.load(constants.network).length === 0
+  const isFirstStart = isNew || disk.quorums.load(settings.network).length === 0
   if (isFirstStart) logFirstStart(common, { directory, isNewKey: isNew })
 
   // Open the remaining backends, and build the node on them.
-  const priceSource = createNetworkSource(withChildLogger(context, 'feed'), { ...config, pool, constants })
+  const priceSource = createNetworkSource(withChildLogger(context, 'feed'), { ...config, pool, settings })
   assertRpcConfigured(logger, config)
-  const { quietPeriodMs } = getConstantsAtTime(constants, clock.now().wallMs)
+  const { quietPeriodMs } = getSettingsAtTime(settings, clock.now().wallMs)
   const table = await openTable(context, { signer: key.address, durationMs: quietPeriodMs })
-  const expectedRules = createExpectedRules(context, disk)
+  const expectedRules = createAuditRulesLookup(context, disk)
   const network = await joinPeers(
     context,
     (options) => openLibp2pNetwork(context, { ...options, savedPeers: disk.peers }),
@@ -96,7 +96,7 @@ export async function startGossipNode(
   const notifyAudit = createAudit(context, {
     url: table.url,
     expected: expectedRules,
-    network: constants.network,
+    network: settings.network,
     keep: (row) => node.settle(row, { kind: 'present' }),
   })
   // The key must stop before the engine, which would otherwise wait for pending signatures.
@@ -123,7 +123,7 @@ export async function startGossipNode(
   const getOpenDecisions = (): OpenDecisions => ledger?.getOpenDecisions() ?? NO_OPEN_DECISIONS
   const prices = createPostgresPriceReader(withChildLogger(context, 'postgres'), {
     url: table.url.reveal(),
-    network: constants.network,
+    network: settings.network,
   })
   shutdown.add('price reader', () => prices.close())
   const view = createGossipNodeView({
@@ -140,7 +140,7 @@ export async function startGossipNode(
     sources: () => priceSource.getLatestPrices(),
     getSourceProblem: priceSource.getSourceProblem,
     getDatabaseChange: table.getDatabaseChange,
-    hasSigned: hasSignedPrices(signingHistory, key.address, config.constants),
+    hasSigned: hasSignedPrices(signingHistory, key.address, config.settings),
     hasSourceProbeSucceeded: () => sourceProbe.hasSucceeded(),
     getDiskProblem: () => diskWatch.getProblem(),
     getSigningProblem: () => key.getFailureReason(),
@@ -177,7 +177,7 @@ async function openKey(context: NodeContext): Promise<NodeKey & { readonly isNew
 }
 
 /** Whether the key has ever signed a price in the network. The history keeps recent statements, and low-water marks of older ones. */
-function hasSignedPrices(history: SigningHistory, signer: Address, { network, pairs }: NetworkConstants): boolean {
+function hasSignedPrices(history: SigningHistory, signer: Address, { network, pairs }: NetworkSettings): boolean {
   const hasOldProposals = pairs.some((pair) => history.getLowWaterMark({ network, pair, proposer: signer }) >= 0)
   return hasOldProposals || history.loadSince(network, 0 as Round).length > 0
 }
@@ -212,23 +212,23 @@ interface SignedDaysServices {
 
 /** Starts signing a record of each day, checking signed days against the database, and requesting timestamps for them. */
 function startSignedDays(context: EnteredContext, backends: SignedDaysBackends): SignedDaysServices {
-  const { config, constants, shutdown } = context
+  const { config, settings, shutdown } = context
   const { node, key, disk, table, peers } = backends
   const daysContext = { ...withChildLogger(context, 'days'), table: table.table }
   const durableTable = createDurableDayTable({
     ...daysContext,
-    disk: disk.openDayBackup(constants.network),
+    disk: disk.openDayBackup(settings.network),
     countMissing: (rounds) => node.writer.countMissing(rounds),
   })
 
   let days: DayLedger | undefined
   let incompleteRounds: IncompleteRoundsMonitor | undefined
-  if (!constants.signers.open) {
+  if (!settings.signers.open) {
     days = new DayLedger({
       ...daysContext,
       key,
       table: durableTable,
-      signingHistory: disk.openDaySigningHistory({ signer: key.address, network: constants.network }),
+      signingHistory: disk.openDaySigningHistory({ signer: key.address, network: settings.network }),
       // A signer that has stopped because its key is used elsewhere must not sign days either.
       getSigningHistoryStartMs: () => (node.signer.getProblem() === undefined ? node.signer.completeFromMs : Infinity),
     })
@@ -245,12 +245,12 @@ function startSignedDays(context: EnteredContext, backends: SignedDaysBackends):
 
 /** Returns undefined if no timestamp server is configured, or if there is nothing to timestamp. */
 function startTimestamper(
-  { clock, random, logger, config, constants, table }: EnteredContext & { readonly table: TimestampTable },
+  { clock, random, logger, config, settings, table }: EnteredContext & { readonly table: TimestampTable },
   days: DayLedger | undefined,
 ): DayTimestamper | undefined {
   const { stampServers: servers, stampRoots: roots } = config
   if (servers.length === 0) return undefined
-  if (isSimulatedNetwork(constants.network)) {
+  if (isSimulatedNetwork(settings.network)) {
     logger.warn('GP_TIMESTAMPURL is not used: simulated prices are not timestamped')
     return undefined
   }
@@ -267,17 +267,20 @@ function startTimestamper(
  * For rounds before the first signed version, the quorum came from GP_* variables, which may have had other values in earlier
  * runs. The node's disk therefore keeps a history of the quorum, to which this function adds the current value.
  */
-function createExpectedRules({ clock, constants, versions }: EnteredContext, { quorums }: NodeDisk): ExpectedRules {
+function createAuditRulesLookup(
+  { clock, settings, versions }: EnteredContext,
+  { quorums }: NodeDisk,
+): PriceRulesLookup {
   const nowMs = clock.now().wallMs
-  const savedHistory = quorums.load(constants.network)
-  const history = addQuorumChange(savedHistory, { ...getConstantsAtTime(constants, nowMs), nowMs })
-  if (history !== savedHistory) quorums.replace(constants.network, history)
+  const savedHistory = quorums.load(settings.network)
+  const history = addQuorumChange(savedHistory, { ...getSettingsAtTime(settings, nowMs), nowMs })
+  if (history !== savedHistory) quorums.replace(settings.network, history)
 
   return ({ network, round, observedAt }) => {
-    if (network !== constants.network) return undefined
+    if (network !== settings.network) return undefined
     const firstVersionRound = versions()[0]?.version.firstRound ?? Infinity
     const isBeforeVersions = round < firstVersionRound
-    const minimumSigners = isBeforeVersions ? getQuorumAt(history, observedAt) : constants.at(round).minimumSigners
-    return { signers: constants.signers, minimumSigners }
+    const minimumSigners = isBeforeVersions ? getQuorumAt(history, observedAt) : settings.at(round).minimumSigners
+    return { signers: settings.signers, minimumSigners }
   }
 }

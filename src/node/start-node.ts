@@ -76,7 +76,7 @@ async function assertHttpAddressAvailable(components: NodeComponents, { httpAddr
  */
 async function startBootstrapNode(initialContext: NodeContext): Promise<RunningNode> {
   const context = await enterNetwork(initialContext)
-  const { config, constants, ledger, logger, shutdown } = context
+  const { config, settings, ledger, logger, shutdown } = context
   const network = await joinPeers(context, (options) => openLibp2pNetwork(context, options), { isBootstrap: true })
   const { peers, directory, topics } = network
   const { peerList, addresses } = peers
@@ -96,7 +96,7 @@ async function startBootstrapNode(initialContext: NodeContext): Promise<RunningN
   inbox.start()
   peers.start()
 
-  if (constants.signers.open) {
+  if (settings.signers.open) {
     logger.info('GP_SIGNERS is not set: each node is shown as it describes itself, and no status is forwarded')
   }
   logger.info('the bootstrap node is listening; other nodes can join through any of these addresses', { addresses })

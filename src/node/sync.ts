@@ -38,15 +38,15 @@ export function createSync(
   { network, streams, pool, writer, table: backend, historyRoot, inbox }: SyncComponents,
   options: Pick<Config, 'syncIntervalMs' | 'historyMs'>,
 ): PeerSync {
-  const { constants } = context
+  const { settings } = context
   const { directory, scores, incompatiblePeers } = network
   const common = { ...withChildLogger(context, 'sync'), table: writer, pending: pool }
 
   // In an open network, anybody could forge a history, so none is synced.
-  const historyMs = constants.signers.open ? 0 : options.historyMs
+  const historyMs = settings.signers.open ? 0 : options.historyMs
   const history = historyMs === 0 ? undefined : backend.history
   const hasExplicitHistoryLimit = Number.isFinite(options.historyMs) && options.historyMs > 0
-  if (constants.signers.open && hasExplicitHistoryLimit) {
+  if (settings.signers.open && hasExplicitHistoryLimit) {
     common.logger.info('GP_HISTORY has no effect: an open network has no history to sync')
   }
 
@@ -59,7 +59,7 @@ export function createSync(
 
   const peerNames = {
     isSignerPeer: (peerId: string) => getSigners(peerId).length > 0,
-    formatPeer: (peerId: string) => directory.formatPeer(peerId, constants),
+    formatPeer: (peerId: string) => directory.formatPeer(peerId, settings),
   }
   const budget = new TimeBudget(common, HISTORY_VERIFICATION_TIME)
   const quietStateComponents = { ...common, pool, directory, historyRoot, maxStatusAgeMs: options.syncIntervalMs }

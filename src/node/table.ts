@@ -15,7 +15,8 @@ import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { TableAudit } from '../db/verify/table-audit.ts'
-import { type ExpectedRules, rowToAttestation } from '../db/verify/validate-row.ts'
+import { rowToAttestation } from '../db/verify/validate-row.ts'
+import type { PriceRulesLookup } from '../protocol/price-rules.ts'
 import type { NetworkContext, NodeContext, TableBackend } from './components.ts'
 import { openDatabaseRecord } from './database-record.ts'
 
@@ -36,7 +37,7 @@ export interface PostgresTable extends TableBackend {
 export async function openTable(context: NodeContext, quietPeriod?: SignerQuietPeriod): Promise<PostgresTable> {
   const components = withChildLogger(context, 'postgres')
   const { config, shutdown } = components
-  const { network, intervalMs } = config.constants
+  const { network, intervalMs } = config.settings
   const configuredUrl = config.databaseUrl?.reveal()
   const url = configuredUrl ?? (await startNodePostgres(components))
   const record = await openDatabaseRecord(components.logger, { dataDir: config.dataDir, configuredUrl, url })
@@ -150,7 +151,7 @@ export function createVersionWriter(
 
 interface AuditOptions {
   readonly url: SecretValue<string>
-  readonly expected: ExpectedRules
+  readonly expected: PriceRulesLookup
   readonly network: string
   /** Called with each valid row of this network from the last {@link ROW_RETENTION_MS}, so that the node can keep a copy. */
   readonly keep: (row: PriceRow) => void
@@ -162,7 +163,7 @@ interface AuditOptions {
  * @returns a handler for table events, which starts the audit once the database has responded
  */
 export function createAudit(
-  context: Omit<NetworkContext, 'verifier' | 'constants'>,
+  context: Omit<NetworkContext, 'verifier' | 'settings'>,
   { url, expected, network, keep }: AuditOptions,
 ): (event: TableEvent) => void {
   const components = withChildLogger(context, 'audit')

@@ -41,8 +41,8 @@ export async function openUniswapPool(rpc: Config['rpc'], clock: Clock, logger?:
  *
  * @throws {ConfigError} if GP_RPC is needed and missing
  */
-export function assertRpcConfigured(logger: Logger, { constants, rpc, priceUrl, join }: Config): void {
-  if (constants.source !== UNISWAP.source) return
+export function assertRpcConfigured(logger: Logger, { settings, rpc, priceUrl, join }: Config): void {
+  if (settings.source !== UNISWAP.source) return
   if (rpc !== undefined && priceUrl !== undefined) logger.warn('GP_PRICEURL has no effect, since GP_RPC is set')
   if (rpc !== undefined || priceUrl !== undefined) return
 

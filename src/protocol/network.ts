@@ -6,25 +6,25 @@ import { type Hex, ZERO_HASH, toHex } from './hex.ts'
 import { formatDecimal } from './price.ts'
 import { type SignerSet, formatSignerEntry } from './signer-set.ts'
 import { type Round, getRoundAt } from './statement.ts'
-import type { AgreedConstants } from './status.ts'
+import type { StatusSettings } from './status.ts'
 
-/** The settings that all nodes of a network must share. The protocol calls them constants. */
-export interface NetworkConstants extends Omit<AgreedConstants, 'signerCount' | 'signersHash'> {
+/** The settings that all nodes of a network must share. The protocol and the HTTP API call them constants. */
+export interface NetworkSettings extends Omit<StatusSettings, 'signerCount' | 'signersHash'> {
   readonly signers: SignerSet
 }
 
 /**
- * Looks up a network's constants for any round. Members can change the pairs, source, quiet period, quorum, deviation and
+ * Looks up a network's settings for any round. Members can change the pairs, source, quiet period, quorum, deviation and
  * signers while the network runs, so those values are only valid for the round for which they were looked up.
  */
-export interface ConstantsByRound extends Pick<NetworkConstants, 'network' | 'intervalMs' | 'maximumSigners'> {
+export interface SettingsByRound extends Pick<NetworkSettings, 'network' | 'intervalMs' | 'maximumSigners'> {
   /**
    * The signers of all rounds. The entries for future rounds can change, but the set never switches between being open (anyone may
    * sign) and being restricted to a list.
    */
   readonly signers: SignerSet
-  /** Returns an immutable object. Rounds with the same constants share the same object. */
-  at(round: Round): NetworkConstants
+  /** Returns an immutable object. Rounds with the same settings share the same object. */
+  at(round: Round): NetworkSettings
   /** Returns a signer's display name, if it has one. Other people choose these names, so treat them as untrusted. */
   getSignerName(signer: Address): string | undefined
 }
@@ -47,15 +47,15 @@ export const MAX_SIGNATURES = 64
 /** What {@link hashSignerSet} returns for an open network, in which anyone may sign. */
 export const OPEN_SIGNERS_HASH: Hex = ZERO_HASH
 
-/** Creates the lookup for a statically configured network, whose constants are the same in every round. */
-export function createFixedConstants(constants: NetworkConstants): ConstantsByRound {
-  const { network, intervalMs, maximumSigners, signers } = constants
-  return { network, intervalMs, maximumSigners, signers, at: () => constants, getSignerName: () => undefined }
+/** Creates the lookup for a statically configured network, whose settings are the same in every round. */
+export function createFixedSettings(settings: NetworkSettings): SettingsByRound {
+  const { network, intervalMs, maximumSigners, signers } = settings
+  return { network, intervalMs, maximumSigners, signers, at: () => settings, getSignerName: () => undefined }
 }
 
-/** Returns the constants that apply at a wall-clock time, given in milliseconds since the Unix epoch. */
-export function getConstantsAtTime(constants: ConstantsByRound, wallMs: number): NetworkConstants {
-  return constants.at(getRoundAt(wallMs, constants.intervalMs))
+/** Returns the settings that apply at a wall-clock time, given in milliseconds since the Unix epoch. */
+export function getSettingsAtTime(settings: SettingsByRound, wallMs: number): NetworkSettings {
+  return settings.at(getRoundAt(wallMs, settings.intervalMs))
 }
 
 export function isSimulatedNetwork(network: string): boolean {
@@ -68,7 +68,7 @@ export function isSimulatedNetwork(network: string): boolean {
  * @param addressLength - the number of characters of the address to show. By default, all of them are shown.
  */
 export function formatSignerLabel(
-  { getSignerName }: Pick<ConstantsByRound, 'getSignerName'>,
+  { getSignerName }: Pick<SettingsByRound, 'getSignerName'>,
   signer: Address,
   addressLength: number = signer.length,
 ): string {
@@ -84,19 +84,19 @@ export function hashSignerSet(signers: SignerSet): Hex {
   return toHex(hashString(entries.join(',')))
 }
 
-/** Converts constants to the form that status messages carry. The result doesn't depend on the order of pairs or signers. */
-export const toAgreedConstants = /* @__PURE__ */ memoize((constants: NetworkConstants): AgreedConstants => {
-  const { pairs, signers, ...otherConstants } = constants
+/** Converts settings to the form that status messages carry. The result doesn't depend on the order of pairs or signers. */
+export const toStatusSettings = /* @__PURE__ */ memoize((settings: NetworkSettings): StatusSettings => {
+  const { pairs, signers, ...otherSettings } = settings
   return {
-    ...otherConstants,
+    ...otherSettings,
     pairs: pairs.toSorted(),
     signerCount: signers.entries.length,
     signersHash: hashSignerSet(signers),
   }
 })
 
-/** The environment variable for each constant except the signers. `format` must never give two values the same string. */
-const CONSTANT_VARIABLES: readonly (readonly [variable: string, format: (constants: AgreedConstants) => string])[] = [
+/** The environment variable for each setting except the signers. `format` must never give two values the same string. */
+const SETTING_VARIABLES: readonly (readonly [variable: string, format: (settings: StatusSettings) => string])[] = [
   ['GP_NETWORK', ({ network }) => network],
   ['GP_PAIRS', ({ pairs }) => pairs.join(',')],
   ['GP_SOURCE', ({ source }) => source],
@@ -109,14 +109,14 @@ const CONSTANT_VARIABLES: readonly (readonly [variable: string, format: (constan
 ]
 
 /**
- * Tells an operator how another node's constants differ from the local ones, with one phrase per environment variable. The result
- * is empty if and only if `computeConstantsDigest` returns the same hash for both.
+ * Tells an operator how another node's settings differ from the local ones, with one phrase per environment variable. The result
+ * is empty if and only if `computeSettingsDigest` returns the same hash for both.
  *
- * @param remote - the constants from a status message. That message has been validated, so its strings are safe to print.
+ * @param remote - the settings from a status message. That message has been validated, so its strings are safe to print.
  */
-export function describeConstantDifferences(local: AgreedConstants, remote: AgreedConstants): readonly string[] {
+export function describeSettingDifferences(local: StatusSettings, remote: StatusSettings): readonly string[] {
   const differences: string[] = []
-  for (const [variable, format] of CONSTANT_VARIABLES) {
+  for (const [variable, format] of SETTING_VARIABLES) {
     const localValue = format(local)
     const remoteValue = format(remote)
     if (localValue !== remoteValue) differences.push(`${variable} is ${remoteValue} there, ${localValue} here`)
@@ -126,7 +126,7 @@ export function describeConstantDifferences(local: AgreedConstants, remote: Agre
 }
 
 /** A status message contains only the number of signers and their hash, so this can't say which signers differ. */
-function describeSignerDifference(local: AgreedConstants, remote: AgreedConstants): string {
+function describeSignerDifference(local: StatusSettings, remote: StatusSettings): string {
   if (local.signerCount === remote.signerCount) return 'GP_SIGNERS lists different signers there'
 
   // If both have a list, the wording is not repeated: "lists 4 signers there, 3 here".
@@ -135,7 +135,7 @@ function describeSignerDifference(local: AgreedConstants, remote: AgreedConstant
   return `GP_SIGNERS ${describeSignerCount(remote)} there, ${localCount} here`
 }
 
-function describeSignerCount({ signerCount }: AgreedConstants): string {
+function describeSignerCount({ signerCount }: StatusSettings): string {
   if (signerCount === 0) return 'is empty (anyone may sign)'
   return `lists ${formatCount(signerCount, 'signer')}`
 }

@@ -6,11 +6,12 @@
 import { InvalidDataError } from '../lib/errors.ts'
 import { formatCount } from '../lib/text.ts'
 import { type Address, isAddress } from './address.ts'
-import type { NetworkConstants } from './network.ts'
+import type { NetworkSettings } from './network.ts'
 import { integerToPrice, isPriceParseError } from './price.ts'
 import type { SignerSet } from './signer-set.ts'
 import {
   type PriceStatement,
+  type Round,
   getRoundAt,
   inferIntervalSeconds,
   isNonNegativeInteger,
@@ -45,7 +46,7 @@ export function parseStatement(fields: UnvalidatedStatement): PriceStatement {
 /** The conditions that a network's prices must meet in one round. A rule that is left out is not checked. */
 export interface PriceRules {
   /** The pairs that the network signs, and the source of their prices. */
-  readonly feed?: Pick<NetworkConstants, 'pairs' | 'source'> | undefined
+  readonly feed?: Pick<NetworkSettings, 'pairs' | 'source'> | undefined
   /** The length of a round. By default, any length in whole seconds is accepted that puts the observation time in the round. */
   readonly intervalMs?: number | undefined
   /** The trusted signers. By default, anyone may sign. */
@@ -54,10 +55,13 @@ export interface PriceRules {
   readonly minimumSigners?: number | undefined
 }
 
-/** Returns the rules for a price's round, or undefined if the price is from an unexpected network. */
-export type PriceRulesLookup = (price: Pick<PriceStatement, 'network' | 'round'>) => PriceRules | undefined
+/** Returns the rules for a round of one network. Pass `MAX_ROUND` to get the rules with the current signers. */
+export type RulesByRound<Rules extends PriceRules = PriceRules> = (round: Round) => Rules
 
-type PriceTiming = Pick<NetworkConstants, 'intervalMs' | 'quietPeriodMs'>
+/** Returns the rules for a price's round, or undefined if the price is from an unexpected network. */
+export type PriceRulesLookup = (statement: PriceStatement) => PriceRules | undefined
+
+type PriceTiming = Pick<NetworkSettings, 'intervalMs' | 'quietPeriodMs'>
 
 /** The timing of a network with default settings, whose newest price can be up to 15 minutes old. */
 const DEFAULT_TIMING: PriceTiming = { intervalMs: 600_000, quietPeriodMs: 30_000 }

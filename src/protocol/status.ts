@@ -4,7 +4,7 @@ import type { Hex } from './hex.ts'
 import type { VerifiedSignature } from './statement.ts'
 
 /** The settings that all nodes of a network must share, in the form in which a status message lists them. */
-export interface AgreedConstants {
+export interface StatusSettings {
   readonly network: string
   /** The pairs as BASE-QUOTE, for example `ETH-USD`, without duplicates. A status lists them in ascending order. */
   readonly pairs: readonly string[]
@@ -80,7 +80,8 @@ export interface NodeStatus {
   readonly sentAt: number
   /** The node's software and version, for example `gossip-price/0.1.0`. */
   readonly agent: string
-  readonly constants: AgreedConstants
+  /** The protocol's name for the network settings. */
+  readonly constants: StatusSettings
   readonly report: NodeReport
 }
 

@@ -4,7 +4,7 @@ import { type Hex, ZERO_HASH, toHex } from './hex.ts'
 import type { UnvalidatedStatement } from './price-rules.ts'
 import type { Refusal } from './refusal.ts'
 import type { PriceStatement, StatementId } from './statement.ts'
-import type { AgreedConstants, NodeStatus } from './status.ts'
+import type { StatusSettings, NodeStatus } from './status.ts'
 
 export const PRICE_STRUCT = /* @__PURE__ */ new Struct('Price', {
   Price: 'string pair, uint256 price, uint64 round, uint64 observedAt, string source, address proposer',
@@ -60,12 +60,12 @@ export function getStatusDataToSign({ constants, report, ...status }: NodeStatus
   })
 }
 
-/** Computes the hash with which nodes compare their constants. It is the EIP-712 struct hash of the constants in a status. */
-export function computeConstantsDigest(constants: AgreedConstants): Hex {
+/** Computes the hash with which nodes compare their settings. It is the EIP-712 struct hash of a status's `constants`. */
+export function computeSettingsDigest(constants: StatusSettings): Hex {
   return toHex(CONSTANTS_STRUCT.hash(toConstantsStruct(constants)))
 }
 
-function toConstantsStruct(constants: AgreedConstants): Parameters<typeof CONSTANTS_STRUCT.hash>[0] {
+function toConstantsStruct(constants: StatusSettings): Parameters<typeof CONSTANTS_STRUCT.hash>[0] {
   return {
     ...constants,
     interval: constants.intervalMs,

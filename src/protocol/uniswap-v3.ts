@@ -1,4 +1,4 @@
-import type { NetworkConstants } from './network.ts'
+import type { NetworkSettings } from './network.ts'
 
 /**
  * The parameters of the price source `uniswap-v3`, which docs/protocol.md specifies. Signed prices include the name of their
@@ -63,7 +63,7 @@ interface UniswapProblem {
 
 /** Returns the settings of a network that are incompatible with this source. Settings that are left out are not checked. */
 export function findUniswapProblems(
-  settings: Partial<Pick<NetworkConstants, 'pairs' | 'intervalMs'>>,
+  settings: Partial<Pick<NetworkSettings, 'pairs' | 'intervalMs'>>,
 ): readonly UniswapProblem[] {
   const { pairs = [], intervalMs = Infinity } = settings
   const { source, pair: supportedPair, minIntervalMs } = UNISWAP

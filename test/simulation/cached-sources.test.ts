@@ -16,9 +16,9 @@ const SEED = 4
 describe('three of four signers whose caches show a sharp move at different times', () => {
   it('sign a price in every round, and log no missed quorum', async () => {
     const drawn = createScenario({ seed: SEED, nodes: 4, quorum: 3, rounds: ROUNDS, faults: ['cache'] })
-    const constants = { ...drawn.constants, pairs: ['ETH-USD'], intervalMs: INTERVAL_MS }
+    const settings = { ...drawn.settings, pairs: ['ETH-USD'], intervalMs: INTERVAL_MS }
     const lines: string[] = []
-    const world = createWorld({ ...drawn, constants }, { write: (line) => lines.push(line) })
+    const world = createWorld({ ...drawn, settings }, { write: (line) => lines.push(line) })
     const checker = new InvariantChecker(world)
     const database = new SimulatedDatabase((row, table, writer) => checker.onRow(row, table, writer))
     for (const [index, key] of drawn.keys.slice(0, 3).entries()) {

@@ -32,13 +32,13 @@ const database = new PeerDatabase()
 async function start(): Promise<void> {
   const pinnedNetwork = await resolvePinnedNetwork(database)
   const network = new TrustedNetwork(pinnedNetwork)
-  const { constants } = network
+  const { settings } = network
   let peers: readonly ConnectedPeer[] = []
   let pricePeer: PricePeer | undefined
 
   const render = (): void => {
     const loadedUntilMs = pricePeer?.getLoadedUntilMs() ?? 0
-    renderPeerPage({ pinnedNetwork, constants, store, peers, loadedUntilMs }, Date.now())
+    renderPeerPage({ pinnedNetwork, settings, store, peers, loadedUntilMs }, Date.now())
     if (network.versionConflict === undefined) return
     // `versionConflict` ends with advice on how to resolve the conflict. "Until then" means until it has been resolved.
     showProblem(
@@ -48,7 +48,7 @@ async function start(): Promise<void> {
   }
   const store = await PriceStore.open(database, render)
 
-  const historyMs = Math.min(MAX_HISTORY_ROUNDS * constants.intervalMs, MAX_HISTORY_DAYS * DAY_MS)
+  const historyMs = Math.min(MAX_HISTORY_ROUNDS * settings.intervalMs, MAX_HISTORY_DAYS * DAY_MS)
   const deleteOldPrices = (): void => {
     // Keep one extra day, because peers compare their history in whole days.
     store.deleteBefore(Date.now() - historyMs - DAY_MS).catch(reportError)

@@ -1,7 +1,7 @@
 import { formatCount } from '../../lib/text.ts'
 import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
 import { sortDefaultPairFirst } from '../../protocol/members/network-version.ts'
-import { type ConstantsByRound, type NetworkConstants, isSimulatedNetwork } from '../../protocol/network.ts'
+import { type SettingsByRound, type NetworkSettings, isSimulatedNetwork } from '../../protocol/network.ts'
 import { getMaxPriceAgeMs } from '../../protocol/price-rules.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import { type Attestation, type Round, getRoundAt } from '../../protocol/statement.ts'
@@ -30,7 +30,7 @@ const MAX_TABLE_ROWS = 10
 
 interface PeerState {
   readonly pinnedNetwork: PinnedNetwork
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   readonly store: PriceStore
   readonly peers: readonly ConnectedPeer[]
   /** All prices from before this time have been loaded. */
@@ -41,20 +41,20 @@ let lastAnnouncedRound = 0
 
 /** Renders the browser peer page, except for its prompts and problem messages. */
 export function renderPeerPage(state: PeerState, nowMs: number): void {
-  const { pinnedNetwork, constants, store, peers } = state
-  const currentRound = getRoundAt(nowMs, constants.intervalMs)
-  const pairs = sortDefaultPairFirst(constants.at(currentRound).pairs, pinnedNetwork.versions[0]?.version)
+  const { pinnedNetwork, settings, store, peers } = state
+  const currentRound = getRoundAt(nowMs, settings.intervalMs)
+  const pairs = sortDefaultPairFirst(settings.at(currentRound).pairs, pinnedNetwork.versions[0]?.version)
   const pair = choosePair(pairs, parsePageLink().pair) ?? ''
   const prices = store.getLatestRoundPrices(pair, MAX_TABLE_ROWS)
   const decimals = chooseDecimals(prices.map(({ statement }) => formatPrice(statement.price)))
 
   patchChildren(getElement('lists'), drawPriceTable(prices, state, decimals, nowMs), drawConnectionTable(peers))
   showConnectionStatus(peers.length)
-  showNetworkInHeader({ simulated: isSimulatedNetwork(constants.network), role: pinnedNetwork.network.role })
+  showNetworkInHeader({ simulated: isSimulatedNetwork(settings.network), role: pinnedNetwork.network.role })
   showText('link-error', validatePageLink(location.search, pairs)?.error ?? '')
   showPairs(pairs, pair)
   showLatestPrice(prices[0], state, decimals, nowMs)
-  showTrust(pinnedNetwork, currentRound, constants)
+  showTrust(pinnedNetwork, currentRound, settings)
 }
 
 function drawPriceTable(
@@ -63,10 +63,10 @@ function drawPriceTable(
   decimals: number,
   nowMs: number,
 ): HTMLElement {
-  const { constants } = state
+  const { settings } = state
   const rows: TableRow[] = []
   for (const [index, { statement, signatures }] of prices.entries()) {
-    const signerCount = constants.signers.getSizeAt(statement.round)
+    const signerCount = settings.signers.getSizeAt(statement.round)
     const cells = [
       formatTableTime(statement.observedAt, nowMs),
       formatDisplayPrice(formatPrice(statement.price), decimals),
@@ -83,13 +83,13 @@ function drawPriceTable(
 }
 
 /** Explains why the table skips some rounds. Past prices arrive in no particular order, so it has many gaps while they load. */
-function toGapRow(gap: Gap, { constants, peers, loadedUntilMs }: PeerState): TableRow {
+function toGapRow(gap: Gap, { settings, peers, loadedUntilMs }: PeerState): TableRow {
   const key = String(gap.last)
-  const endMs = (gap.last + 1) * constants.intervalMs
+  const endMs = (gap.last + 1) * settings.intervalMs
   if (endMs <= loadedUntilMs) return { key, state: 'missing', cells: [describeGap(gap, '')] }
 
   const rounds = formatCount(gap.last - gap.first + 1, 'round')
-  const canLoad = peers.length > 0 && !constants.signers.open
+  const canLoad = peers.length > 0 && !settings.signers.open
   return { key, state: 'loading', cells: [canLoad ? `loading ${rounds}…` : `${rounds} not received`] }
 }
 
@@ -125,12 +125,12 @@ function showLatestPrice(latest: Attestation | undefined, state: PeerState, deci
     return
   }
 
-  const { constants, peers } = state
+  const { settings, peers } = state
   const { pair, round, price, observedAt } = latest.statement
   const currency = getCurrencySymbol(pair)
   const amount = formatDisplayPrice(formatPrice(price), decimals)
   const age = formatAge(nowMs - observedAt)
-  const isOld = nowMs - observedAt > getMaxPriceAgeMs(constants.at(round))
+  const isOld = nowMs - observedAt > getMaxPriceAgeMs(settings.at(round))
   if (!isOld) {
     showPrice('current', { currency, amount, age })
   } else if (peers.length > 0) {
@@ -140,7 +140,7 @@ function showLatestPrice(latest: Attestation | undefined, state: PeerState, deci
   }
 
   const checkMark = isOld ? '' : '✓ '
-  const signedBy = formatSignatureCount(latest.signatures.size, constants.signers.getSizeAt(round))
+  const signedBy = formatSignatureCount(latest.signatures.size, settings.signers.getSizeAt(round))
   setText(getElement('proof'), `${checkMark}Signed by ${signedBy}, verified in your browser`)
   document.title = `${currency}${amount} · ${pair}`
 
@@ -151,19 +151,19 @@ function showLatestPrice(latest: Attestation | undefined, state: PeerState, deci
 }
 
 /** Shows whose signatures the page accepts, how many a price needs, and where that information came from. */
-function showTrust(pinnedNetwork: PinnedNetwork, currentRound: Round, constants: ConstantsByRound): void {
-  const settings = constants.at(currentRound)
-  const signers = formatSignerList(constants, currentRound)
-  const detailsTitle = settings.signers.open ? 'Details' : `Show ${formatCount(signers.length, 'signer')}`
+function showTrust(pinnedNetwork: PinnedNetwork, currentRound: Round, settings: SettingsByRound): void {
+  const current = settings.at(currentRound)
+  const signers = formatSignerList(settings, currentRound)
+  const detailsTitle = current.signers.open ? 'Details' : `Show ${formatCount(signers.length, 'signer')}`
 
   setAttributes(getElement('trust'), { hidden: false, 'data-from': pinnedNetwork.from })
-  setText(getElement('trust-text'), `${describeQuorum(settings, signers.length)} ${describeTrustOrigin(pinnedNetwork)}`)
+  setText(getElement('trust-text'), `${describeQuorum(current, signers.length)} ${describeTrustOrigin(pinnedNetwork)}`)
   setText(getElement('signers-title'), detailsTitle)
   setText(getElement('pin'), pinnedNetwork.pin)
   patchChildren(getElement('signers'), ...signers.map((signer) => el('li', {}, signer)))
 }
 
-function describeQuorum({ network, signers, minimumSigners }: NetworkConstants, signerCount: number): string {
+function describeQuorum({ network, signers, minimumSigners }: NetworkSettings, signerCount: number): string {
   if (signers.open) {
     return `The network ${network} is open. A price needs ${formatCount(minimumSigners, 'signature')} from any key, so it proves nothing.`
   }

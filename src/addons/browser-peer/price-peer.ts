@@ -2,7 +2,7 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import { webSockets } from '@libp2p/websockets'
 import { Engine, type EngineEvent } from '../../core/consensus/engine.ts'
 import type { PriceRow } from '../../core/consensus/price-rows.ts'
-import { createEngineRules } from '../../core/consensus/statement-state.ts'
+import { createEngineSettings } from '../../core/consensus/statement-state.ts'
 import { Inbox } from '../../core/gossip/inbox.ts'
 import { PeerScores } from '../../core/gossip/peer-scores.ts'
 import { createPriceValidator } from '../../core/gossip/price-validator.ts'
@@ -25,7 +25,7 @@ import { PeerManager } from '../../p2p/peer-manager.ts'
 import { PeerSync } from '../../p2p/sync/peer-sync.ts'
 import { createRequestStreams } from '../../p2p/sync/request-streams.ts'
 import { createRelayTransport } from '../../p2p/transports.ts'
-import { getConstantsAtTime } from '../../protocol/network.ts'
+import { getSettingsAtTime } from '../../protocol/network.ts'
 import { nobleSecp256k1 as curve } from '../../protocol/noble-secp256k1.ts'
 import { BROWSER_AGENT } from '../../version.ts'
 import { TrackedHistorySync } from './history-progress.ts'
@@ -78,7 +78,7 @@ export interface PricePeer {
  */
 export async function startPricePeer(options: PricePeerOptions): Promise<PricePeer> {
   const { network, store } = options
-  const { constants } = network
+  const { settings } = network
 
   // Create the libp2p host.
   // The browser doesn't track which peers belong to signers, so it protects only the node that served the page.
@@ -92,9 +92,9 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
       connectedPeers: () => [],
       hangUp: (peerId) => host.services.connectedPeers.disconnect(peerId),
     },
-    () => getTrafficLimits(getConstantsAtTime(constants, clock.now().wallMs)),
+    () => getTrafficLimits(getSettingsAtTime(settings, clock.now().wallMs)),
   )
-  const topicName = getTopicNames(constants.network).prices
+  const topicName = getTopicNames(settings.network).prices
   const host = await createHost(components, {
     privateKey: await generateKeyPair('Ed25519'),
     listen: [],
@@ -110,7 +110,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
   host.addEventListener('peer:identify', reportPeers)
 
   // Validate gossip, and pass it to the consensus engine.
-  const engine = new Engine(createEngineRules(constants))
+  const engine = new Engine(createEngineSettings(settings))
   const handleEvent = createEngineDriver(engine, store)
   const yieldToEventLoop = createTimeSlice(clock, () => clock.sleep(0))
   const verifier = new SignatureVerifier({ curve, yieldToEventLoop })
@@ -125,7 +125,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
         for (const attestation of attestations) handleEvent({ kind: 'received', attestation, reemit: false })
       },
     },
-    constants,
+    settings,
   )
   const inbox = new Inbox(
     { ...components, scores, incompatiblePeers: { recordValidation: () => undefined } },
@@ -134,13 +134,13 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
 
   // Catch up on the statements that the peer has missed.
   const budget = new TimeBudget({ clock }, HISTORY_TIME_BUDGET)
-  const historyComponents = { ...components, constants, verifier, budget, history: store, table: store }
+  const historyComponents = { ...components, settings, verifier, budget, history: store, table: store }
   // History is not synchronized in an open network, because anyone could forge it.
-  const history = constants.signers.open ? undefined : new TrackedHistorySync(historyComponents, options.historyMs)
+  const history = settings.signers.open ? undefined : new TrackedHistorySync(historyComponents, options.historyMs)
   const sync = new PeerSync(
     {
       ...components,
-      constants,
+      settings,
       streams: createRequestStreams({ ...components, host }),
       penalize: (peerId, violation) => scores.penalize(peerId, violation),
       pending: engine.pool,
@@ -198,7 +198,7 @@ function createEngineDriver(engine: Engine, store: PriceStore): (event: EngineEv
  * the peer use relays, because a relay serves only peers that support one of the network's protocols.
  */
 function serveMembersProtocol(host: PeerHost, network: TrustedNetwork, onNewVersions: () => void): void {
-  const networkName = network.constants.network
+  const networkName = network.settings.network
   createRequestStreams({ ...components, host }, MEMBERS_PROTOCOL).serve(async (message) => {
     const hasNewVersions = network.update(decodeUnverifiedVersions(message, networkName))
     if (hasNewVersions) onNewVersions()

@@ -2,17 +2,13 @@ import { type Err, isErr } from '../../lib/result.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import { buildConfiguredChain, buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
-import {
-  type VersionChain,
-  createConstantsByRound,
-  selectPreferredChain,
-} from '../../protocol/members/version-chain.ts'
+import { type VersionChain, createSettingsByRound, selectPreferredChain } from '../../protocol/members/version-chain.ts'
 import { type SignedVersionJson, toSignedVersionJson } from '../../protocol/members/version-json.ts'
-import { type ConstantsByRound, type NetworkConstants, toAgreedConstants } from '../../protocol/network.ts'
+import { type SettingsByRound, type NetworkSettings, toStatusSettings } from '../../protocol/network.ts'
 import { nobleSecp256k1 } from '../../protocol/noble-secp256k1.ts'
 import { parseReportedSigners } from '../../protocol/signer-set.ts'
 import type { Round } from '../../protocol/statement.ts'
-import { computeConstantsDigest } from '../../protocol/typed-data.ts'
+import { computeSettingsDigest } from '../../protocol/typed-data.ts'
 import type { Network } from '../../api/web/dashboard/state/api-types.ts'
 import { shortenHex } from '../../api/web/dashboard/ui/format.ts'
 
@@ -34,7 +30,7 @@ export interface PinnedNetwork {
  * The settings come from a chain of network versions, in which the members of each version have signed the next one.
  */
 export class TrustedNetwork {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /**
    * Set once the page has seen signed versions that conflict with each other. The message describes the conflict and what to do
    * about it. The versions that were verified first stay in effect.
@@ -43,15 +39,15 @@ export class TrustedNetwork {
 
   readonly #pin: Hex
   /** The settings of a statically configured network. Undefined if the fingerprint belongs to a signed version. */
-  readonly #staticConstants: NetworkConstants | undefined
+  readonly #staticSettings: NetworkSettings | undefined
   #chain: VersionChain = []
 
   /** @throws {Error} if neither the settings nor the versions match the fingerprint, or if the versions conflict */
   constructor({ pin, network, versions }: Pick<PinnedNetwork, 'pin' | 'network' | 'versions'>) {
     this.#pin = pin
-    const reported = toNetworkConstants(network)
-    const matchesPin = reported !== undefined && computeConstantsDigest(toAgreedConstants(reported)) === pin
-    this.#staticConstants = matchesPin ? reported : undefined
+    const reported = toNetworkSettings(network)
+    const matchesPin = reported !== undefined && computeSettingsDigest(toStatusSettings(reported)) === pin
+    this.#staticSettings = matchesPin ? reported : undefined
 
     const rejection = this.#addVersions(versions)
     if (this.versionConflict !== undefined) throw new Error(`This node cannot be trusted: ${this.versionConflict}`)
@@ -61,7 +57,7 @@ export class TrustedNetwork {
           'Check that you opened the complete link, or ask its sender for a new one',
       )
     }
-    this.constants = createConstantsByRound({ chain: () => this.#chain, configured: this.#staticConstants })
+    this.settings = createSettingsByRound({ chain: () => this.#chain, configured: this.#staticSettings })
   }
 
   /** The versions that have been verified. */
@@ -104,17 +100,17 @@ export class TrustedNetwork {
     knownChain: VersionChain,
   ): ReturnType<typeof buildPinnedChain> {
     const versions = [...this.versions, ...newVersions]
-    if (this.#staticConstants !== undefined) {
-      return buildConfiguredChain(nobleSecp256k1, versions, this.#staticConstants, knownChain)
+    if (this.#staticSettings !== undefined) {
+      return buildConfiguredChain(nobleSecp256k1, versions, this.#staticSettings, knownChain)
     }
     return buildPinnedChain(nobleSecp256k1, versions, this.#pin as VersionId, knownChain)
   }
 }
 
 /** Lists the address and name of everyone who may sign in a round. Former and future signers are not included. */
-export function formatSignerList(constants: ConstantsByRound, round: Round): readonly string[] {
-  return constants.signers.getSignersAt(round).map((address) => {
-    const name = constants.getSignerName(address)
+export function formatSignerList(settings: SettingsByRound, round: Round): readonly string[] {
+  return settings.signers.getSignersAt(round).map((address) => {
+    const name = settings.getSignerName(address)
     return name ? `${address} ${name}` : address
   })
 }
@@ -123,7 +119,7 @@ export function formatSignerList(constants: ConstantsByRound, round: Round): rea
 const PARTS_PER_BILLION_PER_PERCENT = 10 ** 7
 
 /** Converts the API's description of a network. Returns undefined for a bootstrap node that doesn't know the settings. */
-function toNetworkConstants({ network, constants, signers }: Network): NetworkConstants | undefined {
+function toNetworkSettings({ network, constants, signers }: Network): NetworkSettings | undefined {
   if (constants === null) return undefined
   const maxDeviation = BigInt(Math.round(Number(constants.maxDeviationPercent) * PARTS_PER_BILLION_PER_PERCENT))
   return { ...constants, network, maxDeviation, signers: parseReportedSigners(signers) }

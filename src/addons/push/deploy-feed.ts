@@ -6,7 +6,7 @@ import { getErrorMessage } from '../../lib/errors.ts'
 import { escapeUnprintable } from '../../lib/text.ts'
 import { type Address, toChecksumAddress, parseAddress } from '../../protocol/address.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import { type VersionId, getVersionConstants } from '../../protocol/members/network-version.ts'
+import { type VersionId, getVersionSettings } from '../../protocol/members/network-version.ts'
 import type { SignerSet } from '../../protocol/signer-set.ts'
 import { isNonNegativeInteger, getRoundAt } from '../../protocol/statement.ts'
 import { Account, PENDING_POLL_INTERVAL_MS, type Payer, type Receipt } from './account.ts'
@@ -16,7 +16,7 @@ import { type FeedOptions, validateFeedOptions } from './feed-options.ts'
 import { describeAttempt, formatEther } from './feed-status.ts'
 import { maxBigInt } from './fees.ts'
 import { fetchVersions, requestAnyNode } from './node-requests.ts'
-import { type NetworkRules, PinnedNetwork, getRequiredSigners } from './pinned-network.ts'
+import { type FeedNetworkSettings, PinnedNetwork, getRequiredSigners } from './pinned-network.ts'
 import { getDefaultWindowMs, getToleratedAgeMs, getWindowFloorMs } from './submission-window.ts'
 
 interface DeployOptions extends Payer, Pick<FeedOptions, 'nodes' | 'pin' | 'heartbeatMs' | 'maxFee'> {
@@ -56,10 +56,10 @@ function unchecked<Value>(): v.GenericSchema<Value> {
  * don't know their network's settings, and `signers` rules out open networks, which have no signer list.
  */
 const ClosedNetworkSchema = v.object({
-  network: unchecked<NetworkRules['network']>(),
+  network: unchecked<FeedNetworkSettings['network']>(),
   constants: v.object({
-    pairs: unchecked<NetworkRules['pairs']>(),
-    source: unchecked<NetworkRules['source']>(),
+    pairs: unchecked<FeedNetworkSettings['pairs']>(),
+    source: unchecked<FeedNetworkSettings['source']>(),
     intervalMs: unchecked<number>(),
     quietPeriodMs: v.custom<number>(isNonNegativeInteger),
     minimumSigners: unchecked<number>(),
@@ -101,10 +101,10 @@ export async function deployFeed(options: DeployOptions): Promise<Deployment> {
   if (warning !== undefined) print(`Warning: ${warning}.`)
   const submissionWindowMs = chooseWindowMs(settings, options)
 
-  const rules = { network, intervalMs, maxAgeMs: submissionWindowMs, signers, minimum }
+  const terms = { network, intervalMs, maxAgeMs: submissionWindowMs, signers, minimum }
   // The newest price may be older than the submission window if the network missed a round, which shouldn't prevent a deployment.
   const toleratedAgeMs = Math.max(submissionWindowMs, getToleratedAgeMs(intervalMs))
-  const price = await latestPrice(pair, { nodes, ...rules, maxAgeMs: toleratedAgeMs }).catch((cause: Error) => {
+  const price = await latestPrice(pair, { nodes, ...terms, maxAgeMs: toleratedAgeMs }).catch((cause: Error) => {
     throw new Error(`nothing was deployed, because the feed would get no price: ${cause.message}`, { cause })
   })
   if (price.source !== source) {
@@ -115,7 +115,7 @@ export async function deployFeed(options: DeployOptions): Promise<Deployment> {
   const chain = new Chain(clock, clients, options.chainId)
   await chain.fetchNewestBlock()
   const sender = { chain, account: new Account({ clock, chain }, key), options }
-  const feed = await deployContract(sender, encodeDeployment({ ...rules, pair, source }))
+  const feed = await deployContract(sender, encodeDeployment({ ...terms, pair, source }))
   const owner = toChecksumAddress(key.address)
   const transfer = await offerOwnership(sender, feed)
   return { feed: toChecksumAddress(feed), chainId: chain.id, submissionWindowMs, owner, ...transfer }
@@ -125,7 +125,7 @@ export async function deployFeed(options: DeployOptions): Promise<Deployment> {
  * Returns the network's settings. The signers come from `--signers`, or from the signed membership documents (versions) that `--pin`
  * identifies. A node's unsigned claim about the signers is never trusted.
  */
-async function fetchNetworkSettings({ nodes, pin, signers }: DeployOptions): Promise<NetworkRules> {
+async function fetchNetworkSettings({ nodes, pin, signers }: DeployOptions): Promise<FeedNetworkSettings> {
   if (pin !== undefined) return fetchPinnedSettings(nodes, pin)
 
   const response = await requestAnyNode(nodes, '/v1/network')
@@ -145,7 +145,7 @@ async function fetchNetworkSettings({ nodes, pin, signers }: DeployOptions): Pro
  * Returns the current settings of the network that `--pin` identifies. A feed's source and submission window can't be changed
  * later, so the result uses the source of the newest planned version, and the longest planned quiet period.
  */
-async function fetchPinnedSettings(nodes: readonly string[], pin: VersionId): Promise<NetworkRules> {
+async function fetchPinnedSettings(nodes: readonly string[], pin: VersionId): Promise<FeedNetworkSettings> {
   const network = new PinnedNetwork({ clock, fetchVersions }, pin)
   const failure = await network.refresh(nodes)
   const { currentPeriod, periods, longestQuietPeriodMs } = network
@@ -154,11 +154,11 @@ async function fetchPinnedSettings(nodes: readonly string[], pin: VersionId): Pr
   }
 
   const { source } = (periods.at(-1) ?? currentPeriod).version
-  return { ...getVersionConstants(currentPeriod.version), source, quietPeriodMs: longestQuietPeriodMs }
+  return { ...getVersionSettings(currentPeriod.version), source, quietPeriodMs: longestQuietPeriodMs }
 }
 
 /** `--pair` is only required if the network has more than one pair. */
-function choosePair({ pairs }: NetworkRules, options: DeployOptions): string {
+function choosePair({ pairs }: FeedNetworkSettings, options: DeployOptions): string {
   const pair = options.pair ?? (pairs.length === 1 ? pairs[0] : undefined)
   if (pair === undefined || !pairs.includes(pair)) {
     throw new Error(`--pair must be ${escapeUnprintable(pairs.join(' or '))}`)
@@ -168,7 +168,7 @@ function choosePair({ pairs }: NetworkRules, options: DeployOptions): string {
 
 /** Returns the feed's signer list, provided that `push` could keep a feed with this list up to date. */
 function chooseSigners(
-  settings: NetworkRules,
+  settings: FeedNetworkSettings,
   { heartbeatMs, key }: DeployOptions,
 ): FeedSigners & { readonly warning?: string } {
   const { intervalMs } = settings
@@ -181,7 +181,7 @@ function chooseSigners(
 }
 
 /** Validates the user's submission window or chooses one, and prints what it means. */
-function chooseWindowMs(network: NetworkRules, { submissionWindowMs, print }: DeployOptions): number {
+function chooseWindowMs(network: FeedNetworkSettings, { submissionWindowMs, print }: DeployOptions): number {
   const floorMs = getWindowFloorMs(network)
   const defaultMs = getDefaultWindowMs(network)
   const windowMs = submissionWindowMs ?? defaultMs

@@ -153,10 +153,10 @@ export class FeedState {
     if (this.network !== undefined) void this.#refreshVersions(this.network)
     if (this.constants === undefined || this.signers === undefined) return
 
-    const { pair, source, ...rules } = this.constants
+    const { pair, source, ...terms } = this.constants
     const { signers, minimum } = this.signers
     try {
-      const price = await this.#components.latestPrice(pair, { nodes, signers, minimum, ...rules })
+      const price = await this.#components.latestPrice(pair, { nodes, signers, minimum, ...terms })
       this.lastVerifiedSigners = { signers, minimum }
       if (price.source !== source) {
         this.recordProblem('nodes', `the network's source is ${price.source}, but this feed only accepts ${source}`)
@@ -172,7 +172,7 @@ export class FeedState {
       this.problems.delete('nodes')
     } catch (error) {
       if (!(error instanceof PriceError)) throw error
-      this.#recordPriceError(error, rules.intervalMs)
+      this.#recordPriceError(error, terms.intervalMs)
     }
   }
 

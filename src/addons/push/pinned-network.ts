@@ -1,17 +1,17 @@
 import type { Clock } from '../../lib/clock.ts'
 import { type Err, isErr } from '../../lib/result.ts'
 import { formatUtcTime } from '../../lib/text.ts'
-import { type NetworkVersion, type VersionId, getVersionConstants } from '../../protocol/members/network-version.ts'
+import { type NetworkVersion, type VersionId, getVersionSettings } from '../../protocol/members/network-version.ts'
 import { buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
 import { type VersionChain, createRulesByRound } from '../../protocol/members/version-chain.ts'
-import type { NetworkConstants } from '../../protocol/network.ts'
+import type { NetworkSettings } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 import type { FeedConstants, FeedSigners } from './feed-contract.ts'
 import { CURVE, type fetchVersions } from './node-requests.ts'
 import { getWindowFloorMs } from './submission-window.ts'
 
 /** The network settings that matter for a feed. */
-export type NetworkRules = Omit<NetworkConstants, 'maxDeviation'>
+export type FeedNetworkSettings = Omit<NetworkSettings, 'maxDeviation'>
 
 /** The signer list that a feed needs in order to accept a network's prices. */
 interface RequiredSigners extends FeedSigners {
@@ -86,7 +86,7 @@ export class PinnedNetwork {
   get longestQuietPeriodMs(): number {
     const currentSinceMs = this.currentPeriod?.sinceMs ?? -Infinity
     const remaining = this.periods.filter(({ sinceMs }) => sinceMs >= currentSinceMs)
-    return Math.max(0, ...remaining.map(({ version }) => getVersionConstants(version).quietPeriodMs))
+    return Math.max(0, ...remaining.map(({ version }) => getVersionSettings(version).quietPeriodMs))
   }
 
   /** The time until the network's signers change, or Infinity if no change is planned. */
@@ -159,7 +159,7 @@ export class PinnedNetwork {
  * Returns the signer list that a feed needs for a network's prices in a round. A feed requires signatures from a majority of
  * its signers, even if the network's quorum is lower.
  */
-export function getRequiredSigners(network: NetworkRules, round: Round): RequiredSigners {
+export function getRequiredSigners(network: FeedNetworkSettings, round: Round): RequiredSigners {
   const { minimumSigners: quorum, maximumSigners } = network
   const signers = network.signers.getSignersAt(round).toSorted()
   const majority = Math.floor(signers.length / 2) + 1
@@ -186,7 +186,7 @@ function listSignerPeriods(version: NetworkVersion, endRound = Infinity): readon
 
   const periods: SignerPeriod[] = []
   for (const round of [firstRound, ...changeRounds]) {
-    periods.push({ ...getRequiredSigners(getVersionConstants(version), round), version, sinceMs: round * interval })
+    periods.push({ ...getRequiredSigners(getVersionSettings(version), round), version, sinceMs: round * interval })
   }
   return periods
 }

@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 import type { Address } from '../../protocol/address.ts'
 import { collectValidSignatures } from '../../protocol/members/version-json.ts'
-import { type PriceRules, findPriceProblems, parseStatement } from '../../protocol/price-rules.ts'
+import { type RulesByRound, findPriceProblems, parseStatement } from '../../protocol/price-rules.ts'
 import type { PriceStatement } from '../../protocol/statement.ts'
 import { computeStatementId, messageToStatementFields } from '../../protocol/typed-data.ts'
 import type { FeedConstants, FeedPrice } from './feed-contract.ts'
@@ -21,7 +21,7 @@ export interface PriceLookup {
   readonly feed: FeedConstants
   readonly price: FeedPrice
   /** Returns the trusted signers of a round, and how many of them make a quorum. */
-  readonly getRules: (round: PriceStatement['round']) => PriceRules
+  readonly getRules: RulesByRound
 }
 
 /** A row of a node's price table, as its API returns it. The signatures have not been verified. */

@@ -1,10 +1,10 @@
 import { HOUR_MS } from '../../lib/time.ts'
-import type { NetworkConstants } from '../../protocol/network.ts'
+import type { NetworkSettings } from '../../protocol/network.ts'
 
 // A feed contract accepts any signed price that is younger than its submission window, which the contract calls `maxAge`. Whoever
 // submits a price can choose among all prices in that window, so the window should be as short as possible.
 
-type Timing = Pick<NetworkConstants, 'intervalMs' | 'quietPeriodMs'>
+type Timing = Pick<NetworkSettings, 'intervalMs' | 'quietPeriodMs'>
 
 /** The time to allow for a transaction to be included in a block: two or three blocks of Ethereum. */
 const INCLUSION_MS = 30_000

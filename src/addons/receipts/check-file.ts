@@ -8,7 +8,7 @@ import { validateDaySigners } from '../../protocol/days/day-proof.ts'
 import type { DayRules } from '../../protocol/days/day-record.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
-import type { PriceProblem, PriceRules, PriceRulesLookup } from '../../protocol/price-rules.ts'
+import type { PriceProblem, PriceRules, PriceRulesLookup, RulesByRound } from '../../protocol/price-rules.ts'
 import {
   type FilePrices,
   type PageDifference,
@@ -19,7 +19,6 @@ import {
 import { type ListVerdict, evaluatePriceList } from '../../protocol/proofs/price-list.ts'
 import {
   type PriceVerdict,
-  type ReaderRules,
   type RecordEvidence,
   createDayRules,
   evaluatePrice,
@@ -166,7 +165,7 @@ async function evaluateFile(
   }
 
   // Trusted signers must have signed its prices and its member list.
-  const getRules: ReaderRules = (round) => trust.getRules({ network, round }) ?? rules
+  const getRules: RulesByRound = (round) => trust.getRules({ ...statement, round }) ?? rules
   const trustedPrices = evaluatePrices(prices, getRules)
   if (isErr(trustedPrices)) return { status: 'invalid', ...trustedPrices.error, prices }
   if (trust.versions !== undefined && !isConfirmedBy(memberList, trust.versions)) {
@@ -196,7 +195,7 @@ async function evaluateFile(
   }
 }
 
-function evaluatePrices(prices: FilePrices, getRules: ReaderRules): Result<TrustedPrices, PriceProblem> {
+function evaluatePrices(prices: FilePrices, getRules: RulesByRound): Result<TrustedPrices, PriceProblem> {
   if (prices.kind === 'price') {
     const verdict = evaluatePrice(prices.price, getRules)
     if (verdict.problem === undefined) return { ...prices, verdict }

@@ -26,7 +26,7 @@ import {
   hasEnoughCurrentSigners,
 } from '../../protocol/days/day-record.ts'
 import { MAX_RECORDS_BYTES } from '../../protocol/days/record-size.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Curve, Secp256k1 } from '../../protocol/signature.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import { DayAgreement, type DayAgreementOptions, type DayTask, MAX_LOST_DAYS } from './day-agreement.ts'
@@ -82,7 +82,7 @@ interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger
   readonly signingHistory: DaySigningHistory
   /** Returns the Unix time since which everything that the key has signed is on record, or Infinity if the key must not sign. */
   readonly getSigningHistoryStartMs: () => number
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
 }
 
 /**
@@ -126,14 +126,14 @@ export class DayLedger {
   readonly #oversizedDays = new Set<DayNumber>()
 
   constructor(components: LedgerComponents) {
-    const { constants, key, signingHistory } = components
+    const { settings, key, signingHistory } = components
     this.#components = components
     this.#startedAtMs = components.clock.now().monoMs
     this.#agreement = new DayAgreement({
       localSigner: key.address,
-      getSigners: (day) => getDaySigners(day, constants),
+      getSigners: (day) => getDaySigners(day, settings),
       areEnoughCurrentSigners: (signers) =>
-        hasEnoughCurrentSigners(signers, constants, getFirstRoundOfDay(this.#today, constants)),
+        hasEnoughCurrentSigners(signers, settings, getFirstRoundOfDay(this.#today, settings)),
       isCurrentSigner: (signer) => this.#isCurrentSigner(signer),
       signed: signingHistory.load(),
     })
@@ -200,7 +200,7 @@ export class DayLedger {
 
   /** Returns the days that have been ready to sign for an hour and can still be signed, in ascending order. */
   getOverdueDays(): readonly OverdueDay[] {
-    const { clock, constants, key, getSigningHistoryStartMs } = this.#components
+    const { clock, settings, key, getSigningHistoryStartMs } = this.#components
     const { wallMs, monoMs } = clock.now()
     if (monoMs - this.#startedAtMs < STARTUP_GRACE_MS) return []
 
@@ -208,12 +208,12 @@ export class DayLedger {
     const { unsignedDays, isHistoryMissing } = this.#openDays
     const openDays = agreement.getOpenDays(this.#today)
     const isOverdue = (day: DayNumber): boolean =>
-      openDays.includes(day) && wallMs >= this.#openDays.getSettleTimeMs(day) + getOverdueDelayMs(constants)
+      openDays.includes(day) && wallMs >= this.#openDays.getSettleTimeMs(day) + getOverdueDelayMs(settings)
 
     return unsignedDays.filter(isOverdue).map((day) => {
       const isSigningHistoryTooShort = getSigningHistoryStartMs() > this.#getDayEndMs(day)
       const unableSigner = isSigningHistoryTooShort ? key.address : undefined
-      return { day, reason: explainOverdueDay(day, { agreement, constants, isHistoryMissing, unableSigner }) }
+      return { day, reason: explainOverdueDay(day, { agreement, settings, isHistoryMissing, unableSigner }) }
     })
   }
 
@@ -234,7 +234,7 @@ export class DayLedger {
   }
 
   #getNextUpdateDelayMs(): number {
-    const { clock, constants } = this.#components
+    const { clock, settings } = this.#components
     const { wallMs } = clock.now()
     const { days, isHistoryMissing } = this.#openDays
     let delayMs = this.#openDays.getNextSettleTimeMs(this.#today) - wallMs
@@ -242,7 +242,7 @@ export class DayLedger {
     const hasUnsignedDays = days.some(({ record }) => !this.#hasRecordWithRounds(record.day))
     if (this.#isFailing || isHistoryMissing || hasUnsignedDays) {
       const lastDay = days.at(-1)?.record.day ?? this.#today - 1
-      const isOverdue = wallMs - this.#openDays.getSettleTimeMs(lastDay) > getOverdueDelayMs(constants)
+      const isOverdue = wallMs - this.#openDays.getSettleTimeMs(lastDay) > getOverdueDelayMs(settings)
       delayMs = Math.min(delayMs, isOverdue ? OVERDUE_UPDATE_INTERVAL_MS : UPDATE_INTERVAL_MS)
     }
     return Math.max(UPDATE_INTERVAL_MS, delayMs)
@@ -279,12 +279,12 @@ export class DayLedger {
 
   /** Reads and verifies the records in the table, skipping invalid ones. */
   async #readTable(): Promise<readonly SignedDay[]> {
-    const { curve, table, constants, logger } = this.#components
+    const { curve, table, settings, logger } = this.#components
     const days: SignedDay[] = []
     for (const json of await table.readSignedDays()) {
       try {
-        const day = parseSignedDay(curve, json, constants.network)
-        const { isSigner, requiredSignatures } = getDaySigners(day.record.day, constants)
+        const day = parseSignedDay(curve, json, settings.network)
+        const { isSigner, requiredSignatures } = getDaySigners(day.record.day, settings)
         const signerCount = [...day.signatures.keys()].filter(isSigner).length
         if (signerCount < requiredSignatures) {
           throw new InvalidDataError(`too few signatures: expected ${requiredSignatures}, got ${signerCount}`)
@@ -310,7 +310,7 @@ export class DayLedger {
 
   /** Creates all announcements, endorsements, signatures and confirmations that the agreement currently calls for. */
   async #signRecords(): Promise<void> {
-    const { constants, key, getSigningHistoryStartMs } = this.#components
+    const { settings, key, getSigningHistoryStartMs } = this.#components
     const signingHistoryStartMs = getSigningHistoryStartMs()
     const startedAtMs = this.#monoMs
 
@@ -332,7 +332,7 @@ export class DayLedger {
 
     const daysToConfirm = maySign ? this.#agreement.getDaysToConfirm() : []
     for (const { id, record } of daysToConfirm) {
-      const signature = await key.sign(getConfirmationDataToSign(constants.network, record.day, id))
+      const signature = await key.sign(getConfirmationDataToSign(settings.network, record.day, id))
       this.#agreement.addConfirmation({ day: record.day, id, signer: key.address, signature })
       this.#exchange.scheduleBroadcast()
     }
@@ -346,19 +346,19 @@ export class DayLedger {
   }
 
   async #endorseRecords(): Promise<void> {
-    const { constants, key } = this.#components
+    const { settings, key } = this.#components
     for (const { day, id } of this.#agreement.getRecordsToEndorse(this.#today, this.#monoMs)) {
-      const signature = await key.sign(getEndorsementDataToSign(constants.network, day, id))
+      const signature = await key.sign(getEndorsementDataToSign(settings.network, day, id))
       this.#agreement.addEndorsement({ day, id, signer: key.address, signature })
       this.#exchange.scheduleBroadcast()
     }
   }
 
   async #performTask({ kind, day: unsignedDay }: DayTask): Promise<void> {
-    const { constants, key, signingHistory } = this.#components
+    const { settings, key, signingHistory } = this.#components
     const { id, record } = unsignedDay
     if (kind === 'announce') {
-      const signature = await key.sign(getAnnouncementDataToSign(constants.network, record.day, id))
+      const signature = await key.sign(getAnnouncementDataToSign(settings.network, record.day, id))
       this.#agreement.addAnnouncement({ day: record.day, id, signer: key.address, signature })
       return
     }
@@ -380,7 +380,7 @@ export class DayLedger {
   }
 
   async #saveRecords(): Promise<void> {
-    const { constants, table } = this.#components
+    const { settings, table } = this.#components
     for (const [dayNumber, storedDay] of this.#unsavedRecords) {
       // While this record was waiting to be saved, a newer record may have made it invalid by leaving it out of its history.
       const isStillValid = this.#agreement.get(dayNumber) !== undefined
@@ -390,7 +390,7 @@ export class DayLedger {
       }
       if (!this.#agreement.isFinal(dayNumber, this.#today)) continue
 
-      await table.saveDay(storedDay, getDayRounds(dayNumber, constants))
+      await table.saveDay(storedDay, getDayRounds(dayNumber, settings))
       this.#storedIds.set(dayNumber, storedDay.id)
       this.#unsavedRecords.delete(dayNumber)
       // Peers that have not computed this record need its rounds.
@@ -411,7 +411,7 @@ export class DayLedger {
     const signaturesOnly = [...this.#getDaysWithoutRounds(MAX_LOST_DAYS), ...oversized.slice(0, MAX_LOST_DAYS)]
     const pending = this.#agreement.getPending(today)
     return {
-      network: this.#components.constants.network,
+      network: this.#components.settings.network,
       has: recentDays,
       needs: this.getMissingDays(),
       complete,
@@ -473,7 +473,7 @@ export class DayLedger {
 
   #decodeMessage(curve: Curve, bytes: Uint8Array): DaysMessage {
     return decodeDaysMessage(curve, bytes, {
-      constants: this.#components.constants,
+      settings: this.#components.settings,
       acceptedDays: new Set([...this.#agreement.getWantedDays(this.#today), ...this.#agreement.getUnknownDays()]),
       isMissing: (day) => !this.#hasRecordWithRounds(day),
       isCurrentSigner: (signer) => this.#isCurrentSigner(signer),
@@ -534,15 +534,15 @@ export class DayLedger {
   }
 
   #isCurrentSigner(signer: Address): boolean {
-    const { constants } = this.#components
-    const round = getFirstRoundOfDay(this.#today, constants)
-    return constants.at(round).signers.allows(signer, round)
+    const { settings } = this.#components
+    const round = getFirstRoundOfDay(this.#today, settings)
+    return settings.at(round).signers.allows(signer, round)
   }
 
   /** Returns the Unix time at which the last round of a day ends. */
   #getDayEndMs(day: DayNumber): number {
-    const { constants } = this.#components
-    return getFirstRoundOfDay(day + 1, constants) * constants.intervalMs
+    const { settings } = this.#components
+    return getFirstRoundOfDay(day + 1, settings) * settings.intervalMs
   }
 
   get #monoMs(): number {
@@ -550,7 +550,7 @@ export class DayLedger {
   }
 
   get #today(): DayNumber {
-    const { clock, constants } = this.#components
-    return getDayOfRound(getRoundAt(clock.now().wallMs, constants.intervalMs), constants)
+    const { clock, settings } = this.#components
+    return getDayOfRound(getRoundAt(clock.now().wallMs, settings.intervalMs), settings)
   }
 }

@@ -23,7 +23,7 @@ import {
   getEndorsementDataToSign,
 } from '../../protocol/days/day-record.ts'
 import { isHash, toHex } from '../../protocol/hex.ts'
-import { type ConstantsByRound, MAX_PAIRS } from '../../protocol/network.ts'
+import { type SettingsByRound, MAX_PAIRS } from '../../protocol/network.ts'
 import type { Curve } from '../../protocol/signature.ts'
 import { isNonNegativeInteger } from '../../protocol/statement.ts'
 import { parseAndVerifySignature } from '../../protocol/members/version-json.ts'
@@ -77,7 +77,7 @@ export type OutgoingDaysMessage = Omit<DaysMessage, 'complete' | 'earlier'> & {
 
 /** Describes which items the receiving node needs. The decoder skips all other items in a message. */
 interface DaysMessageContext {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** The days for which the node accepts announcements and signatures. */
   readonly acceptedDays: ReadonlySet<unknown>
   /** Whether the node is missing the complete record of a day. */
@@ -110,8 +110,8 @@ export function encodeDaysMessage(message: OutgoingDaysMessage): Uint8Array {
  * @throws if a needed item is malformed or has an invalid signature
  */
 export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: DaysMessageContext): DaysMessage {
-  const { constants, acceptedDays, isMissing, isCurrentSigner } = context
-  const { network } = constants
+  const { settings, acceptedDays, isMissing, isCurrentSigner } = context
+  const { network } = settings
   const json = decodeJsonObject(bytes)
   if (json['network'] !== network) throw new InvalidDataError('the message is for a different network')
 
@@ -119,10 +119,10 @@ export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: Days
   // Peers send the record again later.
   const complete = parseObjectArray(json['complete'], MAX_RECORDS_PER_MESSAGE)
     .filter((item) => isMissing(parseDayNumber(item)))
-    .map((item) => keepSignaturesOfSigners(item, constants))
-    .filter((item) => item.signatures.length >= getDaySigners(parseDayNumber(item), constants).requiredSignatures)
+    .map((item) => keepSignaturesOfSigners(item, settings))
+    .filter((item) => item.signatures.length >= getDaySigners(parseDayNumber(item), settings).requiredSignatures)
   const isFromSignerOfAcceptedDay = ({ day, signer }: JsonObject): boolean =>
-    acceptedDays.has(day) && getDaySigners(day as DayNumber, constants).isSigner(signer as Address)
+    acceptedDays.has(day) && getDaySigners(day as DayNumber, settings).isSigner(signer as Address)
   const announcements = parseObjectArray(json['announcements'], MAX_LIST_ITEMS).filter(isFromSignerOfAcceptedDay)
   const endorsements = parseObjectArray(json['endorsements'] ?? [], MAX_LIST_ITEMS).filter(isFromSignerOfAcceptedDay)
   const confirmations = parseObjectArray(json['confirmations'] ?? [], MAX_LIST_ITEMS).filter(({ signer }) =>
@@ -142,7 +142,7 @@ export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: Days
     announcements: announcements.map((item) => parseAnnouncement(curve, item, network, getAnnouncementDataToSign)),
     endorsements: endorsements.map((item) => parseAnnouncement(curve, item, network, getEndorsementDataToSign)),
     confirmations: confirmations.map((item) => parseAnnouncement(curve, item, network, getConfirmationDataToSign)),
-    incomplete: incomplete.map((item) => parseIncompleteDay(curve, item, constants)),
+    incomplete: incomplete.map((item) => parseIncompleteDay(curve, item, settings)),
   }
 }
 
@@ -163,8 +163,8 @@ function parseAnnouncement(
   return { day, id, ...unwrap(parseAndVerifySignature(curve, digest, json)) }
 }
 
-function parseIncompleteDay(curve: Curve, json: JsonObject, constants: ConstantsByRound): SignedDay {
-  const day = parseSignedDay(curve, keepSignaturesOfSigners(json, constants), constants.network)
+function parseIncompleteDay(curve: Curve, json: JsonObject, settings: SettingsByRound): SignedDay {
+  const day = parseSignedDay(curve, keepSignaturesOfSigners(json, settings), settings.network)
   // One signature is enough for this node to pass the record on to all its peers, so its size has to be limited.
   if (day.record.closes.length > MAX_CLOSES) throw new InvalidDataError('a record has too many pairs')
   return day
@@ -181,9 +181,9 @@ function parseEarlierRecords(json: unknown, complete: readonly JsonObject[], net
 /** Drops the signatures of non-signers, and keeps at most one signature for each signer of that day. Nothing is verified yet. */
 function keepSignaturesOfSigners(
   json: JsonObject,
-  constants: ConstantsByRound,
+  settings: SettingsByRound,
 ): JsonObject & { readonly signatures: readonly JsonObject[] } {
-  const { isSigner } = getDaySigners(parseDayNumber(json), constants)
+  const { isSigner } = getDaySigners(parseDayNumber(json), settings)
   const bySigner = new Map<unknown, JsonObject>()
   for (const signature of parseObjectArray(json['signatures'], MAX_LIST_ITEMS)) {
     if (isSigner(signature['signer'] as Address)) bySigner.set(signature['signer'], signature)

@@ -3,7 +3,7 @@ import type { Components } from '../../lib/components.ts'
 import type { JsonObject } from '../../lib/json.ts'
 import { type StoredDay, parseStoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
 import type { DayTable } from './day-ledger.ts'
 import { getDayRounds } from './open-days.ts'
@@ -22,7 +22,7 @@ interface DurableDayTableComponents extends Pick<Components, 'logger'> {
   readonly disk: SavedDays
   /** Counts the statements with a quorum that are missing from the `prices` table, and causes them to be written again. */
   readonly countMissing: (rounds: RoundRange) => Promise<number>
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
 }
 
 /**
@@ -33,11 +33,11 @@ interface DurableDayTableComponents extends Pick<Components, 'logger'> {
  * while the database is missing statements of that day.
  */
 export function createDurableDayTable(components: DurableDayTableComponents): DayTable {
-  const { curve, table, disk, countMissing, constants, logger } = components
+  const { curve, table, disk, countMissing, settings, logger } = components
 
   function parseSavedDay(text: string): StoredDay | undefined {
     try {
-      return parseStoredDay(curve, JSON.parse(text) as JsonObject, constants.network)
+      return parseStoredDay(curve, JSON.parse(text) as JsonObject, settings.network)
     } catch (error) {
       const message = 'a signed day in node.sqlite is corrupt: if the database loses it, only peers can restore it'
       logger.warn(message, { error })
@@ -50,7 +50,7 @@ export function createDurableDayTable(components: DurableDayTableComponents): Da
     async readSignedDays() {
       for (const text of disk.load()) {
         const day = parseSavedDay(text)
-        if (day !== undefined) await table.saveDay(day, getDayRounds(day.record.day, constants))
+        if (day !== undefined) await table.saveDay(day, getDayRounds(day.record.day, settings))
       }
       return table.readSignedDays()
     },

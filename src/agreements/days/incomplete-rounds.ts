@@ -3,7 +3,7 @@ import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { formatCount, formatList, formatUtcTime } from '../../lib/text.ts'
 import { type DayNumber, formatDay, getDayStartMs } from '../../protocol/days/day-record.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 import type { DayLedger } from './day-ledger.ts'
 import { getDayRounds } from './open-days.ts'
@@ -26,7 +26,7 @@ export interface RoundsTable {
 interface IncompleteRoundsComponents extends Pick<Components, 'clock' | 'logger'> {
   readonly table: RoundsTable
   readonly days: Pick<DayLedger, 'getSignedDays' | 'getMissingDays'>
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** How far back this node syncs prices from its peers. Older days aren't checked. */
   readonly historyMs: number
 }
@@ -76,7 +76,7 @@ export class IncompleteRoundsMonitor {
 
   /** Returns a message for the operator, or undefined if nothing is missing. */
   describe(): string | undefined {
-    const { network, intervalMs } = this.#components.constants
+    const { network, intervalMs } = this.#components.settings
     if (this.#daysWithoutRecord.length > 0) {
       const days = formatList(this.#daysWithoutRecord.map((day) => formatDay(day, network)))
       return (
@@ -98,7 +98,7 @@ export class IncompleteRoundsMonitor {
   }
 
   async #compare(): Promise<void> {
-    const { clock, table, days, constants, historyMs, logger } = this.#components
+    const { clock, table, days, settings, historyMs, logger } = this.#components
     const oldestMs = clock.now().wallMs - historyMs
     const daysWithoutRecord = new Set(days.getMissingDays())
     const newestFirst = [...new Set([...daysWithoutRecord, ...this.#getDaysToCompare()])].toSorted((a, b) => b - a)
@@ -109,8 +109,8 @@ export class IncompleteRoundsMonitor {
     let roundCount = 0
     try {
       for (const day of newestFirst) {
-        if (getDayStartMs(day, constants) < oldestMs) break
-        const range = getDayRounds(day, constants)
+        if (getDayStartMs(day, settings) < oldestMs) break
+        const range = getDayRounds(day, settings)
         // Without the record, it is unknown which rounds had prices, so all of them count as incomplete.
         const rounds = daysWithoutRecord.has(day)
           ? this.#listRounds(range)
@@ -159,8 +159,8 @@ export class IncompleteRoundsMonitor {
 
   /** Lists every combination of pair and round in a range. */
   #listRounds({ from, before }: RoundRange): readonly IncompleteRound[] {
-    const { constants } = this.#components
+    const { settings } = this.#components
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
-    return rounds.flatMap((round) => constants.at(round).pairs.map((pair) => ({ pair, round })))
+    return rounds.flatMap((round) => settings.at(round).pairs.map((pair) => ({ pair, round })))
   }
 }

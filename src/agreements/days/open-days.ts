@@ -10,7 +10,7 @@ import {
   computeRecordId,
 } from '../../protocol/days/day-record.ts'
 import { computeFinalTimeMs } from '../../protocol/finality.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 import type { DayAgreement } from './day-agreement.ts'
 
@@ -42,7 +42,7 @@ export interface ComputedDay extends UnsignedDay {
 interface OpenDaysComponents {
   readonly clock: Clock
   readonly table: StatementTable
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
 }
 
 /**
@@ -67,9 +67,9 @@ export class OpenDays {
 
   /** Returns the Unix time at which a day settles. */
   getSettleTimeMs(day: number): number {
-    const { constants } = this.#components
-    const lastRound = (getFirstRoundOfDay(day + 1, constants) - 1) as Round
-    return computeFinalTimeMs(lastRound, constants.intervalMs, constants.at(lastRound).quietPeriodMs)
+    const { settings } = this.#components
+    const lastRound = (getFirstRoundOfDay(day + 1, settings) - 1) as Round
+    return computeFinalTimeMs(lastRound, settings.intervalMs, settings.at(lastRound).quietPeriodMs)
   }
 
   /** Returns the Unix time at which the next unsigned day settles. */
@@ -81,7 +81,7 @@ export class OpenDays {
 
   /** Computes the records of those `days` that have settled, and updates the public properties. */
   async compute(days: readonly DayNumber[]): Promise<void> {
-    const { clock, constants, table } = this.#components
+    const { clock, settings, table } = this.#components
     const { wallMs } = clock.now()
     const computed: ComputedDay[] = []
     const unsignedDays: DayNumber[] = []
@@ -89,7 +89,7 @@ export class OpenDays {
 
     for (const day of days.toSorted((a, b) => a - b)) {
       if (wallMs < this.getSettleTimeMs(day)) continue
-      const { from, before } = getDayRounds(day, constants)
+      const { from, before } = getDayRounds(day, settings)
       // If rounds are longer than a day, some days have no round.
       if (from === before) continue
 
@@ -123,35 +123,35 @@ export class OpenDays {
     statements: readonly RoundStatements[],
     histories: readonly (readonly DayRecord[])[],
   ): readonly ComputedDay[] {
-    const { constants } = this.#components
+    const { settings } = this.#components
     const historiesByKey = new Map(
       histories.map((history) => [JSON.stringify([statements, history.map(computeRecordId)]), history]),
     )
     return Array.from(historiesByKey, ([cacheKey, history]) => {
       const cached = this.days.find((other) => other.record.day === day && other.cacheKey === cacheKey)
       if (cached !== undefined) return cached
-      const rounds = listRoundContents(statements, day, constants)
-      return { ...createUnsignedDay({ network: constants.network, day }, rounds, history), rounds, cacheKey }
+      const rounds = listRoundContents(statements, day, settings)
+      return { ...createUnsignedDay({ network: settings.network, day }, rounds, history), rounds, cacheKey }
     })
   }
 }
 
 /** Returns the range of the rounds that begin in a day. */
-export function getDayRounds(day: DayNumber, constants: ConstantsByRound): RoundRange {
-  return { from: getFirstRoundOfDay(day, constants), before: getFirstRoundOfDay(day + 1, constants) }
+export function getDayRounds(day: DayNumber, settings: SettingsByRound): RoundRange {
+  return { from: getFirstRoundOfDay(day, settings), before: getFirstRoundOfDay(day + 1, settings) }
 }
 
 /** Lists the statement ids for every round of a day and every pair of that round, including those without a price. */
 function listRoundContents(
   statements: readonly RoundStatements[],
   day: DayNumber,
-  constants: ConstantsByRound,
+  settings: SettingsByRound,
 ): readonly RoundContent[] {
-  const { from, before } = getDayRounds(day, constants)
+  const { from, before } = getDayRounds(day, settings)
   const idsByKey = new Map(statements.map(({ pair, round, source, ids }) => [`${pair} ${round} ${source}`, ids]))
   const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
   return rounds.flatMap((round) => {
-    const { pairs, source } = constants.at(round)
+    const { pairs, source } = settings.at(round)
     return pairs.toSorted().map((pair) => ({ pair, round, ids: idsByKey.get(`${pair} ${round} ${source}`) ?? [] }))
   })
 }

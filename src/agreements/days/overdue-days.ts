@@ -1,6 +1,6 @@
 import type { Address } from '../../protocol/address.ts'
 import { type DayNumber, formatDayRange, getFirstRoundOfDay, getDayStartMs } from '../../protocol/days/day-record.ts'
-import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import type { DayAgreement } from './day-agreement.ts'
 
 /** A day that should have been signed by now. */
@@ -12,7 +12,7 @@ export interface OverdueDay {
 
 interface OverdueContext {
   readonly agreement: DayAgreement
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** Whether this node is missing an earlier record, which the record of the overdue day has to include in its history hash. */
   readonly isHistoryMissing: boolean
   /** The local signer, if it can't sign the day because its list of past signatures doesn't go back far enough. */
@@ -23,19 +23,19 @@ interface OverdueContext {
 const MIN_OVERDUE_DELAY_MS = 300_000
 
 /** Returns how long a day may stay unsigned after it is ready to sign: a 24th of a day, which is normally one hour. */
-export function getOverdueDelayMs(constants: ConstantsByRound): number {
+export function getOverdueDelayMs(settings: SettingsByRound): number {
   // Day 0 starts at time 0, so the start of day 1 equals the length of a day.
-  const dayLengthMs = getDayStartMs(1, constants)
+  const dayLengthMs = getDayStartMs(1, settings)
   return Math.max(MIN_OVERDUE_DELAY_MS, dayLengthMs / 24)
 }
 
 /** Explains to an operator why the signers have not agreed on a day's record, and what to do about it. */
 export function explainOverdueDay(day: DayNumber, context: OverdueContext): string {
-  const { agreement, constants, isHistoryMissing } = context
+  const { agreement, settings, isHistoryMissing } = context
   const unconfirmed = agreement.getUnconfirmedDays(day)
   const [firstUnconfirmed] = unconfirmed
   if (firstUnconfirmed !== undefined) {
-    const days = formatDayRange(firstUnconfirmed, unconfirmed.at(-1) ?? firstUnconfirmed, constants.network)
+    const days = formatDayRange(firstUnconfirmed, unconfirmed.at(-1) ?? firstUnconfirmed, settings.network)
     return (
       `only former signers have signed the records of earlier days (${days}), and too few current signers have confirmed them. ` +
       'Start and update all nodes that have these records, or restore their signed_days table from a backup and restart them. ' +
@@ -68,12 +68,12 @@ export function explainOverdueDay(day: DayNumber, context: OverdueContext): stri
   return explainMissingSigners(day, context)
 }
 
-function explainMissingSigners(day: DayNumber, { agreement, constants, unableSigner }: OverdueContext): string {
+function explainMissingSigners(day: DayNumber, { agreement, settings, unableSigner }: OverdueContext): string {
   const formatSigners = (signers: readonly Address[]): string =>
-    signers.map((signer) => formatSignerLabel(constants, signer)).join(', ')
-  const round = getFirstRoundOfDay(day + 1, constants)
+    signers.map((signer) => formatSignerLabel(settings, signer)).join(', ')
+  const round = getFirstRoundOfDay(day + 1, settings)
   // A silent signer has supported no record of this day. A differing signer supports a record other than the most popular one.
-  const { silent, differing } = agreement.getMissingSigners(day, constants.at(round).signers.getSignersAt(round))
+  const { silent, differing } = agreement.getMissingSigners(day, settings.at(round).signers.getSignersAt(round))
   const absent = silent.filter((signer) => signer !== unableSigner)
   const unable = silent.filter((signer) => signer === unableSigner)
 

@@ -9,7 +9,7 @@ import { ignoreMissingFile, writeFileAtomically } from '../../lib/files.ts'
 import { type Address, toChecksumAddress } from '../../protocol/address.ts'
 import { fromHex, toHex } from '../../protocol/hex.ts'
 import type { Invitation } from '../../protocol/members/invitation.ts'
-import type { NetworkConstants } from '../../protocol/network.ts'
+import type { NetworkSettings } from '../../protocol/network.ts'
 import { createConfiguredVersion } from '../../protocol/members/network-version.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
 import { createSignerSet } from '../../protocol/signer-set.ts'
@@ -55,14 +55,14 @@ interface SavedNetworkJson extends Omit<SavedNetwork, 'chain' | 'decisions' | 'n
 export interface EntryOptions {
   /** The name under which this node asks to join. It may be empty. */
   readonly name: string
-  /** Whether this node creates the network, using the configured constants. */
+  /** Whether this node creates the network, using the configured settings. */
   readonly createsNetwork: boolean
   /** Called with an invitation for other nodes once this node is listening, if the network has no version yet. */
   readonly onInvitation?: (invitation: string) => void
 }
 
 export interface FindNetworkOptions {
-  readonly config: Pick<Config, 'dataDir' | 'constants' | 'join' | 'networkKey'>
+  readonly config: Pick<Config, 'dataDir' | 'settings' | 'join' | 'networkKey'>
   readonly curve: Secp256k1
   /** Undefined for a bootstrap node or a command that doesn't sign. */
   readonly localSigner: Address | undefined
@@ -146,7 +146,7 @@ export async function forgetInvitation(dataDir: string): Promise<void> {
  */
 export async function findNetwork(options: FindNetworkOptions): Promise<SavedNetwork | undefined> {
   const { config, curve, localSigner, entry } = options
-  const { dataDir, constants } = config
+  const { dataDir, settings } = config
   const invitation = config.join?.reveal()
   const name = entry?.name ?? ''
 
@@ -158,13 +158,13 @@ export async function findNetwork(options: FindNetworkOptions): Promise<SavedNet
 
   const networkKey = config.networkKey?.reveal()
   if (entry?.createsNetwork === true && localSigner !== undefined) {
-    return createFounderNetwork(constants, { founder: localSigner, name, networkKey })
+    return createFounderNetwork(settings, { founder: localSigner, name, networkKey })
   }
   if (invitation !== undefined) return acceptInvitation(invitation, name)
-  if (constants.signers.open) return undefined
+  if (settings.signers.open) return undefined
 
   // Until there is a version, the GP_* variables take precedence over the file. But the node must still remember what it has signed.
-  const configured = createConfiguredNetwork(constants, networkKey)
+  const configured = createConfiguredNetwork(settings, networkKey)
   if (saved === undefined) return configured
   if (saved.network === configured.network) return { ...configured, decisions: saved.decisions }
   // The network was renamed. Certificates contain signatures for the old name, which would not verify under the new one.
@@ -175,7 +175,7 @@ export async function findNetwork(options: FindNetworkOptions): Promise<SavedNet
 function isRequestedNetwork(saved: SavedNetwork, { config, localSigner, entry }: FindNetworkOptions): boolean {
   const { network, root, chain } = saved
   if (entry?.createsNetwork === true) {
-    return network === config.constants.network && root.kind === 'founder' && root.founder === localSigner
+    return network === config.settings.network && root.kind === 'founder' && root.founder === localSigner
   }
 
   const invitation = config.join?.reveal()
@@ -238,14 +238,14 @@ function mergeInvitation(saved: SavedNetwork, { addresses, networkKey }: Invitat
   }
 }
 
-/** Returns the initial state of a node that creates a network. Signers in `constants` are ignored, because members join by invitation. */
+/** Returns the initial state of a node that creates a network. Signers in `settings` are ignored, because members join by invitation. */
 export function createFounderNetwork(
-  constants: NetworkConstants,
+  settings: NetworkSettings,
   { founder, name, networkKey }: Pick<SavedNetwork, 'name' | 'networkKey'> & { readonly founder: Address },
 ): SavedNetwork {
-  const draft = createConfiguredVersion({ ...constants, signers: createSignerSet([]) })
+  const draft = createConfiguredVersion({ ...settings, signers: createSignerSet([]) })
   const root = { kind: 'founder', founder } as const
-  return { ...INITIAL_STATE, network: constants.network, root, name, networkKey, draft }
+  return { ...INITIAL_STATE, network: settings.network, root, name, networkKey, draft }
 }
 
 /** Returns the initial state of an invited node. */
@@ -254,7 +254,7 @@ export function acceptInvitation({ pin, ...invitation }: Invitation, name: strin
 }
 
 /** Returns the initial state of a node in a statically configured network. */
-export function createConfiguredNetwork(constants: NetworkConstants, networkKey: Uint8Array | undefined): SavedNetwork {
-  const root = { kind: 'configured', version: createConfiguredVersion(constants) } as const
-  return { ...INITIAL_STATE, network: constants.network, root, name: '', networkKey }
+export function createConfiguredNetwork(settings: NetworkSettings, networkKey: Uint8Array | undefined): SavedNetwork {
+  const root = { kind: 'configured', version: createConfiguredVersion(settings) } as const
+  return { ...INITIAL_STATE, network: settings.network, root, name: '', networkKey }
 }

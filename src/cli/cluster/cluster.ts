@@ -17,7 +17,7 @@ import { markAsEmbedded } from '../../node/database-record.ts'
 import { Shutdown } from '../../node/shutdown.ts'
 import { type ProvisionedKey, updateSignerList } from '../../node/signer-list.ts'
 import { openUniswapPool } from '../../node/uniswap-pool.ts'
-import type { NetworkConstants } from '../../protocol/network.ts'
+import type { NetworkSettings } from '../../protocol/network.ts'
 import { formatSignerEntry } from '../../protocol/signer-set.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { startSimulatedPriceServer } from '../../core/sources/simulated-price-server.ts'
@@ -51,7 +51,7 @@ type StartupComponents = ClusterComponents & { readonly shutdown: Shutdown }
 
 export interface Cluster {
   /** The network settings that the nodes use. */
-  readonly constants: NetworkConstants
+  readonly settings: NetworkSettings
   /** Undefined if GP_HTTPADDR is empty. */
   readonly dashboardUrl: string | undefined
   readonly isSimulated: boolean
@@ -108,12 +108,12 @@ async function startServices(
   // Validate the configuration of every node before starting Postgres. The placeholder URL is never connected to.
   const plan = { options, env, simulatedUrl, signers: keys.map(({ address }) => address), firstPort }
   const [bootstrapNode, ...signingNodes] = planProcesses({ ...plan, databaseUrl: 'postgres://localhost' })
-  const { constants } = requireConfig(bootstrapNode.env)
+  const { settings } = requireConfig(bootstrapNode.env)
   for (const node of signingNodes) requireConfig(node.env)
 
   // The list includes the signers of earlier runs, whose rows are still in the database.
   const signersFile = join(options.dataDir, 'signers.txt')
-  const getIntervalMs = (): number => constants.intervalMs
+  const getIntervalMs = (): number => settings.intervalMs
   const { entries } = await updateSignerList(components, { file: signersFile, keys, getIntervalMs })
   const signers = entries.map(formatSignerEntry)
 
@@ -129,9 +129,9 @@ async function startServices(
   })
   const dashboardUrl = await startNodes(components, processes)
 
-  const quietPeriodMs = (await readQuietPeriodMs(components, options.dataDir)) ?? constants.quietPeriodMs
+  const quietPeriodMs = (await readQuietPeriodMs(components, options.dataDir)) ?? settings.quietPeriodMs
   return {
-    constants: { ...constants, quietPeriodMs },
+    settings: { ...settings, quietPeriodMs },
     dashboardUrl,
     isSimulated,
     sourceWarning,

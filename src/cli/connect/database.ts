@@ -11,7 +11,7 @@ import { type RowReader, createRowReader } from '../../db/verify/row-reader.ts'
 import { CommandError } from '../errors.ts'
 import type { DatabaseFlags, PriceFilterFlags } from '../options/flags.ts'
 import { requireSingleLatest } from '../options/statement-ref.ts'
-import { createCommandLogger, readSettings } from '../runtime.ts'
+import { createCommandLogger, readVariables } from '../runtime.ts'
 import { type LocalNode, findRunningNodes, getSearchDirectories } from './local-nodes.ts'
 
 /**
@@ -20,7 +20,7 @@ import { type LocalNode, findRunningNodes, getSearchDirectories } from './local-
  * @throws {ConfigError} if the URL is invalid
  */
 export function getConfiguredDatabaseUrl({ database }: DatabaseFlags): string | undefined {
-  if (database === undefined) return readSettings('databaseUrl').databaseUrl?.reveal()
+  if (database === undefined) return readVariables('databaseUrl').databaseUrl?.reveal()
   return parseOption('--database', database, VARIABLES.databaseUrl)?.reveal()
 }
 

@@ -10,7 +10,7 @@ import { UrlFile } from '../../lib/url-file.ts'
 import { type NodeConnection, createControlClient } from '../../agreements/members/control-socket.ts'
 import type { DataDirFlags } from '../options/flags.ts'
 import { parseNodeUrl } from '../options/parsers.ts'
-import { readSettings } from '../runtime.ts'
+import { readVariables } from '../runtime.ts'
 
 /** A running node writes the URL of its HTTP API to this file in its data directory. */
 export const httpAddressFile = new UrlFile('http.json', parseNodeUrl)
@@ -29,7 +29,7 @@ interface RunningNodes {
 /** Returns the directories to search for nodes: `--data-dir` if it is set, or else GP_DATADIR and the default cluster directory. */
 export function getSearchDirectories({ dataDir }: DataDirFlags): readonly string[] {
   if (dataDir !== undefined) return [dataDir]
-  return [readSettings('dataDir').dataDir, DEFAULT_CLUSTER_DIR]
+  return [readVariables('dataDir').dataDir, DEFAULT_CLUSTER_DIR]
 }
 
 /** Returns the HTTP URLs that nodes have saved in `directories` or their direct subdirectories, newest first. */
@@ -64,7 +64,7 @@ export async function findRunningNodes(directories: readonly string[]): Promise<
 export async function findDataDirectory({ dataDir }: DataDirFlags): Promise<string> {
   if (dataDir !== undefined) return dataDir
 
-  const configured = readSettings('dataDir').dataDir
+  const configured = readVariables('dataDir').dataDir
   if (existsSync(configured)) return configured
 
   const { nodes } = await findRunningNodes([DEFAULT_CLUSTER_DIR])

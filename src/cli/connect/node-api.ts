@@ -6,7 +6,7 @@ import { isObject } from '../../lib/json.ts'
 import { escapeUnprintable, tryParseJson } from '../../lib/text.ts'
 import { CommandError } from '../errors.ts'
 import type { NodeFlags } from '../options/flags.ts'
-import { readSettings } from '../runtime.ts'
+import { readVariables } from '../runtime.ts'
 import { findHttpAddresses, getSearchDirectories } from './local-nodes.ts'
 
 /** This is several times a node's database timeout, so that we receive the node's error message instead of timing out first. */
@@ -132,7 +132,7 @@ export async function findNode(flags: NodeFlags): Promise<NodeApi> {
     throw new CommandError(`no node in ${dataDir} is serving HTTP: start it, or specify a node with --url URL`)
   }
 
-  const { httpAddress } = readSettings('httpAddress')
+  const { httpAddress } = readVariables('httpAddress')
   if (httpAddress.kind === 'off') {
     throw new CommandError(
       'GP_HTTPADDR is empty, so the node does not serve HTTP: set it, or specify a node with --url URL',

@@ -6,7 +6,7 @@ import { VARIABLES } from '../../config/variables.ts'
 import type { SecretValue } from '../../lib/secret-value.ts'
 import { CommandError } from '../errors.ts'
 import { printNote } from '../output/terminal.ts'
-import { readSettings } from '../runtime.ts'
+import { readVariables } from '../runtime.ts'
 
 export interface RpcFlags {
   /** RPC URLs often contain an API key. */
@@ -37,7 +37,7 @@ export function chooseIntervalMs(intervalSeconds: number | undefined, networkInt
   }
   if (requestedMs !== undefined) return requestedMs
 
-  const { intervalMs } = readSettings('intervalMs')
+  const { intervalMs } = readVariables('intervalMs')
   printNote(`Assuming rounds of ${intervalMs / 1_000} seconds. To use another length, pass --interval SECONDS.`)
   return intervalMs
 }

@@ -2,7 +2,7 @@ import type { Components } from '../../lib/components.ts'
 import type { Instant } from '../../lib/clock.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import type { SignedStatus } from '../../protocol/status.ts'
 import { ClockSamples, type OffsetRange } from './clock-samples.ts'
@@ -20,7 +20,7 @@ const RECOVERY_THRESHOLD_MS = 500
 interface ClockMonitorOptions {
   /** This node's signer, whose statuses are ignored. A node without a signer logs no warnings. */
   readonly localSigner: Address | undefined
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** How long a signer's samples remain valid after its latest status. */
   readonly lifetimeMs: () => number
 }
@@ -83,8 +83,8 @@ export class ClockMonitor {
    * @returns false if the status was ignored, for example because a newer one from the same signer is known
    */
   recordStatus({ signer, status }: Pick<SignedStatus, 'signer' | 'status'>, receivedAt: Instant): boolean {
-    const { localSigner, constants } = this.#options
-    if (constants.signers.open || signer === localSigner) return false
+    const { localSigner, settings } = this.#options
+    if (settings.signers.open || signer === localSigner) return false
 
     const { sequence, sentAt } = status
     const known = this.#signerClocks.get(signer)
@@ -134,10 +134,10 @@ export class ClockMonitor {
 
   /** Returns one offset range for each signer that the clock is compared with, or undefined if there are too few. */
   #selectRanges(): readonly OffsetRange[] | undefined {
-    const { constants } = this.#options
+    const { settings } = this.#options
     const now = this.#components.clock.now()
-    const round = getRoundAt(now.wallMs, constants.intervalMs)
-    const { minimumSigners } = constants.at(round)
+    const round = getRoundAt(now.wallMs, settings.intervalMs)
+    const { minimumSigners } = settings.at(round)
     const ranges = [...this.#signerClocks.values()]
       .filter((signerClock) => this.#isFresh(signerClock, now))
       .map(({ samples }) => samples.estimateOffset(now.wallMs - now.monoMs))
@@ -149,7 +149,7 @@ export class ClockMonitor {
 
     // The number of signers that must have sent samples is the quorum size, capped at two thirds of the other signers. Without
     // the cap, dishonest signers could disable the check by staying silent.
-    const otherSignerCount = constants.signers.getSizeAt(round) - 1
+    const otherSignerCount = settings.signers.getSizeAt(round) - 1
     const twoThirdsOfOthers = otherSignerCount - Math.floor(otherSignerCount / 3)
     const required = Math.min(minimumSigners, twoThirdsOfOthers)
     return selected.length >= Math.max(MIN_COMPARED_SIGNERS, required) ? selected : undefined

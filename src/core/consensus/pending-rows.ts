@@ -2,7 +2,7 @@ import type { Components } from '../../lib/components.ts'
 import { type Result, isErr } from '../../lib/result.ts'
 import { DAY_MS } from '../../lib/time.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import { type StatementId, isQuorum, getRoundAt } from '../../protocol/statement.ts'
 import { computeStatementId } from '../../protocol/typed-data.ts'
 import type { PriceRow, WriteOutcome } from './price-rows.ts'
@@ -87,12 +87,12 @@ export class PendingRows {
   }
 
   /** Loads the rows that were waiting when the node last stopped, and returns those that are still valid. */
-  restore(constants: ConstantsByRound): readonly PriceRow[] {
+  restore(settings: SettingsByRound): readonly PriceRow[] {
     const { store, counters, logger } = this.#components
     const rows: PriceRow[] = []
     const skippedByReason = new Map<string, number>()
     for (const stored of store.loadWaiting()) {
-      const result = revalidatePendingRow(stored, constants)
+      const result = revalidatePendingRow(stored, settings)
       if (isErr(result)) skippedByReason.set(result.error, (skippedByReason.get(result.error) ?? 0) + 1)
       else rows.push(result)
     }
@@ -225,11 +225,11 @@ export class PendingRows {
  * @returns the row without the signatures of signers that are no longer allowed. An error is worded in the plural, because
  *   it is logged once for all rows with the same problem
  */
-export function revalidatePendingRow(row: PriceRow, constants: ConstantsByRound): Result<PriceRow> {
+export function revalidatePendingRow(row: PriceRow, settings: SettingsByRound): Result<PriceRow> {
   const { id, statement, signatures } = row.attestation
   const { proposer, round } = statement
-  const { network, intervalMs, signers } = constants
-  const { pairs, source, minimumSigners } = constants.at(round)
+  const { network, intervalMs, signers } = settings
+  const { pairs, source, minimumSigners } = settings.at(round)
 
   if (statement.network !== network) return { error: 'they belong to a different GP_NETWORK' }
   if (!pairs.includes(statement.pair)) return { error: 'their pair is no longer in GP_PAIRS' }

@@ -4,7 +4,7 @@ import { type Observation, type Price, formatPrice } from '../../protocol/price.
 import type { PriceStatement } from '../../protocol/statement.ts'
 import { exceedsDeviation, formatDeviation, formatPercent } from './deviation.ts'
 import {
-  type RangeRules,
+  type RangeSettings,
   type RangeVerdict,
   type RoundProposals,
   confirmsPrice,
@@ -55,7 +55,7 @@ export interface PriceCheckComponents {
 
 export interface PriceCheck {
   readonly statement: PriceStatement
-  readonly constants: RangeRules
+  readonly settings: RangeSettings
   /** The local price that is nearest in time to the statement. */
   readonly localPrice: Price
   readonly getProposals: () => RoundProposals
@@ -77,11 +77,11 @@ export const LATE_OBJECTION: Objection = {
  * @throws the signal's reason when it aborts
  */
 export async function checkPrice(components: PriceCheckComponents, check: PriceCheck): Promise<Objection | undefined> {
-  const { statement, constants, localPrice, getProposals } = check
-  const { maxDeviation } = constants
+  const { statement, settings, localPrice, getProposals } = check
+  const { maxDeviation } = settings
   const isClose = (price: Price): boolean => !exceedsDeviation(statement.price, { price, maxDeviation })
   const isConfirmation = (price: Price): boolean =>
-    isClose(price) && confirmsPrice(price, statement, getProposals(), constants)
+    isClose(price) && confirmsPrice(price, statement, getProposals(), settings)
 
   // In a fast market, a price that this node observes a few seconds earlier or later may be close enough. The search starts
   // during the range check, because the market may have moved on by the time that ends.
@@ -99,7 +99,7 @@ export async function checkPrice(components: PriceCheckComponents, check: PriceC
   if (isFarFromLocalPrice) {
     cause = `${formatDeviation(statement.price, localPrice)} apart, more than ${formatPercent(maxDeviation)}`
   }
-  const isRoutine = verdict !== 'pass' && isNearSignedPrice(statement, getProposals(), constants)
+  const isRoutine = verdict !== 'pass' && isNearSignedPrice(statement, getProposals(), settings)
   return { code: 'deviation', message: `${comparison}: ${cause}`, ownPrice: localPrice, isRoutine }
 }
 
@@ -108,16 +108,16 @@ async function waitForRangeVerdict(
   check: PriceCheck,
 ): Promise<Exclude<RangeVerdict['kind'], 'wait'>> {
   const { changes, clock } = components
-  const { statement, constants, getProposals, isSignable, signal } = check
+  const { statement, settings, getProposals, isSignable, signal } = check
   await waitForRoundStart(components, check)
 
-  const deadlineMs = getDecisionDeadlineMs(statement, constants.intervalMs)
+  const deadlineMs = getDecisionDeadlineMs(statement, settings.intervalMs)
   const startedAtMs = clock.now().monoMs
   for (;;) {
     const { monoMs, wallMs } = clock.now()
     const waitedMs = monoMs - startedAtMs
     const untilDeadlineMs = isSignable() ? deadlineMs - wallMs : 0
-    const verdict = judgeRange(statement, getProposals(), constants, { waitedMs, untilDeadlineMs })
+    const verdict = judgeRange(statement, getProposals(), settings, { waitedMs, untilDeadlineMs })
     if (verdict.kind !== 'wait') return verdict.kind
     await changes.waitForChange(statement, verdict.forMs, signal)
   }
@@ -130,11 +130,11 @@ async function waitForRangeVerdict(
  */
 async function waitForRoundStart(
   { changes, clock }: PriceCheckComponents,
-  { statement, constants, getProposals, isSignable, signal }: PriceCheck,
+  { statement, settings, getProposals, isSignable, signal }: PriceCheck,
 ): Promise<void> {
   for (;;) {
-    const untilStartMs = statement.round * constants.intervalMs - clock.now().wallMs
-    if (untilStartMs <= 0 || !isSignable() || includesHonestProposer(getProposals().all, constants)) return
+    const untilStartMs = statement.round * settings.intervalMs - clock.now().wallMs
+    if (untilStartMs <= 0 || !isSignable() || includesHonestProposer(getProposals().all, settings)) return
     await changes.waitForChange(statement, untilStartMs, signal)
   }
 }
@@ -145,10 +145,10 @@ async function waitForRoundStart(
  */
 async function recheckLocalPrice(
   { observations, changes, clock }: PriceCheckComponents,
-  { statement, constants, getProposals, isSignable, signal }: PriceCheck,
+  { statement, settings, getProposals, isSignable, signal }: PriceCheck,
   fits: (price: Price) => boolean,
 ): Promise<boolean> {
-  const untilDeadlineMs = getDecisionDeadlineMs(statement, constants.intervalMs) - clock.now().wallMs
+  const untilDeadlineMs = getDecisionDeadlineMs(statement, settings.intervalMs) - clock.now().wallMs
   const search = new AbortController()
   const abortIfPointless = (): void => {
     const roundHasPrice = getProposals().withQuorum.length > 0

@@ -3,7 +3,7 @@ import type { Clock, Instant } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { SigningError, type TypedDataSigner } from '../keys/typed-data-signer.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import {
   type Attestation,
   type PriceStatement,
@@ -220,13 +220,13 @@ export class Signer {
   }
 
   /** Loads the statements that were signed before a restart, are still collecting signatures, and match the settings. */
-  loadUnfinished(constants: ConstantsByRound): readonly Attestation[] {
-    const { network, signers } = constants
+  loadUnfinished(settings: SettingsByRound): readonly Attestation[] {
+    const { network, signers } = settings
     const oldestOpenRound = getOldestOpenRound(this.#clock.now().wallMs, this.#intervalMs)
 
     const unfinished: Attestation[] = []
     for (const { id, statement, signatures } of this.#history.loadSince(network, oldestOpenRound)) {
-      const { pairs, source } = constants.at(statement.round)
+      const { pairs, source } = settings.at(statement.round)
       if (!pairs.includes(statement.pair) || statement.source !== source) continue
       // Our signature is missing if the statement was sent to a remote signer that never responded.
       if (!signatures.has(this.address)) continue

@@ -1,6 +1,6 @@
 import type { Instant } from '../../lib/clock.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { ConstantsByRound, NetworkConstants } from '../../protocol/network.ts'
+import type { SettingsByRound, NetworkSettings } from '../../protocol/network.ts'
 import type { SignedRefusal } from '../../protocol/refusal.ts'
 import {
   type Attestation,
@@ -12,18 +12,18 @@ import {
   isQuorum,
 } from '../../protocol/statement.ts'
 import type { SignedStatement } from './equivocation.ts'
-import { type LeftOutReason, type RangeRules, type RoundProposals, findLeftOutReason } from './honest-range.ts'
+import { type LeftOutReason, type RangeSettings, type RoundProposals, findLeftOutReason } from './honest-range.ts'
 import type { PriceRow } from './price-rows.ts'
 
 /** The network settings that govern a statement's lifecycle, as they apply in the statement's round. */
-export type StatementRules = RangeRules & Pick<NetworkConstants, 'quietPeriodMs' | 'maximumSigners'>
+export type StatementSettings = RangeSettings & Pick<NetworkSettings, 'quietPeriodMs' | 'maximumSigners'>
 
 /** The network settings that the consensus engine needs. */
-export interface EngineRules {
+export interface EngineSettings {
   readonly intervalMs: number
   /** The maximum number of distinct signers that are tracked per round. It is Infinity if the network has a signer list. */
   readonly signersPerRound: number
-  at(round: Round): StatementRules
+  at(round: Round): StatementSettings
 }
 
 /**
@@ -68,11 +68,11 @@ export const MAX_OPEN_NETWORK_SIGNERS = 64
 /** As long as a statement has no quorum, it is republished at these times after its first publication. */
 export const REPEAT_AFTER_MS: readonly number[] = [5_000, 15_000, 45_000]
 
-export function createEngineRules(constants: ConstantsByRound): EngineRules {
+export function createEngineSettings(settings: SettingsByRound): EngineSettings {
   return {
-    intervalMs: constants.intervalMs,
-    signersPerRound: constants.signers.open ? MAX_OPEN_NETWORK_SIGNERS : Number.POSITIVE_INFINITY,
-    at: (round) => constants.at(round),
+    intervalMs: settings.intervalMs,
+    signersPerRound: settings.signers.open ? MAX_OPEN_NETWORK_SIGNERS : Number.POSITIVE_INFINITY,
+    at: (round) => settings.at(round),
   }
 }
 
@@ -104,7 +104,7 @@ export class StatementState {
   readonly statement: PriceStatement
   /** Whether the statement was restored after a restart, in which case its age is unknown. */
   isRestored = false
-  readonly #rules: StatementRules
+  readonly #settings: StatementSettings
   readonly #siblings: ReadonlySet<StatementState>
   readonly #createdAtMs: number
   readonly #signatures = new Map<Address, Signature>()
@@ -117,8 +117,8 @@ export class StatementState {
   #hasStartedCommit = false
   #publications: { readonly firstAtMs: number; repeats: number } | undefined
 
-  constructor(rules: StatementRules, { id, statement, now, siblings }: NewStatement) {
-    this.#rules = rules
+  constructor(settings: StatementSettings, { id, statement, now, siblings }: NewStatement) {
+    this.#settings = settings
     this.#siblings = siblings
     this.id = id
     this.statement = statement
@@ -160,7 +160,7 @@ export class StatementState {
 
   /** How many more refusals can be stored. The limit is `maximumSigners`, because that many are enough to explain a failure. */
   get roomForRefusals(): number {
-    return this.#rules.maximumSigners - this.#refusals.size
+    return this.#settings.maximumSigners - this.#refusals.size
   }
 
   /** Returns how long the statement has been in the pool, or undefined if it was restored after a restart. */
@@ -214,7 +214,7 @@ export class StatementState {
   /** Updates the phase after signatures were added, and returns the phases that were entered, in order. */
   advance(now: Instant): Phase[] {
     const entered: Phase[] = []
-    if (this.#phase === 'collecting' && isQuorum(this.#signatures, this.statement, this.#rules.minimumSigners)) {
+    if (this.#phase === 'collecting' && isQuorum(this.#signatures, this.statement, this.#settings.minimumSigners)) {
       this.#phase = 'quorum'
       this.#quorumAtMs = now.monoMs
       entered.push('quorum')
@@ -296,7 +296,7 @@ export class StatementState {
     if (this.#phase !== 'collecting') return undefined
     const wasRefusedForPrice = [...this.#refusals.values()].some(({ refusal }) => refusal.reason === 'deviation')
     const proposals = toProposals(this.#siblings)
-    return findLeftOutReason({ statement: this.statement, wasRefusedForPrice }, proposals, this.#rules)
+    return findLeftOutReason({ statement: this.statement, wasRefusedForPrice }, proposals, this.#settings)
   }
 
   #findQuorumSigners(): ReadonlySet<Address> {
@@ -308,15 +308,15 @@ export class StatementState {
   }
 
   #isFull(): boolean {
-    return this.#signatures.size >= this.#rules.maximumSigners
+    return this.#signatures.size >= this.#settings.maximumSigners
   }
 
   #getCommitTimeMs(): number {
-    return this.#lastSignatureAt.monoMs + this.#rules.quietPeriodMs
+    return this.#lastSignatureAt.monoMs + this.#settings.quietPeriodMs
   }
 
   #getLatestCloseTimeMs(): number {
-    return this.#quorumAtMs + 2 * this.#rules.quietPeriodMs
+    return this.#quorumAtMs + 2 * this.#settings.quietPeriodMs
   }
 
   #getCloseTimeMs(): number {

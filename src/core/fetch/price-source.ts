@@ -1,6 +1,6 @@
 import { CodedError } from '../../lib/errors.ts'
 import type { Logger } from '../../lib/logger.ts'
-import type { NetworkConstants } from '../../protocol/network.ts'
+import type { NetworkSettings } from '../../protocol/network.ts'
 import type { Observation } from '../../protocol/price.ts'
 import type { Round } from '../../protocol/statement.ts'
 
@@ -56,7 +56,7 @@ export class SourceError extends CodedError<SourceErrorCode> {
 /** The network settings that determine which prices are fetched in each round, and from where. */
 export interface PairsByRound {
   readonly intervalMs: number
-  at(round: Round): Pick<NetworkConstants, 'pairs' | 'source'>
+  at(round: Round): Pick<NetworkSettings, 'pairs' | 'source'>
 }
 
 /** Returns the currency that a pair prices, for example `ETH` for `ETH-USD`. */

@@ -40,15 +40,15 @@ interface FailedAttempt {
  */
 export class RoundObserver {
   readonly #components: RoundObserverComponents
-  readonly #constants: PairsByRound
+  readonly #settings: PairsByRound
   /** Keyed by base currency. */
   readonly #consecutiveFailures = new Map<string, number>()
   #stopping = new AbortController()
   #running: Promise<void> | undefined
 
-  constructor(components: RoundObserverComponents, constants: PairsByRound) {
+  constructor(components: RoundObserverComponents, settings: PairsByRound) {
     this.#components = components
-    this.#constants = constants
+    this.#settings = settings
   }
 
   start(): void {
@@ -65,7 +65,7 @@ export class RoundObserver {
   }
 
   #getCurrentRound(): Round {
-    return getRoundAt(this.#components.clock.now().wallMs, this.#constants.intervalMs)
+    return getRoundAt(this.#components.clock.now().wallMs, this.#settings.intervalMs)
   }
 
   async #run(stopSignal: AbortSignal): Promise<void> {
@@ -81,7 +81,7 @@ export class RoundObserver {
       previousRound = round
 
       // One request can serve all pairs with the same base currency.
-      const pairsByBase = Map.groupBy(this.#constants.at(round).pairs, getBaseCurrency)
+      const pairsByBase = Map.groupBy(this.#settings.at(round).pairs, getBaseCurrency)
       const roundEnd = new AbortController()
       for (const [base, pairs] of pairsByBase) {
         // The task is not awaited here, because a source that hangs must not delay the next round.
@@ -105,7 +105,7 @@ export class RoundObserver {
     const hasClockJumped = (): boolean =>
       Math.abs(getWallMinusMonoMs() - initialWallMinusMonoMs) >= MAX_CO_SIGN_AHEAD_MS
 
-    const roundEndMs = (round + 1) * this.#constants.intervalMs
+    const roundEndMs = (round + 1) * this.#settings.intervalMs
     while (!signal.aborted && this.#getCurrentRound() === round && !hasClockJumped()) {
       const delayMs = Math.min(roundEndMs - clock.now().wallMs, CLOCK_CHECK_MS)
       await sleepUnlessAborted(clock, delayMs, signal)
@@ -115,7 +115,7 @@ export class RoundObserver {
   /** Requests prices until every pair has one for this round, or the round ends. */
   async #observe(base: string, pairs: readonly string[], round: Round, signal: AbortSignal): Promise<void> {
     const missingPairs = new Set(pairs)
-    const capMs = Math.min(MAX_RETRY_MS, this.#constants.intervalMs / MIN_RETRIES_PER_ROUND)
+    const capMs = Math.min(MAX_RETRY_MS, this.#settings.intervalMs / MIN_RETRIES_PER_ROUND)
     const responses = this.#components.prices.getQueue(base, round).poll({
       pairs: () => (this.#getCurrentRound() === round ? [...missingPairs] : []),
       retry: { firstMs: FIRST_RETRY_MS, capMs },
@@ -146,7 +146,7 @@ export class RoundObserver {
     const { counters, onObservation } = this.#components
     for (const observation of observations) {
       const { pair, observedAtMs } = observation
-      if (getRoundAt(observedAtMs, this.#constants.intervalMs) !== round) {
+      if (getRoundAt(observedAtMs, this.#settings.intervalMs) !== round) {
         counters.add('gp_observations_late_total', { pair })
       } else if (missingPairs.has(pair)) {
         missingPairs.delete(pair)

@@ -2,7 +2,7 @@ import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { type BucketOptions, TokenBuckets } from '../../lib/token-bucket.ts'
 import type { PeerScores } from './peer-scores.ts'
-import type { ShapeRules } from './price-message.ts'
+import type { ShapeSettings } from './price-message.ts'
 import { type NonCanonicalEncoding, type ValidationResult, wasDroppedUnvalidated } from './validation-result.ts'
 import { WIRE_VERSION, readMessageNetwork, readMessageVersion } from './header.ts'
 
@@ -65,15 +65,15 @@ interface PeerRecord {
  */
 export class IncompatiblePeers {
   readonly #components: IncompatiblePeersComponents
-  readonly #rules: ShapeRules
+  readonly #settings: ShapeSettings
   readonly #records = new RecentMap<string, PeerRecord>({ limit: MAX_TRACKED_PEERS })
   /** Keyed by whether the peer belongs to a signer. */
   readonly #warningBuckets = new TokenBuckets<boolean>({ ...WARNING_RATE, limit: 2 })
   #suppressedWarnings = 0
 
-  constructor(components: IncompatiblePeersComponents, rules: ShapeRules) {
+  constructor(components: IncompatiblePeersComponents, settings: ShapeSettings) {
     this.#components = components
-    this.#rules = rules
+    this.#settings = settings
   }
 
   /** Records a problem if the result points to one, and clears the peer's previous problem if the message was fine. */
@@ -92,7 +92,7 @@ export class IncompatiblePeers {
 
   recordProblem(peerId: string, incompatibility: Incompatibility): void {
     const { source, code } = incompatibility
-    const description = `${MESSAGE_NOUNS[source]} ${describeIncompatibility(incompatibility, this.#rules)}`
+    const description = `${MESSAGE_NOUNS[source]} ${describeIncompatibility(incompatibility, this.#settings)}`
     const problem = { code, description, atMs: this.#components.clock.now().wallMs }
 
     const record: PeerRecord = this.#records.get(peerId) ?? { loggedCodes: new Set(), problems: new Map() }
@@ -154,9 +154,9 @@ export class IncompatiblePeers {
 }
 
 /** Describes what is wrong with a peer's messages and how to fix it. The result follows a plural noun, such as "prices". */
-function describeIncompatibility(incompatibility: Incompatibility, rules: ShapeRules): string {
+function describeIncompatibility(incompatibility: Incompatibility, settings: ShapeSettings): string {
   const { code, data = new Uint8Array(), encoding } = incompatibility
-  const { network, intervalMs, maximumSigners } = rules
+  const { network, intervalMs, maximumSigners } = settings
   switch (code) {
     case 'version':
       return describeVersionMismatch(readMessageVersion(data))

@@ -1,7 +1,7 @@
 import { type Result, isErr } from '../../lib/result.ts'
 import { ADDRESS_BYTES, bytesToAddress } from '../../protocol/address.ts'
 import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
-import { type NetworkConstants, MAX_SIGNATURES } from '../../protocol/network.ts'
+import { type NetworkSettings, MAX_SIGNATURES } from '../../protocol/network.ts'
 import { type Price, isPriceParseError, integerToPrice } from '../../protocol/price.ts'
 import { validateSignatureFormat } from '../../protocol/signature.ts'
 import {
@@ -51,7 +51,7 @@ export type WireAttestation = Readonly<typeof AttestationMessage.absent>
 export type WireMessage = Readonly<typeof PriceMessage.absent>
 
 /** The network settings that determine whether an attestation is well formed. */
-export type ShapeRules = Pick<NetworkConstants, 'network' | 'intervalMs' | 'maximumSigners'>
+export type ShapeSettings = Pick<NetworkSettings, 'network' | 'intervalMs' | 'maximumSigners'>
 
 /** An attestation whose fields are in range and whose signatures are well formed, but not yet verified. */
 export interface UnverifiedAttestation {
@@ -68,15 +68,15 @@ export interface UnverifiedAttestation {
  */
 export function parsePriceMessage(
   data: Uint8Array,
-  rules: ShapeRules,
+  settings: ShapeSettings,
 ): Result<readonly UnverifiedAttestation[], RejectCode> {
   const { network, attestations } = PriceMessage.decode(data)
-  if (network !== rules.network) return { error: 'wrong-network' }
+  if (network !== settings.network) return { error: 'wrong-network' }
   if (attestations.length === 0) return { error: 'empty' }
 
   const parsed: UnverifiedAttestation[] = []
   for (const wire of attestations) {
-    const attestation = parseWireAttestation(wire, rules)
+    const attestation = parseWireAttestation(wire, settings)
     if (isErr(attestation)) return attestation
     parsed.push(attestation)
   }
@@ -86,7 +86,7 @@ export function parsePriceMessage(
 /** Checks the fields of one attestation and converts them from the wire format. */
 export function parseWireAttestation(
   wire: WireAttestation,
-  rules: ShapeRules,
+  settings: ShapeSettings,
 ): Result<UnverifiedAttestation, RejectCode> {
   const { pair, source, signatures } = wire
   if (!isPair(pair)) return { error: 'bad-pair' }
@@ -97,11 +97,11 @@ export function parseWireAttestation(
 
   if (wire.observedAt > BigInt(Number.MAX_SAFE_INTEGER)) return { error: 'bad-time' }
   const observedAt = Number(wire.observedAt)
-  const round = getRoundAt(observedAt, rules.intervalMs)
+  const round = getRoundAt(observedAt, settings.intervalMs)
   if (wire.round !== BigInt(round)) return { error: 'bad-round' }
 
   if (signatures.length === 0) return { error: 'proposer-signature' }
-  if (signatures.length > rules.maximumSigners) return { error: 'too-many-signatures' }
+  if (signatures.length > settings.maximumSigners) return { error: 'too-many-signatures' }
   for (const [index, signature] of signatures.entries()) {
     const formatError = validateSignatureFormat(signature)
     if (formatError !== undefined) return formatError
@@ -110,7 +110,7 @@ export function parseWireAttestation(
   }
 
   const proposer = bytesToAddress(wire.proposer)
-  return { statement: { network: rules.network, pair, price, round, observedAt, source, proposer }, signatures }
+  return { statement: { network: settings.network, pair, price, round, observedAt, source, proposer }, signatures }
 }
 
 interface EncodeOptions {

@@ -28,12 +28,12 @@ import {
 import {
   MAX_PRICE_MESSAGE_BYTES,
   PriceMessage,
-  type ShapeRules,
+  type ShapeSettings,
   type UnverifiedAttestation,
   parsePriceMessage,
 } from './price-message.ts'
 
-export interface MessageRules extends ShapeRules {
+export interface ValidatorSettings extends ShapeSettings {
   at(round: Round): { readonly pairs: readonly string[]; readonly source: string }
   readonly signers: { allows(signer: Address, round: Round): boolean }
 }
@@ -80,11 +80,11 @@ interface AttestationResult {
 const NO_SIGNATURES: SignatureSet = new Map()
 
 /** Creates the validator for the prices topic. It runs cheap checks first, and verifies only signatures that are new. */
-export function createPriceValidator(components: PriceValidatorComponents, rules: MessageRules): Validator {
+export function createPriceValidator(components: PriceValidatorComponents, settings: ValidatorSettings): Validator {
   const { pool, verifier, clock, deliver, getPeerSigners, reachesAllPeers, onLate } = components
 
   async function validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
-    const attestations = parsePriceMessage(data, rules)
+    const attestations = parsePriceMessage(data, settings)
     if (isErr(attestations)) return reject(attestations.error)
 
     const valid: Attestation[] = []
@@ -139,10 +139,10 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
     { statement, signatures }: UnverifiedAttestation,
     context: MessageContext,
   ): Promise<AttestationResult> {
-    const { pairs, source } = rules.at(statement.round)
+    const { pairs, source } = settings.at(statement.round)
     if (!pairs.includes(statement.pair)) return { code: 'unknown-pair' }
     if (statement.source !== source) return { code: 'unknown-source' }
-    if (!rules.signers.allows(statement.proposer, statement.round)) return { code: 'signer-not-allowed' }
+    if (!settings.signers.allows(statement.proposer, statement.round)) return { code: 'signer-not-allowed' }
 
     const id = computeStatementId(statement)
     if (context.seenIds.has(id)) return { code: 'duplicate-statement' }
@@ -226,7 +226,7 @@ export function createPriceValidator(components: PriceValidatorComponents, rules
 
   /** Returns the reason why a valid signature from this signer can't be added to the statement, if there is one. */
   function findIgnoreCode(signer: Address, id: StatementId, { round }: PriceStatement): IgnoreCode | undefined {
-    if (!rules.signers.allows(signer, round)) return 'signer-not-allowed'
+    if (!settings.signers.allows(signer, round)) return 'signer-not-allowed'
     if (pool.get(id)?.findSignedBy(signer) !== undefined) return 'second-signature'
     if (!pool.acceptsSigner(round, signer)) return 'round-full'
     return undefined

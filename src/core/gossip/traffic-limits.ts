@@ -1,7 +1,7 @@
 import { MAX_OPEN_NETWORK_SIGNERS, REPEAT_AFTER_MS } from '../consensus/statement-state.ts'
 import { memoize } from '../../lib/memoize.ts'
 import type { BucketOptions } from '../../lib/token-bucket.ts'
-import type { NetworkConstants } from '../../protocol/network.ts'
+import type { NetworkSettings } from '../../protocol/network.ts'
 import { getMaxSignerCount } from '../../protocol/signer-set.ts'
 import { STATUS_INTERVAL_MS } from '../../protocol/status.ts'
 
@@ -20,8 +20,8 @@ const BASE_MESSAGE_ALLOWANCE: BucketOptions = { capacity: 128, refillPerSecond: 
 const BASE_WASTE_ALLOWANCE: BucketOptions = { capacity: 32, refillPerSecond: 0.1 }
 
 /** Derives the limits from the maximum traffic of all correct nodes in a round, because one peer may forward all of it. */
-export const getTrafficLimits = memoize((constants: NetworkConstants): TrafficLimits => {
-  const { signers, pairs, minimumSigners, maximumSigners, intervalMs } = constants
+export const getTrafficLimits = memoize((settings: NetworkSettings): TrafficLimits => {
+  const { signers, pairs, minimumSigners, maximumSigners, intervalMs } = settings
   const roundSeconds = intervalMs / 1_000
   const signerCount = signers.open ? MAX_OPEN_NETWORK_SIGNERS : getMaxSignerCount(signers)
   const statements = signerCount * pairs.length

@@ -5,7 +5,7 @@ import type { Logger } from '../../lib/logger.ts'
 import { memoize } from '../../lib/memoize.ts'
 import type { Err } from '../../lib/result.ts'
 import { EXCHANGES, type Exchange, isExchange, splitSignedSource, toSignedSource } from './exchanges.ts'
-import { type ConstantsByRound, type NetworkConstants, SIMULATED_SOURCE } from '../../protocol/network.ts'
+import { type SettingsByRound, type NetworkSettings, SIMULATED_SOURCE } from '../../protocol/network.ts'
 import { type Observation, type Price, formatPrice } from '../../protocol/price.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
 import { createChainSource } from './chain-source.ts'
@@ -45,7 +45,7 @@ interface CombinedSource extends PriceSource {
 /** A node's price source, which follows the network's settings from round to round. */
 interface NetworkSource extends CombinedSource {
   /** Explains why this node's configuration can't provide prices for these network settings. Returns undefined if there is no problem. */
-  readonly getSourceProblem: (constants: NetworkConstants) => string | undefined
+  readonly getSourceProblem: (settings: NetworkSettings) => string | undefined
 }
 
 /** The values of GP_SOURCE and GP_PRICEURL. */
@@ -61,7 +61,7 @@ interface SourceSettings {
 interface NetworkSourceOptions extends SourceSettings {
   /** Reads prices from the Uniswap pool on Ethereum. It is undefined unless GP_RPC is set. */
   readonly pool?: PoolReader | undefined
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
 }
 
 /**
@@ -72,7 +72,7 @@ interface NetworkSourceOptions extends SourceSettings {
  */
 export function combineSources(
   { logger, exchanges }: { readonly logger: Logger; readonly exchanges: ReadonlyMap<string, PriceSource> },
-  { pairs: configuredPairs, maxDeviation }: Pick<NetworkConstants, 'pairs' | 'maxDeviation'>,
+  { pairs: configuredPairs, maxDeviation }: Pick<NetworkSettings, 'pairs' | 'maxDeviation'>,
 ): CombinedSource {
   let latestPrices = createEmptyPrices(configuredPairs, [...exchanges.keys()])
 
@@ -172,7 +172,7 @@ function computeMedian(observations: readonly Observation[]): Price | undefined 
 /** Creates a source that fetches prices from the configured exchanges over HTTP. It warns if there are too many pairs for one of them. */
 export function createExchangeSources(
   components: SourceComponents,
-  options: SourceSettings & Pick<NetworkConstants, 'pairs' | 'intervalMs' | 'maxDeviation'>,
+  options: SourceSettings & Pick<NetworkSettings, 'pairs' | 'intervalMs' | 'maxDeviation'>,
 ): CombinedSource {
   const { pairs, intervalMs } = options
   const definitions = resolveExchanges(options)
@@ -203,47 +203,47 @@ export function createExchangeSources(
  */
 export function createNetworkSource(components: SourceComponents, options: NetworkSourceOptions): NetworkSource {
   const { clock, logger } = components
-  const { sources, priceUrl, pool: uniswapReader, constants: constantsByRound } = options
+  const { sources, priceUrl, pool: uniswapReader, settings: settingsByRound } = options
   const canReadChain = uniswapReader !== undefined
 
-  function getExchangeNames({ source }: NetworkConstants): readonly string[] {
+  function getExchangeNames({ source }: NetworkSettings): readonly string[] {
     const usesConfiguredNames = source === SIMULATED_SOURCE || source === toSignedSource(sources)
     return usesConfiguredNames ? sources : splitSignedSource(source)
   }
 
-  function getSourceProblem(constants: NetworkConstants): string | undefined {
-    const { source } = constants
+  function getSourceProblem(settings: NetworkSettings): string | undefined {
+    const { source } = settings
     if (source === UNISWAP.source && canReadChain) {
-      const [problem] = findUniswapProblems(constants)
+      const [problem] = findUniswapProblems(settings)
       return problem && `the network needs ${problem.expected}`
     }
-    if (priceUrl !== undefined || getExchangeNames(constants).every(isExchange)) return undefined
+    if (priceUrl !== undefined || getExchangeNames(settings).every(isExchange)) return undefined
     if (source === UNISWAP.source) {
       return `the source ${source} requires GP_RPC: set it to the URL of an Ethereum RPC endpoint, and restart the node`
     }
     return `this release does not support the source ${source}: upgrade, or set GP_PRICEURL to a server with its prices`
   }
 
-  function createSource(constants: NetworkConstants): CombinedSource {
+  function createSource(settings: NetworkSettings): CombinedSource {
     const toCombinedSource = (source: PriceSource): CombinedSource =>
-      combineSources({ logger, exchanges: new Map([[constants.source, source]]) }, constants)
+      combineSources({ logger, exchanges: new Map([[settings.source, source]]) }, settings)
 
-    const problem = getSourceProblem(constants)
+    const problem = getSourceProblem(settings)
     if (problem !== undefined) {
       return toCombinedSource({ fetch: () => Promise.reject(new SourceError('unknown-source', problem)) })
     }
-    if (constants.source === UNISWAP.source && canReadChain) {
-      return toCombinedSource(createChainSource(components, { ...constants, pool: uniswapReader }))
+    if (settings.source === UNISWAP.source && canReadChain) {
+      return toCombinedSource(createChainSource(components, { ...settings, pool: uniswapReader }))
     }
-    return createExchangeSources(components, { ...constants, sources: getExchangeNames(constants), priceUrl })
+    return createExchangeSources(components, { ...settings, sources: getExchangeNames(settings), priceUrl })
   }
 
   const getSource = memoize(createSource)
-  const getCurrentRound = (): Round => getRoundAt(clock.now().wallMs, constantsByRound.intervalMs)
+  const getCurrentRound = (): Round => getRoundAt(clock.now().wallMs, settingsByRound.intervalMs)
 
   return {
     async fetch(pairs, signal, round) {
-      const source = getSource(constantsByRound.at(round ?? getCurrentRound()))
+      const source = getSource(settingsByRound.at(round ?? getCurrentRound()))
       const response = await source.fetch(pairs, signal, round)
       // Only the chain can provide the price of a past round.
       if (canReadChain) return response
@@ -255,7 +255,7 @@ export function createNetworkSource(components: SourceComponents, options: Netwo
       }
       return response
     },
-    getLatestPrices: () => getSource(constantsByRound.at(getCurrentRound())).getLatestPrices(),
+    getLatestPrices: () => getSource(settingsByRound.at(getCurrentRound())).getLatestPrices(),
     getSourceProblem,
   }
 }

@@ -12,7 +12,7 @@ import type { PendingRows } from '../consensus/pending-rows.ts'
 import { DAY_MS } from '../../lib/time.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import type { NetworkConstants } from '../../protocol/network.ts'
+import type { NetworkSettings } from '../../protocol/network.ts'
 import { type Attestation, type Round, type StatementId, getRoundAt } from '../../protocol/statement.ts'
 import type { KnownRow, TableEvent } from '../events.ts'
 import { FailoverDetector } from './failover-detector.ts'
@@ -22,7 +22,7 @@ import { type QueuedRow, WriteQueue, getQueuedRound } from './write-queue.ts'
 
 export interface TableWriterOptions extends TableOutageComponents {
   readonly table: PriceTable
-  readonly constants: Pick<NetworkConstants, 'network' | 'intervalMs'>
+  readonly settings: Pick<NetworkSettings, 'network' | 'intervalMs'>
   /** Returns how long to wait for other nodes to write a row first. Omit it if no other node shares the database. */
   readonly turnDelayMs?: ((attestation: Attestation) => number) | undefined
   /** Looks up the statement of a row that another node wrote, so that it can be included in the event. */
@@ -89,7 +89,7 @@ export class TableWriter {
   constructor(options: TableWriterOptions) {
     this.#options = options
     this.#startedAtWallMs = options.clock.now().wallMs
-    this.#roundsPerDay = Math.ceil(DAY_MS / options.constants.intervalMs)
+    this.#roundsPerDay = Math.ceil(DAY_MS / options.settings.intervalMs)
     this.#queue = new WriteQueue(options)
     this.#outage = new TableOutage(options)
     this.#reconciliation = new Reconciliation(options.logger, this.#roundsPerDay)
@@ -229,8 +229,8 @@ export class TableWriter {
   }
 
   #getNextRound(): Round {
-    const { clock, constants } = this.#options
-    return (getRoundAt(clock.now().wallMs, constants.intervalMs) + 1) as Round
+    const { clock, settings } = this.#options
+    return (getRoundAt(clock.now().wallMs, settings.intervalMs) + 1) as Round
   }
 
   // The main loop
@@ -406,10 +406,10 @@ export class TableWriter {
   }
 
   #findLostRows(rounds: RoundRange, { committed, disputed }: TableContents): readonly PriceRow[] {
-    const { writtenRows, constants } = this.#options
+    const { writtenRows, settings } = this.#options
     if (writtenRows === undefined) return []
 
-    const { network, intervalMs } = constants
+    const { network, intervalMs } = settings
     const range = { network, fromMs: rounds.from * intervalMs, untilMs: rounds.before * intervalMs }
     const deferredIds = this.#queue.deferred.list().map(({ row }) => row.attestation.id)
     return writtenRows.findLost(range, new Set([...committed, ...disputed, ...deferredIds]))

@@ -4,10 +4,11 @@ import { computeRetryDelayMs } from '../../lib/backoff.ts'
 import type { Components } from '../../lib/components.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
+import type { PriceRulesLookup } from '../../protocol/price-rules.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
 import type { BlockRange, RowChanges, RowReader } from './row-reader.ts'
 import { ROW_TABLES, type RawRow, type RowTable } from './row-sql.ts'
-import { type ExpectedRules, type InvalidRow, findInvalidRows, hasOnlyUnlistedSigners } from './validate-row.ts'
+import { type InvalidRow, findInvalidRows, hasOnlyUnlistedSigners } from './validate-row.ts'
 
 export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger' | 'isBusy'> {
   readonly curve: Secp256k1
@@ -21,7 +22,7 @@ export interface TableAuditComponents extends Pick<Components, 'clock' | 'random
 export interface TableAuditOptions {
   /** Must be above 0, and defaults to 100. The audit exceeds this rate if a pass would otherwise take more than 16 hours. */
   readonly rowsPerSecond?: number
-  readonly expected?: ExpectedRules
+  readonly expected?: PriceRulesLookup
   /** The time from the start of one pass to the start of the next. Defaults to 6 hours. */
   readonly passIntervalMs?: number
 }

@@ -1,5 +1,5 @@
 import type { DayRules } from '../../protocol/days/day-record.ts'
-import { type VersionChain, createConstantsByRound, createRulesByRound } from '../../protocol/members/version-chain.ts'
+import { type VersionChain, createSettingsByRound, createRulesByRound } from '../../protocol/members/version-chain.ts'
 import type { PriceRulesLookup } from '../../protocol/price-rules.ts'
 import { type SignerEntry, createSignerSet } from '../../protocol/signer-set.ts'
 
@@ -40,8 +40,8 @@ export function createPriceRulesLookup(trusted: TrustSettings): PriceRulesLookup
  */
 export function createTrustedDayRules(trusted: TrustSettings, network: string, fallbackIntervalMs: number): DayRules {
   const { versions, signers = [], minimumSigners = 1, intervalMs = fallbackIntervalMs } = trusted
-  if (versions !== undefined) return createConstantsByRound({ chain: () => versions })
+  if (versions !== undefined) return createSettingsByRound({ chain: () => versions })
 
-  const constants = { signers: createSignerSet(signers), minimumSigners }
-  return { network, intervalMs, at: () => constants }
+  const settings = { signers: createSignerSet(signers), minimumSigners }
+  return { network, intervalMs, at: () => settings }
 }

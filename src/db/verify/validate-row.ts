@@ -6,7 +6,13 @@ import { isErr } from '../../lib/result.ts'
 import { escapeUnprintable, tryParseJson } from '../../lib/text.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { type Hex, fromHex } from '../../protocol/hex.ts'
-import { type PriceProblem, type PriceRules, findInvalidFields, findPriceProblems } from '../../protocol/price-rules.ts'
+import {
+  type PriceProblem,
+  type PriceRules,
+  type PriceRulesLookup,
+  findInvalidFields,
+  findPriceProblems,
+} from '../../protocol/price-rules.ts'
 import { parsePrice } from '../../protocol/price.ts'
 import { type Secp256k1, type SignatureError, recoverSigner } from '../../protocol/signature.ts'
 import { type Attestation, type PriceStatement, type StatementId, isStatementId } from '../../protocol/statement.ts'
@@ -41,13 +47,10 @@ export interface InvalidRow {
   readonly faults: readonly RowProblem[]
 }
 
-/** Returns the rules that a statement must follow, or undefined if it is from an unexpected network. */
-export type ExpectedRules = (statement: PriceStatement) => PriceRules | undefined
-
 interface RowOptions {
   readonly curve: Secp256k1
   /** Without this, a row only has to be consistent and correctly signed, and any signers are accepted. */
-  readonly expected?: ExpectedRules | undefined
+  readonly expected?: PriceRulesLookup | undefined
 }
 
 type ReportProblem = (code: RowProblemCode, message: string) => void

@@ -12,7 +12,7 @@ import { formatList, formatUtcTime } from '../../lib/text.ts'
 import { throttleWarnings } from '../../lib/throttle-warnings.ts'
 import { computeFinalTimeMs } from '../../protocol/finality.ts'
 import { selectMedianStatement } from '../../protocol/median-statement.ts'
-import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import { type Price, formatPrice } from '../../protocol/price.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 
@@ -21,7 +21,7 @@ export const CATCH_UP_MS = 600_000
 const MAX_FILLED_ROUNDS = 32_768
 
 interface FinalPriceComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** Describes a peer for the log. */
   readonly formatPeer: (peerId: string) => string
 }
@@ -75,9 +75,9 @@ class FinalPriceWatch {
   }
 
   #isFinal({ attestation }: PriceRow): boolean {
-    const { clock, constants } = this.#components
+    const { clock, settings } = this.#components
     const { round } = attestation.statement
-    return clock.now().wallMs >= computeFinalTimeMs(round, constants.intervalMs, constants.at(round).quietPeriodMs)
+    return clock.now().wallMs >= computeFinalTimeMs(round, settings.intervalMs, settings.at(round).quietPeriodMs)
   }
 
   #isBeingFilled({ attestation }: PriceRow): boolean {
@@ -110,16 +110,16 @@ class FinalPriceWatch {
   }
 
   #report({ attestation, suppliedBy }: PriceRow, change: Record<'from' | 'to', Price | undefined>): void {
-    const { constants, counters, logger, formatPeer } = this.#components
+    const { settings, counters, logger, formatPeer } = this.#components
     const { id, statement, signatures } = attestation
     const { pair, round } = statement
     counters.add('gp_final_price_changes_total', { pair, origin: suppliedBy === undefined ? 'local' : 'peer' })
 
     const [from, to] = [change.from, change.to].map((price) => (price === undefined ? 'no price' : formatPrice(price)))
-    const start = formatUtcTime(round * constants.intervalMs)
+    const start = formatUtcTime(round * settings.intervalMs)
     let cause = 'This node could not write the row in time, or the database had lost it'
     if (suppliedBy !== undefined) {
-      const signers = Array.from(signatures.keys(), (signer) => formatSignerLabel(constants, signer))
+      const signers = Array.from(signatures.keys(), (signer) => formatSignerLabel(settings, signer))
       cause =
         `The row came from ${formatPeer(suppliedBy)}. Unless this node or a database was down at that time, one of the row's ` +
         `signers may have withheld its signature: ${formatList(signers, signers.length)}`

@@ -101,7 +101,7 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
   gp_evidence_dropped_total: counter('Equivocation proofs that could not be stored'),
   gp_foreign_signatures_total: counter("Signatures that another process made with this node's key"),
   gp_shared_key_total: counter("Status messages from another process that uses this node's key"),
-  // The network settings are called `NetworkConstants` in the code, hence the name.
+  // The protocol calls the network settings constants, hence the name.
   gp_other_constants_total: counter("Status messages from signers whose network settings differ from this node's"),
 
   gp_open_decisions: gauge(

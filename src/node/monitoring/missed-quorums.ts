@@ -2,7 +2,7 @@ import type { StatementSnapshot } from '../../core/consensus/statement-state.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { formatList } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
-import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import type { PriceStatement, Round } from '../../protocol/statement.ts'
 import { type Viewpoint, wasSentToAllSigners } from './missing-signatures.ts'
@@ -24,8 +24,8 @@ interface MissedQuorumContext extends Viewpoint {
 }
 
 /** Formats a statement for the log, for example `ETH-USD 3021.455 by 0x12ab34`. */
-export function describeStatement({ pair, price, proposer }: PriceStatement, constants: ConstantsByRound): string {
-  return `${pair} ${formatPrice(price)} by ${formatSignerLabel(constants, proposer, PROPOSER_ADDRESS_LENGTH)}`
+export function describeStatement({ pair, price, proposer }: PriceStatement, settings: SettingsByRound): string {
+  return `${pair} ${formatPrice(price)} by ${formatSignerLabel(settings, proposer, PROPOSER_ADDRESS_LENGTH)}`
 }
 
 /**
@@ -52,25 +52,25 @@ function getLogFields({ id, signatures, refusals }: MissedQuorum): Record<string
 }
 
 function explainStatement({ statement, signatures, refusals }: MissedQuorum, context: MissedQuorumContext): string {
-  const { constants } = context
+  const { settings } = context
   const refusingSigners = Array.from(refusals.values(), ({ signer, refusal }) => ({
-    explanation: describeRefusal(refusal, statement, constants),
-    name: formatSignerLabel(constants, signer, SIGNER_ADDRESS_LENGTH),
+    explanation: describeRefusal(refusal, statement, settings),
+    name: formatSignerLabel(settings, signer, SIGNER_ADDRESS_LENGTH),
   }))
-  const count = `${signatures.size} of ${constants.at(statement.round).minimumSigners} signers`
+  const count = `${signatures.size} of ${settings.at(statement.round).minimumSigners} signers`
   const causes = formatCauses(formatMissingSigners(refusingSigners), context)
-  return `no quorum for ${describeStatement(statement, constants)}: ${count}; ${causes}`
+  return `no quorum for ${describeStatement(statement, settings)}: ${count}; ${causes}`
 }
 
 /** Explains why several statements of one round missed their quorum. `mostSigned` is the one with the most signatures. */
 function explainRound(missed: readonly MissedQuorum[], mostSigned: MissedQuorum, context: MissedQuorumContext): string {
-  const { constants } = context
+  const { settings } = context
   const { round } = mostSigned.statement
-  const formatName = (signer: Address): string => formatSignerLabel(constants, signer, SIGNER_ADDRESS_LENGTH)
+  const formatName = (signer: Address): string => formatSignerLabel(settings, signer, SIGNER_ADDRESS_LENGTH)
 
   const pairs = formatDistinct(missed.map(({ statement }) => statement.pair))
   const proposers = formatDistinct(missed.map(({ statement }) => formatName(statement.proposer)))
-  const count = `at most ${mostSigned.signatures.size} of ${constants.at(round).minimumSigners} signers`
+  const count = `at most ${mostSigned.signatures.size} of ${settings.at(round).minimumSigners} signers`
 
   // Refusals are grouped by reason and not by price, so that the line stays short in a large network.
   const refusals = missed.flatMap((statement) => [...statement.refusals.values()])
@@ -93,7 +93,7 @@ function formatDistinct(items: readonly string[]): string {
 /** Finds the signers that were sent another signer's proposal, but neither co-signed nor refused any. */
 function findSilentSigners(missed: readonly MissedQuorum[], round: Round, viewpoint: Viewpoint): readonly Address[] {
   const sentToAll = missed.filter((snapshot) => wasSentToAllSigners(snapshot, viewpoint))
-  return viewpoint.constants.signers.getSignersAt(round).filter((signer) => {
+  return viewpoint.settings.signers.getSignersAt(round).filter((signer) => {
     const isFromOther = ({ statement }: MissedQuorum): boolean => statement.proposer !== signer
     const hasResponded = missed
       .filter(isFromOther)

@@ -4,11 +4,11 @@
 import { countToleratedFaults } from '../../core/consensus/honest-range.ts'
 import type { StatementSnapshot } from '../../core/consensus/statement-state.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import { isEdgeRefusal } from './refusal-descriptions.ts'
 
 export interface Viewpoint {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** This node's signer. */
   readonly localSigner: Address
 }
@@ -19,13 +19,13 @@ export interface Viewpoint {
  */
 export function wasSentToAllSigners(
   { statement, signatures, signedAtMs }: StatementSnapshot,
-  { constants, localSigner }: Viewpoint,
+  { settings, localSigner }: Viewpoint,
 ): boolean {
-  const roundEndMs = (statement.round + 1) * constants.intervalMs
+  const roundEndMs = (statement.round + 1) * settings.intervalMs
   // Signatures that were restored from disk have no time, and count as early.
   const earlySigners = [...signatures.keys()].filter((signer) => (signedAtMs.get(signer) ?? 0) < roundEndMs)
   // The proposer's signature alone proves nothing, even in a network that tolerates no dishonest signer.
-  const maxDishonest = Math.max(1, countToleratedFaults(constants.at(statement.round), statement.round))
+  const maxDishonest = Math.max(1, countToleratedFaults(settings.at(statement.round), statement.round))
   return earlySigners.includes(localSigner) || earlySigners.length > maxDishonest
 }
 
@@ -37,10 +37,10 @@ export function hasRoundPrice({ quorumSigners }: StatementSnapshot): boolean {
 /** Returns the signers that should have signed a statement that was committed or has expired, but didn't. */
 export function findSignersAtFault(snapshot: StatementSnapshot, viewpoint: Viewpoint): readonly Address[] {
   const { statement, phase, signatures, refusals, quorumSigners } = snapshot
-  const { constants } = viewpoint
+  const { settings } = viewpoint
   if (!wasSentToAllSigners(snapshot, viewpoint)) return []
 
-  const missing = constants.signers.getSignersAt(statement.round).filter((signer) => !signatures.has(signer))
+  const missing = settings.signers.getSignersAt(statement.round).filter((signer) => !signatures.has(signer))
   if (phase === 'expired') return hasRoundPrice(snapshot) ? [] : missing
 
   return missing.filter((signer) => {
@@ -49,6 +49,6 @@ export function findSignersAtFault(snapshot: StatementSnapshot, viewpoint: Viewp
     // It is correct to refuse a price at the edge of the round's proposals. Such a price can still reach a quorum through
     // older nodes, which have no range check (see honest-range.ts).
     const refusal = refusals.get(signer)?.refusal
-    return refusal === undefined || !isEdgeRefusal(refusal, statement, constants)
+    return refusal === undefined || !isEdgeRefusal(refusal, statement, settings)
   })
 }

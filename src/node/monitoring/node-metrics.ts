@@ -4,7 +4,7 @@ import type { Components } from '../../lib/components.ts'
 import type { Counters, Gauges, GaugeReading } from '../../lib/measurements.ts'
 import type { Topic } from '../../core/gossip/topics.ts'
 import type { Address } from '../../protocol/address.ts'
-import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from '../../protocol/network.ts'
+import { type SettingsByRound, type NetworkSettings, getSettingsAtTime } from '../../protocol/network.ts'
 import { REFUSAL_REASONS } from '../../protocol/refusal.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import { VERSION } from '../../version.ts'
@@ -19,7 +19,7 @@ type SourceJson = NetworkJson['sources'][number]
 type Topics = Readonly<Record<string, Pick<Topic, 'countPeers' | 'countMeshPeers'>>>
 
 interface MetricsOptions extends Pick<Components, 'counters' | 'gauges' | 'histograms' | 'clock'> {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
 }
 
 /** Registers the gauges that every node has, including bootstrap nodes. */
@@ -67,26 +67,26 @@ export function measureGossipNode(
   gauges.watch('gp_outbox_age_seconds', () => (writer.getOldestWaitMs() ?? 0) / 1_000)
 }
 
-function measureNetworkSettings({ gauges, clock, constants }: MetricsOptions): void {
-  const { signers, intervalMs } = constants
+function measureNetworkSettings({ gauges, clock, settings }: MetricsOptions): void {
+  const { signers, intervalMs } = settings
   gauges.watch('gp_interval_seconds', () => intervalMs / 1_000)
-  gauges.watch('gp_minimum_signers', () => getConstantsAtTime(constants, clock.now().wallMs).minimumSigners)
+  gauges.watch('gp_minimum_signers', () => getSettingsAtTime(settings, clock.now().wallMs).minimumSigners)
   gauges.watch('gp_signers', () => (signers.open ? 0 : signers.getSizeAt(getRoundAt(clock.now().wallMs, intervalMs))))
   gauges.watch('gp_signer_info', () => {
     const readings: GaugeReading[] = []
     for (const signer of new Set(signers.entries.map(({ address }) => address))) {
-      const name = constants.getSignerName(signer)
+      const name = settings.getSignerName(signer)
       if (name !== undefined) readings.push({ value: 1, labels: { signer, name } })
     }
     return readings
   })
 }
 
-function measureHealth(view: Pick<NodeView, 'describe'>, { gauges, clock, constants }: MetricsOptions): void {
+function measureHealth(view: Pick<NodeView, 'describe'>, { gauges, clock, settings }: MetricsOptions): void {
   const watchEachPair = (name: string, getValue: (network: NetworkJson, pair: string) => number): void => {
     gauges.watch(name, () => {
       const network = view.describe()
-      const { pairs } = getConstantsAtTime(constants, clock.now().wallMs)
+      const { pairs } = getSettingsAtTime(settings, clock.now().wallMs)
       return pairs.map((pair) => ({ value: getValue(network, pair), labels: { pair } }))
     })
   }
@@ -124,22 +124,22 @@ export function measureStatements(
   { events, localSigner }: { readonly events: MonitoredNode['events']; readonly localSigner: Address },
   options: MetricsOptions,
 ): void {
-  const { counters, gauges, histograms, clock, constants } = options
+  const { counters, gauges, histograms, clock, settings } = options
   const lastCommittedMsByPair = new Map<string, number>()
   gauges.watch('gp_last_committed_timestamp_seconds', () =>
     Array.from(lastCommittedMsByPair, ([pair, ms]) => ({ value: ms / 1_000, labels: { pair } })),
   )
   const recordPrice = createLastEventGauge(options, 'gp_last_price_timestamp_seconds')
   const recordQuorum = createLastEventGauge(options, 'gp_last_quorum_timestamp_seconds')
-  let initializedConstants: NetworkConstants | undefined
+  let initializedSettings: NetworkSettings | undefined
 
   /** New network settings can bring new pairs and signers, which need counters of their own. */
   function initializeCountersIfNeeded(): void {
     const { wallMs } = clock.now()
-    const current = getConstantsAtTime(constants, wallMs)
-    if (current === initializedConstants) return
-    initializedConstants = current
-    const signers = constants.signers.getSignersAt(getRoundAt(wallMs, constants.intervalMs))
+    const current = getSettingsAtTime(settings, wallMs)
+    if (current === initializedSettings) return
+    initializedSettings = current
+    const signers = settings.signers.getSignersAt(getRoundAt(wallMs, settings.intervalMs))
     initializeCounters(counters, current.pairs, signers)
   }
 
@@ -150,7 +150,7 @@ export function measureStatements(
       if (heldForMs !== undefined) histograms.observe('gp_quorum_seconds', heldForMs / 1_000, { pair })
     }
     if (to === 'committed') lastCommittedMsByPair.set(pair, Math.max(observedAt, lastCommittedMsByPair.get(pair) ?? 0))
-    if (to === 'committed' || to === 'expired') recordFinalSignatures(held, counters, { constants, localSigner })
+    if (to === 'committed' || to === 'expired') recordFinalSignatures(held, counters, { settings, localSigner })
   }
 
   initializeCountersIfNeeded()
@@ -182,7 +182,7 @@ function recordFinalSignatures(snapshot: StatementSnapshot, counters: Counters, 
  *
  * @returns a function that records the event for a pair
  */
-function createLastEventGauge({ gauges, clock, constants }: MetricsOptions, name: string): (pair: string) => void {
+function createLastEventGauge({ gauges, clock, settings }: MetricsOptions, name: string): (pair: string) => void {
   const secondsByPair = new Map<string, number>()
 
   function recordEvent(pair: string): void {
@@ -191,7 +191,7 @@ function createLastEventGauge({ gauges, clock, constants }: MetricsOptions, name
 
   /** Only current pairs are reported, so that a pair that was removed doesn't trigger an alert. */
   function trackCurrentPairs(): readonly string[] {
-    const { pairs } = getConstantsAtTime(constants, clock.now().wallMs)
+    const { pairs } = getSettingsAtTime(settings, clock.now().wallMs)
     for (const pair of pairs) {
       if (!secondsByPair.has(pair)) recordEvent(pair)
     }

@@ -2,7 +2,7 @@ import { getSourceDelayMs } from '../../core/consensus/timing.ts'
 import type { PriceReader } from '../../db/read/price-reader.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
-import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from '../../protocol/network.ts'
+import { type SettingsByRound, type NetworkSettings, getSettingsAtTime } from '../../protocol/network.ts'
 import { getMaxPriceAgeMs } from '../../protocol/price-rules.ts'
 import type { PriceStatement } from '../../protocol/statement.ts'
 
@@ -25,7 +25,7 @@ export interface OverduePrice {
 
 export interface OverduePricesOptions {
   readonly clock: Clock
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   readonly prices: Pick<PriceReader, 'getLatestRounds'>
   /** True while the writer reports an outage. The table is not queried then. */
   readonly isTableDown: () => boolean
@@ -37,8 +37,8 @@ export interface RefreshOptions {
 }
 
 /** Returns the age at which a price is overdue, which is just after clients start to reject it as too old. */
-export function getOverdueAgeMs(constants: NetworkConstants): number {
-  return getMaxPriceAgeMs(constants) + getSourceDelayMs(constants.source) + WRITE_ALLOWANCE_MS
+export function getOverdueAgeMs(settings: NetworkSettings): number {
+  return getMaxPriceAgeMs(settings) + getSourceDelayMs(settings.source) + WRITE_ALLOWANCE_MS
 }
 
 /**
@@ -138,16 +138,16 @@ export class OverduePrices {
   }
 
   #updatePairs(): void {
-    const { clock, constants } = this.#options
+    const { clock, settings } = this.#options
     const { monoMs, wallMs } = clock.now()
-    const { pairs } = getConstantsAtTime(constants, wallMs)
+    const { pairs } = getSettingsAtTime(settings, wallMs)
     this.#watchedSinceMs = new Map(pairs.map((pair) => [pair, this.#watchedSinceMs.get(pair) ?? monoMs]))
   }
 
   #findOverdue(): readonly OverduePrice[] {
-    const { clock, constants } = this.#options
+    const { clock, settings } = this.#options
     const { monoMs, wallMs } = clock.now()
-    const maxAgeMs = getOverdueAgeMs(getConstantsAtTime(constants, wallMs))
+    const maxAgeMs = getOverdueAgeMs(getSettingsAtTime(settings, wallMs))
 
     const overdue: OverduePrice[] = []
     for (const [pair, watchedSinceMonoMs] of this.#watchedSinceMs) {

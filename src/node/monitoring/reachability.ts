@@ -3,7 +3,7 @@ import type { Clock } from '../../lib/clock.ts'
 import { formatCount, formatList } from '../../lib/text.ts'
 import type { KnownNode, NodeDirectory } from '../../p2p/notices/node-directory.ts'
 import type { Address } from '../../protocol/address.ts'
-import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 
 /** A message lists at most this many signers, and counts the rest. */
@@ -36,7 +36,7 @@ export interface ReachabilityOptions {
   /** Returns the number of peers that receive this node's price messages. */
   readonly topicPeers: () => number
   readonly clock: Clock
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** The peer ids in GP_ALLOWPEERS. If there are none, any peer is allowed. */
   readonly allowedPeers?: readonly string[] | undefined
   readonly localSigner: Address
@@ -58,11 +58,11 @@ interface Connectivity {
 
 /** Returns a function that explains why this node can't reach a quorum of signers, or returns undefined if it can. */
 export function createReachCheck(options: ReachabilityOptions): () => ReachProblem | undefined {
-  const { directory, connectedPeers, topicPeers, clock, constants, localSigner } = options
-  const { signers, intervalMs } = constants
+  const { directory, connectedPeers, topicPeers, clock, settings, localSigner } = options
+  const { signers, intervalMs } = settings
   return () => {
     const round = getRoundAt(clock.now().wallMs, intervalMs)
-    const { minimumSigners } = constants.at(round)
+    const { minimumSigners } = settings.at(round)
     const requiredOtherSigners = signers.allows(localSigner, round) ? minimumSigners - 1 : minimumSigners
     const hasTopicPeers = topicPeers() > 0
     const isEnough = (reachable: readonly KnownNode[]): boolean => {
@@ -110,9 +110,9 @@ function explainConnectivity(connectivity: Connectivity, options: ReachabilityOp
   return `${summary}: ${explainUnconnectedSigners(connectivity, options)}`
 }
 
-function explainOfflineSigners({ reached, offline }: Connectivity, { constants }: ReachabilityOptions): string {
+function explainOfflineSigners({ reached, offline }: Connectivity, { settings }: ReachabilityOptions): string {
   const clauses: string[] = []
-  if (offline.length > 0) clauses.push(describeSigners(constants, offline, 'not online'))
+  if (offline.length > 0) clauses.push(describeSigners(settings, offline, 'not online'))
   clauses.push(CHECK_SIGNERS)
   // In an open network, a bootstrap node forwards no statuses, so nodes behind NAT don't even know about each other.
   if (reached.length === 0) clauses.push(`if all nodes are behind NAT or firewalls, ${OPEN_A_PORT}`)
@@ -121,13 +121,13 @@ function explainOfflineSigners({ reached, offline }: Connectivity, { constants }
 
 function explainUnconnectedSigners(connectivity: Connectivity, options: ReachabilityOptions): string {
   const { requiredOtherSigners, reached, unconnected, offline } = connectivity
-  const { constants, allowedPeers = [] } = options
+  const { settings, allowedPeers = [] } = options
 
   const unconnectedSigners = unconnected.map(({ signer }) => signer)
-  let cause = describeSigners(constants, unconnectedSigners, 'known but not connected')
+  let cause = describeSigners(settings, unconnectedSigners, 'known but not connected')
   const areOfflineSignersNeeded = reached.length + unconnected.length < requiredOtherSigners
   if (areOfflineSignersNeeded && offline.length > 0) {
-    cause += `, and ${describeSigners(constants, offline, 'not online')}`
+    cause += `, and ${describeSigners(settings, offline, 'not online')}`
   }
 
   const unconnectedPeers = unconnected.map(({ status }) => status.peerId)
@@ -141,8 +141,8 @@ function explainUnconnectedSigners(connectivity: Connectivity, options: Reachabi
 }
 
 /** Returns a clause such as `0x12345678 and 0x23456789 are not online`. */
-function describeSigners(constants: ConstantsByRound, signers: readonly Address[], state: string): string {
-  const names = signers.map((signer) => formatSignerLabel(constants, signer, 10))
+function describeSigners(settings: SettingsByRound, signers: readonly Address[], state: string): string {
+  const names = signers.map((signer) => formatSignerLabel(settings, signer, 10))
   const verb = names.length === 1 ? 'is' : 'are'
   return `${formatList(names, MAX_LISTED_SIGNERS)} ${verb} ${state}`
 }

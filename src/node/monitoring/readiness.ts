@@ -3,7 +3,7 @@ import type { Clock } from '../../lib/clock.ts'
 import { formatCount, formatUtcTime } from '../../lib/text.ts'
 import { formatSource } from '../../core/sources/exchanges.ts'
 import type { SourcePrice } from '../../core/sources/source-prices.ts'
-import { type ConstantsByRound, type NetworkConstants, getConstantsAtTime } from '../../protocol/network.ts'
+import { type SettingsByRound, type NetworkSettings, getSettingsAtTime } from '../../protocol/network.ts'
 import { toChecksumAddress } from '../../protocol/address.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import type { MonitoredNode } from './monitored-node.ts'
@@ -43,13 +43,13 @@ export interface ReadinessOptions {
   /** Explains why the remote signer is failing, if it is known to be. The result follows the words "the remote signer". */
   readonly getSigningProblem: () => string | undefined
   /** Explains why this node's configuration can't provide prices for these network settings, if it can't. */
-  readonly getSourceProblem: (constants: NetworkConstants) => string | undefined
+  readonly getSourceProblem: (settings: NetworkSettings) => string | undefined
   /** Returns the latest result from each exchange. */
   readonly sources: () => readonly SourcePrice[]
   /** Whether the price source returned a price when it was tested at startup. */
   readonly hasSourceProbeSucceeded: () => boolean
   readonly clock: Clock
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
 }
 
 /** Returns a function that lists everything that keeps a gossip node from doing its work. An empty list means it is ready. */
@@ -70,10 +70,10 @@ export function findSigningDelay(
   node: Pick<MonitoredNode, 'hasProposed'> & {
     readonly signer: Pick<MonitoredNode['signer'], 'address' | 'completeFromMs'>
   },
-  { clock, constants }: Pick<ReadinessOptions, 'clock' | 'constants'>,
+  { clock, settings }: Pick<ReadinessOptions, 'clock' | 'settings'>,
 ): string | undefined {
   const { address, completeFromMs } = node.signer
-  const { signers, intervalMs } = constants
+  const { signers, intervalMs } = settings
   const round = getRoundAt(clock.now().wallMs, intervalMs)
   if (!signers.allows(address, round)) {
     return `this node's key ${toChecksumAddress(address)} is not a signer in the current round: check the key, and GP_SIGNERS or the list of members`
@@ -90,9 +90,9 @@ export function findSigningDelay(
 }
 
 function findPeerProblem(options: ReadinessOptions, startedAtMs: number): ReadinessProblem | undefined {
-  const { node, clock, constants } = options
+  const { node, clock, settings } = options
   const { monoMs, wallMs } = clock.now()
-  const { minimumSigners } = getConstantsAtTime(constants, wallMs)
+  const { minimumSigners } = getSettingsAtTime(settings, wallMs)
   const { prices: topic } = node.topics
   const peerCount = topic.countPeers()
 
@@ -156,9 +156,9 @@ function listLocalProblems(options: ReadinessOptions, startedAtMs: number): read
 }
 
 function findPriceProblem(options: ReadinessOptions, startedAtMs: number): ReadinessProblem | undefined {
-  const { node, clock, constants, getSourceProblem } = options
+  const { node, clock, settings, getSourceProblem } = options
   const { monoMs, wallMs } = clock.now()
-  const current = getConstantsAtTime(constants, wallMs)
+  const current = getSettingsAtTime(settings, wallMs)
   const sourceProblem = getSourceProblem(current)
   if (sourceProblem !== undefined) return { code: 'price', reason: sourceProblem }
 
@@ -166,7 +166,7 @@ function findPriceProblem(options: ReadinessOptions, startedAtMs: number): Readi
   const waitedMs = monoMs - (lastPriceAtMs ?? startedAtMs)
   const waitingSinceMs = wallMs - waitedMs
   const lastPriceWallMs = lastPriceAtMs === undefined ? undefined : waitingSinceMs
-  const maxWaitMs = getMaxPriceWaitMs(constants, lastPriceWallMs) + getSourceDelayMs(current.source)
+  const maxWaitMs = getMaxPriceWaitMs(settings, lastPriceWallMs) + getSourceDelayMs(current.source)
   const isOverdue = waitedMs > maxWaitMs
   const hasResponded = lastPriceAtMs !== undefined || options.hasSourceProbeSucceeded()
   if (hasResponded && !isOverdue) return undefined
@@ -184,7 +184,7 @@ function findPriceProblem(options: ReadinessOptions, startedAtMs: number): Readi
  *
  * @param lastPriceWallMs - when the previous price arrived, or undefined if the node is waiting for its first one
  */
-function getMaxPriceWaitMs({ intervalMs }: ConstantsByRound, lastPriceWallMs: number | undefined): number {
+function getMaxPriceWaitMs({ intervalMs }: SettingsByRound, lastPriceWallMs: number | undefined): number {
   if (intervalMs < GRACE_MS) {
     const maxWaitMs = 2 * intervalMs + SHORT_ROUND_MARGIN_MS
     return lastPriceWallMs === undefined ? Math.max(maxWaitMs, GRACE_MS) : maxWaitMs

@@ -1,6 +1,6 @@
 import { exceedsDeviation, formatDeviation } from '../../core/consensus/deviation.ts'
 import { formatList } from '../../lib/text.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import type { Refusal, RefusalReason } from '../../protocol/refusal.ts'
 import type { PriceStatement } from '../../protocol/statement.ts'
@@ -22,18 +22,18 @@ export const REFUSAL_DESCRIPTIONS: Readonly<Record<RefusalReason, string>> = {
  * the reason `deviation`, because older releases wouldn't understand a new reason. It can be recognized by its `ownPrice`,
  * which is within the allowed deviation.
  */
-export function isEdgeRefusal({ ownPrice }: Refusal, statement: PriceStatement, constants: ConstantsByRound): boolean {
-  const { maxDeviation } = constants.at(statement.round)
+export function isEdgeRefusal({ ownPrice }: Refusal, statement: PriceStatement, settings: SettingsByRound): boolean {
+  const { maxDeviation } = settings.at(statement.round)
   return ownPrice !== undefined && !exceedsDeviation(statement.price, { price: ownPrice, maxDeviation })
 }
 
 /** Explains a refusal with a phrase that follows the signer's name. It includes the signer's local price, if that is known. */
-export function describeRefusal(refusal: Refusal, statement: PriceStatement, constants: ConstantsByRound): string {
+export function describeRefusal(refusal: Refusal, statement: PriceStatement, settings: SettingsByRound): string {
   const { reason, ownPrice } = refusal
   if (ownPrice === undefined) return REFUSAL_DESCRIPTIONS[reason]
 
   const observed = `observed ${formatPrice(ownPrice)}`
-  if (isEdgeRefusal(refusal, statement, constants)) {
+  if (isEdgeRefusal(refusal, statement, settings)) {
     return `${observed} and found this price at the edge of the round's proposals`
   }
   return `${observed} (deviation ${formatDeviation(statement.price, ownPrice)})`

@@ -1,6 +1,6 @@
 import { formatUtcTime } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 
 interface LocalSigner {
@@ -17,7 +17,7 @@ const ADVICE =
  * was never a signer.
  */
 export function describeRemoval(
-  { signers, intervalMs }: Pick<ConstantsByRound, 'signers' | 'intervalMs'>,
+  { signers, intervalMs }: Pick<SettingsByRound, 'signers' | 'intervalMs'>,
   { address, hasSigned }: LocalSigner,
   round: Round,
 ): string | undefined {

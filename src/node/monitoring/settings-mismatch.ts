@@ -1,10 +1,10 @@
 import { formatList } from '../../lib/text.ts'
 import type { KnownNode } from '../../p2p/notices/node-directory.ts'
 import {
-  type ConstantsByRound,
-  toAgreedConstants,
-  getConstantsAtTime,
-  describeConstantDifferences,
+  type SettingsByRound,
+  toStatusSettings,
+  getSettingsAtTime,
+  describeSettingDifferences,
   formatSignerLabel,
 } from '../../protocol/network.ts'
 
@@ -15,14 +15,14 @@ const MAX_WARNINGS = 4
  * Warns about online signers whose network settings differ from this node's. A misconfigured node may not notice any problem
  * otherwise: if it is missing a pair, for example, it never learns that the others are signing that pair without it.
  */
-export function listSettingsMismatches(nodes: readonly KnownNode[], constants: ConstantsByRound): readonly string[] {
+export function listSettingsMismatches(nodes: readonly KnownNode[], settings: SettingsByRound): readonly string[] {
   const signerNodes = nodes.filter(({ listed }) => listed)
-  const signersByMismatch = Map.groupBy(signerNodes, (node) => describeMismatch(node, constants))
+  const signersByMismatch = Map.groupBy(signerNodes, (node) => describeMismatch(node, settings))
   // The signers whose settings match are grouped under an empty description.
   signersByMismatch.delete('')
 
   return [...signersByMismatch].slice(0, MAX_WARNINGS).map(([mismatch, signers]) => {
-    const names = formatList(signers.map(({ signer }) => formatSignerLabel(constants, signer)))
+    const names = formatList(signers.map(({ signer }) => formatSignerLabel(settings, signer)))
     return `The network settings of ${names} differ from this node's: ${mismatch}. Use the same settings on all nodes.`
   })
 }
@@ -30,18 +30,18 @@ export function listSettingsMismatches(nodes: readonly KnownNode[], constants: C
 /** Whether enough online signers for a quorum have a different list of signers than this node. */
 export function hasQuorumWithOtherSigners(
   nodes: readonly KnownNode[],
-  constants: ConstantsByRound,
+  settings: SettingsByRound,
   wallMs: number,
 ): boolean {
   const disagreeing = nodes.filter(({ listed, status }) => {
-    const localConstants = toAgreedConstants(getConstantsAtTime(constants, status.sentAt))
-    return listed && status.constants.signersHash !== localConstants.signersHash
+    const localSettings = toStatusSettings(getSettingsAtTime(settings, status.sentAt))
+    return listed && status.constants.signersHash !== localSettings.signersHash
   })
-  return disagreeing.length >= getConstantsAtTime(constants, wallMs).minimumSigners
+  return disagreeing.length >= getSettingsAtTime(settings, wallMs).minimumSigners
 }
 
-function describeMismatch({ status }: KnownNode, constants: ConstantsByRound): string {
+function describeMismatch({ status }: KnownNode, settings: SettingsByRound): string {
   // Settings can change from one round to the next, so use those that applied when the status was sent.
-  const localConstants = toAgreedConstants(getConstantsAtTime(constants, status.sentAt))
-  return describeConstantDifferences(localConstants, status.constants).join('; ')
+  const localSettings = toStatusSettings(getSettingsAtTime(settings, status.sentAt))
+  return describeSettingDifferences(localSettings, status.constants).join('; ')
 }

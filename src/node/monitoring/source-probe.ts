@@ -2,7 +2,7 @@ import { getSourceDelayMs } from '../../core/consensus/timing.ts'
 import { type PriceSource, fetchPrices } from '../../core/fetch/price-source.ts'
 import { sleepUnlessAborted } from '../../lib/backoff.ts'
 import type { Components } from '../../lib/components.ts'
-import { type ConstantsByRound, getConstantsAtTime } from '../../protocol/network.ts'
+import { type SettingsByRound, getSettingsAtTime } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 
 /** Most nodes have requested their first price by this time, and need no probe. */
@@ -10,7 +10,7 @@ const PROBE_DELAY_MS = 2_000
 
 interface SourceProbeOptions extends Pick<Components, 'clock' | 'logger'> {
   readonly priceSource: PriceSource
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** Whether the node has started to fetch prices for its proposals. */
   readonly isObserving: () => boolean
 }
@@ -43,11 +43,11 @@ export function startSourceProbe(options: SourceProbeOptions): SourceProbe {
 }
 
 async function probe(options: SourceProbeOptions, signal: AbortSignal): Promise<boolean> {
-  const { clock, constants, isObserving } = options
+  const { clock, settings, isObserving } = options
   if (!(await sleepUnlessAborted(clock, PROBE_DELAY_MS, signal))) return false
 
   const { wallMs } = clock.now()
-  const { pairs, source, intervalMs } = getConstantsAtTime(constants, wallMs)
+  const { pairs, source, intervalMs } = getSettingsAtTime(settings, wallMs)
   const newestAvailableRound = getRoundAt(wallMs - getSourceDelayMs(source), intervalMs)
   const isCurrentPriceAvailable = newestAvailableRound === getRoundAt(wallMs, intervalMs)
   if (isCurrentPriceAvailable && isObserving()) return false

@@ -10,9 +10,9 @@ import {
 import { formatCount, formatUtcTime } from '../../lib/text.ts'
 import { formatSource } from '../../core/sources/exchanges.ts'
 import {
-  type ConstantsByRound,
-  type NetworkConstants,
-  getConstantsAtTime,
+  type SettingsByRound,
+  type NetworkSettings,
+  getSettingsAtTime,
   isSimulatedNetwork,
   formatSignerLabel,
 } from '../../protocol/network.ts'
@@ -24,14 +24,14 @@ import { DEFAULT_TIMESTAMP_SERVER } from '../../protocol/timestamps/authorities.
 
 interface StartLogOptions extends Pick<Components, 'logger' | 'clock'> {
   readonly signer: Signer
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
 }
 
 /** Logs a node's network and its role in it at startup, and warns about settings that the operator should reconsider. */
 export function logStart(options: StartLogOptions): void {
-  const { logger, clock, signer, constants } = options
+  const { logger, clock, signer, settings } = options
   const { wallMs } = clock.now()
-  const current = getConstantsAtTime(constants, wallMs)
+  const current = getSettingsAtTime(settings, wallMs)
   const round = getRoundAt(wallMs, current.intervalMs)
 
   logNetworkSettings(logger, current)
@@ -40,16 +40,16 @@ export function logStart(options: StartLogOptions): void {
   else logObserverRole(options, current, round)
 }
 
-function logNetworkSettings(logger: Logger, constants: NetworkConstants): void {
-  const { network, pairs, source, minimumSigners, intervalMs, quietPeriodMs } = constants
+function logNetworkSettings(logger: Logger, settings: NetworkSettings): void {
+  const { network, pairs, source, minimumSigners, intervalMs, quietPeriodMs } = settings
   logger.info(
     `network ${network}: ${pairs.join(', ')} from ${formatSource(source)}, a round every ${intervalMs / 1_000} s, quorum ${minimumSigners}, quiet period ${quietPeriodMs / 1_000} s`,
   )
   if (isSimulatedNetwork(network)) logger.warn("this network's prices are simulated: use them only to try things out")
 }
 
-function logNetworkRisks(logger: Logger, constants: NetworkConstants, round: Round): void {
-  const { network, pairs, signers, minimumSigners, intervalMs } = constants
+function logNetworkRisks(logger: Logger, settings: NetworkSettings, round: Round): void {
+  const { network, pairs, signers, minimumSigners, intervalMs } = settings
   const maxSignerCount = getMaxSignerCount(signers, round)
   if (signers.open) {
     logger.warn(
@@ -73,23 +73,23 @@ function warnAboutDisputes(logger: Logger, signerCount: number, quorum: number):
   )
 }
 
-function logSignerRole({ logger, signer, constants }: StartLogOptions, wallMs: number): void {
-  logger.info(`signing as ${formatSignerLabel(constants, signer.address)}`)
+function logSignerRole({ logger, signer, settings }: StartLogOptions, wallMs: number): void {
+  logger.info(`signing as ${formatSignerLabel(settings, signer.address)}`)
   if (signer.completeFromMs <= wallMs) return
 
-  const { intervalMs } = constants
+  const { intervalMs } = settings
   const firstRoundStart = new Date(Math.ceil(signer.completeFromMs / intervalMs) * intervalMs).toISOString()
   logger.warn(
     `GP_DATADIR contains no complete signing history for this key: signing starts with the round at ${firstRoundStart}`,
   )
 }
 
-function logObserverRole({ logger, signer }: StartLogOptions, constants: NetworkConstants, round: Round): void {
+function logObserverRole({ logger, signer }: StartLogOptions, settings: NetworkSettings, round: Round): void {
   const { address } = signer
-  const entries = constants.signers.entries.filter((entry) => entry.address === address)
+  const entries = settings.signers.entries.filter((entry) => entry.address === address)
   const futureStartRounds = entries.map(({ fromRound = 0 }) => fromRound).filter((fromRound) => fromRound > round)
   if (futureStartRounds.length > 0) {
-    const startMs = Math.min(...futureStartRounds) * constants.intervalMs
+    const startMs = Math.min(...futureStartRounds) * settings.intervalMs
     logger.info(`${address} becomes a signer of this network at ${formatUtcTime(startMs)}`)
     return
   }
@@ -120,7 +120,7 @@ export function logTimestampAdvice(logger: Logger, network: string, stampServers
  * neither its key nor its network there, and starts from scratch.
  */
 export function logFirstStart(
-  { logger, constants: { network, signers } }: Pick<StartLogOptions, 'logger' | 'constants'>,
+  { logger, settings: { network, signers } }: Pick<StartLogOptions, 'logger' | 'settings'>,
   { directory, isNewKey }: { readonly directory: string; readonly isNewKey: boolean },
 ): void {
   const newKeyNote = isNewKey ? ' and a new signing key' : ''

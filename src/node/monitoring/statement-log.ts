@@ -4,7 +4,7 @@ import { type Equivocation, isByProposer } from '../../core/consensus/equivocati
 import type { WriteOutcome } from '../../core/consensus/price-rows.ts'
 import type { Signer } from '../../core/consensus/signer.ts'
 import type { StatementSnapshot } from '../../core/consensus/statement-state.ts'
-import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import type { SignedRefusal } from '../../protocol/refusal.ts'
 import type { Attestation, PriceStatement } from '../../protocol/statement.ts'
@@ -26,14 +26,14 @@ interface StatementLogOptions extends Pick<Components, 'clock' | 'counters' | 'l
   readonly signer: Pick<Signer, 'address' | 'isForeign'>
   /** Explains why this node can't reach enough signers for a quorum. Returns undefined if it can. */
   readonly findReachProblem: () => ReachProblem | undefined
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
 }
 
 /** Subscribes to a node's events, and logs and counts what happens to each statement, from its proposal to its row. */
 export function logStatements(options: StatementLogOptions): void {
-  const { events, signer: localSigner, findReachProblem, constants, clock, counters, logger } = options
+  const { events, signer: localSigner, findReachProblem, settings, clock, counters, logger } = options
   const startedAtMs = clock.now().monoMs
-  const describe = (statement: PriceStatement): string => describeStatement(statement, constants)
+  const describe = (statement: PriceStatement): string => describeStatement(statement, settings)
 
   events.subscribe((activity) => {
     if (activity.kind === 'row') onSettled(activity.attestation, activity.outcome)
@@ -70,7 +70,7 @@ export function logStatements(options: StatementLogOptions): void {
 
   function onRefused({ signer, refusal }: SignedRefusal): void {
     if (signer === localSigner.address) return
-    const message = `${formatSignerLabel(constants, signer)} refused to co-sign a statement: ${refusal.reason}`
+    const message = `${formatSignerLabel(settings, signer)} refused to co-sign a statement: ${refusal.reason}`
     logger.debug(message, { id: refusal.statement })
   }
 
@@ -98,7 +98,7 @@ export function logStatements(options: StatementLogOptions): void {
 
     const isStarting = clock.now().monoMs - startedAtMs < STARTUP_GRACE_MS
     const connectionProblem = isStarting ? undefined : findReachProblem()?.reason
-    logMissedQuorums(missed, { logger, constants, localSigner: localSigner.address, connectionProblem })
+    logMissedQuorums(missed, { logger, settings, localSigner: localSigner.address, connectionProblem })
   }
 
   /** If several nodes share a database, one of them writes a row and the others find it already present. */
@@ -137,7 +137,7 @@ export function logStatements(options: StatementLogOptions): void {
       const summary = `THIS NODE'S KEY is used elsewhere: ${signer} ${violation}, which anyone can prove`
       logger.error(`${summary}; ${SHARED_KEY_ADVICE}`, fields)
     } else {
-      logger.error(`equivocation: ${formatSignerLabel(constants, signer)} ${violation}; ${EQUIVOCATION_ADVICE}`, fields)
+      logger.error(`equivocation: ${formatSignerLabel(settings, signer)} ${violation}; ${EQUIVOCATION_ADVICE}`, fields)
     }
   }
 }

@@ -21,9 +21,9 @@ interface BootstrapViewOptions extends NetworkViewOptions {
  * rounds or database, so it can only show what the other nodes report in their status messages.
  */
 export function createBootstrapView(options: BootstrapViewOptions): RunningView {
-  const { receiver, directory, peerList, clock, constants } = options
+  const { receiver, directory, peerList, clock, settings } = options
   // A bootstrap node without a list of signers has to assume that anybody may sign.
-  const isOpenNetwork = constants.signers.open
+  const isOpenNetwork = settings.signers.open
   // In an open network one peer can sign with any number of keys, so nodes are remembered by peer id instead of by signer.
   const getKey = isOpenNetwork ? ({ status }: SignedStatus) => status.peerId : undefined
   const seenNodes = new SeenNodes({ directory, peerList, clock, getKey })

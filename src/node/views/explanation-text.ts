@@ -5,7 +5,7 @@ import { getCollectWindowEndMs } from '../../core/consensus/timing.ts'
 import { toSentence, formatCount, formatUtcTime } from '../../lib/text.ts'
 import { REFUSAL_DESCRIPTIONS, formatMissingSigners } from '../monitoring/refusal-descriptions.ts'
 import type { Address } from '../../protocol/address.ts'
-import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { MAX_REPORTED_SIGNERS } from '../../protocol/status.ts'
 
@@ -40,7 +40,7 @@ export function explainLeftOut(subject: string, reason: LeftOutReason): string {
 /** Describes a statement in complete sentences: what was proposed, who signed it, and what happened to it. */
 export function describeStatement(
   { phase, statement, leftOut }: Pick<Story, 'phase' | 'statement' | 'leftOut'>,
-  constants: ConstantsByRound,
+  settings: SettingsByRound,
   context: StatementContext,
 ): readonly string[] {
   const sentences: string[] = []
@@ -48,12 +48,12 @@ export function describeStatement(
     const possibleReasons = 'it never arrived, it is too old, or the node has restarted since then'
     sentences.push(`This node has no record of the statement: ${possibleReasons}.`)
   } else {
-    sentences.push(describeProposal(statement, constants), describeSignatures(statement, constants))
+    sentences.push(describeProposal(statement, settings), describeSignatures(statement, settings))
     sentences.push(...(context.causes ?? []))
     if (leftOut !== undefined) {
       sentences.push(explainLeftOut('It', leftOut))
     } else if (phase !== 'committed' && phase !== 'unknown') {
-      const expiresAtMs = getCollectWindowEndMs(statement.round as Round, constants.intervalMs)
+      const expiresAtMs = getCollectWindowEndMs(statement.round as Round, settings.intervalMs)
       sentences.push(describePhase(phase, expiresAtMs, context))
     }
   }
@@ -63,20 +63,17 @@ export function describeStatement(
   return sentences
 }
 
-function describeProposal(statement: NonNullable<Story['statement']>, constants: ConstantsByRound): string {
+function describeProposal(statement: NonNullable<Story['statement']>, settings: SettingsByRound): string {
   const { pair, price, round } = statement
-  const proposer = formatSignerLabel(constants, statement.proposer as Address)
+  const proposer = formatSignerLabel(settings, statement.proposer as Address)
   const observedAt = formatUtcTime(Date.parse(statement.observedTime))
   return `${pair} at ${price}, proposed by ${proposer} in round ${round}, observed at ${observedAt}.`
 }
 
-function describeSignatures(
-  { signers, minimum }: NonNullable<Story['statement']>,
-  constants: ConstantsByRound,
-): string {
+function describeSignatures({ signers, minimum }: NonNullable<Story['statement']>, settings: SettingsByRound): string {
   const subject = signers.length === 1 ? '1 signer has' : `${signers.length} signers have`
   const quorum = minimum === undefined ? '' : `, and a quorum requires ${minimum}`
-  const labels = signers.map((signer) => formatSignerLabel(constants, signer as Address))
+  const labels = signers.map((signer) => formatSignerLabel(settings, signer as Address))
   return `${subject} signed${quorum}: ${labels.join(', ')}.`
 }
 

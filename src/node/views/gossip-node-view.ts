@@ -19,7 +19,7 @@ import { describeRemoval } from '../monitoring/removed-signer.ts'
 import { hasQuorumWithOtherSigners, listSettingsMismatches } from '../monitoring/settings-mismatch.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import { getDayStartMs } from '../../protocol/days/day-record.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
 import { AGENT_VERSION } from '../../version.ts'
 import { type NetworkViewOptions, type RunningView, createNetworkView } from './network-view.ts'
@@ -52,25 +52,25 @@ export interface GossipNodeViewOptions extends NetworkViewOptions, ReadinessOpti
  * and events into API JSON. It only observes the node, and nothing in the node depends on it.
  */
 export function createGossipNodeView(options: GossipNodeViewOptions): RunningView {
-  const { node, peerList, clock, constants, days, incompleteRounds, hasSigned } = options
+  const { node, peerList, clock, settings, days, incompleteRounds, hasSigned } = options
   const { directory, engine } = node
   const localSigner = node.signer.address
-  const getCurrentRound = (): Round => getRoundAt(clock.now().wallMs, constants.intervalMs)
-  const isSigner = (): boolean => constants.signers.allows(localSigner, getCurrentRound())
+  const getCurrentRound = (): Round => getRoundAt(clock.now().wallMs, settings.intervalMs)
+  const isSigner = (): boolean => settings.signers.allows(localSigner, getCurrentRound())
 
   const seenNodes = new SeenNodes({
     directory,
     peerList,
     clock,
     localSigner,
-    getTiming: () => constants.at(getCurrentRound()),
+    getTiming: () => settings.at(getCurrentRound()),
     getLocalNode() {
       const { monoMs, wallMs } = clock.now()
       const status = { peerId: peerList.peerId, agent: AGENT_VERSION, sentAt: wallMs, report: node.report() }
       return { signer: localSigner, listed: isSigner(), receivedAtMs: monoMs, status }
     },
   })
-  const explainerOptions = { node, clock, constants, localSigner }
+  const explainerOptions = { node, clock, settings, localSigner }
   const statements = new StatementExplainer({
     ...explainerOptions,
     pool: engine.pool,
@@ -80,8 +80,8 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
   const priceHealth = new PriceHealth({
     ...options,
     localSigner,
-    getRemoval: () => describeRemoval(constants, { address: localSigner, hasSigned }, getCurrentRound()),
-    isSignerListDisputed: () => hasQuorumWithOtherSigners(directory.getNodes(), constants, clock.now().wallMs),
+    getRemoval: () => describeRemoval(settings, { address: localSigner, hasSigned }, getCurrentRound()),
+    isSignerListDisputed: () => hasQuorumWithOtherSigners(directory.getNodes(), settings, clock.now().wallMs),
     writer: node.writer,
     hasReachedDatabase: () => node.hasReachedDatabase(),
     nodes: () => seenNodes.listRecent(),
@@ -166,17 +166,17 @@ function toOutageJson({ node, clock }: GossipNodeViewOptions): ApiJson<'Network'
 
 /** The next price is expected for the round after the newest row, or for the current round if there is no row yet. */
 function toNextPriceJson(
-  { node, constants }: GossipNodeViewOptions,
+  { node, settings }: GossipNodeViewOptions,
   currentRound: Round,
 ): ApiJson<'Network'>['nextPrice'] {
   const { lastCommittedAtMs } = node.report()
   let round = currentRound
-  if (lastCommittedAtMs !== undefined) round = (getRoundAt(lastCommittedAtMs, constants.intervalMs) + 1) as Round
-  return { round, time: formatApiTime(getPriceExpectedAtMs(round, constants.at(round))) }
+  if (lastCommittedAtMs !== undefined) round = (getRoundAt(lastCommittedAtMs, settings.intervalMs) + 1) as Round
+  return { round, time: formatApiTime(getPriceExpectedAtMs(round, settings.at(round))) }
 }
 
 /** Returns the statements that are still on their way to the table, most recently observed first. */
-function listPendingStatements({ node, clock, constants }: GossipNodeViewOptions): readonly ApiJson<'Statement'>[] {
+function listPendingStatements({ node, clock, settings }: GossipNodeViewOptions): readonly ApiJson<'Statement'>[] {
   const { pool } = node.engine
   const pending: StatementSnapshot[] = []
   for (const id of pool.getIds()) {
@@ -186,12 +186,12 @@ function listPendingStatements({ node, clock, constants }: GossipNodeViewOptions
     if (phase !== 'committed' && phase !== 'disputed' && phase !== 'expired') pending.push(snapshot)
   }
   pending.sort((a, b) => b.statement.observedAt - a.statement.observedAt)
-  return pending.map((snapshot) => toStatementJson(snapshot, constants))
+  return pending.map((snapshot) => toStatementJson(snapshot, settings))
 }
 
 /** Lists everything that needs the operator's attention: decisions to make, and problems to fix or to raise with other members. */
 function listOperatorMessages(options: GossipNodeViewOptions, round: Round): readonly string[] {
-  const { node, versions, openDecisions, incompleteRounds, timestamper, getSourceProblem, constants } = options
+  const { node, versions, openDecisions, incompleteRounds, timestamper, getSourceProblem, settings } = options
   const newestVersion = versions().at(-1)?.version
 
   const messages: string[] = []
@@ -199,11 +199,11 @@ function listOperatorMessages(options: GossipNodeViewOptions, round: Round): rea
   messages.push(
     ...getNonMemberWarnings(newestVersion, node.signer.address),
     ...describeOpenDecisions(openDecisions()),
-    ...listSettingsMismatches(node.directory.getNodes(), constants),
+    ...listSettingsMismatches(node.directory.getNodes(), settings),
   )
 
   // The source is checked against the newest version, so that the operator is warned before that version takes effect.
-  const sourceProblem = getSourceProblem(constants.at(newestVersion?.firstRound ?? round))
+  const sourceProblem = getSourceProblem(settings.at(newestVersion?.firstRound ?? round))
   for (const problem of [sourceProblem, incompleteRounds?.describe(), timestamper?.getProblem()]) {
     if (problem !== undefined) messages.push(toSentence(problem))
   }
@@ -211,11 +211,11 @@ function listOperatorMessages(options: GossipNodeViewOptions, round: Round): rea
 }
 
 /** Returns one sentence for each reason why past days haven't been signed. */
-function describeUnsignedDays({ days, constants }: GossipNodeViewOptions): readonly string[] {
+function describeUnsignedDays({ days, settings }: GossipNodeViewOptions): readonly string[] {
   const daysByReason = Map.groupBy(days?.getOverdueDays() ?? [], ({ reason }) => reason)
   return Array.from(daysByReason, ([reason, overdueDays]) => {
     const lastDay = overdueDays.at(-1)?.day ?? 0
-    const endedAt = formatUtcTime(getDayStartMs(lastDay + 1, constants))
+    const endedAt = formatUtcTime(getDayStartMs(lastDay + 1, settings))
     if (overdueDays.length === 1) return toSentence(`The day that ended at ${endedAt} is not signed: ${reason}`)
     return toSentence(`${overdueDays.length} days up to ${endedAt} are not signed: ${reason}`)
   })
@@ -234,13 +234,13 @@ function describeUnsignedDays({ days, constants }: GossipNodeViewOptions): reado
  * @param nextEffect - the effect after this one, which shows whether a signature completed a quorum
  */
 function toNodeEvent(
-  { node, clock, constants }: GossipNodeViewOptions,
+  { node, clock, settings }: GossipNodeViewOptions,
   effect: EngineEffect,
   nextEffect: EngineEffect | undefined,
 ): NodeEvent | undefined {
   if (effect.kind === 'moved') {
     const { held: snapshot } = effect
-    return { kind: 'statement', data: toStatementJson(snapshot, constants) }
+    return { kind: 'statement', data: toStatementJson(snapshot, settings) }
   }
   const isNewStatement = effect.kind === 'held'
   if (!isNewStatement && effect.kind !== 'refused' && effect.kind !== 'signature') return undefined
@@ -249,10 +249,10 @@ function toNodeEvent(
   const state = node.engine.pool.get(id)
   if (state === undefined) return undefined
   if (isNewStatement) {
-    return { kind: 'statement', data: toStatementJson(state.snapshot(clock.now()), constants) }
+    return { kind: 'statement', data: toStatementJson(state.snapshot(clock.now()), settings) }
   }
   if (effect.kind === 'refused') {
-    return { kind: 'refusal', data: { id, ...toRefusalJson(effect.refusal, state.statement, constants) } }
+    return { kind: 'refusal', data: { id, ...toRefusalJson(effect.refusal, state.statement, settings) } }
   }
   if (effect.late) return undefined
 
@@ -278,9 +278,9 @@ function toSourceJson(sourcePrice: SourcePrice): ApiJson<'Network'>['sources'][n
   }
 }
 
-function toStatementJson(snapshot: StatementSnapshot, constants: ConstantsByRound): ApiJson<'Statement'> {
+function toStatementJson(snapshot: StatementSnapshot, settings: SettingsByRound): ApiJson<'Statement'> {
   const { id, statement, phase, signatures, signedAtMs, refusals, quietEndsInMs, closesInMs, leftOut } = snapshot
-  const { minimumSigners, maximumSigners } = constants.at(statement.round)
+  const { minimumSigners, maximumSigners } = settings.at(statement.round)
   const signers = Array.from(signatures.keys(), (signer) => {
     const timeMs = signedAtMs.get(signer)
     return timeMs === undefined ? { signer } : { signer, time: formatApiTime(timeMs) }
@@ -293,8 +293,8 @@ function toStatementJson(snapshot: StatementSnapshot, constants: ConstantsByRoun
     ...toStatementFields(statement),
     phase,
     signers,
-    missing: constants.signers.getSignersAt(statement.round).filter((signer) => !signatures.has(signer)),
-    refusals: Array.from(refusals.values(), (refusal) => toRefusalJson(refusal, statement, constants)),
+    missing: settings.signers.getSignersAt(statement.round).filter((signer) => !signatures.has(signer)),
+    refusals: Array.from(refusals.values(), (refusal) => toRefusalJson(refusal, statement, settings)),
     minimum: minimumSigners,
     maximum: maximumSigners,
     quietEndsInMs: toWholeMsOrNull(quietEndsInMs),

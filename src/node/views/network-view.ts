@@ -10,15 +10,15 @@ import { TokenBucket } from '../../lib/token-bucket.ts'
 import type { NodeDirectory } from '../../p2p/notices/node-directory.ts'
 import type { PeerList } from '../../p2p/connected-peers.ts'
 import {
-  type ConstantsByRound,
-  toAgreedConstants,
-  getConstantsAtTime,
+  type SettingsByRound,
+  toStatusSettings,
+  getSettingsAtTime,
   isSimulatedNetwork,
 } from '../../protocol/network.ts'
 import { formatDecimal } from '../../protocol/price.ts'
 import { formatSignerEntry } from '../../protocol/signer-set.ts'
-import type { AgreedConstants } from '../../protocol/status.ts'
-import { computeConstantsDigest } from '../../protocol/typed-data.ts'
+import type { StatusSettings } from '../../protocol/status.ts'
+import { computeSettingsDigest } from '../../protocol/typed-data.ts'
 import { sortDefaultPairFirst } from '../../protocol/members/network-version.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
 import { isBootstrapAgent } from '../../version.ts'
@@ -47,7 +47,7 @@ type SignedVersion = VersionChain[number]
 
 export interface NetworkViewOptions extends Pick<Components, 'clock' | 'logger'> {
   readonly peerList: PeerList
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** Whether peers need the network key to connect. */
   readonly isPrivate: boolean
   /** Returns the network's signed versions. A statically configured network has none. */
@@ -94,7 +94,7 @@ interface NetworkView extends Omit<
 
 /** Creates the part of the API's view that is common to all kinds of node: health, peers, other nodes, and the events about them. */
 export function createNetworkView(options: NetworkViewOptions, role: NodeRole): NetworkView {
-  const { peerList, constants, versions, clock, logger } = options
+  const { peerList, settings, versions, clock, logger } = options
   const { directory, seenNodes, getReadinessProblems, priceHealth, describeRole, onCheck } = role
   const events = new Emitter<NodeEvent>(logger)
   const unknownPeerEvents = new TokenBucket(UNKNOWN_PEER_EVENT_LIMIT, clock.now().monoMs)
@@ -141,7 +141,7 @@ export function createNetworkView(options: NetworkViewOptions, role: NodeRole): 
   }
 
   function runPeriodicCheck(): void {
-    const canWaitForBeat = !events.hasListeners && constants.intervalMs >= MIN_ROUND_FOR_BEAT_MS
+    const canWaitForBeat = !events.hasListeners && settings.intervalMs >= MIN_ROUND_FOR_BEAT_MS
     checkTask.runWithin(canWaitForBeat ? getBeatDelayMs(clock) : CHECK_INTERVAL_MS)
     try {
       onCheck?.()
@@ -165,8 +165,8 @@ export function createNetworkView(options: NetworkViewOptions, role: NodeRole): 
   }
 
   return {
-    network: constants.network,
-    intervalMs: constants.intervalMs,
+    network: settings.network,
+    intervalMs: settings.intervalMs,
     getVersions: versions,
     getReadinessFailures: () => toHealthJson(getReadinessProblems()).sentences,
     async checkHealth() {
@@ -196,23 +196,23 @@ export function createNetworkView(options: NetworkViewOptions, role: NodeRole): 
 }
 
 function toNetworkJson(options: NetworkViewOptions, role: NodeRole): NetworkJson {
-  const { peerList, constants, isPrivate, versions, clock } = options
-  const { network, intervalMs } = constants
+  const { peerList, settings, isPrivate, versions, clock } = options
+  const { network, intervalMs } = settings
   const { self, ...roleFields } = role.describeRole()
-  const signers = constants.signers.open ? null : constants.signers.entries.map(formatSignerEntry)
-  const currentConstants = getConstantsAtTime(constants, clock.now().wallMs)
+  const signers = settings.signers.open ? null : settings.signers.entries.map(formatSignerEntry)
+  const currentSettings = getSettingsAtTime(settings, clock.now().wallMs)
   // A bootstrap node without a list of signers may be running with default settings, which needn't match the network's real settings.
   const areSettingsUnknown = roleFields.role === 'bootstrap' && signers === null
-  const agreedConstants = areSettingsUnknown ? null : toAgreedConstants(currentConstants)
+  const statusSettings = areSettingsUnknown ? null : toStatusSettings(currentSettings)
 
   // `client` is the configuration that a client needs to verify prices. `pin` is the network's fingerprint, a hash of its settings.
   const newestVersion = versions().at(-1)
   let client: NetworkJson['client'] = null
   if (newestVersion !== undefined) client = { pin: newestVersion.id }
-  else if (signers !== null) client = { network, signers, minimum: currentConstants.minimumSigners, intervalMs }
+  else if (signers !== null) client = { network, signers, minimum: currentSettings.minimumSigners, intervalMs }
   let pin: NetworkJson['pin'] = null
   if (newestVersion !== undefined) pin = newestVersion.id
-  else if (agreedConstants !== null) pin = computeConstantsDigest(agreedConstants)
+  else if (statusSettings !== null) pin = computeSettingsDigest(statusSettings)
 
   return {
     network,
@@ -221,7 +221,7 @@ function toNetworkJson(options: NetworkViewOptions, role: NodeRole): NetworkJson
     pin,
     client,
     self,
-    constants: agreedConstants && toConstantsJson(agreedConstants, versions()[0]),
+    constants: statusSettings && toConstantsJson(statusSettings, versions()[0]),
     signers,
     ...toVersionJson(newestVersion),
     health: toHealthJson(role.getReadinessProblems(), role.priceHealth?.getProblems()),
@@ -261,11 +261,11 @@ function toHealthJson(
 
 /** @param firstVersion - determines the network's default pair, which is listed first */
 function toConstantsJson(
-  { network: _network, maxDeviation, pairs, ...otherConstants }: AgreedConstants,
+  { network: _network, maxDeviation, pairs, ...otherSettings }: StatusSettings,
   firstVersion: SignedVersion | undefined,
 ): NetworkJson['constants'] {
   return {
-    ...otherConstants,
+    ...otherSettings,
     pairs: sortDefaultPairFirst(pairs, firstVersion?.version),
     maxDeviationPercent: formatDecimal(maxDeviation, DEVIATION_DECIMALS),
   }

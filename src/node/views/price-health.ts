@@ -17,7 +17,7 @@ import { isReachableSigner } from '../monitoring/reachability.ts'
 import { RoundGaps } from '../monitoring/round-gaps.ts'
 import { type MissedPair, SignerActivity } from '../monitoring/signer-activity.ts'
 import type { Address } from '../../protocol/address.ts'
-import { type ConstantsByRound, getConstantsAtTime, formatSignerLabel } from '../../protocol/network.ts'
+import { type SettingsByRound, getSettingsAtTime, formatSignerLabel } from '../../protocol/network.ts'
 import { type Attestation, type Round, getRoundAt } from '../../protocol/statement.ts'
 import { describeRoundFailure } from './explanation-text.ts'
 import type { RoundExplainer } from './round-explainer.ts'
@@ -34,7 +34,7 @@ export type PriceProblems = Pick<ApiJson<'Health'>, 'problems' | 'notSigning'>
 type Problem = PriceProblems['problems'][number]
 
 export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'> {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** This node's signer. */
   readonly localSigner: Address
   /** Explains that this node's key is no longer a signer, if it isn't. */
@@ -96,10 +96,10 @@ export class PriceHealth {
 
   /** Keeps {@link getProblems} up to date. Call it every few seconds. */
   tick(): void {
-    const { clock, constants, nodes } = this.#options
+    const { clock, settings, nodes } = this.#options
     const reachableNodes = nodes().filter(isReachableSigner)
     const reachableSigners = reachableNodes.map(({ signer }) => signer as Address)
-    const { pairs } = getConstantsAtTime(constants, clock.now().wallMs)
+    const { pairs } = getSettingsAtTime(settings, clock.now().wallMs)
     this.#signerActivity.watch(reachableSigners, pairs)
 
     this.#logNewlyInactiveSigners()
@@ -143,8 +143,8 @@ export class PriceHealth {
 
   /** Returns warnings about the prices that the operator should see, but that don't make the node unhealthy. */
   getWarnings(): readonly string[] {
-    const { clock, constants } = this.#options
-    return this.#roundGaps.getWarnings(getRoundAt(clock.now().wallMs, constants.intervalMs))
+    const { clock, settings } = this.#options
+    return this.#roundGaps.getWarnings(getRoundAt(clock.now().wallMs, settings.intervalMs))
   }
 
   /**
@@ -191,7 +191,7 @@ export class PriceHealth {
 
   #describeOverdue(overduePrices: readonly OverduePrice[]): readonly Problem[] {
     if (overduePrices.length === 0) return []
-    const { constants, rounds } = this.#options
+    const { settings, rounds } = this.#options
     const round = this.#getLastDueRound()
     // An overdue pair has no usable row in that round, so we can pass an empty page instead of querying the table.
     const { statements } = rounds.explain(round, { prices: [], next: undefined })
@@ -200,11 +200,11 @@ export class PriceHealth {
     for (const price of overduePrices) {
       const pairStatements = statements.filter(({ statement }) => statement?.pair === price.pair)
       const cause = describeRoundFailure(pairStatements, {
-        formatSigner: (signer) => formatSignerLabel(constants, signer),
+        formatSigner: (signer) => formatSignerLabel(settings, signer),
         localFailure: this.#proposalFailures.get(price.pair),
         isDatabaseDown: this.#isDatabaseDown(),
       })
-      const stoppedInRound = getRoundAt(price.newestAtMs ?? price.watchedSinceMs, constants.intervalMs)
+      const stoppedInRound = getRoundAt(price.newestAtMs ?? price.watchedSinceMs, settings.intervalMs)
       const group = getOrInsert(groups, `${stoppedInRound} ${cause}`, () => ({ firstPrice: price, cause, pairs: [] }))
       group.pairs.push(price.pair)
     }
@@ -213,16 +213,16 @@ export class PriceHealth {
 
   /** Returns the newest round whose price should be in the table by now. That round may still be running. */
   #getLastDueRound(): Round {
-    const { clock, constants } = this.#options
+    const { clock, settings } = this.#options
     const { wallMs } = clock.now()
     // Round 0 starts at time 0, so the time at which its price is due equals the delay from the start of any round.
-    const delayMs = getPriceExpectedAtMs(0 as Round, getConstantsAtTime(constants, wallMs)) + WRITE_ALLOWANCE_MS
-    return getRoundAt(wallMs - delayMs, constants.intervalMs)
+    const delayMs = getPriceExpectedAtMs(0 as Round, getSettingsAtTime(settings, wallMs)) + WRITE_ALLOWANCE_MS
+    return getRoundAt(wallMs - delayMs, settings.intervalMs)
   }
 
   #describeInactiveSigner(signer: Address, missedPairs: readonly MissedPair[]): string {
-    const { constants, localSigner } = this.#options
-    const subject = signer === localSigner ? 'This node' : `Signer ${formatSignerLabel(constants, signer)}`
+    const { settings, localSigner } = this.#options
+    const subject = signer === localSigner ? 'This node' : `Signer ${formatSignerLabel(settings, signer)}`
     const pairs = formatList(missedPairs.map(({ pair }) => pair))
     const sentences = [
       `${subject} is online but not signing ${pairs}: the others have reached a quorum without it for several rounds.`,
@@ -238,7 +238,7 @@ export class PriceHealth {
   }
 
   #explainAbsence(signer: Address, { pair, lastStatement }: MissedPair): string | undefined {
-    const { constants, localSigner, statements, isSignerListDisputed } = this.#options
+    const { settings, localSigner, statements, isSignerListDisputed } = this.#options
     const localFailure = signer === localSigner ? this.#proposalFailures.get(pair) : undefined
     if (localFailure !== undefined) return toSentence(`it is not proposing a price: ${localFailure}`)
     if (signer === localSigner && isSignerListDisputed()) {
@@ -249,18 +249,18 @@ export class PriceHealth {
     const { missing } = statements.explain(lastStatement, 'no table')
     const absence = missing.find((entry) => entry.signer === signer)
     // The previous sentence already identifies the signer, so its label is replaced with a pronoun.
-    return absence?.sentence.replace(formatSignerLabel(constants, signer), 'It')
+    return absence?.sentence.replace(formatSignerLabel(settings, signer), 'It')
   }
 
   /** Warns about signers that have stopped signing. Nothing else would log this, because every round still has a price. */
   #logNewlyInactiveSigners(): void {
-    const { constants, logger } = this.#options
+    const { settings, logger } = this.#options
     const { notSigning } = this.getProblems()
     const [first, ...others] = notSigning.filter(({ signer }) => !this.#loggedSigners.has(signer))
     if (first !== undefined) {
       let message = first.sentence
       if (others.length > 0) {
-        const labels = others.map(({ signer }) => formatSignerLabel(constants, signer as Address, SHORT_ADDRESS_LENGTH))
+        const labels = others.map(({ signer }) => formatSignerLabel(settings, signer as Address, SHORT_ADDRESS_LENGTH))
         message += ` Also not signing: ${formatList(labels)}. "gossip-price health" gives the reasons.`
       }
       logger.warn(message)

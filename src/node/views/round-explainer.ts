@@ -26,7 +26,7 @@ interface RoundRecord {
   reachabilityProblem?: string | undefined
 }
 
-interface RoundExplainerOptions extends Pick<StatementExplainerOptions, 'clock' | 'constants' | 'localSigner'> {
+interface RoundExplainerOptions extends Pick<StatementExplainerOptions, 'clock' | 'settings' | 'localSigner'> {
   readonly node: Pick<StatementExplainerOptions['node'], 'writer'>
   readonly statements: Pick<StatementExplainer, 'listIdsInRound' | 'explain'>
   /** The rounds whose signed prices are missing from the table. It is undefined if the node doesn't sign days. */
@@ -69,10 +69,10 @@ export class RoundExplainer {
 
   /** @param page - the round's rows from the table, or undefined if the database isn't responding */
   explain(round: Round, page: PricePage | undefined): RoundExplanation {
-    const { clock, constants, statements: statementExplainer, incompleteRounds } = this.#options
+    const { clock, settings, statements: statementExplainer, incompleteRounds } = this.#options
     const record = this.#records.get(round)
-    const startMs = round * constants.intervalMs
-    const endMs = startMs + constants.intervalMs
+    const startMs = round * settings.intervalMs
+    const endMs = startMs + settings.intervalMs
     const nowMs = clock.now().wallMs
 
     // The statements that this node remembers come first, followed by those that are only in the table.
@@ -111,9 +111,9 @@ export class RoundExplainer {
 
   /** Describes when the round ran, and what this node saw of it. */
   #describeRound(round: Round, record: RoundRecord | undefined, statements: readonly Story[]): readonly string[] {
-    const { clock, constants } = this.#options
-    const startMs = round * constants.intervalMs
-    const endMs = startMs + constants.intervalMs
+    const { clock, settings } = this.#options
+    const startMs = round * settings.intervalMs
+    const endMs = startMs + settings.intervalMs
     const nowMs = clock.now().wallMs
     if (nowMs < startMs) return [`Round ${round} has not started yet. It starts at ${formatUtcTime(startMs)}.`]
 
@@ -133,22 +133,22 @@ export class RoundExplainer {
 
   /** Describes the statements that arrived, this node's own proposals, and its connections. */
   #describeActivity(round: Round, record: RoundRecord, statements: readonly Story[]): readonly string[] {
-    const { clock, constants, localSigner } = this.#options
+    const { clock, settings, localSigner } = this.#options
     const { statementCount, proposalFailures, maxPeerCount, reachabilityProblem } = record
-    const { pairs, source } = constants.at(round)
+    const { pairs, source } = settings.at(round)
     const sentences: string[] = []
 
     if (statementCount > 0) {
       sentences.push(describeStatementCounts(statementCount, statements))
     } else {
-      const isWaitingForChain = clock.now().wallMs < round * constants.intervalMs + getSourceDelayMs(source)
+      const isWaitingForChain = clock.now().wallMs < round * settings.intervalMs + getSourceDelayMs(source)
       if (isWaitingForChain) sentences.push('The chain has not confirmed its price yet.')
       else sentences.push('No statements arrived for this round: no reachable node proposed a price.')
       // If there are statements, their explanations already mention the reachability problem.
       if (reachabilityProblem !== undefined) sentences.push(toSentence(reachabilityProblem))
     }
 
-    if (constants.signers.allows(localSigner, round)) {
+    if (settings.signers.allows(localSigner, round)) {
       for (const pair of pairs) {
         const reason = proposalFailures.get(pair)
         if (reason !== undefined) sentences.push(`This node did not propose a price for ${pair}: ${reason}.`)
@@ -168,7 +168,7 @@ export class RoundExplainer {
     const sentences: string[] = []
     for (const { statement, leftOut } of statements) {
       if (statement === undefined || leftOut === undefined) continue
-      const proposer = formatSignerLabel(this.#options.constants, statement.proposer as Address)
+      const proposer = formatSignerLabel(this.#options.settings, statement.proposer as Address)
       sentences.push(explainLeftOut(`The proposal of ${statement.pair} at ${statement.price} by ${proposer}`, leftOut))
     }
     return sentences
@@ -180,11 +180,11 @@ export class RoundExplainer {
     statements: readonly Story[],
     incompletePairs: readonly string[],
   ): RoundExplanation['failures'] {
-    const { constants, node } = this.#options
+    const { settings, node } = this.#options
     const record = this.#records.get(round)
-    const formatSigner = (signer: Address): string => formatSignerLabel(constants, signer)
+    const formatSigner = (signer: Address): string => formatSignerLabel(settings, signer)
     const isDatabaseDown = node.writer.getProblem() !== undefined
-    const hasMissedStart = round * constants.intervalMs < this.#startedAtMs
+    const hasMissedStart = round * settings.intervalMs < this.#startedAtMs
     // The node remembers a round's `RoundRecord` for longer than the round's statements, so some statements may no longer be in memory.
     const hasForgottenStatements = record !== undefined && statements.length < record.statementCount
 
@@ -201,7 +201,7 @@ export class RoundExplainer {
     }
 
     const failures = []
-    for (const pair of constants.at(round).pairs) {
+    for (const pair of settings.at(round).pairs) {
       const pairStatements = statements.filter(({ statement }) => statement?.pair === pair)
       const hasPrice = pairStatements.some(({ phase, price }) => phase === 'committed' && price !== undefined)
       if (!hasPrice) failures.push({ pair, reason: explainFailure(pair, pairStatements) })

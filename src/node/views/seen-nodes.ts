@@ -8,7 +8,7 @@ import type { KnownNode, NodeDirectory } from '../../p2p/notices/node-directory.
 import type { PeerList } from '../../p2p/connected-peers.ts'
 import type { Address } from '../../protocol/address.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
-import type { AgreedConstants, NodeStatus, SignedStatus } from '../../protocol/status.ts'
+import type { StatusSettings, NodeStatus, SignedStatus } from '../../protocol/status.ts'
 
 type SeenNode = ApiJson<'Node'>
 
@@ -32,7 +32,7 @@ export interface SeenNodesOptions {
   /** Returns the key under which a node is remembered after it goes offline. By default, that is its signer. */
   readonly getKey?: ((signed: SignedStatus) => string) | undefined
   /** Returns the network's round length and quiet period. If this is omitted, we use the values that each node reports. */
-  readonly getTiming?: () => Pick<AgreedConstants, 'intervalMs' | 'quietPeriodMs'>
+  readonly getTiming?: () => Pick<StatusSettings, 'intervalMs' | 'quietPeriodMs'>
   /** Undefined on a bootstrap node. */
   readonly localSigner?: Address
   /** Returns the local node. A bootstrap node leaves this out, because it sends no status messages. */

@@ -13,7 +13,7 @@ import { hasRoundPrice, wasSentToAllSigners } from '../monitoring/missing-signat
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
 import { describeRefusal } from '../monitoring/refusal-descriptions.ts'
 import type { Address } from '../../protocol/address.ts'
-import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import type { SignedRefusal } from '../../protocol/refusal.ts'
 import type { Attestation, PriceStatement, Round, StatementId } from '../../protocol/statement.ts'
 import { type Story, describeAbsence, formatWholeSeconds, describeStatement } from './explanation-text.ts'
@@ -55,7 +55,7 @@ export interface StatementExplainerOptions {
   /** Returns all nodes that this node remembers, including itself. */
   readonly nodes: () => readonly ApiJson<'Node'>[]
   readonly clock: Clock
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** This node's signer. */
   readonly localSigner: Address
 }
@@ -105,11 +105,11 @@ export class StatementExplainer {
    * this node remembers.
    */
   explain(id: StatementId, rowLookup: RowLookupResult): Story {
-    const { constants, node } = this.#options
+    const { settings, node } = this.#options
     const analysis = this.#finished.get(id) ?? this.#analyzeFromPool(id)
     const hasRow = typeof rowLookup !== 'string'
     const fields = hasRow ? toFieldsWithRow(id, analysis, rowLookup) : toFieldsWithoutRow(id, analysis)
-    const sentences = describeStatement(fields, constants, {
+    const sentences = describeStatement(fields, settings, {
       row: rowLookup,
       quietEndsInMs: analysis?.quietEndsInMs,
       causes: analysis?.causes,
@@ -133,7 +133,7 @@ export class StatementExplainer {
 
   #analyze(snapshot: StatementSnapshot): StatementAnalysis {
     const { statement, phase, quietEndsInMs, leftOut } = snapshot
-    const { constants, localSigner, node } = this.#options
+    const { settings, localSigner, node } = this.#options
     const incompatiblePeerMessages = node.incompatiblePeers()
     const missing = this.#listMissingSigners(snapshot, incompatiblePeerMessages.length > 0)
 
@@ -152,7 +152,7 @@ export class StatementExplainer {
     const canReachQuorum = phase === 'collecting' && leftOut === undefined
     return {
       phase,
-      statement: { ...toProposalJson(snapshot), minimum: constants.at(statement.round).minimumSigners },
+      statement: { ...toProposalJson(snapshot), minimum: settings.at(statement.round).minimumSigners },
       missing: missing.slice(0, MAX_LISTED_MISSING),
       whatIsNeeded: canReachQuorum ? this.#describeWhatIsNeeded(snapshot, missing.length) : null,
       leftOut,
@@ -164,7 +164,7 @@ export class StatementExplainer {
   /** Lists the signers that haven't signed, each with an explanation. Those that sent a refusal come first. */
   #listMissingSigners(snapshot: StatementSnapshot, hasIncompatiblePeers: boolean): readonly ApiJson<'Refusal'>[] {
     const { id, statement, signatures, refusals } = snapshot
-    const { constants, localSigner, nodes, node, clock } = this.#options
+    const { settings, localSigner, nodes, node, clock } = this.#options
     const lateArrivals = node.lateSignatures.getArrivalTimes(id)
     const candidates = new Set([
       ...refusals.keys(),
@@ -175,11 +175,11 @@ export class StatementExplainer {
     if (missingSigners.length === 0) return []
 
     const nodesBySigner = new Map(nodes().map((seenNode) => [seenNode.signer, seenNode]))
-    const hasMaxSignatures = signatures.size >= constants.maximumSigners
+    const hasMaxSignatures = signatures.size >= settings.maximumSigners
     const wasSentToAll = wasSentToAllSigners(snapshot, this.#options)
     return missingSigners.map((signer) => {
       const refusal = refusals.get(signer)
-      if (refusal !== undefined) return toRefusalJson(refusal, statement, constants)
+      if (refusal !== undefined) return toRefusalJson(refusal, statement, settings)
 
       const { reason, text } = describeAbsence({
         node: nodesBySigner.get(signer),
@@ -190,7 +190,7 @@ export class StatementExplainer {
         nowMs: clock.now().wallMs,
         hasIncompatiblePeers,
       })
-      const label = formatSignerLabel(constants, signer)
+      const label = formatSignerLabel(settings, signer)
       if (hasMaxSignatures && (reason === 'silent' || reason === 'maybe-not-received')) {
         const sentence = `${label} was not needed, because the statement already has the maximum number of signatures.`
         return { signer, reason: 'not-needed', sentence }
@@ -200,17 +200,17 @@ export class StatementExplainer {
   }
 
   #listExpectedSigners(round: Round): readonly Address[] {
-    const { constants, nodes } = this.#options
-    if (!constants.signers.open) return constants.signers.getSignersAt(round)
+    const { settings, nodes } = this.#options
+    if (!settings.signers.open) return settings.signers.getSignersAt(round)
     const activeNodes = nodes().filter(({ heardAgoMs }) => heardAgoMs <= OPEN_NETWORK_ACTIVITY_MS)
     return activeNodes.map(({ signer }) => signer as Address)
   }
 
   /** Describes how many signatures the statement still needs for a quorum, and whether it can still get them. */
   #describeWhatIsNeeded({ statement, signatures, refusals }: StatementSnapshot, missingCount: number): string {
-    const { clock, constants } = this.#options
-    const isOpenNetwork = constants.signers.open
-    const neededCount = constants.at(statement.round).minimumSigners - signatures.size
+    const { clock, settings } = this.#options
+    const isOpenNetwork = settings.signers.open
+    const neededCount = settings.at(statement.round).minimumSigners - signatures.size
     const undecidedCount = missingCount - refusals.size
     const needed = formatCount(neededCount, 'more signature')
     if (!isOpenNetwork && undecidedCount < neededCount) {
@@ -218,7 +218,7 @@ export class StatementExplainer {
       return `${needed}, but ${remaining} can still sign, so the statement will expire.`
     }
 
-    const windowEndMs = getCollectWindowEndMs(statement.round, constants.intervalMs)
+    const windowEndMs = getCollectWindowEndMs(statement.round, settings.intervalMs)
     const signingEndsAtMs = Math.min(statement.observedAt + MAX_CO_SIGN_AGE_MS, windowEndMs)
     const remainingMs = signingEndsAtMs - clock.now().wallMs
     if (remainingMs <= 0) {
@@ -262,8 +262,8 @@ function toProposalJson({ statement, signatures }: Pick<Attestation, 'statement'
 export function toRefusalJson(
   { signer, refusal }: SignedRefusal,
   statement: PriceStatement,
-  constants: ConstantsByRound,
+  settings: SettingsByRound,
 ): ApiJson<'Refusal'> {
-  const sentence = `${formatSignerLabel(constants, signer)} refused: it ${describeRefusal(refusal, statement, constants)}.`
+  const sentence = `${formatSignerLabel(settings, signer)} refused: it ${describeRefusal(refusal, statement, settings)}.`
   return { signer, reason: refusal.reason, sentence }
 }

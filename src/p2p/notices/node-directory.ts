@@ -3,7 +3,7 @@ import { getOrInsert } from '../../lib/memoize.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
-import { type ConstantsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import {
   type NodeStatus,
   type SignedStatus,
@@ -113,7 +113,7 @@ export class NodeDirectory {
   }
 
   /** Describes a peer for the log. The result has the form `the node of SIGNER` or `peer ID`. */
-  formatPeer(peerId: string, names: Pick<ConstantsByRound, 'getSignerName'>): string {
+  formatPeer(peerId: string, names: Pick<SettingsByRound, 'getSignerName'>): string {
     const signer = this.findSigner(peerId)
     return signer === undefined ? `peer ${peerId}` : `the node of ${formatSignerLabel(names, signer)}`
   }

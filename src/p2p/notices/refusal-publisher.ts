@@ -6,7 +6,7 @@ import type { Topic } from '../../core/gossip/topics.ts'
 import { SigningError } from '../../core/keys/typed-data-signer.ts'
 import type { Components } from '../../lib/components.ts'
 import { splitIntoChunks } from '../../lib/lists.ts'
-import type { NetworkConstants } from '../../protocol/network.ts'
+import type { NetworkSettings } from '../../protocol/network.ts'
 import type { SignedRefusal } from '../../protocol/refusal.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { MAX_REFUSALS_PER_MESSAGE, encodeRefusalMessage } from './refusal-message.ts'
@@ -36,7 +36,7 @@ export class RefusalPublisher {
 
   constructor(
     components: RefusalPublisherComponents,
-    { network, intervalMs }: Pick<NetworkConstants, 'network' | 'intervalMs'>,
+    { network, intervalMs }: Pick<NetworkSettings, 'network' | 'intervalMs'>,
   ) {
     this.#components = components
     this.#network = network

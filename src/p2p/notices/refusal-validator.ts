@@ -1,6 +1,6 @@
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import { getCollectWindowEndMs } from '../../core/consensus/timing.ts'
-import type { MessageRules } from '../../core/gossip/price-validator.ts'
+import type { ValidatorSettings } from '../../core/gossip/price-validator.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { type Result, isErr } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
@@ -24,7 +24,7 @@ import { MAX_REFUSAL_MESSAGE_BYTES, RefusalMessage, type ParsedRefusal, parseRef
 /** The code for a refusal from a signer that has already refused or signed the statement. It is a metric label for both cases. */
 const ALREADY_RESPONDED = 'second-refusal'
 
-type RefusalRules = Pick<MessageRules, 'network' | 'intervalMs' | 'signers'>
+type RefusalSettings = Pick<ValidatorSettings, 'network' | 'intervalMs' | 'signers'>
 
 export interface RefusalValidatorComponents {
   readonly pool: Pick<PoolView, 'get' | 'acceptsSigner'>
@@ -38,19 +38,19 @@ export interface RefusalValidatorComponents {
  * Creates the validator for *refusals*, the signed messages in which a signer explains why it didn't co-sign a statement. A refusal
  * is accepted if this node holds the statement, the signer is allowed, and the signer has neither signed nor refused it before.
  */
-export function createRefusalValidator(components: RefusalValidatorComponents, rules: RefusalRules): Validator {
+export function createRefusalValidator(components: RefusalValidatorComponents, settings: RefusalSettings): Validator {
   const { pool, verifier, clock, deliver } = components
 
   async function validate(data: Uint8Array, sender: Sender): Promise<ValidationResult> {
     const message = RefusalMessage.decode(data)
-    if (message.network !== rules.network) return reject('wrong-network')
+    if (message.network !== settings.network) return reject('wrong-network')
     if (message.refusals.length === 0) return reject('empty')
 
     // Parse all refusals before verifying any, because parsing is cheap and one malformed refusal rejects the whole message.
     const refusals: ParsedRefusal[] = []
     const ignoreCodes: IgnoreCode[] = []
     for (const wire of message.refusals) {
-      const parsed = parseRefusal(wire, rules)
+      const parsed = parseRefusal(wire, settings)
       if (isErr(parsed)) return reject(parsed.error)
       if ('unknown' in parsed) ignoreCodes.push('unknown-reason')
       else refusals.push(parsed)
@@ -82,7 +82,7 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
     const state = pool.get(id)
     if (state === undefined) return { error: 'unknown-statement' }
     const { round } = state.statement
-    if (getCollectWindowEndMs(round, rules.intervalMs) <= clock.now().wallMs) return { error: 'stale' }
+    if (getCollectWindowEndMs(round, settings.intervalMs) <= clock.now().wallMs) return { error: 'stale' }
     // Compare the content too. With other content, a known signature recovers to an unknown address at the next node.
     const isKnown = [...state.refusals.values()].some(
       (other) => equalBytes(other.signature, signature) && isSameRefusal(other.refusal, refusal),
@@ -112,7 +112,7 @@ export function createRefusalValidator(components: RefusalValidatorComponents, r
     signer: Address,
     acceptedForStatement: readonly SignedRefusal[],
   ): IgnoreCode | undefined {
-    if (!rules.signers.allows(signer, round)) return 'signer-not-allowed'
+    if (!settings.signers.allows(signer, round)) return 'signer-not-allowed'
 
     // Look the statement up again, because it may have received more signatures and refusals during the recovery.
     const state = pool.get(id)

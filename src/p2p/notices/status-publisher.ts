@@ -3,7 +3,7 @@ import { SigningError } from '../../core/keys/typed-data-signer.ts'
 import { BEAT_INTERVAL_MS, getBeatDelayMs } from '../../lib/beat.ts'
 import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
-import { type ConstantsByRound, toAgreedConstants, getConstantsAtTime } from '../../protocol/network.ts'
+import { type SettingsByRound, toStatusSettings, getSettingsAtTime } from '../../protocol/network.ts'
 import type { NodeReport, NodeStatus } from '../../protocol/status.ts'
 import type { Topic } from '../../core/gossip/topics.ts'
 import { encodeStatusMessage } from './status-message.ts'
@@ -33,7 +33,7 @@ interface StatusPublisherComponents extends Pick<Components, 'random' | 'clock' 
 
 /** The parts of a node's status that don't come from its current report. */
 interface NodeIdentity extends Pick<NodeStatus, 'peerId' | 'instance' | 'agent'> {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
 }
 
 /**
@@ -107,8 +107,9 @@ export class StatusPublisher {
     const sentAt = Math.floor(wallMs)
     // Basing the sequence number on the time keeps it increasing across restarts, unless the clock is set back.
     this.#sequence = Math.max(this.#sequence + 1, sentAt)
-    const constants = toAgreedConstants(getConstantsAtTime(this.#identity.constants, sentAt))
-    return { ...this.#identity, constants, sequence: this.#sequence, sentAt, report: this.#components.report() }
+    const { settings, ...identity } = this.#identity
+    const constants = toStatusSettings(getSettingsAtTime(settings, sentAt))
+    return { ...identity, constants, sequence: this.#sequence, sentAt, report: this.#components.report() }
   }
 
   /** Both times are on the monotonic clock. */

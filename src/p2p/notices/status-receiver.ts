@@ -10,7 +10,7 @@ import { Emitter } from '../../lib/emitter.ts'
 import { isErr } from '../../lib/result.ts'
 import { TokenBuckets } from '../../lib/token-bucket.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
 import type { SignedStatus } from '../../protocol/status.ts'
 import { getStatusDataToSign } from '../../protocol/typed-data.ts'
@@ -34,7 +34,7 @@ const INTRODUCTION_RATE = { capacity: 2, refillPerSecond: 1 / 7.5, limit: 4_096 
 const VALIDATE_NEXT_COPY = 'budget'
 
 interface StatusReceiverComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   readonly directory: NodeDirectory
   readonly verifier: SignatureVerifier
   /** The identity of this node. Undefined if it has no signing key. */
@@ -64,24 +64,24 @@ export class StatusReceiver implements Validator {
   readonly #introductions = new TokenBuckets<string>(INTRODUCTION_RATE)
 
   constructor(components: StatusReceiverComponents) {
-    const { constants, directory, own, logger } = components
+    const { settings, directory, own, logger } = components
     this.#components = components
     // On a signing node, an open signer set means that anybody may sign. On a bootstrap node, it may just mean that none was configured.
     const isSigningNode = own !== undefined
-    this.#knowsSigners = isSigningNode || !constants.signers.open
+    this.#knowsSigners = isSigningNode || !settings.signers.open
     this.clockMonitor = new ClockMonitor(withChildLogger(components, 'clock'), {
-      constants,
+      settings,
       localSigner: own?.signer,
       lifetimeMs: () => directory.getOfflineAfterMs(),
     })
-    this.#warnAboutStatus = createStatusWarnings(withChildLogger(components, 'network'), constants, own)
+    this.#warnAboutStatus = createStatusWarnings(withChildLogger(components, 'network'), settings, own)
     this.events = new Emitter(logger)
   }
 
   async validate(data: Uint8Array, sender: Sender, receivedAt: Instant): Promise<ValidationResult> {
-    const { constants, directory, verifier, clock, own } = this.#components
+    const { settings, directory, verifier, clock, own } = this.#components
     const wire = StatusMessage.decode(data)
-    if (wire.network !== constants.network) return reject('wrong-network')
+    if (wire.network !== settings.network) return reject('wrong-network')
     const parsed = parseStatus(wire)
     if (isErr(parsed)) return reject(parsed.error)
 
@@ -121,7 +121,7 @@ export class StatusReceiver implements Validator {
   /** Also accepts the signers of the previous and next rounds, because the signer set can change between rounds and clocks differ. */
   #isListed(signer: Address, wallMs: number): boolean {
     if (!this.#knowsSigners) return false
-    const { signers, intervalMs } = this.#components.constants
+    const { signers, intervalMs } = this.#components.settings
     const round = getRoundAt(wallMs, intervalMs)
     const nearbyRounds = [round - 1, round, round + 1] as Round[]
     return nearbyRounds.some((nearbyRound) => signers.allows(signer, nearbyRound))

@@ -1,14 +1,14 @@
 import type { Components } from '../../lib/components.ts'
 import type { Address } from '../../protocol/address.ts'
 import {
-  type ConstantsByRound,
-  toAgreedConstants,
-  getConstantsAtTime,
-  describeConstantDifferences,
+  type SettingsByRound,
+  toStatusSettings,
+  getSettingsAtTime,
+  describeSettingDifferences,
   formatSignerLabel,
 } from '../../protocol/network.ts'
 import type { NodeStatus, SignedStatus } from '../../protocol/status.ts'
-import { computeConstantsDigest } from '../../protocol/typed-data.ts'
+import { computeSettingsDigest } from '../../protocol/typed-data.ts'
 
 /** Each distinct warning is logged only once. There is also a limit per kind, because peers with many keys could flood the log. */
 const MAX_WARNINGS = { sharedKey: 64, listedSigner: 256, unlistedSigner: 64 } as const
@@ -33,11 +33,11 @@ export type StatusChecker = (signed: SignedStatus, listed: boolean) => void
 
 /**
  * Creates a function that inspects the *statuses* in which other nodes describe themselves. It warns if another process uses this
- * node's key, or if a node has different network settings (constants).
+ * node's key, or if a node has different network settings.
  */
 export function createStatusWarnings(
   { clock, counters, logger }: Pick<Components, 'clock' | 'counters' | 'logger'>,
-  constants: ConstantsByRound,
+  settings: SettingsByRound,
   local: LocalIdentity | undefined,
 ): StatusChecker {
   const startedAtMs = clock.now().wallMs
@@ -70,18 +70,18 @@ export function createStatusWarnings(
     )
   }
 
-  function checkConstants({ signer, status }: SignedStatus, listed: boolean): void {
-    // Constants can change over time, and the sender chose them according to its own clock.
-    const localConstants = toAgreedConstants(getConstantsAtTime(constants, status.sentAt))
-    const digest = computeConstantsDigest(status.constants)
-    if (digest === computeConstantsDigest(localConstants)) return
+  function checkSettings({ signer, status }: SignedStatus, listed: boolean): void {
+    // Settings can change over time, and the sender chose them according to its own clock.
+    const localSettings = toStatusSettings(getSettingsAtTime(settings, status.sentAt))
+    const digest = computeSettingsDigest(status.constants)
+    if (digest === computeSettingsDigest(localSettings)) return
 
     const shouldLog = recordWarning(listed ? 'listedSigner' : 'unlistedSigner', `${signer} ${digest}`)
     if (!shouldLog) return
     // An alert depends on this metric, and anybody can run an unlisted node.
     if (listed) counters.add('gp_other_constants_total')
-    const differences = describeConstantDifferences(localConstants, status.constants).join('; ')
-    const label = formatSignerLabel(constants, signer)
+    const differences = describeSettingDifferences(localSettings, status.constants).join('; ')
+    const label = formatSignerLabel(settings, signer)
     const message = listed
       ? `${label} uses different network settings, which must be the same on all nodes: ${differences}`
       : `${label}, which is not a signer, uses different network settings: ${differences}. Anybody can run such a node, so do ` +
@@ -91,6 +91,6 @@ export function createStatusWarnings(
 
   return (signed, listed) => {
     checkForSharedKey(signed)
-    checkConstants(signed, listed)
+    checkSettings(signed, listed)
   }
 }

@@ -14,7 +14,7 @@ import {
   type PriceHistory,
   rangeIncludesDay,
 } from '../../protocol/history.ts'
-import { type ConstantsByRound, MAX_SIGNATURES } from '../../protocol/network.ts'
+import { type SettingsByRound, MAX_SIGNATURES } from '../../protocol/network.ts'
 import { findPriceProblems } from '../../protocol/price-rules.ts'
 import type { Attestation, Signature, SignatureSet, StatementId } from '../../protocol/statement.ts'
 import { computeStatementId } from '../../protocol/typed-data.ts'
@@ -37,7 +37,7 @@ export interface DatabaseIdentity {
 }
 
 export interface HistorySyncComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   readonly history: PriceHistory
   readonly table: DatabaseIdentity & {
     write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>>
@@ -155,7 +155,7 @@ export class HistorySession {
    * never change, so those are checked.
    */
   async #fetchAttestations(ids: readonly StatementId[]): Promise<FetchedAttestations> {
-    const { network, intervalMs } = this.#components.constants
+    const { network, intervalMs } = this.#components.settings
     const { messages } = await this.#request({ kind: 'attestations', ids })
     const outstandingIds = new Set(ids)
     const valid: Attestation[] = []
@@ -179,10 +179,10 @@ export class HistorySession {
 
   /** Removes the signatures of signers that aren't allowed in the round. Returns undefined if the rest don't make a valid price. */
   #keepAllowedSigners({ id, statement, signatures }: Attestation): Attestation | undefined {
-    const { constants } = this.#components
+    const { settings } = this.#components
     const { round } = statement
-    const allowed = new Map([...signatures].filter(([signer]) => constants.signers.allows(signer, round)))
-    const rules = { intervalMs: constants.intervalMs, minimumSigners: constants.at(round).minimumSigners }
+    const allowed = new Map([...signatures].filter(([signer]) => settings.signers.allows(signer, round)))
+    const rules = { intervalMs: settings.intervalMs, minimumSigners: settings.at(round).minimumSigners }
     if (findPriceProblems(statement, allowed.keys(), rules).length > 0) return undefined
     return { id, statement, signatures: allowed }
   }
@@ -190,7 +190,7 @@ export class HistorySession {
   #decode(message: Uint8Array): readonly WireAttestation[] {
     try {
       const { network, attestations } = PriceMessage.decodeLeniently(message).message
-      if (network !== this.#components.constants.network) throw this.#peer.penalize('wrong-network')
+      if (network !== this.#components.settings.network) throw this.#peer.penalize('wrong-network')
       return attestations
     } catch (error) {
       if (error instanceof MalformedMessageError) throw this.#peer.penalize('malformed')

@@ -2,7 +2,7 @@ import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { getOldestOpenRound } from '../../core/consensus/timing.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { type HistoryRange, type UtcDayHash, getUtcDay, computeHistoryRoot } from '../../protocol/history.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { HistorySession, type HistorySyncComponents, type RowCounts } from './history-session.ts'
 import { SyncError } from './sync-error.ts'
@@ -21,7 +21,7 @@ export const SKIPPED_ROWS_ADVICE =
   'if you know that the network used to have other signers, add them to GP_SIGNERS as ADDRESS@FROM-TO, and check whether ' +
   'GP_MINIMUMSIGNERCOUNT used to be lower. Never add an address just because it has signed such rows'
 
-type TimingConstants = Pick<ConstantsByRound, 'intervalMs' | 'at'>
+type TimingSettings = Pick<SettingsByRound, 'intervalMs' | 'at'>
 
 /** The progress of a session with a peer whose history differs. */
 export interface HistoryProgress {
@@ -74,11 +74,11 @@ interface DifferingDay extends Pick<UtcDayHash, 'day'> {
  * @param options.historyMs - how far back the range goes. Infinity means the whole history
  */
 export function getHistoryRange(
-  constants: TimingConstants,
+  settings: TimingSettings,
   { wallMs, historyMs }: { readonly wallMs: number; readonly historyMs: number },
 ): HistoryRange {
-  const { intervalMs } = constants
-  const firstUnsettledRound = getOldestOpenRound(wallMs - getMaxWriteDelayMs(constants, wallMs), intervalMs)
+  const { intervalMs } = settings
+  const firstUnsettledRound = getOldestOpenRound(wallMs - getMaxWriteDelayMs(settings, wallMs), intervalMs)
   return {
     fromDay: getUtcDay(Math.max(0, wallMs - historyMs)),
     untilMs: Math.max(0, firstUnsettledRound * intervalMs),
@@ -86,10 +86,10 @@ export function getHistoryRange(
 }
 
 /** Returns how long rows can take to reach the table after their round has closed. */
-function getMaxWriteDelayMs(constants: TimingConstants, wallMs: number): number {
+function getMaxWriteDelayMs(settings: TimingSettings, wallMs: number): number {
   // Only the quiet period of the newest closed round matters, because earlier rounds closed more than a few quiet periods ago.
-  const newestClosedRound = (getOldestOpenRound(wallMs, constants.intervalMs) - 1) as Round
-  return MAX_WRITE_DELAY_IN_QUIET_PERIODS * constants.at(newestClosedRound).quietPeriodMs
+  const newestClosedRound = (getOldestOpenRound(wallMs, settings.intervalMs) - 1) as Round
+  return MAX_WRITE_DELAY_IN_QUIET_PERIODS * settings.at(newestClosedRound).quietPeriodMs
 }
 
 /**
@@ -119,16 +119,16 @@ export class HistorySync {
    * can't be synced: peers no longer serve it as pending statements, and don't serve it as history yet.
    */
   get untilLastRoundIsServedMs(): number {
-    const { clock, constants } = this.#components
+    const { clock, settings } = this.#components
     const { wallMs } = clock.now()
-    const sinceRoundStartMs = wallMs % constants.intervalMs
-    return getMaxWriteDelayMs(constants, wallMs) - sinceRoundStartMs
+    const sinceRoundStartMs = wallMs % settings.intervalMs
+    return getMaxWriteDelayMs(settings, wallMs) - sinceRoundStartMs
   }
 
   /** Creates the first request of a session. */
   createSummaryRequest(): RequestOfKind<'summary'> & { readonly range: HistoryRange } {
-    const { clock, table, constants } = this.#components
-    const range = getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs: this.#historyMs })
+    const { clock, table, settings } = this.#components
+    const range = getHistoryRange(settings, { wallMs: clock.now().wallMs, historyMs: this.#historyMs })
     // On the wire, the id of the database server is called `mark`.
     return { kind: 'summary', range, mark: table.server }
   }

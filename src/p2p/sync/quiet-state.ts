@@ -4,14 +4,14 @@ import { hash } from 'node:crypto'
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import type { Clock, Instant } from '../../lib/clock.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import type { NodeDirectory } from '../notices/node-directory.ts'
 import type { DatabaseIdentity } from './history-session.ts'
 
 export interface QuietStateComponents {
   readonly clock: Clock
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   readonly pool: Pick<PoolView, 'getPending' | 'get'>
   readonly directory: Pick<NodeDirectory, 'getNodes'>
   readonly table: DatabaseIdentity
@@ -28,9 +28,9 @@ export interface QuietStateComponents {
  * A peer can hide something by lying in its status, but it could just as well hide it in a sync session.
  */
 export function getQuietState(components: QuietStateComponents, peerId: string): string | undefined {
-  const { clock, constants, pool, directory, table, historyRoot, maxStatusAgeMs } = components
+  const { clock, settings, pool, directory, table, historyRoot, maxStatusAgeMs } = components
   const now = clock.now()
-  if (constants.signers.open || !areOpenRoundsComplete(components, now)) return undefined
+  if (settings.signers.open || !areOpenRoundsComplete(components, now)) return undefined
 
   // If several signers claim the peer id, we can't tell which status describes the peer.
   const [peer, ...otherClaims] = directory.getNodes().filter(({ status }) => status.peerId === peerId)
@@ -48,8 +48,8 @@ export function getQuietState(components: QuietStateComponents, peerId: string):
  * Whether every signer has a committed statement for every pair. The previous round is still open too, but it counts only if this node
  * has any of its statements. Otherwise the network wasn't running yet, or the first sync with a peer will deliver some.
  */
-function areOpenRoundsComplete({ constants, pool }: QuietStateComponents, now: Instant): boolean {
-  const countsByRound = new Map([[getRoundAt(now.wallMs, constants.intervalMs), 0]])
+function areOpenRoundsComplete({ settings, pool }: QuietStateComponents, now: Instant): boolean {
+  const countsByRound = new Map([[getRoundAt(now.wallMs, settings.intervalMs), 0]])
   for (const { id } of pool.getPending(now)) {
     const state = pool.get(id)
     if (state?.phase !== 'committed') return false
@@ -57,6 +57,6 @@ function areOpenRoundsComplete({ constants, pool }: QuietStateComponents, now: I
     countsByRound.set(round, (countsByRound.get(round) ?? 0) + 1)
   }
   return [...countsByRound].every(
-    ([round, count]) => count === constants.signers.getSizeAt(round) * constants.at(round).pairs.length,
+    ([round, count]) => count === settings.signers.getSizeAt(round) * settings.at(round).pairs.length,
   )
 }

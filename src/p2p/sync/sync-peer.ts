@@ -55,7 +55,7 @@ export interface SyncPeerComponents extends Pick<Components, 'clock' | 'counters
   readonly streams: Pick<RequestStreams, 'request'>
   /** Called when a peer's response is provably invalid. */
   readonly penalize: PeerScores['penalize']
-  readonly constants: { readonly network: string }
+  readonly settings: { readonly network: string }
 }
 
 /** The client side of the sync protocol, for one session with one peer. It sends typed requests and validates the responses. */
@@ -76,7 +76,7 @@ export class SyncPeer {
    * @throws the abort reason if the session is aborted
    */
   async request<Kind extends SyncRequest['kind']>(request: RequestOfKind<Kind>): Promise<ResponseTo<Kind>> {
-    const { streams, clock, counters, constants } = this.#components
+    const { streams, clock, counters, settings } = this.#components
     const { peerId, signal } = this
     signal.throwIfAborted()
 
@@ -84,7 +84,7 @@ export class SyncPeer {
     // A metric label. It keeps this initial value if the session is aborted.
     let outcome = 'stopped'
     try {
-      const requestBytes = encodeSyncRequest(request, constants)
+      const requestBytes = encodeSyncRequest(request, settings)
       const responseBytes = await withTimeout(timeout, (requestSignal) =>
         raceSignal(streams.request(peerId, requestBytes, requestSignal), requestSignal),
       )
@@ -128,7 +128,7 @@ export class SyncPeer {
   }
 
   #decodeResponse(bytes: Uint8Array): SyncResponse {
-    const response = decodeSyncResponse(bytes, this.#components.constants)
+    const response = decodeSyncResponse(bytes, this.#components.settings)
     if (response === 'malformed') throw this.penalize('malformed')
     if (response === 'unknown-kind') throw this.penalize('wrong-answer')
     if (response === 'version') {

@@ -10,7 +10,7 @@ import {
   computeHistoryRoot,
   getUtcDayStartMs,
 } from '../../protocol/history.ts'
-import type { ConstantsByRound } from '../../protocol/network.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import type { PeerScores } from '../../core/gossip/peer-scores.ts'
 import { REJECT_SEVERITIES } from '../../core/gossip/validation-result.ts'
 import { encodeAttestations } from '../../core/gossip/price-message.ts'
@@ -46,7 +46,7 @@ export const DATABASE_TIMEOUT_MS = { summary: 1_000, other: 5_000 }
 const MAX_TRACKED_PEERS = 4_096
 
 export interface SyncServerComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
-  readonly constants: ConstantsByRound
+  readonly settings: SettingsByRound
   /** The signed prices (statements) whose rounds are still collecting signatures. */
   readonly pending: PendingStatements
   /** The committed statements, or undefined if this node doesn't serve its history. */
@@ -66,7 +66,7 @@ type DatabaseFailure = 'overload' | 'unavailable'
  * @param historyMs - how far back history is served. Infinity means the whole history
  */
 export function createSyncServer(components: SyncServerComponents, historyMs: number): RequestHandler {
-  const { clock, counters, logger, constants, pending, history, table, getSigners, scores, penalize } = components
+  const { clock, counters, logger, settings, pending, history, table, getSigners, scores, penalize } = components
   /** The keys are both peer ids and signer addresses. */
   const rateLimits = new TokenBuckets<string>({ ...PEER_REQUEST_RATE, limit: MAX_TRACKED_PEERS })
   const unknownPeersLimit = new TokenBucket(UNKNOWN_PEERS_REQUEST_RATE, clock.now().monoMs)
@@ -80,7 +80,7 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
     if (exceededLimit === 'flood') scores.penalizeRequest(peerId)
     if (exceededLimit !== undefined) return encodeRefusal('any', exceededLimit)
 
-    const request = decodeSyncRequest(bytes, constants)
+    const request = decodeSyncRequest(bytes, settings)
     if (request === 'malformed') {
       counters.add('gp_sync_answers_total', { question: 'any', outcome: 'malformed' })
       penalize(peerId, { code: 'malformed', severity: REJECT_SEVERITIES.malformed })
@@ -122,7 +122,7 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
   function encode(requestKind: string, response: SyncResponse): Uint8Array {
     const outcome = response.kind === 'refused' ? response.code : 'answered'
     counters.add('gp_sync_answers_total', { question: requestKind, outcome })
-    return encodeSyncResponse(response, constants)
+    return encodeSyncResponse(response, settings)
   }
 
   /** @param requestKind - a metric label, which is `any` if the request wasn't decoded */
@@ -136,7 +136,7 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
     if (request.kind === 'pending') return listPending(request)
     if (request.kind === 'content') {
       const attestations = [...new Set(request.ids)].flatMap((id) => pending.get(id)?.toAttestation() ?? [])
-      return { kind: 'statements', messages: encodeAttestations(attestations, constants) }
+      return { kind: 'statements', messages: encodeAttestations(attestations, settings) }
     }
 
     if (history === undefined) return 'no-history'
@@ -175,7 +175,7 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
   ): Promise<SyncResponse> {
     if (request.kind === 'attestations') {
       const attestations = await source.readAttestations([...new Set(request.ids)])
-      return { kind: 'statements', messages: encodeAttestations(attestations, constants) }
+      return { kind: 'statements', messages: encodeAttestations(attestations, settings) }
     }
 
     const range = intersectWithServedRange(request.range)
@@ -214,7 +214,7 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
 
   /** Returns the part of a requested range that this node serves, or undefined if there is none. */
   function intersectWithServedRange(requested: HistoryRange): HistoryRange | undefined {
-    const served = getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs })
+    const served = getHistoryRange(settings, { wallMs: clock.now().wallMs, historyMs })
     const fromDay = Math.max(requested.fromDay, served.fromDay) as UtcDay
     const untilMs = Math.min(requested.untilMs, served.untilMs)
     return getUtcDayStartMs(fromDay) < untilMs ? { fromDay, untilMs } : undefined

@@ -11,7 +11,7 @@ import type { Address } from '../address.ts'
 import { type DataToSign, Struct, hashString } from '../eip712.ts'
 import { type Hex, ZERO_HASH, fromHex, toHex, writeHex, writeUint64 } from '../hex.ts'
 import { keccak256 } from '../keccak.ts'
-import { type ConstantsByRound, type NetworkConstants, isSimulatedNetwork } from '../network.ts'
+import { type SettingsByRound, type NetworkSettings, isSimulatedNetwork } from '../network.ts'
 import {
   type PriceStatement,
   type Round,
@@ -107,7 +107,7 @@ export function getConfirmationDataToSign(network: string, day: DayNumber, recor
 const ROUNDS_PER_SIMULATED_DAY = 60
 
 /** The settings that determine which rounds belong to a day. */
-export type DayTiming = Pick<ConstantsByRound, 'network' | 'intervalMs'>
+export type DayTiming = Pick<SettingsByRound, 'network' | 'intervalMs'>
 
 function getDayLengthMs({ network, intervalMs }: DayTiming): number {
   return isSimulatedNetwork(network) ? ROUNDS_PER_SIMULATED_DAY * intervalMs : DAY_MS
@@ -177,7 +177,7 @@ export function formatDayLabel(
 
 /** Provides the signers and the quorum that apply in each round of a network. */
 export interface DayRules extends DayTiming {
-  readonly at: (round: Round) => Pick<NetworkConstants, 'signers' | 'minimumSigners'>
+  readonly at: (round: Round) => Pick<NetworkSettings, 'signers' | 'minimumSigners'>
 }
 
 export interface DaySigners {

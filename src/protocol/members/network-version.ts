@@ -5,7 +5,7 @@ import { memoize } from '../../lib/memoize.ts'
 import type { Address } from '../address.ts'
 import { Struct } from '../eip712.ts'
 import { type Hex, ZERO_HASH, toHex } from '../hex.ts'
-import type { NetworkConstants } from '../network.ts'
+import type { NetworkSettings } from '../network.ts'
 import { type SignerEntry, createSignerSet } from '../signer-set.ts'
 import type { Round } from '../statement.ts'
 
@@ -167,25 +167,25 @@ function isCurrentMember({ toRound }: Member): boolean {
 }
 
 /** Creates the unsigned version 0 that stands for a static configuration, so that a first real version can follow from it. */
-export function createConfiguredVersion(constants: NetworkConstants): NetworkVersion {
+export function createConfiguredVersion(settings: NetworkSettings): NetworkVersion {
   return {
-    network: constants.network,
+    network: settings.network,
     number: 0,
     parent: NO_VERSION,
     firstRound: 0 as Round,
-    pairs: constants.pairs.toSorted(),
-    source: constants.source,
-    interval: constants.intervalMs,
-    quietPeriod: constants.quietPeriodMs,
-    minimum: constants.minimumSigners,
-    maximum: constants.maximumSigners,
-    deviation: Number(constants.maxDeviation),
-    members: constants.signers.entries.map(toMember).toSorted(compareMembers),
+    pairs: settings.pairs.toSorted(),
+    source: settings.source,
+    interval: settings.intervalMs,
+    quietPeriod: settings.quietPeriodMs,
+    minimum: settings.minimumSigners,
+    maximum: settings.maximumSigners,
+    deviation: Number(settings.maxDeviation),
+    members: settings.signers.entries.map(toMember).toSorted(compareMembers),
   }
 }
 
-/** Returns the network constants for the rounds in which a version applies. */
-export const getVersionConstants: (version: NetworkVersion) => NetworkConstants = memoize((version) => {
+/** Returns the network settings for the rounds in which a version applies. */
+export const getVersionSettings: (version: NetworkVersion) => NetworkSettings = memoize((version) => {
   return {
     network: version.network,
     pairs: version.pairs,

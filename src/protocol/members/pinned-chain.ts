@@ -2,7 +2,7 @@ import { isObject } from '../../lib/json.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import { isErr } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
-import { type NetworkConstants, formatSignerLabel } from '../network.ts'
+import { type NetworkSettings, formatSignerLabel } from '../network.ts'
 import {
   type NetworkVersion,
   type VersionId,
@@ -75,14 +75,14 @@ export function buildPinnedChain(
   return extendChain(curve, supplied, { start: upToPin, known })
 }
 
-/** Like {@link buildPinnedChain}, but for a network that started out statically configured. Trust is based on its constants. */
+/** Like {@link buildPinnedChain}, but for a network that started out statically configured. Trust is based on its settings. */
 export function buildConfiguredChain(
   curve: Curve,
   items: readonly unknown[],
-  constants: NetworkConstants,
+  settings: NetworkSettings,
   known: VersionChain = [],
 ): VersionChain | ChainError {
-  const root = { id: NO_VERSION, version: createConfiguredVersion(constants), signatures: new Map() }
+  const root = { id: NO_VERSION, version: createConfiguredVersion(settings), signatures: new Map() }
   const supplied = groupById([...known.map(toSignedVersionJson), ...items])
   const chain = extendChain(curve, supplied, { start: [root], known: [root, ...known] })
   // Remove the root again, because it only stands in for the configuration and is not a real version.

@@ -1,7 +1,7 @@
 import { DAY_MS } from '../../lib/time.ts'
 import type { Err } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
-import type { ConstantsByRound, NetworkConstants } from '../network.ts'
+import type { SettingsByRound, NetworkSettings } from '../network.ts'
 import {
   type NetworkChange,
   type NetworkVersion,
@@ -10,11 +10,11 @@ import {
   applyChange,
   getVersionChangeId,
   getVersionChange,
-  getVersionConstants,
+  getVersionSettings,
   findMemberName,
   getVersionId,
 } from './network-version.ts'
-import type { PriceRules } from '../price-rules.ts'
+import type { PriceRules, RulesByRound } from '../price-rules.ts'
 import type { Round, SignatureSet } from '../statement.ts'
 
 /** A *version*, which lists a network's members and settings from a certain round on, with signatures that have all been verified. */
@@ -178,26 +178,26 @@ export function findContradiction(chain: VersionChain, otherChain: VersionChain)
   return undefined
 }
 
-interface ConstantsSources {
+interface SettingsSources {
   /** Returns the current chain. It may be empty only if `configured` is set. */
   readonly chain: () => VersionChain
   /** The static configuration that applied before the first version. */
-  readonly configured?: NetworkConstants | undefined
+  readonly configured?: NetworkSettings | undefined
 }
 
 /**
- * Creates a view of a network's constants by round, which follows the chain as it grows. Rounds before the first version use the
+ * Creates a view of a network's settings by round, which follows the chain as it grows. Rounds before the first version use the
  * static configuration if there was one, and otherwise the first version.
  */
-export function createConstantsByRound({ chain: getChain, configured }: ConstantsSources): ConstantsByRound {
-  const getNewestConstants = (): NetworkConstants => {
+export function createSettingsByRound({ chain: getChain, configured }: SettingsSources): SettingsByRound {
+  const getNewestSettings = (): NetworkSettings => {
     const last = getChain().at(-1)
-    if (last !== undefined) return getVersionConstants(last.version)
-    if (configured === undefined) throw new Error('a network without a version has no constants')
+    if (last !== undefined) return getVersionSettings(last.version)
+    if (configured === undefined) throw new Error('a network without a version has no settings')
     return configured
   }
 
-  const { network, intervalMs, maximumSigners } = getNewestConstants()
+  const { network, intervalMs, maximumSigners } = getNewestSettings()
   return {
     network,
     intervalMs,
@@ -205,19 +205,19 @@ export function createConstantsByRound({ chain: getChain, configured }: Constant
     // The newest version also lists former members, so it covers all rounds.
     signers: {
       get open() {
-        return getNewestConstants().signers.open
+        return getNewestSettings().signers.open
       },
       get entries() {
-        return getNewestConstants().signers.entries
+        return getNewestSettings().signers.entries
       },
-      allows: (signer, round) => getNewestConstants().signers.allows(signer, round),
-      getSizeAt: (round) => getNewestConstants().signers.getSizeAt(round),
-      getSignersAt: (round) => getNewestConstants().signers.getSignersAt(round),
+      allows: (signer, round) => getNewestSettings().signers.allows(signer, round),
+      getSizeAt: (round) => getNewestSettings().signers.getSizeAt(round),
+      getSignersAt: (round) => getNewestSettings().signers.getSignersAt(round),
     },
     at(round) {
       const version = findVersionAt(getChain(), round)
-      if (version !== undefined) return getVersionConstants(version)
-      return configured ?? getVersionConstants(getFirstVersion(getChain()))
+      if (version !== undefined) return getVersionSettings(version)
+      return configured ?? getVersionSettings(getFirstVersion(getChain()))
     },
     getSignerName: (signer) => findMemberName(getChain().at(-1)?.version, signer),
   }
@@ -226,13 +226,13 @@ export function createConstantsByRound({ chain: getChain, configured }: Constant
 /** Creates a function that returns the rules for verifying the prices of a round. The chain must not be empty. */
 export function createRulesByRound(
   chain: VersionChain,
-): (round: Round) => PriceRules & { readonly minimumSigners: number } {
+): RulesByRound<PriceRules & { readonly minimumSigners: number }> {
   return (round) => {
     const version = findVersionAt(chain, round)
-    const constants = getVersionConstants(version ?? getFirstVersion(chain))
-    const { intervalMs, signers, minimumSigners } = constants
+    const settings = getVersionSettings(version ?? getFirstVersion(chain))
+    const { intervalMs, signers, minimumSigners } = settings
     // The pairs and source (the `feed`) aren't checked for rounds before the first version, because no signed record of them exists.
-    const feed = version === undefined ? undefined : constants
+    const feed = version === undefined ? undefined : settings
     return { intervalMs, signers, minimumSigners, feed }
   }
 }

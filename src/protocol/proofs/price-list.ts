@@ -23,7 +23,7 @@ import {
 import { type DayRecord, computeRecordId } from '../days/day-record.ts'
 import type { ProvenPrice } from '../days/verify-day.ts'
 import { NetworkNameSchema, PairSchema, getJsonFields } from '../json-schemas.ts'
-import { parseStatement } from '../price-rules.ts'
+import { type RulesByRound, parseStatement } from '../price-rules.ts'
 import { parsePrice } from '../price.ts'
 import { recoverAddress } from '../recover-address.ts'
 import type { PriceStatement } from '../statement.ts'
@@ -31,7 +31,6 @@ import { computeStatementId } from '../typed-data.ts'
 import {
   FORMER_SIGNERS_NOTE,
   type PriceVerdict,
-  type ReaderRules,
   type RecordEvidence,
   type SignedPrice,
   createDayRules,
@@ -203,7 +202,7 @@ interface EvaluatedEntry {
 }
 
 /** Decides for each entry of a list whether a reader with the given rules can rely on it. */
-export function evaluatePriceList(list: PriceList, getRules: ReaderRules): ListVerdict {
+export function evaluatePriceList(list: PriceList, getRules: RulesByRound): ListVerdict {
   const { prices: listedEntries } = list
   // Many entries can share the same price or the same record, so each of those is evaluated only once.
   const prices = [...new Set(listedEntries.flatMap((entry) => entry.prices))]
@@ -238,7 +237,7 @@ export function evaluatePriceList(list: PriceList, getRules: ReaderRules): ListV
 type RecordValidator = (record: RecordEvidence) => Err | undefined
 
 /** @param samplePrice - any price in the list. The round length is inferred from it, to look up the signers of each day. */
-function createRecordValidator(samplePrice: SignedPrice | undefined, getRules: ReaderRules): RecordValidator {
+function createRecordValidator(samplePrice: SignedPrice | undefined, getRules: RulesByRound): RecordValidator {
   if (samplePrice === undefined) return () => ({ error: 'the round length is unknown, because there is no price' })
 
   const dayRules = createDayRules(samplePrice.statement, getRules)

@@ -16,6 +16,7 @@ import { collectValidSignatures } from '../members/version-json.ts'
 import {
   type PriceProblem,
   type PriceRules,
+  type RulesByRound,
   type UnvalidatedStatement,
   findPriceProblems,
   parseStatement,
@@ -62,9 +63,6 @@ export interface SignedPrice extends ProvenPrice {
   /** Undefined if the proof doesn't include the record of the price's day. */
   readonly record: RecordEvidence | undefined
 }
-
-/** Returns the rules that the reader expects for a round. Pass `MAX_ROUND` to get the rules with the current signers. */
-export type ReaderRules = (round: Round) => PriceRules
 
 /** Whether the reader can rely on a price, and on what basis. */
 export interface PriceVerdict {
@@ -134,7 +132,7 @@ function verifyRecordEvidence(price: ProvenPrice, rawDayProof: unknown): RecordE
  * A record is accepted only if current signers signed it. Former signers keep their keys, so they could sign a price or a record
  * today and date it to a time when they were still signers.
  */
-export function evaluatePrice(price: SignedPrice, getRules: ReaderRules): PriceVerdict {
+export function evaluatePrice(price: SignedPrice, getRules: RulesByRound): PriceVerdict {
   const { statement, record } = price
   const rules = getRules(statement.round)
   const dayRules = createDayRules(statement, getRules)
@@ -184,7 +182,7 @@ function getTrustedRecordSigners(record: RecordEvidence | undefined, dayRules: D
  */
 export function createDayRules(
   samplePrice: Pick<PriceStatement, 'network' | 'round' | 'observedAt'>,
-  getRules: ReaderRules,
+  getRules: RulesByRound,
 ): DayRules {
   const [inferredSeconds] = inferIntervalSeconds(samplePrice.round, samplePrice.observedAt)
   return {

@@ -29,7 +29,7 @@ import { priceRow } from '../db/price-rows.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { proveByDay } from '../protocol/signed-days.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, price, round, statement } from '../protocol/statements.ts'
-import { OWN_CONSTANTS } from '../p2p/test-notices.ts'
+import { LOCAL_SETTINGS } from '../p2p/test-notices.ts'
 
 export const PEER = '12D3KooWPeer'
 export const SELF = '12D3KooWSelf'
@@ -162,7 +162,7 @@ const EXPLANATIONS = new StatementExplainer({
   },
   nodes: () => [],
   clock: systemClock,
-  constants: OWN_CONSTANTS,
+  settings: LOCAL_SETTINGS,
   localSigner: alice.address,
 })
 

@@ -6,7 +6,7 @@ import type { PriceProblems } from '../../../src/node/views/price-health.ts'
 import type { ManualClock } from '../manual-clock.ts'
 import { RecordingLogger } from '../recorders.ts'
 import { alice } from '../protocol/statements.ts'
-import { OWN_CONSTANTS } from '../p2p/test-notices.ts'
+import { LOCAL_SETTINGS } from '../p2p/test-notices.ts'
 
 /** A view with configurable content. Peers whose id begins with `signer` belong to signers. */
 export function createTestView(clock: ManualClock, options: Partial<NetworkViewOptions> = {}) {
@@ -31,7 +31,7 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
       peerList,
       clock,
       logger: state.logger,
-      constants: OWN_CONSTANTS,
+      settings: LOCAL_SETTINGS,
       isPrivate: false,
       versions: () => [],
       ...options,

@@ -303,17 +303,17 @@ export class SampleNetwork extends FakeNode {
 
   /** Signs the record of each day that has ended, and has prices. @param signers - those of all days */
   signDays(signers: readonly Member[] = this.members): void {
-    const constants = { network: this.network, intervalMs: INTERVAL_MS }
+    const settings = { network: this.network, intervalMs: INTERVAL_MS }
     const ascending = this.table.rows
       .map(({ attestation }) => attestation)
       .toSorted((a, b) => Number(a.statement.price - b.statement.price) || (a.id < b.id ? -1 : 1))
     const rounds = Map.groupBy(ascending, ({ statement: { pair, round } }) => `${pair} ${round}`)
     const days: StoredDay[] = []
-    const today = getDayOfRound(getRoundAt(Date.now(), INTERVAL_MS), constants)
+    const today = getDayOfRound(getRoundAt(Date.now(), INTERVAL_MS), settings)
     const oldest = this.table.rows.at(-1)?.attestation.statement.round ?? this.newest
-    for (let day = getDayOfRound(oldest, constants); day < today; day++) {
+    for (let day = getDayOfRound(oldest, settings); day < today; day++) {
       const contents: RoundContent[] = []
-      for (let round = getFirstRoundOfDay(day, constants); round < getFirstRoundOfDay(day + 1, constants); round++) {
+      for (let round = getFirstRoundOfDay(day, settings); round < getFirstRoundOfDay(day + 1, settings); round++) {
         for (const pair of this.#pairs) {
           contents.push({ pair, round, ids: rounds.get(`${pair} ${round}`)?.map(({ id }) => id) ?? [] })
         }

@@ -3,10 +3,10 @@ import type { Engine } from '../../../src/core/consensus/engine.ts'
 import { computeCoSignTurn } from '../../../src/core/consensus/timing.ts'
 import type { EngineDriver } from '../../../src/core/engine-driver.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
-import { RULES, attestFake } from './test-engine.ts'
+import { ENGINE_SETTINGS, attestFake } from './test-engine.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { RecordingLogger } from '../recorders.ts'
-import { constants, createDriver } from './test-driver.ts'
+import { networkSettings, createDriver } from './test-driver.ts'
 import { type TestSigner, digest, statement, testSigners } from '../protocol/statements.ts'
 
 /** Refusals are published after this delay, milliseconds. */
@@ -58,7 +58,7 @@ export function createCoSigningNetwork({
   const signed = statement({ proposer: proposer.address })
   const id = digest(signed)
   const among = [proposer, ...others].map(({ address }) => address)
-  const field = { among, maximumSigners: RULES.maximumSigners }
+  const field = { among, maximumSigners: ENGINE_SETTINGS.maximumSigners }
   const inTurn = others
     .map((key) => ({
       key,
@@ -70,7 +70,7 @@ export function createCoSigningNetwork({
   const proposed = attestFake(signed, proposer, ...inTurn.slice(inTurn.length - hasty))
   const supporter = inTurn.at(-1) ?? proposer
   const support = attestFake(statement({ proposer: supporter.address }), supporter)
-  const rules = constants([proposer, ...others])
+  const settings = networkSettings([proposer, ...others])
   const counts = { signatures: 0, refusals: 0, prices: 0 }
   const look =
     near?.(clock) ??
@@ -95,7 +95,7 @@ export function createCoSigningNetwork({
   }
 
   const createNode = (key: TestSigner): CoSigningNode => {
-    const { engine, driver } = createDriver(rules, {
+    const { engine, driver } = createDriver(settings, {
       own: key,
       clock,
       logger,
@@ -122,7 +122,9 @@ export function createCoSigningNetwork({
   let quorumAtMs: number | undefined
   const startMs = clock.now().monoMs
   const watch = (): void => {
-    const isReached = nodes.every(({ engine }) => (engine.pool.get(id)?.signatures.size ?? 0) >= rules.minimumSigners)
+    const isReached = nodes.every(
+      ({ engine }) => (engine.pool.get(id)?.signatures.size ?? 0) >= settings.minimumSigners,
+    )
     if (isReached) quorumAtMs = clock.now().monoMs - startMs
     else clock.after(10, watch)
   }

@@ -8,19 +8,19 @@ import type { PriceRow, WriteOutcome } from '../../../src/core/consensus/price-r
 import { NoticeSigner } from '../../../src/core/consensus/notice-signer.ts'
 import { Signer } from '../../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../../src/core/keys/typed-data-signer.ts'
-import { createEngineRules } from '../../../src/core/consensus/statement-state.ts'
+import { createEngineSettings } from '../../../src/core/consensus/statement-state.ts'
 import { Emitter } from '../../../src/lib/emitter.ts'
 import { EngineDriver } from '../../../src/core/engine-driver.ts'
 import { RefusalPublisher } from '../../../src/p2p/notices/refusal-publisher.ts'
 import { logStatements } from '../../../src/node/monitoring/statement-log.ts'
 import type { NodeActivity } from '../../../src/core/events.ts'
-import { type NetworkConstants, createFixedConstants } from '../../../src/protocol/network.ts'
+import { type NetworkSettings, createFixedSettings } from '../../../src/protocol/network.ts'
 import type { Observation } from '../../../src/protocol/price.ts'
 import type { SignedRefusal } from '../../../src/protocol/refusal.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
 import { silentTopic } from './silent-topic.ts'
-import { RULES } from './test-engine.ts'
+import { ENGINE_SETTINGS } from './test-engine.ts'
 import { createKeyedHashCurve } from './keys/keyed-hash-curve.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { PendingRowsInMemory } from './pending-rows-in-memory.ts'
@@ -31,11 +31,11 @@ import { type TestSigner, alice, attestBy, bob, carol, price, statement } from '
 const curve = createKeyedHashCurve()
 export const attest = attestBy(curve)
 
-/** The constants of a network with these signers. */
-export function constants(signers: readonly TestSigner[]): NetworkConstants {
+/** The settings of a network with these signers. */
+export function networkSettings(signers: readonly TestSigner[]): NetworkSettings {
   const entries = signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
   const { network, pair, source } = statement()
-  return { ...RULES, network, pairs: [pair], source, signers: createSignerSet(entries) }
+  return { ...ENGINE_SETTINGS, network, pairs: [pair], source, signers: createSignerSet(entries) }
 }
 
 export interface DriverOptions {
@@ -54,7 +54,7 @@ export interface DriverOptions {
 
 /** The driver of a signer with test doubles that record its calls. */
 export function createDriver(
-  rules = constants([alice, bob, carol]),
+  settings = networkSettings([alice, bob, carol]),
   {
     store = new PendingRowsInMemory(),
     own: signerKey = alice,
@@ -67,9 +67,9 @@ export function createDriver(
   }: DriverOptions = {},
 ) {
   const memory = new SigningHistoryInMemory()
-  const engine = new Engine(createEngineRules(createFixedConstants(rules)))
+  const engine = new Engine(createEngineSettings(createFixedSettings(settings)))
   const key = createLocalSigner(curve, signerKey)
-  const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: rules.intervalMs })
+  const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: settings.intervalMs })
   const published: StatementId[] = []
   /** The number of stored signatures of each statement when it was sent or its row was written. */
   const onDisk: (number | undefined)[] = []
@@ -87,7 +87,7 @@ export function createDriver(
   const pendingRows = new PendingRows({ store, clock, counters, logger })
   let own = price('3021.455')
   const events = new Emitter<NodeActivity>(logger)
-  const fixed = createFixedConstants(rules)
+  const fixed = createFixedSettings(settings)
   const { pool } = engine
   const publish = (id: StatementId, attempt: number): void => {
     published.push(id)
@@ -129,7 +129,7 @@ export function createDriver(
             counters,
             logger,
           },
-          rules,
+          settings,
         ),
         {
           publish(refusal: SignedRefusal) {
@@ -159,7 +159,7 @@ export function createDriver(
     },
     fixed,
   )
-  logStatements({ events, signer, findReachProblem: () => undefined, constants: fixed, clock, counters, logger })
+  logStatements({ events, signer, findReachProblem: () => undefined, settings: fixed, clock, counters, logger })
   /** Takes up pending rows, as after a restart. */
   const restore = (): void => {
     for (const row of pendingRows.restore(fixed)) driver.handle({ kind: 'pending-row', row })

@@ -1,7 +1,7 @@
 import { type EngineEffect, type EngineEvent, Engine } from '../../../src/core/consensus/engine.ts'
 import type { Equivocation } from '../../../src/core/consensus/equivocation.ts'
 import type { PriceRow, WriteOutcome } from '../../../src/core/consensus/price-rows.ts'
-import type { EngineRules, StatementRules } from '../../../src/core/consensus/statement-state.ts'
+import type { EngineSettings, StatementSettings } from '../../../src/core/consensus/statement-state.ts'
 import type { Price } from '../../../src/protocol/price.ts'
 import type { RefusalReason, SignedRefusal } from '../../../src/protocol/refusal.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
@@ -10,11 +10,11 @@ import { createKeyedHashCurve } from './keys/keyed-hash-curve.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { INTERVAL_MS, type TestSigner, attestBy } from '../protocol/statements.ts'
 
-/** Rules that are the same in every round. */
-export type FixedRules = StatementRules & Omit<EngineRules, 'at'>
+/** Settings that are the same in every round. */
+export type FixedSettings = StatementSettings & Omit<EngineSettings, 'at'>
 
-/** The default constants: 10 minutes, 30 seconds, 3 to 16 signers. */
-export const RULES: FixedRules = {
+/** The default settings: 10 minutes, 30 seconds, 3 to 16 signers. */
+export const ENGINE_SETTINGS: FixedSettings = {
   intervalMs: INTERVAL_MS,
   quietPeriodMs: 30_000,
   minimumSigners: 3,
@@ -24,10 +24,10 @@ export const RULES: FixedRules = {
   signersPerRound: Number.POSITIVE_INFINITY,
 }
 
-/** The rules of an engine. @param changes - of {@link RULES} */
-export function engineRulesOf(changes: Partial<FixedRules> = {}): EngineRules {
-  const rules = { ...RULES, ...changes }
-  return { ...rules, at: () => rules }
+/** The settings of an engine. @param changes - of {@link ENGINE_SETTINGS} */
+export function engineSettings(changes: Partial<FixedSettings> = {}): EngineSettings {
+  const settings = { ...ENGINE_SETTINGS, ...changes }
+  return { ...settings, at: () => settings }
 }
 
 /** The engine does not verify signatures, so fake ones suffice. */
@@ -56,8 +56,8 @@ export class TestEngine {
   readonly #startMs: number
   #cancelWake: (() => void) | undefined
 
-  constructor(rules: Partial<FixedRules> = {}) {
-    this.engine = new Engine(engineRulesOf(rules))
+  constructor(settings: Partial<FixedSettings> = {}) {
+    this.engine = new Engine(engineSettings(settings))
     this.#startMs = this.clock.now().monoMs
   }
 

@@ -15,7 +15,7 @@ import {
 } from '../../../src/core/gossip/price-message.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
-import { type FixedRules, RULES, engineRulesOf } from './test-engine.ts'
+import { type FixedSettings, ENGINE_SETTINGS, engineSettings } from './test-engine.ts'
 import { type KeyedHashCurve, createKeyedHashCurve } from './keys/keyed-hash-curve.ts'
 import type { ManualClock } from '../manual-clock.ts'
 import type { RecordingCounters, RecordingLogger } from '../recorders.ts'
@@ -53,7 +53,7 @@ export const [UNLISTED_SIGNER] = testSigners(9).slice(8) as [(typeof ALLOWED)[nu
 export const SIGNER_PEER = 'neighbour'
 
 export interface InboxOptions {
-  readonly rules?: Partial<FixedRules>
+  readonly settings?: Partial<FixedSettings>
   readonly limits?: Partial<TrafficLimits>
   /** Whether the network is open to all signers. */
   readonly open?: boolean
@@ -62,14 +62,14 @@ export interface InboxOptions {
 /** A price inbox that delivers to an engine, with fast fake signatures. */
 export function createTestInbox(
   components: Partial<PriceValidatorComponents> & { readonly yieldToEventLoop?: () => Promise<void> } = {},
-  { rules = {}, limits = {}, open = false }: InboxOptions = {},
+  { settings = {}, limits = {}, open = false }: InboxOptions = {},
 ): TestInbox {
   const { yieldToEventLoop = () => Promise.resolve(), ...overrides } = components
   const work = createTestScores({}, limits)
   const { scores, clock, counters, logger } = work
   work.signerPeers.add(SIGNER_PEER)
   const curve = createKeyedHashCurve()
-  const engine = new Engine(engineRulesOf(rules))
+  const engine = new Engine(engineSettings(settings))
   const deliveries: Delivery[] = []
   const allowed = ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
   const validator = createPriceValidator(
@@ -86,8 +86,8 @@ export function createTestInbox(
     },
     {
       network: statement().network,
-      intervalMs: RULES.intervalMs,
-      maximumSigners: rules.maximumSigners ?? RULES.maximumSigners,
+      intervalMs: ENGINE_SETTINGS.intervalMs,
+      maximumSigners: settings.maximumSigners ?? ENGINE_SETTINGS.maximumSigners,
       at: () => ({ pairs: ['ETH-USD', 'BTC-USD'], source: statement().source }),
       signers: createSignerSet(open ? [] : allowed),
     },

@@ -81,7 +81,7 @@ export interface TestWriter {
 }
 
 export interface TestWriterOptions {
-  readonly constants?: TableWriterOptions['constants']
+  readonly settings?: TableWriterOptions['settings']
   readonly turnDelayMs?: (attestation: Attestation) => number
   readonly random?: () => number
 }
@@ -100,7 +100,7 @@ export function createTestWriter(options: TestWriterOptions = {}): TestWriter {
   const pendingRows = new PendingRows({ ...parts, store })
   const writer = new TableWriter({
     ...parts,
-    constants: { network: 'test-network', intervalMs: INTERVAL_MS },
+    settings: { network: 'test-network', intervalMs: INTERVAL_MS },
     writtenRows: pendingRows,
     random: () => 0,
     onSettled(row, outcome) {

@@ -1,14 +1,14 @@
-import type { NetworkConstants } from '../../../src/protocol/network.ts'
+import type { NetworkSettings } from '../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { INTERVAL_MS, testSigners } from '../protocol/statements.ts'
 
-/** The constants of a network with this many signers, 0 for an open one, and pairs. */
+/** The settings of a network with this many signers, 0 for an open one, and pairs. */
 export function networkOf(
-  overrides: Partial<Omit<NetworkConstants, 'signers' | 'pairs'>> & {
+  overrides: Partial<Omit<NetworkSettings, 'signers' | 'pairs'>> & {
     readonly signers: number
     readonly pairs?: number | readonly string[]
   },
-): NetworkConstants {
+): NetworkSettings {
   const { signers, pairs = 1, ...others } = overrides
   const entries = testSigners(signers).map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
   return {

@@ -7,14 +7,14 @@ import { PendingRows, type PendingRowStore } from '../../../src/core/consensus/p
 import type { PriceTable, WriteOutcome } from '../../../src/core/consensus/price-rows.ts'
 import { Signer } from '../../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../../src/core/keys/typed-data-signer.ts'
-import { createEngineRules } from '../../../src/core/consensus/statement-state.ts'
+import { createEngineSettings } from '../../../src/core/consensus/statement-state.ts'
 import { NodeDisk } from '../../../src/db/disk/node-disk.ts'
 import { TableWriter } from '../../../src/core/write/table-writer.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
 import { Emitter } from '../../../src/lib/emitter.ts'
 import { EngineDriver } from '../../../src/core/engine-driver.ts'
 import type { NodeActivity } from '../../../src/core/events.ts'
-import { createFixedConstants } from '../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { type Attestation, type StatementId, getSlotKey } from '../../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
@@ -51,7 +51,7 @@ const clock = systemClock
 const logger = new RecordingLogger()
 const counters = new RecordingCounters()
 const pairs = Array.from({ length: PAIRS }, (_, index) => `P${index}-USD`)
-const constants = createFixedConstants(
+const settings = createFixedSettings(
   networkOf({ network: 'test-network', signers: 4, pairs, quietPeriodMs: 20, minimumSigners: 3 }),
 )
 
@@ -94,7 +94,7 @@ const table: PriceTable = {
 }
 const writer = new TableWriter({
   table,
-  constants,
+  settings,
   clock,
   random: () => 0,
   counters,
@@ -109,9 +109,9 @@ const send = ({ id, statement: sent, signatures }: Attestation): void => {
   const own = signatures.has(alice.address) ? getSlotKey(sent) : '-'
   say(`sent ${id} ${signatures.size} ${own}`)
 }
-const engine = new Engine(createEngineRules(constants))
+const engine = new Engine(createEngineSettings(settings))
 const key = createLocalSigner(curve, alice)
-const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: constants.intervalMs })
+const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: settings.intervalMs })
 const { pool } = engine
 const publish = (id: StatementId): void => {
   clock.after(0, () => {
@@ -139,7 +139,7 @@ const driver = new EngineDriver(
         counters,
         logger,
       },
-      constants,
+      settings,
     ),
     refuser: { refuse: () => Promise.resolve() },
     pendingRows,
@@ -150,7 +150,7 @@ const driver = new EngineDriver(
     events: new Emitter<NodeActivity>(logger),
     logger,
   },
-  constants,
+  settings,
 )
 
 say(
@@ -159,9 +159,9 @@ say(
     .map(({ attestation }) => attestation.id)
     .join(' ')}`,
 )
-for (const row of pendingRows.restore(constants)) driver.handle({ kind: 'pending-row', row })
+for (const row of pendingRows.restore(settings)) driver.handle({ kind: 'pending-row', row })
 writer.start()
-for (const attestation of signer.loadUnfinished(constants)) driver.handle({ kind: 'restored', attestation })
+for (const attestation of signer.loadUnfinished(settings)) driver.handle({ kind: 'restored', attestation })
 say('started')
 
 for (const pair of run < 0 ? [] : pairs.slice(Math.max(0, run * NEW_PAIRS_A_RUN - OVERLAP))) {

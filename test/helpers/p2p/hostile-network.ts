@@ -7,7 +7,7 @@ import { getTopicNames } from '../../../src/core/gossip/topics.ts'
 import { encodeStatusMessage } from '../../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
-import { type NetworkConstants, toAgreedConstants } from '../../../src/protocol/network.ts'
+import { type NetworkSettings, toStatusSettings } from '../../../src/protocol/network.ts'
 import { nobleSecp256k1 } from '../../../src/protocol/noble-secp256k1.ts'
 import { type PriceStatement, getRoundAt } from '../../../src/protocol/statement.ts'
 import { answers } from '../core/sources/coinbase-mock.ts'
@@ -39,8 +39,8 @@ export interface HostileNetwork {
   readonly network: NodeNetwork
   readonly databaseUrl: string
   readonly nodes: readonly HonestNode[]
-  /** The constants of the network. */
-  readonly constants: NetworkConstants
+  /** The settings of the network. */
+  readonly settings: NetworkSettings
   /** A peer that is connected to all nodes. */
   readonly rawPeer: (options?: Partial<RawPeerOptions>) => Promise<RawPeer>
   /** A valid statement that is observed now, with `overrides`. */
@@ -83,7 +83,7 @@ export async function openHostileNetwork(
     network,
     databaseUrl: database.url,
     nodes,
-    constants: requireConfig(own).constants,
+    settings: requireConfig(own).settings,
     rawPeer: (options) => startRawPeer(t, { topics: [TOPICS.prices], addresses, ...options }),
     statement(proposer, overrides) {
       const observedAt = Date.now()
@@ -154,7 +154,7 @@ let instances = 0
 
 /** A status of a signer that names the peer id of `peer`. */
 export function statusNaming(
-  { constants }: HostileNetwork,
+  { settings }: HostileNetwork,
   { peer, signer }: { readonly peer: RawPeer; readonly signer: TestSigner },
 ): Uint8Array {
   instances += 1
@@ -165,7 +165,7 @@ export function statusNaming(
       sequence: Date.now(),
       sentAt: Date.now(),
       agent: 'hostile/1',
-      constants: toAgreedConstants(constants),
+      constants: toStatusSettings(settings),
       report: report(),
     }),
   )

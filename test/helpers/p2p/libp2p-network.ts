@@ -18,13 +18,13 @@ import type { PeerAddresses, SavedPeers } from '../../../src/p2p/known-peers.ts'
 import { PeerManager } from '../../../src/p2p/peer-manager.ts'
 import type { Topic, ValidateMessage } from '../../../src/core/gossip/topics.ts'
 import { type ValidationResult, accept } from '../../../src/core/gossip/validation-result.ts'
-import type { NetworkConstants } from '../../../src/protocol/network.ts'
+import type { NetworkSettings } from '../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { until } from '../until.ts'
 
 export const TOPIC = '/gossip-price/1/test'
-const CONSTANTS: NetworkConstants = {
+const SETTINGS: NetworkSettings = {
   network: 'test',
   pairs: ['ETH-USD'],
   source: 'coinbase',
@@ -105,7 +105,7 @@ export class Libp2pNetwork {
       {
         ...requireConfig({}),
         bootstrap: true,
-        constants: CONSTANTS,
+        settings: SETTINGS,
         dataDir,
         listenAddresses: options.listen ?? [ANY_PORT],
         announceAddresses: [],

@@ -5,7 +5,7 @@ import { PRICE_LIMIT, type Price } from '../../../src/protocol/price.ts'
 import { REFUSAL_REASONS, type Refusal, type SignedRefusal } from '../../../src/protocol/refusal.ts'
 import type { Secp256k1 } from '../../../src/protocol/signature.ts'
 import type { Signature, StatementId } from '../../../src/protocol/statement.ts'
-import type { AgreedConstants, NodeReport, NodeStatus, SignedStatus } from '../../../src/protocol/status.ts'
+import type { StatusSettings, NodeReport, NodeStatus, SignedStatus } from '../../../src/protocol/status.ts'
 import { getRefusalDataToSign, getStatusDataToSign } from '../../../src/protocol/typed-data.ts'
 import * as fc from '../fast-check.ts'
 import {
@@ -31,8 +31,8 @@ export function noticeSigner(key: TestSigner, curve: Pick<Secp256k1, 'sign'> = t
   }
 }
 
-/** The constants of the network of the test statements. */
-export function constants(overrides: Partial<AgreedConstants> = {}): AgreedConstants {
+/** The settings of the network of the test statements. */
+export function statusSettings(overrides: Partial<StatusSettings> = {}): StatusSettings {
   return {
     network: statement().network,
     pairs: ['BTC-USD', 'ETH-USD'],
@@ -84,7 +84,7 @@ export function status(overrides: Partial<NodeStatus> = {}): NodeStatus {
     sequence: 7,
     sentAt: OBSERVED_AT,
     agent: 'gossip-price/0.1.0',
-    constants: constants(),
+    constants: statusSettings(),
     report: report(),
     ...overrides,
   }
@@ -110,8 +110,8 @@ const hexOf = (bytes: number): fc.Arbitrary<Hex> =>
 const anyId = hexOf(32) as fc.Arbitrary<StatementId>
 const anyPrice = fc.bigInt({ min: 1n, max: PRICE_LIMIT - 1n }) as fc.Arbitrary<Price>
 
-/** Arbitrary constants, including some that no configuration allows. */
-export const anyConstants: fc.Arbitrary<AgreedConstants> = fc
+/** Arbitrary settings, including some that no configuration allows. */
+export const anyStatusSettings: fc.Arbitrary<StatusSettings> = fc
   .tuple(fc.constantFrom(0, 1, 2, 65_535), fc.integer({ min: 1, max: 64 }))
   .chain(([signerCount, minimumSigners]) =>
     fc.record(
@@ -169,7 +169,7 @@ export const anyStatus: fc.Arbitrary<NodeStatus> = fc.record(
     sequence: fc.maxSafeNat(),
     sentAt: fc.maxSafeNat(),
     agent: fc.stringMatching(/^[ -~]{1,64}$/),
-    constants: anyConstants,
+    constants: anyStatusSettings,
     report: anyReport,
   },
   { noNullPrototype: true },

@@ -5,11 +5,11 @@ import { SignatureVerifier } from '../../../src/core/gossip/signature-verifier.t
 import { StatusReceiver } from '../../../src/p2p/notices/status-receiver.ts'
 import type { ValidationResult } from '../../../src/core/gossip/validation-result.ts'
 import { fromHex } from '../../../src/protocol/hex.ts'
-import { toAgreedConstants, createFixedConstants } from '../../../src/protocol/network.ts'
+import { toStatusSettings, createFixedSettings } from '../../../src/protocol/network.ts'
 import type { Refusal, SignedRefusal } from '../../../src/protocol/refusal.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { NodeStatus, SignedStatus } from '../../../src/protocol/status.ts'
-import { RULES, attestFake } from '../core/test-engine.ts'
+import { ENGINE_SETTINGS, attestFake } from '../core/test-engine.ts'
 import { ALLOWED, type TestInbox, SIGNER_PEER, createTestInbox } from '../core/test-inbox.ts'
 import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { FIRST_REPORT, noticeSigner } from './signed-notices.ts'
@@ -22,16 +22,16 @@ const curve = createKeyedHashCurve()
 export const REFUSED = attestFake(statement(), alice)
 
 const RECORD = {
-  ...RULES,
+  ...ENGINE_SETTINGS,
   network: statement().network,
   pairs: ['ETH-USD', 'BTC-USD'],
   source: 'coinbase',
   maxDeviation: 10_000_000n,
   signers: createSignerSet(ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
 }
-/** The constants of the node under test, and as statuses carry them. */
-export const OWN_CONSTANTS = createFixedConstants(RECORD)
-export const CONSTANTS = toAgreedConstants(RECORD)
+/** The settings of the node under test, and as statuses carry them. */
+export const LOCAL_SETTINGS = createFixedSettings(RECORD)
+export const SETTINGS = toStatusSettings(RECORD)
 
 export const SELF_INSTANCE = `0x${'5e'.repeat(16)}` as const
 
@@ -42,7 +42,7 @@ export function status(overrides: Partial<NodeStatus> = {}): NodeStatus {
     sequence: OBSERVED_AT,
     sentAt: OBSERVED_AT,
     agent: 'gossip-price/0.1.0',
-    constants: CONSTANTS,
+    constants: SETTINGS,
     report: FIRST_REPORT,
     ...overrides,
   }
@@ -93,9 +93,9 @@ export function createTestNotices(): TestNotices {
     curve: work.curve,
     yieldToEventLoop: () => Promise.resolve(),
   })
-  const rules = {
+  const settings = {
     network: statement().network,
-    intervalMs: RULES.intervalMs,
+    intervalMs: ENGINE_SETTINGS.intervalMs,
     signers: createSignerSet(ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
   }
   const components = { scores, incompatiblePeers: { recordValidation: () => undefined }, clock, counters, logger }
@@ -105,7 +105,7 @@ export function createTestNotices(): TestNotices {
     logger,
     directory,
     verifier,
-    constants: OWN_CONSTANTS,
+    settings: LOCAL_SETTINGS,
     own: { signer: testSigner(99).address, instance: SELF_INSTANCE, onSharedKey: () => undefined },
   })
   receiver.events.subscribe(({ signed }) => acceptedStatuses.push(signed))
@@ -124,7 +124,7 @@ export function createTestNotices(): TestNotices {
           for (const refusal of signed) engine.handle({ kind: 'refused', refusal }, clock.now())
         },
       },
-      rules,
+      settings,
     ),
   })
   return {

@@ -16,24 +16,24 @@ import {
   encodeSyncResponse,
 } from '../../../src/p2p/sync/sync-messages.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
-import { type NetworkConstants, createFixedConstants } from '../../../src/protocol/network.ts'
+import { type NetworkSettings, createFixedSettings } from '../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
-import { RULES, attestFake } from '../core/test-engine.ts'
+import { ENGINE_SETTINGS, attestFake } from '../core/test-engine.ts'
 import { HistoryInMemory } from '../db/history-in-memory.ts'
 import { ALLOWED, type TestInbox, createTestInbox } from '../core/test-inbox.ts'
 import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { UNLIMITED_BUDGET } from '../core/unlimited-budget.ts'
 import { INTERVAL_MS, OBSERVED_AT, statement } from '../protocol/statements.ts'
 
-export const CONSTANTS: NetworkConstants = {
+export const SETTINGS: NetworkSettings = {
   network: statement().network,
   pairs: ['ETH-USD', 'BTC-USD'],
   source: statement().source,
-  intervalMs: RULES.intervalMs,
-  quietPeriodMs: RULES.quietPeriodMs,
-  minimumSigners: RULES.minimumSigners,
-  maximumSigners: RULES.maximumSigners,
+  intervalMs: ENGINE_SETTINGS.intervalMs,
+  quietPeriodMs: ENGINE_SETTINGS.quietPeriodMs,
+  minimumSigners: ENGINE_SETTINGS.minimumSigners,
+  maximumSigners: ENGINE_SETTINGS.maximumSigners,
   maxDeviation: 10_000_000n,
   signers: createSignerSet(ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
 }
@@ -45,7 +45,7 @@ export function committed(roundsAgo: number, { signers = 3 }: { readonly signers
 
 /** Decodes a response, which must be valid. */
 export function answerIn(bytes: Uint8Array): SyncResponse {
-  const answer = decodeSyncResponse(bytes, CONSTANTS)
+  const answer = decodeSyncResponse(bytes, SETTINGS)
   return typeof answer === 'string' ? assert.fail(answer) : answer
 }
 
@@ -69,9 +69,9 @@ export class FakeStreams implements RequestStreams {
   /** Connects a peer with arbitrary answers. */
   connectLiar(peerId: string, answerTo: (question: SyncRequest) => SyncResponse | Uint8Array | undefined): void {
     this.connect(peerId, async (bytes) => {
-      const question = decodeSyncRequest(bytes, CONSTANTS)
+      const question = decodeSyncRequest(bytes, SETTINGS)
       const answer = typeof question === 'string' ? undefined : answerTo(question)
-      return answer === undefined || answer instanceof Uint8Array ? answer : encodeSyncResponse(answer, CONSTANTS)
+      return answer === undefined || answer instanceof Uint8Array ? answer : encodeSyncResponse(answer, SETTINGS)
     })
   }
 
@@ -85,7 +85,7 @@ export class FakeStreams implements RequestStreams {
   }
 
   async request(peerId: string, bytes: Uint8Array): Promise<Uint8Array> {
-    const question = decodeSyncRequest(bytes, CONSTANTS)
+    const question = decodeSyncRequest(bytes, SETTINGS)
     if (typeof question !== 'string') this.asked.push({ peerId, question })
     const response = await this.#peers.get(peerId)?.(bytes)
     if (response === undefined) throw new SyncError('broken', 'there is no response')
@@ -130,11 +130,11 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
     blamed.push({ peerId, code: fault.code })
     scores.penalize(peerId, fault)
   }
-  const constants = createFixedConstants(CONSTANTS)
-  const client = { streams, clock, counters, penalize: blame, constants }
+  const settings = createFixedSettings(SETTINGS)
+  const client = { streams, clock, counters, penalize: blame, settings }
   const respond = createSyncServer(
     {
-      constants,
+      settings,
       pending: engine.pool,
       history: historyMs === 0 ? undefined : table,
       table,
@@ -151,7 +151,7 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
   const openHistory: TestSync['openHistory'] = (components, ownHistoryMs = Infinity) =>
     new HistorySync(
       {
-        constants,
+        settings,
         history: table,
         table,
         verifier: new SignatureVerifier({

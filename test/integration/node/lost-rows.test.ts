@@ -43,7 +43,7 @@ async function startNode(t: TestContext, database: TestDatabase) {
   const writer = new TableWriter({
     ...components,
     table: tableOf(database),
-    constants: { network: 'test-network', intervalMs: INTERVAL_MS },
+    settings: { network: 'test-network', intervalMs: INTERVAL_MS },
     writtenRows: pendingRows,
     onSettled: (row, outcome) => pendingRows.settle(row, outcome),
     onEvent: (event) => audit(event),

@@ -106,8 +106,8 @@ describe('the Helm chart', { skip }, () => {
       const variables = Object.entries(getEnv(manifests, component)).flatMap(([name, value]) =>
         typeof value === 'string' ? [[name, value.replace('$(POD_NAME)', 'signer-0')]] : [],
       )
-      const { constants } = requireConfig(Object.fromEntries(variables))
-      assert.deepEqual([constants.network, constants.source], ['trial-simulated', 'simulated'])
+      const { settings } = requireConfig(Object.fromEntries(variables))
+      assert.deepEqual([settings.network, settings.source], ['trial-simulated', 'simulated'])
     }
   })
 

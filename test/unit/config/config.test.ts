@@ -37,8 +37,8 @@ function problemsOf(env: Environment, files: Readonly<Record<string, string>> = 
 
 describe('the configuration of an empty environment', () => {
   it('has the documented defaults', () => {
-    const { constants, ...config } = configOf({})
-    const { signers, ...numbers } = constants
+    const { settings, ...config } = configOf({})
+    const { signers, ...numbers } = settings
     assert.deepEqual(numbers, {
       network: 'gossip-price',
       pairs: ['ETH-USD'],
@@ -97,8 +97,8 @@ describe('the configuration of an empty environment', () => {
 })
 
 /** A configuration without the functions of its signer set, which are never deeply equal. */
-function comparable({ constants, ...config }: Config): unknown {
-  return { ...config, constants: { ...constants, signers: constants.signers.entries } }
+function comparable({ settings, ...config }: Config): unknown {
+  return { ...config, settings: { ...settings, signers: settings.signers.entries } }
 }
 
 describe('a valid value', () => {
@@ -116,19 +116,19 @@ describe('a valid value', () => {
   }
 
   it('a quiet period may have decimals', () => {
-    assert.equal(configOf({ GP_QUIETPERIOD: '0.5' }).constants.quietPeriodMs, 500)
-    assert.equal(configOf({ GP_QUIETPERIOD: '1.005' }).constants.quietPeriodMs, 1005)
+    assert.equal(configOf({ GP_QUIETPERIOD: '0.5' }).settings.quietPeriodMs, 500)
+    assert.equal(configOf({ GP_QUIETPERIOD: '1.005' }).settings.quietPeriodMs, 1005)
   })
 
   it('a deviation is parsed exactly, without floating-point errors', () => {
-    assert.equal(configOf({ GP_MAXDEVIATION: '0.1' }).constants.maxDeviation, 1_000_000n)
-    assert.equal(configOf({ GP_MAXDEVIATION: '0.0000001' }).constants.maxDeviation, 1n)
-    assert.equal(configOf({ GP_MAXDEVIATION: '100' }).constants.maxDeviation, 1_000_000_000n)
-    assert.equal(configOf({ GP_MAXDEVIATION: '0' }).constants.maxDeviation, 0n)
+    assert.equal(configOf({ GP_MAXDEVIATION: '0.1' }).settings.maxDeviation, 1_000_000n)
+    assert.equal(configOf({ GP_MAXDEVIATION: '0.0000001' }).settings.maxDeviation, 1n)
+    assert.equal(configOf({ GP_MAXDEVIATION: '100' }).settings.maxDeviation, 1_000_000_000n)
+    assert.equal(configOf({ GP_MAXDEVIATION: '0' }).settings.maxDeviation, 0n)
   })
 
   it('lists may have spaces around their commas', () => {
-    assert.deepEqual(configOf({ GP_PAIRS: 'ETH-USD, BTC-USD' }).constants.pairs, ['ETH-USD', 'BTC-USD'])
+    assert.deepEqual(configOf({ GP_PAIRS: 'ETH-USD, BTC-USD' }).settings.pairs, ['ETH-USD', 'BTC-USD'])
   })
 
   it('addresses to dial may contain a host name or an IP address, and may omit the peer id', () => {
@@ -198,7 +198,7 @@ describe('a valid value', () => {
 
   it('signers may be read from a file with comments, and be limited to rounds', () => {
     const text = `# the first two\n${A}, ${B}@5-7 # removed\r\n\n`
-    const { signers } = configOf({ GP_SIGNERS: '@signers', GP_MINIMUMSIGNERCOUNT: '2' }, { signers: text }).constants
+    const { signers } = configOf({ GP_SIGNERS: '@signers', GP_MINIMUMSIGNERCOUNT: '2' }, { signers: text }).settings
     assert.deepEqual(
       [4, 5, 7, 8].map((round) => signers.getSizeAt(round as Round)),
       [1, 2, 2, 1],
@@ -216,13 +216,13 @@ describe('a valid value', () => {
       const files = { read: () => (text.includes('\uFFFD') ? { reason: 'not UTF-8', partialText: text } : { text }) }
       const loaded = loadConfig({ GP_SIGNERS: '@signers', GP_MINIMUMSIGNERCOUNT: '2' }, files)
       assert.ok('config' in loaded)
-      assert.deepEqual(loaded.config.constants.signers.getSignersAt(1 as Round), [A, B])
+      assert.deepEqual(loaded.config.settings.signers.getSignersAt(1 as Round), [A, B])
     })
   }
 
   it('signers may be separated by semicolons and spaces', () => {
     for (const GP_SIGNERS of [`${A};${B}`, `${A} ${B}`, `"${A}", "${B}"`]) {
-      const { signers } = configOf({ GP_SIGNERS, GP_MINIMUMSIGNERCOUNT: '2' }).constants
+      const { signers } = configOf({ GP_SIGNERS, GP_MINIMUMSIGNERCOUNT: '2' }).settings
       assert.deepEqual(signers.getSignersAt(1 as Round), [A, B])
     }
   })
@@ -256,18 +256,18 @@ describe('a valid value', () => {
 
   it('simulated prices are accepted in a network whose name ends in -simulated', () => {
     const env = { GP_SOURCE: 'simulated', GP_NETWORK: 'x-simulated', GP_PRICEURL: 'http://127.0.0.1:1/' }
-    assert.equal(configOf(env).constants.source, 'simulated')
+    assert.equal(configOf(env).settings.source, 'simulated')
   })
 
   it('several exchanges are signed as one source, in any order', () => {
-    const { constants, sources } = configOf({ GP_SOURCE: 'kraken, coinbase,gemini' })
-    assert.equal(constants.source, 'coinbase.gemini.kraken')
+    const { settings, sources } = configOf({ GP_SOURCE: 'kraken, coinbase,gemini' })
+    assert.equal(settings.source, 'coinbase.gemini.kraken')
     assert.deepEqual(sources, ['kraken', 'coinbase', 'gemini'])
   })
 
   it('any source name is allowed with GP_PRICEURL', () => {
     const env = { GP_SOURCE: 'my.own-label', GP_PRICEURL: 'http://127.0.0.1:1/' }
-    assert.equal(configOf(env).constants.source, 'my.own-label')
+    assert.equal(configOf(env).settings.source, 'my.own-label')
   })
 
   it('an invitation to a simulated network overrides the network name', () => {
@@ -283,7 +283,7 @@ describe('a valid value', () => {
   it('a bootstrap node of a simulated network needs no price source', () => {
     assert.deepEqual(problemsOf({ GP_BOOTSTRAP: 'true', GP_NETWORK: 'x-simulated' }), [])
     assert.deepEqual(problemsOf({ GP_BOOTSTRAP: 'true', GP_NETWORK: 'x-simulated', GP_SOURCE: 'simulated' }), [])
-    assert.equal(configOf({ GP_BOOTSTRAP: 'true', GP_NETWORK: 'x-simulated' }).constants.source, 'simulated')
+    assert.equal(configOf({ GP_BOOTSTRAP: 'true', GP_NETWORK: 'x-simulated' }).settings.source, 'simulated')
   })
 })
 
@@ -449,7 +449,7 @@ describe('the problem reported for an invalid value', () => {
 
   it('is reported for more than 64 pairs, the most that a status can contain', () => {
     const pairs = Array.from({ length: 65 }, (_, index) => `P${index}-USD`)
-    assert.equal(configOf({ GP_PAIRS: pairs.slice(0, 64).join() }).constants.pairs.length, 64)
+    assert.equal(configOf({ GP_PAIRS: pairs.slice(0, 64).join() }).settings.pairs.length, 64)
     const [problem = '', ...more] = problemsOf({ GP_PAIRS: pairs.join() })
     assert.match(problem, /: expected at most 64 pairs$/)
     assert.deepEqual(more, [])

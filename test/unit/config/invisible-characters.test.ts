@@ -37,9 +37,9 @@ describe('an invisible character in pasted text', () => {
       const env = normalizeValues(Object.fromEntries(pasted), assert.fail)
       assert.deepEqual(env, VALUES)
       const files = filesOf({ 'signers.txt': `# ours\n${around(ADDRESS, character)}\n` })
-      const { constants } = requireConfig({ GP_SIGNERS: '@signers.txt', GP_MINIMUMSIGNERCOUNT: '1' }, files)
+      const { settings } = requireConfig({ GP_SIGNERS: '@signers.txt', GP_MINIMUMSIGNERCOUNT: '1' }, files)
       assert.deepEqual(
-        constants.signers.entries.map(({ address }) => address),
+        settings.signers.entries.map(({ address }) => address),
         [ADDRESS],
       )
     })

@@ -38,13 +38,13 @@ describe('the variables for uniswap-v3', () => {
   it('keep the default deviation, and reveal no part of GP_RPC', () => {
     const config = requireConfig(UNISWAP)
     assert.equal(config.rpc?.reveal(), GP_RPC)
-    assert.equal(config.constants.maxDeviation, requireConfig({}).constants.maxDeviation)
+    assert.equal(config.settings.maxDeviation, requireConfig({}).settings.maxDeviation)
     assert.doesNotMatch(inspect(config, { depth: 9 }) + formatConfig(UNISWAP).join('\n'), /secret-/)
   })
 
   it('do not require GP_RPC on a bootstrap node, or with GP_PRICEURL as in earlier releases', () => {
     for (const env of [{ GP_BOOTSTRAP: 'true' }, { GP_PRICEURL: 'http://127.0.0.1:1', GP_FETCHPRICEINTERVAL: '5' }]) {
-      assert.equal(requireConfig({ GP_SOURCE: 'uniswap-v3', ...env }).constants.source, 'uniswap-v3')
+      assert.equal(requireConfig({ GP_SOURCE: 'uniswap-v3', ...env }).settings.source, 'uniswap-v3')
     }
   })
 })

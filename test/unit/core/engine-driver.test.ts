@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { BATCH_PAUSE_MS } from '../../../src/core/consensus/statement-batcher.ts'
 import { REFUSAL_REASONS, type SignedRefusal } from '../../../src/protocol/refusal.ts'
-import { attest, constants, createDriver, observe } from '../../helpers/core/test-driver.ts'
-import { RULES, refusalOf } from '../../helpers/core/test-engine.ts'
+import { attest, networkSettings, createDriver, observe } from '../../helpers/core/test-driver.ts'
+import { ENGINE_SETTINGS, refusalOf } from '../../helpers/core/test-engine.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -72,7 +72,7 @@ describe('engine driver', () => {
   })
 
   it('proposes nothing as an observer', async () => {
-    const { driver, clock, published } = createDriver(constants([bob, carol]))
+    const { driver, clock, published } = createDriver(networkSettings([bob, carol]))
     await driver.propose(observe('3000', clock))
     assert.deepEqual(published, [])
   })
@@ -91,7 +91,7 @@ describe('engine driver', () => {
   })
 
   it('republishes its signed statements after a restart, without signers that are no longer allowed', () => {
-    const { memory, engine, published, republish } = createDriver(constants([alice, bob]))
+    const { memory, engine, published, republish } = createDriver(networkSettings([alice, bob]))
     const signed = attest(statement({ proposer: alice.address }), alice, bob, carol)
     memory.record([signed])
     republish()
@@ -111,7 +111,7 @@ describe('engine driver', () => {
 
   it('does not republish statements whose pair or source is no longer configured', () => {
     for (const change of [{ source: 'elsewhere' }, { pairs: ['BTC-USD'] }]) {
-      const { memory, published, republish } = createDriver({ ...constants([alice, bob, carol]), ...change })
+      const { memory, published, republish } = createDriver({ ...networkSettings([alice, bob, carol]), ...change })
       memory.record([attest(statement({ proposer: alice.address }), alice)])
       republish()
       assert.deepEqual(published, [])
@@ -124,7 +124,7 @@ describe('engine driver', () => {
     driver.handle({ kind: 'received', attestation: received, reemit: false })
     await clock.advance(BATCH_PAUSE_MS)
     assert.deepEqual(published, [received.id])
-    await clock.advance(RULES.quietPeriodMs - 1)
+    await clock.advance(ENGINE_SETTINGS.quietPeriodMs - 1)
     assert.equal(rows.length, 0)
     await clock.advance(1)
     assert.deepEqual(
@@ -208,7 +208,7 @@ describe('an engine driver that does not co-sign a statement', () => {
   })
 
   it('publishes no refusal when it is not an allowed signer', async () => {
-    const { receive, refusals, engine } = createDriver(constants([bob, carol]))
+    const { receive, refusals, engine } = createDriver(networkSettings([bob, carol]))
     const received = attest(proposed, bob)
     await receive(received)
     assert.deepEqual(refusals, [])
@@ -238,7 +238,7 @@ describe('the warning for an expired statement', () => {
   const received = attest(proposed, bob)
 
   async function expire(refused: readonly SignedRefusal[]): Promise<string> {
-    const { driver, logger, clock } = createDriver(constants([bob, carol, dave]))
+    const { driver, logger, clock } = createDriver(networkSettings([bob, carol, dave]))
     driver.handle({ kind: 'received', attestation: received, reemit: false })
     for (const refusal of refused) driver.handle({ kind: 'refused', refusal })
     await clock.advance(2 * INTERVAL_MS)
@@ -281,7 +281,7 @@ describe('a statement with the maximum number of refusals', () => {
     sees('2000')
     const received = attest(statement({ proposer: bob.address }), bob)
     driver.handle({ kind: 'received', attestation: received, reemit: false })
-    for (let number = 10; number < 10 + RULES.maximumSigners; number++) {
+    for (let number = 10; number < 10 + ENGINE_SETTINGS.maximumSigners; number++) {
       driver.handle({
         kind: 'refused',
         refusal: refusalOf(received.id, { signer: testSigner(number), reason: 'disk' }),

@@ -51,12 +51,12 @@ async function open(
   }
 }
 
-test('a node takes its constants from the network versions, and reports variables that contradict them', async (t) => {
+test('a node takes its settings from the network versions, and reports variables that contradict them', async (t) => {
   const dataDir = await temporaryDirectory(t)
   await writeNetwork(dataDir, { ...acceptInvitation(INVITATION, ''), chain: TEST_CHAIN })
   const { config, warnings } = await open({ GP_DATADIR: dataDir, GP_MINIMUMSIGNERCOUNT: '2', GP_PAIRS: 'ETH-USD' })
-  assert.equal(config.constants.minimumSigners, 3)
-  assert.equal(config.constants.quietPeriodMs, 10_000)
+  assert.equal(config.settings.minimumSigners, 3)
+  assert.equal(config.settings.quietPeriodMs, 10_000)
   assert.deepEqual(config.dialAddresses, INVITATION.addresses)
   assert.match(warnings.join('\n'), /^GP_MINIMUMSIGNERCOUNT .*: .* gossip-price network change\. .*$/)
 })

@@ -3,14 +3,14 @@ import { describe, it } from 'node:test'
 import { createHistoryRoot } from '../../../src/node/history-root.ts'
 import { getHistoryRange } from '../../../src/p2p/sync/history-sync.ts'
 import { computeHistoryRoot } from '../../../src/protocol/history.ts'
-import { createFixedConstants } from '../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { HistoryInMemory } from '../../helpers/db/history-in-memory.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
-import { CONSTANTS, committed } from '../../helpers/p2p/test-sync.ts'
+import { SETTINGS, committed } from '../../helpers/p2p/test-sync.ts'
 
-const constants = createFixedConstants(CONSTANTS)
-const WHOLE = { constants, historyMs: Infinity }
+const settings = createFixedSettings(SETTINGS)
+const WHOLE = { settings, historyMs: Infinity }
 
 function createRoot({ isInMemory = false }: { isInMemory?: boolean } = {}) {
   const clock = new ManualClock()
@@ -32,8 +32,7 @@ function createRoot({ isInMemory = false }: { isInMemory?: boolean } = {}) {
   }
   const root = createHistoryRoot({ ...table, clock, logger }, WHOLE)
   const isCurrent = (): boolean =>
-    root() ===
-    computeHistoryRoot(known(getHistoryRange(constants, { wallMs: clock.now().wallMs, historyMs: Infinity })))
+    root() === computeHistoryRoot(known(getHistoryRange(settings, { wallMs: clock.now().wallMs, historyMs: Infinity })))
   return { clock, logger, history, state, reads, root, isCurrent }
 }
 
@@ -75,6 +74,6 @@ describe('history root in the status of a node', () => {
   it('is undefined for a node without a history', () => {
     const table = { history: new HistoryInMemory() }
     const components = { ...table, clock: new ManualClock(), logger: new RecordingLogger() }
-    assert.equal(createHistoryRoot(components, { constants, historyMs: 0 })(), undefined)
+    assert.equal(createHistoryRoot(components, { settings, historyMs: 0 })(), undefined)
   })
 })

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { NetworkContext } from '../../../src/node/components.ts'
 import { joinPeers } from '../../../src/node/peers.ts'
-import { createFixedConstants } from '../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { type SignerEntry, createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { type Round, getRoundAt } from '../../../src/protocol/statement.ts'
 import { silentTopic } from '../../helpers/core/silent-topic.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
-import { OWN_CONSTANTS, signStatus } from '../../helpers/p2p/test-notices.ts'
+import { LOCAL_SETTINGS, signStatus } from '../../helpers/p2p/test-notices.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice } from '../../helpers/protocol/statements.ts'
 import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
 
@@ -17,8 +17,8 @@ const ALICE_UNTIL_NEXT_ROUND = { address: alice.address, fromRound: undefined, t
 /** Joins a network without connections, in which alice has claimed the peer `alice`. */
 async function join(signerEntries: readonly SignerEntry[]) {
   const clock = new ManualClock({ wallMs: OBSERVED_AT })
-  const constants = createFixedConstants({ ...OWN_CONSTANTS.at(ROUND), signers: createSignerSet(signerEntries) })
-  const context = { clock, constants, logger: new RecordingLogger(), counters: new RecordingCounters() }
+  const settings = createFixedSettings({ ...LOCAL_SETTINGS.at(ROUND), signers: createSignerSet(signerEntries) })
+  const context = { clock, settings, logger: new RecordingLogger(), counters: new RecordingCounters() }
   const network = {
     peerId: 'local',
     openTopic: () => silentTopic,

@@ -9,22 +9,22 @@ import { CONNECT_JITTER_MS } from '../../../src/p2p/sync/peer-sync.ts'
 import type { RequestHandler } from '../../../src/p2p/sync/request-streams.ts'
 import { encodeSyncRequest } from '../../../src/p2p/sync/sync-messages.ts'
 import type { UtcDay } from '../../../src/protocol/history.ts'
-import { createFixedConstants } from '../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { createKeyedHashCurve } from '../../helpers/core/keys/keyed-hash-curve.ts'
-import { CONSTANTS, answerIn, createTestSync } from '../../helpers/p2p/test-sync.ts'
+import { SETTINGS, answerIn, createTestSync } from '../../helpers/p2p/test-sync.ts'
 
-const DAYS = encodeSyncRequest({ kind: 'days', range: { fromDay: 0 as UtcDay, untilMs: 1 } }, CONSTANTS)
+const DAYS = encodeSyncRequest({ kind: 'days', range: { fromDay: 0 as UtcDay, untilMs: 1 } }, SETTINGS)
 
 /** Creates a node with one peer and returns how it responds to a history request and whether it sends one. */
 async function nodeOf({ open, historyMs }: { readonly open: boolean; readonly historyMs: number }) {
   const { engine, clock, counters, logger, scores, inbox, streams, table } = createTestSync()
-  const constants = open ? { ...CONSTANTS, signers: createSignerSet([]) } : CONSTANTS
+  const settings = open ? { ...SETTINGS, signers: createSignerSet([]) } : SETTINGS
   const serving: RequestHandler[] = []
   const components = { ...noopMetrics, clock, random: () => 0, counters, logger, onFatal: assert.fail }
   const verifier = new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() })
   const syncer = createSync(
-    { ...components, verifier, constants: createFixedConstants(constants) },
+    { ...components, verifier, settings: createFixedSettings(settings) },
     {
       writer: table,
       table: { name: 'a database', history: table },
@@ -34,7 +34,7 @@ async function nodeOf({ open, historyMs }: { readonly open: boolean; readonly hi
       pool: engine.pool,
       network: {
         scores,
-        incompatiblePeers: new IncompatiblePeers({ clock, logger, peers: () => [], scores }, constants),
+        incompatiblePeers: new IncompatiblePeers({ clock, logger, peers: () => [], scores }, settings),
         directory: new NodeDirectory({ clock }, { open }),
       },
       inbox,

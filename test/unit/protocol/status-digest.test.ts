@@ -6,14 +6,14 @@ import { createLocalSigner } from '../../../src/core/keys/typed-data-signer.ts'
 import { toChecksumAddress } from '../../../src/protocol/address.ts'
 import { getDomain } from '../../../src/protocol/eip712.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
-import type { AgreedConstants, NodeReport, NodeStatus } from '../../../src/protocol/status.ts'
-import { STATUS_STRUCT, computeConstantsDigest, getStatusDataToSign } from '../../../src/protocol/typed-data.ts'
+import type { StatusSettings, NodeReport, NodeStatus } from '../../../src/protocol/status.ts'
+import { STATUS_STRUCT, computeSettingsDigest, getStatusDataToSign } from '../../../src/protocol/typed-data.ts'
 import * as fc from '../../helpers/fast-check.ts'
-import { anyConstants, anyStatus, constants, status } from '../../helpers/p2p/signed-notices.ts'
+import { anyStatusSettings, anyStatus, statusSettings, status } from '../../helpers/p2p/signed-notices.ts'
 import { bob, testCurve } from '../../helpers/protocol/statements.ts'
 
 /** The constants in the EIP-712 format that viem expects. */
-function constantsForWallets(agreed: AgreedConstants) {
+function constantsForWallets(agreed: StatusSettings) {
   return {
     network: agreed.network,
     pairs: agreed.pairs,
@@ -89,7 +89,7 @@ describe('statusData', () => {
   })
 
   it('depends on the network', () => {
-    const otherNetwork = status({ constants: constants({ network: 'another' }) })
+    const otherNetwork = status({ constants: statusSettings({ network: 'another' }) })
     assert.notEqual(getStatusDataToSign(otherNetwork).digest, getStatusDataToSign(status()).digest)
     assert.equal(getStatusDataToSign(status()).digest, hashTypedData(forWallets(status())))
   })
@@ -98,10 +98,10 @@ describe('statusData', () => {
 describe('constantsDigest', () => {
   it('matches the hash of the Constants struct computed by viem', () => {
     fc.assert(
-      fc.property(anyConstants, (agreed) => {
+      fc.property(anyStatusSettings, (agreed) => {
         const data = constantsForWallets(agreed)
         assert.equal(
-          computeConstantsDigest(agreed),
+          computeSettingsDigest(agreed),
           hashStruct({ data, types: STATUS_STRUCT.types, primaryType: 'Constants' }),
         )
       }),

@@ -8,7 +8,7 @@ import { isObject } from '../../../lib/json.ts'
 import type { Logger } from '../../../lib/logger.ts'
 import type { PushOptions } from '../push.ts'
 import { CommandError } from '../../../cli/errors.ts'
-import { createProcessLogger, readSettings, runUntilStopped } from '../../../cli/runtime.ts'
+import { createProcessLogger, readVariables, runUntilStopped } from '../../../cli/runtime.ts'
 import { type FeedOptionName, FEED_OPTIONS, FeedOptionReader, addFeedOptions, loadPushBundle } from './feed-options.ts'
 
 export const HELP = `
@@ -63,7 +63,7 @@ export function register(command: Command): void {
 
 async function runPush({ feeds: feedsFile, listen, ...feedFlags }: PushFlags): Promise<void> {
   const address = listen === '' ? undefined : parseListenAddress(listen)
-  const { logLevel, logFormat } = readSettings('logLevel', 'logFormat')
+  const { logLevel, logFormat } = readVariables('logLevel', 'logFormat')
   const logger = createProcessLogger({ level: logLevel, format: logFormat })
   const readers = feedsFile === undefined ? [new FeedOptionReader(feedFlags)] : readFeedsFile(feedsFile, feedFlags)
   const feeds = await Promise.all(readers.map((options) => readFeedConfig(options, logger)))

@@ -22,7 +22,7 @@ import { initRoundPanel, renderRoundPanel } from './round/round-panel.ts'
 import { drawSignerTable } from './signers/signer-table.ts'
 import { type StreamMessage, watchEvents } from './state/event-stream.ts'
 import { type LinkChanges, buildPageUrl, parsePageLink, pushLinkChanges, validatePageLink } from './state/page-link.ts'
-import { type Page, getConstants } from './state/page-state.ts'
+import { type Page, getSettings } from './state/page-state.ts'
 import { createStore } from './state/store.ts'
 import { withUnstoredRounds } from './state/unstored-rounds.ts'
 import { createDialog } from './ui/dialog.ts'
@@ -56,7 +56,7 @@ function render(): void {
   dialog.update()
   if (network === null) return
 
-  const linkError = validatePageLink(location.search, getConstants(page).pairs)
+  const linkError = validatePageLink(location.search, getSettings(page).pairs)
   showText('link-error', linkError?.error ?? '')
 
   // A bootstrap node has no prices, so it always shows the network page.

@@ -4,7 +4,7 @@ import { type Result, isErr } from '../../../lib/result.ts'
 import {
   type PinnedRules,
   type PinnedVersions,
-  type ReportedConstants,
+  type ReportedSettings,
   type RowResult,
   type RowToVerify,
   computePinnedRules,
@@ -19,7 +19,7 @@ import {
  *   verify against the fingerprint, and uses them for all further rows.
  * - A row. The worker responds with a `RowResult`. It uses `constants` only if it has not received any versions.
  */
-export type WorkerRequest = PinnedVersions | { readonly row: RowToVerify; readonly constants: ReportedConstants | null }
+export type WorkerRequest = PinnedVersions | { readonly row: RowToVerify; readonly constants: ReportedSettings | null }
 
 let pinnedRules: Result<PinnedRules> | undefined
 
@@ -33,7 +33,7 @@ self.addEventListener('message', ({ data: request }: MessageEvent<WorkerRequest>
   }
 })
 
-function verifyWithTrustedRules(row: RowToVerify, constants: ReportedConstants | null): RowResult {
+function verifyWithTrustedRules(row: RowToVerify, constants: ReportedSettings | null): RowResult {
   if (isErr(pinnedRules)) return createInvalidResult(pinnedRules.error)
   if (pinnedRules !== undefined) return verifyRow(row, pinnedRules.getRules)
   const reportedRules = constants === null ? {} : toReportedRules(constants)

@@ -23,7 +23,7 @@ import { toHex } from '../../../protocol/hex.ts'
 import { CommandError } from '../../errors.ts'
 import { addSubcommandHelp } from '../../output/help.ts'
 import { type JsonFlag, printLines, printResult } from '../../output/terminal.ts'
-import { createCommandLogger, readSettings } from '../../runtime.ts'
+import { createCommandLogger, readVariables } from '../../runtime.ts'
 
 /** Selects the keystore to write. */
 interface KeyOutputFlags extends JsonFlag {
@@ -192,7 +192,7 @@ async function provisionKeys(
 }
 
 function getIntervalMs(): number {
-  return readSettings('intervalMs').intervalMs
+  return readVariables('intervalMs').intervalMs
 }
 
 /** Returns the keystore in `--key-file`, or else the key that a node would use with the current GP_* variables. */
@@ -201,7 +201,7 @@ function selectKeySource({ keyFile, keyPasswordFile }: KeySourceFlags): KeySourc
     return { kind: 'key-file', file: keyFile, passwordFile: keyPasswordFile ?? getDefaultPasswordFile(keyFile) }
   }
   if (keyPasswordFile !== undefined) throw new CommandError('--key-password-file requires the keystore that it opens')
-  return getKeySource(readSettings(...KEY_VARIABLES))
+  return getKeySource(readVariables(...KEY_VARIABLES))
 }
 
 /** Returns the key's address, and a description of where the key is stored. */
@@ -256,7 +256,7 @@ async function writeKey({ address, privateKey }: PrivateKey, flags: KeyOutputFla
 
 function getOutputFiles({ out, passwordFile }: KeyOutputFlags): KeyFiles {
   if (out !== undefined) return { file: out, passwordFile: passwordFile ?? getDefaultPasswordFile(out) }
-  const nodeFiles = getKeyFiles(readSettings('dataDir').dataDir)
+  const nodeFiles = getKeyFiles(readVariables('dataDir').dataDir)
   return passwordFile === undefined ? nodeFiles : { ...nodeFiles, passwordFile }
 }
 

@@ -23,7 +23,7 @@ import { type NetworkChange, getChangeId } from '../../../protocol/members/netwo
 import { CommandError } from '../../errors.ts'
 import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
 import { type JsonFlag, printLines, printResult } from '../../output/terminal.ts'
-import { readSettings } from '../../runtime.ts'
+import { readVariables } from '../../runtime.ts'
 import type { ChangeProposal } from './propose-change.ts'
 
 export type ApprovalFlags = DataDirFlags & JsonFlag
@@ -43,7 +43,7 @@ export function addApprovalFlags(command: Command): Command {
 
 /** Returns a client for the control socket of the node that runs in the data directory. */
 export function getLocalControl({ dataDir }: DataDirFlags): MembershipControl {
-  return createControlClient(dataDir ?? readSettings('dataDir').dataDir)
+  return createControlClient(dataDir ?? readVariables('dataDir').dataDir)
 }
 
 /**

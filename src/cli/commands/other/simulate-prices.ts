@@ -8,7 +8,7 @@ import {
   startSimulatedPriceServer,
 } from '../../../core/sources/simulated-price-server.ts'
 import { CommandError } from '../../errors.ts'
-import { createProcessLogger, readSettings, runUntilStopped } from '../../runtime.ts'
+import { createProcessLogger, readVariables, runUntilStopped } from '../../runtime.ts'
 
 export const HELP = `
 Serves made-up prices over HTTP, in the formats of all supported exchanges. "gossip-price cluster --simulate" starts such a server
@@ -48,7 +48,7 @@ async function runPriceServer({ listen, seed, fail: failures = new Map() }: Simu
     throw new CommandError(`--listen ${listen}: expected HOST:PORT, for example 127.0.0.1:8090`)
   }
   const { host, port } = address.value
-  const { logLevel, logFormat } = readSettings('logLevel', 'logFormat')
+  const { logLevel, logFormat } = readVariables('logLevel', 'logFormat')
   const logger = createProcessLogger({ level: logLevel, format: logFormat })
 
   await runUntilStopped(logger, async () => {

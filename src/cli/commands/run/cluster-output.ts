@@ -54,7 +54,7 @@ export function formatClusterScreen(
   lines.push(`   log        ${quoteForShell(logFile)}`)
   lines.push('   stop       Ctrl-C')
 
-  if (cluster !== undefined && cluster.constants.intervalMs > LONG_INTERVAL_MS) {
+  if (cluster !== undefined && cluster.settings.intervalMs > LONG_INTERVAL_MS) {
     const simulateFlag = cluster.isSimulated ? ' --simulate' : ''
     lines.push(paint.dim(`   For a price every 10 seconds: ${START_COMMAND}${simulateFlag} --interval 10`))
   }
@@ -70,7 +70,7 @@ export function formatClusterScreen(
 
 /** Formats the banner that is printed after startup if the terminal shows the log instead of the live screen. */
 export function formatClusterBanner(cluster: Cluster, options: ClusterOptions, paint: Paint): string {
-  const { constants, dashboardUrl, isSimulated, sourceWarning } = cluster
+  const { settings, dashboardUrl, isSimulated, sourceWarning } = cluster
   const warnings: string[] = []
   if (sourceWarning !== undefined) warnings.push(sourceWarning)
   if (isSimulated) {
@@ -78,7 +78,7 @@ export function formatClusterBanner(cluster: Cluster, options: ClusterOptions, p
   }
 
   const lines = warnings.map((warning) => ` ${paint.yellow(warning)}`)
-  lines.push(` ${paint.bold(constants.network)}: ${options.nodes} signing nodes and a bootstrap node`, '')
+  lines.push(` ${paint.bold(settings.network)}: ${options.nodes} signing nodes and a bootstrap node`, '')
   if (dashboardUrl !== undefined) {
     lines.push(`   dashboard  ${paint.bold(dashboardUrl)}`)
     lines.push(`   terminal   ${formatCommand('status', options)}`)
@@ -112,7 +112,7 @@ function formatStartupProgress(
   ]
 }
 
-function formatTiming({ constants: { intervalMs, quietPeriodMs } }: Cluster): string {
+function formatTiming({ settings: { intervalMs, quietPeriodMs } }: Cluster): string {
   return `   timing     a round every ${intervalMs / 1_000} s, quiet period ${quietPeriodMs / 1_000} s`
 }
 

@@ -1,8 +1,9 @@
 import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
+import type { PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
 import type { RawRow } from '../../../../src/db/verify/row-sql.ts'
-import { type RowProblemCode, type ExpectedRules, findRowProblems } from '../../../../src/db/verify/validate-row.ts'
+import { type RowProblemCode, findRowProblems } from '../../../../src/db/verify/validate-row.ts'
 import { INTERVAL_MS, alice, attestBy, bob, carol, statement } from '../../protocol/statements.ts'
 
 const { curve } = loadSecp256k1()
@@ -39,7 +40,7 @@ export function rawRow(
 }
 
 /** The distinct fault codes of a row. */
-export function codesOf(row: RawRow, expected?: ExpectedRules): RowProblemCode[] {
+export function codesOf(row: RawRow, expected?: PriceRulesLookup): RowProblemCode[] {
   return [...new Set(findRowProblems(row, { curve, expected }).map(({ code }) => code))]
 }
 

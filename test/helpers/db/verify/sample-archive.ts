@@ -25,7 +25,7 @@ import { defer } from '../../defer.ts'
 import { signDay } from '../../protocol/signed-days.ts'
 import { INTERVAL_MS, type TestSigner, alice, digest, statement } from '../../protocol/statements.ts'
 
-const CONSTANTS = { network: 'test-network', intervalMs: INTERVAL_MS }
+const SETTINGS = { network: 'test-network', intervalMs: INTERVAL_MS }
 
 interface SampleOptions {
   readonly first: number
@@ -75,7 +75,7 @@ export function sampleDays({
   }
   for (let day = first; day < first + count; day++) {
     if (unsigned.includes(day)) continue
-    const [from, before] = [getFirstRoundOfDay(day, CONSTANTS), getFirstRoundOfDay(day + 1, CONSTANTS)]
+    const [from, before] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     const contents = pairs.flatMap((pair) =>
       rounds.filter((round) => hasPair(pair, round)).map((round) => contentOf(pair, round)),
@@ -91,7 +91,7 @@ export function sampleDays({
 /** The files of an archive by their paths, as a node serves them. @param versions - JSON of the versions of the network */
 export function archiveFiles({ days, statements }: SampleDays, versions = '[]'): Map<string, string> {
   const pairs = [...new Set(days.flatMap(({ rounds }) => rounds.map(({ pair }) => pair)))]
-  const index = createDayIndex(days, { ...CONSTANTS, pairs })
+  const index = createDayIndex(days, { ...SETTINGS, pairs })
   if (index === undefined) throw new Error('there are no days')
   const files = new Map([
     [DAY_INDEX_PATH, serializeDayIndex(index)],
@@ -107,7 +107,7 @@ export function archiveFiles({ days, statements }: SampleDays, versions = '[]'):
         return { round, ids, price: { price: `${price}`, observedAt: `${observedAt}`, source, proposer } }
       })
       const text = serializeDayFile({ record, pairPath: computePairPath(rounds, pair).map(toHex), rounds: listed })
-      files.set(getDayFilePath(pair, record.day, CONSTANTS.network), text)
+      files.set(getDayFilePath(pair, record.day, SETTINGS.network), text)
     }
   }
   return files

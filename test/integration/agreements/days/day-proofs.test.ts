@@ -35,10 +35,10 @@ import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../../hel
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 import { type TestApi, startApi } from '../../../helpers/api/test-api.ts'
 
-const CONSTANTS = { network: 'test-network', intervalMs: INTERVAL_MS }
+const SETTINGS = { network: 'test-network', intervalMs: INTERVAL_MS }
 const ANY = [alice, bob, carol].map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
-const RULES: DayRules = { ...CONSTANTS, at: () => ({ signers: createSignerSet(ANY), minimumSigners: 3 }) }
-const FIRST = getDayOfRound(priceRow().attestation.statement.round, CONSTANTS)
+const RULES: DayRules = { ...SETTINGS, at: () => ({ signers: createSignerSet(ANY), minimumSigners: 3 }) }
+const FIRST = getDayOfRound(priceRow().attestation.statement.round, SETTINGS)
 const DAYS = Array.from({ length: 12 }, (_, index) => (FIRST + index) as DayNumber)
 
 /** At noon of each day, Alice's and Bob's price of ETH-USD, and Alice's of BTC-USD. */
@@ -54,7 +54,7 @@ const idsOf = (index: number) => (ROWS[index] ?? []).map(({ attestation }) => at
 
 /** Each round of a day, with and without a price. */
 function roundsOf(day: DayNumber): readonly RoundContent[] {
-  const [first, end] = [getFirstRoundOfDay(day, CONSTANTS), getFirstRoundOfDay(day + 1, CONSTANTS)]
+  const [first, end] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
   const rows = (ROWS[day - FIRST] ?? []).map(({ attestation }) => attestation)
   return ['BTC-USD', 'ETH-USD'].flatMap((pair) =>
     Array.from({ length: end - first }, (_, index) => {
@@ -79,8 +79,8 @@ async function start(
     const signed = signDay(day, roundsOf(day), { history })
     records.push(signed)
     await table.saveDay(signed, {
-      from: getFirstRoundOfDay(day, CONSTANTS),
-      before: getFirstRoundOfDay(day + 1, CONSTANTS),
+      from: getFirstRoundOfDay(day, SETTINGS),
+      before: getFirstRoundOfDay(day + 1, SETTINGS),
     })
   }
   const log = new RecordingLogger()
@@ -114,7 +114,7 @@ function verifyPage(
     const record = verifyRecordInclusion(records[signedBy] ?? assert.fail(), proof)
     const contents = rounds.map(({ round, ids }) => ({ pair, round, ids }))
     assert.equal(toHex(computeRootFromPath(computePairRoot(contents), pairPath.map(fromHex))), record.prices)
-    const [first, end] = [getFirstRoundOfDay(record.day, CONSTANTS), getFirstRoundOfDay(record.day + 1, CONSTANTS)]
+    const [first, end] = [getFirstRoundOfDay(record.day, SETTINGS), getFirstRoundOfDay(record.day + 1, SETTINGS)]
     assert.deepEqual(
       rounds.map(({ round }) => round),
       Array.from({ length: end - first }, (_, index) => first + index),
@@ -258,7 +258,7 @@ describe('the rounds of signed days', () => {
   it("list all of the network's pairs, including one that was removed before it had a price", async (t) => {
     const { ask, node, database } = await start(t, DAYS.slice(0, 1))
     const day = (FIRST + 1) as DayNumber
-    const [from, before] = [getFirstRoundOfDay(day, CONSTANTS), getFirstRoundOfDay(day + 1, CONSTANTS)]
+    const [from, before] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
     const signed = signDay(day, [...roundsOf(day), { pair: 'ETH-USDD', round: from, ids: [] }])
     await tableOf(database).saveDay(signed, { from, before })
     const pairsNow = async (): Promise<readonly string[]> =>

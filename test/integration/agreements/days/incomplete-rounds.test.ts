@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { IncompleteRoundsMonitor, RESTORE_GRACE_MS } from '../../../../src/agreements/days/incomplete-rounds.ts'
 import { type DayNumber, getFirstRoundOfDay } from '../../../../src/protocol/days/day-record.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
@@ -10,10 +10,10 @@ import { tableOf } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, round } from '../../../helpers/protocol/statements.ts'
-import { constants as constantsOf } from '../../../helpers/core/test-driver.ts'
+import { networkSettings } from '../../../helpers/core/test-driver.ts'
 import { until } from '../../../helpers/until.ts'
 
-const CONSTANTS = { ...createFixedConstants(constantsOf([alice])), intervalMs: INTERVAL_MS }
+const SETTINGS = { ...createFixedSettings(networkSettings([alice])), intervalMs: INTERVAL_MS }
 const DAY = (OBSERVED_AT / 86_400_000) as DayNumber
 const DAY_AFTER = (DAY + 1) as DayNumber
 
@@ -27,13 +27,13 @@ it('reports rounds whose signed prices are missing from the table, until they ar
   ]
   const rounds = [[first], [second, other], [third], []].map((rows, index) => ({
     pair: 'ETH-USD',
-    round: round(getFirstRoundOfDay(DAY, CONSTANTS) + index),
+    round: round(getFirstRoundOfDay(DAY, SETTINGS) + index),
     ids: rows.map(({ attestation }) => attestation.id),
   }))
   await table.write([first, second])
   await table.saveDay(signDay(DAY, rounds), {
-    from: getFirstRoundOfDay(DAY, CONSTANTS),
-    before: getFirstRoundOfDay(DAY_AFTER, CONSTANTS),
+    from: getFirstRoundOfDay(DAY, SETTINGS),
+    before: getFirstRoundOfDay(DAY_AFTER, SETTINGS),
   })
 
   const clock = new ManualClock()
@@ -44,7 +44,7 @@ it('reports rounds whose signed prices are missing from the table, until they ar
     logger,
     table,
     days: { getSignedDays: () => [signDay(DAY, rounds)], getMissingDays: () => [...withoutRecord] },
-    constants: CONSTANTS,
+    settings: SETTINGS,
     historyMs: Infinity,
   })
   t.after(() => incomplete.stop())

@@ -6,14 +6,14 @@ import {
   startSimulatedPriceServer,
 } from '../../../../src/core/sources/simulated-price-server.ts'
 import { EXCHANGE_NAMES, type ExchangeName } from '../../../../src/core/sources/exchanges.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { formatPrice } from '../../../../src/protocol/price.ts'
 import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { CONSTANTS as NETWORK } from '../../../helpers/p2p/test-sync.ts'
+import { SETTINGS as NETWORK } from '../../../helpers/p2p/test-sync.ts'
 
-const CONSTANTS = { ...NETWORK, pairs: ['BTC-USD'], source: 'bitstamp.kraken' }
+const SETTINGS = { ...NETWORK, pairs: ['BTC-USD'], source: 'bitstamp.kraken' }
 const never = new AbortController().signal
 
 /** A price server for all exchanges. */
@@ -95,15 +95,15 @@ describe('exchanges behind a base URL', () => {
 describe('the exchanges of a network', () => {
   it('can change at the start of a round', async (t) => {
     const clock = new ManualClock()
-    const change = getRoundAt(clock.now().wallMs, CONSTANTS.intervalMs) + 1
-    const later = { ...CONSTANTS, source: 'gemini.kraken' }
-    const constants = {
-      ...createFixedConstants(CONSTANTS),
-      at: (round: number) => (round < change ? CONSTANTS : later),
+    const change = getRoundAt(clock.now().wallMs, SETTINGS.intervalMs) + 1
+    const later = { ...SETTINGS, source: 'gemini.kraken' }
+    const settings = {
+      ...createFixedSettings(SETTINGS),
+      at: (round: number) => (round < change ? SETTINGS : later),
     }
     const prices = createNetworkSource(
       { clock, logger: new RecordingLogger() },
-      { sources: ['kraken', 'bitstamp'], priceUrl: await startServer(t, clock), constants },
+      { sources: ['kraken', 'bitstamp'], priceUrl: await startServer(t, clock), settings },
     )
     const used = async (): Promise<readonly string[]> => {
       assert.equal((await prices.fetch(['BTC-USD'], never)).observations.length, 1)
@@ -112,14 +112,14 @@ describe('the exchanges of a network', () => {
         .map(({ name, pair, price }) => `${name} ${pair} ${price === undefined ? '-' : 'price'}`)
     }
     assert.deepEqual(await used(), ['kraken BTC-USD price', 'bitstamp BTC-USD price'])
-    await clock.advance(CONSTANTS.intervalMs)
+    await clock.advance(SETTINGS.intervalMs)
     assert.deepEqual(await used(), ['gemini BTC-USD price', 'kraken BTC-USD price'])
   })
 
   it('are reported when this release does not support them', async () => {
-    const constants = createFixedConstants({ ...CONSTANTS, source: 'kraken.later' })
+    const settings = createFixedSettings({ ...SETTINGS, source: 'kraken.later' })
     const components = { clock: new ManualClock(), logger: new RecordingLogger() }
-    const prices = createNetworkSource(components, { sources: ['kraken'], priceUrl: undefined, constants })
+    const prices = createNetworkSource(components, { sources: ['kraken'], priceUrl: undefined, settings })
     const { failures: faults } = await prices.fetch(['BTC-USD'], never)
     assert.match(faults[0]?.reason ?? '', /kraken\.later: upgrade/)
     assert.match(prices.getLatestPrices()[0]?.problem ?? '', /kraken\.later/)

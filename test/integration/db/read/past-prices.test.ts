@@ -12,7 +12,7 @@ import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, alice, bob, carol, price } from '../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
-const CONSTANTS = { network: 'test-network', intervalMs: INTERVAL_MS }
+const SETTINGS = { network: 'test-network', intervalMs: INTERVAL_MS }
 /** The start of a round. */
 const START = Date.parse('2025-03-01T12:00:00Z')
 
@@ -212,8 +212,8 @@ describe('daily prices', () => {
     const database = await databaseWith(t, rows)
     for (const { attestation } of rows) {
       const { pair, round } = attestation.statement
-      const day = getDayOfRound(round, CONSTANTS)
-      const rounds = { from: getFirstRoundOfDay(day, CONSTANTS), before: getFirstRoundOfDay(day + 1, CONSTANTS) }
+      const day = getDayOfRound(round, SETTINGS)
+      const rounds = { from: getFirstRoundOfDay(day, SETTINGS), before: getFirstRoundOfDay(day + 1, SETTINGS) }
       await tableOf(database).saveDay(signDay(day, [{ pair, round, ids: [attestation.id] }]), rounds)
     }
     const { role, url } = await database.createRole()

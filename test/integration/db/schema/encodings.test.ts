@@ -30,8 +30,8 @@ for (const encoding of ['LATIN1', 'SQL_ASCII']) {
     assert.deepEqual(kindsOf(await table.write([conflictingRow]), [conflictingRow]), ['slot-taken'])
 
     const day = (OBSERVED_AT / 86_400_000) as DayNumber
-    const constants = { network: 'test-network', intervalMs: INTERVAL_MS }
-    const rounds = { from: getFirstRoundOfDay(day, constants), before: getFirstRoundOfDay(day + 1, constants) }
+    const settings = { network: 'test-network', intervalMs: INTERVAL_MS }
+    const rounds = { from: getFirstRoundOfDay(day, settings), before: getFirstRoundOfDay(day + 1, settings) }
     await table.saveDay(signDay(day, [{ pair: 'ETH-USD', round: rounds.from, ids: [row.attestation.id] }]), rounds)
     assert.equal((await table.readSignedDays()).length, 1)
     assert.equal((await table.readContents(rounds)).committed.size, 1)

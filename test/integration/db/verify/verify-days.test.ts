@@ -38,10 +38,10 @@ import { TEST_CHAIN, nextVersion } from '../../../helpers/agreements/members/ver
 
 const NETWORK = 'test-network'
 const { curve: CURVE } = loadSecp256k1()
-const CONSTANTS = { network: NETWORK, intervalMs: INTERVAL_MS }
+const SETTINGS = { network: NETWORK, intervalMs: INTERVAL_MS }
 const SIGNERS = [alice, bob, carol]
 const FORMER = [testSigner(21), testSigner(22), testSigner(23)]
-const FIRST = getDayOfRound(priceRow().attestation.statement.round, CONSTANTS)
+const FIRST = getDayOfRound(priceRow().attestation.statement.round, SETTINGS)
 const DAYS = Array.from({ length: 12 }, (_, index) => (FIRST + index) as DayNumber)
 
 /** Alice's and Bob's price at noon of a day. */
@@ -84,8 +84,8 @@ async function databaseWith(t: TestContext, records: readonly StoredDay[]): Prom
 async function save(table: PostgresPriceTable, day: StoredDay): Promise<void> {
   const { record } = day
   const rounds = {
-    from: getFirstRoundOfDay(record.day, CONSTANTS),
-    before: getFirstRoundOfDay(record.day + 1, CONSTANTS),
+    from: getFirstRoundOfDay(record.day, SETTINGS),
+    before: getFirstRoundOfDay(record.day + 1, SETTINGS),
   }
   await table.saveDay(day, rounds)
 }
@@ -125,7 +125,7 @@ const at = (index: number) => (FIRST + index) as DayNumber
 const FOURTH_SIGNER = {
   members: [...SIGNERS, testSigner(24)].map(({ address }) => ({ signer: address, name: '' })),
   minimum: 4,
-  firstRound: getFirstRoundOfDay(at(12), CONSTANTS),
+  firstRound: getFirstRoundOfDay(at(12), SETTINGS),
 }
 
 describe('verifying signed days', () => {
@@ -192,7 +192,7 @@ describe('verifying signed days', () => {
   })
 
   it('rejects days that former signers signed after they left', async (t) => {
-    const left = getFirstRoundOfDay(at(4), CONSTANTS)
+    const left = getFirstRoundOfDay(at(4), SETTINGS)
     const signers = [
       ...FORMER.map(({ address }) => ({ address, fromRound: undefined, toRound: (left - 1) as Round })),
       ...SIGNERS.map(({ address }) => ({ address, fromRound: left, toRound: undefined })),
@@ -277,7 +277,7 @@ describe('verifying signed days', () => {
     const database = await databaseWith(t, records)
     await manipulate(
       database,
-      `DELETE FROM signed_days WHERE day > ${at(8)}; DELETE FROM prices WHERE round >= ${getFirstRoundOfDay(at(9), CONSTANTS)}`,
+      `DELETE FROM signed_days WHERE day > ${at(8)}; DELETE FROM prices WHERE round >= ${getFirstRoundOfDay(at(9), SETTINGS)}`,
     )
     const directory = await temporaryDirectory(t)
     const cli = (...args: string[]) => runCli(['verify', ...args], { directory, env: { GP_DATABASEURL: database.url } })

@@ -3,10 +3,11 @@ import { type TestContext, describe, it } from 'node:test'
 import { type RowReader, createRowReader } from '../../../../src/db/verify/row-reader.ts'
 import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
 import type { RawRow, RowRange } from '../../../../src/db/verify/row-sql.ts'
-import { type InvalidRow, type ExpectedRules, findInvalidRows } from '../../../../src/db/verify/validate-row.ts'
+import { type InvalidRow, findInvalidRows } from '../../../../src/db/verify/validate-row.ts'
 import { type TrustSettings, createPriceRulesLookup } from '../../../../src/db/verify/trust-settings.ts'
 import { ValidationPool } from '../../../../src/db/verify/validation-pool.ts'
 import { verifyTables } from '../../../../src/db/verify/verify-tables.ts'
+import type { PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
 import {
   APART_MS,
   FALSE_ROW_CASES,
@@ -36,7 +37,7 @@ function readerOf(database: TestDatabase, { url = database.url }: { readonly url
   return reader
 }
 
-async function verify(source: RowReader, { expected, range }: { expected?: ExpectedRules; range?: RowRange } = {}) {
+async function verify(source: RowReader, { expected, range }: { expected?: PriceRulesLookup; range?: RowRange } = {}) {
   const found: InvalidRow[] = []
   const falseRows = (rows: readonly RawRow[]) => findInvalidRows(rows, { ...loadSecp256k1(), expected })
   const result = await verifyTables({

@@ -20,7 +20,7 @@ import {
 import { until } from '../../../helpers/until.ts'
 
 const DAY = (OBSERVED_AT / 86_400_000) as DayNumber
-const CONSTANTS = { network: 'test-network', intervalMs: INTERVAL_MS }
+const SETTINGS = { network: 'test-network', intervalMs: INTERVAL_MS }
 const ROUND = round(OBSERVED_AT / INTERVAL_MS)
 const [ALICE, BOB, CAROL] = [
   priceRow({ price: price('1') }),
@@ -37,7 +37,7 @@ function sign(database: TestDatabase, ...rows: readonly PriceRow[]): Promise<voi
 
 async function signOther(database: TestDatabase, number: DayNumber, rows: readonly PriceRow[]): Promise<void> {
   const day = signDay(number, [{ pair: 'ETH-USD', round: ROUND, ids: rows.map(({ attestation }) => attestation.id) }])
-  const rounds = { from: getFirstRoundOfDay(number, CONSTANTS), before: getFirstRoundOfDay(number + 1, CONSTANTS) }
+  const rounds = { from: getFirstRoundOfDay(number, SETTINGS), before: getFirstRoundOfDay(number + 1, SETTINGS) }
   await tableOf(database).saveDay(day, rounds)
 }
 

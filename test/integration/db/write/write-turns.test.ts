@@ -26,7 +26,7 @@ function startWriting(t: TestContext, url: string, { address }: TestSigner): Wri
   const writer = new TableWriter({
     ...components,
     table,
-    constants: { network: 'test-network', intervalMs: INTERVAL_MS },
+    settings: { network: 'test-network', intervalMs: INTERVAL_MS },
     turnDelayMs: (attestation) => computeWriteDelayMs(attestation, address),
     onFatal: (error) => assert.fail(error),
   })

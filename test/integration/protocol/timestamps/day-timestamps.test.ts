@@ -25,12 +25,12 @@ import {
   createAuthority,
 } from '../../../helpers/protocol/timestamp-authority.ts'
 
-const CONSTANTS = { network: 'test-network', intervalMs: INTERVAL_MS }
+const SETTINGS = { network: 'test-network', intervalMs: INTERVAL_MS }
 const COUNT = 14
 /** The authority has the clock of this machine, so the days end yesterday. */
 const FIRST = Math.floor(Date.now() / DAY_MS) - COUNT
 const SIGNERS = ['--signers', [alice, bob, carol].map(({ address }) => address).join()]
-const nameOf = (index: number): string => formatDayName((FIRST + index) as DayNumber, CONSTANTS.network)
+const nameOf = (index: number): string => formatDayName((FIRST + index) as DayNumber, SETTINGS.network)
 
 interface PastOptions {
   /** The days whose record is stamped. @default the last eight */
@@ -50,7 +50,7 @@ async function startPast(t: TestContext, authority: TimeStampAuthority, options:
   const ids: string[] = []
   for (let index = 0; index < COUNT; index++) {
     const day = (FIRST + index) as DayNumber
-    const [from, before] = [getFirstRoundOfDay(day, CONSTANTS), getFirstRoundOfDay(day + 1, CONSTANTS)]
+    const [from, before] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
     const value: Price = price(changed.includes(index) ? '2000' : '3059.5')
     const row = priceRow({ observedAt: (before - 1) * INTERVAL_MS, price: value })
     await table.write([row])
@@ -154,7 +154,7 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     const receipt = (await run('prove', ids[9] ?? '', '--html')).stdout.trim()
     const closes = (await run('prices', '--html', '--from', nameOf(0), '--to', nameOf(COUNT))).stdout.trim()
     await writeFile(join(cwd, 'paid.csv'), `Time,Amount\n${nameOf(5)}T23:55:00Z,1 ETH\n${nameOf(9)}T23:55:00Z,2 ETH\n`)
-    const valued = await run('value', 'paid.csv', '--url', api.server.url, '--network', CONSTANTS.network, ...SIGNERS)
+    const valued = await run('value', 'paid.csv', '--url', api.server.url, '--network', SETTINGS.network, ...SIGNERS)
     assert.equal(valued.exitCode, 0, valued.stderr)
     const found = linesOf((await verify(receipt, closes, 'paid-proof.html', '--json')).stdout)
     assert.deepEqual(
@@ -223,7 +223,7 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     ]
     await writeFile(join(late.cwd, 'paid.csv'), `Time,Amount\n${nameOf(1)}T23:55:00Z,1 ETH\n`)
     const urls = [late, early].map(({ api }) => api.server.url)
-    const valued = await late.run('value', 'paid.csv', '--url', ...urls, '--network', CONSTANTS.network, ...SIGNERS)
+    const valued = await late.run('value', 'paid.csv', '--url', ...urls, '--network', SETTINGS.network, ...SIGNERS)
     assert.equal(valued.exitCode, 0, valued.stderr)
     const html = await readFile(join(late.cwd, 'paid-proof.html'), 'utf8')
     const has = async ({ database }: typeof late, index: number): Promise<boolean> =>

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type RangeRules, countToleratedFaults, judgeRange } from '../../../../src/core/consensus/honest-range.ts'
+import { type RangeSettings, countToleratedFaults, judgeRange } from '../../../../src/core/consensus/honest-range.ts'
 import type { Price } from '../../../../src/protocol/price.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { PriceStatement } from '../../../../src/protocol/statement.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 import { OBSERVED_AT, statement, testSigners } from '../../../helpers/protocol/statements.ts'
-import { constants } from '../../../helpers/core/test-driver.ts'
+import { networkSettings } from '../../../helpers/core/test-driver.ts'
 
 const OPTIONS = { numRuns: 300 }
 /** The guarantee assumes that honest proposals arrive within this time. */
@@ -24,8 +24,8 @@ const rounds = fc
   .integer({ min: 4, max: SIGNERS.length })
   .chain((size) => fc.record({ size: fc.constant(size), quorum: fc.integer({ min: 3, max: size - 1 }) }))
   .chain(({ size, quorum }) => {
-    const rules = { ...constants(SIGNERS.slice(0, size)), minimumSigners: quorum }
-    const faulty = countToleratedFaults(rules, round)
+    const settings = { ...networkSettings(SIGNERS.slice(0, size)), minimumSigners: quorum }
+    const faulty = countToleratedFaults(settings, round)
     const toStatement = (index: number, { price, delayMs }: { price: bigint; delayMs: number }) =>
       statement({
         proposer: SIGNERS[index]?.address ?? assert.fail(),
@@ -33,7 +33,7 @@ const rounds = fc
         observedAt: OBSERVED_AT + delayMs,
       })
     return fc.record({
-      rules: fc.constant(rules),
+      settings: fc.constant(settings),
       honest: fc
         .array(proposal, { minLength: size - faulty, maxLength: size - faulty })
         .map((drawn) => drawn.map((one, index) => toStatement(faulty + index, one))),
@@ -46,13 +46,13 @@ const rounds = fc
 
 /** Asserts that only prices within the honest range get through, whether or not they still need a confirmation. */
 function assertSafe(
-  { rules, honest, dishonest }: { rules: RangeRules; honest: PriceStatement[]; dishonest: PriceStatement[] },
+  { settings, honest, dishonest }: { settings: RangeSettings; honest: PriceStatement[]; dishonest: PriceStatement[] },
   { received, waitedMs }: { received: PriceStatement[]; waitedMs: number },
 ): void {
   const proposals = { all: [...received, ...dishonest], withQuorum: [] }
   const prices = honest.map(({ price }) => Number(price))
   for (const candidate of dishonest) {
-    const { kind } = judgeRange(candidate, proposals, rules, { waitedMs, untilDeadlineMs: 1 })
+    const { kind } = judgeRange(candidate, proposals, settings, { waitedMs, untilDeadlineMs: 1 })
     if (kind !== 'pass' && kind !== 'needs-confirmation') continue
     assert.ok(Number(candidate.price) >= 0.999 * Math.min(...prices) - 1e-6)
     assert.ok(Number(candidate.price) <= 1.001 * Math.max(...prices) + 1e-6)
@@ -80,10 +80,10 @@ describe('the range check', () => {
 
   it('eventually lets every proposal through if all tolerated signers are down', () => {
     fc.assert(
-      fc.property(rounds, ({ rules, honest }) => {
+      fc.property(rounds, ({ settings, honest }) => {
         const proposals = { all: honest, withQuorum: [] }
         for (const candidate of honest) {
-          const { kind } = judgeRange(candidate, proposals, rules, { waitedMs: 2 * ON_TIME_MS, untilDeadlineMs: 1 })
+          const { kind } = judgeRange(candidate, proposals, settings, { waitedMs: 2 * ON_TIME_MS, untilDeadlineMs: 1 })
           assert.ok(kind === 'pass' || kind === 'needs-confirmation', kind)
         }
       }),
@@ -93,10 +93,10 @@ describe('the range check', () => {
 
   it('passes the median of the honest proposals immediately, whatever the others propose', () => {
     fc.assert(
-      fc.property(rounds, ({ rules, honest, dishonest }) => {
+      fc.property(rounds, ({ settings, honest, dishonest }) => {
         const median = honest.toSorted((a, b) => Number(a.price - b.price))[honest.length >> 1] ?? assert.fail()
         const proposals = { all: [...honest, ...dishonest], withQuorum: [] }
-        assert.deepEqual(judgeRange(median, proposals, rules, { waitedMs: 0, untilDeadlineMs: 0 }), { kind: 'pass' })
+        assert.deepEqual(judgeRange(median, proposals, settings, { waitedMs: 0, untilDeadlineMs: 0 }), { kind: 'pass' })
       }),
       OPTIONS,
     )
@@ -104,7 +104,7 @@ describe('the range check', () => {
 
   it('tolerates the documented number of faulty signers', () => {
     const tolerated = (quorum: number, size: number) =>
-      countToleratedFaults({ ...constants(SIGNERS.slice(0, size)), minimumSigners: quorum }, round)
+      countToleratedFaults({ ...networkSettings(SIGNERS.slice(0, size)), minimumSigners: quorum }, round)
     assert.deepEqual([tolerated(1, 1), tolerated(2, 3), tolerated(3, 3)], [0, 0, 0])
     assert.deepEqual([tolerated(3, 4), tolerated(3, 6), tolerated(4, 5)], [1, 1, 1])
     assert.deepEqual([tolerated(5, 7), tolerated(9, 13)], [2, 4])

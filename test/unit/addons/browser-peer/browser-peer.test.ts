@@ -10,11 +10,11 @@ import {
   TrustedNetwork,
   formatSignerList,
 } from '../../../../src/addons/browser-peer/trusted-network.ts'
-import { type NetworkConstants, toAgreedConstants } from '../../../../src/protocol/network.ts'
+import { type NetworkSettings, toStatusSettings } from '../../../../src/protocol/network.ts'
 import { createConfiguredVersion } from '../../../../src/protocol/members/network-version.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { Round } from '../../../../src/protocol/statement.ts'
-import { computeConstantsDigest } from '../../../../src/protocol/typed-data.ts'
+import { computeSettingsDigest } from '../../../../src/protocol/typed-data.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import { describePriceHistory } from '../../../helpers/db/price-history-contract.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
@@ -29,7 +29,7 @@ describePriceHistory('in a browser', async () => {
 const founders = [alice, bob, carol]
 const members = [...founders, dave].map(({ address }) => ({ signer: address, name: '' }))
 
-const CONSTANTS: NetworkConstants = {
+const SETTINGS: NetworkSettings = {
   network: 'test-network',
   pairs: ['ETH-USD'],
   source: 'coinbase',
@@ -41,18 +41,18 @@ const CONSTANTS: NetworkConstants = {
   signers: createSignerSet(founders.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))),
 }
 
-/** Describes a network's constants in the way that a node reports them. */
+/** Describes a network's settings in the way that a node reports them. */
 function networkOf(signers: readonly string[], changes: object = {}): PinnedNetwork['network'] {
-  const { maxDeviation: _maxDeviation, signers: _signers, ...constants } = CONSTANTS
+  const { maxDeviation: _maxDeviation, signers: _signers, ...settings } = SETTINGS
   return {
-    network: CONSTANTS.network,
-    constants: { ...constants, maxDeviationPercent: '1.2345678', ...changes },
+    network: SETTINGS.network,
+    constants: { ...settings, maxDeviationPercent: '1.2345678', ...changes },
     signers,
   } as unknown as PinnedNetwork['network']
 }
 
 const known = networkOf(founders.map(({ address }) => address))
-const pin = computeConstantsDigest(toAgreedConstants(CONSTANTS))
+const pin = computeSettingsDigest(toStatusSettings(SETTINGS))
 
 describe('a browser peer', () => {
   it('trusts the network versions that follow from the pinned version', () => {
@@ -60,9 +60,9 @@ describe('a browser peer', () => {
     const second = nextVersion(first, { members, firstRound: 10 }, founders)
     const forged = nextVersion(second, { minimum: 1, firstRound: 20 }, [dave])
     const network = new TrustedNetwork({ pin: first.id, network: known, versions: [toSignedVersionJson(first)] })
-    assert.equal(network.constants.signers.allows(dave.address, 10 as Round), false)
+    assert.equal(network.settings.signers.allows(dave.address, 10 as Round), false)
     assert.equal(network.update([second, forged].map(toSignedVersionJson)), true)
-    assert.equal(network.constants.signers.allows(dave.address, 10 as Round), true)
+    assert.equal(network.settings.signers.allows(dave.address, 10 as Round), true)
     assert.equal(network.newestVersionId, second.id)
   })
 
@@ -71,23 +71,23 @@ describe('a browser peer', () => {
     const staying = [bob, carol].map(({ address }) => ({ signer: address, name: '' }))
     const change = { members: [...staying, { signer: dave.address, name: 'lima' }], firstRound: 10 }
     const versions = [first, nextVersion(first, change, founders)].map(toSignedVersionJson)
-    const { constants } = new TrustedNetwork({ pin: first.id, network: known, versions })
-    const linesAt = (round: number): ReadonlySet<string> => new Set(formatSignerList(constants, round as Round))
+    const { settings } = new TrustedNetwork({ pin: first.id, network: known, versions })
+    const linesAt = (round: number): ReadonlySet<string> => new Set(formatSignerList(settings, round as Round))
     assert.deepEqual(linesAt(9), new Set([alice.address, bob.address, carol.address]))
     assert.deepEqual(linesAt(10), new Set([bob.address, carol.address, `${dave.address} lima`]))
   })
 
-  it('trusts constants that match the pinned hash, and later versions that their signers agree on', () => {
+  it('trusts settings that match the pinned hash, and later versions that their signers agree on', () => {
     const network = new TrustedNetwork({ pin, network: known, versions: [] })
-    assert.deepEqual(network.constants.at(0 as Round).maxDeviation, CONSTANTS.maxDeviation)
+    assert.deepEqual(network.settings.at(0 as Round).maxDeviation, SETTINGS.maxDeviation)
     const adopted = nextVersion(
-      { ...firstVersion([]), version: createConfiguredVersion(CONSTANTS) },
+      { ...firstVersion([]), version: createConfiguredVersion(SETTINGS) },
       { members, firstRound: 10, number: 1 },
       founders,
     )
     assert.equal(network.update([toSignedVersionJson({ ...adopted, signatures: new Map() })]), false)
     assert.equal(network.update([toSignedVersionJson(adopted)]), true)
-    assert.equal(network.constants.signers.allows(dave.address, 10 as Round), true)
+    assert.equal(network.settings.signers.allows(dave.address, 10 as Round), true)
   })
 
   it('keeps its verified versions when it receives conflicting ones, and reports the conflict', () => {

@@ -13,7 +13,7 @@ import {
 } from '../../../../src/protocol/days/day-record.ts'
 import { MAX_RECORDS_BYTES } from '../../../../src/protocol/days/record-size.ts'
 import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
-import { type ConstantsByRound, createFixedConstants } from '../../../../src/protocol/network.ts'
+import { type SettingsByRound, createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
 import { defer } from '../../../helpers/defer.ts'
@@ -47,11 +47,11 @@ class DayNode implements DayTable, DaySigningHistory {
   signingHistoryStartMs = 0
   ledger: DayLedger
   handler: RequestHandler | undefined
-  readonly #constants: ConstantsByRound
+  readonly #settings: SettingsByRound
   readonly #others: readonly DayNode[]
 
-  constructor(clock: ManualClock, signer: TestSigner, others: readonly DayNode[], constants = CONSTANTS) {
-    this.#constants = constants
+  constructor(clock: ManualClock, signer: TestSigner, others: readonly DayNode[], settings = SETTINGS) {
+    this.#settings = settings
     this.clock = clock
     this.signer = signer
     this.#others = others
@@ -76,7 +76,7 @@ class DayNode implements DayTable, DaySigningHistory {
       table: this,
       signingHistory: this,
       getSigningHistoryStartMs: () => this.signingHistoryStartMs,
-      constants: this.#constants,
+      settings: this.#settings,
     })
     this.ledger.start(this.#streams())
     return this.ledger
@@ -124,7 +124,7 @@ class DayNode implements DayTable, DaySigningHistory {
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     const idsOf = (round: Round) => Array.from({ length: this.statementsPerRound }, () => idOf(round))
     return rounds
-      .filter((round) => !this.lacks.has(round) && round * this.#constants.intervalMs >= FIRST_DAY * DAY_MS)
+      .filter((round) => !this.lacks.has(round) && round * this.#settings.intervalMs >= FIRST_DAY * DAY_MS)
       .map((round) => ({ pair: 'ETH-USD', source: 'coinbase', round, ids: idsOf(round) }))
   }
 
@@ -137,7 +137,7 @@ function idOf(number: number): StatementId {
   return `0x${number.toString(16).padStart(64, '0')}` as StatementId
 }
 
-const CONSTANTS: ConstantsByRound = createFixedConstants({
+const SETTINGS: SettingsByRound = createFixedSettings({
   network: 'test-network',
   pairs: ['ETH-USD'],
   source: 'coinbase',
@@ -599,10 +599,10 @@ describe('DayLedger', () => {
     const signers = createSignerSet(
       SIGNERS.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })),
     )
-    const constants = createFixedConstants({ ...CONSTANTS.at(FIRST_ROUND), intervalMs, signers })
+    const settings = createFixedSettings({ ...SETTINGS.at(FIRST_ROUND), intervalMs, signers })
     const clock = new ManualClock({ wallMs: (FIRST_DAY + 0.5) * DAY_MS })
     const nodes: DayNode[] = []
-    for (const signer of SIGNERS) nodes.push(new DayNode(clock, signer, nodes, constants))
+    for (const signer of SIGNERS) nodes.push(new DayNode(clock, signer, nodes, settings))
     defer(t, () => Promise.all(nodes.map(({ ledger }) => ledger.stop())))
     await runTo(clock, 9.5)
     const [days = []] = nodes.map(daysOf)
@@ -669,9 +669,9 @@ describe('DayLedger', () => {
       { address: others[3]?.address ?? assert.fail(), fromRound: change, toRound: undefined },
       { address: leaving?.address ?? assert.fail(), fromRound: undefined, toRound: (change - 1) as Round },
     ])
-    const constants = createFixedConstants({ ...CONSTANTS.at(FIRST_ROUND), signers })
+    const settings = createFixedSettings({ ...SETTINGS.at(FIRST_ROUND), signers })
     const nodes: DayNode[] = []
-    for (const signer of testSigners(5)) nodes.push(new DayNode(clock, signer, nodes, constants))
+    for (const signer of testSigners(5)) nodes.push(new DayNode(clock, signer, nodes, settings))
     defer(t, () => Promise.all(nodes.map(({ ledger }) => ledger.stop())))
     await runTo(clock, 4.5)
     assert.deepEqual(

@@ -13,19 +13,19 @@ import {
   getDayDataToSign,
   getFirstRoundOfDay,
 } from '../../../../src/protocol/days/day-record.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { alice, round, testCurve } from '../../../helpers/protocol/statements.ts'
-import { constants as constantsOf } from '../../../helpers/core/test-driver.ts'
+import { networkSettings } from '../../../helpers/core/test-driver.ts'
 
-const constants = createFixedConstants(constantsOf([alice]))
+const settings = createFixedSettings(networkSettings([alice]))
 
 async function signedDay(number: number): Promise<StoredDay> {
   const day = number as DayNumber
-  const rounds = [{ pair: 'ETH-USD', round: getFirstRoundOfDay(day, constants), ids: [] }]
-  const computed = createUnsignedDay({ network: constants.network, day }, rounds, [])
+  const rounds = [{ pair: 'ETH-USD', round: getFirstRoundOfDay(day, settings), ids: [] }]
+  const computed = createUnsignedDay({ network: settings.network, day }, rounds, [])
   const signature = await createLocalSigner(testCurve, alice).sign(getDayDataToSign(computed.record))
   return { ...computed, rounds, signatures: new Map([[alice.address, signature]]) }
 }
@@ -46,7 +46,7 @@ it('rewrites signed days that the database has lost, and computes no record whil
   }
   let missing = 0
   let isAway = false
-  const completeDays = disk.openDayBackup(constants.network)
+  const completeDays = disk.openDayBackup(settings.network)
   const logger = new RecordingLogger()
   const days = createDurableDayTable({
     logger,
@@ -54,7 +54,7 @@ it('rewrites signed days that the database has lost, and computes no record whil
     table,
     disk: completeDays,
     countMissing: async () => missing,
-    constants,
+    settings,
   })
   const known = await Promise.all([20_000, 20_001, 20_020].map(signedDay))
   for (const day of known) await days.saveDay(day, { from: round(0), before: round(1) })
@@ -67,7 +67,7 @@ it('rewrites signed days that the database has lost, and computes no record whil
   assert.deepEqual(await days.readStoredDays([20_020 as DayNumber]), [])
   isAway = true
   const [json = assert.fail('the disk has it')] = await days.readStoredDays([20_020 as DayNumber])
-  assert.deepEqual(parseStoredDay(testCurve, json, constants.network), known[2])
+  assert.deepEqual(parseStoredDay(testCurve, json, settings.network), known[2])
   await assert.rejects(days.readStoredDays([20_000 as DayNumber]), /the database is away/)
   missing = 3
   await assert.rejects(days.readStatementsBetween(round(0), round(1)), { name: 'TableUnavailableError' })

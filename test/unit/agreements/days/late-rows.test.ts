@@ -13,7 +13,7 @@ import {
 } from '../../../../src/protocol/days/day-record.ts'
 import { computeFinalTimeMs } from '../../../../src/protocol/finality.ts'
 import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
@@ -28,7 +28,7 @@ const ROUNDS_PER_DAY = DAY_MS / HOUR_MS
 const SETTLES_AT_MS = computeFinalTimeMs((DAY + 1) * ROUNDS_PER_DAY - 1, HOUR_MS)
 const LATENCY_MS = 100
 
-const constants = createFixedConstants({
+const settings = createFixedSettings({
   network,
   pairs: ['ETH-USD'],
   source: 'coinbase',
@@ -62,7 +62,7 @@ async function startNodes() {
       table,
       signingHistory: { load: () => new Map(), save: () => {} },
       getSigningHistoryStartMs: () => 0,
-      constants,
+      settings,
     })
     return { table, ledger }
   })

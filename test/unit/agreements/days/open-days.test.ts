@@ -6,11 +6,11 @@ import { encodeUtf8 } from '../../../../src/lib/text.ts'
 import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import { keccak256 } from '../../../../src/protocol/keccak.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
-import { CONSTANTS } from '../../../helpers/p2p/test-sync.ts'
+import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 
 const DAY_MS = 86_400_000
 
@@ -33,13 +33,13 @@ function createAgreement(): DayAgreement {
 }
 
 it('the record of a day is computed one quiet period and one minute after its last round', async () => {
-  const { intervalMs, quietPeriodMs } = CONSTANTS
+  const { intervalMs, quietPeriodMs } = SETTINGS
   const today = (Date.UTC(2025, 0, 2) / DAY_MS) as DayNumber
   const completeMs = today * DAY_MS + intervalMs + quietPeriodMs + 60_000
   const clock = new ManualClock({ wallMs: completeMs - 1 })
   const agreement = createAgreement()
   const open = new OpenDays(
-    { clock, constants: createFixedConstants(CONSTANTS), table: { readStatementsBetween: readStatementsBetween } },
+    { clock, settings: createFixedSettings(SETTINGS), table: { readStatementsBetween: readStatementsBetween } },
     agreement,
   )
   await open.compute(agreement.getOpenDays(today))
@@ -55,9 +55,9 @@ it('the record of a day on which the pairs change matches the one that earlier r
   const pairsAt = (round: number): readonly string[] => {
     return round < added ? ['ETH-USD'] : round < removed ? ['ETH-USD', 'BTC-USD'] : ['BTC-USD']
   }
-  const constants = {
-    ...createFixedConstants(CONSTANTS),
-    at: (round: Round) => ({ ...CONSTANTS, network: 'mixed', pairs: pairsAt(round) }),
+  const settings = {
+    ...createFixedSettings(SETTINGS),
+    at: (round: Round) => ({ ...SETTINGS, network: 'mixed', pairs: pairsAt(round) }),
     network: 'mixed',
   }
   const table = {
@@ -69,7 +69,7 @@ it('the record of a day on which the pairs change matches the one that earlier r
     },
   }
   const open = new OpenDays(
-    { clock: new ManualClock({ wallMs: (day + 2) * DAY_MS }), constants, table },
+    { clock: new ManualClock({ wallMs: (day + 2) * DAY_MS }), settings, table },
     createAgreement(),
   )
   await open.compute([day])

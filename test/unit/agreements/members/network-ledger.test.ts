@@ -20,8 +20,8 @@ import type { RequestHandler, RequestStreams } from '../../../../src/p2p/sync/re
 import type { Address } from '../../../../src/protocol/address.ts'
 import { type Hex, fromHex } from '../../../../src/protocol/hex.ts'
 import { type Invitation, parseInvitation } from '../../../../src/protocol/members/invitation.ts'
-import type { NetworkConstants } from '../../../../src/protocol/network.ts'
-import { type NetworkChange, getVersionConstants } from '../../../../src/protocol/members/network-version.ts'
+import type { NetworkSettings } from '../../../../src/protocol/network.ts'
+import { type NetworkChange, getVersionSettings } from '../../../../src/protocol/members/network-version.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { SignedVersion } from '../../../../src/protocol/members/version-chain.ts'
 import { alice, round, testSigners } from '../../../helpers/protocol/statements.ts'
@@ -30,7 +30,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 const { curve } = loadSecp256k1()
-const CONSTANTS: NetworkConstants = {
+const SETTINGS: NetworkSettings = {
   network: 'acme-eth',
   pairs: ['ETH-USD'],
   source: 'coinbase',
@@ -113,7 +113,7 @@ class Members {
   /** @param options - `away`: a first member whose node disconnects before it is named */
   async createNetwork({ away }: { readonly away?: number } = {}): Promise<void> {
     const founder = this.addressOf(0)
-    const ledger = this.start(0, createFounderNetwork(CONSTANTS, { founder, name: 'oslo', networkKey: undefined }))
+    const ledger = this.start(0, createFounderNetwork(SETTINGS, { founder, name: 'oslo', networkKey: undefined }))
     const { invitation } = await ledger.getMembership()
     const read = parseInvitation(invitation)
     if (isErr(read)) assert.fail(read.error)
@@ -125,7 +125,7 @@ class Members {
     await this.clock.advance(1_000)
   }
 
-  /** The membership as a member knows it, which has constants to start from. */
+  /** The membership as a member knows it, which has settings to start from. */
   async membership(index: number) {
     const membership = (await this.ledgers[index]?.getMembership()) ?? assert.fail('the node has not started')
     return { ...membership, current: membership.current ?? assert.fail('the node waits for the founder') }
@@ -197,11 +197,11 @@ describe('NetworkLedger', () => {
       const { requests } = await members.membership(0)
       assert.equal(requests.length, isNewcomer ? 1 : 0)
       if (isNewcomer) await members.approve({ ...current, members: [...current.members, ...requests] }, 0, 1, 2)
-      await members.clock.advance(5 * CONSTANTS.intervalMs)
+      await members.clock.advance(5 * SETTINGS.intervalMs)
 
       const others = current.members.filter(({ signer }) => signer !== members.addressOf(index))
       await members.approve({ ...current, members: others }, 0, 1, 2)
-      await members.clock.advance(5 * CONSTANTS.intervalMs)
+      await members.clock.advance(5 * SETTINGS.intervalMs)
       const after = await members.membership(0)
       assert.equal(after.current.members.length, others.length)
       assert.deepEqual(after.requests, [])
@@ -214,7 +214,7 @@ describe('NetworkLedger', () => {
     const { current } = await members.membership(0)
     const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
     await members.approve({ ...current, members: present }, 0, 1, 2)
-    await members.clock.advance(5 * CONSTANTS.intervalMs)
+    await members.clock.advance(5 * SETTINGS.intervalMs)
     const requestsAfter = async (isJoining: boolean): Promise<readonly string[]> => {
       members.start(3, undefined, { isJoining })
       await members.clock.advance(30_000)
@@ -232,7 +232,7 @@ describe('NetworkLedger', () => {
     const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
     members.disconnect(3)
     await members.approve({ ...current, members: present }, 0, 1, 2)
-    await members.clock.advance(5 * CONSTANTS.intervalMs)
+    await members.clock.advance(5 * SETTINGS.intervalMs)
     members.start(3, undefined, { isJoining: true })
     await members.clock.advance(30_000)
     assert.deepEqual(
@@ -249,7 +249,7 @@ describe('NetworkLedger', () => {
       nextVersion(first, { minimum: 2, members: present, firstRound, number }, signers)
     const changed = async (daysAgo: number): Promise<boolean> => {
       const members = new Members()
-      const now = Math.floor(members.clock.now().wallMs / CONSTANTS.intervalMs)
+      const now = Math.floor(members.clock.now().wallMs / SETTINGS.intervalMs)
       const known = versionFrom(now - 144 * daysAgo, 2)
       const repeated = versionFrom(known.version.firstRound + 144, 3)
       for (const [index, last] of [known, repeated].entries()) {
@@ -346,7 +346,7 @@ describe('NetworkLedger', () => {
     await members.clock.advance(1_000)
     assert.equal(isCurrent, true)
     assert.deepEqual((await returned.getMembership()).version, (await members.membership(0)).version)
-    assert.equal(getVersionConstants(returned.chain.at(-1)?.version ?? assert.fail()).minimumSigners, 4)
+    assert.equal(getVersionSettings(returned.chain.at(-1)?.version ?? assert.fail()).minimumSigners, 4)
   })
 
   test('logs open decisions, completed changes and the removal of the local node', async () => {
@@ -469,8 +469,7 @@ describe('NetworkLedger', () => {
     const earlier = { ...first, toRound: 100 } as never
     const later = { ...first, fromRound: 200 } as never
     const signers = createSignerSet([earlier, later, ...others])
-    for (const index of [0, 1, 2, 3])
-      members.start(index, createConfiguredNetwork({ ...CONSTANTS, signers }, undefined))
+    for (const index of [0, 1, 2, 3]) members.start(index, createConfiguredNetwork({ ...SETTINGS, signers }, undefined))
     await members.clock.advance(1_000)
     await members.approve((await members.membership(0)).current, 0, 1, 2)
     const { state, members: named } = await members.membership(3)
@@ -497,7 +496,7 @@ test('a full disk is logged with its actual cause', async () => {
       key: undefined,
       save: () => Promise.reject(new Error('no space is left')),
     },
-    { ...createConfiguredNetwork(CONSTANTS, undefined), addresses: [addressAt('10.0.0.8')] },
+    { ...createConfiguredNetwork(SETTINGS, undefined), addresses: [addressAt('10.0.0.8')] },
   )
   ledger.connect({
     streams: {

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { loadConfig } from '../../../helpers/cli/config-files.ts'
 import { isSimulationRequested, planProcesses, listUnusedVariables } from '../../../../src/cli/cluster/cluster-plan.ts'
-import { toAgreedConstants } from '../../../../src/protocol/network.ts'
+import { toStatusSettings } from '../../../../src/protocol/network.ts'
 import { testSigners } from '../../../helpers/protocol/statements.ts'
 
 describe('the processes of a cluster', () => {
-  it('all have the same network constants, including the bootstrap node', () => {
+  it('all have the same network settings, including the bootstrap node', () => {
     const processes = planProcesses({
       options: { nodes: 4, interval: 20, quietPeriod: 2, simulate: true, dataDir: 'data', portBase: undefined },
       env: { GP_SIGNERS: '', GP_MAXDEVIATION: '2' },
@@ -15,11 +15,11 @@ describe('the processes of a cluster', () => {
       signers: testSigners(4).map(({ address }) => address),
       firstPort: 8000,
     })
-    const constants = processes.map(({ env }) => {
+    const settings = processes.map(({ env }) => {
       const loaded = loadConfig(env)
-      return 'config' in loaded ? loaded.config.constants : assert.fail(JSON.stringify(loaded.problems))
+      return 'config' in loaded ? loaded.config.settings : assert.fail(JSON.stringify(loaded.problems))
     })
-    const [bootstrap, ...nodes] = constants.map(toAgreedConstants)
+    const [bootstrap, ...nodes] = settings.map(toStatusSettings)
     assert.equal(bootstrap?.signerCount, 4)
     for (const node of nodes) assert.deepEqual(node, bootstrap)
   })

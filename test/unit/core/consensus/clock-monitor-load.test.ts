@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ClockMonitor } from '../../../../src/core/consensus/clock-monitor.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { STATUS_INTERVAL_MS, STATUS_INTERVAL_PER_NODE_MS } from '../../../../src/protocol/status.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -9,7 +9,7 @@ import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.t
 import { seededRandom } from '../../../helpers/seeded-random.ts'
 import { alice, testSigners } from '../../../helpers/protocol/statements.ts'
 import { signStatus } from '../../../helpers/p2p/test-notices.ts'
-import { CONSTANTS } from '../../../helpers/p2p/test-sync.ts'
+import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 
 const MINUTE_MS = 60_000
 const DAY_MS = 86_400_000
@@ -31,7 +31,7 @@ function createNetwork(size: number, { localAheadMs = 0 } = {}) {
     { clock, counters: new RecordingCounters(), logger },
     {
       localSigner: addresses[0],
-      constants: createFixedConstants({ ...CONSTANTS, signers, minimumSigners: Math.floor((2 * size) / 3) + 1 }),
+      settings: createFixedSettings({ ...SETTINGS, signers, minimumSigners: Math.floor((2 * size) / 3) + 1 }),
       lifetimeMs: () => 3 * intervalMs,
     },
   )

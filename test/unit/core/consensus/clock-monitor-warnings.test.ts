@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ClockMonitor, type ClockOffset } from '../../../../src/core/consensus/clock-monitor.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
-import { CONSTANTS } from '../../../helpers/p2p/test-sync.ts'
+import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 
 /** Creates a monitor whose offset is set with `setOffset`. An undefined offset means that too few signers are known. */
 function createMonitor() {
@@ -14,7 +14,7 @@ function createMonitor() {
   const logger = new RecordingLogger()
   const counters = new RecordingCounters()
   const measured: { offset: ClockOffset | undefined; isNewest: boolean } = { offset: undefined, isNewest: true }
-  const options = { localSigner: bob.address, constants: createFixedConstants(CONSTANTS), lifetimeMs: () => 45_000 }
+  const options = { localSigner: bob.address, settings: createFixedSettings(SETTINGS), lifetimeMs: () => 45_000 }
   const monitor = new ClockMonitor({ clock, counters, logger }, options)
   monitor.recordStatus = () => measured.isNewest
   monitor.getOffset = () => measured.offset

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ClockMonitor } from '../../../../src/core/consensus/clock-monitor.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { STATUS_INTERVAL_MS } from '../../../../src/protocol/status.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { signStatus } from '../../../helpers/p2p/test-notices.ts'
-import { CONSTANTS } from '../../../helpers/p2p/test-sync.ts'
+import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { OBSERVED_AT, type TestSigner, testSigners } from '../../../helpers/protocol/statements.ts'
 
 const [own, ...others] = testSigners(10) as [TestSigner, ...TestSigner[]]
@@ -31,7 +31,7 @@ function createOffset({ signers = 5, minimumSigners = 3, open = false }: Options
     { clock, counters: new RecordingCounters(), logger: new RecordingLogger() },
     {
       localSigner: own.address,
-      constants: createFixedConstants({ ...CONSTANTS, minimumSigners, signers: createSignerSet(open ? [] : entries) }),
+      settings: createFixedSettings({ ...SETTINGS, minimumSigners, signers: createSignerSet(open ? [] : entries) }),
       lifetimeMs: () => LIFETIME_MS,
     },
   )

@@ -4,7 +4,7 @@ import { BATCH_PAUSE_MS } from '../../../../src/core/consensus/statement-batcher
 import { STRAGGLER_MS } from '../../../../src/core/consensus/honest-range.ts'
 import { LocalPrices } from '../../../../src/core/fetch/local-prices.ts'
 import { PAIR_INTERVAL_MS } from '../../../../src/core/fetch/recheck-scheduler.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -19,20 +19,20 @@ import {
   price,
   statement,
 } from '../../../helpers/protocol/statements.ts'
-import { attest, constants, createDriver, observe } from '../../../helpers/core/test-driver.ts'
+import { attest, networkSettings, createDriver, observe } from '../../../helpers/core/test-driver.ts'
 
 const PATIENCE_MS = 20_000
 const ABSENT_AFTER_MS = 40_000
 const DEADLINE_MS = 57_000
 
 /** Alice's node in a network of four, at the start of a round. Her source returns 3000. */
-function createNode(rules = constants([alice, bob, carol, dave])) {
+function createNode(settings = networkSettings([alice, bob, carol, dave])) {
   const clock = new ManualClock()
   const feed = new ScriptedFeed(clock)
   feed.always = priced({ price: '3000' })
   const components = { priceSource: feed, clock, logger: new RecordingLogger(), random: () => 0 }
-  const prices = new LocalPrices(components, createFixedConstants(rules))
-  const node = createDriver(rules, {
+  const prices = new LocalPrices(components, createFixedSettings(settings))
+  const node = createDriver(settings, {
     clock,
     near: (pair, options) => prices.getNearest(pair, options),
     lookAgain: (pair, options) => prices.recheck(pair, options),
@@ -141,7 +141,7 @@ describe('a proposal outside the range of the others', () => {
   })
 
   it('is signed if the quorum has no signer to spare', async () => {
-    const node = createNode(constants([alice, bob, carol]))
+    const node = createNode(networkSettings([alice, bob, carol]))
     const lone = proposal(bob, '2973')
     await node.receive(lone)
     assert.equal(node.answerTo(lone), 'signed')

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MAX_CO_SIGN_DELAY_MS } from '../../../../src/core/consensus/timing.ts'
 import { type CoSigningNetwork, createCoSigningNetwork } from '../../../helpers/core/co-signing-network.ts'
-import { RULES } from '../../../helpers/core/test-engine.ts'
+import { ENGINE_SETTINGS } from '../../../helpers/core/test-engine.ts'
 import { price } from '../../../helpers/protocol/statements.ts'
 
-const { maximumSigners } = RULES
+const { maximumSigners } = ENGINE_SETTINGS
 /** Surplus signatures and refusals, sent before their signer receives the last one that is needed. */
 const SURPLUS_LIMIT = 8
 
@@ -65,7 +65,7 @@ describe('co-signing a statement', () => {
   })
 
   it('fills the set with honest signers after dishonest ones have signed first', async () => {
-    const hasty = RULES.minimumSigners - 1
+    const hasty = ENGINE_SETTINGS.minimumSigners - 1
     const network = createCoSigningNetwork({ signers: 100, hasty })
     await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
     const honest = new Set(network.nodes.map(({ key }) => key.address))
@@ -88,7 +88,7 @@ describe('co-signing a statement', () => {
     await network.clock.advance(60_000)
     assert.deepEqual(new Set(refusalsHeld(network)), new Set([maximumSigners]))
     assert.ok(network.counts.refusals <= 2 * maximumSigners, `${network.counts.refusals}`)
-    await network.clock.advance(2 * RULES.intervalMs)
+    await network.clock.advance(2 * ENGINE_SETTINGS.intervalMs)
     const proposer = network.proposed.statement.proposer.slice(0, 8)
     const details = network.logger
       .at('debug')

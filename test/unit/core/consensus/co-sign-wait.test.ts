@@ -8,7 +8,7 @@ import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.t
 import { MAX_CO_SIGN_DELAY_MS, CO_SIGN_WAIT_MS, computeCoSignDelayMs } from '../../../../src/core/consensus/timing.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { type Attestation, type PriceStatement, getRoundAt } from '../../../../src/protocol/statement.ts'
-import { TestEngine, RULES, attestFake as attest } from '../../../helpers/core/test-engine.ts'
+import { TestEngine, ENGINE_SETTINGS, attestFake as attest } from '../../../helpers/core/test-engine.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { SigningHistoryInMemory } from '../../../helpers/core/signing-history-in-memory.ts'
@@ -25,13 +25,13 @@ const closed = createSignerSet(entries)
 function delayOf({ address }: TestSigner, of = id): number {
   return computeCoSignDelayMs(
     { id: of, proposer: proposer.address, localSigner: address },
-    { among: addresses, maximumSigners: RULES.maximumSigners },
+    { among: addresses, maximumSigners: ENGINE_SETTINGS.maximumSigners },
   )
 }
 
 const inTurn = others.toSorted((a, b) => delayOf(a) - delayOf(b))
-const atOnce = inTurn.slice(0, RULES.maximumSigners - 1)
-const [first = assert.fail(), second = assert.fail()] = inTurn.slice(RULES.maximumSigners - 1)
+const atOnce = inTurn.slice(0, ENGINE_SETTINGS.maximumSigners - 1)
+const [first = assert.fail(), second = assert.fail()] = inTurn.slice(ENGINE_SETTINGS.maximumSigners - 1)
 const last = inTurn.at(-1) ?? assert.fail()
 
 const FEED_MS = 200
@@ -51,14 +51,14 @@ function consider(
     readonly arrivesAfterMs?: number
     readonly of?: PriceStatement
     readonly engine?: TestEngine
-  } & Partial<Pick<CoSignOptions, 'signal' | 'constants'>> = {},
+  } & Partial<Pick<CoSignOptions, 'signal' | 'settings'>> = {},
 ) {
   const { clock } = engine
   const history = new SigningHistoryInMemory()
   const curve = createKeyedHashCurve()
   const signer = new Signer(
     { history, clock, logger: new RecordingLogger() },
-    { key: createLocalSigner(curve, own), intervalMs: RULES.intervalMs },
+    { key: createLocalSigner(curve, own), intervalMs: ENGINE_SETTINGS.intervalMs },
   )
   clock.jumpWall(arrivesAfterMs)
   const received = attest(of, proposer)
@@ -78,10 +78,10 @@ function consider(
     },
     recheck: async () => undefined,
   }
-  const constants = { ...RULES, maxDeviation: 10n ** 7n, signers: closed }
+  const settings = { ...ENGINE_SETTINGS, maxDeviation: 10n ** 7n, signers: closed }
   coSign(
     { signer, observations, clock, pool: engine.engine.pool, changes: new ProposalChanges(clock) },
-    { id: received.id, statement: of, constants, ...options },
+    { id: received.id, statement: of, settings, ...options },
   ).then(note, (thrown: unknown) => note({ thrown }))
   return { engine, clock, history, requests, answers }
 }
@@ -122,7 +122,7 @@ describe('a signer', () => {
     const node = consider(first)
     node.engine.receive(attest(proposed, proposer, ...atOnce.slice(1)))
     await node.clock.advance(delayOf(first))
-    assert.equal(node.history.writes.flat()[0]?.signatures.size, RULES.maximumSigners)
+    assert.equal(node.history.writes.flat()[0]?.signatures.size, ENGINE_SETTINGS.maximumSigners)
   })
 
   it('neither signs, refuses nor requests a price when the set is full after its delay', async () => {
@@ -140,7 +140,7 @@ describe('a signer', () => {
       if (end !== 'dropped') node.engine.receive(attest(proposed, proposer, ...atOnce.slice(0, 2)))
       await node.clock.advance(1_000)
       if (end === 'committed') node.engine.settle(id)
-      if (end === 'dropped') node.clock.jumpWall(2 * RULES.intervalMs)
+      if (end === 'dropped') node.clock.jumpWall(2 * ENGINE_SETTINGS.intervalMs)
       node.engine.handle({ kind: 'tick' })
       await node.clock.advance(MAX_CO_SIGN_DELAY_MS)
       assert.deepEqual(
@@ -211,10 +211,10 @@ describe("a signer's delay", () => {
     const intervalMs = 1_000
     const engine = new TestEngine({ intervalMs })
     const of = { ...proposed, round: Math.floor(OBSERVED_AT / intervalMs) as PriceStatement['round'] }
-    const constants = { ...RULES, intervalMs, maxDeviation: 10n ** 7n, signers: closed }
+    const settings = { ...ENGINE_SETTINGS, intervalMs, maxDeviation: 10n ** 7n, signers: closed }
     const ofSigner = attest(of, proposer).id
     const slow = others.toSorted((a, b) => delayOf(a, ofSigner) - delayOf(b, ofSigner)).at(-1) ?? assert.fail()
-    const node = consider(slow, { engine, of, constants })
+    const node = consider(slow, { engine, of, settings })
     await node.clock.advance(1_000)
     assert.deepEqual(node.requests, [1_000])
   })
@@ -303,7 +303,7 @@ describe('a signer without a local price', () => {
     ] as const) {
       const requests: number[] = []
       const node = consider(atOnce[0] ?? assert.fail(), {
-        constants: { ...RULES, intervalMs, maxDeviation: 10n ** 7n, signers: closed },
+        settings: { ...ENGINE_SETTINGS, intervalMs, maxDeviation: 10n ** 7n, signers: closed },
         of: statement({ proposer: proposer.address, round: getRoundAt(OBSERVED_AT, intervalMs) }),
         near: (_pair, { untilMs }) => {
           requests.push(untilMs - OBSERVED_AT)
@@ -317,17 +317,19 @@ describe('a signer without a local price', () => {
 
   it('refuses a statement whose set has closed in the meantime, but not one whose set is full', async () => {
     for (const isFull of [false, true]) {
-      const own = inTurn.find((one) => !atOnce.slice(0, RULES.minimumSigners).includes(one)) ?? assert.fail()
+      const own = inTurn.find((one) => !atOnce.slice(0, ENGINE_SETTINGS.minimumSigners).includes(one)) ?? assert.fail()
       const node = consider(own, {
         near: async () => {
-          node.engine.receive(isFull ? full() : attest(proposed, proposer, ...atOnce.slice(0, RULES.minimumSigners)))
-          await node.clock.sleep(3 * RULES.quietPeriodMs)
+          node.engine.receive(
+            isFull ? full() : attest(proposed, proposer, ...atOnce.slice(0, ENGINE_SETTINGS.minimumSigners)),
+          )
+          await node.clock.sleep(3 * ENGINE_SETTINGS.quietPeriodMs)
           assert.equal(node.engine.engine.pool.get(id)?.isOpen, false)
           return { reason: 'down' }
         },
       })
       await node.clock.advance(0)
-      await node.clock.advance(3 * RULES.quietPeriodMs)
+      await node.clock.advance(3 * ENGINE_SETTINGS.quietPeriodMs)
       await node.clock.advance(20_000)
       assert.deepEqual(
         node.answers.map(({ answer }) => ('objection' in answer ? answer.objection.code : 'notNeeded' in answer)),
@@ -338,10 +340,10 @@ describe('a signer without a local price', () => {
 })
 
 describe('in an open network', () => {
-  const constants = { ...RULES, maxDeviation: 10n ** 7n, signers: createSignerSet([]) }
+  const settings = { ...ENGINE_SETTINGS, maxDeviation: 10n ** 7n, signers: createSignerSet([]) }
 
   it('all signers sign immediately if all known signers fit in the set', async () => {
-    const node = consider(last, { constants })
+    const node = consider(last, { settings })
     await node.clock.advance(0)
     assert.equal(node.answers.length, 1)
   })
@@ -351,7 +353,7 @@ describe('in an open network', () => {
     const before = { ...proposed, observedAt: OBSERVED_AT - 1, round: (proposed.round - 1) as PriceStatement['round'] }
     engine.receive(attest(before, proposer, ...others.slice(0, 20)))
     engine.receive(attest(statement({ pair: 'BTC-USD', proposer: proposer.address }), proposer, ...others.slice(20)))
-    const node = consider(last, { constants, engine })
+    const node = consider(last, { settings, engine })
     await node.clock.advance(delayOf(last) - 1)
     assert.equal(node.answers.length, 0)
     await node.clock.advance(1)

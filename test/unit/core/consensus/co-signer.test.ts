@@ -54,7 +54,7 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
     { key: createLocalSigner(testCurve, bob), intervalMs: INTERVAL_MS },
   )
   const requests: PriceRequest[] = []
-  const constants: CoSignOptions['constants'] = {
+  const settings: CoSignOptions['settings'] = {
     intervalMs: INTERVAL_MS,
     maxDeviation: ONE_PERCENT,
     minimumSigners: 3,
@@ -70,10 +70,10 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   }
   let signatures: SignatureSet = new Map()
   let contested = false
-  const decide = async (one: PriceStatement, others = constants): Promise<ReturnType<typeof reported>> => {
+  const decide = async (one: PriceStatement, others = settings): Promise<ReturnType<typeof reported>> => {
     const pool = { ...POOL, get: () => ({ isOpen: true, signatures }), isContested: () => contested }
     const components = { signer, observations, clock, pool, changes: new ProposalChanges(clock) }
-    const answer = coSign(components, { id: digest(one), statement: one, constants: others })
+    const answer = coSign(components, { id: digest(one), statement: one, settings: others })
     await clock.settle()
     await clock.advance(0)
     return reported(await answer)
@@ -84,7 +84,7 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   const contest = (): void => {
     contested = true
   }
-  return { clock, history, signer, requests, constants, decide, hold, contest }
+  return { clock, history, signer, requests, settings, decide, hold, contest }
 }
 
 function reported(answer: CoSignResult): Objection['code'] | 'signed' | 'not needed' {
@@ -167,8 +167,8 @@ describe('the deviation', () => {
   }
 
   it('with a limit of 0 allows only the identical price', async () => {
-    const { decide, constants } = createCoSigner()
-    const none = { ...constants, maxDeviation: 0n }
+    const { decide, settings } = createCoSigner()
+    const none = { ...settings, maxDeviation: 0n }
     assert.equal(await decide(statement({ price: (OWN_PRICE + 1n) as Price }), none), 'deviation')
     assert.equal(await decide(statement({ price: OWN_PRICE }), none), 'signed')
   })
@@ -206,13 +206,13 @@ describe('the published refusal', () => {
   }
 
   it('contains the observed price for a deviation, and the signed statement for a signed slot', async () => {
-    const { signer, clock, constants } = createCoSigner()
+    const { signer, clock, settings } = createCoSigner()
     const observations = { getNearest: (pair: string) => Promise.resolve(observation(pair)), recheck: lookAgain }
     const changes = new ProposalChanges(clock)
     const ask = async (one: PriceStatement) => {
       const answer = coSign(
         { signer, observations, clock, changes, pool: POOL },
-        { id: digest(one), statement: one, constants },
+        { id: digest(one), statement: one, settings },
       )
       await clock.advance(0)
       const settled = await answer
@@ -226,25 +226,25 @@ describe('the published refusal', () => {
 
 describe('a node refuses', () => {
   it("while its feed is down, with the feed's error message", async () => {
-    const { clock, signer, history, constants } = createCoSigner()
+    const { clock, signer, history, settings } = createCoSigner()
     const observations = {
       getNearest: () => Promise.resolve({ reason: 'api.coinbase.com does not answer' }),
       recheck: lookAgain,
     }
     const answer = await coSign(
       { signer, observations, clock, changes: new ProposalChanges(clock), pool: POOL },
-      { id: digest(proposed), statement: proposed, constants },
+      { id: digest(proposed), statement: proposed, settings },
     )
     assert.deepEqual(answer, { objection: { code: 'feed-down', message: 'api.coinbase.com does not answer' } })
     assert.deepEqual(history.writes, [])
   })
 
   it('when it is not a signer in the round, without requesting a price', async () => {
-    const { requests, decide, constants } = createCoSigner()
+    const { requests, decide, settings } = createCoSigner()
     const until = { address: bob.address, fromRound: undefined, toRound: round(proposed.round - 1) }
-    const retired = { ...constants, signers: createSignerSet([until]) }
+    const retired = { ...settings, signers: createSignerSet([until]) }
     assert.equal(await decide(proposed, retired), 'not-a-signer')
-    const last = { ...constants, signers: createSignerSet([{ ...until, toRound: proposed.round }]) }
+    const last = { ...settings, signers: createSignerSet([{ ...until, toRound: proposed.round }]) }
     assert.deepEqual(requests, [])
     assert.equal(await decide(proposed, last), 'signed')
   })

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MAX_OPEN_NETWORK_SIGNERS, createEngineRules } from '../../../../src/core/consensus/statement-state.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { MAX_OPEN_NETWORK_SIGNERS, createEngineSettings } from '../../../../src/core/consensus/statement-state.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
-import { TestEngine, RULES, attestFake as attest } from '../../../helpers/core/test-engine.ts'
+import { TestEngine, ENGINE_SETTINGS, attestFake as attest } from '../../../helpers/core/test-engine.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, statement, testSigner } from '../../../helpers/protocol/statements.ts'
 
 const eve = testSigner(5)
@@ -13,13 +13,13 @@ const ofBob = statement({ proposer: bob.address })
 
 describe('statement rules', () => {
   const { network, source } = proposed
-  const constants = { ...RULES, network, pairs: [], source, maxDeviation: 0n }
+  const settings = { ...ENGINE_SETTINGS, network, pairs: [], source, maxDeviation: 0n }
 
   it('limit signers to 64 per round in an open network, and set no limit in a closed network', () => {
     assert.equal(MAX_OPEN_NETWORK_SIGNERS, 64)
-    const open = createEngineRules(createFixedConstants({ ...constants, signers: createSignerSet([]) }))
+    const open = createEngineSettings(createFixedSettings({ ...settings, signers: createSignerSet([]) }))
     const entry = { address: alice.address, fromRound: undefined, toRound: undefined }
-    const closed = createEngineRules(createFixedConstants({ ...constants, signers: createSignerSet([entry]) }))
+    const closed = createEngineSettings(createFixedSettings({ ...settings, signers: createSignerSet([entry]) }))
     assert.deepEqual([open.signersPerRound, closed.signersPerRound], [64, Number.POSITIVE_INFINITY])
   })
 })

@@ -2,16 +2,16 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { isErr } from '../../../../src/lib/result.ts'
 import { revalidatePendingRow } from '../../../../src/core/consensus/pending-rows.ts'
-import { type NetworkConstants, createFixedConstants } from '../../../../src/protocol/network.ts'
+import { type NetworkSettings, createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
-import { attest, constants } from '../../../helpers/core/test-driver.ts'
+import { attest, networkSettings } from '../../../helpers/core/test-driver.ts'
 import { alice, bob, carol, dave, price, round, statement } from '../../../helpers/protocol/statements.ts'
 
 const quorum = attest(statement(), bob, alice, carol)
 
-function pendingRow(attestation: Attestation, changed: Partial<NetworkConstants> = {}) {
-  const today = { ...constants([alice, bob, carol, dave]), ...changed }
-  return revalidatePendingRow({ attestation, lastSignedAtMs: 7 }, createFixedConstants(today))
+function pendingRow(attestation: Attestation, changed: Partial<NetworkSettings> = {}) {
+  const today = { ...networkSettings([alice, bob, carol, dave]), ...changed }
+  return revalidatePendingRow({ attestation, lastSignedAtMs: 7 }, createFixedSettings(today))
 }
 
 describe('revalidatePendingRow', () => {
@@ -21,7 +21,7 @@ describe('revalidatePendingRow', () => {
 
   it('removes signers that are no longer allowed if a quorum remains', () => {
     const row = pendingRow(attest(statement(), alice, bob, carol, dave), {
-      signers: constants([alice, bob, dave]).signers,
+      signers: networkSettings([alice, bob, dave]).signers,
     })
     assert.ok(!isErr(row))
     assert.deepEqual(row.attestation, attest(statement(), alice, bob, dave))
@@ -33,7 +33,7 @@ describe('revalidatePendingRow', () => {
     assert.equal([...row.attestation.signatures.keys()][0], alice.address)
   })
 
-  const { signers } = constants([alice, bob])
+  const { signers } = networkSettings([alice, bob])
   const named = {
     network: /GP_NETWORK/,
     pair: /GP_PAIRS/,
@@ -42,7 +42,7 @@ describe('revalidatePendingRow', () => {
     content: /differ from what was signed/,
     quorum: /no quorum/,
   }
-  const changes: [keyof typeof named, Attestation, Partial<NetworkConstants>][] = [
+  const changes: [keyof typeof named, Attestation, Partial<NetworkSettings>][] = [
     ['network', quorum, { network: 'another' }],
     ['pair', quorum, { pairs: ['BTC-USD'] }],
     ['source', quorum, { source: 'elsewhere' }],
@@ -51,7 +51,7 @@ describe('revalidatePendingRow', () => {
     ['content', { ...quorum, statement: statement({ price: price('3021.456') }) }, {}],
     ['quorum', quorum, { signers }],
     ['quorum', quorum, { minimumSigners: 4 }],
-    ['quorum', quorum, { signers: constants([bob, carol, dave]).signers }],
+    ['quorum', quorum, { signers: networkSettings([bob, carol, dave]).signers }],
   ]
   for (const [fault, attestation, changed] of changes) {
     it(`rejects a row whose ${fault} does not match the current configuration: ${Object.keys(changed).join()}`, () => {

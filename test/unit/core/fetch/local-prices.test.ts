@@ -25,7 +25,7 @@ const never = new AbortController().signal
 const priceOf = (result: Result): string | undefined => ('price' in result ? formatPrice(result.price) : undefined)
 const reasonOf = (result: Result): string => ('reason' in result ? result.reason : assert.fail(inspect(result)))
 
-const CONSTANTS = { intervalMs: 600_000, at: () => ({ pairs: ['ETH-USD', 'ETH-EUR', 'BTC-USD'], source: 'coinbase' }) }
+const SETTINGS = { intervalMs: 600_000, at: () => ({ pairs: ['ETH-USD', 'ETH-EUR', 'BTC-USD'], source: 'coinbase' }) }
 
 describe('LocalPrices', () => {
   let clock: ManualClock
@@ -37,7 +37,7 @@ describe('LocalPrices', () => {
     clock = new ManualClock({ wallMs: NOW_MS, monoMs: 0 })
     feed = new ScriptedFeed(clock)
     logger = new RecordingLogger()
-    prices = new LocalPrices({ priceSource: feed, clock, logger, random: () => 0 }, CONSTANTS)
+    prices = new LocalPrices({ priceSource: feed, clock, logger, random: () => 0 }, SETTINGS)
   })
 
   /** Requests a price with the same window as the co-sign policy. */
@@ -49,7 +49,7 @@ describe('LocalPrices', () => {
   /** Requests prices the way the round observer does. */
   const askForRound = async (): Promise<void> => {
     const need = { pairs: () => ['ETH-USD'], retry: { firstMs: 1_000, capMs: 1_000 }, spacingMs: 0, signal: never }
-    for await (const _answer of prices.getQueue('ETH', getRoundAt(NOW_MS, CONSTANTS.intervalMs)).poll(need)) return
+    for await (const _answer of prices.getQueue('ETH', getRoundAt(NOW_MS, SETTINGS.intervalMs)).poll(need)) return
   }
   const add = (observation: Observation): Promise<void> => {
     feed.next(() => Promise.resolve({ observations: [observation], failures: [] }))
@@ -324,7 +324,7 @@ describe('LocalPrices', () => {
       for (const stops of [false, true]) {
         const over = new AbortController()
         const need = { pairs: () => ['ETH-USD'], retry: { firstMs: 0, capMs: 0 }, spacingMs: 0, signal: over.signal }
-        const answers = prices.getQueue('ETH', getRoundAt(NOW_MS, CONSTANTS.intervalMs)).poll(need)
+        const answers = prices.getQueue('ETH', getRoundAt(NOW_MS, SETTINGS.intervalMs)).poll(need)
         assert.equal((await answers.next()).done, false)
         if (stops) await prices.stop()
         else over.abort()

@@ -42,11 +42,11 @@ describe('RoundObserver', () => {
   function createObserver(
     options: { pairs?: readonly string[]; intervalMs?: number; random?: number } = {},
   ): RoundObserver {
-    const constants = {
+    const settings = {
       intervalMs: options.intervalMs ?? INTERVAL_MS,
       at: () => ({ pairs: options.pairs ?? ['ETH-USD'], source: 'coinbase' }),
     }
-    prices = new LocalPrices({ priceSource: feed, clock, logger, random: () => options.random ?? 0 }, constants)
+    prices = new LocalPrices({ priceSource: feed, clock, logger, random: () => options.random ?? 0 }, settings)
     return new RoundObserver(
       {
         prices,
@@ -58,7 +58,7 @@ describe('RoundObserver', () => {
           fault?.()
         },
       },
-      constants,
+      settings,
     )
   }
 

@@ -215,7 +215,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
   'round-full': [
     {
       name: 'more signers than an open network accepts in a round',
-      options: { open: true, rules: { signersPerRound: 2 } },
+      options: { open: true, settings: { signersPerRound: 2 } },
       before: (node) => node.receive(valid),
       bytes: message([attest(statement(), alice, carol)]),
       recoveries: 1,

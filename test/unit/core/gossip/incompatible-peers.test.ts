@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { IncompatiblePeers, type PeerSummary } from '../../../../src/core/gossip/incompatible-peers.ts'
 import { SYNC_VIOLATIONS } from '../../../../src/p2p/sync/sync-peer.ts'
 import { IGNORE_CODES, REJECT_CODES, accept, ignore, reject } from '../../../../src/core/gossip/validation-result.ts'
-import { RULES, attestFake as attest } from '../../../helpers/core/test-engine.ts'
+import { ENGINE_SETTINGS, attestFake as attest } from '../../../helpers/core/test-engine.ts'
 import { message } from '../../../helpers/core/test-inbox.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -23,7 +23,7 @@ function createWatch() {
       peers: () => [...connected.values()],
       scores: { isSignerPeer: (peerId) => signerPeer.has(peerId) },
     },
-    { ...RULES, network: 'test-network' },
+    { ...ENGINE_SETTINGS, network: 'test-network' },
   )
   const connect = (peerId: string, agent?: string): void => {
     connected.set(peerId, { peerId, agent, connectedAtMs: clock.now().wallMs })

@@ -74,7 +74,7 @@ describe('a table writer', () => {
 
   it('writes rows even when rounds last for days', async () => {
     const { writer, table, clock, logger } = createTestWriter({
-      constants: { network: 'test-network', intervalMs: 7 * DAY_MS },
+      settings: { network: 'test-network', intervalMs: 7 * DAY_MS },
     })
     writer.start()
     writer.enqueue(first)
@@ -140,7 +140,7 @@ describe('a table writer', () => {
     const { table, clock, logger, counters, fatal } = createTestWriter()
     const writer = new TableWriter({
       table,
-      constants: { network: 'test-network', intervalMs: INTERVAL_MS },
+      settings: { network: 'test-network', intervalMs: INTERVAL_MS },
       clock,
       logger,
       counters,

@@ -9,11 +9,11 @@ import {
 import { CATCH_UP_MS, watchFinalPrices } from '../../../../src/node/monitoring/final-prices.ts'
 import type { HistorySyncComponents } from '../../../../src/p2p/sync/history-session.ts'
 import { computeFinalTimeMs } from '../../../../src/protocol/finality.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { CONSTANTS, advanceUntilSettled, createTestSync } from '../../../helpers/p2p/test-sync.ts'
+import { SETTINGS, advanceUntilSettled, createTestSync } from '../../../helpers/p2p/test-sync.ts'
 import { ALLOWED } from '../../../helpers/core/test-inbox.ts'
 import { INTERVAL_MS, OBSERVED_AT, price, statement } from '../../../helpers/protocol/statements.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
@@ -21,7 +21,7 @@ import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.t
 const METRIC = 'gp_final_price_changes_total'
 const OBSERVED_EARLIER = OBSERVED_AT - 10 * INTERVAL_MS
 const { round } = statement({ observedAt: OBSERVED_EARLIER })
-const FINAL_AT_MS = computeFinalTimeMs(round, INTERVAL_MS, CONSTANTS.quietPeriodMs)
+const FINAL_AT_MS = computeFinalTimeMs(round, INTERVAL_MS, SETTINGS.quietPeriodMs)
 
 /** A row that the signer with this index has proposed. */
 function createRow(proposerIndex: number, value: string, suppliedBy?: string): PriceRow {
@@ -58,7 +58,7 @@ function createWatchedTable({ wallMs = FINAL_AT_MS, stored = [createRow(0, '3000
     clock: new ManualClock({ wallMs }),
     logger: new RecordingLogger(),
     counters: new RecordingCounters(),
-    constants: createFixedConstants(CONSTANTS),
+    settings: createFixedSettings(SETTINGS),
     formatPeer: (peerId: string) => `<${peerId}>`,
   }
   return { ...components, database, innerTable, table: watchFinalPrices(components, innerTable) }

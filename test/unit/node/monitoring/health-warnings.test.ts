@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { RoundGaps } from '../../../../src/node/monitoring/round-gaps.ts'
 import { listSettingsMismatches } from '../../../../src/node/monitoring/settings-mismatch.ts'
 import { type TestSigner, bob, carol, dave, round } from '../../../helpers/protocol/statements.ts'
-import { CONSTANTS, OWN_CONSTANTS, signStatus } from '../../../helpers/p2p/test-notices.ts'
+import { SETTINGS, LOCAL_SETTINGS, signStatus } from '../../../helpers/p2p/test-notices.ts'
 
 function gapsWith(writtenRounds: readonly number[]): RoundGaps {
   const gaps = new RoundGaps()
@@ -25,7 +25,7 @@ describe('the warning about missed rounds', () => {
 })
 
 function nodeWithPairs(signer: TestSigner, pairs: readonly string[], listed = true) {
-  return { ...signStatus(signer, { constants: { ...CONSTANTS, pairs } }), listed, receivedAtMs: 0 }
+  return { ...signStatus(signer, { constants: { ...SETTINGS, pairs } }), listed, receivedAtMs: 0 }
 }
 
 describe('the warning about different settings', () => {
@@ -33,15 +33,15 @@ describe('the warning about different settings', () => {
     const nodes = [
       nodeWithPairs(bob, ['BTC-USD']),
       nodeWithPairs(carol, ['BTC-USD']),
-      nodeWithPairs(dave, CONSTANTS.pairs),
+      nodeWithPairs(dave, SETTINGS.pairs),
     ]
-    assert.deepEqual(listSettingsMismatches(nodes, OWN_CONSTANTS), [
+    assert.deepEqual(listSettingsMismatches(nodes, LOCAL_SETTINGS), [
       `The network settings of ${bob.address} and ${carol.address} differ from this node's: ` +
-        `GP_PAIRS is BTC-USD there, ${CONSTANTS.pairs.join()} here. Use the same settings on all nodes.`,
+        `GP_PAIRS is BTC-USD there, ${SETTINGS.pairs.join()} here. Use the same settings on all nodes.`,
     ])
   })
 
   it('ignores nodes that are not signers', () => {
-    assert.deepEqual(listSettingsMismatches([nodeWithPairs(bob, ['BTC-USD'], false)], OWN_CONSTANTS), [])
+    assert.deepEqual(listSettingsMismatches([nodeWithPairs(bob, ['BTC-USD'], false)], LOCAL_SETTINGS), [])
   })
 })

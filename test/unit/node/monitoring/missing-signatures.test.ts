@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { measureStatements } from '../../../../src/node/monitoring/node-metrics.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { type Attestation, getRoundAt } from '../../../../src/protocol/statement.ts'
-import { attest, constants, createDriver } from '../../../helpers/core/test-driver.ts'
+import { attest, networkSettings, createDriver } from '../../../helpers/core/test-driver.ts'
 import { refusalOf } from '../../../helpers/core/test-engine.ts'
 import { strictMetrics } from '../../../helpers/node/monitoring/strict-metrics.ts'
 import {
@@ -21,16 +21,16 @@ import {
 const INTERVAL_MS = 10_000
 const COLLECT_WINDOW_MS = 2 * INTERVAL_MS
 const SIGNERS = { alice, bob, carol, dave }
-const RULES = { ...constants(Object.values(SIGNERS)), intervalMs: INTERVAL_MS }
+const SETTINGS = { ...networkSettings(Object.values(SIGNERS)), intervalMs: INTERVAL_MS }
 
 /** Alice's node at the start of a round. Her source returns 3000, and dave is the dishonest signer. */
 function createNode() {
-  const node = createDriver(RULES)
+  const node = createDriver(SETTINGS)
   node.sees('3000')
   const options = { ...strictMetrics(), clock: node.clock, counters: node.counters }
   measureStatements(
     { events: node.events, localSigner: alice.address },
-    { ...options, constants: createFixedConstants(RULES) },
+    { ...options, settings: createFixedSettings(SETTINGS) },
   )
   return {
     ...node,

@@ -2,28 +2,28 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { LatestRound } from '../../../../src/db/read/price-reader.ts'
 import { OverduePrices } from '../../../../src/node/monitoring/overdue-prices.ts'
-import type { NetworkConstants } from '../../../../src/protocol/network.ts'
+import type { NetworkSettings } from '../../../../src/protocol/network.ts'
 import { UNISWAP } from '../../../../src/protocol/uniswap-v3.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { round } from '../../../helpers/protocol/statements.ts'
 import { committed, committedRound } from '../../../helpers/api/test-api.ts'
-import { OWN_CONSTANTS } from '../../../helpers/p2p/test-notices.ts'
+import { LOCAL_SETTINGS } from '../../../helpers/p2p/test-notices.ts'
 
 const MINUTE = 60_000
 const TICK_MS = 5_000
 
 /** A node with default settings (10-minute rounds, a 30-second quiet period), and its table. */
-function createWatch(settings: Partial<NetworkConstants> = {}) {
+function createWatch(settings: Partial<NetworkSettings> = {}) {
   const clock = new ManualClock()
   const world = {
-    constants: {
-      ...OWN_CONSTANTS.at(round(0)),
+    settings: {
+      ...LOCAL_SETTINGS.at(round(0)),
       intervalMs: 10 * MINUTE,
       quietPeriodMs: 30_000,
       pairs: ['ETH-USD'],
       ...settings,
-    } as NetworkConstants,
+    } as NetworkSettings,
     table: new Map<string, LatestRound>(),
     queries: 0,
     isTableDown: false,
@@ -31,7 +31,7 @@ function createWatch(settings: Partial<NetworkConstants> = {}) {
   }
   const watch = new OverduePrices({
     clock,
-    constants: { ...OWN_CONSTANTS, intervalMs: world.constants.intervalMs, at: () => world.constants },
+    settings: { ...LOCAL_SETTINGS, intervalMs: world.settings.intervalMs, at: () => world.settings },
     isTableDown: () => world.isTableDown,
     prices: {
       getLatestRounds() {
@@ -111,7 +111,7 @@ describe('a price', () => {
   it('is not overdue for a pair that was just added, or that was removed', async () => {
     const { world, overdueAfter } = createWatch()
     assert.deepEqual(await overdueAfter(60 * MINUTE), ['ETH-USD'])
-    world.constants = { ...world.constants, pairs: ['BTC-USD'] }
+    world.settings = { ...world.settings, pairs: ['BTC-USD'] }
     assert.deepEqual(await overdueAfter(15 * MINUTE), [])
     assert.deepEqual(await overdueAfter(MINUTE), ['BTC-USD'])
   })

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createReachCheck } from '../../../../src/node/monitoring/reachability.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
-import { constants } from '../../../helpers/core/test-driver.ts'
+import { networkSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { FIRST_REPORT } from '../../../helpers/p2p/signed-notices.ts'
 import { type TestSigner, alice, bob, carol, dave, testSigner } from '../../../helpers/protocol/statements.ts'
 
 const BOOTSTRAP = 'bootstrap'
-const RULES = constants([alice, bob, carol, dave])
+const SETTINGS = networkSettings([alice, bob, carol, dave])
 const brief = ({ address }: TestSigner): string => address.slice(0, 10)
 
 interface Received {
@@ -26,9 +26,14 @@ function faultOf(
   {
     connected,
     topicPeers = 2,
-    rules = RULES,
+    settings = SETTINGS,
     allowedPeers,
-  }: { connected: readonly string[]; topicPeers?: number; rules?: typeof RULES; allowedPeers?: readonly string[] },
+  }: {
+    connected: readonly string[]
+    topicPeers?: number
+    settings?: typeof SETTINGS
+    allowedPeers?: readonly string[]
+  },
 ): string | undefined {
   const nodes = received.map(({ signer, peers = [], listed = true }) => ({
     ...signStatus(signer, { peerId: signer.address, report: { ...FIRST_REPORT, peers } }),
@@ -40,7 +45,7 @@ function faultOf(
     connectedPeers: () => connected,
     topicPeers: () => topicPeers,
     clock: new ManualClock(),
-    constants: createFixedConstants(rules),
+    settings: createFixedSettings(settings),
     allowedPeers,
     localSigner: alice.address,
   })
@@ -78,7 +83,7 @@ describe('createReachCheck', () => {
   })
 
   it('reports no problem for a single node with a quorum of one', () => {
-    assert.equal(faultOf([], { connected: [], topicPeers: 0, rules: { ...RULES, minimumSigners: 1 } }), undefined)
+    assert.equal(faultOf([], { connected: [], topicPeers: 0, settings: { ...SETTINGS, minimumSigners: 1 } }), undefined)
   })
 
   it('lists both the signers that are not connected and those that are offline', () => {
@@ -101,9 +106,9 @@ describe('createReachCheck', () => {
 
   it('reports a problem if no status has been received', () => {
     const many = Array.from({ length: 9 }, (_, at) => testSigner(at + 10))
-    const fault = faultOf([], { connected: [BOOTSTRAP], topicPeers: 0, rules: constants([alice, ...many]) })
+    const fault = faultOf([], { connected: [BOOTSTRAP], topicPeers: 0, settings: networkSettings([alice, ...many]) })
     assert.match(fault ?? '', / any other signer: 0x\w{8}, 0x\w{8}, 0x\w{8} and 6 more .* online; .*; if /)
-    const open = faultOf([], { connected: [BOOTSTRAP], rules: { ...RULES, signers: createSignerSet([]) } })
+    const open = faultOf([], { connected: [BOOTSTRAP], settings: { ...SETTINGS, signers: createSignerSet([]) } })
     assert.match(open ?? '', / any other signer: check /)
   })
 
@@ -117,10 +122,10 @@ describe('createReachCheck', () => {
   })
 
   it('does not count an observer as a signer', () => {
-    const rules = constants([bob, carol, dave])
+    const settings = networkSettings([bob, carol, dave])
     const all = [bob, carol, dave].map((signer) => ({ signer }))
     const connected = [bob, carol, dave].map(({ address }) => address)
-    assert.equal(faultOf(all, { connected, rules }), undefined)
-    assert.match(faultOf(all.slice(1), { connected, rules }) ?? '', new RegExp(`: ${brief(bob)} is not online; `))
+    assert.equal(faultOf(all, { connected, settings }), undefined)
+    assert.match(faultOf(all.slice(1), { connected, settings }) ?? '', new RegExp(`: ${brief(bob)} is not online; `))
   })
 })

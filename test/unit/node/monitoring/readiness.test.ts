@@ -5,8 +5,8 @@ import {
   createReadinessCheck,
   findSigningDelay,
 } from '../../../../src/node/monitoring/readiness.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
-import { constants } from '../../../helpers/core/test-driver.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
+import { networkSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, bob, carol, INTERVAL_MS } from '../../../helpers/protocol/statements.ts'
 
@@ -53,7 +53,7 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     ],
     hasSourceProbeSucceeded: () => found.hasProbeSucceeded,
     clock,
-    constants: createFixedConstants({ ...constants([alice, bob, carol]), intervalMs, source }),
+    settings: createFixedSettings({ ...networkSettings([alice, bob, carol]), intervalMs, source }),
   })
   return { clock, found, faults, readiness: () => faults().map(({ code }) => code) }
 }
@@ -171,7 +171,7 @@ describe('the readiness check', () => {
 
 function checkSigning({ address = alice.address, completeFromMs = 0, hasProposed = true }, clock = new ManualClock()) {
   const node = { signer: { address, completeFromMs }, hasProposed: () => hasProposed }
-  return findSigningDelay(node, { clock, constants: createFixedConstants(constants([alice, bob])) })
+  return findSigningDelay(node, { clock, settings: createFixedSettings(networkSettings([alice, bob])) })
 }
 
 describe('the signing check', () => {

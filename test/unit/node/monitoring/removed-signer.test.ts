@@ -9,8 +9,8 @@ import { alice, bob } from '../../../helpers/protocol/statements.ts'
 /** Whether Alice's node counts as removed in round 100. */
 function isRemoved(entries: readonly string[], { hasSigned = false } = {}): boolean {
   const signers = createSignerSet(entries.map((entry) => unwrap(parseSignerEntry(entry))))
-  const constants = { signers, intervalMs: 600_000 }
-  return describeRemoval(constants, { address: alice.address, hasSigned }, 100 as Round) !== undefined
+  const settings = { signers, intervalMs: 600_000 }
+  return describeRemoval(settings, { address: alice.address, hasSigned }, 100 as Round) !== undefined
 }
 
 describe('a removed signer', () => {

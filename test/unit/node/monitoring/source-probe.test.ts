@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type PriceSource, SourceError } from '../../../../src/core/fetch/price-source.ts'
 import { startSourceProbe } from '../../../../src/node/monitoring/source-probe.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { Price } from '../../../../src/protocol/price.ts'
-import { constants } from '../../../helpers/core/test-driver.ts'
+import { networkSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, INTERVAL_MS } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -25,7 +25,7 @@ async function runProbe({ source = 'coinbase', isObserving = false, isSourceDown
     clock,
     logger: new RecordingLogger(),
     priceSource,
-    constants: createFixedConstants({ ...constants([alice]), source }),
+    settings: createFixedSettings({ ...networkSettings([alice]), source }),
     isObserving: () => isObserving,
   })
   await clock.advance(10_000)

@@ -4,13 +4,13 @@ import type { NodeEvent } from '../../../../src/api/node-view.ts'
 import type { ApiJson } from '../../../../src/api/schemas/api-schemas.ts'
 import { toSentence } from '../../../../src/lib/text.ts'
 import { getNonMemberWarnings } from '../../../../src/agreements/members/network-descriptions.ts'
-import { createConstantsByRound } from '../../../../src/protocol/members/version-chain.ts'
-import { computeConstantsDigest } from '../../../../src/protocol/typed-data.ts'
+import { createSettingsByRound } from '../../../../src/protocol/members/version-chain.ts'
+import { computeSettingsDigest } from '../../../../src/protocol/typed-data.ts'
 import type { ReadinessProblem } from '../../../../src/node/monitoring/readiness.ts'
 import { PEER, seenNode } from '../../../helpers/api/test-api.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
-import { CONSTANTS, OWN_CONSTANTS } from '../../../helpers/p2p/test-notices.ts'
+import { SETTINGS, LOCAL_SETTINGS } from '../../../helpers/p2p/test-notices.ts'
 import { createTestView } from '../../../helpers/api/test-view.ts'
 import {
   HOSTILE_NAMES,
@@ -112,14 +112,14 @@ describe('nodes of a network', () => {
 })
 
 describe('network view', () => {
-  it('describes the network by its constants', () => {
+  it('describes the network by its settings', () => {
     const { constants, ...network } = createTestView(new ManualClock()).describe()
     assert.equal(constants?.maxDeviationPercent, '1')
     assert.ok(!('network' in constants) && !('maxDeviation' in constants))
     const { pin, private: isPrivate, self, signers, version, names } = network
     assert.deepEqual(
       [pin, isPrivate, self, version, names],
-      [computeConstantsDigest(CONSTANTS), false, alice.address, null, {}],
+      [computeSettingsDigest(SETTINGS), false, alice.address, null, {}],
     )
     assert.ok(signers?.includes(bob.address))
   })
@@ -141,8 +141,8 @@ describe('network view', () => {
     const first = firstVersion([[alice, '']], { pairs: ['ETH-USD'] })
     const second = nextVersion(first, { firstRound: 1, pairs: ['BTC-USD', 'ETH-EUR', 'ETH-USD'] }, [alice])
     const chain = [first, second]
-    const constants = createConstantsByRound({ chain: () => chain, configured: undefined })
-    const view = createTestView(new ManualClock(), { versions: () => chain, constants })
+    const settings = createSettingsByRound({ chain: () => chain, configured: undefined })
+    const view = createTestView(new ManualClock(), { versions: () => chain, settings })
     assert.deepEqual(view.describe().constants?.pairs, ['ETH-USD', 'BTC-USD', 'ETH-EUR'])
   })
 
@@ -180,7 +180,7 @@ describe('network view', () => {
 
   it('checks only on the beat without subscribers, and tells a new subscriber only about later changes', async () => {
     const clock = new ManualClock()
-    const view = createTestView(clock, { constants: { ...OWN_CONSTANTS, intervalMs: 600_000 } })
+    const view = createTestView(clock, { settings: { ...LOCAL_SETTINGS, intervalMs: 600_000 } })
     view.unsubscribe()
     view.start()
     await clock.advance(60_000)

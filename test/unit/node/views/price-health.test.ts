@@ -4,11 +4,11 @@ import type { NodeActivity } from '../../../../src/core/events.ts'
 import { hasQuorumWithOtherSigners } from '../../../../src/node/monitoring/settings-mismatch.ts'
 import type { KnownNode } from '../../../../src/p2p/notices/node-directory.ts'
 import { ZERO_HASH } from '../../../../src/protocol/hex.ts'
-import { createFixedConstants, toAgreedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings, toStatusSettings } from '../../../../src/protocol/network.ts'
 import { PriceHealth, type PriceHealthOptions } from '../../../../src/node/views/price-health.ts'
 import { seenNode } from '../../../helpers/api/test-api.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { CONSTANTS } from '../../../helpers/p2p/test-sync.ts'
+import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
@@ -20,17 +20,17 @@ const OTHERS = SIGNERS.slice(1)
  * statements.
  */
 function getProblemCodes(proposers: readonly string[], { nodesWithOtherList }: { nodesWithOtherList: number }) {
-  const constants = createFixedConstants({ ...CONSTANTS, minimumSigners: 3 })
-  const status = { sentAt: 0, constants: { ...toAgreedConstants(CONSTANTS), signersHash: ZERO_HASH } }
+  const settings = createFixedSettings({ ...SETTINGS, minimumSigners: 3 })
+  const status = { sentAt: 0, constants: { ...toStatusSettings(SETTINGS), signersHash: ZERO_HASH } }
   const knownNodes = OTHERS.slice(0, nodesWithOtherList).map((signer) => ({ signer, listed: true, status }))
   const health = new PriceHealth({
     clock: new ManualClock(),
     logger: new RecordingLogger(),
-    constants,
+    settings,
     localSigner: alice.address,
     getRemoval: () => undefined,
     getDatabaseChange: () => undefined,
-    isSignerListDisputed: () => hasQuorumWithOtherSigners(knownNodes as unknown as KnownNode[], constants, 0),
+    isSignerListDisputed: () => hasQuorumWithOtherSigners(knownNodes as unknown as KnownNode[], settings, 0),
     writer: { getProblem: () => undefined },
     hasReachedDatabase: () => true,
     prices: { getLatestRounds: () => Promise.resolve([]) },

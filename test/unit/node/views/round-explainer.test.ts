@@ -5,10 +5,10 @@ import { toPriceJson } from '../../../../src/api/formats/price-json.ts'
 import type { CommittedRow } from '../../../../src/db/read/price-reader.ts'
 import { describeRoundFailure } from '../../../../src/node/views/explanation-text.ts'
 import { RoundExplainer } from '../../../../src/node/views/round-explainer.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { type Round, type StatementId, getRoundAt } from '../../../../src/protocol/statement.ts'
 import { committed, idleWriter } from '../../../helpers/api/test-api.ts'
-import { constants } from '../../../helpers/core/test-driver.ts'
+import { networkSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { INTERVAL_MS, alice, attest, bob, statement, testSigner } from '../../../helpers/protocol/statements.ts'
 
@@ -39,7 +39,7 @@ function createRounds(
     incompleteRounds: { getRounds: () => incomplete },
     node: { writer: idleWriter() },
     clock,
-    constants: createFixedConstants({ ...constants([alice, bob]), source }),
+    settings: createFixedSettings({ ...networkSettings([alice, bob]), source }),
     localSigner: own.address,
   })
   const receive = (round: Round, by = bob): void => {

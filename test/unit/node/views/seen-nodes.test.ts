@@ -6,13 +6,13 @@ import { SeenNodes } from '../../../../src/node/views/seen-nodes.ts'
 import { NodeDirectory } from '../../../../src/p2p/notices/node-directory.ts'
 import { type NodeReport, STATUS_INTERVAL_MS } from '../../../../src/protocol/status.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { CONSTANTS, signStatus } from '../../../helpers/p2p/test-notices.ts'
+import { SETTINGS, signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { FIRST_REPORT, report } from '../../../helpers/p2p/signed-notices.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, testSigners } from '../../../helpers/protocol/statements.ts'
 import { createTestView } from '../../../helpers/api/test-view.ts'
 
 /** The view of alice's node, with helpers that receive statuses of other nodes. */
-function createSeen(timing = CONSTANTS) {
+function createSeen(timing = SETTINGS) {
   const clock = new ManualClock()
   const directory = new NodeDirectory({ clock }, { open: false })
   const own = { report: FIRST_REPORT }
@@ -195,7 +195,7 @@ describe('SeenNodes: state of a node', () => {
   it('is not behind when rounds are so short that the status interval explains the missing rows', () => {
     // A round, three quiet periods and one and a half intervals of statuses: 29 s.
     const states = [5, 6].map((rounds) => {
-      const { receive } = createSeen({ ...CONSTANTS, intervalMs: 5_000, quietPeriodMs: 500 })
+      const { receive } = createSeen({ ...SETTINGS, intervalMs: 5_000, quietPeriodMs: 500 })
       for (const signer of [carol, dave]) receive(signer, reached(0))
       return receive(bob, report({ lastCommittedAtMs: OBSERVED_AT - rounds * 5_000 }))?.state
     })
@@ -226,7 +226,7 @@ describe('SeenNodes: state of a node', () => {
     const { clock, directory, receive, shown } = createSeen()
     receive(carol, reached(0))
     receive(dave, reached(0))
-    const constants = { ...CONSTANTS, intervalMs: 1, quietPeriodMs: 1 }
+    const constants = { ...SETTINGS, intervalMs: 1, quietPeriodMs: 1 }
     const { wallMs } = clock.now()
     directory.add(signStatus(bob, { report: reached(1), constants, sentAt: wallMs }), { listed: true })
     assert.equal(shown(bob)?.state, 'here')

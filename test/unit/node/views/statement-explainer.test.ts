@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type EngineEvent, Engine } from '../../../../src/core/consensus/engine.ts'
-import { createEngineRules } from '../../../../src/core/consensus/statement-state.ts'
+import { createEngineSettings } from '../../../../src/core/consensus/statement-state.ts'
 import { Emitter } from '../../../../src/lib/emitter.ts'
 import type { RowLookupResult } from '../../../../src/api/node-view.ts'
 import { formatApiTime } from '../../../../src/api/formats/price-json.ts'
@@ -11,11 +11,11 @@ import { LateSignatures } from '../../../../src/node/monitoring/late-signatures.
 import { measureGossipNode, measureStatements } from '../../../../src/node/monitoring/node-metrics.ts'
 import { StatementExplainer } from '../../../../src/node/views/statement-explainer.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { getRoundAt } from '../../../../src/protocol/statement.ts'
-import { createConstantsByRound } from '../../../../src/protocol/members/version-chain.ts'
-import { attest, constants } from '../../../helpers/core/test-driver.ts'
+import { createSettingsByRound } from '../../../../src/protocol/members/version-chain.ts'
+import { attest, networkSettings } from '../../../helpers/core/test-driver.ts'
 import { refusalOf } from '../../../helpers/core/test-engine.ts'
 import { FakeNode, committed, idleWriter, seenNode } from '../../../helpers/api/test-api.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -35,22 +35,22 @@ import {
 import { HOSTILE_NAMES, TEST_CHAIN } from '../../../helpers/agreements/members/version-chains.ts'
 import { strictMetrics } from '../../../helpers/node/monitoring/strict-metrics.ts'
 
-const RULES = constants([alice, bob, carol, dave, testSigner(5)])
+const SETTINGS = networkSettings([alice, bob, carol, dave, testSigner(5)])
 
 function late(at: string): string {
   return `late: it signed late: its signature arrived at ${at}, after the statement had stopped accepting signatures.`
 }
 
 /** StatementExplanations of alice's node. */
-function createExplained(rules = RULES, explained = statement(), byRound = createFixedConstants(rules)) {
+function createExplained(settings = SETTINGS, explained = statement(), byRound = createFixedSettings(settings)) {
   const clock = new ManualClock()
-  const engine = new Engine(createEngineRules(byRound))
+  const engine = new Engine(createEngineSettings(byRound))
   const { pool } = engine
   const events = new Emitter<NodeActivity>(new RecordingLogger())
   const activities: NodeActivity[] = []
   events.subscribe((activity) => activities.push(activity))
   const metrics = strictMetrics()
-  measureStatements({ events, localSigner: alice.address }, { clock, ...metrics, constants: byRound })
+  measureStatements({ events, localSigner: alice.address }, { clock, ...metrics, settings: byRound })
   const nodes = new Map<string, ApiJson<'Node'>>()
   const set = ({ address: signer }: TestSigner, overrides: Partial<ApiJson<'Node'>> = {}): void =>
     void nodes.set(signer, seenNode({ signer, heardAgoMs: 0, received: null, ...overrides }))
@@ -68,7 +68,7 @@ function createExplained(rules = RULES, explained = statement(), byRound = creat
     },
     nodes: () => [...nodes.values()],
     clock,
-    constants: byRound,
+    settings: byRound,
     localSigner: alice.address,
   })
   events.subscribe((activity) => explanations.handle(activity))
@@ -84,8 +84,8 @@ const { id } = attest(statement(), alice)
 
 describe('StatementExplainer and statement metrics', () => {
   it("shows the signers' member names in quotes after their addresses", async () => {
-    const byRound = createConstantsByRound({ chain: () => TEST_CHAIN })
-    const { engine, clock, metrics, receive, why } = createExplained(RULES, statement(), byRound)
+    const byRound = createSettingsByRound({ chain: () => TEST_CHAIN })
+    const { engine, clock, metrics, receive, why } = createExplained(SETTINGS, statement(), byRound)
     const names = Object.entries(HOSTILE_NAMES)
     receive(alice)
     const { sentences, missing } = why()
@@ -93,7 +93,7 @@ describe('StatementExplainer and statement metrics', () => {
     for (const [signer, name] of names) assert.ok(text.includes(`${signer} ${JSON.stringify(name)}`), name)
 
     const node = { engine, writer: idleWriter() }
-    measureGossipNode(node, new FakeNode(), { clock, ...metrics, constants: byRound })
+    measureGossipNode(node, new FakeNode(), { clock, ...metrics, settings: byRound })
     // In the text format of Prometheus, quotes and backslashes are escaped as in JSON.
     for (const [signer, name] of names) {
       const line = `gp_signer_info{signer="${signer}",name=${JSON.stringify(name)}} 1\n`
@@ -106,7 +106,7 @@ describe('StatementExplainer and statement metrics', () => {
     receive(alice)
     await clock.advance(2_000)
     receive(alice, bob, carol)
-    await clock.advance(RULES.quietPeriodMs)
+    await clock.advance(SETTINGS.quietPeriodMs)
     handle({ kind: 'tick' })
     receive(alice, bob, carol, dave)
     receive(alice, bob, carol, dave)
@@ -181,13 +181,13 @@ describe('StatementExplainer and statement metrics', () => {
   it('reports the remaining time for signatures, limited by the end of the collect window', () => {
     const intervalMs = 10_000
     const short = statement({ round: getRoundAt(OBSERVED_AT, intervalMs) })
-    const { receive, why } = createExplained({ ...RULES, intervalMs }, short)
+    const { receive, why } = createExplained({ ...SETTINGS, intervalMs }, short)
     receive(alice)
     assert.match(why().wouldPass ?? '', / can sign for another 20 s\.$/)
   })
 
   it('does not call a signer silent if the proposer may have kept the statement from it', () => {
-    const { receive, why } = createExplained(RULES, statement({ proposer: bob.address }))
+    const { receive, why } = createExplained(SETTINGS, statement({ proposer: bob.address }))
     const getReasonOfDave = () => why().missing.find(({ signer }) => signer === dave.address)?.reason
     receive(bob)
     assert.equal(getReasonOfDave(), 'maybe-not-received')
@@ -218,7 +218,7 @@ describe('StatementExplainer and statement metrics', () => {
     const missingReasons = () =>
       why().missing.map(({ signer, reason, sentence }) => `${reason}: ${sentence.replaceAll(signer, 'it')}`)
     receive(alice, bob, carol)
-    await clock.advance(RULES.quietPeriodMs)
+    await clock.advance(SETTINGS.quietPeriodMs)
     handle({ kind: 'tick' })
     lateSignatures.recordUnverified(id, dave.address)
     assert.equal(
@@ -240,7 +240,7 @@ describe('StatementExplainer and statement metrics', () => {
     receive(alice, bob, carol)
     handle({ kind: 'refused', refusal: refusalOf(id, { signer: dave, reason: 'deviation' }) })
     handle({ kind: 'refused', refusal: refusalOf(id, { signer: testSigner(5), reason: 'feed-down' }) })
-    await clock.advance(RULES.quietPeriodMs)
+    await clock.advance(SETTINGS.quietPeriodMs)
     handle({ kind: 'tick' })
     lateSignatures.recordUnverified(id, dave.address)
     assert.equal(reasonOf(dave), 'deviation')
@@ -250,7 +250,7 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('reports a missing signer as not needed if the signature set is full', () => {
-    const { receive, why } = createExplained({ ...RULES, maximumSigners: 3 })
+    const { receive, why } = createExplained({ ...SETTINGS, maximumSigners: 3 })
     receive(alice, bob, carol)
     const bySigner = new Map(why().missing.map(({ signer, reason, sentence }) => [signer, `${reason}: ${sentence}`]))
     assert.equal(
@@ -351,7 +351,7 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('reports recently seen signers as missing in an open network', () => {
-    const { receive, why, set, clock } = createExplained({ ...RULES, signers: createSignerSet([]) })
+    const { receive, why, set, clock } = createExplained({ ...SETTINGS, signers: createSignerSet([]) })
     set(bob, { connection: 'none', lostTime: formatApiTime(clock.now().wallMs) })
     set(carol, { state: 'gone', heardAgoMs: 3_600_001 })
     receive(alice)
@@ -363,7 +363,7 @@ describe('StatementExplainer and statement metrics', () => {
   it('reports the missing signers of a committed statement', async () => {
     const { clock, handle, receive, why } = createExplained()
     receive(alice, bob, carol)
-    await clock.advance(RULES.quietPeriodMs)
+    await clock.advance(SETTINGS.quietPeriodMs)
     handle({ kind: 'tick' })
     handle({ kind: 'outcome', id, outcome: { kind: 'present' } })
     const { phase, missing, wouldPass } = why()
@@ -380,14 +380,14 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('reports when the only missing signer has refused', () => {
-    const { handle, receive, why } = createExplained(constants([alice, bob, carol]))
+    const { handle, receive, why } = createExplained(networkSettings([alice, bob, carol]))
     receive(alice, bob)
     handle({ kind: 'refused', refusal: refusalOf(id, { signer: carol, reason: 'deviation' }) })
     assert.equal(why().wouldPass, '1 more signature, but nobody can still sign, so the statement will expire.')
   })
 
   it('uses the singular if only one signer can still sign', () => {
-    const { receive, why } = createExplained(constants([alice, bob, carol]))
+    const { receive, why } = createExplained(networkSettings([alice, bob, carol]))
     receive(alice, bob)
     assert.match(why().wouldPass ?? '', /^1 more signature: 1 signer can sign for/)
   })
@@ -396,7 +396,7 @@ describe('StatementExplainer and statement metrics', () => {
     const { clock, handle, receive, why } = createExplained()
     receive(alice, bob, carol)
     assert.match(why().sentences.join(' '), / row is due in \d+ s/)
-    await clock.advance(RULES.quietPeriodMs)
+    await clock.advance(SETTINGS.quietPeriodMs)
     handle({ kind: 'tick' })
     assert.match(why().sentences.join(' '), / row is due, .*: nobody answers there\.$/)
   })
@@ -450,7 +450,7 @@ describe('StatementExplainer and statement metrics', () => {
 
 /** Alice proposes with these fields, after bob, carol and dave have agreed on 3021.455. */
 async function createLeftOut(fields: Parameters<typeof statement>[0]) {
-  const node = createExplained(RULES, statement(fields))
+  const node = createExplained(SETTINGS, statement(fields))
   const signers = [bob, carol, dave]
   for (const { address } of signers) {
     node.handle({

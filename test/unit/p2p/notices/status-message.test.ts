@@ -20,7 +20,7 @@ import { otherTypeOf } from '../../../helpers/p2p/message-schemas.ts'
 import {
   FIRST_REPORT,
   anyStatus,
-  constants,
+  statusSettings,
   noticeSigner,
   report,
   status,
@@ -74,7 +74,7 @@ describe('parseStatus: valid statuses', () => {
         outbox: Number.MAX_SAFE_INTEGER,
         lastCommittedAtMs: Number.MAX_SAFE_INTEGER,
       }),
-      constants: constants({
+      constants: statusSettings({
         network: 'n'.repeat(64),
         pairs,
         source: 's'.repeat(64),

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { StatusPublisher } from '../../../../src/p2p/notices/status-publisher.ts'
 import { StatusMessage, type WireStatus } from '../../../../src/p2p/notices/status-message.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { OWN_CONSTANTS, signStatus, status } from '../../../helpers/p2p/test-notices.ts'
+import { LOCAL_SETTINGS, signStatus, status } from '../../../helpers/p2p/test-notices.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { report } from '../../../helpers/p2p/signed-notices.ts'
 import { OBSERVED_AT, alice } from '../../../helpers/protocol/statements.ts'
@@ -60,7 +60,7 @@ function createPublisher({ random = 0.5, intervalMs = 15_000, wallMs = OBSERVED_
         intervalMs: () => intervalMs,
         report: () => report({ outbox: (work.asked += 1) }),
       },
-      { ...status(), constants: OWN_CONSTANTS },
+      { ...status(), settings: LOCAL_SETTINGS },
     ),
   }
   return work

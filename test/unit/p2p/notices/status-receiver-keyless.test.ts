@@ -13,11 +13,11 @@ import {
   ignore,
 } from '../../../../src/core/gossip/validation-result.ts'
 import { encodeStatusMessage } from '../../../../src/p2p/notices/status-message.ts'
-import { type NetworkConstants, createFixedConstants } from '../../../../src/protocol/network.ts'
+import { type NetworkSettings, createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { NodeReport, NodeStatus } from '../../../../src/protocol/status.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
-import { CONSTANTS, signStatus } from '../../../helpers/p2p/test-notices.ts'
+import { SETTINGS, signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { createTestScores } from '../../../helpers/core/test-scores.ts'
 import { FIRST_REPORT } from '../../../helpers/p2p/signed-notices.ts'
@@ -37,7 +37,7 @@ function createReceiver(signers: readonly TestSigner[]) {
   const isConnected = (peerId: string): boolean => connected.has(peerId)
   const { scores, clock, counters, logger } = createTestScores({ getPeerSigners: (id) => directory.getSigners(id) })
   const entries = signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
-  const constants: NetworkConstants = { ...CONSTANTS, signers: createSignerSet(entries) }
+  const settings: NetworkSettings = { ...SETTINGS, signers: createSignerSet(entries) }
   const directory = new NodeDirectory(
     { clock },
     { open: false, isConnected: signers.length === 0 ? isConnected : undefined },
@@ -57,7 +57,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     counters,
     logger,
     verifier: new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() }),
-    constants: createFixedConstants(constants),
+    settings: createFixedSettings(settings),
     directory,
   })
   new Inbox(
@@ -87,7 +87,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     peerList,
     clock,
     logger: new RecordingLogger(),
-    constants: createFixedConstants(constants),
+    settings: createFixedSettings(settings),
     isPrivate: false,
     versions: () => [],
   })
@@ -173,9 +173,9 @@ describe('a node without a signing key', () => {
     assert.match(found?.behindBecause ?? '', / no other .* bootstrap /)
   })
 
-  it('logs a warning when a status has constants that differ from its configuration', async () => {
+  it('logs a warning when a status has settings that differ from its configuration', async () => {
     const { logger, receive } = createReceiver([alice])
-    await receive(alice, 'a', { constants: { ...CONSTANTS, quietPeriodMs: 2_000 } })
+    await receive(alice, 'a', { constants: { ...SETTINGS, quietPeriodMs: 2_000 } })
     assert.match(logger.at('warn').join('\n'), /GP_QUIETPERIOD .* 2 s /)
   })
 })
@@ -191,7 +191,7 @@ describe('a node without a signing key or signer set', () => {
     assert.equal(view.getPeers().peers.find(({ peerId }) => peerId === 'ofAlice')?.signer, alice.address)
   })
 
-  it('has no constants, logs no differences and computes no clock offset', async () => {
+  it('has no settings, logs no differences and computes no clock offset', async () => {
     const { view, logger, receive } = createReceiver([])
     for (const [signer, peer] of [
       [alice, 'a'],

@@ -10,8 +10,8 @@ import type { NodeStatus } from '../../../../src/protocol/status.ts'
 import { SIGNER_PEER, UNLISTED_SIGNER, createTestInbox } from '../../../helpers/core/test-inbox.ts'
 import { UNRECOVERABLE } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import {
-  CONSTANTS,
-  OWN_CONSTANTS,
+  SETTINGS,
+  LOCAL_SETTINGS,
   SELF_INSTANCE,
   createTestNotices,
   signStatus,
@@ -20,7 +20,7 @@ import { useUpTimeBudget } from '../../../helpers/core/test-scores.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
 
 function withQuietPeriod(quietPeriodMs: number, signer: typeof alice, status: Partial<NodeStatus> = {}): Uint8Array {
-  return encodeStatusMessage(signStatus(signer, { ...status, constants: { ...CONSTANTS, quietPeriodMs } }))
+  return encodeStatusMessage(signStatus(signer, { ...status, constants: { ...SETTINGS, quietPeriodMs } }))
 }
 
 describe('StatusReceiver', () => {
@@ -52,7 +52,7 @@ describe('StatusReceiver', () => {
     assert.deepEqual(codes, ['signer-not-allowed', 'too-soon', 'budget', 'budget'])
   })
 
-  it('compares the constants of a status even if it is not stored, but only for allowed signers and connected peers', async () => {
+  it('compares the settings of a status even if it is not stored, but only for allowed signers and connected peers', async () => {
     const node = createTestNotices()
     await node.receiveStatus(withQuietPeriod(1, alice))
     await node.receiveStatus(withQuietPeriod(2, alice, { sequence: OBSERVED_AT + 1 }))
@@ -100,9 +100,9 @@ describe('StatusReceiver', () => {
       clock,
       counters,
       logger,
-      constants: {
-        ...OWN_CONSTANTS,
-        signers: { ...OWN_CONSTANTS.signers, allows: (signer: Address, round: Round) => rounds.get(signer) === round },
+      settings: {
+        ...LOCAL_SETTINGS,
+        signers: { ...LOCAL_SETTINGS.signers, allows: (signer: Address, round: Round) => rounds.get(signer) === round },
       },
     })
     const kinds: string[] = []

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createStatusWarnings } from '../../../../src/p2p/notices/status-warnings.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { CONSTANTS, OWN_CONSTANTS, SELF_INSTANCE, signStatus } from '../../../helpers/p2p/test-notices.ts'
+import { SETTINGS, LOCAL_SETTINGS, SELF_INSTANCE, signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { OBSERVED_AT, alice, bob, testSigner } from '../../../helpers/protocol/statements.ts'
 
@@ -15,7 +15,7 @@ function createWatch(): {
   const counters = new RecordingCounters()
   const own = { signer: alice.address, instance: SELF_INSTANCE, onSharedKey: () => undefined }
   return {
-    warn: createStatusWarnings({ clock: new ManualClock(), counters, logger }, OWN_CONSTANTS, own),
+    warn: createStatusWarnings({ clock: new ManualClock(), counters, logger }, LOCAL_SETTINGS, own),
     logger,
     counters,
   }
@@ -57,10 +57,10 @@ describe('warnings about statuses signed with the key of this node', () => {
   })
 })
 
-describe('warnings about statuses with different constants', () => {
+describe('warnings about statuses with different settings', () => {
   it('logs one warning that names the differences', () => {
     const { warn, logger, counters } = createWatch()
-    const constants = { ...CONSTANTS, quietPeriodMs: 20_000, minimumSigners: 4 }
+    const constants = { ...SETTINGS, quietPeriodMs: 20_000, minimumSigners: 4 }
     warn(signStatus(bob, { constants }), listed)
     warn(signStatus(bob, { constants, sequence: OBSERVED_AT + 1 }), listed)
     const [line, ...more] = logger.at('warn')
@@ -71,16 +71,16 @@ describe('warnings about statuses with different constants', () => {
     assert.equal(counters.count('gp_other_constants_total'), 1)
   })
 
-  it('logs another warning when the constants change', () => {
+  it('logs another warning when the settings change', () => {
     const { warn, logger } = createWatch()
-    warn(signStatus(bob, { constants: { ...CONSTANTS, quietPeriodMs: 20_000 } }), listed)
-    warn(signStatus(bob, { constants: { ...CONSTANTS, quietPeriodMs: 25_000 } }), listed)
+    warn(signStatus(bob, { constants: { ...SETTINGS, quietPeriodMs: 20_000 } }), listed)
+    warn(signStatus(bob, { constants: { ...SETTINGS, quietPeriodMs: 25_000 } }), listed)
     assert.equal(logger.at('warn').length, 2)
   })
 
   it('logs a warning for each signer', () => {
     const { warn, logger } = createWatch()
-    const constants = { ...CONSTANTS, quietPeriodMs: 20_000 }
+    const constants = { ...SETTINGS, quietPeriodMs: 20_000 }
     for (const signer of [bob, testSigner(3)]) warn(signStatus(signer, { constants }), listed)
     assert.equal(logger.at('warn').length, 2)
   })
@@ -88,7 +88,7 @@ describe('warnings about statuses with different constants', () => {
   it('logs at most 256 warnings', () => {
     const { warn, logger } = createWatch()
     for (let i = 1; i <= 260; i++) {
-      warn(signStatus(testSigner(1 + (i % 3)), { constants: { ...CONSTANTS, quietPeriodMs: i } }), listed)
+      warn(signStatus(testSigner(1 + (i % 3)), { constants: { ...SETTINGS, quietPeriodMs: i } }), listed)
     }
     assert.equal(logger.at('warn').length, 256)
   })
@@ -97,7 +97,7 @@ describe('warnings about statuses with different constants', () => {
 describe('warnings about statuses of unlisted signers', () => {
   it('say that the node is not a signer, and raise no alert', () => {
     const { warn, logger, counters } = createWatch()
-    warn(signStatus(testSigner(50), { constants: { ...CONSTANTS, minimumSigners: 1 } }), false)
+    warn(signStatus(testSigner(50), { constants: { ...SETTINGS, minimumSigners: 1 } }), false)
     assert.match(logger.at('warn').join(), /not a signer.*GP_MINIMUMSIGNERCOUNT/)
     assert.equal(counters.count('gp_other_constants_total'), 0)
   })
@@ -105,11 +105,11 @@ describe('warnings about statuses of unlisted signers', () => {
   it('do not use up the warnings for listed signers and the key of this node', () => {
     const { warn, logger } = createWatch()
     for (let i = 1; i <= 80; i++) {
-      const constants = { ...CONSTANTS, quietPeriodMs: i }
+      const constants = { ...SETTINGS, quietPeriodMs: i }
       warn(signStatus(testSigner(50), { constants, sentAt: OBSERVED_AT + i }), false)
     }
     assert.equal(logger.at('warn').length, 64)
-    warn(signStatus(bob, { constants: { ...CONSTANTS, quietPeriodMs: 20_000 } }), listed)
+    warn(signStatus(bob, { constants: { ...SETTINGS, quietPeriodMs: 20_000 } }), listed)
     assert.equal(logger.at('warn').length, 65)
     warn(signStatus(alice, { sentAt: OBSERVED_AT + 1 }), listed)
     assert.equal(logger.at('error').length, 1)

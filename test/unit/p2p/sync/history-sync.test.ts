@@ -12,7 +12,7 @@ import {
 } from '../../../../src/p2p/sync/sync-messages.ts'
 import { type Hex, fromHex } from '../../../../src/protocol/hex.ts'
 import type { UtcDay } from '../../../../src/protocol/history.ts'
-import { type NetworkConstants, createFixedConstants } from '../../../../src/protocol/network.ts'
+import { type NetworkSettings, createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../../../src/protocol/statement.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
@@ -20,7 +20,7 @@ import { ALLOWED, UNLISTED_SIGNER } from '../../../helpers/core/test-inbox.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import { INTERVAL_MS, OBSERVED_AT, price, statement } from '../../../helpers/protocol/statements.ts'
 import {
-  CONSTANTS,
+  SETTINGS,
   type TestSync,
   type TestSyncOptions,
   answerIn,
@@ -241,7 +241,7 @@ describe('HistorySync', () => {
     here.streams.connect('there', async (question) => {
       asked += 1
       const isBusy = asked > 2 && asked <= 5
-      return isBusy ? encodeSyncResponse({ kind: 'refused', code: 'flood' }, CONSTANTS) : there.respond(question)
+      return isBusy ? encodeSyncResponse({ kind: 'refused', code: 'flood' }, SETTINGS) : there.respond(question)
     })
     const beforeMs = here.clock.now().monoMs
     assert.equal((await syncWith(here)).outcome, 'complete')
@@ -271,7 +271,7 @@ describe('HistorySync', () => {
     here.streams.connect('liar', async (request) => {
       const response = (await there.respond(request)) ?? assert.fail()
       if (answerIn(response).kind !== 'leaves') return response
-      return encodeSyncResponse({ kind: 'leaves', leaves: [], more: false }, CONSTANTS)
+      return encodeSyncResponse({ kind: 'leaves', leaves: [], more: false }, SETTINGS)
     })
     await advanceUntilSettled(here.history.sync(here.peer('liar')), here)
 
@@ -303,12 +303,12 @@ const signed = (...signers: readonly (typeof UNLISTED_SIGNER)[]): Attestation =>
   attestFake(committed(10).statement, ...signers)
 
 /** Syncs with a peer whose history contains only this attestation. */
-async function offered(attestation: Attestation, constants: Partial<NetworkConstants> = {}) {
+async function offered(attestation: Attestation, settings: Partial<NetworkSettings> = {}) {
   const here = createTestSync()
   const there = createTestSync()
   await write(there, attestation)
   here.streams.connect('there', (question) => there.respond(question))
-  const history = here.openHistory({ constants: createFixedConstants({ ...CONSTANTS, ...constants }) })
+  const history = here.openHistory({ settings: createFixedSettings({ ...SETTINGS, ...settings }) })
   const result = await syncWith(here, { history })
   return { here, result, codes: here.blamed.map(({ code }) => code) }
 }
@@ -359,7 +359,7 @@ const hash = (byte: string): Hex => `0x${byte.repeat(32)}`
 
 const messages = (...attestations: readonly Attestation[]): SyncResponse => ({
   kind: 'statements',
-  messages: encodeAttestations(attestations, CONSTANTS),
+  messages: encodeAttestations(attestations, SETTINGS),
 })
 
 const leaf = (id: StatementId) => ({ id, disputed: false })
@@ -382,7 +382,7 @@ describe('HistorySync: a peer with invalid responses', () => {
     content: { kind: 'statements', messages: [] },
     days: { kind: 'days', days: [{ day, hash: hash('22'), leaves: 1 }], more: false },
     leaves: { kind: 'leaves', leaves: [{ id: row.id, disputed: false }], more: false },
-    attestations: { kind: 'statements', messages: encodeAttestations([row], CONSTANTS) },
+    attestations: { kind: 'statements', messages: encodeAttestations([row], SETTINGS) },
   }
 
   /** Syncs with a peer that sends the given invalid responses. */
@@ -532,7 +532,7 @@ describe('SyncServer: history', () => {
     await write(there, committed(0), committed(10), committed(5 * ROUNDS_A_DAY))
     const range = { fromDay: 0 as UtcDay, untilMs: Number.MAX_SAFE_INTEGER }
     const answer = async (question: SyncRequest): Promise<SyncResponse | undefined> => {
-      const bytes = await there.respond(encodeSyncRequest(question, CONSTANTS))
+      const bytes = await there.respond(encodeSyncRequest(question, SETTINGS))
       return bytes && answerIn(bytes)
     }
     const days = await answer({ kind: 'days', range })
@@ -562,7 +562,7 @@ describe('SyncServer: history', () => {
     assert.equal((await sync()).outcome, 'not-served')
     assert.deepEqual(here.blamed, [])
     const range = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT }
-    const bytes = await there.respond(encodeSyncRequest({ kind: 'days', range }, CONSTANTS))
+    const bytes = await there.respond(encodeSyncRequest({ kind: 'days', range }, SETTINGS))
     assert.deepEqual(bytes && answerIn(bytes), { kind: 'refused', code: 'unavailable' })
   })
 })

@@ -8,7 +8,7 @@ import {
   MAX_SKIP_MS,
 } from '../../../../src/p2p/sync/peer-sync.ts'
 import type { Hex } from '../../../../src/protocol/hex.ts'
-import { RULES, attestFake } from '../../../helpers/core/test-engine.ts'
+import { ENGINE_SETTINGS, attestFake } from '../../../helpers/core/test-engine.ts'
 import { ALLOWED } from '../../../helpers/core/test-inbox.ts'
 import { statement } from '../../../helpers/protocol/statements.ts'
 import { type TestSync, committed, createTestSync } from '../../../helpers/p2p/test-sync.ts'
@@ -69,7 +69,7 @@ describe('PeerSync', () => {
     let draws = 0
     const syncer = createPeerSync(here, { random: () => (draws++ % 2 === 0 ? 0.1 : 0.9) })
     syncer.start()
-    await here.clock.advance(CONNECT_JITTER_MS + 3 * RULES.quietPeriodMs)
+    await here.clock.advance(CONNECT_JITTER_MS + 3 * ENGINE_SETTINGS.quietPeriodMs)
     here.streams.asked.splice(0)
     await here.clock.advance(10 * INTERVAL_MS)
     assert.ok(here.streams.asked.length >= 9 && here.streams.asked.length <= 11, `${here.streams.asked.length}`)
@@ -141,8 +141,8 @@ describe('PeerSync', () => {
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS)
     assert.deepEqual([askedPeers(here), here.table.ids], [['there'], []])
-    await there.clock.advance(3 * RULES.quietPeriodMs)
-    await here.clock.advance(3 * RULES.quietPeriodMs)
+    await there.clock.advance(3 * ENGINE_SETTINGS.quietPeriodMs)
+    await here.clock.advance(3 * ENGINE_SETTINGS.quietPeriodMs)
     assert.deepEqual(here.table.ids, [committed(2).id])
     await syncer.stop()
   })

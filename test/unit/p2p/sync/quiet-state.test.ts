@@ -8,7 +8,7 @@ import { type Round, getRoundAt } from '../../../../src/protocol/statement.ts'
 import type { NodeReport } from '../../../../src/protocol/status.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { report } from '../../../helpers/p2p/signed-notices.ts'
-import { OWN_CONSTANTS as constants, signStatus } from '../../../helpers/p2p/test-notices.ts'
+import { LOCAL_SETTINGS as settings, signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
 
 const ROOT: Hex = `0x${'ab'.repeat(32)}`
@@ -17,8 +17,8 @@ const MAX_STATUS_AGE_MS = 20_000
 /** Creates a node whose current round is complete, and whose peer has reported the same history. */
 function createQuietNode() {
   const clock = new ManualClock()
-  const round = getRoundAt(clock.now().wallMs, constants.intervalMs)
-  const count = constants.signers.getSizeAt(round) * constants.at(round).pairs.length
+  const round = getRoundAt(clock.now().wallMs, settings.intervalMs)
+  const count = settings.signers.getSizeAt(round) * settings.at(round).pairs.length
   const statements = Array.from({ length: count }, (_, index) => ({
     id: `statement ${index}`,
     phase: 'committed' as Phase,
@@ -37,7 +37,7 @@ function createQuietNode() {
   function getState(peerId = 'peer'): string | undefined {
     const components = {
       clock,
-      constants,
+      settings,
       directory,
       table,
       historyRoot: () => ROOT,

@@ -14,7 +14,7 @@ import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
 import { ALLOWED } from '../../../helpers/core/test-inbox.ts'
 import { statement } from '../../../helpers/protocol/statements.ts'
-import { CONSTANTS, type TestSync, answerIn, createTestSync } from '../../../helpers/p2p/test-sync.ts'
+import { SETTINGS, type TestSync, answerIn, createTestSync } from '../../../helpers/p2p/test-sync.ts'
 
 const [ONE] = ALLOWED as [(typeof ALLOWED)[number]]
 const PENDING: SyncRequest = { kind: 'pending', after: undefined }
@@ -24,7 +24,7 @@ const DAYS: SyncRequest = { kind: 'days', range: RANGE }
 async function ask(
   node: Pick<TestSync, 'respond'>,
   question: SyncRequest = PENDING,
-  { peerId = 'peer', network = CONSTANTS.network } = {},
+  { peerId = 'peer', network = SETTINGS.network } = {},
 ): Promise<SyncResponse | undefined> {
   const bytes = await node.respond(encodeSyncRequest(question, { network }), peerId)
   return bytes && answerIn(bytes)
@@ -86,7 +86,7 @@ describe('SyncServer', () => {
     }
     assert.deepEqual(await refusal(Uint8Array.of(8, 2)), { kind: 'refused', code: 'version' })
     assert.equal(await codeOf(ask(node, PENDING, { network: 'another' })), 'wrong-network')
-    const unknown = Buffer.concat([encodeSyncRequest(PENDING, CONSTANTS).subarray(0, -2), Uint8Array.of(0x7a, 0)])
+    const unknown = Buffer.concat([encodeSyncRequest(PENDING, SETTINGS).subarray(0, -2), Uint8Array.of(0x7a, 0)])
     assert.deepEqual(await refusal(unknown), { kind: 'refused', code: 'unknown-question' })
     for (let time = 0; time < 50; time++) await refusal(Uint8Array.of(8, 2))
     assert.equal(node.scores.isBanned('peer'), false)
@@ -137,11 +137,11 @@ describe('SyncServer: rate limits', () => {
     const history = Object.assign(createTestSync().table, { readLeaves: async () => leaves })
     const node = signerPeer(createTestSync({ serving: { history } }), 'peer')
     const question: SyncRequest = { kind: 'leaves', range: RANGE, day: RANGE.fromDay, after: undefined }
-    const bytes = (await node.respond(encodeSyncRequest(question, CONSTANTS)))?.length ?? assert.fail('an answer')
+    const bytes = (await node.respond(encodeSyncRequest(question, SETTINGS)))?.length ?? assert.fail('an answer')
     const cost = bytes / BYTES_PER_REQUEST
     const answers = 1 + Math.floor((PEER_REQUEST_RATE.capacity - 1) / cost)
     assert.ok(answers < PEER_REQUEST_RATE.capacity)
-    for (let time = 1; time < answers - 1; time++) await node.respond(encodeSyncRequest(question, CONSTANTS))
+    for (let time = 1; time < answers - 1; time++) await node.respond(encodeSyncRequest(question, SETTINGS))
     assert.equal(await codeOf(ask(node, question)), 'answered')
     assert.equal(await codeOf(ask(node, question)), 'flood')
     await node.clock.advance((1_000 * (cost + 1)) / PEER_REQUEST_RATE.refillPerSecond)

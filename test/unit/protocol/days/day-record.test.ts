@@ -23,7 +23,7 @@ import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { alice, bob, carol, dave, round, testCurve } from '../../../helpers/protocol/statements.ts'
 
 const NETWORK = 'test-network'
-const CONSTANTS = { network: NETWORK, intervalMs: 600_000 }
+const SETTINGS = { network: NETWORK, intervalMs: 600_000 }
 
 function idOf(number: number): StatementId {
   return `0x${number.toString(16).padStart(64, '0')}` as StatementId
@@ -72,8 +72,8 @@ describe('the record of a day', () => {
     const days = Array.from({ length: 12 }, (_, index) => getDayOfRound(round(index), odd))
     assert.deepEqual(days, [0, 0, 0, 0, 1, 1, 1, 2, 2, 2, 2, 3])
     for (const number of [0, 1, 2, 3]) assert.equal(getFirstRoundOfDay(number, odd), days.indexOf(day(number)))
-    assert.equal(getDayOfRound(round(143), CONSTANTS), 0)
-    assert.equal(getFirstRoundOfDay(1, CONSTANTS), 144)
+    assert.equal(getDayOfRound(round(143), SETTINGS), 0)
+    assert.equal(getFirstRoundOfDay(1, SETTINGS), 144)
     assert.equal(getFirstRoundOfDay(1, { network: 'x-simulated', intervalMs: 10_000 }), 60)
   })
 

@@ -5,7 +5,7 @@ import { logPlannedNetwork, logStart } from '../../../../src/node/monitoring/sta
 import { requireConfig } from '../../../../src/config/config.ts'
 import type { Signer } from '../../../../src/core/consensus/signer.ts'
 import { createConfiguredVersion } from '../../../../src/protocol/members/network-version.ts'
-import { createFixedConstants } from '../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { alice, testSigners } from '../../../helpers/protocol/statements.ts'
@@ -15,10 +15,10 @@ const SIGNERS = testSigners(4).map(({ address }) => address)
 
 function warningsAtStartup(env: Record<string, string>) {
   const logger = new RecordingLogger()
-  const { constants } = requireConfig({ GP_SIGNERS: SIGNERS.join(), ...env })
+  const { settings } = requireConfig({ GP_SIGNERS: SIGNERS.join(), ...env })
   const signer = { address: alice.address, completeFromMs: 0 } as Signer
-  logStart({ logger, clock: new ManualClock(), signer, constants: createFixedConstants(constants) })
-  logPlannedNetwork(logger, createConfiguredVersion(constants))
+  logStart({ logger, clock: new ManualClock(), signer, settings: createFixedSettings(settings) })
+  logPlannedNetwork(logger, createConfiguredVersion(settings))
   return logger.at('warn').filter((message) => message.includes('record of a day'))
 }
 

@@ -6,7 +6,7 @@ import { isErr } from '../../../../src/lib/result.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
 import { getDomain } from '../../../../src/protocol/eip712.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
-import type { NetworkConstants } from '../../../../src/protocol/network.ts'
+import type { NetworkSettings } from '../../../../src/protocol/network.ts'
 import {
   type NetworkChange,
   type NetworkVersion,
@@ -14,7 +14,7 @@ import {
   applyChange,
   getVersionChange,
   createConfiguredVersion,
-  getVersionConstants,
+  getVersionSettings,
   getVersionId,
 } from '../../../../src/protocol/members/network-version.ts'
 import { createSignerSet, formatSignerEntry, parseSignerEntry } from '../../../../src/protocol/signer-set.ts'
@@ -35,7 +35,7 @@ const KEYS = [1, 2, 3, 4, 5].map((index) => new Uint8Array(32).fill(index))
 const SIGNERS = KEYS.map((key) => curve.getAddress(key) ?? assert.fail())
 const [A, B, C, D, E] = SIGNERS as [Address, Address, Address, Address, Address]
 
-const CONSTANTS: NetworkConstants = {
+const SETTINGS: NetworkSettings = {
   network: 'acme-eth',
   pairs: ['ETH-USD'],
   source: 'coinbase',
@@ -51,7 +51,7 @@ const CONSTANTS: NetworkConstants = {
     }),
   ),
 }
-const BEFORE = createConfiguredVersion(CONSTANTS)
+const BEFORE = createConfiguredVersion(SETTINGS)
 
 function sign(version: NetworkVersion, ...signers: readonly Address[]): SignedVersion {
   const id = getVersionId(version)
@@ -88,10 +88,10 @@ describe('a network version', () => {
   })
 
   test('keeps the signers of all earlier rounds', () => {
-    const { signers } = getVersionConstants(third.version)
+    const { signers } = getVersionSettings(third.version)
     const entries = signers.entries.map(formatSignerEntry)
     assert.deepEqual(new Set(entries), new Set([A, B, C, `${D}@-100`, `${D}@200-1009`, `${D}@1020-`, `${E}@1010-`]))
-    assert.deepEqual({ ...getVersionConstants(first.version), signers: CONSTANTS.signers }, CONSTANTS)
+    assert.deepEqual({ ...getVersionSettings(first.version), signers: SETTINGS.signers }, SETTINGS)
   })
 
   test('is parsed from JSON, and rejected unless it has the form that nodes write', () => {

@@ -2,7 +2,7 @@ import { formatCount } from '../../../../lib/text.ts'
 import type { LiveRound } from '../round/live-round.ts'
 import { describeMissingQuorum } from '../signers/signer-status.ts'
 import { getNextRound } from '../state/missing-rounds.ts'
-import { type PageState, getConstants, hasTooFewPricesForChart } from '../state/page-state.ts'
+import { type PageState, getSettings, hasTooFewPricesForChart } from '../state/page-state.ts'
 import { getElement, setText } from '../ui/dom.ts'
 import { MINUTE_MS, formatDurationRoundedUp } from '../ui/time-format.ts'
 
@@ -20,12 +20,12 @@ export function renderChartPlaceholder(state: PageState, round: LiveRound): void
   setText(getElement('placeholder-message'), message)
   // If too few signers are online, tips for getting started would distract from the problem.
   getElement('placeholder-help').hidden = isBlocked
-  getElement('placeholder-interval-tip').hidden = getConstants(state).intervalMs <= MINUTE_MS
+  getElement('placeholder-interval-tip').hidden = getSettings(state).intervalMs <= MINUTE_MS
 }
 
 function describeNextPrice(state: PageState, { phase, signatureCount, quietLeftMs }: LiveRound): string {
   if (phase === 'proposed' || phase === 'signing') {
-    const missingSignatures = getConstants(state).minimumSigners - signatureCount
+    const missingSignatures = getSettings(state).minimumSigners - signatureCount
     return `The next price needs ${formatCount(missingSignatures, 'more signature')}.`
   }
   if (phase === 'writing') return 'The next price is being written to the database.'

@@ -2,7 +2,7 @@ import { openRoundByNumber } from '../price/price-dialog.ts'
 import type { RoundJson } from '../state/api-types.ts'
 import { describeGap, getLastPastDueRoundInWindow } from '../state/missing-rounds.ts'
 import { toZoomChanges } from '../state/page-link.ts'
-import { type Page, type PageState, findUnloadedBeforeMs, getConstants, getVisibleRounds } from '../state/page-state.ts'
+import { type Page, type PageState, findUnloadedBeforeMs, getSettings, getVisibleRounds } from '../state/page-state.ts'
 import { announce, el, getElement, patchChildren, setAttributes, setText, svg } from '../ui/dom.ts'
 import { chooseDecimalsForRounds, formatDisplayPrice } from '../ui/price-format.ts'
 import { formatTime, formatWindow } from '../ui/time-format.ts'
@@ -289,7 +289,7 @@ function createRangeInputs(onSelect: (range: RangeId) => void): readonly HTMLInp
 
 function getVisibleWindow(state: PageState): TimeWindow {
   if (state.zoom !== null) return state.zoom.window
-  const { intervalMs, quietPeriodMs } = getConstants(state)
+  const { intervalMs, quietPeriodMs } = getSettings(state)
   // A price is written only after the quiet period, a wait for late signatures. The window ends that much earlier than now,
   // or the chart would always end in a gap.
   return computeWindow(state.range, state.rounds, state.nowMs - quietPeriodMs, intervalMs)
@@ -301,7 +301,7 @@ function toPriceLevel({ rounds }: PageState, { price }: RoundJson): PriceLevel {
 
 function describePoint(page: Page, { entry }: ChartPoint): string {
   if (isGap(entry)) {
-    const startTime = formatTime(entry.first * getConstants(page).intervalMs, page.nowMs)
+    const startTime = formatTime(entry.first * getSettings(page).intervalMs, page.nowMs)
     return `${startTime}: ${describeGap(entry, page.getFailureReason(entry.first))}`
   }
   return `${formatTime(Date.parse(entry.time), page.nowMs)}: ${toPriceLevel(page, entry).label}`

@@ -9,7 +9,7 @@ import {
   LISTED_ROUNDS,
   type Page,
   type PageState,
-  getConstants,
+  getSettings,
   getPricesLimit,
   getQuietLeftMs,
 } from '../state/page-state.ts'
@@ -97,7 +97,7 @@ function drawGroup(page: Page, group: StatementGroup, isNewest: boolean): HTMLEl
     ...pending.map((statement) => getPendingEntry(page, statement, pairsWithQuorum.has(statement.pair))),
   ]
 
-  const { intervalMs } = getConstants(page)
+  const { intervalMs } = getSettings(page)
   const id = `round-${round}`
   const toggle = (): void => page.update({ expandedRounds: new Map(page.expandedRounds).set(round, !isExpanded) })
   const attributes = { type: 'button', id: `${id}-title`, 'aria-expanded': String(isExpanded), onclick: toggle }
@@ -187,7 +187,7 @@ function summarizeEntries(entries: readonly StatementEntry[], isIncomplete: bool
 
 function drawTable(page: Page, id: string, entries: readonly StatementEntry[]): HTMLElement {
   const names = page.network?.names
-  const { pairs } = getConstants(page)
+  const { pairs } = getSettings(page)
   // The order doesn't depend on the status, so rows stay in place while a round progresses.
   const sorted = entries.toSorted(
     ({ statement: a }, { statement: b }) =>

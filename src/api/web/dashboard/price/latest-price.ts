@@ -1,7 +1,7 @@
 import { getMaxPriceAgeMs } from '../../../../protocol/price-rules.ts'
 import { getSignersAt } from '../signers/signer-status.ts'
 import type { RoundJson } from '../state/api-types.ts'
-import { type Page, type PageState, getConstants } from '../state/page-state.ts'
+import { type Page, type PageState, getSettings } from '../state/page-state.ts'
 import { el, getElement, patchChildren, setAttributes, showText } from '../ui/dom.ts'
 import {
   chooseDecimalsForRounds,
@@ -26,7 +26,7 @@ type Freshness = 'current' | 'old' | 'lost' | 'none'
 export function renderPrice(page: Page): void {
   const [latest] = page.rounds
   const freshness = getFreshness(page)
-  showPairs(getConstants(page).pairs, page.pair ?? '')
+  showPairs(getSettings(page).pairs, page.pair ?? '')
   const priceChange = freshness === 'lost' ? '' : describePriceChange(page)
   showText('change', priceChange)
   if (latest === undefined) renderPlaceholder(page, freshness)

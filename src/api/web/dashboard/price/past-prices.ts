@@ -1,5 +1,5 @@
 import { formatLinkTime } from '../state/page-link.ts'
-import { type Page, getConstants } from '../state/page-state.ts'
+import { type Page, getSettings } from '../state/page-state.ts'
 import { type Content, el } from '../ui/dom.ts'
 import { createParagraph } from '../ui/elements.ts'
 import { MINUTE_MS, formatTimeZone } from '../ui/time-format.ts'
@@ -30,7 +30,7 @@ export function openPastPrices(page: Page): void {
 /** Creates the time field. It is prefilled with the current time, so that the user has less to type. */
 function createTimeInput(page: Page): HTMLInputElement {
   // If the round interval isn't a whole number of minutes, the user needs seconds to pick a specific round.
-  const hasSeconds = getConstants(page).intervalMs % MINUTE_MS !== 0
+  const hasSeconds = getSettings(page).intervalMs % MINUTE_MS !== 0
   // The Swedish locale formats local times like ISO 8601.
   const now = new Date(page.nowMs).toLocaleString('sv').replace(' ', 'T')
   return el('input', {

@@ -7,7 +7,7 @@ import { getSignersAt } from '../signers/signer-status.ts'
 import { buildPath, fetchJson, formatError } from '../state/api-client.ts'
 import type { PriceJson, RoundPrice } from '../state/api-types.ts'
 import { buildPageUrl, formatLinkTime } from '../state/page-link.ts'
-import { type Page, getConstants, getVisibleRounds } from '../state/page-state.ts'
+import { type Page, getSettings, getVisibleRounds } from '../state/page-state.ts'
 import { isStored } from '../state/unstored-rounds.ts'
 import type { DialogContent } from '../ui/dialog.ts'
 import { type Content, el } from '../ui/dom.ts'
@@ -44,7 +44,7 @@ export function openRoundByNumber(page: Page, roundNumber: number): void {
     return
   }
 
-  const title = `A round without a price\n${formatDateTime(roundNumber * getConstants(page).intervalMs)}`
+  const title = `A round without a price\n${formatDateTime(roundNumber * getSettings(page).intervalMs)}`
   page.openDialog(() => ({ title, load: () => loadExplanation(`/v1/rounds/${roundNumber}/why`) }))
 }
 
@@ -143,7 +143,7 @@ async function loadProposals(page: Page, { pair, round, unstored }: RoundPrice):
   // During a database outage, the proposals are not in the database, and the page has attached them to the round as `unstored`.
   let proposals: readonly PriceJson[] | undefined = unstored
   if (proposals === undefined) {
-    const { intervalMs } = getConstants(page)
+    const { intervalMs } = getSettings(page)
     const from = formatUtcTime(round * intervalMs)
     const to = formatUtcTime((round + 1) * intervalMs)
     const path = buildPath('/v1/prices', { pair, from, to, limit: MAX_PROPOSALS })

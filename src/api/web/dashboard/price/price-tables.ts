@@ -6,7 +6,7 @@ import { buildPath } from '../state/api-client.ts'
 import type { RoundJson } from '../state/api-types.ts'
 import { describeGap, findLatestMissedRound, getLastPastDueRoundInWindow } from '../state/missing-rounds.ts'
 import { formatLinkTime } from '../state/page-link.ts'
-import { type Page, type PageState, getConstants, getVisibleRounds } from '../state/page-state.ts'
+import { type Page, type PageState, getSettings, getVisibleRounds } from '../state/page-state.ts'
 import { type Content, el } from '../ui/dom.ts'
 import { chooseDecimalsForRounds, formatDisplayPrice } from '../ui/price-format.ts'
 import { type TableRow, createSection, createTable } from '../ui/table.ts'
@@ -83,7 +83,7 @@ function drawSignedDaysButton(page: Page): Content {
  */
 export function listTableEntries(state: PageState): readonly (RoundJson | Gap)[] {
   const { fromMs = 0, toMs = Infinity } = state.zoom?.window ?? {}
-  const firstRoundInWindow = Math.ceil(fromMs / getConstants(state).intervalMs)
+  const firstRoundInWindow = Math.ceil(fromMs / getSettings(state).intervalMs)
   const maxEntries = state.tableRowCount + 1
 
   const rounds = getVisibleRounds(state).filter(({ startTime }) => Date.parse(startTime) < toMs)
@@ -135,7 +135,7 @@ function toGapRow(page: Page, gap: Gap): TableRow {
 }
 
 function formatGapCells(state: PageState, gap: Gap): readonly string[] {
-  const { intervalMs } = getConstants(state)
+  const { intervalMs } = getSettings(state)
   const continuesUntilNow = gap.last === findLatestMissedRound(state)
   if (continuesUntilNow) {
     // Use the time of the latest price, so that it matches the row below.
@@ -153,7 +153,7 @@ function toPriceRow(page: Page, round: RoundJson): TableRow {
   const status = CHECK_LABELS[state]
 
   const price = formatDisplayPrice(round.price, chooseDecimalsForRounds(page.rounds))
-  const time = formatRoundTime(Date.parse(round.time), getConstants(page).intervalMs, page.nowMs)
+  const time = formatRoundTime(Date.parse(round.time), getSettings(page).intervalMs, page.nowMs)
   const signatureCount = check.result?.signers.length ?? 0
   // Former signers may no longer be listed, so a row can have more signatures than its round has known signers.
   const signerCount = Math.max(signatureCount, getSignersAt(page, Date.parse(round.startTime))?.length ?? 0)

@@ -79,9 +79,9 @@ export function describeFinality({ row, result }: Extract<RowCheck, { kind: 'che
   const [newestSignedDay] = state.signedDays
   const intervalMs = state.network?.constants?.intervalMs
   if (newestSignedDay === undefined || intervalMs === undefined) return ''
-  const constants = { network: row.network, intervalMs }
-  const dayNumber = getDayOfRound(row.round as Round, constants)
-  const dayEndMs = getDayStartMs(dayNumber + 1, constants)
+  const settings = { network: row.network, intervalMs }
+  const dayNumber = getDayOfRound(row.round as Round, settings)
+  const dayEndMs = getDayStartMs(dayNumber + 1, settings)
 
   const overdueDay = findOverdueDay(state)
   if (overdueDay !== null && dayEndMs === Date.parse(overdueDay.endTime)) {

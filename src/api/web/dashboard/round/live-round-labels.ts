@@ -3,7 +3,7 @@
 import { formatCount } from '../../../../lib/text.ts'
 import { CONDITION_LABELS, NOT_SIGNING_LABEL } from '../network/node-condition.ts'
 import { getSignerAvailability } from '../signers/signer-status.ts'
-import { type PageState, getConstants } from '../state/page-state.ts'
+import { type PageState, getSettings } from '../state/page-state.ts'
 import { chooseDecimalsForRounds, formatDisplayPrice } from '../ui/price-format.ts'
 import { formatCountdown, formatDuration, formatTableTime } from '../ui/time-format.ts'
 import type { LiveRound, RoundPhase, SignerInRound, SignerStatus } from './live-round.ts'
@@ -68,7 +68,7 @@ const CURRENT_STEPS: Readonly<Record<Exclude<RoundPhase, 'blocked'>, number>> = 
 /** Lists the five steps from a proposal to a row in the database, with the round's progress in each. */
 export function listSteps(round: LiveRound, state: PageState): readonly RoundStep[] {
   const { phase, proposalCount, signatureCount, signers } = round
-  const { minimumSigners, quietPeriodMs } = getConstants(state)
+  const { minimumSigners, quietPeriodMs } = getSettings(state)
   const quietPeriod = phase === 'quiet' ? formatCountdown(round.quietLeftMs) : formatDuration(quietPeriodMs)
   const steps = [
     { name: 'Proposed', value: `${proposalCount} of ${signers.length}` },
@@ -103,7 +103,7 @@ function formatWriteTime({ phase, result }: LiveRound, { prices }: PageState): s
 
 /** Describes in one sentence what is happening in the round. */
 export function describePhase(round: LiveRound, state: PageState): string {
-  const { minimumSigners } = getConstants(state)
+  const { minimumSigners } = getSettings(state)
   switch (round.phase) {
     case 'waiting':
       return 'No signer has proposed a price yet.'

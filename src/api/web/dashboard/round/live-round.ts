@@ -7,7 +7,7 @@ import { getRoundAt } from '../../../../protocol/statement.ts'
 import { type NodeCondition, isOnline } from '../network/node-condition.ts'
 import { getPriceProblems, getSignerAvailability, isNotSigning, isStarting } from '../signers/signer-status.ts'
 import type { PendingStatement, RoundJson } from '../state/api-types.ts'
-import { type PageState, getConstants, getQuietLeftMs } from '../state/page-state.ts'
+import { type PageState, getSettings, getQuietLeftMs } from '../state/page-state.ts'
 
 /**
  * How far a round has progressed:
@@ -87,7 +87,7 @@ const PROPOSAL_PRIORITY: readonly ProposalStatus[] = [
 export function getLiveRound(state: PageState): LiveRound | null {
   const sourceDelayMs = getSourceDelayMs(state)
   if (sourceDelayMs === undefined) return null
-  const { intervalMs, minimumSigners } = getConstants(state)
+  const { intervalMs, minimumSigners } = getSettings(state)
   const availability = getSignerAvailability(state)
 
   // Choose the round to show.

@@ -1,5 +1,5 @@
 import { openSignerDialog } from '../signers/signer-dialog.ts'
-import { type Page, getConstants } from '../state/page-state.ts'
+import { type Page, getSettings } from '../state/page-state.ts'
 import { type Content, getElement, patchChildren, svg } from '../ui/dom.ts'
 import { formatSigner, shortenHex, truncateName } from '../ui/format.ts'
 import { formatProposedPrice, getStatusLabel, needsAttention, summarizeSigner } from './live-round-labels.ts'
@@ -100,7 +100,7 @@ function toMeshNode(signer: SignerInRound, page: Page): MeshNode {
   return {
     address,
     status,
-    progress: getProgress(signer, getConstants(page).minimumSigners),
+    progress: getProgress(signer, getSettings(page).minimumSigners),
     name: names?.[address],
     detail: price ?? getStatusLabel(signer),
     description: `${formatSigner(address, names)}${selfSuffix}: ${summarizeSigner(signer, page)}`,

@@ -1,7 +1,7 @@
 import { formatCount } from '../../../../lib/text.ts'
 import { openSignerDialog } from '../signers/signer-dialog.ts'
 import { describeMissingQuorum } from '../signers/signer-status.ts'
-import { type Page, type PageState, getConstants } from '../state/page-state.ts'
+import { type Page, type PageState, getSettings } from '../state/page-state.ts'
 import type { DialogContent } from '../ui/dialog.ts'
 import { el, getElement, patchChildren, setAttributes, setText } from '../ui/dom.ts'
 import { createButton, createParagraph } from '../ui/elements.ts'
@@ -23,7 +23,7 @@ export function initRoundPanel(getPage: () => Page): void {
 /** Renders the panel next to the price, which shows the live round: the mesh of signers, the round's steps, and a countdown. */
 export function renderRoundPanel(page: Page, round: LiveRound): void {
   const isLost = page.connection === 'lost'
-  const { intervalMs } = getConstants(page)
+  const { intervalMs } = getSettings(page)
   const startMs = round.number * intervalMs
   setAttributes(getElement('round'), {
     'data-phase': isLost ? 'unknown' : round.phase,
@@ -77,10 +77,10 @@ function getRoundDialog(page: Page): DialogContent | undefined {
     return el('li', {}, button, ' ', summarizeSigner(signer, page))
   })
   return {
-    title: `Round ${number}\n${formatDateTime(number * getConstants(page).intervalMs)}`,
+    title: `Round ${number}\n${formatDateTime(number * getSettings(page).intervalMs)}`,
     body: [
       createParagraph(describeProgress(round, page), 'strong'),
-      createParagraph(describeRules(page)),
+      createParagraph(describeSettings(page)),
       el('h3', {}, 'Signers'),
       el('ul', { class: 'round-signers' }, signers),
     ],
@@ -95,8 +95,8 @@ function describeProgress(round: LiveRound, state: PageState): string {
   return `${describePhase(round, state)} Signed by ${round.signatureCount} of ${round.signers.length}.`
 }
 
-function describeRules(state: PageState): string {
-  const { intervalMs, quietPeriodMs, minimumSigners } = getConstants(state)
+function describeSettings(state: PageState): string {
+  const { intervalMs, quietPeriodMs, minimumSigners } = getSettings(state)
   return [
     `Every ${formatInterval(intervalMs)}, each signer fetches the price and sends it to the others as a proposal.`,
     'A signer co-signs a proposal if it is close to its own price and within the range of the other proposals.',

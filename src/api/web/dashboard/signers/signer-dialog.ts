@@ -4,7 +4,7 @@ import { formatProposedPrice } from '../round/live-round-labels.ts'
 import { type SignerInRound, getLiveRound } from '../round/live-round.ts'
 import { fetchJson } from '../state/api-client.ts'
 import type { Explanation, PendingStatement } from '../state/api-types.ts'
-import { type Page, type PageState, getConstants } from '../state/page-state.ts'
+import { type Page, type PageState, getSettings } from '../state/page-state.ts'
 import type { DialogContent } from '../ui/dialog.ts'
 import { type Content, el } from '../ui/dom.ts'
 import { createButton, createList, createParagraph } from '../ui/elements.ts'
@@ -74,7 +74,7 @@ function drawReasons(title: string, reasons: readonly string[]): Content {
 function explainStatus(signer: SignerInRound, state: PageState): readonly string[] {
   const { address, statement } = signer
   const proposed = `It proposed ${formatProposedPrice(signer, state)}`
-  const signatures = `${statement?.signers.length} of the ${getConstants(state).minimumSigners} required signatures`
+  const signatures = `${statement?.signers.length} of the ${getSettings(state).minimumSigners} required signatures`
   const refusals = statement?.refusals.map(({ sentence }) => localizeMessage(sentence, state.nowMs)) ?? []
   switch (signer.status) {
     case 'offline':

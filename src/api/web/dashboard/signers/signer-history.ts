@@ -5,7 +5,7 @@ import { formatCount } from '../../../../lib/text.ts'
 import { fetchJson } from '../state/api-client.ts'
 import type { Explanation } from '../state/api-types.ts'
 import { fetchFailureReason, getLastPastDueRound } from '../state/missing-rounds.ts'
-import { type PageState, getConstants } from '../state/page-state.ts'
+import { type PageState, getSettings } from '../state/page-state.ts'
 import { svg } from '../ui/dom.ts'
 import { formatRoundTime } from '../ui/time-format.ts'
 import { getSignersAt } from './signer-status.ts'
@@ -30,7 +30,7 @@ interface SignerHistory {
 
 export function computeSignerHistory(state: PageState, signer: string): SignerHistory {
   const { rounds } = state
-  const { intervalMs } = getConstants(state)
+  const { intervalMs } = getSettings(state)
   const lastRound = Math.max(getLastPastDueRound(state), rounds[0]?.round ?? 0)
   const firstRound = lastRound - HISTORY_LENGTH + 1
   const oldestLoadedRound = rounds.at(-1)?.round ?? Infinity
@@ -119,7 +119,7 @@ export async function explainMissedRounds(
   signer: string,
   state: PageState,
 ): Promise<string[]> {
-  const { intervalMs } = getConstants(state)
+  const { intervalMs } = getSettings(state)
   const formatRound = (round: number): string => formatRoundTime(round * intervalMs, intervalMs, state.nowMs)
 
   async function explainRun(run: MissedRun): Promise<string> {

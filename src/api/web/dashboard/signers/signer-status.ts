@@ -6,7 +6,7 @@ import { parseReportedSigners } from '../../../../protocol/signer-set.ts'
 import { getRoundAt } from '../../../../protocol/statement.ts'
 import { type NodeCondition, getNodeCondition, isOnline } from '../network/node-condition.ts'
 import type { Network } from '../state/api-types.ts'
-import { type PageState, getConstants } from '../state/page-state.ts'
+import { type PageState, getSettings } from '../state/page-state.ts'
 import { formatSigner } from '../ui/format.ts'
 import { formatTimeToMinute } from '../ui/time-format.ts'
 import { findRecentSigners } from './recent-signers.ts'
@@ -99,7 +99,7 @@ export function getPriceProblems({ network }: PageState): Network['health']['pro
 /** Lists the offline signers that the network is waiting for. Returns an empty string if enough signers are online. */
 export function describeAwaitedSigners(state: PageState): string {
   const { onlineCount, offline } = getSignerAvailability(state)
-  if (onlineCount >= getConstants(state).minimumSigners) return ''
+  if (onlineCount >= getSettings(state).minimumSigners) return ''
   const descriptions = offline.map((signer) => describeOfflineSigner(signer, state))
   return `The network is waiting for ${formatList(descriptions)}.`
 }
@@ -115,7 +115,7 @@ function describeOfflineSigner(signer: string, { network, nodes, nowMs }: PageSt
 /** Explains that too few signers are online for a new price. Returns an empty string if there are enough. */
 export function describeMissingQuorum(state: PageState): string {
   const { signers, onlineCount } = getSignerAvailability(state)
-  const { minimumSigners } = getConstants(state)
+  const { minimumSigners } = getSettings(state)
   if (onlineCount >= minimumSigners) return ''
 
   const verb = onlineCount === 1 ? 'is' : 'are'

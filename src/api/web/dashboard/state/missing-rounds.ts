@@ -4,7 +4,7 @@ import type { Gap } from '../chart/chart-data.ts'
 import { localizeMessage } from '../ui/format.ts'
 import { fetchJson } from './api-client.ts'
 import type { Explanation } from './api-types.ts'
-import { type PageState, getConstants } from './page-state.ts'
+import { type PageState, getSettings } from './page-state.ts'
 
 export interface NextRound {
   readonly round: number
@@ -44,7 +44,7 @@ export function getLastPastDueRound(state: PageState): number {
 /** Like {@link getLastPastDueRound}, but if the chart is zoomed, the result is no later than the end of the zoomed window. */
 export function getLastPastDueRoundInWindow(state: PageState): number {
   const windowEndMs = state.zoom?.window.toMs ?? Infinity
-  const lastRoundInWindow = Math.ceil(windowEndMs / getConstants(state).intervalMs) - 1
+  const lastRoundInWindow = Math.ceil(windowEndMs / getSettings(state).intervalMs) - 1
   return Math.min(lastRoundInWindow, getLastPastDueRound(state))
 }
 

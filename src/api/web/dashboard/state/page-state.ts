@@ -134,7 +134,7 @@ export const EMPTY_STATE: PageState = {
 }
 
 /** Returns the network's settings, or harmless placeholders while they are unknown. */
-export function getConstants({ network }: PageState) {
+export function getSettings({ network }: PageState) {
   return { pairs: [], intervalMs: 1, quietPeriodMs: 0, minimumSigners: 0, ...network?.constants }
 }
 

@@ -13,7 +13,7 @@ import {
   NO_ROUNDS,
   type PageState,
   findUnloadedBeforeMs,
-  getConstants,
+  getSettings,
   getPricesLimit,
 } from './page-state.ts'
 import { applyEvent, withNetwork, withNewestRounds, withOlderRounds, withZoom } from './state-updates.ts'
@@ -83,7 +83,7 @@ export function createStore(link: PageLink, render: () => void) {
 
   /** Switches to the pair, range and zoom of a link, and loads the rounds that they need. */
   function applyLink({ pair: requestedPair, range, window }: PageLink): void {
-    const pair = choosePair(getConstants(state).pairs, requestedPair)
+    const pair = choosePair(getSettings(state).pairs, requestedPair)
     if (pair === null) return
     const isNewPair = pair !== state.pair
     const isSameWindow = JSON.stringify(window) === JSON.stringify(state.zoom?.window)
@@ -186,11 +186,11 @@ export function createStore(link: PageLink, render: () => void) {
     const { network, signedDays } = state
     // An open network has no list of signers, and doesn't sign day records.
     if (network === null || network.signers === null) return
-    const constants = { ...getConstants(state), network: network.network }
-    const today = getDayOfRound(getRoundAt(getNetworkTimeMs(), constants.intervalMs), constants)
+    const settings = { ...getSettings(state), network: network.network }
+    const today = getDayOfRound(getRoundAt(getNetworkTimeMs(), settings.intervalMs), settings)
     if (signedDays[0]?.day === today - 1) return
 
-    const from = new Date(getDayStartMs(today - RECENT_DAYS, constants)).toISOString()
+    const from = new Date(getDayStartMs(today - RECENT_DAYS, settings)).toISOString()
     const { days, overdue } = await fetchJson<SignedDaysJson>(buildPath('/v1/prices/signed-days', { from }))
     const [newest] = days
     const hasNewSignedDay = newest !== undefined && newest.id !== signedDays[0]?.id

@@ -9,7 +9,7 @@ import { type Price, isPriceParseError, parsePrice } from '../../../../protocol/
 import { mergeRounds } from '../chart/chart-data.ts'
 import { formatTimeToMinute } from '../ui/time-format.ts'
 import type { PriceJson, ProvedPrice, RoundJson } from './api-types.ts'
-import { type PageState, getConstants } from './page-state.ts'
+import { type PageState, getSettings } from './page-state.ts'
 
 /** Explains a database outage, or why rounds could not be loaded. Returns an empty string if the database works. */
 export function describeDatabaseOutage({ network, roundsError, isLoaded, nowMs }: PageState): string {
@@ -50,7 +50,7 @@ export function withUnstoredRounds(state: PageState): PageState {
 
   const key = prices.map(({ id, signerCount }) => `${id}${signerCount}`).join()
   if (cache?.key !== key || cache.storedRounds !== storedRounds) {
-    const { intervalMs } = getConstants(state)
+    const { intervalMs } = getSettings(state)
     const unstoredRounds: RoundJson[] = []
     for (const roundPrices of Map.groupBy(prices, ({ round }) => round).values()) {
       const round = toUnstoredRound(roundPrices, intervalMs)

@@ -4,7 +4,7 @@ import { fetchJson, formatError } from '../state/api-client.ts'
 import type { Network, PriceJson, ProvedPrice, RoundPrice } from '../state/api-types.ts'
 import type { WorkerRequest } from '../verify-worker.ts'
 import { loadStoredVersions, storeVersions } from './stored-versions.ts'
-import type { ReportedConstants, RowResult, RowToVerify } from './verify-row.ts'
+import type { ReportedSettings, RowResult, RowToVerify } from './verify-row.ts'
 
 /** A row that the page displays. It may come with its proof. If it doesn't, the proof is fetched from the node. */
 export type DisplayedRow = Pick<PriceJson, 'id' | 'pair' | 'price' | 'round' | 'observedTime'> &
@@ -120,7 +120,7 @@ export function createRowChecker(pin: string | null, getNetwork: () => Network |
     }
 
     const row = await loadProof(displayedRow)
-    const result = await callWorker<RowResult>({ row, constants: getReportedConstants(network) })
+    const result = await callWorker<RowResult>({ row, constants: getReportedSettings(network) })
     return { kind: 'checked', row, result }
   }
 
@@ -143,7 +143,7 @@ export function createRowChecker(pin: string | null, getNetwork: () => Network |
   return { pin, check, checkNow, forgetChecksWithoutRecord, forgetUnverifiableChecks }
 }
 
-function getReportedConstants(network: Network | null): ReportedConstants | null {
+function getReportedSettings(network: Network | null): ReportedSettings | null {
   if (!network?.constants) return null
   return { ...network.constants, network: network.network, signers: network.signers }
 }

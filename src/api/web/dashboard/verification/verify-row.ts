@@ -16,7 +16,7 @@ import {
   toSignedVersionJson,
 } from '../../../../protocol/members/version-json.ts'
 import { nobleSecp256k1 } from '../../../../protocol/noble-secp256k1.ts'
-import type { PriceRules } from '../../../../protocol/price-rules.ts'
+import type { PriceRules, RulesByRound } from '../../../../protocol/price-rules.ts'
 import { parsePrice } from '../../../../protocol/price.ts'
 import { type PriceRole, evaluatePrice, verifySignedPrice } from '../../../../protocol/proofs/verify-price.ts'
 import { parseReportedSigners } from '../../../../protocol/signer-set.ts'
@@ -27,8 +27,6 @@ import type { Network, ProvedPrice } from '../state/api-types.ts'
 interface RowRules extends PriceRules {
   readonly network?: string
 }
-
-type RulesLookup = (round: Round) => RowRules
 
 export interface RowToVerify extends ProvedPrice {
   /** True if the page presents the row as the price of its round, and not just as one of the proposals. */
@@ -61,7 +59,7 @@ export function createInvalidResult(invalidReason: string): RowResult {
  *
  * @param getRules - if omitted, any signer and any network are accepted
  */
-export function verifyRow(row: RowToVerify, getRules: RulesLookup = () => ({})): RowResult {
+export function verifyRow(row: RowToVerify, getRules: RulesByRound<RowRules> = () => ({})): RowResult {
   try {
     const { signatures, signedDay } = row.proof
     const statement = { ...row, price: parsePrice(row.price), observedAt: Date.parse(row.observedTime) }
@@ -97,7 +95,7 @@ export interface PinnedVersions {
 }
 
 export interface PinnedRules {
-  readonly getRules: RulesLookup
+  readonly getRules: RulesByRound<RowRules>
   /** The versions that could be verified against the pinned fingerprint. */
   readonly verifiedVersions: readonly SignedVersionJson[]
 }
@@ -122,14 +120,14 @@ export function computePinnedRules({ pin, versions, knownVersions }: PinnedVersi
 }
 
 /** The network settings that a node reports. They are used if the network has no signed versions. */
-export type ReportedConstants = Pick<Network, 'network' | 'signers'> &
+export type ReportedSettings = Pick<Network, 'network' | 'signers'> &
   Pick<NonNullable<Network['constants']>, 'minimumSigners' | 'intervalMs'>
 
 /**
  * Converts the node's current settings to rules for all rounds. The pairs and the source are not checked, because they may
  * have been different in earlier rounds.
  */
-export function toReportedRules({ network, signers, minimumSigners, intervalMs }: ReportedConstants): RowRules {
+export function toReportedRules({ network, signers, minimumSigners, intervalMs }: ReportedSettings): RowRules {
   if (signers === null) return { network, minimumSigners, intervalMs, signers: undefined }
 
   // A list without any valid entries would parse as an open network, which allows everybody. Override that to allow nobody.

@@ -56,7 +56,7 @@ async function createNetwork(t: TestContext) {
     GP_CONNECTIONADDR: '/ip4/127.0.0.1/tcp/0',
     GP_BOOTSTRAPADDR: address,
     GP_HTTPADDR: '',
-    // Same constants as the nodes of the test network.
+    // Same settings as the nodes of the test network.
     GP_QUIETPERIOD: '1',
     GP_DATADIR: directory,
   }

@@ -122,7 +122,7 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.equal((await cli('network', 'invite')).stdout, 'gp1qtest\n')
   })
 
-  it('adopts the constants of a running network, given its name', async (t) => {
+  it('adopts the settings of a running network, given its name', async (t) => {
     const { cli, control } = await startWithCli(t, testMembership({ state: 'configured', version: undefined }))
     assert.match((await cli('network', 'create', 'acme', '--adopt')).stderr, /belongs to acme-eth/)
     const adopted = await cli('network', 'create', 'acme-eth', '--adopt')

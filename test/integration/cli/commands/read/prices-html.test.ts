@@ -25,7 +25,7 @@ import {
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 
 const DAY_MS = 86_400_000
-const CONSTANTS = { network: 'test-network', intervalMs: INTERVAL_MS }
+const SETTINGS = { network: 'test-network', intervalMs: INTERVAL_MS }
 const [FORMER, PRESENT] = [
   [alice, bob, carol],
   [dave, testSigner(5), testSigner(6)],
@@ -68,8 +68,8 @@ async function start(t: TestContext) {
       const record = signDay(day, rounds, { signers, history: history.filter((each) => each.record.day < day - 8) })
       history.push(record)
       await table.saveDay(record, {
-        from: getFirstRoundOfDay(day, CONSTANTS),
-        before: getFirstRoundOfDay(day + 1, CONSTANTS),
+        from: getFirstRoundOfDay(day, SETTINGS),
+        before: getFirstRoundOfDay(day + 1, SETTINGS),
       })
     }
   }

@@ -12,7 +12,7 @@ import { createNetworkSource } from '../../../../../src/core/sources/source-pric
 import { type Clock, systemClock } from '../../../../../src/lib/clock.ts'
 import { DAY_MS } from '../../../../../src/lib/time.ts'
 import { SecretValue } from '../../../../../src/lib/secret-value.ts'
-import { createFixedConstants } from '../../../../../src/protocol/network.ts'
+import { createFixedSettings } from '../../../../../src/protocol/network.ts'
 import type { Observation } from '../../../../../src/protocol/price.ts'
 import { UNISWAP } from '../../../../../src/protocol/uniswap-v3.ts'
 import { startCoinbaseMock } from '../../../../helpers/core/sources/coinbase-mock.ts'
@@ -143,15 +143,15 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
   for (const seconds of [-700, -100, -1]) await chain.swap(START + seconds * SECOND, USUAL_TICK + seconds)
   const provider = await Provider.start(t, chain)
   const [clock, logger, counters] = [new ManualClock({ wallMs: START }), new RecordingLogger(), new RecordingCounters()]
-  const rules = createFixedConstants({
-    ...requireConfig({}).constants,
+  const settings = createFixedSettings({
+    ...requireConfig({}).settings,
     source: 'uniswap-v3',
     pairs: ['ETH-USDC'],
     intervalMs: ROUND,
   })
   const pool = priceUrl === undefined ? readerOf(provider) : undefined
-  const source = createNetworkSource({ clock, logger, counters }, { sources: [], priceUrl, pool, constants: rules })
-  const prices = new LocalPrices({ priceSource: source, clock, logger, random: () => 0 }, rules)
+  const source = createNetworkSource({ clock, logger, counters }, { sources: [], priceUrl, pool, settings })
+  const prices = new LocalPrices({ priceSource: source, clock, logger, random: () => 0 }, settings)
   const [observed, failures]: [Observation[], string[]] = [[], []]
   const observer = new RoundObserver(
     {
@@ -162,7 +162,7 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
       onObservation: (each) => observed.push(each),
       onFailure: ({ reason }) => failures.push(reason),
     },
-    rules,
+    settings,
   )
   defer(t, () => Promise.all([observer.stop(), prices.stop()]))
   let attempts = 0

@@ -110,7 +110,7 @@ describe('a membership change', () => {
     )
   })
 
-  it('changes constants, given in the same format as the variables', () => {
+  it('changes settings, given in the same format as the variables', () => {
     const flags = { addPair: ['BTC-USD,SOL-USD'], removePair: ['ETH-USD'], quietPeriod: '20', maxDeviation: '0.5' }
     const { change } = changeSettings(membership, flags)
     assert.deepEqual(describeChange(current, change), [

@@ -13,7 +13,7 @@ import { INTERVAL_MS, testSigners } from '../../../../helpers/protocol/statement
 const SIGNERS = testSigners(4).map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
 
 const cluster: Cluster = {
-  constants: {
+  settings: {
     network: 'test-network',
     pairs: ['ETH-USD'],
     source: 'coinbase',
@@ -47,7 +47,7 @@ describe('the cluster screen', () => {
   })
 
   it('mentions short intervals only when rounds are long', () => {
-    const short = { ...cluster, constants: { ...cluster.constants, intervalMs: 10_000 } }
+    const short = { ...cluster, settings: { ...cluster.settings, intervalMs: 10_000 } }
     assert.match(linesOf(running).join('\n'), /npm start -- --simulate --interval 10/)
     assert.doesNotMatch(linesOf({ ...running, cluster: short }).join('\n'), /--interval 10/)
   })

@@ -11,10 +11,10 @@ import { INTERVAL_MS } from '../../../../../helpers/protocol/statements.ts'
 const world = new SampleNetwork({ rounds: 1 })
 const row = world.proved(world.table.rows[0] ?? assert.fail())
 const network = world.describe()
-const constants = { network: world.network, intervalMs: INTERVAL_MS }
-const yesterday = getDayOfRound(world.newest, constants) - 1
+const settings = { network: world.network, intervalMs: INTERVAL_MS }
+const yesterday = getDayOfRound(world.newest, settings) - 1
 const [startTime = '', endTime = ''] = [yesterday, yesterday + 1].map((day) =>
-  new Date(getDayStartMs(day, constants)).toISOString(),
+  new Date(getDayStartMs(day, settings)).toISOString(),
 )
 const state: PageState = {
   ...EMPTY_STATE,
@@ -33,7 +33,7 @@ const overdue: PageState = {
 /** `day` is the day that the price belongs to. */
 function textOf(day: number, role?: PriceRole, of = state): string {
   const result = { isValid: true, digest: row.id, faults: [], signers: [], role }
-  return describeFinality({ kind: 'checked', row: { ...row, round: getFirstRoundOfDay(day, constants) }, result }, of)
+  return describeFinality({ kind: 'checked', row: { ...row, round: getFirstRoundOfDay(day, settings) }, result }, of)
 }
 
 describe('signed days on the dashboard', () => {

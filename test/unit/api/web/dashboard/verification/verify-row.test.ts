@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { isErr, unwrap } from '../../../../../../src/lib/result.ts'
 import type { ProofJson, ProvedPrice } from '../../../../../../src/api/web/dashboard/state/api-types.ts'
 import {
-  type ReportedConstants,
+  type ReportedSettings,
   type RowResult,
   type RowToVerify,
   computePinnedRules,
@@ -21,7 +21,7 @@ import { firstVersion, nextVersion } from '../../../../../helpers/agreements/mem
 
 const VECTORS = 'test/vectors/signed-days.json'
 const sample = new SampleNetwork({ rounds: 2 })
-const constants = {
+const settings = {
   network: sample.network,
   signers: sample.members.map(({ address }) => address),
   minimumSigners: 3,
@@ -32,7 +32,7 @@ const otherRow = rowAt(1)
 
 describe('row verification in the browser', () => {
   it('accepts a valid row, and counts its signers', () => {
-    assert.deepEqual(verify(validRow, constants), {
+    assert.deepEqual(verify(validRow, settings), {
       signers: validRow.signers,
       role: undefined,
       needsRecord: false,
@@ -52,7 +52,7 @@ describe('row verification in the browser', () => {
   }
   for (const [field, change] of Object.entries(changes))
     it(`rejects a row whose ${field} was changed`, () => {
-      assertInvalid(verify({ ...validRow, ...change }, constants), /not what was signed/)
+      assertInvalid(verify({ ...validRow, ...change }, settings), /not what was signed/)
     })
 
   it('does not count invalid signatures', () => {
@@ -60,23 +60,23 @@ describe('row verification in the browser', () => {
     const other = signatures.find(({ signer }) => signer !== validRow.proposer)
     assert.ok(other)
     const swapped = signatures.map(({ signer }) => ({ signer, signature: other.signature }))
-    const result = verify(withSignatures(swapped), { ...constants, minimumSigners: 1 })
+    const result = verify(withSignatures(swapped), { ...settings, minimumSigners: 1 })
     assertInvalid(result, /proposer/)
-    assertInvalid(verify(withSignatures(swapped), constants), /^It is signed by 1 trusted signer, but needs 3\.$/)
+    assertInvalid(verify(withSignatures(swapped), settings), /^It is signed by 1 trusted signer, but needs 3\.$/)
   })
 
   it('rejects a row with too few signers for a quorum', () => {
     const kept = validRow.proof.signatures.filter(({ signer }) => signer === validRow.proposer)
-    assertInvalid(verify(withSignatures(kept), constants), /^It is signed by 1 trusted signer, but needs 3\.$/)
+    assertInvalid(verify(withSignatures(kept), settings), /^It is signed by 1 trusted signer, but needs 3\.$/)
   })
 
   it('does not count signers outside the signer set', () => {
     const other = validRow.signers.find((signer) => signer !== validRow.proposer)
-    const signers = constants.signers.filter((signer) => signer !== other)
-    const { invalidReason, signers: counted } = verify(validRow, { ...constants, signers, minimumSigners: 2 })
+    const signers = settings.signers.filter((signer) => signer !== other)
+    const { invalidReason, signers: counted } = verify(validRow, { ...settings, signers, minimumSigners: 2 })
     assert.deepEqual([invalidReason, counted], [undefined, validRow.signers.filter((signer) => signer !== other)])
-    assertInvalid(verify(validRow, { ...constants, signers: [] }), /^It is signed by 0 trusted signers,/)
-    assert.equal(verify(validRow, { ...constants, signers: null }).invalidReason, undefined)
+    assertInvalid(verify(validRow, { ...settings, signers: [] }), /^It is signed by 0 trusted signers,/)
+    assert.equal(verify(validRow, { ...settings, signers: null }).invalidReason, undefined)
   })
 
   it('respects the range of rounds in which a signer is in the set', () => {
@@ -87,31 +87,31 @@ describe('row verification in the browser', () => {
   })
 
   it('rejects a row from another network, even with valid signatures', () => {
-    assertInvalid(verify(validRow, { ...constants, network: 'another' }), /test-network.* another/)
+    assertInvalid(verify(validRow, { ...settings, network: 'another' }), /test-network.* another/)
   })
 
   it('rejects a row whose proposer has not signed', () => {
     const kept = validRow.proof.signatures.filter(({ signer }) => signer !== validRow.proposer)
-    assertInvalid(verify(withSignatures(kept), { ...constants, minimumSigners: 1 }), /proposer/)
+    assertInvalid(verify(withSignatures(kept), { ...settings, minimumSigners: 1 }), /proposer/)
   })
 
   it('counts each signer only once', () => {
     const [first] = validRow.proof.signatures
     assert.ok(first)
-    const { signers } = verify(withSignatures([...validRow.proof.signatures, first]), constants)
+    const { signers } = verify(withSignatures([...validRow.proof.signatures, first]), settings)
     assert.deepEqual(signers, validRow.signers)
   })
 
   it('rejects a price with more than 18 decimals', () => {
     const [, places = ''] = validRow.price.split('.')
     assertInvalid(
-      verify({ ...validRow, price: `${validRow.price}${'0'.repeat(18 - places.length)}1` }, constants),
+      verify({ ...validRow, price: `${validRow.price}${'0'.repeat(18 - places.length)}1` }, settings),
       /price is invalid/,
     )
   })
 
   it('rejects a row whose round does not match its observation time', () => {
-    assertInvalid(verify(validRow, { ...constants, intervalMs: 60_000 }), / round /)
+    assertInvalid(verify(validRow, { ...settings, intervalMs: 60_000 }), / round /)
   })
 
   it('rejects malformed rows without throwing', () => {
@@ -128,7 +128,7 @@ describe('row verification in the browser', () => {
       { proof: { ...validRow.proof, signatures: [{ signer: null, signature: 7 }] } },
     ]
     for (const change of malformed) {
-      assertInvalid(verify({ ...validRow, ...change } as ProvedPrice, constants), /^\w.*\.$/)
+      assertInvalid(verify({ ...validRow, ...change } as ProvedPrice, settings), /^\w.*\.$/)
     }
   })
 })
@@ -143,8 +143,8 @@ describe('a row of a signed day', () => {
     ofRound.find(({ attestation }) => (attestation.id === id) === isPrice),
   )
   assert.ok(price && other)
-  const own = { ...constants, signers: world.members.map(({ address }) => address) }
-  const later = { ...constants, signers: present.map(({ address }) => address) }
+  const own = { ...settings, signers: world.members.map(({ address }) => address) }
+  const later = { ...settings, signers: present.map(({ address }) => address) }
 
   it('shows whether it is the price of its round', () => {
     world.signDays()
@@ -188,12 +188,12 @@ describe('a row of a signed day', () => {
   })
 })
 
-function verify(row: RowToVerify, reported: ReportedConstants): RowResult {
+function verify(row: RowToVerify, reported: ReportedSettings): RowResult {
   return verifyRow(row, () => toReportedRules(reported))
 }
 
 function verifyWithRounds(range: string): RowResult {
-  return verify(validRow, { ...constants, signers: constants.signers.map((signer) => `${signer}@${range}`) })
+  return verify(validRow, { ...settings, signers: settings.signers.map((signer) => `${signer}@${range}`) })
 }
 
 function rowAt(at: number): ProvedPrice {

@@ -3,17 +3,17 @@ import { describe, it } from 'node:test'
 import { keccak256, stringToBytes } from 'viem'
 import { VARIABLE_NAMES } from '../../../src/config/variables.ts'
 import {
-  type NetworkConstants,
+  type NetworkSettings,
   OPEN_SIGNERS_HASH,
-  toAgreedConstants,
-  describeConstantDifferences,
+  toStatusSettings,
+  describeSettingDifferences,
   hashSignerSet,
 } from '../../../src/protocol/network.ts'
 import { type SignerEntry, createSignerSet } from '../../../src/protocol/signer-set.ts'
-import type { AgreedConstants } from '../../../src/protocol/status.ts'
-import { computeConstantsDigest } from '../../../src/protocol/typed-data.ts'
+import type { StatusSettings } from '../../../src/protocol/status.ts'
+import { computeSettingsDigest } from '../../../src/protocol/typed-data.ts'
 import * as fc from '../../helpers/fast-check.ts'
-import { anyConstants, constants } from '../../helpers/p2p/signed-notices.ts'
+import { anyStatusSettings, statusSettings } from '../../helpers/p2p/signed-notices.ts'
 import { round, testSigners } from '../../helpers/protocol/statements.ts'
 
 const entries: readonly SignerEntry[] = testSigners(4).map(({ address }, index) => ({
@@ -43,8 +43,8 @@ describe('signerSetHash', () => {
   })
 })
 
-describe('agreedConstants', () => {
-  const configured: NetworkConstants = {
+describe('toStatusSettings', () => {
+  const configured: NetworkSettings = {
     network: 'test-network',
     pairs: ['ETH-USD', 'BTC-USD', 'BTC-EUR'],
     source: 'coinbase',
@@ -56,8 +56,8 @@ describe('agreedConstants', () => {
     signers: createSignerSet(entries),
   }
 
-  it('returns the configured constants with sorted pairs and the number and hash of the signers', () => {
-    assert.deepEqual(toAgreedConstants(configured), {
+  it('returns the configured settings with sorted pairs and the number and hash of the signers', () => {
+    assert.deepEqual(toStatusSettings(configured), {
       network: 'test-network',
       pairs: ['BTC-EUR', 'BTC-USD', 'ETH-USD'],
       source: 'coinbase',
@@ -78,13 +78,13 @@ describe('agreedConstants', () => {
       signers: createSignerSet(entries.toReversed()),
     }
     assert.equal(
-      computeConstantsDigest(toAgreedConstants(reordered)),
-      computeConstantsDigest(toAgreedConstants(configured)),
+      computeSettingsDigest(toStatusSettings(reordered)),
+      computeSettingsDigest(toStatusSettings(configured)),
     )
   })
 })
 
-const phrases: Readonly<Record<string, readonly [remote: Partial<AgreedConstants>, phrase: string]>> = {
+const phrases: Readonly<Record<string, readonly [remote: Partial<StatusSettings>, phrase: string]>> = {
   network: [{ network: 'other' }, 'GP_NETWORK is other there, test-network here'],
   pairs: [{ pairs: ['ETH-USD'] }, 'GP_PAIRS is ETH-USD there, BTC-USD,ETH-USD here'],
   source: [{ source: 'kraken' }, 'GP_SOURCE is kraken there, coinbase here'],
@@ -109,43 +109,48 @@ const phrases: Readonly<Record<string, readonly [remote: Partial<AgreedConstants
 describe('differences', () => {
   for (const [name, [remote, phrase]] of Object.entries(phrases)) {
     it(`names the variable and both values: ${name}`, () => {
-      assert.deepEqual(describeConstantDifferences(constants(), constants(remote)), [phrase])
+      assert.deepEqual(describeSettingDifferences(statusSettings(), statusSettings(remote)), [phrase])
       assert.ok(VARIABLE_NAMES.includes(phrase.split(' ')[0] ?? ''))
     })
   }
 
   it('reports that this network is open', () => {
-    const open = constants({ signerCount: 0, signersHash: OPEN_SIGNERS_HASH })
+    const open = statusSettings({ signerCount: 0, signersHash: OPEN_SIGNERS_HASH })
     assert.match(
-      describeConstantDifferences(open, constants()).join('\n'),
+      describeSettingDifferences(open, statusSettings()).join('\n'),
       /^GP_SIGNERS .* 4 signers there, .* empty .* here$/,
     )
   })
 
   it('returns one phrase per constant', () => {
-    const remote = constants({ source: 'kraken', minimumSigners: 4, maximumSigners: 5 })
-    assert.equal(describeConstantDifferences(constants(), remote).length, 3)
+    const remote = statusSettings({ source: 'kraken', minimumSigners: 4, maximumSigners: 5 })
+    assert.equal(describeSettingDifferences(statusSettings(), remote).length, 3)
   })
 
   it('returns an empty list if and only if the digests are equal', () => {
     fc.assert(
-      fc.property(anyConstants, anyConstants, fc.subarray(Object.keys(constants())), (local, other, keys) => {
-        const replaced = Object.entries(other).filter(([key]) => keys.includes(key))
-        const remote: AgreedConstants = { ...local, ...Object.fromEntries(replaced) }
-        // The number of signers and their hash must be replaced together.
-        const { signerCount, signersHash } = keys.includes('signersHash') ? other : local
-        const consistent = { ...remote, signerCount, signersHash }
-        assert.equal(
-          describeConstantDifferences(local, consistent).length === 0,
-          computeConstantsDigest(local) === computeConstantsDigest(consistent),
-        )
-      }),
+      fc.property(
+        anyStatusSettings,
+        anyStatusSettings,
+        fc.subarray(Object.keys(statusSettings())),
+        (local, other, keys) => {
+          const replaced = Object.entries(other).filter(([key]) => keys.includes(key))
+          const remote: StatusSettings = { ...local, ...Object.fromEntries(replaced) }
+          // The number of signers and their hash must be replaced together.
+          const { signerCount, signersHash } = keys.includes('signersHash') ? other : local
+          const consistent = { ...remote, signerCount, signersHash }
+          assert.equal(
+            describeSettingDifferences(local, consistent).length === 0,
+            computeSettingsDigest(local) === computeSettingsDigest(consistent),
+          )
+        },
+      ),
     )
   })
 
   it('reports large numbers that differ only in the last digit', () => {
     const [a, b] = [Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER - 1]
-    assert.deepEqual(describeConstantDifferences(constants({ intervalMs: a }), constants({ intervalMs: b })), [
+    assert.deepEqual(describeSettingDifferences(statusSettings({ intervalMs: a }), statusSettings({ intervalMs: b })), [
       'GP_FETCHPRICEINTERVAL is 9007199254740.99 s there, 9007199254740.991 s here',
     ])
   })

@@ -6,7 +6,7 @@ import type { ProcessObserver } from '../../simulation/machine/node-process.ts'
 import { SIMULATION_START_MS } from '../../simulation/runtime/process-clock.ts'
 import { createScenario, getSimulatedKeys } from '../../simulation/scenario.ts'
 import { createWorld } from '../../simulation/world.ts'
-import type { NetworkConstants } from '../../src/protocol/network.ts'
+import type { NetworkSettings } from '../../src/protocol/network.ts'
 import {
   type NetworkVersion,
   applyChange,
@@ -16,11 +16,11 @@ import {
 } from '../../src/protocol/members/network-version.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
-import { type SignedVersion, createConstantsByRound } from '../../src/protocol/members/version-chain.ts'
+import { type SignedVersion, createSettingsByRound } from '../../src/protocol/members/version-chain.ts'
 
 const ROUND_MS = 120_000
 const FIRST_ROUND = getRoundAt(SIMULATION_START_MS, ROUND_MS)
-/** The first round with other constants, of five. */
+/** The first round with other settings, of five. */
 const CHANGE = 2
 const ROUNDS = 5
 /** So long that rows of a round are written in the next one. */
@@ -28,10 +28,10 @@ const QUIET_MS = 125_000
 const NAMES = ['a', 'b', 'c', 'd'] as const
 
 describe('running nodes whose network changes its signers, quorum, quiet period, pairs and source', () => {
-  it('miss no round, and apply the old rules to statements of earlier rounds, even after a restart', async () => {
+  it('miss no round, and apply the old settings to statements of earlier rounds, even after a restart', async () => {
     const keys = getSimulatedKeys(NAMES.length)
     const entries = keys.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
-    const configured: NetworkConstants = {
+    const configured: NetworkSettings = {
       network: 'simulation',
       pairs: ['ETH-USD'],
       source: 'coinbase',
@@ -61,8 +61,8 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
     const lines: string[] = []
     const scenario = createScenario({ seed: 1, nodes: keys.length, rounds: ROUNDS, faults: [], tables: 'own' })
     const world = {
-      ...createWorld({ ...scenario, constants: configured }, { write: (line) => lines.push(line) }),
-      constants: createConstantsByRound({ chain: () => chain, configured }),
+      ...createWorld({ ...scenario, settings: configured }, { write: (line) => lines.push(line) }),
+      settings: createSettingsByRound({ chain: () => chain, configured }),
     }
     const { scheduler } = world
     const errors: unknown[] = []

@@ -3,31 +3,31 @@ import type { Clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { SecretValue } from '../../lib/secret-value.ts'
 import {
-  type ConstantsByRound,
-  type NetworkConstants,
-  toAgreedConstants,
-  getConstantsAtTime,
-  describeConstantDifferences,
-  createFixedConstants,
+  type SettingsByRound,
+  type NetworkSettings,
+  toStatusSettings,
+  getSettingsAtTime,
+  describeSettingDifferences,
+  createFixedSettings,
 } from '../../protocol/network.ts'
-import { getVersionConstants } from '../../protocol/members/network-version.ts'
+import { getVersionSettings } from '../../protocol/members/network-version.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
-import { type VersionChain, createConstantsByRound } from '../../protocol/members/version-chain.ts'
+import { type VersionChain, createSettingsByRound } from '../../protocol/members/version-chain.ts'
 import { type FindNetworkOptions, type SavedNetwork, isAwaitingFirstVersion, findNetwork } from './saved-network.ts'
 
-type NetworkConfig = Pick<Config, 'constants' | 'dialAddresses' | 'networkKey'>
+type NetworkConfig = Pick<Config, 'settings' | 'dialAddresses' | 'networkKey'>
 
 /**
- * The settings that a node actually runs with. If the members have signed a network *version*, which lists the agreed members and
- * settings, it overrides the GP_* variables.
+ * The configuration that a node actually runs with. If the members have signed a network *version*, which lists the agreed
+ * members and settings, it overrides the GP_* variables.
  */
-export interface NetworkSettings<C> {
-  readonly constants: ConstantsByRound
+export interface EffectiveConfig<C> {
+  readonly settings: SettingsByRound
   /** The configuration, with the values from the invitation and from the current network version applied. */
   readonly config: C
 }
 
-interface SettingsSources<C> {
+interface ConfigSources<C> {
   readonly config: C
   /** Returns the current chain of versions. It is empty only if the network is statically configured. */
   readonly chain: () => VersionChain
@@ -46,33 +46,33 @@ const ADVICE_BY_VARIABLE: Readonly<Record<string, string>> = {
 }
 
 /**
- * Reads the settings that a node last ran with, for commands that work on its data directory.
+ * Reads the configuration that a node last ran with, for commands that work on its data directory.
  *
  * @returns undefined if the node is still waiting for its network's first version
  */
-export async function readLastSettings<C extends NetworkConfig & FindNetworkOptions['config']>(
+export async function readEffectiveConfig<C extends NetworkConfig & FindNetworkOptions['config']>(
   { curve, clock }: { readonly curve: Secp256k1; readonly clock: Clock },
   config: C,
-): Promise<NetworkSettings<C> | undefined> {
+): Promise<EffectiveConfig<C> | undefined> {
   const saved = await findNetwork({ config, curve, localSigner: undefined })
-  if (saved === undefined) return { constants: createFixedConstants(config.constants), config }
+  if (saved === undefined) return { settings: createFixedSettings(config.settings), config }
   if (isAwaitingFirstVersion(saved)) return undefined
-  return getNetworkSettings(saved, { config, chain: () => saved.chain, nowMs: clock.now().wallMs })
+  return getEffectiveConfig(saved, { config, chain: () => saved.chain, nowMs: clock.now().wallMs })
 }
 
 /** Combines a node's configuration with its saved network. */
-export function getNetworkSettings<C extends NetworkConfig>(
+export function getEffectiveConfig<C extends NetworkConfig>(
   saved: SavedNetwork,
-  { config, chain, nowMs }: SettingsSources<C>,
-): NetworkSettings<C> {
-  // These constants apply to the rounds before the first version.
-  let configured: NetworkConstants | undefined
+  { config, chain, nowMs }: ConfigSources<C>,
+): EffectiveConfig<C> {
+  // These settings apply to the rounds before the first version.
+  let configured: NetworkSettings | undefined
   if (saved.root.kind === 'configured') {
     // Until there is a version, they come from the current GP_* variables. After that, they are fixed in network.json.
-    configured = chain().length === 0 ? config.constants : getVersionConstants(saved.root.version)
+    configured = chain().length === 0 ? config.settings : getVersionSettings(saved.root.version)
   }
-  const constants = createConstantsByRound({ chain, configured })
-  return { constants, config: { ...applyInvitation(config, saved), constants: getConstantsAtTime(constants, nowMs) } }
+  const settings = createSettingsByRound({ chain, configured })
+  return { settings, config: { ...applyInvitation(config, saved), settings: getSettingsAtTime(settings, nowMs) } }
 }
 
 /** Adds the addresses and the network key that a node saved from its invitation. A configured key takes precedence. */
@@ -87,10 +87,10 @@ export function applyInvitation<C extends NetworkConfig>(config: C, { addresses,
 /** Warns about each GP_* variable that is still set, but disagrees with the current network version and is therefore ignored. */
 export function warnAboutIgnoredVariables(
   logger: Logger,
-  { configured, current }: { readonly configured: NetworkConstants; readonly current: NetworkConstants },
+  { configured, current }: { readonly configured: NetworkSettings; readonly current: NetworkSettings },
 ): void {
   // A variable counts as set if its value differs from the default.
-  const defaults = requireConfig({}).constants
+  const defaults = requireConfig({}).settings
   const nonDefaultVariables = new Set(listDifferingVariables(configured, defaults))
   for (const variable of listDifferingVariables(configured, current)) {
     if (!nonDefaultVariables.has(variable)) continue
@@ -102,8 +102,8 @@ export function warnAboutIgnoredVariables(
   }
 }
 
-function listDifferingVariables(a: NetworkConstants, b: NetworkConstants): readonly string[] {
-  const differences = describeConstantDifferences(toAgreedConstants(a), toAgreedConstants(b))
+function listDifferingVariables(a: NetworkSettings, b: NetworkSettings): readonly string[] {
+  const differences = describeSettingDifferences(toStatusSettings(a), toStatusSettings(b))
   // Each description starts with the name of its variable.
   return differences.map((description) => description.split(' ')[0] ?? '')
 }
