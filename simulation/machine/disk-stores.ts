@@ -65,8 +65,8 @@ export function createSigningHistory(handle: DiskHandle): SigningHistory {
 
 /**
  * Creates the store that keeps rows with a quorum from being lost. A row waits in the outbox until Postgres confirms it,
- * and is then kept in case Postgres loses it. If Postgres rejects a row, the row is "parked": it stays in the outbox,
- * but isn't retried.
+ * and is then kept in case Postgres loses it. If Postgres rejects a row, the row stays in the outbox, but
+ * isn't retried.
  *
  * @param onStored - called for each row after it was saved to the outbox
  */
@@ -74,9 +74,9 @@ export function createPendingRowStore(handle: DiskHandle, onStored: (row: PriceR
   const { disk } = handle
   return {
     loadWaiting() {
-      const { outbox, parked } = disk.image
+      const { outbox, rejected } = disk.image
       return [...outbox.values()]
-        .filter(({ attestation }) => !parked.has(attestation.id))
+        .filter(({ attestation }) => !rejected.has(attestation.id))
         .toSorted((a, b) => a.attestation.statement.observedAt - b.attestation.statement.observedAt)
     },
 
@@ -86,24 +86,24 @@ export function createPendingRowStore(handle: DiskHandle, onStored: (row: PriceR
       return [...disk.image.written.values()].filter(isLost).slice(0, limit)
     },
 
-    countParked: () => disk.image.parked.size,
+    countRejected: () => disk.image.rejected.size,
 
     write(changes) {
       // Copy the collections, because the disk applies the write twice, and the caller may change them afterwards.
       const newRows = [...changes.keep]
       const confirmedRows = [...changes.release]
-      const rejectionReasonsById = new Map(changes.park)
+      const rejectionReasonsById = new Map(changes.reject)
 
-      writeIfAlive(handle, ({ outbox, parked, written }) => {
+      writeIfAlive(handle, ({ outbox, rejected, written }) => {
         for (const row of newRows) outbox.set(row.attestation.id, row)
         for (const row of confirmedRows) {
           const { id } = row.attestation
           written.set(id, { ...row })
           outbox.delete(id)
-          parked.delete(id)
+          rejected.delete(id)
         }
         for (const [id, reason] of rejectionReasonsById) {
-          if (outbox.has(id)) parked.set(id, reason)
+          if (outbox.has(id)) rejected.set(id, reason)
         }
       })
       for (const row of newRows) onStored(row)

@@ -36,7 +36,7 @@ interface DiskImage {
   /** Rows with a quorum that have not been written to the database yet. */
   readonly outbox: Map<StatementId, PriceRow>
   /** Rows in the outbox that the database rejected, with the reason. */
-  readonly parked: Map<StatementId, string>
+  readonly rejected: Map<StatementId, string>
   /** Rows that the database has confirmed. They are kept so that they can be rewritten if the database loses them. */
   readonly written: Map<StatementId, PriceRow>
 }
@@ -95,15 +95,15 @@ export class Disk {
 }
 
 function createEmptyImage(): DiskImage {
-  return { signed: new Map(), lowWaterMarks: new Map(), outbox: new Map(), parked: new Map(), written: new Map() }
+  return { signed: new Map(), lowWaterMarks: new Map(), outbox: new Map(), rejected: new Map(), written: new Map() }
 }
 
-function copyImage({ signed, lowWaterMarks, outbox, parked, written }: DiskImage): DiskImage {
+function copyImage({ signed, lowWaterMarks, outbox, rejected, written }: DiskImage): DiskImage {
   return {
     signed: new Map(signed),
     lowWaterMarks: new Map(lowWaterMarks),
     outbox: new Map(outbox),
-    parked: new Map(parked),
+    rejected: new Map(rejected),
     written: new Map(written),
   }
 }

@@ -26,14 +26,14 @@ export const MAX_LOST_ROWS_PER_QUERY = 2_000
  *
  * - *waiting*: it has not been written to the database yet
  * - *released*: the database has confirmed it, and it is kept for {@link ROW_RETENTION_MS}
- * - *parked*: the database rejected it permanently, or it is unreadable. It is kept with the reason, and never retried
+ * - *rejected*: the database rejected it permanently, or it is unreadable. It is kept with the reason, and never retried
  */
 export interface PendingRowStore {
   /** Loads the waiting rows of all networks, ordered by observation time. */
   loadWaiting(): PriceRow[]
   /** Finds up to `limit` released rows in a time range that are not in `present`, oldest first. */
   findLost(range: ObservedTimeRange, present: ReadonlySet<StatementId>, limit: number): PriceRow[]
-  countParked(): number
+  countRejected(): number
   /**
    * Applies the changes atomically. They are on disk when this returns.
    *
@@ -49,14 +49,14 @@ export interface ObservedTimeRange {
   readonly untilMs: number
 }
 
-/** One batch of changes. If a row in `keep` is also listed in `release` or `park`, it ends up released or parked. */
+/** One batch of changes. If a row in `keep` is also listed in `release` or `reject`, it ends up released or rejected. */
 export interface PendingRowChanges {
   /** Rows to store as waiting. A row that is already stored gets the new signatures. */
   readonly keep: readonly PriceRow[]
   /** Rows that the database has confirmed. */
   readonly release: readonly PriceRow[]
   /** Rows that the database rejected permanently, each with the reason. */
-  readonly park: ReadonlyMap<StatementId, string>
+  readonly reject: ReadonlyMap<StatementId, string>
 }
 
 interface PendingRowsComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
@@ -72,7 +72,7 @@ export class PendingRows {
   readonly #components: PendingRowsComponents
   #toKeep = new Map<StatementId, PriceRow>()
   #toRelease = new Map<StatementId, PriceRow>()
-  #toPark = new Map<StatementId, string>()
+  #toReject = new Map<StatementId, string>()
   /** The rows that are waiting for the database, except those that were restored at startup. */
   readonly #waitingIds = new Set<StatementId>()
   readonly #writeTask: ScheduledTask
@@ -107,11 +107,11 @@ export class PendingRows {
       logger.warn(`some rows on this node's disk will stay there and not be written: ${reason}`, { rows: count })
     }
 
-    const parkedCount = store.countParked()
-    if (parkedCount > 0) {
+    const rejectedCount = store.countRejected()
+    if (rejectedCount > 0) {
       const message =
         "this node's disk contains rows that are unreadable or that the database rejected permanently; please report the reasons that are stored with them in node.sqlite"
-      logger.warn(message, { rows: parkedCount })
+      logger.warn(message, { rows: rejectedCount })
     }
     return rows
   }
@@ -126,19 +126,19 @@ export class PendingRows {
     this.#waitingIds.add(id)
   }
 
-  /** Records the outcome of writing a row to the database, by either releasing or parking the row. */
+  /** Records the outcome of writing a row to the database, by marking the row as either released or rejected. */
   settle(row: PriceRow, outcome: WriteOutcome): void {
     const { id } = row.attestation
     this.#waitingIds.delete(id)
-    if (outcome.kind !== 'refused') {
+    if (outcome.kind !== 'rejected') {
       this.#toRelease.set(id, row)
       this.#scheduleWrite(RELEASE_DELAY_MS)
       return
     }
 
-    // Store the row as well as parking it. It may not be on disk as waiting, if the database once confirmed it and then lost it.
+    // Store the row along with the reason. It may not be on disk as waiting, if the database once confirmed it and then lost it.
     this.#toKeep.set(id, row)
-    this.#toPark.set(id, outcome.reason)
+    this.#toReject.set(id, outcome.reason)
     this.#components.counters.add('gp_outbox_parked_total')
     this.#scheduleWrite(0)
   }
@@ -149,7 +149,7 @@ export class PendingRows {
     return rows.filter(({ attestation: { id, statement } }) => {
       const isIntact = computeStatementId(statement) === id
       // The store doesn't know yet about rows that were rejected since the last write.
-      return isIntact && !this.#toPark.has(id)
+      return isIntact && !this.#toReject.has(id)
     })
   }
 
@@ -183,7 +183,7 @@ export class PendingRows {
     this.#writeTask.cancel()
     this.#isDirty = false
     try {
-      store.write({ keep: [...this.#toKeep.values()], release: [...this.#toRelease.values()], park: this.#toPark })
+      store.write({ keep: [...this.#toKeep.values()], release: [...this.#toRelease.values()], reject: this.#toReject })
     } catch (error) {
       this.#onWriteFailure(error)
       return
@@ -196,7 +196,7 @@ export class PendingRows {
     }
     this.#toKeep = new Map()
     this.#toRelease = new Map()
-    this.#toPark = new Map()
+    this.#toReject = new Map()
   }
 
   #onWriteFailure(error: unknown): void {

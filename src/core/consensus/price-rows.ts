@@ -22,11 +22,19 @@ export interface UndisputedPrice {
  * - `written`: this call inserted the row
  * - `present`: the row was already in the table
  * - `slot-taken`: another statement occupies the slot. This one is stored in `equivocations`, and the slot is disputed
- * - `refused`: the row violates one of our own constraints, so it can never be stored. `reason` identifies the constraint
+ * - `rejected`: the row violates one of our own constraints, so it can never be stored. `reason` identifies the constraint
  */
 export type WriteOutcome =
   | { readonly kind: 'written' | 'present' | 'slot-taken' }
-  | { readonly kind: 'refused'; readonly reason: string }
+  | { readonly kind: 'rejected'; readonly reason: string }
+
+/** The value of the label `outcome` in metrics, for each outcome. Dashboards rely on these values, so they can't change. */
+export const OUTCOME_LABELS = {
+  written: 'written',
+  present: 'present',
+  'slot-taken': 'slot-taken',
+  rejected: 'refused',
+} as const satisfies Record<WriteOutcome['kind'], string>
 
 /**
  * The result of one attempt to write a row. `deferred` is not final: the database rejected the row for a reason that an

@@ -33,7 +33,7 @@ export interface EngineSettings {
  * - `closed`: it accepts no more signatures, and is waiting to be written to the database
  * - `committed`: its row is in the database
  * - `disputed`: another statement occupies its slot in the database
- * - `parked`: the database rejected its row permanently
+ * - `parked`: the database rejected its row permanently. The API and the metrics use this name, so it can't change
  * - `expired`: its collect window ended without a quorum
  *
  * A statement that is committed, disputed or parked is *settled*. It stays in the pool until its collect window ends, so that

@@ -1,5 +1,6 @@
 import { waitAtMost } from '../../lib/async.ts'
 import {
+  OUTCOME_LABELS,
   type PriceRow,
   type PriceTable,
   type RoundRange,
@@ -437,7 +438,7 @@ export class TableWriter {
 
       this.#settleRow(row, outcome)
       if (outcome.kind === 'slot-taken') disputed.push({ id, attestation })
-      else if (outcome.kind !== 'refused') committed.push({ id, attestation })
+      else if (outcome.kind !== 'rejected') committed.push({ id, attestation })
     }
 
     this.#reportNewRows('committed', committed)
@@ -450,10 +451,10 @@ export class TableWriter {
     const queued = this.#queue.find(id)
     this.#queue.remove(id)
 
-    if (queued !== undefined) counters.add('gp_rows_total', { outcome: outcome.kind })
+    if (queued !== undefined) counters.add('gp_rows_total', { outcome: OUTCOME_LABELS[outcome.kind] })
     const wasInserted = outcome.kind === 'written' || outcome.kind === 'slot-taken'
     if (wasInserted && queued?.isLost === true) this.#reconciliation.recordRestoredRow()
-    if (outcome.kind === 'refused') {
+    if (outcome.kind === 'rejected') {
       const message = 'a row violates a constraint of gossip-price and will not be retried; please report this'
       logger.error(message, { id, reason: outcome.reason })
     }

@@ -82,15 +82,15 @@ const SELECT_USED_BYTES = `
 SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size`
 
 /**
- * A row that Postgres rejects as invalid is parked: it stays in `outbox`, but isn't retried. The column `parked` holds the reason.
+ * A row that Postgres rejects as invalid stays in `outbox`, but isn't retried. The column `parked` holds the reason.
  *
- * This condition matches the rows that were parked by releases up to 0.5, whose reasons end like "… (SQLSTATE 23514)". Current reasons
- * start with "SQLSTATE" instead. Those releases also parked valid rows that a user's trigger or constraint had rejected.
+ * This condition matches the rows that releases up to 0.5 marked as rejected, whose reasons end like "… (SQLSTATE 23514)". Current reasons
+ * start with "SQLSTATE" instead. Those releases also marked valid rows that a user's trigger or constraint had rejected.
  */
-const WAS_PARKED_BY_OLD_RELEASE = `parked GLOB '* (SQLSTATE 2[23]???)'`
+const WAS_REJECTED_BY_OLD_RELEASE = `parked GLOB '* (SQLSTATE 2[23]???)'`
 
-/** Matches the rows in `outbox` that should still be written. Rows parked by an old release get another try, because they may be valid. */
-const IS_WAITING = `(parked IS NULL OR ${WAS_PARKED_BY_OLD_RELEASE})`
+/** Matches the rows in `outbox` that should still be written. Rows that an old release gave up on get another try, because they may be valid. */
+const IS_WAITING = `(parked IS NULL OR ${WAS_REJECTED_BY_OLD_RELEASE})`
 
 /** While the file is at least this large, every write also deletes the oldest hour of rows from the table `written`. */
 const MAX_FILE_BYTES = 1_000_000_000
@@ -111,8 +111,8 @@ export function createPendingRowStore(database: SqliteDatabase): PendingRowStore
           unreadable.set(record.id, `it cannot be read: ${String(error)}`)
         }
       }
-      // A corrupt row must not prevent the node from starting, so it is parked.
-      if (unreadable.size > 0) this.write({ keep: [], release: [], park: unreadable })
+      // A corrupt row must not prevent the node from starting, so it is marked as rejected.
+      if (unreadable.size > 0) this.write({ keep: [], release: [], reject: unreadable })
       return rows
     },
 
@@ -132,14 +132,14 @@ export function createPendingRowStore(database: SqliteDatabase): PendingRowStore
       return rows
     },
 
-    countParked() {
+    countRejected() {
       return Number(database.getValue(`SELECT count(*) FROM outbox WHERE NOT ${IS_WAITING}`))
     },
 
     write(changes) {
       // Rows in `keep` are still waiting for Postgres. Rows in `release` have reached Postgres, so they move from the table
       // `outbox` to the table `written`.
-      const { keep: waitingRows, release: writtenRows, park: parkReasons } = changes
+      const { keep: waitingRows, release: writtenRows, reject: rejectionReasons } = changes
       database.transaction(() => {
         for (const { attestation, lastSignedAtMs } of waitingRows) {
           database.run(INSERT_WAITING, ...toColumnValues(attestation), Math.floor(lastSignedAtMs))
@@ -148,7 +148,7 @@ export function createPendingRowStore(database: SqliteDatabase): PendingRowStore
           database.run(INSERT_WRITTEN, ...toColumnValues(attestation), Math.floor(lastSignedAtMs))
           database.run('DELETE FROM outbox WHERE id = ?', attestation.id)
         }
-        for (const [id, reason] of parkReasons) {
+        for (const [id, reason] of rejectionReasons) {
           database.run('UPDATE outbox SET parked = ? WHERE id = ?', reason, id)
           database.run(DELETE_WRITTEN, id)
         }

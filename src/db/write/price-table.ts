@@ -68,9 +68,9 @@ export class PostgresPriceTable
     for (const row of rows) {
       const { id, statement } = row.attestation
       if (statement.network === network) networkRows.push(row)
-      else results.set(id, { kind: 'refused', reason: `it belongs to network ${statement.network}, not ${network}` })
+      else results.set(id, { kind: 'rejected', reason: `it belongs to network ${statement.network}, not ${network}` })
     }
-    // If all rows were refused, there is nothing to write. A call without any rows continues, because it must still prepare the database.
+    // If all rows were rejected, there is nothing to write. A call without any rows continues, because it must still prepare the database.
     if (rows.length > 0 && networkRows.length === 0) return results
 
     return this.whenPrepared(async () => {

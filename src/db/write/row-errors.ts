@@ -35,7 +35,7 @@ export function isRowError(error: unknown): error is DatabaseError {
 }
 
 /**
- * Decides what happens to a row that caused an error. If it violates one of our constraints, it is refused permanently. Otherwise it
+ * Decides what happens to a row that caused an error. If it violates one of our constraints, it is rejected permanently. Otherwise it
  * is deferred until the operator has fixed the database.
  *
  * The SQLSTATE isn't enough to tell these cases apart, because a user's constraint or a missing partition raises the same code as our
@@ -46,7 +46,7 @@ export function isRowError(error: unknown): error is DatabaseError {
 export function classifyRowError(error: DatabaseError, database: string): WriteResult {
   const { code, message, schema, table = '', constraint = '', where } = error
   const isOurConstraint = schema === 'public' && ROW_TABLES.has(table) && ROW_CONSTRAINTS.has(constraint)
-  if (isOurConstraint) return { kind: 'refused', reason: `SQLSTATE ${code}: ${message}` }
+  if (isOurConstraint) return { kind: 'rejected', reason: `SQLSTATE ${code}: ${message}` }
 
   // The last line of the call stack is the outermost function, which is the trigger.
   const context = where === undefined ? '' : `, in ${where.split('\n').at(-1)}`

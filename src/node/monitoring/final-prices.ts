@@ -32,7 +32,7 @@ type RoundPrices = ReadonlyMap<string, Price | undefined>
 /**
  * Wraps a table, and reports each write that changes the price of a final round.
  *
- * Such a row can't be refused: it has a quorum, other tables may contain it, and all tables must converge. But readers may already have
+ * Such a row can't be left out: it has a quorum, other tables may contain it, and all tables must converge. But readers may already have
  * used the earlier price, and a dishonest signer can cause the change on purpose, by withholding the signature that completes a row.
  */
 export function watchFinalPrices(components: FinalPriceComponents, table: ReadablePriceTable): PriceTable {

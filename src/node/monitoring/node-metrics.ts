@@ -1,4 +1,5 @@
 import type { EngineEffect } from '../../core/consensus/engine.ts'
+import { OUTCOME_LABELS } from '../../core/consensus/price-rows.ts'
 import type { StatementSnapshot } from '../../core/consensus/statement-state.ts'
 import type { Components } from '../../lib/components.ts'
 import type { Counters, Gauges, GaugeReading } from '../../lib/measurements.ts'
@@ -7,7 +8,7 @@ import type { Address } from '../../protocol/address.ts'
 import { type SettingsByRound, type NetworkSettings, getSettingsAtTime } from '../../protocol/network.ts'
 import { REFUSAL_REASONS } from '../../protocol/refusal.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
-import { VERSION } from '../../version.ts'
+import { VERSION } from '../version.ts'
 import type { NodeView } from '../../api/node-view.ts'
 import type { ApiJson } from '../../api/schemas/api-schemas.ts'
 import { type Viewpoint, findSignersAtFault } from './missing-signatures.ts'
@@ -219,6 +220,6 @@ function initializeCounters(counters: Counters, pairs: readonly string[], signer
   initialize('gp_signatures_missing_total', 'signer', signers)
   initialize('gp_late_signatures_total', 'signer', signers)
   initialize('gp_refusals_total', 'code', REFUSAL_REASONS)
-  initialize('gp_rows_total', 'outcome', ['written', 'present', 'slot-taken', 'refused'])
+  initialize('gp_rows_total', 'outcome', Object.values(OUTCOME_LABELS))
   initialize('gp_commit_conflicts_total', 'outcome', ['present', 'slot-taken'])
 }

@@ -118,7 +118,7 @@ export function logStatements(options: StatementLogOptions): void {
           fields,
         )
         break
-      case 'refused':
+      case 'rejected':
         logger.error(`the database permanently rejected ${description}: ${outcome.reason}`, fields)
         break
     }

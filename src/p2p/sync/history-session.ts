@@ -1,4 +1,4 @@
-import type { PriceRow, WriteOutcome } from '../../core/consensus/price-rows.ts'
+import { OUTCOME_LABELS, type PriceRow, type WriteOutcome } from '../../core/consensus/price-rows.ts'
 import { PriceMessage, type WireAttestation, parseWireAttestation } from '../../core/gossip/price-message.ts'
 import type { SignatureVerifier, VerificationBudget } from '../../core/gossip/signature-verifier.ts'
 import type { Components } from '../../lib/components.ts'
@@ -56,7 +56,7 @@ export interface RowCounts {
   /** Stored as disputed, because the table has a conflicting statement for the same proposer, pair and round. */
   disputed: number
   /** Rejected by the database, for example by a user's trigger. */
-  refused: number
+  rejected: number
   /** Skipped, because too few of their signatures are from signers that this node allows. */
   leftOut: number
 }
@@ -74,7 +74,7 @@ interface FetchedAttestations {
  * The methods throw a `SyncError` if the peer fails or misbehaves, and the abort reason if the session is aborted.
  */
 export class HistorySession {
-  readonly rowCounts: RowCounts = { written: 0, present: 0, disputed: 0, refused: 0, leftOut: 0 }
+  readonly rowCounts: RowCounts = { written: 0, present: 0, disputed: 0, rejected: 0, leftOut: 0 }
   readonly #components: HistorySyncComponents
   readonly #peer: SyncPeer
   /** The earliest time for the next request, on the monotonic clock. */
@@ -230,7 +230,7 @@ export class HistorySession {
     for (const { kind } of outcomes.values()) {
       const counter = kind === 'slot-taken' ? 'disputed' : kind
       this.rowCounts[counter] += 1
-      counters.add('gp_sync_rows_total', { outcome: kind })
+      counters.add('gp_sync_rows_total', { outcome: OUTCOME_LABELS[kind] })
     }
   }
 

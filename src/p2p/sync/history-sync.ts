@@ -174,7 +174,7 @@ export class HistorySync {
     const differingDays = this.#findDifferingDays(localDays, peerDays, peer.peerId)
     const reportProgress = (daysDone: number, fractionOfDay: number): void => {
       const days = differingDays.length
-      const rows = session.storedRows + session.rowCounts.refused
+      const rows = session.storedRows + session.rowCounts.rejected
       onProgress?.({ days, daysDone, fraction: (daysDone + fractionOfDay) / days, rows })
     }
 

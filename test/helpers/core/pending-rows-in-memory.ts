@@ -35,19 +35,19 @@ export class PendingRowsInMemory implements PendingRowStore {
     return this.reasons.has(id) ? undefined : this.#rows.get(id)?.attestation.signatures.size
   }
 
-  countParked(): number {
+  countRejected(): number {
     return this.reasons.size
   }
 
-  write({ keep, release, park }: PendingRowChanges): void {
+  write({ keep, release, reject }: PendingRowChanges): void {
     if (this.refuses !== undefined) throw this.refuses
-    this.writes.push({ keep, release, park: new Map(park) })
+    this.writes.push({ keep, release, reject: new Map(reject) })
     for (const row of keep) this.#rows.set(row.attestation.id, row)
     for (const row of release) {
       this.written.set(row.attestation.id, row)
       this.#rows.delete(row.attestation.id)
     }
-    for (const [id, reason] of park) {
+    for (const [id, reason] of reject) {
       if (this.#rows.has(id)) this.reasons.set(id, reason)
       this.written.delete(id)
     }

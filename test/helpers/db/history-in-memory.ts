@@ -15,8 +15,8 @@ export class HistoryInMemory extends StatementHistory implements Pick<PriceTable
   server: Hex | undefined
   /** Whether queries fail. */
   isDown = false
-  /** Ids of rows that it refuses. */
-  readonly refuses = new Set<StatementId>()
+  /** Ids of rows that it rejects. */
+  readonly rejectedIds = new Set<StatementId>()
 
   get ids(): readonly StatementId[] {
     return this.all.map(({ id }) => id).toSorted()
@@ -43,7 +43,7 @@ export class HistoryInMemory extends StatementHistory implements Pick<PriceTable
   }
 
   #write(attestation: Attestation): WriteOutcome {
-    if (this.refuses.has(attestation.id)) return { kind: 'refused', reason: 'it is refused' }
+    if (this.rejectedIds.has(attestation.id)) return { kind: 'rejected', reason: 'it is rejected' }
     return { kind: this.add(attestation) }
   }
 

@@ -59,7 +59,7 @@ const disk = new NodeDisk({ clock, logger }, { directory })
 const memory = disk.openSigningHistory(alice.address, { isNew: true })
 const store: PendingRowStore = {
   loadWaiting: () => disk.pendingRows.loadWaiting(),
-  countParked: () => disk.pendingRows.countParked(),
+  countRejected: () => disk.pendingRows.countRejected(),
   findLost: () => [],
   write(changes) {
     disk.pendingRows.write(changes)

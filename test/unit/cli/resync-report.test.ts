@@ -10,7 +10,7 @@ function report(peers: Readonly<Record<string, Partial<PeerResult>>>): ResyncRep
     written: 0,
     present: 0,
     disputed: 0,
-    refused: 0,
+    rejected: 0,
     leftOut: 0,
   } as const
   return {

@@ -26,7 +26,7 @@ function restart({
   late = 0,
 }: { readonly settings?: NetworkSettings; readonly late?: number } = {}) {
   const store = new PendingRowsInMemory()
-  store.write({ keep: [{ attestation: quorum, lastSignedAtMs: 1 }], release: [], park: new Map() })
+  store.write({ keep: [{ attestation: quorum, lastSignedAtMs: 1 }], release: [], reject: new Map() })
   const node = createDriver(settings, { store: store })
   node.clock.jumpWall(late)
   node.restore()
@@ -76,11 +76,11 @@ describe('a statement with a quorum', () => {
     })
   }
 
-  it('is parked on disk when the database permanently rejects it, and is not written after a restart', async () => {
+  it('stays on disk when the database permanently rejects it, and is not written after a restart', async () => {
     const first = createDriver(networkSettings([bob, carol, dave]))
     await first.receive(quorum)
     await first.clock.advance(QUIET_MS)
-    first.settle(quorum.id, { kind: 'refused', reason: 'price_range' })
+    first.settle(quorum.id, { kind: 'rejected', reason: 'price_range' })
     await first.clock.advance(0)
     const second = createDriver(networkSettings([bob, carol, dave]), { store: first.store })
     second.restore()
@@ -155,7 +155,7 @@ describe('a restarted driver', () => {
   it('omits signatures of signers that are no longer allowed', async () => {
     const store = new PendingRowsInMemory()
     const attestation = attest(proposed, alice, bob, carol, dave)
-    store.write({ keep: [{ attestation, lastSignedAtMs: 1 }], release: [], park: new Map() })
+    store.write({ keep: [{ attestation, lastSignedAtMs: 1 }], release: [], reject: new Map() })
     const { clock, rows, restore } = createDriver(networkSettings([bob, carol, dave]), { store: store })
     restore()
     await clock.advance(QUIET_MS)

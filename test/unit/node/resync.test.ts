@@ -7,7 +7,7 @@ type Outcome = PeerResult['outcome']
 
 function result(outcome: Outcome, written = 0): PeerResult {
   const reason = outcome === 'stopped' ? 'timeout' : undefined
-  return { outcome, reason, written, present: 0, disputed: 0, refused: 0, leftOut: 0 }
+  return { outcome, reason, written, present: 0, disputed: 0, rejected: 0, leftOut: 0 }
 }
 
 interface Stage {

@@ -160,7 +160,7 @@ export function listResyncProblems({ peers }: ResyncReport): readonly string[] {
     )
   }
 
-  const rejectedCount = sumOverPeers(peers, (peer) => peer.refused)
+  const rejectedCount = sumOverPeers(peers, (peer) => peer.rejected)
   if (rejectedCount > 0) {
     problems.push(`${formatCount(rejectedCount, 'row')} could not be written: the database rejects them`)
   }
@@ -200,7 +200,7 @@ export function toResyncJson(report: ResyncReport): Readonly<Record<string, unkn
       ...(peer.reason !== undefined && { reason: peer.reason }),
       rows: countRestoredRows(peer),
       leftOut: peer.leftOut,
-      refused: peer.refused,
+      refused: peer.rejected,
     })),
     // Scripts read the list of problems under this field name.
     troubles: listResyncProblems(report),

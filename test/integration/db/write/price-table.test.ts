@@ -147,7 +147,17 @@ describe('writing rows', () => {
     invalidate(8, { source: 'nul\0' })
     const outcomes = await tableOf(database).write(rows)
     // Only the first two violate a constraint. The last two fail earlier, when their values are parsed.
-    const kinds = ['refused', 'written', 'written', 'written', 'refused', 'deferred', 'written', 'written', 'deferred']
+    const kinds = [
+      'rejected',
+      'written',
+      'written',
+      'written',
+      'rejected',
+      'deferred',
+      'written',
+      'written',
+      'deferred',
+    ]
     assert.deepEqual(kindsOf(outcomes, rows), kinds)
     const reasons = [...outcomes.values()].map((outcome) => ('reason' in outcome ? outcome.reason : ''))
     assert.match(reasons.join('\n'), /SQLSTATE 23514: .*price_range/)
@@ -155,12 +165,12 @@ describe('writing rows', () => {
     assert.equal((await database.query('SELECT FROM prices')).length, 5)
   })
 
-  it('refuses rows of another network without a query', async (t) => {
+  it('rejects rows of another network without a query', async (t) => {
     const database = await createTestDatabase(t)
     const counters = new RecordingCounters()
     const row = priceRow({ network: 'elsewhere' })
     const outcome = (await tableOf(database, { counters }).write([row])).get(row.attestation.id)
-    assert.ok(outcome?.kind === 'refused')
+    assert.ok(outcome?.kind === 'rejected')
     assert.match(outcome.reason, / elsewhere, not test-network$/)
     assert.equal(counters.count('gp_sql_statements_total', { statement: 'insert_prices' }), 0)
   })
@@ -326,7 +336,7 @@ describe('the round length of a network', () => {
     const [tenMinutes, oneMinute] = [tableOf(database), tableOf(database, { intervalMs: MINUTE_MS })]
     const invalid = priceRow({ source: 'not a name' })
     for (const table of [tenMinutes, oneMinute]) {
-      assert.deepEqual(kindsOf(await table.write([invalid]), [invalid]), ['refused'])
+      assert.deepEqual(kindsOf(await table.write([invalid]), [invalid]), ['rejected'])
     }
     const row = priceRow()
     assert.deepEqual(kindsOf(await tenMinutes.write([row]), [row]), ['written'])

@@ -96,7 +96,7 @@ describe('a row that the database rejects', () => {
     await assert.rejects(tableOf(database).write([priceRow({ pair: 'BTC-USD' })]), { message: /is out of disk space/ })
   })
 
-  it('is refused permanently for exactly the CHECK constraints that the migrations create', async (t) => {
+  it('is rejected permanently for exactly the CHECK constraints that the migrations create', async (t) => {
     const database = await createTestDatabase(t)
     const select = `SELECT conname FROM pg_constraint WHERE conrelid = $1::regclass AND contype = 'c'`
     for (const table of ['prices', 'equivocations']) {

@@ -143,7 +143,7 @@ describe('write outcome', () => {
     { outcome: { kind: 'written' }, phase: 'committed' },
     { outcome: { kind: 'present' }, phase: 'committed' },
     { outcome: { kind: 'slot-taken' }, phase: 'disputed' },
-    { outcome: { kind: 'refused', reason: 'numeric field overflow' }, phase: 'parked' },
+    { outcome: { kind: 'rejected', reason: 'numeric field overflow' }, phase: 'parked' },
   ] as const
 
   for (const { outcome, phase } of outcomes) {

@@ -145,7 +145,7 @@ describe('a signature for a statement that no longer collects signatures', () =>
       if (phase !== 'closed') {
         await node.until(QUIET_MS)
         const kind = phase === 'committed' ? 'written' : 'slot-taken'
-        node.settle(quorum.id, phase === 'parked' ? { kind: 'refused', reason: 'too large' } : { kind })
+        node.settle(quorum.id, phase === 'parked' ? { kind: 'rejected', reason: 'too large' } : { kind })
       }
       node.receive(attest(rival, alice, eve))
       const rows = node.commits().length

@@ -137,9 +137,9 @@ describe('a statement with a quorum does not expire', () => {
 describe('engine state', () => {
   it('is removed after the collect window for every write outcome', async () => {
     const node = new TestEngine()
-    const kinds = ['written', 'present', 'slot-taken', 'refused'] as const
+    const kinds = ['written', 'present', 'slot-taken', 'rejected'] as const
     const settled = kinds.map((kind, index) => ({
-      outcome: kind === 'refused' ? { kind, reason: 'too large' } : { kind },
+      outcome: kind === 'rejected' ? { kind, reason: 'too large' } : { kind },
       statement: statement({ pair: `P${index}-USD` }),
     }))
     for (const { statement: one } of settled) node.receive(attest(one, alice, bob, carol), { reemit: true })

@@ -33,14 +33,14 @@ describe('pending rows', () => {
     keeper.settle(third, { kind: 'present' })
     assert.deepEqual(store.writes, [])
     await clock.advance(0)
-    keeper.settle(first, { kind: 'refused', reason: 'price_range' })
+    keeper.settle(first, { kind: 'rejected', reason: 'price_range' })
     await clock.advance(0)
     keeper.keep(second)
     await clock.advance(STORE_DELAY_MS)
-    const none = { keep: [], release: [], park: new Map() }
+    const none = { keep: [], release: [], reject: new Map() }
     assert.deepEqual(store.writes, [
       { ...none, keep: [extended, second], release: [third] },
-      { ...none, keep: [first], park: new Map([[idOf(first), 'price_range']]) },
+      { ...none, keep: [first], reject: new Map([[idOf(first), 'price_range']]) },
       { ...none, keep: [second] },
     ])
     assert.equal(clock.pending, 0)
@@ -82,7 +82,7 @@ describe('a row with a write outcome', () => {
       await clock.advance(0)
       keeper.settle(first, { kind })
       await clock.advance(RELEASE_DELAY_MS)
-      assert.deepEqual([store.loadWaiting(), store.countParked()], [[], 0])
+      assert.deepEqual([store.loadWaiting(), store.countRejected()], [[], 0])
     })
   }
 
@@ -92,7 +92,7 @@ describe('a row with a write outcome', () => {
     await clock.advance(RELEASE_DELAY_MS - 1)
     keeper.settle(second, { kind: 'present' })
     await clock.advance(1)
-    assert.deepEqual(store.writes, [{ keep: [], release: [first, second], park: new Map() }])
+    assert.deepEqual(store.writes, [{ keep: [], release: [first, second], reject: new Map() }])
   })
 
   it('is stored once when the outcome arrives before the write', async () => {
@@ -100,7 +100,7 @@ describe('a row with a write outcome', () => {
     keeper.keep(first)
     keeper.settle(first, { kind: 'written' })
     await clock.advance(0)
-    assert.deepEqual(store.writes, [{ keep: [first], release: [first], park: new Map() }])
+    assert.deepEqual(store.writes, [{ keep: [first], release: [first], reject: new Map() }])
     assert.deepEqual([store.loadWaiting(), [...store.written.values()]], [[], [first]])
   })
 
@@ -126,10 +126,10 @@ describe('a row with a write outcome', () => {
     assert.deepEqual(keeper.findLost(time, new Set()).map(idOf), [id])
   })
 
-  it('is parked with the reason and counted when it was rejected', async () => {
+  it('is kept with the reason and counted when it was rejected', async () => {
     const { keeper, store, clock, counters } = createKeeper()
     keeper.keep(first)
-    keeper.settle(first, { kind: 'refused', reason: 'price_range' })
+    keeper.settle(first, { kind: 'rejected', reason: 'price_range' })
     await clock.advance(0)
     assert.deepEqual(store.loadWaiting(), [])
     assert.deepEqual([...store.reasons], [[idOf(first), 'price_range']])

@@ -143,12 +143,12 @@ describe('rows that a database has lost', () => {
     assert.ok(node.table.writes.every(({ length }) => length <= BATCH_SIZE))
   })
 
-  it('are parked with the reason when the database rejects them', async () => {
+  it('are kept with the reason when the database rejects them', async () => {
     const node = createNode(old)
     const { table, clock, store } = node
     const id = old[0]?.attestation.id ?? assert.fail()
     lose(node, old.slice(0, 1))
-    table.outcomes.set(id, { kind: 'refused', reason: 'price_range' })
+    table.outcomes.set(id, { kind: 'rejected', reason: 'price_range' })
     node.writer.start()
     await clock.advance(60_000)
     assert.deepEqual([...store.reasons], [[id, 'price_range']])

@@ -138,7 +138,7 @@ describe('after an outage', () => {
 })
 
 describe("a writer's events", () => {
-  const refused = { kind: 'refused', reason: 'no' } as const
+  const rejected = { kind: 'rejected', reason: 'no' } as const
 
   it('report each committed row once, whoever wrote it', async () => {
     const { writer, table, clock, events } = await createWriter()
@@ -157,9 +157,9 @@ describe("a writer's events", () => {
     ])
   })
 
-  it('report rows that lost their slot and rows with an unknown outcome, but no refused rows', async () => {
+  it('report rows that lost their slot and rows with an unknown outcome, but no rejected rows', async () => {
     const { writer, table, events } = await createWriter()
-    table.outcomes.set(first.attestation.id, { kind: 'slot-taken' }).set(second.attestation.id, refused)
+    table.outcomes.set(first.attestation.id, { kind: 'slot-taken' }).set(second.attestation.id, rejected)
     await writer.write([first, second])
     table.fault = unreachable
     await assert.rejects(writer.write([third]), unreachable)

@@ -121,19 +121,20 @@ describe('a table writer', () => {
     assert.deepEqual(table.writes, [idsOf([first]), idsOf([second])])
   })
 
-  it('reports a refused row as an error and drops it', async () => {
-    const { writer, table, clock, outcomes, logger } = createTestWriter()
-    table.outcomes.set(first.attestation.id, { kind: 'refused', reason: 'price_range' })
+  it('reports a rejected row as an error and drops it', async () => {
+    const { writer, table, clock, outcomes, logger, counters } = createTestWriter()
+    table.outcomes.set(first.attestation.id, { kind: 'rejected', reason: 'price_range' })
     writer.start()
     for (const row of [first, second]) writer.enqueue(row)
     await clock.advance(MINUTE_MS)
     assert.equal(table.writes.length, 1)
     assert.deepEqual(
       outcomes.map(([, { kind }]) => kind),
-      ['refused', 'written'],
+      ['rejected', 'written'],
     )
     assert.equal(logger.at('error').length, 1)
     assert.equal(logger.lines.find(({ level }) => level === 'error')?.facts['reason'], 'price_range')
+    assert.equal(counters.count('gp_rows_total', { outcome: 'refused' }), 1)
   })
 
   it('continues after an error while handling an outcome', async () => {

@@ -51,7 +51,7 @@ function reopen(): NodeDisk {
 }
 
 function write(changes: Partial<PendingRowChanges>): void {
-  disk.pendingRows.write({ keep: [], release: [], park: new Map(), ...changes })
+  disk.pendingRows.write({ keep: [], release: [], reject: new Map(), ...changes })
 }
 
 const later = (rounds: number): PriceRow => priceRow({ observedAt: OBSERVED_AT + rounds * INTERVAL_MS })
@@ -88,9 +88,9 @@ describe('pending rows on disk', () => {
 
   it('keeps rejected rows and their reasons separate from waiting rows across a restart', () => {
     write({ keep: [first, second] })
-    write({ park: new Map([[first.attestation.id, 'price_range']]) })
+    write({ reject: new Map([[first.attestation.id, 'price_range']]) })
     assert.deepEqual(disk.pendingRows.loadWaiting(), [second])
-    assert.equal(reopen().pendingRows.countParked(), 1)
+    assert.equal(reopen().pendingRows.countRejected(), 1)
     disk.close()
     const database = new SqliteDatabase(join(directory, 'node.sqlite'))
     const found = { ...database.prepare('SELECT id, parked FROM outbox WHERE parked IS NOT NULL').get() }
@@ -98,28 +98,28 @@ describe('pending rows on disk', () => {
     assert.deepEqual(found, { id: first.attestation.id, parked: 'price_range' })
   })
 
-  it('returns rows that release 0.5 parked after a database error, until they are parked again', () => {
+  it('returns rows that release 0.5 gave up on after a database error, until they are rejected again', () => {
     const reason = 'no partition of relation "price_copies" found for row (SQLSTATE 23514)'
-    write({ keep: [first], park: new Map([[first.attestation.id, reason]]) })
-    assert.deepEqual([reopen().pendingRows.loadWaiting(), disk.pendingRows.countParked()], [[first], 0])
-    write({ park: new Map([[first.attestation.id, 'SQLSTATE 23514: new row violates "price_range"']]) })
-    assert.deepEqual([reopen().pendingRows.loadWaiting(), disk.pendingRows.countParked()], [[], 1])
+    write({ keep: [first], reject: new Map([[first.attestation.id, reason]]) })
+    assert.deepEqual([reopen().pendingRows.loadWaiting(), disk.pendingRows.countRejected()], [[first], 0])
+    write({ reject: new Map([[first.attestation.id, 'SQLSTATE 23514: new row violates "price_range"']]) })
+    assert.deepEqual([reopen().pendingRows.loadWaiting(), disk.pendingRows.countRejected()], [[], 1])
   })
 
-  it('parks a row that is stored in the same write', () => {
-    write({ keep: [first], park: new Map([[first.attestation.id, 'price_range']]) })
-    assert.deepEqual([disk.pendingRows.loadWaiting(), disk.pendingRows.countParked()], [[], 1])
+  it('marks a row as rejected in the same write that stores it', () => {
+    write({ keep: [first], reject: new Map([[first.attestation.id, 'price_range']]) })
+    assert.deepEqual([disk.pendingRows.loadWaiting(), disk.pendingRows.countRejected()], [[], 1])
   })
 
   for (const column of ['signatures', 'price']) {
-    it(`parks a row with an unreadable column and returns the others: ${column}`, () => {
+    it(`rejects a row with an unreadable column and returns the others: ${column}`, () => {
       write({ keep: [first, second] })
       disk.close()
       const database = new SqliteDatabase(join(directory, 'node.sqlite'))
       database.prepare(`UPDATE outbox SET ${column} = '[["0x1","damage"]]' WHERE id = ?`).run(first.attestation.id)
       database.close()
       assert.deepEqual(reopen().pendingRows.loadWaiting(), [second])
-      assert.equal(reopen().pendingRows.countParked(), 1)
+      assert.equal(reopen().pendingRows.countRejected(), 1)
     })
   }
 
@@ -235,7 +235,7 @@ describe('a full disk', () => {
   it('rejects further rows, keeps stored ones, and accepts rows again when there is space', () => {
     const database = nearlyFull()
     const store = createPendingRowStore(database)
-    const keep = (rounds: number): void => store.write({ keep: [later(rounds)], release: [], park: new Map() })
+    const keep = (rounds: number): void => store.write({ keep: [later(rounds)], release: [], reject: new Map() })
     let kept = 0
     assert.throws(
       () => {

@@ -257,7 +257,7 @@ describe('HistorySync', () => {
 
   it('does not request days again that had no new rows', async () => {
     const { here, there, sync } = twoNodes()
-    here.table.refuses.add(committed(10).id)
+    here.table.rejectedIds.add(committed(10).id)
     await write(there, committed(10))
     await sync()
     const before = here.streams.asked.length

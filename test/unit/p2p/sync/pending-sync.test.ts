@@ -71,10 +71,13 @@ describe('computePendingDigest', () => {
   it('excludes statements rejected by the table and rounds whose collect window has ended', () => {
     const node = createTestSync()
     const empty = digestOf(node)
-    const parked = by(one, two, three)
-    hold(node, parked)
+    const rejected = by(one, two, three)
+    hold(node, rejected)
     assert.notEqual(digestOf(node), empty)
-    node.engine.handle({ kind: 'outcome', id: parked.id, outcome: { kind: 'refused', reason: 'x' } }, node.clock.now())
+    node.engine.handle(
+      { kind: 'outcome', id: rejected.id, outcome: { kind: 'rejected', reason: 'x' } },
+      node.clock.now(),
+    )
     assert.equal(digestOf(node), empty)
     hold(node, by(two))
     node.clock.jumpWall(1_200_000)

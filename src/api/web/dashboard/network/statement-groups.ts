@@ -128,7 +128,7 @@ function getPendingEntry(state: PageState, statement: PendingStatement, roundHas
     const status = leftOut === 'late' ? 'left out: too late' : 'left out: outlier'
     return { statement, state: phase, status, category: 'left out' }
   }
-  // `parked` means that the database has rejected the statement. The node tries to write it again later.
+  // `parked` means that the database has rejected the statement's row.
   if (phase === 'parked') {
     return { statement, state: 'failed', status: 'rejected by the database', category: 'rejected' }
   }

@@ -29,7 +29,7 @@ export type RoundPhase = 'waiting' | 'blocked' | 'proposed' | 'signing' | 'quiet
  * - `left-out`: it was late or an outlier, which is normal in a fast market
  * - `no-quorum`: the other signers have refused or ignored it
  * - `disputed`: the signer also signed a different price for the round
- * - `rejected`: the database refused the row
+ * - `rejected`: the database rejected the row
  */
 type ProposalStatus = 'proposed' | 'quorum' | 'written' | 'left-out' | 'no-quorum' | 'disputed' | 'rejected'
 
@@ -198,7 +198,7 @@ function getPhase(
   { leading, result, canReachQuorum }: Pick<LiveRound, 'leading' | 'result'> & { readonly canReachQuorum: boolean },
 ): RoundPhase {
   if (result !== undefined) return result.unstored === undefined ? 'written' : 'writing'
-  // A parked statement is one that the database has rejected, and that the node will try to write again.
+  // `parked` means that the database has rejected the statement's row.
   if (leading?.phase === 'parked') return 'writing'
   if (leading !== undefined && hasQuorum(leading)) return getTimeUntilWriteMs(state, leading) > 0 ? 'quiet' : 'writing'
   if (!canReachQuorum) return 'blocked'
