@@ -45,6 +45,10 @@ export class DeferredRows<Row> {
     return this.size === 0 ? Number.POSITIVE_INFINITY : this.#retryAtMs
   }
 
+  get isRetryDue(): boolean {
+    return this.#nowMs >= this.retryAtMs
+  }
+
   get(id: StatementId): Row | undefined {
     return this.#entries.get(id)?.row
   }

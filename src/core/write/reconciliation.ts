@@ -1,4 +1,3 @@
-import type { Logger } from '../../lib/logger.ts'
 import { DAY_MS } from '../../lib/time.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { MAX_LOST_ROWS_PER_QUERY, ROW_RETENTION_MS } from '../consensus/pending-rows.ts'
@@ -14,14 +13,10 @@ type CompareRounds = (rounds: RoundRange) => Promise<{ readonly lost: readonly P
  * newest day and handles one day at a time, because lost rows stay in memory until they have been rewritten.
  */
 export class Reconciliation {
-  readonly #logger: Logger
   readonly #roundsPerDay: number
   #remaining: RoundRange = { from: 0 as Round, before: 0 as Round }
-  /** The number of lost rows that were rewritten since the last log message. */
-  #restoredRows = 0
 
-  constructor(logger: Logger, roundsPerDay: number) {
-    this.#logger = logger
+  constructor(roundsPerDay: number) {
     this.#roundsPerDay = roundsPerDay
   }
 
@@ -46,17 +41,5 @@ export class Reconciliation {
     // If the comparison revealed another failover, `restart` has replaced the range, which must not be overwritten here.
     const wasRestarted = remaining !== this.#remaining
     if (isDayComplete && !wasRestarted) this.#remaining = { from: remaining.from, before: dayStart }
-  }
-
-  recordRestoredRow(): void {
-    this.#restoredRows += 1
-  }
-
-  /** Logs how many lost rows were rewritten since the last call, if any. */
-  logRestoredRows(): void {
-    if (this.#restoredRows === 0) return
-    const message = 'the database had lost rows, for example in a failover or a restore; they have been written again'
-    this.#logger.warn(message, { rows: this.#restoredRows })
-    this.#restoredRows = 0
   }
 }

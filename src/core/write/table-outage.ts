@@ -1,12 +1,9 @@
 import { getErrorMessage } from '../../lib/errors.ts'
-import { FATAL_TABLE_ERROR_CODES, TableUnavailableError } from '../consensus/price-rows.ts'
+import { TableUnavailableError } from '../consensus/price-rows.ts'
 import type { Components } from '../../lib/components.ts'
 import { computeRetryDelayMs } from '../../lib/backoff.ts'
 
-export interface TableOutageComponents extends Pick<Components, 'clock' | 'random' | 'counters' | 'logger'> {
-  /** Called once if this node must never write to the table. The writer makes no further attempts after that. */
-  readonly onFatal: (error: Error) => void
-}
+type TableOutageComponents = Pick<Components, 'clock' | 'random' | 'counters' | 'logger'>
 
 /** The failures since the last successful write. Times are on the monotonic clock. */
 interface Outage {
@@ -45,18 +42,11 @@ export class TableOutage {
 
   /**
    * @param waiting - the number of rows that are waiting to be written, which is included in the log line
-   * @returns the delay before the next attempt, or Infinity if the error is fatal
+   * @returns the delay before the next attempt
    */
   recordFailure(error: unknown, waiting: number): number {
-    const { clock, random, counters, logger, onFatal } = this.#components
+    const { clock, random, counters } = this.#components
     const nowMs = clock.now().monoMs
-    if (error instanceof TableUnavailableError && FATAL_TABLE_ERROR_CODES.has(error.code)) {
-      this.#current = { reason: error.message, startedAtMs: nowMs, loggedAtMs: nowMs, failureCount: 1 }
-      logger.error(error.message)
-      onFatal(error)
-      return Number.POSITIVE_INFINITY
-    }
-
     counters.add('gp_table_failures_total', { code: error instanceof TableUnavailableError ? error.code : 'other' })
     const reason = getErrorMessage(error)
     const { failureCount = 0, startedAtMs = nowMs, loggedAtMs = nowMs } = this.#current ?? {}
@@ -65,6 +55,14 @@ export class TableOutage {
     if (shouldLog) this.#logFailure(error, waiting)
 
     return computeRetryDelayMs(random, { ...RETRY_BACKOFF, failures: failureCount })
+  }
+
+  /** Records an error after which there will be no further attempts. */
+  recordFatalError({ message }: Error): void {
+    const { clock, logger } = this.#components
+    const nowMs = clock.now().monoMs
+    this.#current = { reason: message, startedAtMs: nowMs, loggedAtMs: nowMs, failureCount: 1 }
+    logger.error(message)
   }
 
   recordSuccess(waiting: number): void {

@@ -4,6 +4,9 @@ import type { Round, StatementId } from '../../protocol/statement.ts'
 import type { PriceRow } from '../consensus/price-rows.ts'
 import { DeferredRows } from './deferred-rows.ts'
 
+/** The maximum number of rows per insert. */
+export const BATCH_SIZE = 200
+
 /** A row that is waiting to be written. Times are on the monotonic clock. */
 export interface QueuedRow {
   readonly row: PriceRow
@@ -28,12 +31,16 @@ export function getQueuedRound({ row }: QueuedRow): Round {
  */
 export class WriteQueue {
   readonly #clock: Clock
+  readonly #roundsPerDay: number
+  readonly #createdAtWallMs: number
   readonly #scheduled = new Map<StatementId, QueuedRow>()
   readonly deferred: DeferredRows<QueuedRow>
 
-  constructor(components: Pick<Components, 'clock' | 'logger'>) {
-    this.#clock = components.clock
-    this.deferred = new DeferredRows(components)
+  constructor({ clock, logger }: Pick<Components, 'clock' | 'logger'>, roundsPerDay: number) {
+    this.#clock = clock
+    this.#roundsPerDay = roundsPerDay
+    this.#createdAtWallMs = clock.now().wallMs
+    this.deferred = new DeferredRows({ clock, logger })
   }
 
   get scheduledCount(): number {
@@ -57,12 +64,21 @@ export class WriteQueue {
     return [...new Set([...this.#scheduled.values(), ...this.deferred.list()])]
   }
 
-  schedule(queued: QueuedRow): void {
-    this.#scheduled.set(queued.row.attestation.id, queued)
+  /** Schedules a row that isn't in the queue yet. */
+  add(row: PriceRow, { isLost, turnDelayMs }: Pick<QueuedRow, 'isLost' | 'turnDelayMs'>): void {
+    const { monoMs, wallMs } = this.#clock.now()
+    // A row from before a restart has been waiting since its last signature.
+    const isFromBeforeRestart = row.lastSignedAtMs < this.#createdAtWallMs
+    const waitingSinceMs = isFromBeforeRestart ? monoMs - Math.max(0, wallMs - row.lastSignedAtMs) : monoMs
+    const turnAtMs = monoMs + turnDelayMs
+    this.#scheduled.set(row.attestation.id, { row, isLost, turnDelayMs, waitingSinceMs, turnAtMs })
   }
 
-  defer(queued: QueuedRow, reason: string): void {
-    const { id } = queued.row.attestation
+  /** Defers a row, whether or not it is in the queue yet. */
+  defer(row: PriceRow, reason: string): void {
+    const { id } = row.attestation
+    const nowMs = this.#clock.now().monoMs
+    const queued = this.find(id) ?? { row, isLost: false, turnDelayMs: 0, waitingSinceMs: nowMs, turnAtMs: nowMs }
     this.#scheduled.delete(id)
     this.deferred.add(id, queued, reason)
   }
@@ -76,7 +92,7 @@ export class WriteQueue {
   retryDeferred(): void {
     for (const queued of this.deferred.startRetry()) {
       queued.turnAtMs = this.#clock.now().monoMs
-      this.schedule(queued)
+      this.#scheduled.set(queued.row.attestation.id, queued)
     }
   }
 
@@ -93,9 +109,19 @@ export class WriteQueue {
     return nextTurnAtMs
   }
 
-  /** Lists the scheduled rows whose turn comes at or before `untilMs`, in the order in which they were scheduled. */
-  listDue(untilMs: number): QueuedRow[] {
-    return [...this.#scheduled.values()].filter(({ turnAtMs }) => turnAtMs <= untilMs)
+  /**
+   * Selects the rows for the next insert, in the order in which they were scheduled. They are all within a day of the first,
+   * which keeps a query for their rounds small.
+   */
+  selectBatch({ ignoreTurns }: { readonly ignoreTurns: boolean }): QueuedRow[] {
+    const nowMs = this.#clock.now().monoMs
+    const due = [...this.#scheduled.values()].filter(({ turnAtMs }) => ignoreTurns || turnAtMs <= nowMs)
+    const candidates = due.slice(0, BATCH_SIZE)
+    const [first] = candidates
+    if (first === undefined) return []
+
+    const firstRound = getQueuedRound(first)
+    return candidates.filter((queued) => Math.abs(getQueuedRound(queued) - firstRound) < this.#roundsPerDay)
   }
 
   /** Returns how long the oldest row has been waiting, or undefined if the queue is empty. */

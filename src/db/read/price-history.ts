@@ -23,7 +23,7 @@ import { STORED_COLUMNS } from '../write/price-sql.ts'
 import { type RowColumns, parseStoredRow } from '../write/stored-row.ts'
 import { READ_HISTORY_DAYS, type DatedLeaf, type HistoryDayRow, SELECT_LEAVES, decodeLeaves } from './history-sql.ts'
 import type { TableEvent } from '../../core/events.ts'
-import { RECENT_ROUNDS } from '../../core/write/table-writer.ts'
+import { RECENT_ROUNDS } from '../../core/write/table-poller.ts'
 
 /** How often the whole cache is reloaded, because other nodes may have written rows for old rounds without our noticing. */
 const RELOAD_INTERVAL_MS = 6 * 3_600_000
