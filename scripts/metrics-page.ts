@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import process from 'node:process'
 import type { Registry } from 'prom-client'
 import { createPushRegistry } from '../src/addons/push/health-server.ts'
-import { METRICS } from '../src/node/monitoring/metric-definitions.ts'
+import { METRICS } from '../src/lib/metric-definitions.ts'
 import { startMeasuredHost } from '../test/helpers/node/monitoring/all-metrics.ts'
 
 /** Renders docs/metrics.md from the project's metric declarations and from the metrics that libp2p and Node.js register. */

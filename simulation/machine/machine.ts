@@ -2,7 +2,7 @@ import { SignatureVerifier } from '../../src/core/gossip/signature-verifier.ts'
 import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import { createTimeSlice } from '../../src/lib/async.ts'
 import type { Random } from '../../src/lib/clock.ts'
-import { noopMetrics } from '../../src/lib/measurements.ts'
+import { type Labels, noopMetrics } from '../../src/lib/measurements.ts'
 import { createGossipNode } from '../../src/node/gossip-node.ts'
 import type { NodeComponents } from '../../src/node/components.ts'
 import { joinPeers } from '../../src/node/peers.ts'
@@ -175,7 +175,7 @@ export class Machine implements MachineResources {
       clock,
       random: this.#random,
       counters: {
-        add: (name, labels) => {
+        add: (name: string, labels?: Labels, _amount?: number) => {
           if (labels?.['code'] !== 'internal-error') return
           this.#observer.onInternalError(process, `the metric ${name} counted an internal error`)
         },

@@ -46,9 +46,9 @@ export function createLoadMonitor(
       return isBusy
     },
     counters: {
-      add(name, labels, value) {
+      add(name, ...rest) {
         sampleIfDue()
-        counters.add(name, labels, value)
+        counters.add(name, ...rest)
       },
     },
   }

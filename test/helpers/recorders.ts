@@ -1,6 +1,5 @@
 import type { LogFields, Logger } from '../../src/lib/logger.ts'
-import type { Counters } from '../../src/lib/measurements.ts'
-import { validateMetricUse } from '../../src/node/monitoring/metric-definitions.ts'
+import type { CounterName, Counters, Labels } from '../../src/lib/measurements.ts'
 
 export interface LogLine {
   readonly level: 'debug' | 'info' | 'warn' | 'error'
@@ -38,23 +37,21 @@ export class RecordingLogger implements Logger {
 }
 
 interface Count {
-  readonly name: string
-  readonly labels: Readonly<Record<string, string>>
+  readonly name: CounterName
+  readonly labels: Labels
   readonly value: number
 }
 
-/** Counters that can be read. They throw on undeclared names and labels. */
+/** Counters that can be read. */
 export class RecordingCounters implements Counters {
   readonly #counts = new Map<string, Count>()
 
-  add(name: string, labels: Readonly<Record<string, string>> = {}, amount = 1): void {
-    const misuse = validateMetricUse(name, { kind: 'counter', labels })
-    if (misuse !== undefined) throw new RangeError(misuse.error)
+  add(name: CounterName, labels: Labels = {}, amount = 1): void {
     const key = keyOf(name, labels)
     this.#counts.set(key, { name, labels, value: this.count(name, labels) + amount })
   }
 
-  count(name: string, labels: Readonly<Record<string, string>> = {}): number {
+  count(name: CounterName, labels: Labels = {}): number {
     return this.#counts.get(keyOf(name, labels))?.value ?? 0
   }
 
@@ -63,7 +60,7 @@ export class RecordingCounters implements Counters {
   }
 }
 
-function keyOf(name: string, labels: Readonly<Record<string, string>>): string {
+function keyOf(name: CounterName, labels: Labels): string {
   const sorted = Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return `${name}${JSON.stringify(sorted)}`
 }

@@ -3,7 +3,7 @@ import type { MetricsExporter } from '../../api/routes/node-routes.ts'
 import type { Components } from '../../lib/components.ts'
 import type { Labels, GaugeReading } from '../../lib/measurements.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
-import { type DeclaredMetric, METRICS, validateMetricUse } from './metric-definitions.ts'
+import { METRICS } from '../../lib/metric-definitions.ts'
 
 /** A node's Prometheus metrics. */
 export interface Metrics extends MetricsExporter, Pick<Components, 'counters' | 'gauges' | 'histograms'> {
@@ -15,41 +15,26 @@ export interface Metrics extends MetricsExporter, Pick<Components, 'counters' | 
 const MAX_SERIES_PER_METRIC = 1_000
 /** Series beyond the limit are merged into one, in which every label has this value. */
 const OVERFLOW_LABEL_VALUE = 'other'
-const MAX_LOGGED_MISUSES = 1_000
 
-/** Creates all metrics in {@link METRICS}. A use that doesn't match a declaration is logged once, and otherwise ignored. */
+type GaugeReader = () => number | readonly GaugeReading[] | undefined
+
+/** Creates all metrics in {@link METRICS}. */
 export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
   const registry = new Registry()
-  const instruments = new Map<string, Counter | Gauge | Histogram>()
+  const counters = new Map<string, Counter>()
+  const histograms = new Map<string, Histogram>()
+  const readers = new Map<string, GaugeReader>()
   const seriesByMetric = new Map<string, Set<string>>()
-  const seenMisuses = new Set<string>()
-  const readers = new Map<string, () => number | readonly GaugeReading[] | undefined>()
 
   for (const [name, { kind, help, labels, buckets = [] }] of Object.entries(METRICS)) {
     const config = { name, help, labelNames: [...labels], registers: [registry] }
-    if (kind === 'counter') instruments.set(name, new Counter(config))
-    else if (kind === 'histogram') instruments.set(name, new Histogram({ ...config, buckets: [...buckets] }))
-    else instruments.set(name, new Gauge({ ...config, collect: () => collectGauge(name) }))
-  }
-
-  function record(name: string, kind: DeclaredMetric['kind'], { value, labels = {} }: GaugeReading): void {
-    const misuse = validateMetricUse(name, { kind, labels })
-    if (misuse !== undefined) {
-      logMisuseOnce(misuse.error)
-      return
+    if (kind === 'counter') {
+      counters.set(name, new Counter(config))
+    } else if (kind === 'histogram') {
+      histograms.set(name, new Histogram({ ...config, buckets: [...buckets] }))
+    } else {
+      const gauge: Gauge = new Gauge({ ...config, collect: () => collectGauge(name, gauge) })
     }
-
-    const instrument = instruments.get(name)
-    const limitedLabels = limitCardinality(name, labels)
-    if (instrument instanceof Counter) instrument.inc(limitedLabels, value)
-    else if (instrument instanceof Gauge) instrument.set(limitedLabels, value)
-    else instrument?.observe(limitedLabels, value)
-  }
-
-  function logMisuseOnce(message: string): void {
-    const shouldLog = !seenMisuses.has(message) && seenMisuses.size < MAX_LOGGED_MISUSES
-    if (shouldLog) logger.error(`${message}: please report this`)
-    seenMisuses.add(message)
   }
 
   /** Returns the labels unchanged, unless they would add a series to a metric that has reached its limit. */
@@ -61,17 +46,16 @@ export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
     return Object.fromEntries(Object.keys(labels).map((label) => [label, OVERFLOW_LABEL_VALUE]))
   }
 
-  function collectGauge(name: string): void {
-    const gauge = instruments.get(name)
-    gauge?.reset()
+  function collectGauge(name: string, gauge: Gauge): void {
+    gauge.reset()
     // `reset` sets a gauge without labels to 0, which would look like a real reading.
-    gauge?.remove({})
+    gauge.remove({})
     seriesByMetric.delete(name)
 
     try {
       const result = readers.get(name)?.() ?? []
-      const readings = typeof result === 'number' ? [{ value: result }] : result
-      for (const reading of readings) record(name, 'gauge', reading)
+      const readings = typeof result === 'number' ? [{ value: result, labels: {} }] : result
+      for (const { value, labels } of readings) gauge.set(limitCardinality(name, labels), value)
     } catch (error) {
       logger.error(`metric ${name} could not be read: please report this`, { error })
     }
@@ -81,11 +65,18 @@ export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
     registry,
     contentType: registry.contentType,
     text: () => registry.metrics(),
-    counters: { add: (name, labels = {}, value = 1) => record(name, 'counter', { value, labels }) },
-    histograms: { observe: (name, value, labels = {}) => record(name, 'histogram', { value, labels }) },
+    counters: {
+      add(name: string, labels: Labels = {}, amount = 1) {
+        counters.get(name)?.inc(limitCardinality(name, labels), amount)
+      },
+    },
+    histograms: {
+      observe(name: string, value: number, labels: Labels) {
+        histograms.get(name)?.observe(limitCardinality(name, labels), value)
+      },
+    },
     gauges: {
-      watch(name, read) {
-        if (METRICS[name]?.kind !== 'gauge') throw new RangeError(`metric ${name} is not declared as a gauge`)
+      watch(name: string, read: GaugeReader) {
         readers.set(name, read)
       },
     },

@@ -2,7 +2,7 @@ import type { EngineEffect } from '../../core/consensus/engine.ts'
 import { OUTCOME_LABELS } from '../../core/consensus/price-rows.ts'
 import type { StatementSnapshot } from '../../core/consensus/statement-state.ts'
 import type { Components } from '../../lib/components.ts'
-import type { Counters, Gauges, GaugeReading } from '../../lib/measurements.ts'
+import type { Counters, Gauges, GaugeReading, GaugeWithLabels } from '../../lib/measurements.ts'
 import type { Topic } from '../../core/gossip/topics.ts'
 import type { Address } from '../../protocol/address.ts'
 import { type SettingsByRound, type NetworkSettings, getSettingsAtTime } from '../../protocol/network.ts'
@@ -74,7 +74,7 @@ function measureNetworkSettings({ gauges, clock, settings }: MetricsOptions): vo
   gauges.watch('gp_minimum_signers', () => getSettingsAtTime(settings, clock.now().wallMs).minimumSigners)
   gauges.watch('gp_signers', () => (signers.open ? 0 : signers.getSizeAt(getRoundAt(clock.now().wallMs, intervalMs))))
   gauges.watch('gp_signer_info', () => {
-    const readings: GaugeReading[] = []
+    const readings: GaugeReading<{ signer: string; name: string }>[] = []
     for (const signer of new Set(signers.entries.map(({ address }) => address))) {
       const name = settings.getSignerName(signer)
       if (name !== undefined) readings.push({ value: 1, labels: { signer, name } })
@@ -84,7 +84,10 @@ function measureNetworkSettings({ gauges, clock, settings }: MetricsOptions): vo
 }
 
 function measureHealth(view: Pick<NodeView, 'describe'>, { gauges, clock, settings }: MetricsOptions): void {
-  const watchEachPair = (name: string, getValue: (network: NetworkJson, pair: string) => number): void => {
+  const watchEachPair = (
+    name: GaugeWithLabels<'pair'>,
+    getValue: (network: NetworkJson, pair: string) => number,
+  ): void => {
     gauges.watch(name, () => {
       const network = view.describe()
       const { pairs } = getSettingsAtTime(settings, clock.now().wallMs)
@@ -104,9 +107,12 @@ function measureHealth(view: Pick<NodeView, 'describe'>, { gauges, clock, settin
 }
 
 function measureSources(view: Pick<NodeView, 'describe'>, gauges: Gauges): void {
-  const watchEachSource = (name: string, getValue: (source: SourceJson) => number | null): void => {
+  const watchEachSource = (
+    name: GaugeWithLabels<'source' | 'pair'>,
+    getValue: (source: SourceJson) => number | null,
+  ): void => {
     gauges.watch(name, () => {
-      const readings: GaugeReading[] = []
+      const readings: GaugeReading<{ source: string; pair: string }>[] = []
       for (const source of view.describe().sources) {
         const value = getValue(source)
         if (value !== null) readings.push({ value, labels: { source: source.name, pair: source.pair } })
@@ -183,7 +189,10 @@ function recordFinalSignatures(snapshot: StatementSnapshot, counters: Counters, 
  *
  * @returns a function that records the event for a pair
  */
-function createLastEventGauge({ gauges, clock, settings }: MetricsOptions, name: string): (pair: string) => void {
+function createLastEventGauge(
+  { gauges, clock, settings }: MetricsOptions,
+  name: GaugeWithLabels<'pair'>,
+): (pair: string) => void {
   const secondsByPair = new Map<string, number>()
 
   function recordEvent(pair: string): void {
@@ -209,17 +218,20 @@ function createLastEventGauge({ gauges, clock, settings }: MetricsOptions, name:
 
 /** Starts all known series at 0. If a series first appeared with the value 1, Prometheus's `increase()` would miss that event. */
 function initializeCounters(counters: Counters, pairs: readonly string[], signers: readonly string[]): void {
-  const initialize = (name: string, label: string, values: readonly string[]): void => {
-    for (const value of values) counters.add(name, { [label]: value }, 0)
+  for (const pair of pairs) {
+    counters.add('gp_statements_proposed_total', { pair }, 0)
+    counters.add('gp_statements_co_signed_total', { pair }, 0)
+    counters.add('gp_rounds_missed_total', { pair }, 0)
   }
-  initialize('gp_statements_proposed_total', 'pair', pairs)
-  initialize('gp_statements_co_signed_total', 'pair', pairs)
-  initialize('gp_rounds_missed_total', 'pair', pairs)
-  initialize('gp_statements_moved_total', 'to', ['quorum', 'closed', 'committed', 'disputed', 'parked', 'expired'])
-  initialize('gp_signatures_total', 'signer', signers)
-  initialize('gp_signatures_missing_total', 'signer', signers)
-  initialize('gp_late_signatures_total', 'signer', signers)
-  initialize('gp_refusals_total', 'code', REFUSAL_REASONS)
-  initialize('gp_rows_total', 'outcome', Object.values(OUTCOME_LABELS))
-  initialize('gp_commit_conflicts_total', 'outcome', ['present', 'slot-taken'])
+  for (const signer of signers) {
+    counters.add('gp_signatures_total', { signer }, 0)
+    counters.add('gp_signatures_missing_total', { signer }, 0)
+    counters.add('gp_late_signatures_total', { signer }, 0)
+  }
+  for (const to of ['quorum', 'closed', 'committed', 'disputed', 'parked', 'expired']) {
+    counters.add('gp_statements_moved_total', { to }, 0)
+  }
+  for (const code of REFUSAL_REASONS) counters.add('gp_refusals_total', { code }, 0)
+  for (const outcome of Object.values(OUTCOME_LABELS)) counters.add('gp_rows_total', { outcome }, 0)
+  for (const outcome of ['present', 'slot-taken']) counters.add('gp_commit_conflicts_total', { outcome }, 0)
 }

@@ -12,12 +12,11 @@ import type { RunningNode } from '../../../src/node/components.ts'
 import { startNode } from '../../../src/node/start-node.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import { nobleSecp256k1 } from '../../../src/protocol/noble-secp256k1.ts'
-import type { Metrics } from '../../../src/node/monitoring/metrics.ts'
+import { type Metrics, createMetrics } from '../../../src/node/monitoring/metrics.ts'
 import { type CoinbaseMock, startCoinbaseMock } from '../core/sources/coinbase-mock.ts'
 import { defer } from '../defer.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { TIMEOUT_MS, until } from '../until.ts'
-import { strictMetrics } from '../node/monitoring/strict-metrics.ts'
 
 const ANY_PORT = '/ip4/127.0.0.1/tcp/0'
 /** The number of log lines per node in the error of a timeout. */
@@ -176,7 +175,7 @@ export class NodeNetwork {
   async #start(name: string, own: Environment): Promise<ObservedNode> {
     const logger = new RecordingLogger()
     const counters = new RecordingCounters()
-    const metrics = strictMetrics(logger)
+    const metrics = createMetrics({ logger })
     const fatal: Error[] = []
     const env = { ...this.#env, GP_DATADIR: join(this.#root, name), ...own }
     const node = await startNode(
@@ -228,8 +227,8 @@ export class NodeNetwork {
 /** Forwards to two implementations: one can be read by the test, the other serves `/metrics`. */
 function teed(...all: readonly Counters[]): Counters {
   return {
-    add(name, labels, amount) {
-      for (const counters of all) counters.add(name, labels, amount)
+    add(name, ...rest) {
+      for (const counters of all) counters.add(name, ...rest)
     },
   }
 }

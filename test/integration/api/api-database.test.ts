@@ -4,6 +4,7 @@ import { Client } from 'pg'
 import { migrate } from '../../../src/db/connection/migrations.ts'
 import { type PostgresPriceReader, createPostgresPriceReader } from '../../../src/db/read/postgres-price-reader.ts'
 import type { PostgresPriceTable } from '../../../src/db/write/price-table.ts'
+import { createMetrics } from '../../../src/node/monitoring/metrics.ts'
 import { type TestApi, startApi } from '../../helpers/api/test-api.ts'
 import { Contract } from '../../helpers/api/api-contract.ts'
 import { defer } from '../../helpers/defer.ts'
@@ -13,7 +14,6 @@ import { tableOf } from '../../helpers/db/price-tables.ts'
 import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
 import { prove } from '../../helpers/protocol/row-proof.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../helpers/protocol/statements.ts'
-import { strictMetrics } from '../../helpers/node/monitoring/strict-metrics.ts'
 
 const ROWS = [0, 1, 2].flatMap((age) =>
   [alice, bob].map(({ address }) =>
@@ -36,7 +36,7 @@ async function startOnDatabase(t: TestContext): Promise<
   const database = await createTestDatabase(t)
   const table = tableOf(database)
   await table.write(ROWS)
-  const metrics = strictMetrics()
+  const metrics = createMetrics({ logger: new RecordingLogger() })
   const reader = createPostgresPriceReader(
     { logger: new RecordingLogger(), counters: metrics.counters },
     { url: database.url, network: 'test-network' },

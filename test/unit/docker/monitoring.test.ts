@@ -3,10 +3,12 @@ import { spawnSync, type SpawnSyncReturns } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { METRICS } from '../../../src/node/monitoring/metric-definitions.ts'
+import type { GaugeReading, Labels } from '../../../src/lib/measurements.ts'
+import { METRICS } from '../../../src/lib/metric-definitions.ts'
+import { createMetrics } from '../../../src/node/monitoring/metrics.ts'
 import { ROOT, textOf } from '../../helpers/documents.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
-import { strictMetrics } from '../../helpers/node/monitoring/strict-metrics.ts'
+import { RecordingLogger } from '../../helpers/recorders.ts'
 
 interface Dashboard {
   readonly panels: readonly {
@@ -86,14 +88,22 @@ describe('alert rules', () => {
   })
 })
 
+/** A node's metrics without the types that tie each name to its labels, so that a loop can record all of them. */
+interface UntypedMetrics {
+  readonly counters: { add(name: string, labels: Labels): void }
+  readonly gauges: { watch(name: string, read: () => readonly GaugeReading[]): void }
+  readonly histograms: { observe(name: string, value: number, labels: Labels): void }
+}
+
 describe("this project's metrics", () => {
   it('pass the promtool metric checks', { skip }, async () => {
-    const metrics = strictMetrics()
-    for (const [name, { kind, labels = [] }] of Object.entries(METRICS)) {
+    const metrics = createMetrics({ logger: new RecordingLogger() })
+    const { counters, gauges, histograms } = metrics as unknown as UntypedMetrics
+    for (const [name, { kind, labels }] of Object.entries(METRICS)) {
       const values = Object.fromEntries(labels.map((label) => [label, 'any']))
-      if (kind === 'counter') metrics.counters.add(name, values)
-      else if (kind === 'gauge') metrics.gauges.watch(name, () => [{ value: 1, labels: values }])
-      else metrics.histograms.observe(name, 1, values)
+      if (kind === 'counter') counters.add(name, values)
+      else if (kind === 'gauge') gauges.watch(name, () => [{ value: 1, labels: values }])
+      else histograms.observe(name, 1, values)
     }
     const checked = promtool(['check', 'metrics'], await metrics.text())
     assert.equal(checked.status, 0, `${checked.stdout}${checked.stderr}`)

@@ -4,17 +4,16 @@ import type { GossipHost } from '../../../../src/p2p/host-types.ts'
 import { createHost } from '../../../../src/p2p/host.ts'
 import { getTopicNames } from '../../../../src/core/gossip/topics.ts'
 import { createGossipsubMetrics, createLibp2pMetrics } from '../../../../src/node/monitoring/libp2p-metrics.ts'
-import type { Metrics } from '../../../../src/node/monitoring/metrics.ts'
+import { type Metrics, createMetrics } from '../../../../src/node/monitoring/metrics.ts'
 import { measureProcess } from '../../../../src/node/monitoring/process-metrics.ts'
 import { RecordingLogger } from '../../recorders.ts'
-import { strictMetrics } from './strict-metrics.ts'
 
 export const MEASURED_TOPICS = getTopicNames('test-network')
 
 /** A host whose registry has all metrics of a node. It listens on the loopback address. */
 export async function startMeasuredHost(): Promise<{ readonly metrics: Metrics; readonly host: GossipHost }> {
   const logger = new RecordingLogger()
-  const metrics = strictMetrics(logger)
+  const metrics = createMetrics({ logger })
   measureProcess(metrics.registry)
   const host = await createHost(
     { clock: systemClock, logger },

@@ -43,7 +43,8 @@ function historyOf(
   const { clock = systemClock, ...rest } = options
   let sent: string[] = []
   const counters = {
-    add: (_name: string, { statement = '' }: Readonly<Record<string, string>> = {}) => void sent.push(statement),
+    add: (_name: string, { statement = '' }: Readonly<Record<string, string>> = {}, _amount?: number) =>
+      void sent.push(statement),
   }
   const history = new PostgresPriceHistory(
     { clock, counters, logger: new RecordingLogger() },

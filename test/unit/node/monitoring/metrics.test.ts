@@ -1,12 +1,9 @@
 import assert from 'node:assert/strict'
-import { readdirSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { METRICS } from '../../../../src/node/monitoring/metric-definitions.ts'
+import { METRICS } from '../../../../src/lib/metric-definitions.ts'
 import { createMetrics } from '../../../../src/node/monitoring/metrics.ts'
 import { measureProcess } from '../../../../src/node/monitoring/process-metrics.ts'
-import { ROOT, textOf } from '../../../helpers/documents.ts'
-import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
-import { strictMetrics } from '../../../helpers/node/monitoring/strict-metrics.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 /** Returns the samples of one metric without its help text. */
 async function linesOf(metrics: ReturnType<typeof createMetrics>, name: string): Promise<string[]> {
@@ -16,7 +13,7 @@ async function linesOf(metrics: ReturnType<typeof createMetrics>, name: string):
 
 describe('metrics', () => {
   it('include counters with labels in the Prometheus text format', async () => {
-    const metrics = strictMetrics()
+    const metrics = createMetrics({ logger: new RecordingLogger() })
     metrics.counters.add('gp_rows_total', { outcome: 'written' })
     metrics.counters.add('gp_rows_total', { outcome: 'written' }, 2)
     metrics.counters.add('gp_rows_total', { outcome: 'present' })
@@ -28,14 +25,14 @@ describe('metrics', () => {
   })
 
   it('are omitted while they have no value, except for counters without labels, which start at 0', async () => {
-    const metrics = strictMetrics()
+    const metrics = createMetrics({ logger: new RecordingLogger() })
     assert.deepEqual(await linesOf(metrics, 'gp_equivocations_total'), ['gp_equivocations_total 0'])
     assert.deepEqual(await linesOf(metrics, 'gp_clock_offset_seconds'), [])
     assert.deepEqual(await linesOf(metrics, 'gp_last_quorum_timestamp_seconds'), [])
   })
 
   it('read gauges whenever they are collected', async () => {
-    const metrics = strictMetrics()
+    const metrics = createMetrics({ logger: new RecordingLogger() })
     metrics.gauges.watch('gp_peers', () => 3)
     assert.deepEqual(await linesOf(metrics, 'gp_peers'), ['gp_peers 3'])
     let topics = ['a', 'b']
@@ -50,7 +47,7 @@ describe('metrics', () => {
 
   it('are omitted if their callback fails or returns undefined, without affecting other metrics', async () => {
     const logger = new RecordingLogger()
-    const metrics = strictMetrics(logger)
+    const metrics = createMetrics({ logger })
     metrics.gauges.watch('gp_clock_offset_seconds', () => undefined)
     metrics.gauges.watch('gp_peers', () => {
       throw new Error('no')
@@ -63,16 +60,16 @@ describe('metrics', () => {
   })
 
   it('include histograms with the declared buckets', async () => {
-    const metrics = strictMetrics()
+    const metrics = createMetrics({ logger: new RecordingLogger() })
     metrics.histograms.observe('gp_quorum_seconds', 4, { pair: 'ETH-USD' })
     const lines = await linesOf(metrics, 'gp_quorum_seconds')
     assert.ok(lines.includes('gp_quorum_seconds_bucket{le="5",pair="ETH-USD"} 1'))
     assert.ok(lines.includes('gp_quorum_seconds_bucket{le="2",pair="ETH-USD"} 0'))
-    assert.equal(lines.length, (METRICS['gp_quorum_seconds']?.buckets?.length ?? 0) + 3)
+    assert.equal(lines.length, (METRICS.gp_quorum_seconds.buckets?.length ?? 0) + 3)
   })
 
   it('are limited to 1,000 label combinations, and further combinations are counted as "other"', async () => {
-    const metrics = strictMetrics()
+    const metrics = createMetrics({ logger: new RecordingLogger() })
     for (let number = 0; number < 1_500; number++) {
       metrics.counters.add('gp_late_signatures_total', { signer: `0x${number}` })
     }
@@ -82,7 +79,7 @@ describe('metrics', () => {
   })
 
   it('include process metrics', async () => {
-    const metrics = strictMetrics()
+    const metrics = createMetrics({ logger: new RecordingLogger() })
     measureProcess(metrics.registry)
     const text = await metrics.text()
     assert.match(text, /^nodejs_eventloop_lag_p99_seconds /m)
@@ -90,49 +87,9 @@ describe('metrics', () => {
   })
 })
 
-describe('an undeclared metric or label', () => {
-  const WRONG: readonly (readonly [name: string, labels: Readonly<Record<string, string>>])[] = [
-    ['gp_nothing_total', {}],
-    ['gp_rows_total', {}],
-    ['gp_rows_total', { outcome: 'written', more: 'x' }],
-    ['gp_rows_total', { code: 'written' }],
-    ['gp_peers', {}],
-    ['__proto__', {}],
-  ]
-
-  it('throws a RangeError in the test implementations of metrics and counters', () => {
-    for (const [name, labels] of WRONG) {
-      assert.throws(() => strictMetrics().counters.add(name, labels), RangeError)
-      assert.throws(() => new RecordingCounters().add(name, labels), RangeError)
-    }
-    assert.throws(() => strictMetrics().gauges.watch('gp_rows_total', () => 1), RangeError)
-    assert.throws(() => strictMetrics().histograms.observe('gp_peers', 1), RangeError)
-  })
-
-  it('is logged once as an error in production', () => {
-    const logger = new RecordingLogger()
-    const metrics = createMetrics({ logger })
-    metrics.counters.add('gp_nothing_total')
-    metrics.counters.add('gp_nothing_total')
-    assert.match(logger.at('error').join('\n'), /^metric gp_nothing_total is not declared.*$/)
-  })
-})
-
 describe('metric declarations', () => {
-  it('include every metric name used in the source code of nodes', () => {
-    // `gossip-price push` is a process of its own, which declares its metrics where it measures them.
-    const files = readdirSync(`${ROOT}src`, { recursive: true, encoding: 'utf8' }).filter(
-      (name) => name.endsWith('.ts') && !name.startsWith('addons/push/'),
-    )
-    for (const file of files) {
-      for (const [, name = ''] of textOf(`src/${file}`).matchAll(/'(gp_[a-z0-9_]+)'/g)) {
-        assert.ok(Object.hasOwn(METRICS, name), `src/${file} uses ${name}`)
-      }
-    }
-  })
-
   it('follow the Prometheus naming conventions', () => {
-    for (const [name, { kind, help, labels = [], buckets = [] }] of Object.entries(METRICS)) {
+    for (const [name, { kind, help, labels, buckets = [] }] of Object.entries(METRICS)) {
       assert.match(name, /^gp_[a-z][a-z0-9_]*[a-z0-9]$/)
       assert.equal(name.endsWith('_total'), kind === 'counter', name)
       assert.match(help, /^[A-Z0-9].*[^.]$/, name)

@@ -3,9 +3,9 @@ import { describe, it } from 'node:test'
 import { measureStatements } from '../../../../src/node/monitoring/node-metrics.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { type Attestation, getRoundAt } from '../../../../src/protocol/statement.ts'
+import { createMetrics } from '../../../../src/node/monitoring/metrics.ts'
 import { attest, networkSettings, createDriver } from '../../../helpers/core/test-driver.ts'
 import { refusalOf } from '../../../helpers/core/test-engine.ts'
-import { strictMetrics } from '../../../helpers/node/monitoring/strict-metrics.ts'
 import {
   OBSERVED_AT,
   type TestSigner,
@@ -16,6 +16,7 @@ import {
   price,
   statement,
 } from '../../../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 /** With rounds this short, a proposal can be co-signed until its collect window ends. */
 const INTERVAL_MS = 10_000
@@ -27,7 +28,7 @@ const SETTINGS = { ...networkSettings(Object.values(SIGNERS)), intervalMs: INTER
 function createNode() {
   const node = createDriver(SETTINGS)
   node.sees('3000')
-  const options = { ...strictMetrics(), clock: node.clock, counters: node.counters }
+  const options = { ...createMetrics({ logger: new RecordingLogger() }), clock: node.clock, counters: node.counters }
   measureStatements(
     { events: node.events, localSigner: alice.address },
     { ...options, settings: createFixedSettings(SETTINGS) },

@@ -15,6 +15,7 @@ import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { createSettingsByRound } from '../../../../src/protocol/members/version-chain.ts'
+import { createMetrics } from '../../../../src/node/monitoring/metrics.ts'
 import { attest, networkSettings } from '../../../helpers/core/test-driver.ts'
 import { refusalOf } from '../../../helpers/core/test-engine.ts'
 import { FakeNode, committed, idleWriter, seenNode } from '../../../helpers/api/test-api.ts'
@@ -33,7 +34,6 @@ import {
   testSigner,
 } from '../../../helpers/protocol/statements.ts'
 import { HOSTILE_NAMES, TEST_CHAIN } from '../../../helpers/agreements/members/version-chains.ts'
-import { strictMetrics } from '../../../helpers/node/monitoring/strict-metrics.ts'
 
 const SETTINGS = networkSettings([alice, bob, carol, dave, testSigner(5)])
 
@@ -49,7 +49,7 @@ function createExplained(settings = SETTINGS, explained = statement(), byRound =
   const events = new Emitter<NodeActivity>(new RecordingLogger())
   const activities: NodeActivity[] = []
   events.subscribe((activity) => activities.push(activity))
-  const metrics = strictMetrics()
+  const metrics = createMetrics({ logger: new RecordingLogger() })
   measureStatements({ events, localSigner: alice.address }, { clock, ...metrics, settings: byRound })
   const nodes = new Map<string, ApiJson<'Node'>>()
   const set = ({ address: signer }: TestSigner, overrides: Partial<ApiJson<'Node'>> = {}): void =>

@@ -1,12 +1,9 @@
-import type { Labels } from '../../lib/measurements.ts'
-import type { Err } from '../../lib/result.ts'
-
-/** The definition of a metric. Values are recorded only for metrics that are declared in this file. */
-export interface DeclaredMetric {
-  readonly kind: 'counter' | 'gauge' | 'histogram'
+/** The definition of a metric. The types in measurements.ts are derived from its kind and the names of its labels. */
+export interface MetricDefinition<Kind = 'counter' | 'gauge' | 'histogram', Label = string> {
+  readonly kind: Kind
   /** Shown in /metrics and in docs/metrics.md. It has no final period. */
   readonly help: string
-  readonly labels: readonly string[]
+  readonly labels: readonly Label[]
   /** The upper bounds of a histogram's buckets, in ascending order. */
   readonly buckets?: readonly number[]
 }
@@ -15,17 +12,24 @@ export interface DeclaredMetric {
 const SHORT_SECONDS = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 const LONG_SECONDS = [0.1, 0.25, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_200]
 
-const counter = (help: string, ...labels: readonly string[]): DeclaredMetric => ({ kind: 'counter', help, labels })
-const gauge = (help: string, ...labels: readonly string[]): DeclaredMetric => ({ kind: 'gauge', help, labels })
-const histogram = (help: string, buckets: readonly number[], ...labels: readonly string[]): DeclaredMetric => ({
-  kind: 'histogram',
-  help,
-  labels,
-  buckets,
-})
+function counter<Label extends string = never>(help: string, ...labels: Label[]): MetricDefinition<'counter', Label> {
+  return { kind: 'counter', help, labels }
+}
 
-/** All metrics that gossip-price itself defines, by name. */
-export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
+function gauge<Label extends string = never>(help: string, ...labels: Label[]): MetricDefinition<'gauge', Label> {
+  return { kind: 'gauge', help, labels }
+}
+
+function histogram<Label extends string = never>(
+  help: string,
+  buckets: readonly number[],
+  ...labels: Label[]
+): MetricDefinition<'histogram', Label> {
+  return { kind: 'histogram', help, labels, buckets }
+}
+
+/** All metrics that a node itself defines, by name. */
+export const METRICS = {
   gp_build_info: gauge('Always 1. The label is the software version', 'version'),
   gp_secp256k1_loaded_total: counter(
     'Process starts, by the secp256k1 library that verifies signatures',
@@ -195,19 +199,4 @@ export const METRICS: Readonly<Record<string, DeclaredMetric>> = {
   gp_http_request_seconds: histogram('Duration of HTTP requests, excluding event streams', SHORT_SECONDS, 'route'),
   gp_http_streams: gauge('Open event streams'),
   gp_http_streams_ended_total: counter('Closed event streams, by reason', 'reason'),
-}
-
-/** Checks that a metric is declared, and that it is used with the declared kind and labels. */
-export function validateMetricUse(
-  name: string,
-  use: { readonly kind: DeclaredMetric['kind']; readonly labels: Labels },
-): Err | undefined {
-  const declared = Object.hasOwn(METRICS, name) ? METRICS[name] : undefined
-  if (declared === undefined) return { error: `metric ${name} is not declared` }
-  if (declared.kind !== use.kind) return { error: `metric ${name} is a ${declared.kind}, not a ${use.kind}` }
-
-  const expected = declared.labels.toSorted().join(',')
-  const actual = Object.keys(use.labels).toSorted().join(',')
-  if (expected !== actual) return { error: `metric ${name} has the labels (${expected}), not (${actual})` }
-  return undefined
-}
+} as const
