@@ -41,7 +41,9 @@ export function closeBrowser(): void {
 async function startBrowser(): Promise<Browser> {
   const executablePath = executable()
   if (executablePath === undefined) throw new Error(MISSING)
-  const args = ['--no-sandbox', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1']
+  // Emulating a GPU takes more CPU time than drawing without one.
+  const withoutGpu = ['--disable-gpu', '--disable-software-rasterizer']
+  const args = ['--no-sandbox', ...withoutGpu, '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1']
   return chromium.launch({ executablePath, args, timeout: TIMEOUT_MS })
 }
 

@@ -89,9 +89,9 @@ export async function startDevChain(
 ): Promise<DevChain> {
   const blocks = time === undefined ? ['--block-time', '1'] : ['--no-mining', '--timestamp', `${time}`]
   const ipc = join(await temporaryDirectory(t), 'ipc')
-  const child = spawn(ANVIL, ['--port', '0', '--ipc', ipc, '--chain-id', `${chainId}`, ...blocks], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
+  // Deriving the default ten accounts would take most of anvil's startup time.
+  const args = ['--port', '0', '--ipc', ipc, '--chain-id', `${chainId}`, '--accounts', '1', ...blocks]
+  const child = spawn(ANVIL, args, { stdio: ['ignore', 'pipe', 'inherit'] })
   defer(t, async () => {
     if (child.exitCode === null && child.kill()) await once(child, 'exit')
   })

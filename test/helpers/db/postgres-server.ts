@@ -39,11 +39,13 @@ export async function startTestServer(): Promise<TestServer> {
   const postgres = await startEmbeddedPostgres(components(), { directory, database: TEMPLATE })
   await migrate(components(), { url: postgres.url })
   const url = urlOf(postgres.url, 'postgres')
-  // The data need not survive a crash. Without fsync, copying files is the fastest way to copy the template.
-  for (const setting of ['fsync', 'full_page_writes', 'synchronous_commit']) {
+  // The data is short-lived, and need not survive a crash. Without fsync, copying files is the fastest way to copy the template.
+  for (const setting of ['fsync', 'full_page_writes', 'synchronous_commit', 'autovacuum']) {
     await query(url, `ALTER SYSTEM SET ${setting} = off`)
   }
   await query(url, 'SELECT pg_reload_conf()')
+  // Tests open thousands of connections, and by default the client hashes the password 4,096 times for each of them.
+  await query(url, `SET scram_iterations = 1; ALTER ROLE CURRENT_USER PASSWORD '${new URL(url).password}'`)
   await query(url, `ALTER DATABASE ${TEMPLATE} WITH IS_TEMPLATE true ALLOW_CONNECTIONS false`)
   return {
     url,
