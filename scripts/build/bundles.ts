@@ -1,9 +1,9 @@
 // The esbuild configuration of each bundle. The keys of `entryPoints` are the names of the output files.
 
 import { readFileSync, readdirSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import type { BuildOptions, Metafile } from 'esbuild'
+import type { BuildOptions, Metafile, Plugin } from 'esbuild'
 import { DIST, ROOT, readManifest, writeDistFile } from './files.ts'
 import { omitUnusedCode } from './omit-unused-code.ts'
 
@@ -48,11 +48,26 @@ export const PROGRAM: BuildOptions = {
   },
 }
 
+/** Fails the build if a command is bundled, which happens when no pattern in `external` matches its path. */
+const rejectCommands: Plugin = {
+  name: 'reject-commands',
+  setup(build) {
+    build.onLoad({ filter: /[\\/]commands[\\/]/ }, ({ path }) => {
+      // The repository itself may be in a folder with that name.
+      if (!relative(ROOT, path).includes('commands')) return undefined
+      const advice = 'add its path to OVERVIEW.external in scripts/build/bundles.ts'
+      return { errors: [{ text: `the bundle for --help must not contain the command ${path}: ${advice}` }] }
+    })
+  },
+}
+
 /** The command line without its commands, which is all that `gossip-price --help` needs. It loads much faster than the program. */
 export const OVERVIEW: BuildOptions = {
   ...PROGRAM,
   entryPoints: { overview: 'src/cli/program.ts' },
   external: [...(PROGRAM.external ?? []), './commands/*', '../addons/*'],
+  // This bundle contains none of the dependencies that `omitUnusedCode` changes.
+  plugins: [rejectCommands],
 }
 
 export const DASHBOARD: BuildOptions = {

@@ -24,7 +24,8 @@ export function copyPages(): void {
 }
 
 function copyPage(source: string, target: string): void {
-  writeDistFile(target, insertSiteHeader(readFileSync(source, 'utf8')))
+  const content = readFileSync(source, 'utf8')
+  writeDistFile(target, source.endsWith('.html') ? insertSiteHeader(content, source) : content)
 }
 
 /** Collects the code of all examples in one JSON file, for the dashboard to display. */
@@ -52,11 +53,20 @@ export function copySwaggerUi(): string {
   const readText = (name: string): string => readFileSync(join(directory, name), 'utf8')
 
   for (const name of ['swagger-ui-bundle.js', 'swagger-ui.css']) {
-    // Nodes don't serve the source maps, so remove the link to them.
-    const content = readText(name).replace(/\/\*# sourceMappingURL=\S+\*\/\s*$/, '')
-    writeDistFile(`swagger-ui/${name}.gz`, gzipSync(content))
+    writeDistFile(`swagger-ui/${name}.gz`, gzipSync(removeSourceMapLink(readText(name), name)))
   }
 
   const notices = ['NOTICE', 'LICENSE', 'swagger-ui-bundle.js.LICENSE.txt'].map(readText)
   return ['swagger-ui-dist: Apache-2.0', ...notices].join('\n\n')
+}
+
+/**
+ * Nodes don't serve source maps, so their files must not link to any.
+ *
+ * @throws if the file has a link in a form that this function can't remove
+ */
+export function removeSourceMapLink(content: string, fileName: string): string {
+  const withoutLink = content.replace(/\/\*# sourceMappingURL=\S+\*\/\s*$/, '')
+  if (!withoutLink.includes('sourceMappingURL=')) return withoutLink
+  throw new Error(`cannot remove the source map link from ${fileName}: update the pattern in scripts/build/static-files.ts`)
 }

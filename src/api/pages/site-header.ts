@@ -47,9 +47,16 @@ export function renderSiteHeader(options: SiteHeaderOptions): Html {
   </header>`
 }
 
-/** Replaces the comment `<!-- site-header: PAGE -->` in a static page with the header. The build calls this. */
-export function insertSiteHeader(source: string): string {
+/**
+ * Replaces the comment `<!-- site-header: PAGE -->` in a static page with the header. The build calls this.
+ *
+ * @throws if the page has no such comment
+ */
+export function insertSiteHeader(source: string, fileName: string): string {
   const placeholder = /<!-- site-header: (?<page>\w+) -->/
+  if (!placeholder.test(source)) {
+    throw new Error(`${fileName} has no placeholder for the header: add the comment <!-- site-header: PAGE --> to it`)
+  }
   return source.replace(placeholder, (_comment, page: SitePage) => renderSiteHeader({ page }).text)
 }
 
