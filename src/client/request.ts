@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import { raceSignal, withTimeout } from '../lib/async.ts'
 import { sleepUnlessAborted } from '../lib/backoff.ts'
 import { systemClock } from '../lib/clock.ts'
+import { parseRetryAfter } from '../lib/retry-after.ts'
 import { tryParseJson } from '../lib/text.ts'
 import { NodeError, TIMEOUT_MESSAGE, rethrowFrameworkError } from './price-error.ts'
 import type { Settings } from './settings.ts'
@@ -106,8 +107,8 @@ export async function request(url: string, init: RequestInit, retryUntilMs = 0):
   })
   if (response.ok) return response
 
-  // Browsers hide this header in cross-origin responses, so it needs a default.
-  const retryAfterMs = 1_000 * (Number(response.headers.get('retry-after')) || 1)
+  // Browsers hide `Retry-After` in cross-origin responses, so it needs a default.
+  const retryAfterMs = parseRetryAfter(response.headers, Date.now()) || INITIAL_RETRY_MS
   if (response.status === TOO_MANY_REQUESTS && Date.now() + retryAfterMs < retryUntilMs) {
     await sleepUnlessAborted(systemClock, retryAfterMs, init.signal ?? undefined)
     return request(url, init, retryUntilMs)

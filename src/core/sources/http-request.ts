@@ -11,11 +11,9 @@ import {
 import { SourceError } from '../fetch/price-source.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { isLoopback } from '../../lib/loopback.ts'
-import { DAY_MS } from '../../lib/time.ts'
+import { parseRetryAfter } from '../../lib/retry-after.ts'
 import { type ResponseTimes, createRateLimitError, findErrorMessage, isRateLimitMessage } from './exchange-response.ts'
 
-/** We cap `Retry-After` at a day, because a longer delay must be a mistake. Timers also can't wait for more than 24.8 days. */
-const MAX_RETRY_AFTER_MS = DAY_MS
 const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/
 
 const http = createAxios({
@@ -154,7 +152,7 @@ function createStatusError(response: AxiosResponse<string>, { serverName, proxy 
     return new SourceError('unreachable', `Authentication is required by ${describeProxy(proxy)} (HTTP 407): ${advice}`)
   }
 
-  const retryAfterMs = parseRetryAfter({ retryAfter: headers['retry-after'], date: headers['date'] }, nowMs)
+  const retryAfterMs = parseRetryAfter({ get: (name) => headers[name] }, nowMs)
   const retryHint = retryAfterMs === undefined ? '' : `, retry after ${Math.ceil(retryAfterMs / 1000)} s`
   if (status === 429) return createRateLimitError(serverName, `HTTP 429${retryHint}`, retryAfterMs)
 
@@ -232,27 +230,6 @@ function describeConnectionError(code: string, { serverName, host, proxy, redire
   }
   const advice = "check this machine's network connection and GP_PRICEURL"
   return `The connection to ${redirectedTo ?? serverName} failed ${details}: ${advice}`
-}
-
-/**
- * Parses a `Retry-After` header, which contains either seconds or a date. A date is compared with the response's own `Date` header if
- * it has one, so that clock skew doesn't matter.
- *
- * @returns the delay in milliseconds, which is at most one day, or undefined if the header is missing or malformed
- * @see https://www.rfc-editor.org/rfc/rfc9110#name-retry-after
- */
-export function parseRetryAfter(
-  { retryAfter, date }: { readonly retryAfter: unknown; readonly date: unknown },
-  nowMs: number,
-): number | undefined {
-  if (typeof retryAfter === 'string' && /^\d{1,15}$/.test(retryAfter)) {
-    return Math.min(Number(retryAfter) * 1000, MAX_RETRY_AFTER_MS)
-  }
-
-  const retryAtMs = parseHttpDate(retryAfter)
-  if (retryAtMs === undefined) return undefined
-  const delayMs = retryAtMs - (parseHttpDate(date) ?? nowMs)
-  return Math.min(Math.max(0, delayMs), MAX_RETRY_AFTER_MS)
 }
 
 /** @see https://www.rfc-editor.org/rfc/rfc9111#name-age */

@@ -2,6 +2,7 @@ import * as v from 'valibot'
 import type { Clock } from '../../../lib/clock.ts'
 import { CodedError } from '../../../lib/errors.ts'
 import type { Logger } from '../../../lib/logger.ts'
+import { parseRetryAfter } from '../../../lib/retry-after.ts'
 import type { SecretValue } from '../../../lib/secret-value.ts'
 import { escapeUnprintable, tryParseJson } from '../../../lib/text.ts'
 import { TokenBucket } from '../../../lib/token-bucket.ts'
@@ -164,14 +165,14 @@ export class ChainClient {
   }
 
   /** Reacts to a rate-limit error by pausing, and by lowering the request rate. */
-  #slowDown(retryAfter: string | null): void {
+  #slowDown(headers: Pick<Headers, 'get'>): void {
     const { monoMs, wallMs } = this.#clock.now()
     // Requests that were already in flight when the pause began hit the same limit, so their errors don't lower the rate again.
     const isPaused = monoMs < this.#pausedUntilMs
     if (!isPaused) this.#slowdown = Math.min(2 * this.#slowdown, MAX_SLOWDOWN)
     this.#slowdownChangedAtMs = monoMs
 
-    const pauseMs = Math.max(parseRetryAfterMs(retryAfter, wallMs), RETRY_DELAY_MS * this.#slowdown)
+    const pauseMs = Math.max(parseRetryAfter(headers, wallMs) ?? 0, RETRY_DELAY_MS * this.#slowdown)
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, monoMs + Math.min(pauseMs, MAX_PAUSE_MS))
   }
 
@@ -186,7 +187,7 @@ export class ChainClient {
     const hasError = response.error !== undefined && response.error !== null
     if (hasError || status >= 300) {
       const { kind, isTemporary, message, data, advice } = classifyRpcError(status, response.error)
-      if (kind === 'rate-limited') this.#slowDown(headers.get('retry-after'))
+      if (kind === 'rate-limited') this.#slowDown(headers)
       const reason = message === undefined ? `HTTP ${status}` : quoteMessage(message, endpoint)
       let description = `${this.host} responded to ${method} with ${reason}`
       if (advice !== undefined) description += `: ${advice}`
@@ -219,15 +220,6 @@ export class ChainClient {
 /** Whether a value is a JSON-RPC quantity: a number written as a hexadecimal string. */
 export function isQuantity(value: unknown): value is Hex {
   return typeof value === 'string' && /^0x[0-9a-f]+$/i.test(value)
-}
-
-/** Parses a `Retry-After` header, which contains either seconds or a date. Returns 0 if it is missing or invalid. */
-function parseRetryAfterMs(header: string | null, nowMs: number): number {
-  if (header === null) return 0
-  const seconds = Number(header)
-  if (!Number.isNaN(seconds)) return seconds * 1_000
-  const dateMs = Date.parse(header)
-  return Number.isNaN(dateMs) ? 0 : dateMs - nowMs
 }
 
 function quoteMessage(message: string, endpoint: RpcEndpoint): string {

@@ -7,7 +7,6 @@ import {
   findErrorMessage,
 } from '../../../../src/core/sources/exchange-response.ts'
 import { SourceError } from '../../../../src/core/fetch/price-source.ts'
-import { parseRetryAfter } from '../../../../src/core/sources/http-request.ts'
 import { createSimulatedResponse } from '../../../../src/core/sources/simulated-price-server.ts'
 import { computeSimulatedRates } from '../../../../src/core/sources/simulated-prices.ts'
 import { EXCHANGES, EXCHANGE_NAMES, type ExchangeName } from '../../../../src/core/sources/exchanges.ts'
@@ -319,35 +318,5 @@ describe('the URL of an exchange', () => {
   ] as const) {
     it(`for ${name} in GP_SOURCE=${sources.join(',')} is ${expected}${priceUrl ? ` at ${priceUrl}` : ''}`, () =>
       assert.equal(urlOf(sources, priceUrl, name), expected))
-  }
-})
-
-const ANSWERED_MS = Date.UTC(2025, 0, 1, 12, 0, 0)
-const DAY_MS = 86_400_000
-
-describe('Retry-After', () => {
-  const cases: readonly [title: string, retryAfter: unknown, date: unknown, expectedMs: number | undefined][] = [
-    ['accepts a number of seconds', '120', undefined, 120_000],
-    ['accepts zero seconds', '0', undefined, 0],
-    ['converts a date to the time until then', 'Wed, 01 Jan 2025 12:00:30 GMT', undefined, 30_000],
-    [
-      'compares a date with the Date header of the response',
-      'Wed, 01 Jan 2025 15:00:30 GMT',
-      'Wed, 01 Jan 2025 15:00:00 GMT',
-      30_000,
-    ],
-    ['returns 0 for a date in the past', 'Wed, 01 Jan 2025 11:00:00 GMT', undefined, 0],
-    ['limits a number of seconds to one day', '999999999', undefined, DAY_MS],
-    ['limits a date to one day from now', 'Fri, 01 Jan 2125 12:00:00 GMT', undefined, DAY_MS],
-    ['ignores a missing header', undefined, undefined, undefined],
-    ['ignores an empty header', '', undefined, undefined],
-    ['ignores a negative number', '-5', undefined, undefined],
-    ['ignores a fraction', '1.5', undefined, undefined],
-    ['ignores text that is not a date', 'soon', undefined, undefined],
-    ['ignores a date in another format', '2025-01-01T12:00:30Z', undefined, undefined],
-    ['ignores an invalid date', 'Xxx, 99 Foo 2025 12:00:30 GMT', undefined, undefined],
-  ]
-  for (const [title, retryAfter, date, expectedMs] of cases) {
-    it(title, () => assert.equal(parseRetryAfter({ retryAfter, date }, ANSWERED_MS), expectedMs))
   }
 })

@@ -1,7 +1,10 @@
+import { parseRetryAfter } from '../../../../lib/retry-after.ts'
+
 const DEFAULT_MAX_ATTEMPTS = 4
 const TIMEOUT_MS = 15_000
-const MIN_RETRY_DELAY_SECONDS = 0.5
-const MAX_RETRY_DELAY_SECONDS = 30
+const DEFAULT_RETRY_DELAY_MS = 1_000
+const MIN_RETRY_DELAY_MS = 500
+const MAX_RETRY_DELAY_MS = 30_000
 
 /**
  * Fetches JSON from the node that serves this page, and retries if the node is overloaded.
@@ -37,10 +40,8 @@ async function readError(response: Response): Promise<Error> {
 }
 
 function getRetryDelayMs(response: Response): number {
-  // `Retry-After` may also be a date, which gets the minimum delay.
-  const requestedSeconds = Number(response.headers.get('retry-after') ?? 1) || 0
-  const delaySeconds = Math.min(Math.max(requestedSeconds, MIN_RETRY_DELAY_SECONDS), MAX_RETRY_DELAY_SECONDS)
-  return delaySeconds * 1_000
+  const requestedMs = parseRetryAfter(response.headers, Date.now()) ?? DEFAULT_RETRY_DELAY_MS
+  return Math.min(Math.max(requestedMs, MIN_RETRY_DELAY_MS), MAX_RETRY_DELAY_MS)
 }
 
 /** Appends a query string to a path. Parameters that are null or undefined are omitted. */
