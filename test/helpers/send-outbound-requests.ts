@@ -1,19 +1,19 @@
 // A program that sends a request with each of our HTTP clients. Its argument is a JSON list of pairs of a destination and a URL.
 
 import process from 'node:process'
-import { ChainClient } from '../../src/chain/chain-client.ts'
+import { ChainClient } from '../../src/core/sources/chain/chain-client.ts'
 import { NodeApi } from '../../src/cli/connect/node-api.ts'
 import { requestJson } from '../../src/client/request.ts'
-import { DayTimestamper } from '../../src/days/day-timestamper.ts'
-import { openRemoteSigner } from '../../src/keys/remote-signer.ts'
+import { DayTimestamper } from '../../src/agreements/days/day-timestamper.ts'
+import { openRemoteSigner } from '../../src/core/keys/remote-signer.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { SecretValue } from '../../src/lib/secret-value.ts'
 import { openUniswapPool } from '../../src/node/uniswap-pool.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
-import { requestNode } from '../../src/push/node-requests.ts'
+import { requestNode } from '../../src/addons/push/node-requests.ts'
 import { RecordingLogger } from './recorders.ts'
-import { createCoinbaseFeed } from './sources/coinbase-feed.ts'
-import { sampleDays } from './verify/sample-archive.ts'
+import { createCoinbaseFeed } from './core/sources/coinbase-feed.ts'
+import { sampleDays } from './db/verify/sample-archive.ts'
 
 /** Skips the delays between retries. */
 const clock = { ...systemClock, sleep: () => Promise.resolve() }
