@@ -1,5 +1,5 @@
 import { ChainClient, ChainError } from '../core/sources/chain/chain-client.ts'
-import { lightFetch } from '../core/sources/chain/light-fetch.ts'
+import { lightFetch } from '../lib/light-fetch.ts'
 import { PoolReader } from '../core/sources/chain/pool-reader.ts'
 import type { Config } from '../config/config.ts'
 import { ConfigError } from '../config/problem.ts'

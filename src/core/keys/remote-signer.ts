@@ -13,7 +13,7 @@ import type { DataToSign } from '../../protocol/eip712.ts'
 import { fromHex } from '../../protocol/hex.ts'
 import { type Secp256k1, toCanonicalSignature, recoverSigner } from '../../protocol/signature.ts'
 import type { Signature } from '../../protocol/statement.ts'
-import { createJsonRpcClient } from './json-rpc-client.ts'
+import { createRemoteSignerClient } from './remote-signer-client.ts'
 import { KeyError } from './key-error.ts'
 import { SigningError, type TypedDataSigner } from './typed-data-signer.ts'
 
@@ -53,7 +53,7 @@ export async function openRemoteSigner(
   const stopping = new AbortController()
   const { signal } = stopping
   const getCertificate = certificateFile === undefined ? undefined : followCertificateFile(logger, certificateFile)
-  const callRpc = createJsonRpcClient({ clock, signal }, url, getCertificate)
+  const callRpc = createRemoteSignerClient({ clock, signal }, url, getCertificate)
   const requestAccounts = (): Promise<unknown> => withRetries(() => callRpc('eth_accounts'), retryForMs)
   const address = configuredAddress ?? (await discoverAddress(host, requestAccounts))
   let failureReason: string | undefined

@@ -1,13 +1,13 @@
-import * as v from 'valibot'
-import type { Clock } from '../../../lib/clock.ts'
+import { type Clock, systemClock } from '../../../lib/clock.ts'
 import { CodedError } from '../../../lib/errors.ts'
+import { type Fetch, JsonRpcClient, type JsonRpcResponse, JsonRpcTransportError } from '../../../lib/json-rpc-client.ts'
 import type { Logger } from '../../../lib/logger.ts'
 import { parseRetryAfter } from '../../../lib/retry-after.ts'
 import type { SecretValue } from '../../../lib/secret-value.ts'
-import { escapeUnprintable, tryParseJson } from '../../../lib/text.ts'
+import { escapeUnprintable } from '../../../lib/text.ts'
 import { TokenBucket } from '../../../lib/token-bucket.ts'
 import type { Hex } from '../../../protocol/hex.ts'
-import { type RpcEndpoint, parseEndpoint, redactSecrets } from './rpc-endpoint.ts'
+import { redactSecrets } from './redact-secrets.ts'
 import { type RpcErrorKind, classifyRpcError } from './rpc-errors.ts'
 import { isFromFile } from './rpc-url-file.ts'
 
@@ -32,24 +32,6 @@ const MAX_SLOWDOWN = 16
 const SLOWDOWN_RECOVERY_MS = 600_000
 /** The longest `Retry-After` that we honor. */
 const MAX_PAUSE_MS = 3_600_000
-
-/** A body that isn't a JSON object is treated as a response without any fields. */
-const RpcResponseSchema = v.fallback(
-  v.object({ id: v.optional(v.unknown()), result: v.optional(v.unknown()), error: v.optional(v.unknown()) }),
-  {},
-)
-
-/** The subset of `fetch` that the client needs. */
-export type Fetch = (
-  url: string,
-  options: { method: 'POST'; headers: Readonly<Record<string, string>>; body: string; signal: AbortSignal },
-) => Promise<Pick<Response, 'status' | 'text'> & { readonly headers: Pick<Headers, 'get'> }>
-
-interface HttpResponse {
-  readonly status: number
-  readonly headers: Pick<Headers, 'get'>
-  readonly body: string
-}
 
 interface ChainClientOptions {
   /** The endpoint's name in error messages. It defaults to the URL's host, so set it if the host is secret too. */
@@ -96,9 +78,8 @@ export class ChainClient {
   readonly #getUrl: () => string
   readonly #isHostSecret: boolean
   readonly #clock: Clock
-  readonly #send: Fetch | undefined
+  readonly #rpc: JsonRpcClient
   readonly #creditBudget: TokenBucket
-  #lastRequestId = 0
   /** The factor by which the request rate is currently reduced. */
   #slowdown = 1
   /** When we were last rate-limited, or last raised our request rate again, on the monotonic clock. */
@@ -106,8 +87,9 @@ export class ChainClient {
   /** No request is sent before this time on the monotonic clock. */
   #pausedUntilMs = -Infinity
 
-  constructor(url: SecretValue<string>, clock: Clock, { name, send, logger }: ChainClientOptions = {}) {
-    this.#send = send
+  constructor(url: SecretValue<string>, clock: Clock, { name, send = fetch, logger }: ChainClientOptions = {}) {
+    // `clock` only paces the requests. A response takes real time to arrive, even if that clock is virtual.
+    this.#rpc = new JsonRpcClient({ clock: systemClock, send, timeoutMs: REQUEST_TIMEOUT_MS })
     this.host = name ?? new URL(url.reveal()).host
     this.#isHostSecret = name !== undefined
     this.#getUrl = isFromFile(url) && logger !== undefined ? url.follow(logger) : () => url.reveal()
@@ -177,43 +159,37 @@ export class ChainClient {
   }
 
   async #request(method: string, params: readonly unknown[]): Promise<unknown> {
-    this.#lastRequestId++
-    const id = this.#lastRequestId
-    const requestBody = JSON.stringify({ jsonrpc: '2.0', id, method, params })
-    const endpoint = parseEndpoint(this.#getUrl(), { isHostSecret: this.#isHostSecret })
-    const { status, headers, body } = await this.#post(endpoint, requestBody)
+    const url = new URL(this.#getUrl())
+    const response = await this.#send(url, method, params)
 
-    const response = v.parse(RpcResponseSchema, tryParseJson(body))
-    const hasError = response.error !== undefined && response.error !== null
-    if (hasError || status >= 300) {
+    const { status, headers } = response
+    if (response.error !== undefined || status >= 300) {
       const { kind, isTemporary, message, data, advice } = classifyRpcError(status, response.error)
       if (kind === 'rate-limited') this.#slowDown(headers)
-      const reason = message === undefined ? `HTTP ${status}` : quoteMessage(message, endpoint)
+      const reason = message === undefined ? `HTTP ${status}` : quoteMessage(this.#redact(message, url))
       let description = `${this.host} responded to ${method} with ${reason}`
       if (advice !== undefined) description += `: ${advice}`
       throw new ChainError(description, { code: kind, isTemporary, data })
     }
 
-    if (response.result === undefined || response.id !== id) {
+    if (response.result === undefined || !response.hasRequestId) {
       throw new ChainError(`${this.host} sent an invalid JSON-RPC response to ${method}: check the URL`)
     }
     return response.result
   }
 
-  async #post(endpoint: RpcEndpoint, body: string): Promise<HttpResponse> {
-    const send = this.#send ?? fetch
+  async #send(url: URL, method: string, params: readonly unknown[]): Promise<JsonRpcResponse> {
     try {
-      const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
-      const response = await send(endpoint.url, { method: 'POST', headers: endpoint.headers, body, signal })
-      return { status: response.status, headers: response.headers, body: await response.text() }
+      return await this.#rpc.request(url, method, params)
     } catch (error) {
-      const { name, message, cause } = error as Error & { readonly cause?: { readonly code?: string } }
-      const hasTimedOut = name === 'TimeoutError'
-      // In Node.js, the error's message is only "fetch failed". The useful error code is in its `cause`.
-      const reason = hasTimedOut ? `timed out after ${REQUEST_TIMEOUT_MS / 1_000} s` : (cause?.code ?? message)
-      const description = `${this.host} cannot be reached: ${redactSecrets(reason, endpoint)}`
-      throw new ChainError(description, { isTemporary: !hasTimedOut })
+      if (!(error instanceof JsonRpcTransportError)) throw error
+      const description = `${this.host} cannot be reached: ${this.#redact(error.message, url)}`
+      throw new ChainError(description, { isTemporary: error.code !== 'timeout' })
     }
+  }
+
+  #redact(message: string, url: URL): string {
+    return redactSecrets(message, url, { isHostSecret: this.#isHostSecret })
   }
 }
 
@@ -222,7 +198,6 @@ export function isQuantity(value: unknown): value is Hex {
   return typeof value === 'string' && /^0x[0-9a-f]+$/i.test(value)
 }
 
-function quoteMessage(message: string, endpoint: RpcEndpoint): string {
-  const safeMessage = escapeUnprintable(redactSecrets(message, endpoint))
-  return `"${safeMessage.slice(0, MAX_MESSAGE_LENGTH)}"`
+function quoteMessage(message: string): string {
+  return `"${escapeUnprintable(message).slice(0, MAX_MESSAGE_LENGTH)}"`
 }

@@ -127,7 +127,7 @@ describe('a remote signer', () => {
       { code: 'http-status', message: / 403 "Host not authorized\.": .*--http-host-allowlist/ },
     ],
     'a web page': [(response) => void response.end('<html>'), { code: 'unexpected-shape' }],
-    'no end': [(response) => void response.end(' '.repeat(200_000)), { code: 'unexpected-shape' }],
+    'no end': [(response) => void response.end(' '.repeat(200_000)), { code: 'unexpected-shape', message: /too large/ }],
     'a redirect': [
       (response) => void response.writeHead(307, { Location: '/' }).end(),
       { code: 'http-status', message: / 307/ },
@@ -167,6 +167,14 @@ describe('a remote signer', () => {
     await assert.rejects(signer.sign(DATA), { code: 'timeout' })
     assert.deepEqual(await signer.sign(DATA), EXPECTED)
     assert.equal(clock.timeouts.length, 0)
+  })
+
+  it('sends a request once more if the server closes a reused connection', async (t) => {
+    const mock = await startWeb3signerMock(t, [alice])
+    const { signer } = await open(mock)
+    mock.answers.push((response) => void response.destroy())
+    assert.deepEqual(await signer.sign(DATA), EXPECTED)
+    assert.equal(mock.requests.filter(({ method }) => method === 'eth_signTypedData').length, 2)
   })
 
   it('aborts requests when it is stopped', async (t) => {

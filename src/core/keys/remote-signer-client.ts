@@ -1,12 +1,11 @@
 import { Agent as HttpAgent } from 'node:http'
 import { type AgentOptions, Agent as HttpsAgent } from 'node:https'
-import { type AxiosResponse, create as createAxios, isAxiosError, isCancel } from 'axios'
-import * as v from 'valibot'
-import { withTimeout } from '../../lib/async.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { isObject } from '../../lib/json.ts'
+import { type Fetch, JsonRpcClient, type JsonRpcResponse, JsonRpcTransportError } from '../../lib/json-rpc-client.ts'
+import { lightFetch } from '../../lib/light-fetch.ts'
 import type { SecretValue } from '../../lib/secret-value.ts'
-import { escapeUnprintable, tryParseJson } from '../../lib/text.ts'
+import { escapeUnprintable } from '../../lib/text.ts'
 import { SigningError } from './typed-data-signer.ts'
 
 /** The timeout for a whole request, from connecting to the last byte of the response. */
@@ -23,13 +22,6 @@ const ADVICE_BY_HTTP_STATUS: Readonly<Record<number, string>> = {
   403: 'Web3signer only accepts requests for the host names in its --http-host-allowlist',
 }
 
-/** All fields are optional, because the response may be an error page from a proxy or from some other kind of server. */
-const ResponseSchema = v.object({
-  result: v.optional(v.unknown()),
-  error: v.optional(v.unknown()),
-  message: v.optional(v.unknown()),
-})
-
 /**
  * Calls a JSON-RPC method, and returns the `result` of the response.
  *
@@ -43,50 +35,29 @@ type JsonRpcCall = (method: string, ...params: readonly unknown[]) => Promise<un
  *
  * @param getCertificate - returns the current TLS client certificate and its private key, as PEM
  */
-export function createJsonRpcClient(
+export function createRemoteSignerClient(
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
   url: SecretValue<URL>,
   getCertificate: (() => string) | undefined,
 ): JsonRpcCall {
-  const { host, href } = url.reveal()
+  const { host, protocol } = url.reveal()
+  // Unlike the global agents, these ignore NODE_USE_ENV_PROXY.
+  const httpAgent = new HttpAgent(AGENT_OPTIONS)
   const getHttpsAgent = createHttpsAgentGetter(getCertificate)
-  const http = createAxios({
-    headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
-    httpAgent: new HttpAgent(AGENT_OPTIONS),
-    proxy: false,
-    maxRedirects: 0,
-    maxContentLength: MAX_RESPONSE_BYTES,
-    responseType: 'text',
-    validateStatus: () => true,
-  })
-
-  async function post(request: object, requestSignal: AbortSignal): Promise<AxiosResponse<string>> {
-    const send = (): Promise<AxiosResponse<string>> =>
-      http.post(href, request, { signal: requestSignal, httpsAgent: getHttpsAgent() })
-    try {
-      return await send()
-    } catch (error) {
-      if (isStaleConnectionError(error)) return send()
-      throw error
-    }
-  }
+  const send: Fetch = (href, options) =>
+    lightFetch(href, {
+      ...options,
+      headers: { ...options.headers, accept: 'application/json' },
+      agent: protocol === 'https:' ? getHttpsAgent() : httpAgent,
+      maxResponseBytes: MAX_RESPONSE_BYTES,
+    })
+  const client = new JsonRpcClient({ clock, send, timeoutMs: TIMEOUT_MS, signal })
 
   return async (method, ...params) => {
-    const request = { jsonrpc: '2.0', id: 1, method, params }
     try {
-      const timeout = { clock, ms: TIMEOUT_MS, signal }
-      const response = await withTimeout(timeout, (requestSignal) => post(request, requestSignal))
-      return parseResult(host, response)
+      return parseResult(host, await client.request(url.reveal(), method, params))
     } catch (error) {
-      signal.throwIfAborted()
-      if (isCancel(error)) throw new SigningError('timeout', `${host} timed out after ${TIMEOUT_MS / 1_000} s`)
-      if (!isAxiosError(error)) throw error
-
-      // Don't pass the axios error on as the cause, because it contains the request with its credentials.
-      if (error.message.startsWith('maxContentLength')) {
-        throw new SigningError('unexpected-shape', `${host} sent a response that is too large: check GP_REMOTESIGNER`)
-      }
-      throw new SigningError('unreachable', describeConnectionError(host, error.code ?? 'no code'))
+      throw error instanceof JsonRpcTransportError ? toSigningError(host, error) : error
     }
   }
 }
@@ -114,14 +85,12 @@ function retireAgent(agent: HttpsAgent): void {
   for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy()
 }
 
-function parseResult(host: string, { status, data }: AxiosResponse<string>): unknown {
-  const parsed = v.safeParse(ResponseSchema, tryParseJson(data))
-  const { result, error, message } = parsed.success ? parsed.output : {}
+function parseResult(host: string, { status, result, error, message }: JsonRpcResponse): unknown {
   const errorMessage = isObject(error) ? error['message'] : undefined
   const details = quoteServerMessage(errorMessage ?? message)
 
   // Check this before the HTTP status, because Web3signer sends JSON-RPC errors with various statuses.
-  if (error !== undefined && error !== null) {
+  if (error !== undefined) {
     throw new SigningError('error-answer', `${host} responded with an error${details}`)
   }
   if (status < 200 || status > 299) {
@@ -141,6 +110,17 @@ function quoteServerMessage(message: unknown): string {
   return ` ${JSON.stringify(escapeUnprintable(message).slice(0, MAX_QUOTED_LENGTH))}`
 }
 
+function toSigningError(host: string, { code, message }: JsonRpcTransportError): SigningError {
+  switch (code) {
+    case 'timeout':
+      return new SigningError('timeout', `${host} ${message}`)
+    case 'too-large':
+      return new SigningError('unexpected-shape', `${host} sent a response that is too large: check GP_REMOTESIGNER`)
+    case 'unreachable':
+      return new SigningError('unreachable', describeConnectionError(host, message))
+  }
+}
+
 /** @param code - the error code from Node.js or OpenSSL */
 function describeConnectionError(host: string, code: string): string {
   // OpenSSL reports a TLS alert when the server aborts the handshake, and ALTNAME refers to the host names in a certificate.
@@ -153,11 +133,4 @@ function describeConnectionError(host: string, code: string): string {
     return `${host} has a certificate that is not trusted (${code}): ${advice}`
   }
   return `${host} cannot be reached (${code})`
-}
-
-/** Whether the server closed an idle keep-alive connection just as the request was sent on it. */
-function isStaleConnectionError(error: unknown): boolean {
-  if (!isAxiosError(error) || error.code !== 'ECONNRESET') return false
-  const request: unknown = error.request
-  return isObject(request) && request['reusedSocket'] === true
 }

@@ -1,0 +1,52 @@
+import { type Agent, type IncomingMessage, request as httpRequest } from 'node:http'
+import { request as httpsRequest } from 'node:https'
+import { type FetchOptions, type FetchResponse, JsonRpcTransportError } from './json-rpc-client.ts'
+
+interface LightFetchOptions extends FetchOptions {
+  /** The default is the global agent, which uses a proxy only if NODE_USE_ENV_PROXY is set. */
+  readonly agent?: Agent
+  readonly maxResponseBytes?: number
+}
+
+/**
+ * A minimal replacement for `fetch` that nodes use for their JSON-RPC requests, because axios and the real `fetch` both need much
+ * more CPU time. Unlike `fetch`, this doesn't follow redirects.
+ */
+export async function lightFetch(url: string, options: LightFetchOptions): Promise<FetchResponse> {
+  const response = await sendRequest(url, options, { canResend: true })
+  return {
+    status: response.statusCode ?? 0,
+    headers: { get: (name) => response.headers[name]?.toString() ?? null },
+    text: () => readBody(response, options.maxResponseBytes),
+  }
+}
+
+function sendRequest(url: string, options: LightFetchOptions, { canResend }: { readonly canResend: boolean }): Promise<IncomingMessage> {
+  const { method, headers, body, signal, agent } = options
+  const createRequest = url.startsWith('https:') ? httpsRequest : httpRequest
+  return new Promise((resolve, reject) => {
+    let hasResponse = false
+    const request = createRequest(url, { method, headers, signal, agent }, (response) => {
+      hasResponse = true
+      resolve(response)
+    })
+    request.on('error', (error: NodeJS.ErrnoException) => {
+      // The server may close an idle keep-alive connection just as the request is sent on it.
+      const wasConnectionStale = error.code === 'ECONNRESET' && request.reusedSocket && !hasResponse
+      if (wasConnectionStale && canResend) resolve(sendRequest(url, options, { canResend: false }))
+      else reject(error)
+    })
+    request.end(body)
+  })
+}
+
+async function readBody(response: AsyncIterable<Buffer>, maxBytes = Infinity): Promise<string> {
+  const chunks: Buffer[] = []
+  let byteCount = 0
+  for await (const chunk of response) {
+    byteCount += chunk.length
+    if (byteCount > maxBytes) throw new JsonRpcTransportError('too-large', `the response exceeds ${maxBytes} bytes`)
+    chunks.push(chunk)
+  }
+  return new TextDecoder().decode(Buffer.concat(chunks))
+}
