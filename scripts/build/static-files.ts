@@ -68,5 +68,7 @@ export function copySwaggerUi(): string {
 export function removeSourceMapLink(content: string, fileName: string): string {
   const withoutLink = content.replace(/\/\*# sourceMappingURL=\S+\*\/\s*$/, '')
   if (!withoutLink.includes('sourceMappingURL=')) return withoutLink
-  throw new Error(`cannot remove the source map link from ${fileName}: update the pattern in scripts/build/static-files.ts`)
+  throw new Error(
+    `cannot remove the source map link from ${fileName}: update the pattern in scripts/build/static-files.ts`,
+  )
 }

@@ -21,7 +21,11 @@ export async function lightFetch(url: string, options: LightFetchOptions): Promi
   }
 }
 
-function sendRequest(url: string, options: LightFetchOptions, { canResend }: { readonly canResend: boolean }): Promise<IncomingMessage> {
+function sendRequest(
+  url: string,
+  options: LightFetchOptions,
+  { canResend }: { readonly canResend: boolean },
+): Promise<IncomingMessage> {
   const { method, headers, body, signal, agent } = options
   const createRequest = url.startsWith('https:') ? httpsRequest : httpRequest
   return new Promise((resolve, reject) => {

@@ -11,7 +11,6 @@ import { provisionSigner } from '../../../src/node/data-directory.ts'
 import type { RunningNode } from '../../../src/node/components.ts'
 import { startNode } from '../../../src/node/start-node.ts'
 import type { Address } from '../../../src/protocol/address.ts'
-import { nobleSecp256k1 } from '../../../src/protocol/noble-secp256k1.ts'
 import { type Metrics, createMetrics } from '../../../src/node/monitoring/metrics.ts'
 import { type CoinbaseMock, startCoinbaseMock } from '../core/sources/coinbase-mock.ts'
 import { defer } from '../defer.ts'
@@ -168,7 +167,7 @@ export class NodeNetwork {
 
   /** Creates a key and its signing history, as a cluster does before the first start of a node. */
   async #provision(name: string): Promise<void> {
-    const components = { curve: nobleSecp256k1, clock: systemClock, logger: new RecordingLogger() }
+    const components = { clock: systemClock, logger: new RecordingLogger() }
     this.#addresses.set(name, await provisionSigner(components, { directory: join(this.#root, name) }))
   }
 

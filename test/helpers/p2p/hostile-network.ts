@@ -8,7 +8,6 @@ import { encodeStatusMessage } from '../../../src/p2p/notices/status-message.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
 import { type NetworkSettings, toStatusSettings } from '../../../src/protocol/network.ts'
-import { nobleSecp256k1 } from '../../../src/protocol/noble-secp256k1.ts'
 import { type PriceStatement, getRoundAt } from '../../../src/protocol/statement.ts'
 import { answers } from '../core/sources/coinbase-mock.ts'
 import { createTestDatabase } from '../db/postgres.ts'
@@ -103,7 +102,7 @@ async function provision(
   name: string,
 ): Promise<{ readonly name: string; readonly signer: Address; readonly dataDir: string }> {
   const dataDir = await temporaryDirectory(t)
-  const components = { curve: nobleSecp256k1, clock: systemClock, logger: new RecordingLogger() }
+  const components = { clock: systemClock, logger: new RecordingLogger() }
   return { name, signer: await provisionSigner(components, { directory: dataDir }), dataDir }
 }
 

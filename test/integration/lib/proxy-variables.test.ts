@@ -47,7 +47,8 @@ async function listen(t: TestContext, server: Server): Promise<number> {
 /** Starts a proxy that refuses every request, and records the port that the request was for. */
 async function startProxy(t: TestContext): Promise<{ readonly url: string; readonly targetPorts: Set<number> }> {
   const targetPorts = new Set<number>()
-  const recordTarget = (target = ''): unknown => targetPorts.add(Number(/:(?<port>\d+)(?:\/|$)/.exec(target)?.groups?.['port']))
+  const recordTarget = (target = ''): unknown =>
+    targetPorts.add(Number(/:(?<port>\d+)(?:\/|$)/.exec(target)?.groups?.['port']))
   const server = createHttpServer((request, response) => {
     recordTarget(request.url)
     response.writeHead(403).end()

@@ -28,7 +28,10 @@ interface Dependencies {
 }
 
 /** Bundles a program that imports miniature versions of our dependencies. */
-async function bundle(t: TestContext, { imports = STUBBED_IMPORTS, files = AXIOS_FILES }: Dependencies): Promise<string> {
+async function bundle(
+  t: TestContext,
+  { imports = STUBBED_IMPORTS, files = AXIOS_FILES }: Dependencies,
+): Promise<string> {
   const directory = await temporaryDirectory(t)
   for (const [file, contents] of Object.entries(files)) {
     const path = join(directory, 'node_modules', file)

@@ -11,6 +11,9 @@ describe('the static files of the build', () => {
 
   it('lose their source map link, and fail the build if it cannot be removed', () => {
     assert.equal(removeSourceMapLink('a{}/*# sourceMappingURL=a.css.map*/\n', 'a.css'), 'a{}')
-    assert.throws(() => removeSourceMapLink('run()\n//# sourceMappingURL=a.js.map', 'a.js'), /a\.js: .*static-files\.ts/)
+    assert.throws(
+      () => removeSourceMapLink('run()\n//# sourceMappingURL=a.js.map', 'a.js'),
+      /a\.js: .*static-files\.ts/,
+    )
   })
 })

@@ -5,10 +5,9 @@ import { type TestContext, describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { ConnectionPool } from '../../../../src/db/connection/connection-pool.ts'
 import { MultiNetworkReader } from '../../../../src/db/read/multi-network-reader.ts'
-import { createPostgresPriceReader } from '../../../../src/db/read/postgres-price-reader.ts'
+import { PostgresPriceReader } from '../../../../src/db/read/postgres-price-reader.ts'
 import { POLL_INTERVAL_MS, PriceFollower } from '../../../../src/db/read/price-follower.ts'
 import { systemClock } from '../../../../src/lib/clock.ts'
-import { noopMetrics } from '../../../../src/lib/measurements.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
 import { startCommand } from '../../../helpers/cli/child-process.ts'
 import { defer } from '../../../helpers/defer.ts'
@@ -168,10 +167,9 @@ describe('following the prices table', () => {
     const database = await createTestDatabase(t)
     const server = await startSilentServer(t, database.url)
     const logger = new RecordingLogger()
-    const sharedPool = new ConnectionPool({ logger }, { url: server.url, size: 1, statementTimeoutMs: 500 })
-    database.defer(() => sharedPool.close())
-    const reader = { url: server.url, network: 'test-network', sharedPool }
-    const prices = createPostgresPriceReader({ logger, counters: noopMetrics.counters }, reader)
+    const pool = new ConnectionPool({ logger }, { url: server.url, size: 1, statementTimeoutMs: 500 })
+    database.defer(() => pool.close())
+    const prices = new PostgresPriceReader({ logger, pool, network: 'test-network', canReadAllTables: true })
     const { follower, reported, untilReported } = await followerOn(database, { prices, logger })
     await follower.start()
     await tableOf(database).write(ROWS.slice(0, 1))

@@ -197,7 +197,7 @@ describe('verifying signed days', () => {
       ...FORMER.map(({ address }) => ({ address, fromRound: undefined, toRound: (left - 1) as Round })),
       ...SIGNERS.map(({ address }) => ({ address, fromRound: left, toRound: undefined })),
     ]
-    const options = { expected: { signers, threshold: 3 } }
+    const options = { expected: { signers, minimumSigners: 3 } }
     const signersOf = (day: DayNumber) => (day < at(3) ? FORMER : SIGNERS)
     const database = await databaseWith(t, signDays({ unsigned: at(2), signersOf }))
     assert.deepEqual((await verify(database, options)).found, [])

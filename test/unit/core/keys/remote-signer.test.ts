@@ -127,7 +127,10 @@ describe('a remote signer', () => {
       { code: 'http-status', message: / 403 "Host not authorized\.": .*--http-host-allowlist/ },
     ],
     'a web page': [(response) => void response.end('<html>'), { code: 'unexpected-shape' }],
-    'no end': [(response) => void response.end(' '.repeat(200_000)), { code: 'unexpected-shape', message: /too large/ }],
+    'no end': [
+      (response) => void response.end(' '.repeat(200_000)),
+      { code: 'unexpected-shape', message: /too large/ },
+    ],
     'a redirect': [
       (response) => void response.writeHead(307, { Location: '/' }).end(),
       { code: 'http-status', message: / 307/ },

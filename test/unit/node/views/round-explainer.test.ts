@@ -129,9 +129,10 @@ describe('RoundExplainer', () => {
 
   it('removes a proposal failure once the price is proposed', () => {
     const { rounds, receive, now, why } = createRounds()
-    rounds.recordNotProposed(now(), 'ETH-USD', 'nobody answers')
+    rounds.recordNotProposed(now(), 'ETH-USD', 'connection refused')
+    assert.match(why(), /connection refused/)
     receive(now(), alice)
-    assert.doesNotMatch(why(), /proposed no price/)
+    assert.doesNotMatch(why(), /connection refused/)
     assert.match(why(), /1 statement arrived for this round: 1 expired\./)
   })
 

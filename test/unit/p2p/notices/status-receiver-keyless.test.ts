@@ -78,8 +78,6 @@ function createReceiver(signers: readonly TestSigner[]) {
         connection: 'direct' as const,
       })),
     watch: () => () => undefined,
-    disconnect: () => undefined,
-    stop: () => undefined,
   }
   const view = createBootstrapView({
     receiver,

@@ -32,7 +32,7 @@ const overdue: PageState = {
 
 /** `day` is the day that the price belongs to. */
 function textOf(day: number, role?: PriceRole, of = state): string {
-  const result = { isValid: true, digest: row.id, faults: [], signers: [], role }
+  const result = { signers: [], role }
   return describeFinality({ kind: 'checked', row: { ...row, round: getFirstRoundOfDay(day, settings) }, result }, of)
 }
 
