@@ -30,8 +30,8 @@ export class DayChecker {
 
   /** Checks that no day has had two different records. Call this regularly, because a node may lose a record later. */
   checkOneRecordPerDay(): void {
-    for (const { key, ledger } of this.#nodes) {
-      for (const { id, record } of ledger?.getSignedDays() ?? []) {
+    for (const { key, driver } of this.#nodes) {
+      for (const { id, record } of driver?.getSignedDays() ?? []) {
         const firstId = this.#recordIdsByDay.get(record.day) ?? id
         if (firstId !== id) {
           const message = `day ${record.day} has two records: ${firstId}, and ${id} on the node of ${key.address}`
@@ -49,7 +49,7 @@ export class DayChecker {
    * no longer prove the record. The node must wait for a later record whose `history` (a hash of older records) covers that day.
    */
   checkSameDays(today: DayNumber): void {
-    const signedDaysByNode = this.#nodes.map(({ ledger }) => ledger?.getSignedDays() ?? [])
+    const signedDaysByNode = this.#nodes.map(({ driver }) => driver?.getSignedDays() ?? [])
     const allSignedDays = signedDaysByNode.flat()
     const lastDayInHistory = Math.max(...allSignedDays.map(({ record }) => record.day)) - HISTORY_DELAY_DAYS
     const currentRound = getFirstRoundOfDay(today, this.#settings)

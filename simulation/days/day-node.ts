@@ -1,4 +1,4 @@
-import { DayLedger, type DaySigningHistory } from '../../src/agreements/days/day-ledger.ts'
+import { DayAgreementDriver, type DaySigningHistory } from '../../src/agreements/days/day-agreement-driver.ts'
 import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import type { TypedDataSigner } from '../../src/core/keys/typed-data-signer.ts'
 import type { Random } from '../../src/lib/clock.ts'
@@ -28,7 +28,7 @@ export interface DayNodeOptions {
 }
 
 /**
- * A machine in the simulation of signed days. Its process runs the real `DayLedger`, which agrees on each day's record
+ * A machine in the simulation of signed days. Its process runs the real `DayAgreementDriver`, which agrees on each day's record
  * with the other signers. Nodes are identified by their signer's address instead of a peer id.
  */
 export class DayNode {
@@ -39,7 +39,7 @@ export class DayNode {
   readonly #machineClock: MachineClock
   /** The records that this key has signed. This is the machine's disk, so it survives restarts. */
   readonly #signedDays = new Map<DayNumber, UnsignedDay>()
-  #process: { readonly ledger: DayLedger; readonly clock: ProcessClock } | undefined
+  #process: { readonly driver: DayAgreementDriver; readonly clock: ProcessClock } | undefined
 
   constructor(options: DayNodeOptions) {
     this.#options = options
@@ -50,9 +50,9 @@ export class DayNode {
     this.#machineClock = new MachineClock(options.scheduler, { aheadMs, rate: 1 })
   }
 
-  /** The running process's ledger, or undefined while the node is down. */
-  get ledger(): DayLedger | undefined {
-    return this.#process?.ledger
+  /** The running process's driver, or undefined while the node is down. */
+  get driver(): DayAgreementDriver | undefined {
+    return this.#process?.driver
   }
 
   /** Kills the process if there is one, and starts a new one. */
@@ -60,7 +60,7 @@ export class DayNode {
     this.kill()
     const { scheduler, random, curve, settings } = this.#options
     const clock = new ProcessClock(scheduler, this.#machineClock)
-    const ledger = new DayLedger({
+    const driver = new DayAgreementDriver({
       clock,
       random,
       logger: SILENT_LOGGER,
@@ -71,8 +71,8 @@ export class DayNode {
       getSigningHistoryStartMs: () => 0,
       settings,
     })
-    this.#process = { ledger, clock }
-    ledger.start(this.peer.createStreams(clock))
+    this.#process = { driver, clock }
+    driver.start(this.peer.createStreams(clock))
     this.peer.connect()
   }
 

@@ -276,7 +276,7 @@ class DaySimulation {
 
     // The processes that use the table wouldn't notice the loss without a restart.
     for (const node of this.#nodes) {
-      if (node.table === table && node.ledger !== undefined) node.restart()
+      if (node.table === table && node.driver !== undefined) node.restart()
     }
   }
 
@@ -286,7 +286,7 @@ class DaySimulation {
     const count = drawInteger(this.#random, 1, signers)
     for (const node of drawSome(this.#random, this.#nodes.slice(signers), count)) {
       for (const day of node.table.getRecordedDays()) node.table.loseRecord(day)
-      if (node.ledger !== undefined) node.restart()
+      if (node.driver !== undefined) node.restart()
     }
   }
 }

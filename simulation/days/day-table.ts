@@ -1,4 +1,4 @@
-import type { DayTable } from '../../src/agreements/days/day-ledger.ts'
+import type { DayTable } from '../../src/agreements/days/day-agreement-driver.ts'
 import { getOrInsert } from '../../src/lib/memoize.ts'
 import type { RoundStatements } from '../../src/agreements/days/open-days.ts'
 import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../src/protocol/days/day-json.ts'

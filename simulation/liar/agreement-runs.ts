@@ -1,6 +1,6 @@
 import { Violation } from '../checks/violation.ts'
 import { simulateDays } from '../days/day-simulation.ts'
-import { simulateMembersLiar } from '../members/ledger-simulation.ts'
+import { simulateMembersLiar } from '../members/driver-simulation.ts'
 import { createRandomStreams } from '../runtime/random-streams.ts'
 import { ALL_FAULTS } from '../scenario.ts'
 

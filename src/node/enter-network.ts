@@ -3,7 +3,7 @@ import { ConfigError } from '../config/problem.ts'
 import { inlinePgVariables } from '../db/connection/database-target.ts'
 import type { TypedDataSigner } from '../core/keys/typed-data-signer.ts'
 import { startControlServer } from '../agreements/members/control-socket.ts'
-import { NetworkLedger } from '../agreements/members/network-ledger.ts'
+import { NetworkAgreementDriver } from '../agreements/members/network-agreement-driver.ts'
 import {
   getEffectiveConfig,
   warnAboutIgnoredVariables,
@@ -42,7 +42,7 @@ export interface NodeKey {
  */
 export interface EnteredContext extends NodeContext, NetworkContext {
   /** Undefined in an open network, which has no members. */
-  readonly ledger: NetworkLedger | undefined
+  readonly agreementDriver: NetworkAgreementDriver | undefined
   readonly versions: () => VersionChain
   /** The HTTP server that was started while the network had no members. It is still running. */
   readonly waitingRoom?: ApiServer | undefined
@@ -68,7 +68,12 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
   if (saved === undefined) {
     if (managedKeystore !== undefined) requireNoNetwork(managedKeystore)
     if (hasKey) await openControlSocket(context, config.settings.network, undefined)
-    return { ...context, settings: createFixedSettings(config.settings), ledger: undefined, versions: () => [] }
+    return {
+      ...context,
+      settings: createFixedSettings(config.settings),
+      agreementDriver: undefined,
+      versions: () => [],
+    }
   }
   if (managedKeystore !== undefined && entry?.createsNetwork === true) {
     requireNewNetwork(managedKeystore, saved.network, config.dataDir)
@@ -77,16 +82,16 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
   if (entry !== undefined) logTimestampAdvice(context.logger, saved.network, config.stampServers)
 
   const membersContext = { ...context, logger: context.logger.child('members') }
-  const ledger = createLedger(membersContext, saved, options)
-  if (hasKey) registerDecisionMetrics(context.gauges, () => ledger.getOpenDecisions())
+  const agreementDriver = createAgreementDriver(membersContext, saved, options)
+  if (hasKey) registerDecisionMetrics(context.gauges, () => agreementDriver.getOpenDecisions())
 
   // A bootstrap node that already knows its network doesn't need to write to its directory.
   const mustSave = isAwaitingFirstVersion(saved) || (hasKey && !isStaticallyConfigured(saved))
   if (mustSave) await saveNetwork(membersContext, saved, managedKeystore)
 
-  if (hasKey) await openControlSocket(context, saved.network, ledger)
-  // The ledger must stop before the control socket, whose requests may be waiting for it.
-  shutdown.add('ledger', () => ledger.stop())
+  if (hasKey) await openControlSocket(context, saved.network, agreementDriver)
+  // The agreement driver must stop before the control socket, whose requests may be waiting for it.
+  shutdown.add('agreement on network versions', () => agreementDriver.stop())
 
   let { listenAddresses } = config
   let waitingRoom: ApiServer | undefined
@@ -95,31 +100,35 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
     const waitingConfig = { ...applyInvitation(config, saved), settings }
     const waitingContext = { ...membersContext, config: waitingConfig, shutdown: new Shutdown() }
     waitingRoom = await serveWaitingRoom(membersContext, {
-      getReason: () => (ledger.chain.length > 0 ? STARTING_REASON : describeWait(saved)),
-      membership: () => ledger.getMembership(),
+      getReason: () => (agreementDriver.chain.length > 0 ? STARTING_REASON : describeWait(saved)),
+      membership: () => agreementDriver.getMembership(),
     })
-    listenAddresses = await waitForFirstVersion(waitingContext, ledger, { saved, entry })
+    listenAddresses = await waitForFirstVersion(waitingContext, agreementDriver, { saved, entry })
   }
 
-  const versions = (): VersionChain => ledger.chain
+  const versions = (): VersionChain => agreementDriver.chain
   const effective = getEffectiveConfig(saved, {
     config: { ...config, listenAddresses },
     chain: versions,
     nowMs: clock.now().wallMs,
   })
-  if (ledger.chain.length > 0) {
+  if (agreementDriver.chain.length > 0) {
     warnAboutIgnoredVariables(membersContext.logger, {
       configured: config.settings,
       current: effective.config.settings,
     })
   }
-  return { ...context, ...effective, ledger, versions, waitingRoom }
+  return { ...context, ...effective, agreementDriver, versions, waitingRoom }
 }
 
-function createLedger(context: NodeContext, saved: SavedNetwork, options: EnterOptions): NetworkLedger {
+function createAgreementDriver(
+  context: NodeContext,
+  saved: SavedNetwork,
+  options: EnterOptions,
+): NetworkAgreementDriver {
   const { config } = context
   const { key, managedKeystore, entry } = options
-  return new NetworkLedger(
+  return new NetworkAgreementDriver(
     {
       ...context,
       key,
@@ -157,16 +166,16 @@ async function saveNetwork(
 /**
  * Opens the socket through which commands on this machine talk to a signing node.
  *
- * @param ledger - undefined in an open network
+ * @param agreementDriver - undefined in an open network
  */
 async function openControlSocket(
   context: NodeContext,
   network: string,
-  ledger: NetworkLedger | undefined,
+  agreementDriver: NetworkAgreementDriver | undefined,
 ): Promise<void> {
   const { config, logger, shutdown } = context
   const connection = { network, databaseUrl: config.databaseUrl && inlinePgVariables(config.databaseUrl.reveal()) }
-  const options = { directory: config.dataDir, control: ledger, connection }
+  const options = { directory: config.dataDir, control: agreementDriver, connection }
   const socket = await startControlServer({ logger: logger.child('members') }, options)
   shutdown.add('control socket', () => socket.close())
 }
@@ -179,22 +188,22 @@ async function openControlSocket(
  */
 async function waitForFirstVersion(
   context: NodeContext,
-  ledger: NetworkLedger,
+  agreementDriver: NetworkAgreementDriver,
   { saved, entry }: { readonly saved: SavedNetwork; readonly entry: EntryOptions | undefined },
 ): Promise<readonly string[]> {
   const { config, logger, stopping, shutdown } = context
-  const onStop = (): void => void ledger.stop()
+  const onStop = (): void => void agreementDriver.stop()
   stopping?.addEventListener('abort', onStop)
   try {
     const network = await openLibp2pNetwork({ ...context, metrics: undefined })
-    ledger.connect(network.members)
+    agreementDriver.connect(network.members)
     network.start()
 
-    entry?.onInvitation?.((await ledger.getMembership()).invitation)
+    entry?.onInvitation?.((await agreementDriver.getMembership()).invitation)
     logger.info(describeWait(saved))
     if (saved.draft !== undefined) logPlannedNetwork(logger, saved.draft)
 
-    await ledger.waitForVersion()
+    await agreementDriver.waitForVersion()
     return config.listenAddresses.map((address) => pinAssignedPort(address, network.addresses))
   } finally {
     stopping?.removeEventListener('abort', onStop)

@@ -1,5 +1,5 @@
 import { withChildLogger } from '../lib/components.ts'
-import type { LedgerConnection } from '../agreements/members/network-ledger.ts'
+import type { MembersConnection } from '../agreements/members/network-agreement-driver.ts'
 import type { PeerList } from '../p2p/connected-peers.ts'
 import { createTopic } from '../p2p/gossip-topic.ts'
 import { createHost } from '../p2p/host.ts'
@@ -32,7 +32,7 @@ export interface Libp2pNetwork extends PeerNetwork {
   readonly peerList: PeerList
   readonly syncStreams: RequestStreams
   /** The connection for the membership protocol. Its `getOnlineSigners` is a stub, which a gossip node replaces. */
-  readonly members: LedgerConnection
+  readonly members: MembersConnection
   /** The streams for requests about signed days. */
   readonly dayStreams: RequestStreams
   /** Announces this node's HTTP server as a WebSocket address, and returns the handler for the connections that arrive there. */

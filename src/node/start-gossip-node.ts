@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { SigningHistory } from '../core/consensus/signer.ts'
 import { getEvidenceDirectory, createEvidenceStore } from '../db/disk/evidence.ts'
-import { DayLedger } from '../agreements/days/day-ledger.ts'
+import { DayAgreementDriver } from '../agreements/days/day-agreement-driver.ts'
 import { DayTimestamper, type TimestampTable } from '../agreements/days/day-timestamper.ts'
 import { openRemoteSigner } from '../core/keys/remote-signer.ts'
 import { loadSigningKey } from '../core/keys/signing-key.ts'
@@ -58,7 +58,7 @@ export async function startGossipNode(
   // A new key's history must be created right away. Otherwise it would count as incomplete, and the node would wait to sign.
   disk.openSigningHistory(key.address, { isNew })
   const context = await enterNetwork(initialContext, { key, managedKeystore, entry })
-  const { config, settings, ledger, versions } = context
+  const { config, settings, agreementDriver, versions } = context
   const common = { ...context, logger }
 
   // Entering the network can take a long time, during which the key may have signed elsewhere. So open the history again: if it
@@ -78,7 +78,7 @@ export async function startGossipNode(
     (options) => openLibp2pNetwork(context, { ...options, savedPeers: disk.peers }),
     { isBootstrap: false },
   )
-  const hasSignedVersions = ledger !== undefined && ledger.chain.length > 0
+  const hasSignedVersions = agreementDriver !== undefined && agreementDriver.chain.length > 0
   const backends = {
     key,
     signingHistory,
@@ -88,7 +88,7 @@ export async function startGossipNode(
     table,
     network,
     instance: toHex(randomBytes(16)),
-    ready: hasSignedVersions ? () => ledger.waitForFirstSync() : undefined,
+    ready: hasSignedVersions ? () => agreementDriver.waitForFirstSync() : undefined,
   }
   const node = createGossipNode(context, backends, config)
 
@@ -102,7 +102,7 @@ export async function startGossipNode(
   // The key must stop before the engine, which would otherwise wait for pending signatures.
   shutdown.add('signing key', () => key.stop())
   const { peers } = network
-  ledger?.connect({ ...peers.members, getOnlineSigners: () => getSignerAddresses(node, peers, clock.now()) })
+  agreementDriver?.connect({ ...peers.members, getOnlineSigners: () => getSignerAddresses(node, peers, clock.now()) })
   const { days, incompleteRounds, timestamper } = startSignedDays(context, { node, key, disk, table, peers })
   const notifyVersionWriter = createVersionWriter(logger, table.table, versions)
   node.events.subscribe((activity) => {
@@ -120,7 +120,7 @@ export async function startGossipNode(
   shutdown.add('disk check', () => diskWatch.stop())
   const sourceProbe = startSourceProbe({ ...common, priceSource, isObserving: () => node.isObserving() })
   shutdown.add('price source probe', () => sourceProbe.stop())
-  const getOpenDecisions = (): OpenDecisions => ledger?.getOpenDecisions() ?? NO_OPEN_DECISIONS
+  const getOpenDecisions = (): OpenDecisions => agreementDriver?.getOpenDecisions() ?? NO_OPEN_DECISIONS
   const prices = createPostgresPriceReader(withChildLogger(context, 'postgres'), {
     url: table.url.reveal(),
     network: settings.network,
@@ -150,7 +150,7 @@ export async function startGossipNode(
   measureNode(gauges, node.topics, view)
   measureGossipNode(node, view, context)
   gauges.watch('gp_incomplete_rounds', () => incompleteRounds?.getRounds().length ?? 0)
-  if (ledger === undefined) registerDecisionMetrics(gauges, getOpenDecisions)
+  if (agreementDriver === undefined) registerDecisionMetrics(gauges, getOpenDecisions)
   measureStatements({ events: node.events, localSigner: key.address }, context)
 
   const running = await serveNode(context, peers, { view, prices })
@@ -205,7 +205,7 @@ interface SignedDaysBackends {
 
 /** An open network signs no days, so it has none of these. */
 interface SignedDaysServices {
-  readonly days: DayLedger | undefined
+  readonly days: DayAgreementDriver | undefined
   readonly incompleteRounds: IncompleteRoundsMonitor | undefined
   readonly timestamper: DayTimestamper | undefined
 }
@@ -221,10 +221,10 @@ function startSignedDays(context: EnteredContext, backends: SignedDaysBackends):
     countMissing: (rounds) => node.writer.countMissing(rounds),
   })
 
-  let days: DayLedger | undefined
+  let days: DayAgreementDriver | undefined
   let incompleteRounds: IncompleteRoundsMonitor | undefined
   if (!settings.signers.open) {
-    days = new DayLedger({
+    days = new DayAgreementDriver({
       ...daysContext,
       key,
       table: durableTable,
@@ -234,7 +234,7 @@ function startSignedDays(context: EnteredContext, backends: SignedDaysBackends):
     })
     incompleteRounds = new IncompleteRoundsMonitor({ ...daysContext, days, historyMs: config.historyMs })
     shutdown.add('check for incomplete rounds', () => incompleteRounds?.stop())
-    shutdown.add('day ledger', () => days?.stop())
+    shutdown.add('agreement on days', () => days?.stop())
     days.start(peers.dayStreams)
   }
 
@@ -246,7 +246,7 @@ function startSignedDays(context: EnteredContext, backends: SignedDaysBackends):
 /** Returns undefined if no timestamp server is configured, or if there is nothing to timestamp. */
 function startTimestamper(
   { clock, random, logger, config, settings, table }: EnteredContext & { readonly table: TimestampTable },
-  days: DayLedger | undefined,
+  days: DayAgreementDriver | undefined,
 ): DayTimestamper | undefined {
   const { stampServers: servers, stampRoots: roots } = config
   if (servers.length === 0) return undefined

@@ -76,7 +76,7 @@ async function assertHttpAddressAvailable(components: NodeComponents, { httpAddr
  */
 async function startBootstrapNode(initialContext: NodeContext): Promise<RunningNode> {
   const context = await enterNetwork(initialContext)
-  const { config, settings, ledger, logger, shutdown } = context
+  const { config, settings, agreementDriver, logger, shutdown } = context
   const network = await joinPeers(context, (options) => openLibp2pNetwork(context, options), { isBootstrap: true })
   const { peers, directory, topics } = network
   const { peerList, addresses } = peers
@@ -91,7 +91,7 @@ async function startBootstrapNode(initialContext: NodeContext): Promise<RunningN
   measureNode(context.gauges, { status: topics.status }, view)
   const node = await serveNode(context, peers, { view })
 
-  ledger?.connect(peers.members)
+  agreementDriver?.connect(peers.members)
   view.start()
   inbox.start()
   peers.start()

@@ -5,7 +5,7 @@ import { formatCount, formatList, formatUtcTime } from '../../lib/text.ts'
 import { type DayNumber, formatDay, getDayStartMs } from '../../protocol/days/day-record.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
-import type { DayLedger } from './day-ledger.ts'
+import type { DayAgreementDriver } from './day-agreement-driver.ts'
 import { getDayRounds } from './open-days.ts'
 
 /** A round in which some of a pair's signed prices are missing from the `prices` table. */
@@ -25,7 +25,7 @@ export interface RoundsTable {
 
 interface IncompleteRoundsComponents extends Pick<Components, 'clock' | 'logger'> {
   readonly table: RoundsTable
-  readonly days: Pick<DayLedger, 'getSignedDays' | 'getMissingDays'>
+  readonly days: Pick<DayAgreementDriver, 'getSignedDays' | 'getMissingDays'>
   readonly settings: SettingsByRound
   /** How far back this node syncs prices from its peers. Older days aren't checked. */
   readonly historyMs: number

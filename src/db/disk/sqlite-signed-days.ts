@@ -1,4 +1,4 @@
-import type { DaySigningHistory } from '../../agreements/days/day-ledger.ts'
+import type { DaySigningHistory } from '../../agreements/days/day-agreement-driver.ts'
 import type { SavedDays } from '../../agreements/days/durable-day-table.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { DayNumber, UnsignedDay } from '../../protocol/days/day-record.ts'

@@ -9,7 +9,7 @@ import {
   type WriteResult,
 } from '../../core/consensus/price-rows.ts'
 import { getErrorCode } from '../../lib/errors.ts'
-import type { DayTable } from '../../agreements/days/day-ledger.ts'
+import type { DayTable } from '../../agreements/days/day-agreement-driver.ts'
 import type { VerifiedTimestamp, TimestampTable } from '../../agreements/days/day-timestamper.ts'
 import type { IncompleteRound, RoundsTable } from '../../agreements/days/incomplete-rounds.ts'
 import type { RoundStatements } from '../../agreements/days/open-days.ts'

@@ -4,7 +4,7 @@ import type { ApiJson } from '../../api/schemas/api-schemas.ts'
 import type { EngineEffect } from '../../core/consensus/engine.ts'
 import type { StatementSnapshot } from '../../core/consensus/statement-state.ts'
 import { getPriceExpectedAtMs } from '../../core/consensus/timing.ts'
-import type { DayLedger } from '../../agreements/days/day-ledger.ts'
+import type { DayAgreementDriver } from '../../agreements/days/day-agreement-driver.ts'
 import type { DayTimestamper } from '../../agreements/days/day-timestamper.ts'
 import type { IncompleteRoundsMonitor } from '../../agreements/days/incomplete-rounds.ts'
 import type { PriceReader } from '../../db/read/price-reader.ts'
@@ -32,7 +32,7 @@ export interface GossipNodeViewOptions extends NetworkViewOptions, ReadinessOpti
   readonly node: MonitoredNode
   readonly prices: Pick<PriceReader, 'getLatestRounds'>
   /** Tracks the signed days, which are daily records of all prices. It is undefined if the node doesn't sign days. */
-  readonly days: Pick<DayLedger, 'getSignedDays' | 'getOverdueDays'> | undefined
+  readonly days: Pick<DayAgreementDriver, 'getSignedDays' | 'getOverdueDays'> | undefined
   /** Tracks the rounds whose signed prices are missing from the table. It is undefined if the node doesn't sign days. */
   readonly incompleteRounds: Pick<IncompleteRoundsMonitor, 'getRounds' | 'describe'> | undefined
   /** Undefined if the node doesn't request timestamps. */

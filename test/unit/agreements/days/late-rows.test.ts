@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { SimulatedDayTable } from '../../../../simulation/days/day-table.ts'
 import { getSimulatedKeys } from '../../../../simulation/scenario.ts'
-import { DayLedger } from '../../../../src/agreements/days/day-ledger.ts'
+import { DayAgreementDriver } from '../../../../src/agreements/days/day-agreement-driver.ts'
 import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../src/lib/time.ts'
 import type { RequestHandler } from '../../../../src/p2p/sync/request-streams.ts'
@@ -44,7 +44,7 @@ const settings = createFixedSettings({
 
 interface HonestNode {
   readonly table: SimulatedDayTable
-  readonly ledger: DayLedger
+  readonly driver: DayAgreementDriver
   handle?: RequestHandler
 }
 
@@ -53,7 +53,7 @@ async function startNodes() {
   const clock = new ManualClock({ wallMs: SETTLES_AT_MS - 10 * MINUTE_MS })
   const nodes = HONEST.map((key): HonestNode => {
     const table = new SimulatedDayTable({ pair: 'ETH-USD', source: 'coinbase' })
-    const ledger = new DayLedger({
+    const driver = new DayAgreementDriver({
       clock,
       random: () => 0.5,
       logger: new RecordingLogger(),
@@ -64,11 +64,11 @@ async function startNodes() {
       getSigningHistoryStartMs: () => 0,
       settings,
     })
-    return { table, ledger }
+    return { table, driver }
   })
 
   for (const node of nodes) {
-    node.ledger.start({
+    node.driver.start({
       peers: () => nodes.flatMap((peer, index) => (peer === node ? [] : `${index}`)),
       onPeer: () => () => {},
       serve: (handler) => (node.handle = handler),
@@ -136,18 +136,18 @@ describe('a signer that has withheld rows of a day', () => {
     await announce(first, [oldRecord.id])
     await clock.advance(MINUTE_MS)
 
-    const signedIds = nodes.flatMap(({ ledger }) => ledger.getSignedDays().map(({ id }) => id))
+    const signedIds = nodes.flatMap(({ driver }) => driver.getSignedDays().map(({ id }) => id))
     assert.deepEqual([signedIds.length, new Set(signedIds).size], [3, 1])
   })
 
   test('only delays the record by keeping the tables different for 31 announcements', async () => {
-    const { ledger } = await keepTablesDifferent(31)
-    assert.equal(ledger.getSignedDays().length, 1)
+    const { driver } = await keepTablesDifferent(31)
+    assert.equal(driver.getSignedDays().length, 1)
   })
 
   test('leaves the day unsigned by keeping the tables different for 32 announcements, which the nodes explain', async () => {
-    const { ledger } = await keepTablesDifferent(32)
-    assert.deepEqual(ledger.getSignedDays(), [])
-    assert.match(ledger.getOverdueDays()[0]?.reason ?? '', /withholding rows/)
+    const { driver } = await keepTablesDifferent(32)
+    assert.deepEqual(driver.getSignedDays(), [])
+    assert.match(driver.getOverdueDays()[0]?.reason ?? '', /withholding rows/)
   })
 })

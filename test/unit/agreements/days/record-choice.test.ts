@@ -23,7 +23,7 @@ function createSigners(count: number): Address[] {
   return Array.from({ length: count }, (_, index) => `0x${`${index + 1}`.repeat(40)}` as Address)
 }
 
-/** An honest signer, which does with its agreement what the ledger does. */
+/** An honest signer, which does with its agreement what the driver does. */
 class Signer {
   readonly address: Address
   readonly agreement: DayAgreement

@@ -15,12 +15,12 @@ import { readNetwork, writeNetwork } from '../../../../src/agreements/members/sa
 import { getChangeId, getVersionChange } from '../../../../src/protocol/members/network-version.ts'
 import type { SignedVersion, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
 import {
-  AttackedLedgers,
+  AttackedDrivers,
   FIRST,
   HONEST,
   REMOVAL,
   approveAsDave,
-} from '../../../helpers/agreements/members/attacked-ledgers.ts'
+} from '../../../helpers/agreements/members/attacked-drivers.ts'
 import { alice, bob, testCurve } from '../../../helpers/protocol/statements.ts'
 import { approvalBy, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 
@@ -84,7 +84,7 @@ test('the latest certificates of two different changes are kept', () => {
 test('network.json keeps certificates, and a file of release 0.5 keeps its lock', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'certificates-'))
   t.after(() => rm(directory, { recursive: true }))
-  const network = new AttackedLedgers()
+  const network = new AttackedDrivers()
   await network.approve(REMOVAL, alice, bob)
   await network.send(alice, { approvals: [approveAsDave(network.diskOf(alice).decisions.approval ?? assert.fail())] })
   const { decisions } = network.diskOf(alice)

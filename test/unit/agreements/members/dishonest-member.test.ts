@@ -12,7 +12,7 @@ import {
 import type { SignedVersion } from '../../../../src/protocol/members/version-chain.ts'
 import {
   type Pending,
-  AttackedLedgers,
+  AttackedDrivers,
   FIRST,
   HONEST,
   REMOVAL,
@@ -20,7 +20,7 @@ import {
   START_ROUND,
   approveAsDave,
   signAsDave,
-} from '../../../helpers/agreements/members/attacked-ledgers.ts'
+} from '../../../helpers/agreements/members/attacked-drivers.ts'
 import { type TestSigner, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
 import { nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
 
@@ -32,7 +32,7 @@ function approvalOf(member: TestSigner, { approvals }: Pending): Approval | unde
   return approvals.find(({ signer }) => signer === member.address)?.approval
 }
 
-async function currentAttempt(network: AttackedLedgers, member: TestSigner): Promise<Approval> {
+async function currentAttempt(network: AttackedDrivers, member: TestSigner): Promise<Approval> {
   return approvalOf(member, await network.send(member)) ?? assert.fail('the member has approved nothing')
 }
 
@@ -41,7 +41,7 @@ function latestVersion({ proposed }: Pending): ProposedVersion | undefined {
 }
 
 /** Dave approves every attempt, and collects the versions that his signature completes. He keeps that signature to himself. */
-function collectHiddenVersions(network: AttackedLedgers): Map<string, SignedVersion> {
+function collectHiddenVersions(network: AttackedDrivers): Map<string, SignedVersion> {
   const hidden = new Map<string, SignedVersion>()
   network.onBroadcast = async (from, pending) => {
     const attempt = approvalOf(from, pending)
@@ -54,7 +54,7 @@ function collectHiddenVersions(network: AttackedLedgers): Map<string, SignedVers
 }
 
 /** Alice and bob sign a change. Only dave knows that it is complete. */
-async function hideVersion(network: AttackedLedgers, change: NetworkChange): Promise<SignedVersion> {
+async function hideVersion(network: AttackedDrivers, change: NetworkChange): Promise<SignedVersion> {
   const hidden = collectHiddenVersions(network)
   await network.approve(change, alice, bob)
   network.onBroadcast = undefined
@@ -62,7 +62,7 @@ async function hideVersion(network: AttackedLedgers, change: NetworkChange): Pro
 }
 
 /** Dave approves every attempt, and signs every new version. */
-function cooperate(network: AttackedLedgers, lie: (attempt: Approval) => Partial<Approval> = () => ({})): void {
+function cooperate(network: AttackedDrivers, lie: (attempt: Approval) => Partial<Approval> = () => ({})): void {
   network.onBroadcast = async (from, pending) => {
     const attempt = approvalOf(from, pending)
     const approvals = attempt ? [approveAsDave(attempt, lie(attempt))] : []
@@ -78,7 +78,7 @@ function cooperate(network: AttackedLedgers, lie: (attempt: Approval) => Partial
  *
  * @returns a function that creates versions for that attempt
  */
-async function leadOwnRemoval(network: AttackedLedgers): Promise<(firstRound: number) => ProposedVersion> {
+async function leadOwnRemoval(network: AttackedDrivers): Promise<(firstRound: number) => ProposedVersion> {
   await network.isolate(...HONEST)
   await network.approve(REMOVAL, ...HONEST)
   const leading = approveAsDave(await currentAttempt(network, alice), { number: 50, leader: dave.address })
@@ -92,7 +92,7 @@ async function leadOwnRemoval(network: AttackedLedgers): Promise<(firstRound: nu
 }
 
 /** `leader` and carol approve a change, and dave's approval arrives when the leader is cut off. Only the leader signs. */
-async function signAlone(network: AttackedLedgers, leader: TestSigner, change: NetworkChange): Promise<void> {
+async function signAlone(network: AttackedDrivers, leader: TestSigner, change: NetworkChange): Promise<void> {
   await network.isolate(leader === alice ? bob : alice)
   await network.approve(change, leader, carol)
   await network.isolate(...HONEST)
@@ -102,12 +102,12 @@ async function signAlone(network: AttackedLedgers, leader: TestSigner, change: N
 
 /** Checks that within 20 rounds, all nodes have the same chain, and that `change` is its last one and in effect. */
 async function assertTakesEffect(
-  network: AttackedLedgers,
+  network: AttackedDrivers,
   change: NetworkChange,
   everySecond: () => Promise<unknown> = async () => undefined,
 ): Promise<void> {
   const isInEffect = (): boolean => {
-    const tips = HONEST.map((member) => network.ledgerOf(member).chain.at(-1) ?? assert.fail())
+    const tips = HONEST.map((member) => network.driverOf(member).chain.at(-1) ?? assert.fail())
     return tips.every(
       ({ id, version }) =>
         id === tips[0]?.id &&
@@ -124,7 +124,7 @@ async function assertTakesEffect(
 
 describe('one dishonest member of four does not split the network', () => {
   test('by withholding its signature, and then lying about what it has signed', async () => {
-    const network = new AttackedLedgers()
+    const network = new AttackedDrivers()
     const hidden = await hideVersion(network, CHANGE)
     await network.isolate(alice)
     await network.clock.advance(3 * ROUND_MS)
@@ -137,16 +137,16 @@ describe('one dishonest member of four does not split the network', () => {
   })
 
   test('by withholding its signature until the change has been repeated eight days later', async () => {
-    const network = new AttackedLedgers()
+    const network = new AttackedDrivers()
     const hidden = await hideVersion(network, CHANGE)
     await network.isolate(carol)
     network.clock.jumpWall(8 * DAY_MS)
     cooperate(network)
     await network.clock.advance(12 * ROUND_MS)
     await network.send(carol, { versions: [hidden] })
-    assert.equal(network.ledgerOf(carol).chain.at(-1)?.id, hidden.id)
+    assert.equal(network.driverOf(carol).chain.at(-1)?.id, hidden.id)
     assert.ok(
-      (network.ledgerOf(alice).chain[1]?.version.number ?? 0) > hidden.version.number,
+      (network.driverOf(alice).chain[1]?.version.number ?? 0) > hidden.version.number,
       'the change was repeated',
     )
 
@@ -160,7 +160,7 @@ describe('one dishonest member of four does not split the network', () => {
 
 describe('one dishonest member of four is removed within 20 rounds', () => {
   test('even if it responds to every attempt with a higher one', async () => {
-    const network = new AttackedLedgers()
+    const network = new AttackedDrivers()
     network.onBroadcast = async (from, pending) => {
       const attempt = approvalOf(from, pending)
       if (attempt === undefined || attempt.leader === dave.address) return
@@ -172,7 +172,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
   })
 
   test('even if it leads one node to ever higher numbers and then goes silent', async () => {
-    const network = new AttackedLedgers()
+    const network = new AttackedDrivers()
     await network.approve(REMOVAL, alice)
     const attempt = await currentAttempt(network, alice)
     for (const step of [1, 2, 3]) {
@@ -184,7 +184,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
   })
 
   test('even if it keeps creating fresh versions of an old attempt', async () => {
-    const network = new AttackedLedgers()
+    const network = new AttackedDrivers()
     const createVersion = await leadOwnRemoval(network)
     // Each node signs a different version, so that none is complete.
     const showVersions = async (): Promise<void> => {
@@ -200,7 +200,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
   })
 
   test('even if it leads its own removal and postpones it by almost a week', async () => {
-    const network = new AttackedLedgers()
+    const network = new AttackedDrivers()
     const createVersion = await leadOwnRemoval(network)
     await network.send(alice, { proposed: [createVersion(network.round + Math.round((6.9 * DAY_MS) / ROUND_MS))] })
     await network.isolate()
@@ -212,7 +212,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
     let number = 2
     const nextRepeat = (): SignedVersion =>
       nextVersion(FIRST, { ...CHANGE, number: number++, firstRound: START_ROUND - 100 }, [alice, bob, dave])
-    const network = new AttackedLedgers([FIRST, nextRepeat()])
+    const network = new AttackedDrivers([FIRST, nextRepeat()])
     network.onBroadcast = async (from, pending) => {
       const attempt = approvalOf(from, pending)
       if (attempt === undefined || attempt.leader === from.address) return
@@ -224,7 +224,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
   })
 
   test('even if it produces so many updates that honest nodes would exceed the rate limits of their peers', async () => {
-    const network = new AttackedLedgers()
+    const network = new AttackedDrivers()
     await network.approve(OTHER, alice)
     const attempt = await currentAttempt(network, alice)
     let number = 2 ** 40
@@ -237,9 +237,9 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
     }
     await flood(5_000)
     // He stops as soon as a member approves, so that no later message carries the approval along.
-    await network.ledgerOf(bob).approve(REMOVAL)
+    await network.driverOf(bob).approve(REMOVAL)
     await network.clock.advance(2_000)
-    const { pending } = await network.ledgerOf(carol).getMembership()
+    const { pending } = await network.driverOf(carol).getMembership()
     assert.deepEqual(pending.find(({ id }) => id === getChangeId(REMOVAL))?.approvedBy, [bob.address])
     await network.approve(REMOVAL, alice, carol)
     await assertTakesEffect(network, REMOVAL)
@@ -251,8 +251,8 @@ describe('when two nodes have signed different changes and the fourth member is 
     nextVersion(FIRST, { deviation: 9, number, firstRound: START_ROUND - 100 + number }, HONEST),
   ) as [SignedVersion, SignedVersion]
 
-  async function signDifferentChanges(): Promise<AttackedLedgers> {
-    const network = new AttackedLedgers([FIRST, parent])
+  async function signDifferentChanges(): Promise<AttackedDrivers> {
+    const network = new AttackedDrivers([FIRST, parent])
     await signAlone(network, alice, CHANGE)
     // Bob's next attempt has a higher number than that of alice.
     await network.approve(REMOVAL, bob)
@@ -271,7 +271,7 @@ describe('when two nodes have signed different changes and the fourth member is 
       if (isReplaced) {
         for (const member of HONEST) await network.send(member, { versions: [repeat] })
         await network.clock.advance(12 * ROUND_MS)
-        for (const member of HONEST) assert.equal(network.ledgerOf(member).chain.at(-1)?.id, repeat.id)
+        for (const member of HONEST) assert.equal(network.driverOf(member).chain.at(-1)?.id, repeat.id)
       }
       if (restarts) for (const member of HONEST) await network.restart(member)
       await network.isolate()
@@ -285,7 +285,7 @@ describe('when two nodes have signed different changes and the fourth member is 
     await network.isolate()
     await network.approve(REMOVAL, ...HONEST)
     for (const member of HONEST) {
-      const { pending } = await network.ledgerOf(member).getMembership()
+      const { pending } = await network.driverOf(member).getMembership()
       const claims = pending
         .filter(({ claimedBy }) => claimedBy?.length)
         .map(({ id, comesFirst, claimedBy }) => [id, comesFirst, claimedBy])
@@ -295,11 +295,11 @@ describe('when two nodes have signed different changes and the fourth member is 
 })
 
 test('a change does not come first just because a member claims to have signed it', async () => {
-  const network = new AttackedLedgers()
+  const network = new AttackedDrivers()
   await network.approve(REMOVAL, alice)
   const lie = approveAsDave(await currentAttempt(network, alice), { signedNumber: 7, signedChange: getChangeId(OTHER) })
   await network.send(alice, { changes: [OTHER], approvals: [lie] })
-  const { pending } = await network.ledgerOf(alice).getMembership()
+  const { pending } = await network.driverOf(alice).getMembership()
   const claimed = pending.find(({ id }) => id === getChangeId(OTHER))
   assert.deepEqual([claimed?.comesFirst, claimed?.claimedBy], [false, [dave.address]])
   await network.approve(REMOVAL, bob, carol)

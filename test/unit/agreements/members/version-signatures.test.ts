@@ -3,7 +3,7 @@ import { describe, test } from 'node:test'
 import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import { decodeUnverifiedVersions, encodeMembersMessage } from '../../../../src/agreements/members/members-message.ts'
 import { NO_DECISIONS } from '../../../../src/agreements/members/network-agreement.ts'
-import { NetworkLedger } from '../../../../src/agreements/members/network-ledger.ts'
+import { NetworkAgreementDriver } from '../../../../src/agreements/members/network-agreement-driver.ts'
 import type { SavedNetwork } from '../../../../src/agreements/members/saved-network.ts'
 import type { RequestHandler } from '../../../../src/p2p/sync/request-streams.ts'
 import type { Invitation } from '../../../../src/protocol/members/invitation.ts'
@@ -32,12 +32,12 @@ function signedBy({ version }: SignedVersion, ...signers: TestSigner[]): SignedV
   return signVersion(version, signers)
 }
 
-/** Starts a ledger with the given contents of network.json. The test plays its peers. */
+/** Starts a driver with the given contents of network.json. The test plays its peers. */
 function startNode(root: TrustRoot, chain: VersionChain, invitation?: Invitation) {
   const logger = new RecordingLogger()
   const node = { saved: chain, otherNetworkReports: 0, logger, send, syncWith, connectTo, handleRequest }
   const clock = new ManualClock()
-  const ledger = new NetworkLedger(
+  const driver = new NetworkAgreementDriver(
     {
       clock,
       random: () => 0.5,
@@ -53,7 +53,7 @@ function startNode(root: TrustRoot, chain: VersionChain, invitation?: Invitation
   let handler: RequestHandler
   let onPeer: (peerId: string) => void
   let sendToPeer: (request: Uint8Array) => Promise<Uint8Array>
-  ledger.connect({
+  driver.connect({
     streams: {
       peers: () => [],
       onPeer(listener) {

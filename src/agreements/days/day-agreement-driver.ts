@@ -75,7 +75,7 @@ export interface DaySigningHistory {
   save(day: UnsignedDay): void
 }
 
-interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
+interface DriverComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly curve: Secp256k1
   readonly key: TypedDataSigner
   readonly table: DayTable
@@ -94,8 +94,8 @@ interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger
  * - Its *history* is a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Once a complete record covers a
  *   day in this way, that day is *decided*: no record other than the one in the history is valid for it.
  */
-export class DayLedger {
-  readonly #components: LedgerComponents
+export class DayAgreementDriver {
+  readonly #components: DriverComponents
   readonly #agreement: DayAgreement
   readonly #openDays: OpenDays
   readonly #exchange: PeerExchange<DaysMessage, OutgoingDaysMessage>
@@ -125,7 +125,7 @@ export class DayLedger {
   /** Days whose rounds don't fit into a message. Peers get only the signatures, and compute the rounds from their tables. */
   readonly #oversizedDays = new Set<DayNumber>()
 
-  constructor(components: LedgerComponents) {
+  constructor(components: DriverComponents) {
     const { settings, key, signingHistory } = components
     this.#components = components
     this.#startedAtMs = components.clock.now().monoMs

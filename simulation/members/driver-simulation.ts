@@ -24,7 +24,7 @@ import { drawInteger, drawOne } from '../runtime/random-streams.ts'
 import { Scheduler } from '../runtime/scheduler.ts'
 import { getSimulatedKeys } from '../scenario.ts'
 import { DRAFT_VERSION, createRootVersion } from './agreement-node.ts'
-import { LedgerNode } from './ledger-node.ts'
+import { DriverNode } from './driver-node.ts'
 import { decodeMembersAsNewcomer, describeMembersProtocol } from './members-protocol.ts'
 import { getMaxRemovalRounds } from './removal-simulation.ts'
 
@@ -38,25 +38,25 @@ const LOSS_RATE = 0.2
 const RESTART_RATE = 0.1
 
 /**
- * Runs the real ledgers of four members, one of which is the generic liar. The honest members change a setting while messages are lost
+ * Runs the real drivers of four members, one of which is the generic liar. The honest members change a setting while messages are lost
  * and nodes restart. Then a fifth node joins, and they remove the liar.
  *
  * @throws {Violation}
  */
 export async function simulateMembersLiar(random: Random): Promise<void> {
-  await new LedgerSimulation(random).run()
+  await new DriverSimulation(random).run()
 }
 
-class LedgerSimulation {
+class DriverSimulation {
   readonly #random: Random
   readonly #scheduler = new Scheduler()
   readonly #curve = createMemoizedCurve(createKeyedHashCurve())
   readonly #peers: ExchangePeer[] = []
   readonly #firstVersion: SignedVersion
-  readonly #liar: LedgerNode
-  readonly #honestMembers: readonly LedgerNode[]
+  readonly #liar: DriverNode
+  readonly #honestMembers: readonly DriverNode[]
   /** The honest members, and later also the node that joins. */
-  readonly #honestNodes: LedgerNode[]
+  readonly #honestNodes: DriverNode[]
   #losesMessages = false
 
   constructor(random: Random) {
@@ -98,7 +98,7 @@ class LedgerSimulation {
   }
 
   /** @param pin - the version that the node's invitation names */
-  #createNode(key: PrivateKey, pin: SignedVersion, chain: SavedNetwork['chain']): LedgerNode {
+  #createNode(key: PrivateKey, pin: SignedVersion, chain: SavedNetwork['chain']): DriverNode {
     const shared = { scheduler: this.#scheduler, random: this.#random, curve: this.#curve }
     const peer = new ExchangePeer({
       ...shared,
@@ -111,7 +111,7 @@ class LedgerSimulation {
     const { network } = DRAFT_VERSION
     const root = { kind: 'version', id: pin.id } as const
     const disk = { network, name: '', addresses: [], networkKey: undefined, root, chain, decisions: NO_DECISIONS }
-    const node = new LedgerNode({ ...shared, key, peer, disk })
+    const node = new DriverNode({ ...shared, key, peer, disk })
     const decodeAsNewcomer = (message: Uint8Array): void => decodeMembersAsNewcomer(this.#curve, message, node.disk)
     peer.tap = createNewcomerTap({ ...shared, name: key.address, decodeAsNewcomer })
     return node
@@ -138,7 +138,7 @@ class LedgerSimulation {
 
   /** All honest operators approve the change, and take one step for it. */
   async #approve(change: NetworkChange): Promise<void> {
-    const approvals = this.#honestMembers.map(async ({ ledger }) => ledger?.approve(change))
+    const approvals = this.#honestMembers.map(async ({ driver }) => driver?.approve(change))
     this.#misleadWith(change)
     await Promise.all([...approvals, this.#step()])
   }
@@ -147,7 +147,7 @@ class LedgerSimulation {
   #misleadWith(change: NetworkChange): void {
     const deviation = change.deviation + drawOne(this.#random, [0, 0, 1])
     // The liar's node refuses if the change is already complete.
-    this.#liar.ledger?.approve({ ...change, deviation }).catch(() => undefined)
+    this.#liar.driver?.approve({ ...change, deviation }).catch(() => undefined)
   }
 
   async #runWithFaults(change: NetworkChange): Promise<void> {
@@ -191,7 +191,7 @@ class LedgerSimulation {
     for (const node of this.#honestNodes) this.#checkChain(node)
   }
 
-  #checkChain({ key, disk: { chain } }: LedgerNode): void {
+  #checkChain({ key, disk: { chain } }: DriverNode): void {
     for (const other of this.#honestNodes) {
       if (findContradiction(chain, other.disk.chain) === undefined) continue
       throw new Violation('one-chain', `the versions of ${key.address} and ${other.key.address} contradict each other`)

@@ -7,7 +7,7 @@ import {
   encodeMembersMessage,
 } from '../../../../src/agreements/members/members-message.ts'
 import { NO_DECISIONS } from '../../../../src/agreements/members/network-agreement.ts'
-import { NetworkLedger } from '../../../../src/agreements/members/network-ledger.ts'
+import { NetworkAgreementDriver } from '../../../../src/agreements/members/network-agreement-driver.ts'
 import { NextVersion, type ProposedVersion } from '../../../../src/agreements/members/next-version.ts'
 import type { SavedNetwork } from '../../../../src/agreements/members/saved-network.ts'
 import type { RequestHandler, RequestStreams } from '../../../../src/p2p/sync/request-streams.ts'
@@ -43,14 +43,14 @@ export type Pending = MembersMessage['pending']
 export type Attack = Partial<Pending> & { readonly versions?: VersionChain }
 
 /**
- * The real ledgers of alice, bob and carol, with real encoding, signatures and rate limits. The test plays the fourth member,
+ * The real drivers of alice, bob and carol, with real encoding, signatures and rate limits. The test plays the fourth member,
  * dave, who can reach every node, even one that is cut off from the others.
  */
-export class AttackedLedgers {
+export class AttackedDrivers {
   readonly clock = new ManualClock({ wallMs: START_ROUND * ROUND_MS })
   /** Called whenever a node sends a message to its peers. Dave gets it first, and the others when this has returned. */
   onBroadcast: ((from: TestSigner, pending: Pending) => Promise<void>) | undefined
-  readonly #ledgers = new Map<TestSigner, NetworkLedger>()
+  readonly #drivers = new Map<TestSigner, NetworkAgreementDriver>()
   readonly #loggers = new Map<TestSigner, RecordingLogger>()
   readonly #disks = new Map<TestSigner, SavedNetwork>()
   readonly #handlers = new Map<TestSigner, RequestHandler>()
@@ -72,8 +72,8 @@ export class AttackedLedgers {
     return Math.floor(this.clock.now().wallMs / ROUND_MS)
   }
 
-  ledgerOf(member: TestSigner): NetworkLedger {
-    return this.#ledgers.get(member) ?? assert.fail('dave has no node')
+  driverOf(member: TestSigner): NetworkAgreementDriver {
+    return this.#drivers.get(member) ?? assert.fail('dave has no node')
   }
 
   diskOf(member: TestSigner): SavedNetwork {
@@ -85,7 +85,7 @@ export class AttackedLedgers {
   }
 
   async restart(member: TestSigner): Promise<void> {
-    await this.ledgerOf(member).stop()
+    await this.driverOf(member).stop()
     this.#start(member)
   }
 
@@ -101,7 +101,7 @@ export class AttackedLedgers {
   /** The operators approve a change, one after the other. */
   async approve(change: NetworkChange, ...members: readonly TestSigner[]): Promise<void> {
     for (const member of members) {
-      await this.ledgerOf(member).approve(change)
+      await this.driverOf(member).approve(change)
       await this.clock.advance(200)
     }
   }
@@ -113,14 +113,14 @@ export class AttackedLedgers {
    */
   async send(to: TestSigner, { versions = [], ...parts }: Attack = {}): Promise<Pending> {
     const pending = { changes: [], approvals: [], proposed: [], ...parts }
-    const newest = this.ledgerOf(to).chain.at(-1)?.id ?? null
+    const newest = this.driverOf(to).chain.at(-1)?.id ?? null
     const request = encodeMembersMessage({ network, sender: dave.address, newest, versions, pending, requests: [] })
     const response = await this.#handlers.get(to)?.(request, `dave-${this.#davesRequests++}`)
     return this.#decode(to, response ?? assert.fail('there is no response'))
   }
 
   #decode(from: TestSigner, bytes: Uint8Array): Pending {
-    const { chain } = this.ledgerOf(from)
+    const { chain } = this.driverOf(from)
     const next = new NextVersion({ root: ROOT }, chain)
     const context = { network, root: ROOT, chain, next, pins: [], budget: UNLIMITED_BUDGET }
     return decodeMembersMessage(this.#curve, bytes, context).pending
@@ -130,13 +130,13 @@ export class AttackedLedgers {
     const logger = new RecordingLogger()
     const key = createLocalSigner(curve, member)
     const save = async (saved: SavedNetwork): Promise<void> => void this.#disks.set(member, structuredClone(saved))
-    const ledger = new NetworkLedger(
+    const driver = new NetworkAgreementDriver(
       { clock: this.clock, random: this.#random, logger, curve, key, save },
       this.diskOf(member),
     )
     this.#loggers.set(member, logger)
-    this.#ledgers.set(member, ledger)
-    ledger.connect({
+    this.#drivers.set(member, driver)
+    driver.connect({
       streams: this.#streamsOf(member),
       addresses: [],
       getOnlineSigners: () => new Map(),

@@ -1,7 +1,7 @@
 import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import { createLocalSigner } from '../../src/core/keys/typed-data-signer.ts'
 import type { Random } from '../../src/lib/clock.ts'
-import { NetworkLedger } from '../../src/agreements/members/network-ledger.ts'
+import { NetworkAgreementDriver } from '../../src/agreements/members/network-agreement-driver.ts'
 import type { SavedNetwork } from '../../src/agreements/members/saved-network.ts'
 import type { Secp256k1 } from '../../src/protocol/signature.ts'
 import type { ExchangePeer } from '../exchange/exchange-peer.ts'
@@ -16,7 +16,7 @@ const IDLE_DIALER = {
   removeBootstrapAddress: () => undefined,
 }
 
-interface LedgerNodeOptions {
+interface DriverNodeOptions {
   readonly scheduler: Scheduler
   readonly random: Random
   readonly curve: Secp256k1
@@ -25,25 +25,25 @@ interface LedgerNodeOptions {
   readonly disk: SavedNetwork
 }
 
-/** A machine whose process runs the real `NetworkLedger`. Unlike an `AgreementNode`, it encodes its messages and verifies signatures. */
-export class LedgerNode {
+/** A machine whose process runs the real `NetworkAgreementDriver`. Unlike an `AgreementNode`, it encodes its messages and verifies signatures. */
+export class DriverNode {
   readonly key: PrivateKey
   readonly peer: ExchangePeer
   /** The contents of network.json. */
   disk: SavedNetwork
-  readonly #options: LedgerNodeOptions
-  #process: { readonly ledger: NetworkLedger; readonly clock: ProcessClock } | undefined
+  readonly #options: DriverNodeOptions
+  #process: { readonly driver: NetworkAgreementDriver; readonly clock: ProcessClock } | undefined
 
-  constructor(options: LedgerNodeOptions) {
+  constructor(options: DriverNodeOptions) {
     this.#options = options
     this.key = options.key
     this.peer = options.peer
     this.disk = options.disk
   }
 
-  /** The running process's ledger, or undefined before the first start. */
-  get ledger(): NetworkLedger | undefined {
-    return this.#process?.ledger
+  /** The running process's driver, or undefined before the first start. */
+  get driver(): NetworkAgreementDriver | undefined {
+    return this.#process?.driver
   }
 
   /** Kills the process if there is one, and starts a new one. */
@@ -58,10 +58,10 @@ export class LedgerNode {
     }
 
     const components = { clock, random, curve, save, logger: SILENT_LOGGER, key: createLocalSigner(curve, key) }
-    const ledger = new NetworkLedger(components, this.disk)
-    this.#process = { ledger, clock }
+    const driver = new NetworkAgreementDriver(components, this.disk)
+    this.#process = { driver, clock }
     const streams = this.peer.createStreams(clock)
-    ledger.connect({ streams, addresses: [], getOnlineSigners: () => new Map(), dialer: IDLE_DIALER })
+    driver.connect({ streams, addresses: [], getOnlineSigners: () => new Map(), dialer: IDLE_DIALER })
     this.peer.connect()
   }
 }

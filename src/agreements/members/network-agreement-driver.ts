@@ -57,7 +57,7 @@ const JOIN_REQUEST_BUDGET = { burstMs: 400, share: 0.2 }
 /** Stands in for the local signer on a bootstrap node, which has no key. */
 const NO_SIGNER = `0x${'00'.repeat(20)}` as Address
 
-interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
+interface DriverComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly curve: Secp256k1
   /** Undefined on a bootstrap node. */
   readonly key: TypedDataSigner | undefined
@@ -71,8 +71,8 @@ interface LedgerComponents extends Pick<Components, 'clock' | 'random' | 'logger
   readonly onOtherNetwork?: () => void
 }
 
-/** What the ledger needs from the node's libp2p host. */
-export interface LedgerConnection {
+/** What the driver needs from the node's libp2p host. */
+export interface MembersConnection {
   readonly streams: RequestStreams
   /** The multiaddrs of this node. */
   readonly addresses: readonly string[]
@@ -86,8 +86,8 @@ export interface LedgerConnection {
  * network's members and settings from a certain round on. {@link NetworkAgreement} makes the decisions, and this class connects it
  * to network.json, the signing key and the peers.
  */
-export class NetworkLedger implements MembershipControl {
-  readonly #components: LedgerComponents
+export class NetworkAgreementDriver implements MembershipControl {
+  readonly #components: DriverComponents
   readonly #agreement: NetworkAgreement
   readonly #joinRequests: JoinRequests
   readonly #exchange: PeerExchange<MembersMessage>
@@ -103,7 +103,7 @@ export class NetworkLedger implements MembershipControl {
   readonly #runExclusively = createSerialQueue()
   /** The contents of network.json. */
   #saved: SavedNetwork
-  #connection: LedgerConnection | undefined
+  #connection: MembersConnection | undefined
   #hasSyncedWithPeer = false
   /** When the wait for the network's first version ended, on the monotonic clock. */
   #firstVersionAtMs = -Infinity
@@ -115,7 +115,7 @@ export class NetworkLedger implements MembershipControl {
   /** Resolves whenever a condition that {@link #waitUntil} waits for may have changed. */
   #stateChanged = Promise.withResolvers<void>()
 
-  constructor(components: LedgerComponents, saved: SavedNetwork) {
+  constructor(components: DriverComponents, saved: SavedNetwork) {
     this.#components = components
     this.#saved = saved
     this.#isJoining = components.isJoining ?? false
@@ -163,7 +163,7 @@ export class NetworkLedger implements MembershipControl {
   }
 
   /** Starts exchanging messages with peers. A new connection replaces the previous one. */
-  connect(connection: LedgerConnection): void {
+  connect(connection: MembersConnection): void {
     this.#connection = connection
     this.#notifyWaiters()
     this.#exchange.connect(connection.streams)
@@ -194,7 +194,7 @@ export class NetworkLedger implements MembershipControl {
   /** Waits until the node is listening, because the result includes an invitation with its addresses. */
   async getMembership(): Promise<Membership> {
     await this.#waitUntil(() => this.#connection !== undefined)
-    const connection = this.#connection as LedgerConnection
+    const connection = this.#connection as MembersConnection
     const { next } = this.#agreement
     const online = connection.getOnlineSigners()
     const nodes = { own: connection.addresses, members: next.electors.map((elector) => online.get(elector) ?? []) }
@@ -488,7 +488,7 @@ export class NetworkLedger implements MembershipControl {
     this.#stateChanged = Promise.withResolvers()
   }
 
-  /** @throws if the ledger is stopped first */
+  /** @throws if the driver is stopped first */
   async #waitUntil(condition: () => boolean): Promise<void> {
     while (!condition()) await raceSignal(this.#stateChanged.promise, this.#stopping.signal)
   }

@@ -9,7 +9,7 @@ import { JoinRequests, getJoinRequestData } from '../../../../src/agreements/mem
 import { type MembersMessage, encodeMembersMessage } from '../../../../src/agreements/members/members-message.ts'
 import { DEAD_ADDRESS_AFTER_MS, selectInvitationAddresses } from '../../../../src/agreements/members/known-addresses.ts'
 import { NO_DECISIONS } from '../../../../src/agreements/members/network-agreement.ts'
-import { NetworkLedger } from '../../../../src/agreements/members/network-ledger.ts'
+import { NetworkAgreementDriver } from '../../../../src/agreements/members/network-agreement-driver.ts'
 import {
   type SavedNetwork,
   acceptInvitation,
@@ -47,7 +47,7 @@ class Members {
   readonly clock = new ManualClock()
   readonly #handlers = new Map<string, RequestHandler>()
   readonly #listeners = new Map<string, (peerId: string) => void>()
-  readonly ledgers: NetworkLedger[] = []
+  readonly drivers: NetworkAgreementDriver[] = []
   readonly disks: SavedNetwork[] = []
   readonly loggers: RecordingLogger[] = []
   /** The changes that each node approved, by its index and the number of the attempt. */
@@ -66,7 +66,7 @@ class Members {
       readonly isJoining?: boolean
       readonly onOtherNetwork?: () => void
     } = {},
-  ): NetworkLedger {
+  ): NetworkAgreementDriver {
     const key = createLocalSigner(curve, toPrivateKey(keyOf(index)))
     this.disks[index] = saved
     const save = async (network: SavedNetwork): Promise<void> => {
@@ -76,14 +76,14 @@ class Members {
         this.approvals.set(`${index} ${number}`, new Set(this.approvals.get(`${index} ${number}`)).add(change))
     }
     const logger = (this.loggers[index] = new RecordingLogger())
-    const ledger = new NetworkLedger(
+    const driver = new NetworkAgreementDriver(
       { clock: this.clock, random: () => index / 5, logger, curve, key, save, ...invited },
       saved,
     )
-    this.ledgers[index] = ledger
+    this.drivers[index] = driver
     const name = `peer${index}`
     this.#handlers.delete(name)
-    ledger.connect({
+    driver.connect({
       streams: this.#streams(name),
       addresses: [`/ip4/10.0.0.${index}/tcp/8000`],
       getOnlineSigners: () => new Map(),
@@ -98,7 +98,7 @@ class Members {
       this.#listeners.get(name)?.(other)
       this.#listeners.get(other)?.(name)
     }
-    return ledger
+    return driver
   }
 
   /** Sends what a peer has that is not one of these nodes. */
@@ -113,26 +113,26 @@ class Members {
   /** @param options - `away`: a first member whose node disconnects before it is named */
   async createNetwork({ away }: { readonly away?: number } = {}): Promise<void> {
     const founder = this.addressOf(0)
-    const ledger = this.start(0, createFounderNetwork(SETTINGS, { founder, name: 'oslo', networkKey: undefined }))
-    const { invitation } = await ledger.getMembership()
+    const driver = this.start(0, createFounderNetwork(SETTINGS, { founder, name: 'oslo', networkKey: undefined }))
+    const { invitation } = await driver.getMembership()
     const read = parseInvitation(invitation)
     if (isErr(read)) assert.fail(read.error)
     for (const index of [1, 2, 3]) this.start(index, acceptInvitation(read, `city${index}`))
     await this.clock.advance(1_000)
     const { current, requests } = await this.membership(0)
     if (away !== undefined) this.disconnect(away)
-    await this.ledgers[0]?.approve({ ...current, members: [...current.members, ...requests] })
+    await this.drivers[0]?.approve({ ...current, members: [...current.members, ...requests] })
     await this.clock.advance(1_000)
   }
 
   /** The membership as a member knows it, which has settings to start from. */
   async membership(index: number) {
-    const membership = (await this.ledgers[index]?.getMembership()) ?? assert.fail('the node has not started')
+    const membership = (await this.drivers[index]?.getMembership()) ?? assert.fail('the node has not started')
     return { ...membership, current: membership.current ?? assert.fail('the node waits for the founder') }
   }
 
   async approve(change: NetworkChange, ...by: readonly number[]): Promise<void> {
-    for (const index of by) await this.ledgers[index]?.approve(change)
+    for (const index of by) await this.drivers[index]?.approve(change)
     // Those who approve at the same moment begin an attempt each, and one of them another one.
     await this.clock.advance(30_000)
   }
@@ -157,7 +157,7 @@ function keyOf(index: number): SecretValue<Uint8Array> {
   return new SecretValue(new Uint8Array(32).fill(index + 1))
 }
 
-describe('NetworkLedger', () => {
+describe('NetworkAgreementDriver', () => {
   test('completes the first version once every member that the founder added has signed it', async () => {
     const members = new Members()
     await members.createNetwork()
@@ -175,7 +175,7 @@ describe('NetworkLedger', () => {
   test('shows the other first members as online while their nodes start, before any status has arrived', async () => {
     const members = new Members()
     await members.createNetwork()
-    await members.ledgers[1]?.waitForVersion()
+    await members.drivers[1]?.waitForVersion()
     const otherMembers = [0, 2, 3].map((index) => members.addressOf(index))
     assert.deepEqual(new Set((await members.membership(1)).online), new Set(otherMembers))
 
@@ -259,7 +259,7 @@ describe('NetworkLedger', () => {
       }
       await members.clock.advance(1_000)
       assert.equal(members.loggers[0]?.at('warn').length !== 0, daysAgo > 7)
-      return members.ledgers[0]?.chain.at(-1)?.id === repeated.id
+      return members.drivers[0]?.chain.at(-1)?.id === repeated.id
     }
     assert.deepEqual([await changed(6), await changed(8)], [true, false])
   })
@@ -270,7 +270,7 @@ describe('NetworkLedger', () => {
     const { current, version, pending } = await members.membership(0)
     assert.equal(version, undefined)
     assert.deepEqual(new Set(pending[0]?.signedBy), new Set([0, 1, 2].map((index) => members.addressOf(index))))
-    assert.deepEqual((await members.ledgers[1]?.getMembership())?.pending[0]?.signedBy?.length, 3)
+    assert.deepEqual((await members.drivers[1]?.getMembership())?.pending[0]?.signedBy?.length, 3)
     const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
     await members.approve({ ...current, members: present }, 0)
     const founded = (await members.membership(2)).version
@@ -315,7 +315,7 @@ describe('NetworkLedger', () => {
     await members.clock.advance(1_000)
     const requests = async () => (await members.membership(0)).requests.length
     assert.equal(await requests(), 1)
-    await members.ledgers[0]?.dismiss([members.addressOf(4)])
+    await members.drivers[0]?.dismiss([members.addressOf(4)])
     members.start(0)
     await members.clock.advance(1_000)
     assert.equal(await requests(), 0)
@@ -364,8 +364,8 @@ describe('NetworkLedger', () => {
     assert.match(log(1), /- city3 0x\w+; members: 4 → 3/)
     assert.doesNotMatch(log(0) + log(4), /- city3/)
     const counts = (): readonly (readonly number[])[] =>
-      members.ledgers.map((ledger) => {
-        const { requests, changes } = ledger.getOpenDecisions()
+      members.drivers.map((driver) => {
+        const { requests, changes } = driver.getOpenDecisions()
         return [requests.length, changes.length]
       })
     assert.deepEqual(counts(), [
@@ -487,7 +487,7 @@ describe('NetworkLedger', () => {
 test('a full disk is logged with its actual cause', async () => {
   const clock = new ManualClock()
   const logger = new RecordingLogger()
-  const ledger = new NetworkLedger(
+  const driver = new NetworkAgreementDriver(
     {
       clock,
       random: () => 0.5,
@@ -498,7 +498,7 @@ test('a full disk is logged with its actual cause', async () => {
     },
     { ...createConfiguredNetwork(SETTINGS, undefined), addresses: [addressAt('10.0.0.8')] },
   )
-  ledger.connect({
+  driver.connect({
     streams: {
       peers: () => [],
       onPeer: () => () => undefined,
@@ -514,7 +514,7 @@ test('a full disk is logged with its actual cause', async () => {
     },
   })
   await clock.advance(DEAD_ADDRESS_AFTER_MS + 30_000)
-  await ledger.stop()
+  await driver.stop()
   assert.match(logger.at('warn').join('\n'), /^failed to write network\.json/)
 })
 

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { DayLedger, type DayTable, type DaySigningHistory } from '../../../../src/agreements/days/day-ledger.ts'
+import {
+  DayAgreementDriver,
+  type DayTable,
+  type DaySigningHistory,
+} from '../../../../src/agreements/days/day-agreement-driver.ts'
 import type { RoundStatements } from '../../../../src/agreements/days/open-days.ts'
 import type { RequestHandler, RequestStreams } from '../../../../src/p2p/sync/request-streams.ts'
 import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
@@ -45,7 +49,7 @@ class DayNode implements DayTable, DaySigningHistory {
   /** Statements in each round; there are as many as signers, but a large number stands in for short rounds. */
   statementsPerRound = 1
   signingHistoryStartMs = 0
-  ledger: DayLedger
+  driver: DayAgreementDriver
   handler: RequestHandler | undefined
   readonly #settings: SettingsByRound
   readonly #others: readonly DayNode[]
@@ -55,13 +59,13 @@ class DayNode implements DayTable, DaySigningHistory {
     this.clock = clock
     this.signer = signer
     this.#others = others
-    this.ledger = this.start()
+    this.driver = this.start()
   }
 
   /** With what is on the disk and in the table. */
-  start(): DayLedger {
+  start(): DayAgreementDriver {
     const { address, privateKey } = this.signer
-    this.ledger = new DayLedger({
+    this.driver = new DayAgreementDriver({
       clock: this.clock,
       random: () => 0.5,
       logger: this.log,
@@ -78,8 +82,8 @@ class DayNode implements DayTable, DaySigningHistory {
       getSigningHistoryStartMs: () => this.signingHistoryStartMs,
       settings: this.#settings,
     })
-    this.ledger.start(this.#streams())
-    return this.ledger
+    this.driver.start(this.#streams())
+    return this.driver
   }
 
   #streams(): RequestStreams {
@@ -184,7 +188,7 @@ function startNodes(
   const clock = new ManualClock({ wallMs: (FIRST_DAY + day) * DAY_MS })
   const nodes: DayNode[] = []
   for (const signer of SIGNERS.slice(0, count)) nodes.push(new DayNode(clock, signer, nodes))
-  defer(t, () => Promise.all(nodes.map(({ ledger }) => ledger.stop())))
+  defer(t, () => Promise.all(nodes.map(({ driver }) => driver.stop())))
   return { nodes, clock }
 }
 
@@ -207,7 +211,7 @@ async function runTo(clock: ManualClock, day: number): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await clock.settle()
 }
 
-describe('DayLedger', () => {
+describe('DayAgreementDriver', () => {
   it('stores one record per day in every table, and lets offline nodes catch up', async (t) => {
     const { nodes, clock } = startNodes(t)
     const [away] = nodes as [DayNode]
@@ -238,13 +242,13 @@ describe('DayLedger', () => {
     await runTo(clock, 1.1)
     // Nodes that start meanwhile have never read the table, and the others are too few.
     for (const node of nodes.slice(2)) {
-      await node.ledger.stop()
+      await node.driver.stop()
       node.start()
     }
     await runTo(clock, 1.2)
     for (const node of nodes) {
       node.isAway = false
-      node.ledger.reload()
+      node.driver.reload()
     }
     await runTo(clock, 1.2 + 1 / 1440)
     assert.deepEqual(
@@ -271,7 +275,7 @@ describe('DayLedger', () => {
   it('resumes after a long pause, even if some nodes are missing the last record before it', async (t) => {
     const { nodes, clock } = startNodes(t)
     await runTo(clock, 2.5)
-    await Promise.all(nodes.map(({ ledger }) => ledger.stop()))
+    await Promise.all(nodes.map(({ driver }) => driver.stop()))
     for (const node of nodes.slice(2)) node.stored.delete((FIRST_DAY + 1) as DayNumber)
     await runTo(clock, 30.5)
     for (const node of nodes) node.start()
@@ -285,7 +289,7 @@ describe('DayLedger', () => {
     for (const node of nodes.slice(0, 2)) node.lacks.add(round)
     await runTo(clock, 1.5)
     assert.deepEqual(nodes.map(daysOf), [[], [], [], []])
-    const [{ reason } = assert.fail('the day is overdue')] = nodes[0]?.ledger.getOverdueDays() ?? []
+    const [{ reason } = assert.fail('the day is overdue')] = nodes[0]?.driver.getOverdueDays() ?? []
     assert.equal(SIGNERS.filter(({ address }) => reason.includes(address)).length, 2)
     assert.match(reason, /gossip-price resync/)
     for (const node of nodes) node.lacks.clear()
@@ -354,7 +358,7 @@ describe('DayLedger', () => {
       await runTo(clock, 2.5)
       assert.deepEqual(nodes.map(daysOf), [[1], [1], [1]], 'only the next day is signed')
       assert.equal(new Set(nodes.map(({ signed }) => signed.get(day)?.id)).size, 2)
-      assert.match(third.ledger.getOverdueDays()[0]?.reason ?? '', /signed different records/)
+      assert.match(third.driver.getOverdueDays()[0]?.reason ?? '', /signed different records/)
     })
   })
 
@@ -373,8 +377,8 @@ describe('DayLedger', () => {
   it('does not keep the rounds of signed days in memory', async (t) => {
     const { nodes, clock } = startNodes(t)
     await runTo(clock, 1.5)
-    for (const { ledger } of nodes) {
-      assert.deepEqual(Object.keys(ledger.getSignedDays()[0] ?? {}).toSorted(), [
+    for (const { driver } of nodes) {
+      assert.deepEqual(Object.keys(driver.getSignedDays()[0] ?? {}).toSorted(), [
         'historyDays',
         'id',
         'record',
@@ -387,7 +391,7 @@ describe('DayLedger', () => {
     const { nodes, clock } = startNodes(t)
     for (const [index, node] of nodes.entries()) {
       await runTo(clock, index + 1.5)
-      await node.ledger.stop()
+      await node.driver.stop()
       node.start()
     }
     await runTo(clock, 6.5)
@@ -398,28 +402,28 @@ describe('DayLedger', () => {
     const { nodes, clock } = startNodes(t)
     const [node] = nodes as [DayNode]
     await runTo(clock, 2.5)
-    await node.ledger.stop()
-    const ledger = node.start()
-    assert.equal(ledger.getSignedDays().length, 0)
-    ledger.reload()
+    await node.driver.stop()
+    const driver = node.start()
+    assert.equal(driver.getSignedDays().length, 0)
+    driver.reload()
     await clock.settle()
-    assert.equal(ledger.getSignedDays().length, 2)
+    assert.equal(driver.getSignedDays().length, 2)
   })
 
   it('ignores invalid records in its table', async (t) => {
     const { nodes, clock } = startNodes(t)
     const [manipulated] = nodes as [DayNode]
     await runTo(clock, 2.5)
-    await manipulated.ledger.stop()
+    await manipulated.driver.stop()
     for (const [day, stored] of manipulated.stored) {
       const record = { ...stored.record, day: (day + 100) as DayNumber }
       manipulated.stored.set(day, day === FIRST_DAY ? { ...stored, record } : { ...stored, signatures: new Map() })
     }
-    const ledger = manipulated.start()
+    const driver = manipulated.start()
     await runTo(clock, 3.5)
     assert.equal(manipulated.log.at('error').length, 2)
     // Its peers have them.
-    assert.equal(ledger.getSignedDays().length, 3)
+    assert.equal(driver.getSignedDays().length, 3)
   })
 
   it('replaces records by former signers that later records do not contain, and signs nothing until then', async (t) => {
@@ -429,7 +433,7 @@ describe('DayLedger', () => {
     const rounds = [{ pair: 'ETH-USD', round: 1 as Round, ids: [idOf(7)] }]
     const forged = signedDay(FIRST_DAY - 2, RETIRED, [], rounds)
     for (const node of nodes) {
-      await node.ledger.stop()
+      await node.driver.stop()
       for (const day of [forged, newest]) node.stored.set(day.record.day, day)
       node.start()
     }
@@ -439,10 +443,10 @@ describe('DayLedger', () => {
       [0, 0, 0, 0],
     )
     const [honest, other] = nodes as [DayNode, DayNode]
-    assert.notDeepEqual(honest.ledger.getOverdueDays(), [])
+    assert.notDeepEqual(honest.driver.getOverdueDays(), [])
     assert.match(honest.log.at('error').join(), /gossip-price verify/)
 
-    await honest.ledger.stop()
+    await honest.driver.stop()
     honest.stored.set(first.record.day, first)
     honest.start()
     await runTo(clock, 12.5)
@@ -461,21 +465,21 @@ describe('DayLedger', () => {
       const first = former.record.day
       nodes.push(new DayNode(clock, RETIRED[0] as TestSigner, nodes))
       for (const node of [...nodes.slice(0, having), ...nodes.slice(-1)]) {
-        await node.ledger.stop()
+        await node.driver.stop()
         node.stored.set(first, former)
         node.start()
       }
       // The first record that could contain it.
       const next = (FIRST_DAY + 6) as DayNumber
       await runTo(clock, 9.6)
-      for (const { ledger, stored } of nodes) {
+      for (const { driver, stored } of nodes) {
         assert.equal(stored.has(next), isKept)
-        const reason = ledger.getOverdueDays().find(({ day }) => day === next)?.reason
+        const reason = driver.getOverdueDays().find(({ day }) => day === next)?.reason
         assert.equal(reason && /only former signers .*\(2024-12-30\)/.test(reason), !isKept || undefined)
       }
       await runTo(clock, 10.1)
-      for (const { ledger } of nodes) {
-        const records = new Map(ledger.getSignedDays().map(({ record, historyDays }) => [record.day, historyDays]))
+      for (const { driver } of nodes) {
+        const records = new Map(driver.getSignedDays().map(({ record, historyDays }) => [record.day, historyDays]))
         assert.deepEqual([records.has(first), records.get(next)], [isKept, isKept ? [first] : []])
         assert.ok(records.has((FIRST_DAY + 9) as DayNumber))
       }
@@ -491,7 +495,7 @@ describe('DayLedger', () => {
     await runTo(clock, 4.5)
     away.signingHistoryStartMs = 0
     await runTo(clock, 12.5)
-    await Promise.all(nodes.map(({ ledger }) => ledger.stop()))
+    await Promise.all(nodes.map(({ driver }) => driver.stop()))
     // An early one, and the newest ones, as after a backup was restored.
     for (const { stored } of nodes) for (const day of [2, 9, 10, 11]) stored.delete((FIRST_DAY + day) as DayNumber)
     for (const node of nodes) node.start()
@@ -500,8 +504,8 @@ describe('DayLedger', () => {
       nodes.map(daysOf),
       nodes.map(() => [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]),
     )
-    const [newest] = nodes.map(({ ledger }) =>
-      ledger.getSignedDays().find(({ record }) => record.day === FIRST_DAY + 13),
+    const [newest] = nodes.map(({ driver }) =>
+      driver.getSignedDays().find(({ record }) => record.day === FIRST_DAY + 13),
     )
     assert.deepEqual(
       newest?.historyDays.map((day) => day - FIRST_DAY),
@@ -528,7 +532,7 @@ describe('DayLedger', () => {
   it('sends all past records to a new node', async (t) => {
     const { nodes, clock } = startNodes(t, 1, 40.5)
     const [node] = nodes as [DayNode]
-    await node.ledger.stop()
+    await node.driver.stop()
     const days: StoredDay[] = []
     for (let day = FIRST_DAY; day < FIRST_DAY + 40; day++) days.push(signedDay(day, SIGNERS, days.slice(0, -7)))
     for (const day of days) node.stored.set(day.record.day, day)
@@ -548,7 +552,7 @@ describe('DayLedger', () => {
     const [restored] = nodes as [DayNode]
     restored.signingHistoryStartMs = (FIRST_DAY + 1.1) * DAY_MS
     await runTo(clock, 3.5)
-    const [first = assert.fail('the first day is overdue')] = restored.ledger.getOverdueDays()
+    const [first = assert.fail('the first day is overdue')] = restored.driver.getOverdueDays()
     assert.equal(first.day, FIRST_DAY)
     assert.ok(first.reason.includes(restored.signer.address))
     assert.deepEqual(
@@ -570,7 +574,7 @@ describe('DayLedger', () => {
     for (let minute = -2; minute < 13; minute++) {
       const midnight = minute + 3
       await runTo(clock, midnight + minute / 1_440)
-      await Promise.all(nodes.map(({ ledger }) => ledger.stop()))
+      await Promise.all(nodes.map(({ driver }) => driver.stop()))
       for (const node of nodes) node.start()
       await runTo(clock, midnight + 30 / 1_440)
       assert.deepEqual(
@@ -585,7 +589,7 @@ describe('DayLedger', () => {
     const { nodes, clock } = startNodes(t)
     for (const node of nodes) node.signingHistoryStartMs = (FIRST_DAY + 1.1) * DAY_MS
     await runTo(clock, 7.9)
-    assert.deepEqual(nodes[0]?.ledger.getOverdueDays()[0]?.day, FIRST_DAY)
+    assert.deepEqual(nodes[0]?.driver.getOverdueDays()[0]?.day, FIRST_DAY)
     // Now the first day can no longer be signed.
     await runTo(clock, 8.03)
     assert.deepEqual(
@@ -603,7 +607,7 @@ describe('DayLedger', () => {
     const clock = new ManualClock({ wallMs: (FIRST_DAY + 0.5) * DAY_MS })
     const nodes: DayNode[] = []
     for (const signer of SIGNERS) nodes.push(new DayNode(clock, signer, nodes, settings))
-    defer(t, () => Promise.all(nodes.map(({ ledger }) => ledger.stop())))
+    defer(t, () => Promise.all(nodes.map(({ driver }) => driver.stop())))
     await runTo(clock, 9.5)
     const [days = []] = nodes.map(daysOf)
     assert.ok(days.length >= 2, `${days.length} days`)
@@ -655,7 +659,7 @@ describe('DayLedger', () => {
       await node.handler?.(messageOf({ incomplete: [part] }), 'peer')
     }
     await send(recent)
-    assert.deepEqual([daysOf(node), node.ledger.getSignedDays()], [[], []])
+    assert.deepEqual([daysOf(node), node.driver.getSignedDays()], [[], []])
     await send(signedDay(FIRST_DAY - 1, SIGNERS.slice(1)))
     assert.deepEqual(daysOf(node), [-1])
   })
@@ -672,7 +676,7 @@ describe('DayLedger', () => {
     const settings = createFixedSettings({ ...SETTINGS.at(FIRST_ROUND), signers })
     const nodes: DayNode[] = []
     for (const signer of testSigners(5)) nodes.push(new DayNode(clock, signer, nodes, settings))
-    defer(t, () => Promise.all(nodes.map(({ ledger }) => ledger.stop())))
+    defer(t, () => Promise.all(nodes.map(({ driver }) => driver.stop())))
     await runTo(clock, 4.5)
     assert.deepEqual(
       nodes.map(daysOf),
@@ -687,7 +691,7 @@ describe('DayLedger', () => {
     const { nodes, clock } = startNodes(t, 2)
     await runTo(clock, 3.5)
     assert.deepEqual(nodes.map(daysOf), [[], []])
-    const overdue = nodes[0]?.ledger.getOverdueDays() ?? assert.fail()
+    const overdue = nodes[0]?.driver.getOverdueDays() ?? assert.fail()
     assert.deepEqual(
       overdue.map(({ day }) => day - FIRST_DAY),
       [0, 1, 2],
