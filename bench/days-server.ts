@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import { toProvedPriceJson } from '../src/api/formats/price-json.ts'
 import { loadSecp256k1 } from '../src/core/keys/native-secp256k1.ts'
 import { DAY_MS } from '../src/lib/time.ts'
-import { DAY_INDEX_PATH, type DayIndex, getDayFilePath, getHistoryRecordIds } from '../src/protocol/days/day-files.ts'
+import { DAY_INDEX_PATH, type DayIndex, getDayFilePath, getAncestorIds } from '../src/protocol/days/day-files.ts'
 import { type DayNumber, computeRecordsPath } from '../src/protocol/days/day-record.ts'
 import { toHex } from '../src/protocol/hex.ts'
 import { INTERVAL_MS, attestBy, statement, testSigners } from '../test/helpers/protocol/statements.ts'
@@ -74,7 +74,7 @@ function renderLatestPrices(): string {
  */
 function createPageRenderer(files: ReadonlyMap<string, string>): (query: URLSearchParams) => string {
   const index = JSON.parse(files.get(DAY_INDEX_PATH) ?? '') as DayIndex
-  const recordIds = getHistoryRecordIds(index)
+  const recordIds = getAncestorIds(index)
   const daysNewestFirst = (Object.keys(index.days).map(Number) as DayNumber[]).toReversed()
 
   const renderDay = (day: DayNumber): string => {

@@ -108,7 +108,7 @@ async function createQueries(
   await client.connect()
 
   // A `PostgresPriceHistory` caches what it has read, so each run needs a new instance.
-  const readHistory = async (): Promise<void> => {
+  const readAncestors = async (): Promise<void> => {
     const options = { url, network: NETWORK, intervalMs: INTERVAL_MS }
     const history = addCurrentMethodNames(new PostgresPriceHistory(components, options))
     await history.readDays({ fromDay: 0 as UtcDay, untilMs: Date.now() })
@@ -121,7 +121,7 @@ async function createQueries(
       run: () => audit.findChanges({ from: { prices: 0, equivocations: 0 }, limit: 500 }),
       targetMs: 50,
     },
-    { name: 'node: history root at startup', run: readHistory },
+    { name: 'node: history root at startup', run: readAncestors },
     { name: 'API: latest prices', run: () => reader.getLatestRounds({}), targetMs: 50 },
     { name: 'API: 100 prices', run: () => reader.listPrices({ limit: 100 }), targetMs: 50 },
     {

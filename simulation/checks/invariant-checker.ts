@@ -17,7 +17,7 @@ import { isSigner } from '../scenario.ts'
 import type { World } from '../world.ts'
 import { HonestRangeCheck } from './honest-range-check.ts'
 import { ProcessTimeline } from './process-timeline.ts'
-import { StatusHistory } from './status-history.ts'
+import { AcceptedStatuses } from './accepted-statuses.ts'
 import { type Invariant, Violation } from './violation.ts'
 
 /** If a statement's time is at most this far in the future, all nodes accept it soon enough to be compared. */
@@ -77,7 +77,7 @@ export class InvariantChecker implements ProcessObserver {
   readonly #honestSigners: ReadonlySet<string>
   readonly #honestRange: HonestRangeCheck
   readonly #timelines = new WeakMap<NodeProcess, ProcessTimeline>()
-  readonly #statusHistories = new WeakMap<NodeProcess, StatusHistory>()
+  readonly #acceptedStatuses = new WeakMap<NodeProcess, AcceptedStatuses>()
   readonly #signedIdBySignerAndSlot = new Map<string, StatementId>()
   readonly #rowIdBySlot = new Map<string, StatementId>()
   readonly #idsWithQuorum = new Set<StatementId>()
@@ -181,9 +181,9 @@ export class InvariantChecker implements ProcessObserver {
   onStatus(process: NodeProcess, signed: SignedStatus): void {
     // A node stores one status per peer that is not a signer, whichever key has signed it.
     if (!isSigner(this.#world.scenario, signed.signer)) return
-    const history = this.#statusHistories.get(process) ?? new StatusHistory()
-    this.#statusHistories.set(process, history)
-    const invalid = history.recordAccepted(signed, process.clock.monoMs)
+    const statuses = this.#acceptedStatuses.get(process) ?? new AcceptedStatuses()
+    this.#acceptedStatuses.set(process, statuses)
+    const invalid = statuses.recordAccepted(signed, process.clock.monoMs)
     if (invalid) this.fail('newest-status', `${process.machine.name} ${invalid.error}`)
   }
 

@@ -1,6 +1,6 @@
 import {
   type DayNumber,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   getFirstRoundOfDay,
   hasEnoughCurrentSigners,
 } from '../../src/protocol/days/day-record.ts'
@@ -51,13 +51,13 @@ export class DayChecker {
   checkSameDays(today: DayNumber): void {
     const signedDaysByNode = this.#nodes.map(({ driver }) => driver?.getSignedDays() ?? [])
     const allSignedDays = signedDaysByNode.flat()
-    const lastDayInHistory = Math.max(...allSignedDays.map(({ record }) => record.day)) - HISTORY_DELAY_DAYS
+    const lastDecidedDay = Math.max(...allSignedDays.map(({ record }) => record.day)) - ANCESTOR_DELAY_DAYS
     const currentRound = getFirstRoundOfDay(today, this.#settings)
 
     const requiredDays = new Set<DayNumber>()
     for (const { record, signatures } of allSignedDays) {
       const isRecoverable =
-        record.day <= lastDayInHistory || hasEnoughCurrentSigners(signatures.keys(), this.#settings, currentRound)
+        record.day <= lastDecidedDay || hasEnoughCurrentSigners(signatures.keys(), this.#settings, currentRound)
       if (isRecoverable) requiredDays.add(record.day)
     }
 

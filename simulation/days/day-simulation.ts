@@ -1,7 +1,7 @@
 import type { Random } from '../../src/lib/clock.ts'
 import {
   type DayNumber,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   getDayOfRound,
   getFirstRoundOfDay,
 } from '../../src/protocol/days/day-record.ts'
@@ -197,7 +197,7 @@ class DaySimulation {
 
   /** Stands in for history sync, by which real nodes copy the rows that their table has missed or lost. */
   #syncTables(): void {
-    const firstRound = getFirstRoundOfDay(this.#today - 2 * HISTORY_DELAY_DAYS, this.#settings)
+    const firstRound = getFirstRoundOfDay(this.#today - 2 * ANCESTOR_DELAY_DAYS, this.#settings)
     const lastRound = this.#round
     for (const table of this.#tables) {
       const hasConnectedNode = this.#nodes.some(

@@ -133,7 +133,7 @@ export class LiarSync {
         return { kind: 'leaves', leaves, more: false }
       }
       case 'attestations':
-        return this.#encodeStatements(request.ids.flatMap((id) => this.#readHistory(id) ?? []))
+        return this.#encodeStatements(request.ids.flatMap((id) => this.#readAncestors(id) ?? []))
     }
   }
 
@@ -145,7 +145,7 @@ export class LiarSync {
     )
   }
 
-  #readHistory(id: StatementId): Attestation | undefined {
+  #readAncestors(id: StatementId): Attestation | undefined {
     const { statements, key } = this.#knowledge
     const known = statements.get(id)
     if (known === undefined) return this.#unpublished.items.find((attestation) => attestation.id === id)

@@ -17,7 +17,7 @@ export interface StreamEvent {
 const EVENT_ID_PATTERN = /^(?<bootId>[0-9A-Za-z]{1,64})-(?<number>\d{1,15})$/
 
 /** Buffers the most recent events. Events are numbered consecutively from 1, and an event's id is `BOOTID-NUMBER`. */
-export class EventHistory {
+export class EventBuffer {
   readonly #bootId: string
   readonly #limit: number
   readonly #events: StreamEvent[] = []
@@ -84,14 +84,14 @@ interface Client {
 }
 
 /**
- * Sends server-sent events to all connected clients. Each client reads from the shared history at its own pace, so a slow client
- * needs no extra memory. If a client's next event has already left the history, the client is disconnected. It then reconnects
+ * Sends server-sent events to all connected clients. Each client reads from the shared buffer at its own pace, so a slow client
+ * needs no extra memory. If a client's next event has already left the buffer, the client is disconnected. It then reconnects
  * with the id of its last event, and is told to reload its data.
  */
 export class EventPublisher {
   readonly #components: Pick<Components, 'clock' | 'counters'>
   readonly #limits: ApiLimits
-  readonly #history: EventHistory
+  readonly #buffer: EventBuffer
   readonly #clients = new Set<Client>()
   readonly #heartbeat: ScheduledTask
   /** When a client last disconnected, on the monotonic clock. */
@@ -100,7 +100,7 @@ export class EventPublisher {
   constructor(components: Pick<Components, 'clock' | 'counters'>, bootId: string, limits: ApiLimits) {
     this.#components = components
     this.#limits = limits
-    this.#history = new EventHistory(bootId, limits.events)
+    this.#buffer = new EventBuffer(bootId, limits.events)
     this.#heartbeat = new ScheduledTask(components, () => this.#sendHeartbeats())
   }
 
@@ -115,7 +115,7 @@ export class EventPublisher {
   }
 
   publish(name: string, data: JsonObject): void {
-    this.#history.add(name, data)
+    this.#buffer.add(name, data)
     for (const client of this.#clients) this.#sendPendingEvents(client)
   }
 
@@ -137,13 +137,13 @@ export class EventPublisher {
     for (const [name, value] of Object.entries(reply.getHeaders())) response.setHeader(name, value ?? '')
     response.writeHead(200)
 
-    const resumeNumber = lastEventId === undefined ? undefined : this.#history.findNumberAfter(lastEventId)
-    const client: Client = { ...subscriber, response, nextNumber: resumeNumber ?? this.#history.lastNumber + 1 }
+    const resumeNumber = lastEventId === undefined ? undefined : this.#buffer.findNumberAfter(lastEventId)
+    const client: Client = { ...subscriber, response, nextNumber: resumeNumber ?? this.#buffer.lastNumber + 1 }
     this.#clients.add(client)
     response.on('error', () => response.destroy())
     response.on('drain', () => this.#sendPendingEvents(client))
     response.on('close', () => {
-      const wasBehind = client.nextNumber <= this.#history.lastNumber
+      const wasBehind = client.nextNumber <= this.#buffer.lastNumber
       this.#removeClient(client, wasBehind ? 'slow' : 'left')
     })
 
@@ -153,10 +153,10 @@ export class EventPublisher {
       response.write('\n')
     } else if (lastEventId === undefined) {
       // An id without any data lets the client resume even if it disconnects before its first event.
-      response.write(`${this.#history.formatIdLine()}\n`)
+      response.write(`${this.#buffer.formatIdLine()}\n`)
     } else {
       // The client wants to resume, but the events that it missed are gone.
-      response.write(`${this.#history.formatIdLine()}event: reset\ndata: ${JSON.stringify(RESET_DATA)}\n\n`)
+      response.write(`${this.#buffer.formatIdLine()}event: reset\ndata: ${JSON.stringify(RESET_DATA)}\n\n`)
     }
 
     this.#heartbeat.runWithin(this.#limits.heartbeatMs)
@@ -184,8 +184,8 @@ export class EventPublisher {
 
   #sendPendingEvents(client: Client): void {
     const { response, accepts } = client
-    while (client.nextNumber <= this.#history.lastNumber) {
-      const event = this.#history.get(client.nextNumber)
+    while (client.nextNumber <= this.#buffer.lastNumber) {
+      const event = this.#buffer.get(client.nextNumber)
       if (event === undefined) {
         // The client is so slow that its next event is no longer buffered.
         response.destroy()
@@ -206,7 +206,7 @@ export class EventPublisher {
    */
   #sendHeartbeats(): void {
     for (const { response } of this.#clients) {
-      if (!response.writableNeedDrain) response.write(`: keep-alive\n${this.#history.formatIdLine()}\n`)
+      if (!response.writableNeedDrain) response.write(`: keep-alive\n${this.#buffer.formatIdLine()}\n`)
     }
     if (this.#clients.size > 0) this.#heartbeat.runWithin(this.#limits.heartbeatMs)
   }

@@ -5,7 +5,7 @@ import {
   type DayFile,
   type DayIndex,
   getDayFilePath,
-  getHistoryRecordIds,
+  getAncestorIds,
   parseDayIndex,
 } from '../protocol/days/day-files.ts'
 import type { TimestampProof } from '../protocol/days/day-proof.ts'
@@ -38,18 +38,18 @@ export class DayFiles {
   readonly index: DayIndex
   readonly #node: string
   readonly #settings: Settings
-  readonly #historyRecordIds: ReturnType<typeof getHistoryRecordIds>
+  readonly #ancestorIds: ReturnType<typeof getAncestorIds>
 
   constructor(node: string, index: DayIndex, settings: Settings) {
     this.index = index
     this.#node = node
     this.#settings = settings
-    this.#historyRecordIds = getHistoryRecordIds(index)
+    this.#ancestorIds = getAncestorIds(index)
   }
 
   /** False if the index doesn't match the newest record, which means that a day was removed or added. */
   get isIndexComplete(): boolean {
-    return computeRecordsRoot(this.#historyRecordIds) === this.index.signed[0]?.record.history
+    return computeRecordsRoot(this.#ancestorIds) === this.index.signed[0]?.record.history
   }
 
   /**
@@ -89,7 +89,7 @@ export class DayFiles {
 
     const { rounds = [], pairPath = [] } = pairFile ?? {}
     const directlySigned = signed.find((candidate) => candidate.record.day === day)
-    const historyPath = directlySigned ? [] : computeRecordsPath(this.#historyRecordIds, recordId).map(toHex)
+    const historyPath = directlySigned ? [] : computeRecordsPath(this.#ancestorIds, recordId).map(toHex)
     // `signedBy` is an index into the result's `signed`, which has only one record.
     let listed: ListedDay = { record, historyPath, signedBy: 0, pairPath, rounds }
     if (otherFiles.length > 0) {

@@ -14,7 +14,7 @@ import {
   type DayRecord,
   type DayRecordId,
   type DayRules,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   computeRecordId,
   getDayOfRound,
   getDayStartMs,
@@ -181,7 +181,7 @@ export class ProvenDays {
    */
   async findWithheldDay(rounds: Range, { checkAllGaps }: WithheldDayOptions): Promise<string | undefined> {
     for (const gap of groupIntoRanges(this.#selectMissing(this.#getEndedDays(rounds)))) {
-      const surroundingRounds = this.toRoundRange({ first: gap.first - 1, last: gap.last + HISTORY_DELAY_DAYS })
+      const surroundingRounds = this.toRoundRange({ first: gap.first - 1, last: gap.last + ANCESTOR_DELAY_DAYS })
       await this.read([surroundingRounds])
 
       const [dayBefore, ...laterDays] = this.#getDays(surroundingRounds) as [number, ...number[]]
@@ -258,8 +258,8 @@ export class ProvenDays {
   async #isSigned(day: number): Promise<boolean> {
     if (this.#recordsByDay.has(day)) return true
 
-    const earlier = this.#recordsByDay.get(day + HISTORY_DELAY_DAYS - 1)
-    const later = this.#recordsByDay.get(day + HISTORY_DELAY_DAYS)
+    const earlier = this.#recordsByDay.get(day + ANCESTOR_DELAY_DAYS - 1)
+    const later = this.#recordsByDay.get(day + ANCESTOR_DELAY_DAYS)
     if (earlier !== undefined && later !== undefined && inferRecordExists(day, earlier, later) === true) return true
 
     const allFiles = await this.#openAllDayFiles()

@@ -4,7 +4,7 @@
 import * as v from 'valibot'
 import { tryParseJson } from '../lib/text.ts'
 import type { SignedRecord, TimestampProof } from '../protocol/days/day-proof.ts'
-import { type DayNumber, HISTORY_DELAY_DAYS } from '../protocol/days/day-record.ts'
+import { type DayNumber, ANCESTOR_DELAY_DAYS } from '../protocol/days/day-record.ts'
 import type { ListedDays } from '../protocol/days/verify-day.ts'
 import { type DayFiles, openDayFiles } from './day-files.ts'
 import { NodeError, rethrowFrameworkError, toNodeError } from './price-error.ts'
@@ -99,7 +99,7 @@ async function fetchNewestDays(
 ): Promise<ListedDays> {
   const files = await openDayFiles(node, settings, signal)
   if (files !== undefined) return files.getSignedRecords(period)
-  return fetchSignedDays(node, { ...settings, signal }, period, HISTORY_DELAY_DAYS)
+  return fetchSignedDays(node, { ...settings, signal }, period, ANCESTOR_DELAY_DAYS)
 }
 
 function openAllDayFiles(settings: Settings): Promise<readonly { node: string; files: DayFiles | undefined }[]> {

@@ -177,9 +177,13 @@ async function openKey(context: NodeContext): Promise<NodeKey & { readonly isNew
 }
 
 /** Whether the key has ever signed a price in the network. The history keeps recent statements, and low-water marks of older ones. */
-function hasSignedPrices(history: SigningHistory, signer: Address, { network, pairs }: NetworkSettings): boolean {
-  const hasOldProposals = pairs.some((pair) => history.getLowWaterMark({ network, pair, proposer: signer }) >= 0)
-  return hasOldProposals || history.loadSince(network, 0 as Round).length > 0
+function hasSignedPrices(
+  signingHistory: SigningHistory,
+  signer: Address,
+  { network, pairs }: NetworkSettings,
+): boolean {
+  const hasOldProposals = pairs.some((pair) => signingHistory.getLowWaterMark({ network, pair, proposer: signer }) >= 0)
+  return hasOldProposals || signingHistory.loadSince(network, 0 as Round).length > 0
 }
 
 /** Maps each online signer to the multiaddrs of its peer. The list is empty if this node isn't connected to that peer. */
@@ -265,22 +269,22 @@ function startTimestamper(
  * Returns the rules that the table audit applies to each row.
  *
  * For rounds before the first signed version, the quorum came from GP_* variables, which may have had other values in earlier
- * runs. The node's disk therefore keeps a history of the quorum, to which this function adds the current value.
+ * runs. The node's disk therefore keeps a list of quorum changes, to which this function adds the current value.
  */
 function createAuditRulesLookup(
   { clock, settings, versions }: EnteredContext,
   { quorums }: NodeDisk,
 ): PriceRulesLookup {
   const nowMs = clock.now().wallMs
-  const savedHistory = quorums.load(settings.network)
-  const history = addQuorumChange(savedHistory, { ...getSettingsAtTime(settings, nowMs), nowMs })
-  if (history !== savedHistory) quorums.replace(settings.network, history)
+  const savedChanges = quorums.load(settings.network)
+  const changes = addQuorumChange(savedChanges, { ...getSettingsAtTime(settings, nowMs), nowMs })
+  if (changes !== savedChanges) quorums.replace(settings.network, changes)
 
   return ({ network, round, observedAt }) => {
     if (network !== settings.network) return undefined
     const firstVersionRound = versions()[0]?.version.firstRound ?? Infinity
     const isBeforeVersions = round < firstVersionRound
-    const minimumSigners = isBeforeVersions ? getQuorumAt(history, observedAt) : settings.at(round).minimumSigners
+    const minimumSigners = isBeforeVersions ? getQuorumAt(changes, observedAt) : settings.at(round).minimumSigners
     return { signers: settings.signers, minimumSigners }
   }
 }

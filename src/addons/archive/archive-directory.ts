@@ -6,7 +6,7 @@ import {
   type DayIndex,
   DAYS_DIRECTORY,
   DAY_INDEX_PATH,
-  getHistoryByDay,
+  getAncestorsByDay,
   parseDayName,
 } from '../../protocol/days/day-files.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
@@ -98,9 +98,9 @@ export class ArchiveDirectory {
         return [...new Set(days)].toSorted((a, b) => a - b)
       },
       read: (day) => readTimestampFiles((path) => this.read(path), getTimestampPaths(day, network, directory)),
-      readHistory: async () => {
+      readAncestors: async () => {
         const index = await this.readIndex()
-        return index?.network === network ? getHistoryByDay(index) : {}
+        return index?.network === network ? getAncestorsByDay(index) : {}
       },
     }
   }

@@ -13,7 +13,7 @@ import { formatCount, formatList, tryParseJson } from '../../lib/text.ts'
 import {
   type DayFile,
   type DayIndex,
-  getHistoryRecordIds,
+  getAncestorIds,
   getIndexDays,
   parseDayIndex,
   serializeDayFile,
@@ -25,7 +25,7 @@ import {
   type DayNumber,
   type DayRecord,
   type DayRules,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   computeRecordId,
   computeRecordsRoot,
   findMissingDays,
@@ -74,7 +74,7 @@ export interface VerifiedIndex extends DayIndex {
 }
 
 /** Tells the user how to get the {@link VerifiedIndex.unrecognizedDays} accepted. */
-export const UNRECOGNIZED_DAYS_ADVICE = `If signers have joined or left, use --pin, or list all of them in --signers with their rounds (ADDRESS@FIRST-LAST). You can also wait: a genuine day is confirmed by the day that is signed ${HISTORY_DELAY_DAYS} days later.`
+export const UNRECOGNIZED_DAYS_ADVICE = `If signers have joined or left, use --pin, or list all of them in --signers with their rounds (ADDRESS@FIRST-LAST). You can also wait: a genuine day is confirmed by the day that is signed ${ANCESTOR_DELAY_DAYS} days later.`
 
 const UNTRUSTED_INDEX_CODE = 'untrusted-index'
 
@@ -187,7 +187,7 @@ export class ArchiveVerifier {
 
     // Network versions list all former members, but --signers usually doesn't.
     const knowsAllSigners = this.#trusted.versions !== undefined
-    const isRecent = record.day > newestRecord.day - HISTORY_DELAY_DAYS
+    const isRecent = record.day > newestRecord.day - ANCESTOR_DELAY_DAYS
     if (isRecent && !knowsAllSigners) return 'unrecognized'
     throw new InvalidDataError(message)
   }
@@ -230,7 +230,7 @@ export class ArchiveVerifier {
 /** Returns whether the newest record's `history` consists of exactly those days in an index that are not listed in `signed`. */
 function matchesNewestRecord(index: DayIndex): boolean {
   const newest = index.signed[0]?.record
-  if (newest?.history !== computeRecordsRoot(getHistoryRecordIds(index))) return false
+  if (newest?.history !== computeRecordsRoot(getAncestorIds(index))) return false
   // The `history` covers only record ids, so a forged index could list one of them under a day after the newest record.
   return getIndexDays(index).every((day) => day <= newest.day)
 }

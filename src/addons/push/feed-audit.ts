@@ -6,7 +6,7 @@ import { getRoundAt } from '../../protocol/statement.ts'
 import { type Block, formatBlockTag } from './chain.ts'
 import type { FeedConstants, FeedPrice } from './feed-contract.ts'
 import type { SignersEvent, SubmittedPrice } from './feed-events.ts'
-import { FeedHistory, LOOKBACK_MS } from './feed-history.ts'
+import { FeedEventReader, LOOKBACK_MS } from './feed-event-reader.ts'
 import type { FeedComponents, FeedState } from './feed-state.ts'
 import { areSameSigners } from './pinned-network.ts'
 import { type LookupResult, type PriceLookup, lookUpPrice } from './signed-price-lookup.ts'
@@ -47,7 +47,7 @@ interface AuditedPrice extends SubmittedPrice {
 export class FeedAudit {
   readonly #components: FeedComponents
   readonly #state: FeedState
-  readonly #history: FeedHistory
+  readonly #events: FeedEventReader
   /** The key is the result of {@link getPriceKey}. */
   readonly #prices = new Map<string, AuditedPrice>()
   /** The key of the price that the feed stored at the last poll. */
@@ -61,7 +61,7 @@ export class FeedAudit {
   constructor(components: FeedComponents, state: FeedState) {
     this.#components = components
     this.#state = state
-    this.#history = new FeedHistory(components, state.contract.address)
+    this.#events = new FeedEventReader(components, state.contract.address)
   }
 
   /** Prices that the network did not sign. A price stays listed until the operator acknowledges it and the feed replaces it. */
@@ -93,8 +93,8 @@ export class FeedAudit {
 
   get warnings(): readonly string[] {
     const warnings: string[] = []
-    const historyWarning = this.#history.warning
-    if (historyWarning !== undefined) warnings.push(historyWarning)
+    const eventsWarning = this.#events.warning
+    if (eventsWarning !== undefined) warnings.push(eventsWarning)
 
     const prices = this.unverifiedPrices
     const [newest] = prices
@@ -116,7 +116,7 @@ export class FeedAudit {
     const { storedPrice } = this.#state
     this.#acknowledgedRound ??= this.#resolveAcknowledgedRound(block)
     const key = storedPrice && getPriceKey(storedPrice)
-    this.#history.recordPoll(block, key !== this.#lastStoredKey)
+    this.#events.recordPoll(block, key !== this.#lastStoredKey)
     this.#lastStoredKey = key
     if (storedPrice !== undefined) this.#track({ ...storedPrice, transaction: undefined })
   }
@@ -128,7 +128,7 @@ export class FeedAudit {
     if (this.#isRunning || constants === undefined) return
     this.#isRunning = true
     try {
-      await this.#readHistory()
+      await this.#readEvents()
       if (getRules !== undefined) await this.#checkDuePrices(constants, getRules)
       this.#forgetOldPrices()
     } finally {
@@ -166,12 +166,12 @@ export class FeedAudit {
     return () => ({ signers, minimumSigners: minimum, intervalMs: constants?.intervalMs })
   }
 
-  async #readHistory(): Promise<void> {
+  async #readEvents(): Promise<void> {
     const { account, clock } = this.#components
     if (account.isPending) await clock.sleep(PAUSE_AFTER_SEND_MS)
 
     const oldestMs = clock.now().wallMs - LOOKBACK_MS
-    for (const { prices, signerChanges } of await this.#history.read()) {
+    for (const { prices, signerChanges } of await this.#events.read()) {
       for (const price of prices) {
         if (price.timeMs >= oldestMs) this.#track(price)
       }

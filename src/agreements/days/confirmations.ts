@@ -1,9 +1,14 @@
 import type { Address } from '../../protocol/address.ts'
-import { type DayNumber, type DayRecordId, HISTORY_DELAY_DAYS, type SignedDay } from '../../protocol/days/day-record.ts'
+import {
+  type DayNumber,
+  type DayRecordId,
+  ANCESTOR_DELAY_DAYS,
+  type SignedDay,
+} from '../../protocol/days/day-record.ts'
 import type { VerifiedSignature } from '../../protocol/statement.ts'
 
-/** Limits the memory that a dishonest signer can use. An honest signer needs at most {@link HISTORY_DELAY_DAYS}. */
-const MAX_CONFIRMATIONS_PER_SIGNER = 2 * HISTORY_DELAY_DAYS
+/** Limits the memory that a dishonest signer can use. An honest signer needs at most {@link ANCESTOR_DELAY_DAYS}. */
+const MAX_CONFIRMATIONS_PER_SIGNER = 2 * ANCESTOR_DELAY_DAYS
 
 /** A current signer's signed claim that a day record is genuine, because the signer has known it since the day was signed. */
 export interface Confirmation extends VerifiedSignature {

@@ -13,7 +13,7 @@ import { type StoredDay, parseSignedDay, toStoredDayJson } from '../../protocol/
 import {
   type DayNumber,
   type DayRecordId,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   type SignedDay,
   type UnsignedDay,
   getAnnouncementDataToSign,
@@ -51,7 +51,7 @@ const SIGNATURE_CACHE_SIZE = 16_384
 /** A short delay before saving, so that several new records are saved together. */
 const SAVE_DELAY_MS = 1_000
 /** Records of this many past days are sent to every peer that is missing them. Older records are sent only on request. */
-const RECENT_DAYS = 2 * HISTORY_DELAY_DAYS
+const RECENT_DAYS = 2 * ANCESTOR_DELAY_DAYS
 /** How many outdated records are kept after recomputing a day, in case the other signers still finish signing one of them. */
 const MAX_SUPERSEDED_RECORDS = 32
 
@@ -91,8 +91,8 @@ interface DriverComponents extends Pick<Components, 'clock' | 'random' | 'logger
  *
  * - A *record* summarizes a day's prices. It is *complete* once it has enough signatures.
  * - Its *rounds* list the statement ids behind that summary. They are large, so some messages leave them out.
- * - Its *history* is a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Once a complete record covers a
- *   day in this way, that day is *decided*: no record other than the one in the history is valid for it.
+ * - Its *ancestors* are the records that are at least {@link ANCESTOR_DELAY_DAYS} days older. It contains their hash. Once a complete
+ *   record covers a day in this way, that day is *decided*: no record other than the ancestor is valid for it.
  */
 export class DayAgreementDriver {
   readonly #components: DriverComponents
@@ -205,7 +205,7 @@ export class DayAgreementDriver {
     if (monoMs - this.#startedAtMs < STARTUP_GRACE_MS) return []
 
     const agreement = this.#agreement
-    const { unsignedDays, isHistoryMissing } = this.#openDays
+    const { unsignedDays, isAncestorMissing } = this.#openDays
     const openDays = agreement.getOpenDays(this.#today)
     const isOverdue = (day: DayNumber): boolean =>
       openDays.includes(day) && wallMs >= this.#openDays.getSettleTimeMs(day) + getOverdueDelayMs(settings)
@@ -213,7 +213,7 @@ export class DayAgreementDriver {
     return unsignedDays.filter(isOverdue).map((day) => {
       const isSigningHistoryTooShort = getSigningHistoryStartMs() > this.#getDayEndMs(day)
       const unableSigner = isSigningHistoryTooShort ? key.address : undefined
-      return { day, reason: explainOverdueDay(day, { agreement, settings, isHistoryMissing, unableSigner }) }
+      return { day, reason: explainOverdueDay(day, { agreement, settings, isAncestorMissing, unableSigner }) }
     })
   }
 
@@ -236,11 +236,11 @@ export class DayAgreementDriver {
   #getNextUpdateDelayMs(): number {
     const { clock, settings } = this.#components
     const { wallMs } = clock.now()
-    const { days, isHistoryMissing } = this.#openDays
+    const { days, isAncestorMissing } = this.#openDays
     let delayMs = this.#openDays.getNextSettleTimeMs(this.#today) - wallMs
 
     const hasUnsignedDays = days.some(({ record }) => !this.#hasRecordWithRounds(record.day))
-    if (this.#isFailing || isHistoryMissing || hasUnsignedDays) {
+    if (this.#isFailing || isAncestorMissing || hasUnsignedDays) {
       const lastDay = days.at(-1)?.record.day ?? this.#today - 1
       const isOverdue = wallMs - this.#openDays.getSettleTimeMs(lastDay) > getOverdueDelayMs(settings)
       delayMs = Math.min(delayMs, isOverdue ? OVERDUE_UPDATE_INTERVAL_MS : UPDATE_INTERVAL_MS)
@@ -262,7 +262,7 @@ export class DayAgreementDriver {
     const isRestored = this.#agreement.restore(records)
     if (!isRestored) {
       // Log this error only once. If the previous update already found earlier records missing, it has logged the error.
-      const wasAlreadyMissing = this.#openDays.isHistoryMissing
+      const wasAlreadyMissing = this.#openDays.isAncestorMissing
       if (!wasAlreadyMissing) {
         logger.error('records of earlier days in signed_days are missing or do not match: run gossip-price verify')
       }
@@ -271,7 +271,7 @@ export class DayAgreementDriver {
     }
 
     for (const { id, record } of records) this.#storedIds.set(record.day, id)
-    if (records.some(({ id, record }) => this.#contradictsHistory(record.day, id))) {
+    if (records.some(({ id, record }) => this.#contradictsAncestors(record.day, id))) {
       logger.error('a record in signed_days conflicts with the history of later records: run gossip-price verify')
     }
     this.#recordsToRestore = []
@@ -315,7 +315,7 @@ export class DayAgreementDriver {
     const startedAtMs = this.#monoMs
 
     // The key must never sign a day twice, and a day can be signed only after it ends. So it is safe to sign a day if the signing
-    // history began before that day ended, because the history then contains any signature that the key has made for the day.
+    // history began before that day ended, because that history then contains any signature that the key has made for the day.
     const safeToSign = this.#openDays.days.filter(
       ({ record }) => this.#getDayEndMs(record.day) >= signingHistoryStartMs,
     )
@@ -382,7 +382,7 @@ export class DayAgreementDriver {
   async #saveRecords(): Promise<void> {
     const { settings, table } = this.#components
     for (const [dayNumber, storedDay] of this.#unsavedRecords) {
-      // While this record was waiting to be saved, a newer record may have made it invalid by leaving it out of its history.
+      // While this record was waiting to be saved, a newer record may have made it invalid by leaving it out of its ancestors.
       const isStillValid = this.#agreement.get(dayNumber) !== undefined
       if (!isStillValid) {
         this.#unsavedRecords.delete(dayNumber)
@@ -415,7 +415,7 @@ export class DayAgreementDriver {
       has: recentDays,
       needs: this.getMissingDays(),
       complete,
-      earlier: this.#agreement.getHistoryForPeer(daysToSend, peerMessage?.has ?? []),
+      earlier: this.#agreement.getAncestorsForPeer(daysToSend, peerMessage?.has ?? []),
       announcements: pending.announcements,
       endorsements: pending.endorsements,
       confirmations: pending.confirmations,
@@ -430,9 +430,9 @@ export class DayAgreementDriver {
 
   /** Returns the days whose records this node offers to its peers without being asked. */
   #getRecentDays(today: DayNumber): readonly DayNumber[] {
-    // Peers need the records of all undecided days to compute the next history. If no day has been signed for a long time, those
+    // Peers need the records of all undecided days to choose the next ancestors. If no day has been signed for a long time, those
     // days go back further than RECENT_DAYS.
-    const lastDecidedDay = (this.#agreement.newest?.record.day ?? today) - HISTORY_DELAY_DAYS
+    const lastDecidedDay = (this.#agreement.newest?.record.day ?? today) - ANCESTOR_DELAY_DAYS
     const firstDay = Math.min(today - RECENT_DAYS, lastDecidedDay)
     return [...this.#storedIds.keys(), ...this.#unsavedRecords.keys()].filter(
       (day) => day >= firstDay && this.#hasRecordWithRounds(day),
@@ -518,11 +518,11 @@ export class DayAgreementDriver {
   #hasRecordWithRounds(day: DayNumber): boolean {
     if (this.#unsavedRecords.has(day)) return true
     const storedId = this.#storedIds.get(day)
-    return storedId !== undefined && !this.#contradictsHistory(day, storedId)
+    return storedId !== undefined && !this.#contradictsAncestors(day, storedId)
   }
 
-  /** Whether the history of the newest record contains a different record for this day. */
-  #contradictsHistory(day: DayNumber, id: DayRecordId): boolean {
+  /** Whether the ancestors of the newest record contain a different record for this day. */
+  #contradictsAncestors(day: DayNumber, id: DayRecordId): boolean {
     const decidedId = this.#agreement.getDecidedId(day)
     return decidedId !== undefined && decidedId !== id
   }

@@ -4,7 +4,7 @@ import {
   type DayRecord,
   type DayRecordId,
   type DaySigners,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   type SignedDay,
   type UnsignedDay,
   computeRecordId,
@@ -16,7 +16,7 @@ import { type Confirmation, Confirmations, type CurrentSigners } from './confirm
 import { RecordChoice, getFewestWithHonestSigner } from './record-choice.ts'
 
 /** A day can be signed for this many days after it ends. */
-const OPEN_DAYS = HISTORY_DELAY_DAYS - 1
+const OPEN_DAYS = ANCESTOR_DELAY_DAYS - 1
 /**
  * A record is *lost* if the hash in a later record proves that it exists, but this node is missing its signatures. Its signers then
  * sign it again. They handle at most this many lost records at a time, because every message carries the signatures of all of them.
@@ -78,8 +78,8 @@ interface MissingSigners {
  * A record with enough signatures is *complete*. Two records of one day can't both be complete as long as at most a third of the
  * signers are dishonest. A day can end up without a record, which doesn't affect any other day.
  *
- * Each record has a `history`, a hash of the records that are at least {@link HISTORY_DELAY_DAYS} days older. Those days are
- * *decided*: only the record in the history is valid, and a day that isn't in the history never gets a record.
+ * A record's *ancestors* are the records that are at least {@link ANCESTOR_DELAY_DAYS} days older, and its field `history` is their
+ * hash. Their days are *decided*: only the ancestor is valid for its day, and a day without an ancestor never gets a record.
  *
  * If most signers of a record have left the network, they could have forged it. Current signers that have the record then vouch
  * for it with a third kind of signature, a *confirmation* (see {@link Confirmations}).
@@ -88,13 +88,13 @@ export class DayAgreement {
   readonly #options: DayAgreementOptions
   readonly #complete = new Map<DayNumber, SignedDay>()
   #newest: SignedDay | undefined
-  /** The records in the history of the newest record. */
+  /** The ancestors of the newest record. */
   #decided: EarlierRecords = new Map()
   /**
-   * Holds two kinds of entries: records that are newer than `#newest` but whose history can't be verified yet, and the earlier
-   * records that have arrived to verify such a history.
+   * Holds two kinds of entries: records that are newer than `#newest` but whose ancestors can't be verified yet, and the earlier
+   * records that have arrived to verify them.
    */
-  readonly #awaitingHistory = new Map<DayNumber, SignedDay>()
+  readonly #awaitingAncestors = new Map<DayNumber, SignedDay>()
   readonly #candidates = new CandidatePool()
   readonly #choice: RecordChoice
   readonly #confirmations: Confirmations
@@ -126,7 +126,7 @@ export class DayAgreement {
     return [...this.#complete.keys()].filter((day) => this.get(day) !== undefined)
   }
 
-  /** Returns the id of a day's record according to the history of the newest record. */
+  /** Returns the id of a day's record according to the ancestors of the newest record. */
   getDecidedId(day: DayNumber): DayRecordId | undefined {
     const record = this.#decided.get(day)
     return record && computeRecordId(record)
@@ -135,24 +135,24 @@ export class DayAgreement {
   /**
    * Whether the complete record of a day may be written to the table, from which it can never be removed.
    *
-   * A record that a history includes may always be written. Otherwise, it depends on the age of the day:
+   * An ancestor of another record may always be written. Otherwise, it depends on the age of the day:
    *
-   * - Up to {@link HISTORY_DELAY_DAYS} days: yes. The record still has time to reach the other signers before they compute a
-   *   history that covers its day.
-   * - Up to twice that age: no. The record may have reached only this node, in which case the others leave it out of that history.
-   * - Older: yes. This node has waited long enough for a history.
+   * - Up to {@link ANCESTOR_DELAY_DAYS} days: yes. The record still has time to reach the other signers before they choose the
+   *   ancestors of a later record.
+   * - Up to twice that age: no. The record may have reached only this node, in which case the others leave it out of those ancestors.
+   * - Older: yes. This node has waited long enough for a later record to include it.
    */
   isFinal(day: DayNumber, today: DayNumber): boolean {
     if (this.#decided.has(day)) return true
-    const isTooRecentForHistory = day >= today - HISTORY_DELAY_DAYS
-    const hasWaitedLongEnough = day < today - 2 * HISTORY_DELAY_DAYS
-    return isTooRecentForHistory || hasWaitedLongEnough
+    const isTooRecentForAncestor = day >= today - ANCESTOR_DELAY_DAYS
+    const hasWaitedLongEnough = day < today - 2 * ANCESTOR_DELAY_DAYS
+    return isTooRecentForAncestor || hasWaitedLongEnough
   }
 
   /**
    * Loads the complete records from the local table, skipping those that the newest record rules out.
    *
-   * @returns false if part of the newest record's history is missing, and has to come from peers first
+   * @returns false if some of the newest record's ancestors are missing, and have to come from peers first
    */
   restore(table: readonly SignedDay[]): boolean {
     const records = new Map(table.map(({ record }) => [record.day, record]))
@@ -162,17 +162,17 @@ export class DayAgreement {
       const dayNumber = signedDay.record.day
       if (this.get(dayNumber) !== undefined || this.#isRuledOut(signedDay)) continue
 
-      // The newest record already proves this one. Verifying every record's history would take seconds for a year of records.
+      // The newest record already proves this one. Verifying every record's ancestors would take seconds for a year of records.
       if (this.#isDecided(dayNumber)) {
         this.#complete.set(dayNumber, signedDay)
         continue
       }
 
-      const history = this.#resolveHistory(signedDay, records)
-      if (history !== undefined) {
-        this.#markComplete(signedDay, history)
+      const ancestors = this.#resolveAncestors(signedDay, records)
+      if (ancestors !== undefined) {
+        this.#markComplete(signedDay, ancestors)
       } else if (this.#isAfterNewest(signedDay)) {
-        for (const stored of table) this.#awaitingHistory.set(stored.record.day, stored)
+        for (const stored of table) this.#awaitingAncestors.set(stored.record.day, stored)
         return false
       }
     }
@@ -180,41 +180,43 @@ export class DayAgreement {
   }
 
   /**
-   * Returns the records that belong in the history of a new record for `day`: the history of the newest record, plus the records
+   * Returns the ancestors of a new record for `day`: the ancestors of the newest record, plus the records
    * that were completed since. A day that has no record by then never gets one, because its former signers could otherwise sign
    * one years later.
    *
    * @returns undefined if an earlier record is missing or still awaits confirmation
    */
-  getHistory(day: DayNumber): readonly DayRecord[] | undefined {
-    const isWaitingForConfirmation = [...this.#awaitingConfirmation].some((earlier) => isInHistoryRange(earlier, day))
+  getAncestors(day: DayNumber): readonly DayRecord[] | undefined {
+    const isWaitingForConfirmation = [...this.#awaitingConfirmation].some((earlier) =>
+      isOldEnoughForAncestor(earlier, day),
+    )
     if (isWaitingForConfirmation) return undefined
-    return this.#buildHistory(day, this.#getUndecidedRecords())
+    return this.#selectAncestors(day, this.#getUndecidedRecords())
   }
 
-  /** Like {@link getHistory}, but leaves out unconfirmed records, so that they can't block the signing of days forever. */
-  getConfirmedHistory(day: DayNumber): readonly DayRecord[] | undefined {
+  /** Like {@link getAncestors}, but leaves out unconfirmed records, so that they can't block the signing of days forever. */
+  getConfirmedAncestors(day: DayNumber): readonly DayRecord[] | undefined {
     const confirmed = this.#getUndecidedRecords().filter((signed) => this.#confirmations.isConfirmed(signed))
-    return this.#buildHistory(day, confirmed)
+    return this.#selectAncestors(day, confirmed)
   }
 
   /**
-   * Returns the earlier records that a peer needs in order to verify the history of `days`.
+   * Returns the earlier records that a peer needs in order to verify the ancestors of `days`.
    *
-   * @param peerDays - the days whose records the peer has. The peer already knows the history of the newest of those records
+   * @param peerDays - the days whose records the peer has. The peer already knows the ancestors of the newest of those records
    */
-  getHistoryForPeer(days: readonly DayNumber[], peerDays: readonly DayNumber[]): readonly DayRecord[] {
-    const getHistoryDays = (day: DayNumber): readonly DayNumber[] => this.get(day)?.historyDays ?? []
+  getAncestorsForPeer(days: readonly DayNumber[], peerDays: readonly DayNumber[]): readonly DayRecord[] {
+    const getAncestorDays = (day: DayNumber): readonly DayNumber[] => this.get(day)?.historyDays ?? []
     const sharedDays = peerDays.filter((day) => this.get(day) !== undefined)
     const newestSharedDay = Math.max(...sharedDays) as DayNumber
-    const knownToPeer = new Set(getHistoryDays(newestSharedDay))
-    const unknownToPeer = new Set(days.flatMap(getHistoryDays).filter((day) => !knownToPeer.has(day)))
+    const knownToPeer = new Set(getAncestorDays(newestSharedDay))
+    const unknownToPeer = new Set(days.flatMap(getAncestorDays).filter((day) => !knownToPeer.has(day)))
     return [...unknownToPeer].flatMap((day) => this.#findRecord(day) ?? [])
   }
 
-  /** Returns the days whose records this node still needs in order to verify the history of a newer record. */
+  /** Returns the days whose records this node still needs in order to verify the ancestors of a newer record. */
   getUnknownDays(): readonly DayNumber[] {
-    const days = new Set([...this.#awaitingHistory.values()].flatMap(({ historyDays }) => historyDays))
+    const days = new Set([...this.#awaitingAncestors.values()].flatMap(({ historyDays }) => historyDays))
     return [...days].filter((day) => this.#findRecord(day) === undefined)
   }
 
@@ -228,23 +230,23 @@ export class DayAgreement {
    * {@link getOpenDays}, because a database can lose complete records.
    */
   getWantedDays(today: DayNumber): readonly DayNumber[] {
-    return [...this.#getDaysWithoutRecord(today, 2 * HISTORY_DELAY_DAYS), ...this.#getLostDays()]
+    return [...this.#getDaysWithoutRecord(today, 2 * ANCESTOR_DELAY_DAYS), ...this.#getLostDays()]
   }
 
   /**
    * Returns the complete records that the local signer has to confirm because most of their signers have left. Without
-   * confirmations, nodes that don't have these records would reject them and compute a different history.
+   * confirmations, nodes that don't have these records would reject them and choose different ancestors.
    */
   getDaysToConfirm(): readonly UnsignedDay[] {
     const { localSigner } = this.#options
     return this.#getUndecidedRecords().filter((signedDay) => this.#confirmations.isNeededFrom(signedDay, localSigner))
   }
 
-  /** Returns the days that belong in the history of `day`, but whose record too few current signers are known to support. */
+  /** Returns the days that belong among the ancestors of `day`, but whose record too few current signers are known to support. */
   getUnconfirmedDays(day: DayNumber): readonly DayNumber[] {
     const unconfirmed = this.#getUndecidedRecords().filter((signed) => !this.#confirmations.isConfirmed(signed))
     const days = new Set([...unconfirmed.map(({ record }) => record.day), ...this.#awaitingConfirmation])
-    return [...days].filter((earlier) => isInHistoryRange(earlier, day)).toSorted((a, b) => a - b)
+    return [...days].filter((earlier) => isOldEnoughForAncestor(earlier, day)).toSorted((a, b) => a - b)
   }
 
   getPending(today: DayNumber): PendingDays {
@@ -366,7 +368,7 @@ export class DayAgreement {
   /**
    * Adds the signatures of a record, and completes the record if it has enough of them.
    *
-   * @param earlier - the records that arrived in the same message, to verify the history of this one
+   * @param earlier - the records that arrived in the same message, to verify the ancestors of this one
    * @returns whether anything was new
    */
   addSignatures(received: SignedDay, earlier: EarlierRecords = new Map()): boolean {
@@ -386,45 +388,45 @@ export class DayAgreement {
       ...(this.get(dayNumber) ?? unsignedDay),
       signatures: new Map([...knownSignatures, ...newSignatures]),
     }
-    const history = this.#resolveHistory(merged, earlier)
-    if (merged.signatures.size >= requiredSignatures) return this.#addFullySigned(merged, history, newSignatures)
+    const ancestors = this.#resolveAncestors(merged, earlier)
+    if (merged.signatures.size >= requiredSignatures) return this.#addFullySigned(merged, ancestors, newSignatures)
 
-    if (history === undefined) return false
+    if (ancestors === undefined) return false
     return this.#addToCandidate(unsignedDay, newSignatures)
   }
 
   /**
    * Handles a record that has enough signatures. It becomes complete only if it can't be a forgery by former signers, and if its
-   * history is verified.
+   * ancestors are verified.
    *
-   * @param history - the record's verified history, or undefined if some of it is unknown
+   * @param ancestors - the record's verified ancestors, or undefined if some of them are unknown
    * @returns whether anything was new
    */
   #addFullySigned(
     signedDay: SignedDay,
-    history: readonly DayRecord[] | undefined,
+    ancestors: readonly DayRecord[] | undefined,
     newSignatures: SignatureSet,
   ): boolean {
     const dayNumber = signedDay.record.day
     const isGenuine = this.#isGenuine(signedDay)
-    if (isGenuine && history !== undefined) {
-      this.#markComplete(signedDay, history)
+    if (isGenuine && ancestors !== undefined) {
+      this.#markComplete(signedDay, ancestors)
       return true
     }
     if (!isGenuine) this.#awaitingConfirmation.add(dayNumber)
 
     // Release 0.3 doesn't send the earlier records along with a new one, so this node keeps the record and requests them.
     const wouldBecomeNewest = isGenuine && this.#isAfterNewest(signedDay)
-    const isNeededForHistory = this.getUnknownDays().includes(dayNumber)
-    if (wouldBecomeNewest || isNeededForHistory) {
-      const isNew = !this.#awaitingHistory.has(dayNumber)
-      this.#awaitingHistory.set(dayNumber, signedDay)
+    const isNeededAsAncestor = this.getUnknownDays().includes(dayNumber)
+    if (wouldBecomeNewest || isNeededAsAncestor) {
+      const isNew = !this.#awaitingAncestors.has(dayNumber)
+      this.#awaitingAncestors.set(dayNumber, signedDay)
       return isNew
     }
 
-    if (history === undefined) return false
+    if (ancestors === undefined) return false
 
-    // The history is known, so the record wasn't accepted as genuine. It can still become complete if current signers add their
+    // The ancestors are known, so the record wasn't accepted as genuine. It can still become complete if current signers add their
     // signatures. Keep it only if this day already has candidates, which means that it is still being signed.
     if (!this.#candidates.hasDay(dayNumber)) return false
     return this.#addToCandidate(withoutRounds(signedDay), newSignatures)
@@ -446,30 +448,30 @@ export class DayAgreement {
     return true
   }
 
-  #markComplete(signedDay: SignedDay, history: readonly DayRecord[]): void {
+  #markComplete(signedDay: SignedDay, ancestors: readonly DayRecord[]): void {
     const dayNumber = signedDay.record.day
-    const complete = { ...signedDay, historyDays: history.map((record) => record.day) }
+    const complete = { ...signedDay, historyDays: ancestors.map((record) => record.day) }
     this.#complete.set(dayNumber, complete)
     this.#candidates.deleteDay(dayNumber)
     this.#choice.deleteDay(dayNumber)
     this.#awaitingConfirmation.delete(dayNumber)
-    if (dayNumber >= (this.#newest?.record.day ?? 0)) this.#setNewest(complete, history)
+    if (dayNumber >= (this.#newest?.record.day ?? 0)) this.#setNewest(complete, ancestors)
   }
 
-  /** Makes a record the newest one, which decides the days in its history, and drops the state that this makes obsolete. */
-  #setNewest(signedDay: SignedDay, history: readonly DayRecord[]): void {
+  /** Makes a record the newest one, which decides the days of its ancestors, and drops the state that this makes obsolete. */
+  #setNewest(signedDay: SignedDay, ancestors: readonly DayRecord[]): void {
     this.#newest = signedDay
-    this.#decided = new Map(history.map((record) => [record.day, record]))
+    this.#decided = new Map(ancestors.map((record) => [record.day, record]))
 
-    const isNewerRecordWaiting = [...this.#awaitingHistory.keys()].some((waiting) => waiting > signedDay.record.day)
-    if (!isNewerRecordWaiting) this.#awaitingHistory.clear()
+    const isNewerRecordWaiting = [...this.#awaitingAncestors.keys()].some((waiting) => waiting > signedDay.record.day)
+    if (!isNewerRecordWaiting) this.#awaitingAncestors.clear()
     for (const unconfirmed of this.#awaitingConfirmation) {
       if (this.#isDecided(unconfirmed)) this.#awaitingConfirmation.delete(unconfirmed)
     }
     this.#confirmations.prune((dayNumber) => this.#isDecided(dayNumber))
   }
 
-  /** The local key signs a lost record again only if it originally signed exactly the record that the history contains. */
+  /** The local key signs a lost record again only if it originally signed exactly the ancestor for that day. */
   #getTaskForLostDay(dayNumber: DayNumber): DayTask | undefined {
     const locallySignedRecord = this.#signedLocally.get(dayNumber)
     if (locallySignedRecord === undefined || this.getDecidedId(dayNumber) !== locallySignedRecord.id) return undefined
@@ -509,24 +511,24 @@ export class DayAgreement {
     if (signatures.has(localSigner) || !this.#candidates.hasRoomForSignature(dayNumber, localSigner)) return undefined
 
     // The table may have lost earlier records too. In that case, wait until peers have sent them again.
-    if (this.#resolveHistory(locallySignedRecord) === undefined) return undefined
+    if (this.#resolveAncestors(locallySignedRecord) === undefined) return undefined
     return { kind: 'sign', day: locallySignedRecord }
   }
 
-  #buildHistory(day: DayNumber, undecided: readonly SignedDay[]): readonly DayRecord[] | undefined {
-    if (this.#awaitingHistory.size > 0) return undefined
+  #selectAncestors(day: DayNumber, undecided: readonly SignedDay[]): readonly DayRecord[] | undefined {
+    if (this.#awaitingAncestors.size > 0) return undefined
     return [...this.#decided.values(), ...undecided.map(({ record }) => record)]
-      .filter((record) => isInHistoryRange(record.day, day))
+      .filter((record) => isOldEnoughForAncestor(record.day, day))
       .toSorted((a, b) => a.day - b.day)
   }
 
   /**
-   * Looks up the records in the history of a record. Their days are listed in `historyDays`, which isn't signed, so the result is
+   * Looks up the ancestors of a record. Their days are listed in `historyDays`, which isn't signed, so the result is
    * verified against the signed hash in `history`.
    *
    * @returns undefined if a record is unknown, or the hash doesn't match
    */
-  #resolveHistory({ record, historyDays }: UnsignedDay, earlier?: EarlierRecords): readonly DayRecord[] | undefined {
+  #resolveAncestors({ record, historyDays }: UnsignedDay, earlier?: EarlierRecords): readonly DayRecord[] | undefined {
     const days = [...new Set(historyDays)].toSorted((a, b) => a - b)
     const records = days.flatMap((day) => earlier?.get(day) ?? this.#findRecord(day) ?? [])
     const root = computeRecordsRoot(records.map(computeRecordId))
@@ -535,7 +537,7 @@ export class DayAgreement {
 
   /** Returns any known record of a day, even one that is incomplete or has been ruled out. */
   #findRecord(day: DayNumber): DayRecord | undefined {
-    const known = this.#complete.get(day) ?? this.#signedLocally.get(day) ?? this.#awaitingHistory.get(day)
+    const known = this.#complete.get(day) ?? this.#signedLocally.get(day) ?? this.#awaitingAncestors.get(day)
     return this.#decided.get(day) ?? known?.record
   }
 
@@ -551,7 +553,7 @@ export class DayAgreement {
     return days.filter((day) => !this.#isClosed(day))
   }
 
-  /** Returns the complete records that no history includes yet. */
+  /** Returns the complete records that are not ancestors of any record yet. */
   #getUndecidedRecords(): readonly SignedDay[] {
     return [...this.#complete.values()].filter(({ record }) => !this.#isDecided(record.day))
   }
@@ -586,7 +588,7 @@ export class DayAgreement {
 
   /** Whether the newest record permanently determines which record a day has, or that it has none. */
   #isDecided(day: DayNumber): boolean {
-    return this.#newest !== undefined && isInHistoryRange(day, this.#newest.record.day)
+    return this.#newest !== undefined && isOldEnoughForAncestor(day, this.#newest.record.day)
   }
 
   #isAfterNewest({ record }: UnsignedDay): boolean {
@@ -594,9 +596,9 @@ export class DayAgreement {
   }
 }
 
-/** Whether the day `earlier` is old enough to be in the history of the record for `day`. */
-function isInHistoryRange(earlier: DayNumber, day: DayNumber): boolean {
-  return earlier <= day - HISTORY_DELAY_DAYS
+/** Whether the day `earlier` is old enough to be an ancestor of the record for `day`. */
+function isOldEnoughForAncestor(earlier: DayNumber, day: DayNumber): boolean {
+  return earlier <= day - ANCESTOR_DELAY_DAYS
 }
 
 /** Drops the `rounds` (lists of statement ids) that may come with a record. They can be megabytes per day, and records are kept forever. */

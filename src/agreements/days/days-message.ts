@@ -4,7 +4,7 @@ import { type JsonObject, decodeJsonObject, parseObjectArray } from '../../lib/j
 import { unwrap } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
 import {
-  MAX_HISTORY_DAYS,
+  MAX_ANCESTORS,
   type StoredDay,
   parseDayNumbers,
   parseDayRecord,
@@ -170,10 +170,10 @@ function parseIncompleteDay(curve: Curve, json: JsonObject, settings: SettingsBy
   return day
 }
 
-/** Returns the records with which the history of the complete records can be verified, including those records themselves. */
+/** Returns the records with which the ancestors of the complete records can be verified, including those records themselves. */
 function parseEarlierRecords(json: unknown, complete: readonly JsonObject[], network: string): EarlierRecords {
   if (complete.length === 0) return new Map()
-  const items = [...parseObjectArray(json ?? [], MAX_HISTORY_DAYS), ...complete.map(({ record }) => record)]
+  const items = [...parseObjectArray(json ?? [], MAX_ANCESTORS), ...complete.map(({ record }) => record)]
   const records = items.map((item) => parseDayRecord(item, network))
   return new Map(records.map((record) => [record.day, record]))
 }

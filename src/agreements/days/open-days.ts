@@ -16,7 +16,7 @@ import type { DayAgreement } from './day-agreement.ts'
 
 /**
  * How many days a signer waits for current signers to confirm earlier records that only former signers have signed. The wait gives
- * operators time to restore those records. After the wait, signers may leave the unconfirmed records out of a new record's history.
+ * operators time to restore those records. After the wait, signers may leave the unconfirmed records out of a new record's ancestors.
  */
 const CONFIRMATION_WAIT_DAYS = 3
 
@@ -47,7 +47,7 @@ interface OpenDaysComponents {
 
 /**
  * Computes the records of the *open* days, which can still be signed, from the current contents of the `prices` table. A record
- * summarizes the prices of its day, and contains a hash of earlier records, its *history*. A day is computed once it has *settled*,
+ * summarizes the prices of its day, and contains a hash of earlier records, its *ancestors*. A day is computed once it has *settled*,
  * which means that all of its rows should have been written.
  */
 export class OpenDays {
@@ -57,8 +57,8 @@ export class OpenDays {
   days: readonly ComputedDay[] = []
   /** The settled days that should get a record, because they have prices or come after a signed day. */
   unsignedDays: readonly DayNumber[] = []
-  /** Whether a day's record could not be computed, because one of the earlier records that belong in its history is missing. */
-  isHistoryMissing = false
+  /** Whether a day's record could not be computed, because one of its ancestors is missing. */
+  isAncestorMissing = false
 
   constructor(components: OpenDaysComponents, agreement: DayAgreement) {
     this.#components = components
@@ -85,7 +85,7 @@ export class OpenDays {
     const { wallMs } = clock.now()
     const computed: ComputedDay[] = []
     const unsignedDays: DayNumber[] = []
-    this.isHistoryMissing = false
+    this.isAncestorMissing = false
 
     for (const day of days.toSorted((a, b) => a - b)) {
       if (wallMs < this.getSettleTimeMs(day)) continue
@@ -99,39 +99,39 @@ export class OpenDays {
       if (isBeforeNetworkStart) continue
 
       unsignedDays.push(day)
-      const histories = this.#getPossibleHistories(day, wallMs)
-      // Don't sign with an incomplete history, because that would permanently drop the missing day.
-      if (histories.length === 0) this.isHistoryMissing = true
-      computed.push(...this.#computeRecords(day, statements, histories))
+      const ancestorLists = this.#getAncestorLists(day, wallMs)
+      // Don't sign while an ancestor is missing, because that would permanently drop the missing day.
+      if (ancestorLists.length === 0) this.isAncestorMissing = true
+      computed.push(...this.#computeRecords(day, statements, ancestorLists))
     }
 
     this.days = computed
     this.unsignedDays = unsignedDays
   }
 
-  /** Returns the histories that this node would sign for a day: the full one and, after a wait, one without unconfirmed records. */
-  #getPossibleHistories(day: DayNumber, nowMs: number): readonly (readonly DayRecord[])[] {
-    const histories = [this.#agreement.getHistory(day)]
+  /** Returns the lists of ancestors that this node would sign: the full one and, after a wait, one without unconfirmed records. */
+  #getAncestorLists(day: DayNumber, nowMs: number): readonly (readonly DayRecord[])[] {
+    const ancestorLists = [this.#agreement.getAncestors(day)]
     const hasWaitedForConfirmations = nowMs >= this.getSettleTimeMs(day + CONFIRMATION_WAIT_DAYS)
-    if (hasWaitedForConfirmations) histories.push(this.#agreement.getConfirmedHistory(day))
-    return histories.filter((history) => history !== undefined)
+    if (hasWaitedForConfirmations) ancestorLists.push(this.#agreement.getConfirmedAncestors(day))
+    return ancestorLists.filter((ancestors) => ancestors !== undefined)
   }
 
-  /** Returns one record for each distinct history. */
+  /** Returns one record for each distinct list of ancestors. */
   #computeRecords(
     day: DayNumber,
     statements: readonly RoundStatements[],
-    histories: readonly (readonly DayRecord[])[],
+    ancestorLists: readonly (readonly DayRecord[])[],
   ): readonly ComputedDay[] {
     const { settings } = this.#components
-    const historiesByKey = new Map(
-      histories.map((history) => [JSON.stringify([statements, history.map(computeRecordId)]), history]),
+    const ancestorsByKey = new Map(
+      ancestorLists.map((ancestors) => [JSON.stringify([statements, ancestors.map(computeRecordId)]), ancestors]),
     )
-    return Array.from(historiesByKey, ([cacheKey, history]) => {
+    return Array.from(ancestorsByKey, ([cacheKey, ancestors]) => {
       const cached = this.days.find((other) => other.record.day === day && other.cacheKey === cacheKey)
       if (cached !== undefined) return cached
       const rounds = listRoundContents(statements, day, settings)
-      return { ...createUnsignedDay({ network: settings.network, day }, rounds, history), rounds, cacheKey }
+      return { ...createUnsignedDay({ network: settings.network, day }, rounds, ancestors), rounds, cacheKey }
     })
   }
 }

@@ -13,8 +13,8 @@ export interface OverdueDay {
 interface OverdueContext {
   readonly agreement: DayAgreement
   readonly settings: SettingsByRound
-  /** Whether this node is missing an earlier record, which the record of the overdue day has to include in its history hash. */
-  readonly isHistoryMissing: boolean
+  /** Whether this node is missing an earlier record, which the record of the overdue day has to include among its ancestors. */
+  readonly isAncestorMissing: boolean
   /** The local signer, if it can't sign the day because its list of past signatures doesn't go back far enough. */
   readonly unableSigner: Address | undefined
 }
@@ -31,7 +31,7 @@ export function getOverdueDelayMs(settings: SettingsByRound): number {
 
 /** Explains to an operator why the signers have not agreed on a day's record, and what to do about it. */
 export function explainOverdueDay(day: DayNumber, context: OverdueContext): string {
-  const { agreement, settings, isHistoryMissing } = context
+  const { agreement, settings, isAncestorMissing } = context
   const unconfirmed = agreement.getUnconfirmedDays(day)
   const [firstUnconfirmed] = unconfirmed
   if (firstUnconfirmed !== undefined) {
@@ -43,7 +43,7 @@ export function explainOverdueDay(day: DayNumber, context: OverdueContext): stri
     )
   }
 
-  if (isHistoryMissing) {
+  if (isAncestorMissing) {
     return (
       'this node is missing records of earlier days. ' +
       'Connect it to nodes that have them, or restore the table signed_days from a backup'

@@ -42,7 +42,7 @@ export interface SigningHistory {
 }
 
 interface SignerComponents extends Pick<Components, 'clock' | 'logger'> {
-  readonly history: SigningHistory
+  readonly signingHistory: SigningHistory
 }
 
 /** Either this node's signature, or its reason for not signing. */
@@ -74,14 +74,14 @@ interface QueuedWrite {
  */
 export class Signer {
   readonly address: Address
-  readonly #history: SigningHistory
+  readonly #signingHistory: SigningHistory
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #key: TypedDataSigner
   readonly #intervalMs: number
   readonly #startedAt: Instant
   /** Whether this process created the history for an existing key. If so, `completeFromMs` came from this process's clock. */
-  readonly #isHistoryNew: boolean
+  readonly #isSigningHistoryNew: boolean
   /** Set if this key was recently used elsewhere. No round is signed that starts before this wall-clock time. */
   #pausedUntilMs = 0
   #hasSyncedWithPeer = false
@@ -93,10 +93,10 @@ export class Signer {
   #isDiskFailing = false
 
   constructor(
-    { history, clock, logger }: SignerComponents,
+    { signingHistory, clock, logger }: SignerComponents,
     { key, intervalMs }: { readonly key: TypedDataSigner; readonly intervalMs: number },
   ) {
-    this.#history = history
+    this.#signingHistory = signingHistory
     this.#clock = clock
     this.#logger = logger
     this.#key = key
@@ -106,8 +106,8 @@ export class Signer {
 
     // A history that is created for an existing key counts as complete from MAX_CLOCK_SKEW_MS after its creation. So if that
     // time is still ahead, and by no more than the skew, the history was just created. The extra millisecond is for rounding.
-    const completeInMs = history.completeFromMs - this.#startedAt.wallMs
-    this.#isHistoryNew = completeInMs > 0 && completeInMs < MAX_CLOCK_SKEW_MS + 1
+    const completeInMs = signingHistory.completeFromMs - this.#startedAt.wallMs
+    this.#isSigningHistoryNew = completeInMs > 0 && completeInMs < MAX_CLOCK_SKEW_MS + 1
   }
 
   /**
@@ -115,8 +115,10 @@ export class Signer {
    * is later set forward, this time moves forward too. Otherwise the correction would make a new history look complete.
    */
   get completeFromMs(): number {
-    const { completeFromMs } = this.#history
-    const clockCorrectionMs = this.#isHistoryNew ? Math.max(0, this.#getStartTimeMs() - this.#startedAt.wallMs) : 0
+    const { completeFromMs } = this.#signingHistory
+    const clockCorrectionMs = this.#isSigningHistoryNew
+      ? Math.max(0, this.#getStartTimeMs() - this.#startedAt.wallMs)
+      : 0
     return Math.max(completeFromMs + clockCorrectionMs, this.#pausedUntilMs)
   }
 
@@ -126,7 +128,7 @@ export class Signer {
   }
 
   hasSigned(slot: Slot): boolean {
-    return this.#history.findSignedInSlot(slot) !== undefined
+    return this.#signingHistory.findSignedInSlot(slot) !== undefined
   }
 
   /** Returns the reason why a statement can't be signed regardless of its price, if there is one. */
@@ -140,17 +142,17 @@ export class Signer {
       const message = "this key's signing history is incomplete; signing starts with the next full round"
       return { code: 'no-memory', message }
     }
-    if (this.#isHistoryNew && !this.#hasSyncedWithPeer) {
+    if (this.#isSigningHistoryNew && !this.#hasSyncedWithPeer) {
       const message = "this key's signing history is incomplete, and no peer has reported yet what the key has signed"
       return { code: 'no-memory', message }
     }
 
-    const signedId = this.#history.findSignedInSlot(statement) ?? this.#inFlight.get(getSlotKey(statement))?.id
+    const signedId = this.#signingHistory.findSignedInSlot(statement) ?? this.#inFlight.get(getSlotKey(statement))?.id
     if (signedId !== undefined && signedId !== id) {
       const message = `this node has already signed a different statement for this slot: ${signedId}`
       return { code: 'slot-signed', message, signedInstead: signedId }
     }
-    if (statement.round <= this.#history.getLowWaterMark(statement)) {
+    if (statement.round <= this.#signingHistory.getLowWaterMark(statement)) {
       return { code: 'old-round', message: 'the round is too old to be signed' }
     }
     return undefined
@@ -186,7 +188,7 @@ export class Signer {
    * paused otherwise.
    */
   checkSeenSignature({ id, statement }: IdentifiedStatement): void {
-    if (this.#isCoveredByHistory({ id, statement })) return
+    if (this.#isCoveredBySigningHistory({ id, statement })) return
     if (this.isForeign({ id, statement })) {
       this.#stopSigning()
       return
@@ -209,14 +211,14 @@ export class Signer {
    * one stops if its history is incomplete, and the status was sent after it started.
    */
   checkForeignStatus({ sentAt }: { readonly sentAt: number }): void {
-    const isHistoryIncomplete = this.#clock.now().wallMs < this.completeFromMs
-    if (isHistoryIncomplete && this.#isAfterStartup(sentAt)) this.#stopSigning()
+    const isSigningHistoryIncomplete = this.#clock.now().wallMs < this.completeFromMs
+    if (isSigningHistoryIncomplete && this.#isAfterStartup(sentAt)) this.#stopSigning()
   }
 
   /** Whether this key's signature on the statement must have been made by another process while this one was running. */
   isForeign({ id, statement }: IdentifiedStatement): boolean {
     const roundStartMs = statement.round * this.#intervalMs
-    return this.#isAfterStartup(roundStartMs) && !this.#isCoveredByHistory({ id, statement })
+    return this.#isAfterStartup(roundStartMs) && !this.#isCoveredBySigningHistory({ id, statement })
   }
 
   /** Loads the statements that were signed before a restart, are still collecting signatures, and match the settings. */
@@ -225,7 +227,7 @@ export class Signer {
     const oldestOpenRound = getOldestOpenRound(this.#clock.now().wallMs, this.#intervalMs)
 
     const unfinished: Attestation[] = []
-    for (const { id, statement, signatures } of this.#history.loadSince(network, oldestOpenRound)) {
+    for (const { id, statement, signatures } of this.#signingHistory.loadSince(network, oldestOpenRound)) {
       const { pairs, source } = settings.at(statement.round)
       if (!pairs.includes(statement.pair) || statement.source !== source) continue
       // Our signature is missing if the statement was sent to a remote signer that never responded.
@@ -240,7 +242,7 @@ export class Signer {
   /** Deletes all rounds before this one from the signing history. */
   forgetBefore(network: string, round: Round): void {
     try {
-      this.#history.forgetBefore(network, round)
+      this.#signingHistory.forgetBefore(network, round)
     } catch (error) {
       // Pruning can wait. A failing disk is logged as an error when there is something to sign.
       this.#logger.debug('failed to delete old rounds from the signing history', { error })
@@ -287,7 +289,7 @@ export class Signer {
     const writes = this.#writeQueue.splice(0)
     let objection: Objection | undefined
     try {
-      this.#history.record(writes.map(({ attestation }) => attestation))
+      this.#signingHistory.record(writes.map(({ attestation }) => attestation))
       if (this.#isDiskFailing) this.#logger.info('signing has resumed: GP_DATADIR is writable again')
       this.#isDiskFailing = false
     } catch (error) {
@@ -302,8 +304,8 @@ export class Signer {
   }
 
   #findRecordedSignature(id: StatementId, statement: PriceStatement): Signature | undefined {
-    if (this.#history.findSignedInSlot(statement) !== id) return undefined
-    const recorded = this.#history.loadSince(statement.network, statement.round)
+    if (this.#signingHistory.findSignedInSlot(statement) !== id) return undefined
+    const recorded = this.#signingHistory.loadSince(statement.network, statement.round)
     return recorded.find((attestation) => attestation.id === id)?.signatures.get(this.address)
   }
 
@@ -326,9 +328,9 @@ export class Signer {
   }
 
   /** Whether the history contains the statement, or may have contained it before its round was deleted. */
-  #isCoveredByHistory({ id, statement }: IdentifiedStatement): boolean {
-    if (this.#history.findSignedInSlot(statement) === id) return true
-    return statement.round <= this.#history.getLowWaterMark(statement)
+  #isCoveredBySigningHistory({ id, statement }: IdentifiedStatement): boolean {
+    if (this.#signingHistory.findSignedInSlot(statement) === id) return true
+    return statement.round <= this.#signingHistory.getLowWaterMark(statement)
   }
 
   #stopSigning(): void {

@@ -10,7 +10,7 @@ import { createForeignTableError, toUnavailableError } from './database-errors.t
 import { describeDatabase } from './database-target.ts'
 import { CREATE_INDEXES } from './indexes.ts'
 import { OUR_TABLES, findLockHolder } from './lock-holder.ts'
-import { MIGRATIONS_DIRECTORY, isNewDatabase, readMigrationHistory, recordMigrations } from './migration-history.ts'
+import { MIGRATIONS_DIRECTORY, isNewDatabase, readMigrationStatus, recordMigrations } from './migration-status.ts'
 import { assertServerVersion, explainMissingPrivilege, readPrivileges } from './migration-requirements.ts'
 import { warnAboutDefaultSchema } from './requested-schema.ts'
 import { SQL_STATE } from './sql-state.ts'
@@ -116,15 +116,15 @@ async function shouldMigrate(logger: Logger, url: string): Promise<boolean> {
   await using client = await connectDatabase({ logger }, url, { queryTimeoutMs: CHECK_TIMEOUT_MS })
   await assertServerVersion(client, url)
   const privileges = await readPrivileges(client, url)
-  const history = await readMigrationHistory(client)
-  const hasPending = history.pending.length > 0
+  const status = await readMigrationStatus(client)
+  const hasPending = status.pending.length > 0
   await checkTables(client, url, { allowMissing: hasPending })
-  if (!hasPending && history.hasHistoryTable) return false
+  if (!hasPending && status.hasMigrationsTable) return false
 
-  // If only the history table is missing, we create it if we can, but the database is usable without it.
+  // If only the migrations table is missing, we create it if we can, but the database is usable without it.
   const problem = explainMissingPrivilege(privileges, url)
   if (hasPending && problem !== undefined) throw new TableUnavailableError('not-migrated', problem)
-  if (isNewDatabase(history)) await warnAboutDefaultSchema(logger, client)
+  if (isNewDatabase(status)) await warnAboutDefaultSchema(logger, client)
   return problem === undefined
 }
 
@@ -172,13 +172,13 @@ async function applyPending(logger: Logger, client: Client): Promise<readonly st
   const hasLock = await beginWithMigrationLock(client)
   if (!hasLock) return []
 
-  const history = await readMigrationHistory(client)
-  if (history.pending.length > 0) await client.query(INTERRUPT_AUTOVACUUM)
-  for (const name of history.pending) await client.query(await readUpMigration(name))
-  if (isNewDatabase(history)) await client.query(CREATE_INDEXES)
-  await recordMigrations(logger, client, history)
+  const status = await readMigrationStatus(client)
+  if (status.pending.length > 0) await client.query(INTERRUPT_AUTOVACUUM)
+  for (const name of status.pending) await client.query(await readUpMigration(name))
+  if (isNewDatabase(status)) await client.query(CREATE_INDEXES)
+  await recordMigrations(logger, client, status)
   await client.query('COMMIT')
-  return history.pending
+  return status.pending
 }
 
 /** Starts a transaction that holds the migration lock. Returns false instead if another process has finished the migration. */
@@ -190,7 +190,7 @@ async function beginWithMigrationLock(client: Client): Promise<boolean> {
     await client.query('ROLLBACK')
 
     // Behind a pooler, release 0.1 may finish migrating without ever releasing the lock.
-    const { pending } = await readMigrationHistory(client)
+    const { pending } = await readMigrationStatus(client)
     if (pending.length === 0) return false
     await sleep(LOCK_RETRY_MS)
   }

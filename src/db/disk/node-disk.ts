@@ -11,7 +11,7 @@ import type { SavedPeers } from '../../p2p/known-peers.ts'
 import type { Address } from '../../protocol/address.ts'
 import { createPendingRowStore, createSigningHistory } from './sqlite-attestations.ts'
 import { CURRENT_SCHEMA_VERSION, openOrReplaceDatabase } from './sqlite-file.ts'
-import { QuorumHistoryStore } from './sqlite-quorums.ts'
+import { QuorumChangeStore } from './sqlite-quorums.ts'
 import { createDayBackup, createDaySigningHistory } from './sqlite-signed-days.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
@@ -20,7 +20,7 @@ const FILE_NAME = 'node.sqlite'
 /** The start time of the history of a key that was generated on this disk. Such a key can't have signed anywhere else. */
 const COMPLETE_FROM_CREATION_MS = 0
 /** A placeholder start time for a history that was discarded. Because it is above 0, {@link START_SIGNING_HISTORY} replaces it. */
-const DISCARDED_HISTORY_MS = 1
+const DISCARDED_SIGNING_HISTORY_MS = 1
 
 /**
  * Records the time from which a signer's history is complete, in the table `memory` (the signer "remembers" everything since then).
@@ -47,7 +47,7 @@ export class NodeDisk {
   readonly file: string
   readonly pendingRows: PendingRowStore
   readonly peers: SavedPeers
-  readonly quorums: QuorumHistoryStore
+  readonly quorums: QuorumChangeStore
   readonly #database: SqliteDatabase
   readonly #clock: Clock
 
@@ -57,8 +57,8 @@ export class NodeDisk {
     this.file = join(directory, FILE_NAME)
     this.#database = openOrReplaceDatabase(components, this.file)
 
-    const wasHistoryReset = resetHistoryIfCopied(this.#database, this.file)
-    if (wasHistoryReset) {
+    const wasSigningHistoryReset = resetSigningHistoryIfCopied(this.#database, this.file)
+    if (wasSigningHistoryReset) {
       components.logger.warn(
         `${this.file} was copied from another location, where its key may have signed since then: never start the node in ` +
           'the original location again',
@@ -67,7 +67,7 @@ export class NodeDisk {
 
     this.pendingRows = createPendingRowStore(this.#database)
     this.peers = createPeerStore(this.#database)
-    this.quorums = new QuorumHistoryStore(this.#database)
+    this.quorums = new QuorumChangeStore(this.#database)
   }
 
   /**
@@ -124,7 +124,7 @@ function createPeerStore(database: SqliteDatabase): SavedPeers {
  *
  * @returns whether any signer's history was discarded
  */
-function resetHistoryIfCopied(database: SqliteDatabase, file: string): boolean {
+function resetSigningHistoryIfCopied(database: SqliteDatabase, file: string): boolean {
   const inode = String(statSync(file, { bigint: true }).ino)
   // The table `place` stores the file's inode. It is created without a new schema version, so earlier releases can still open the file.
   database.exec('CREATE TABLE IF NOT EXISTS place (inode TEXT NOT NULL) STRICT')
@@ -137,7 +137,7 @@ function resetHistoryIfCopied(database: SqliteDatabase, file: string): boolean {
     if (savedInode === undefined) return false
 
     // Keys that haven't signed yet are left alone, so that a key can be generated on one machine and used on another.
-    const markDiscarded = `UPDATE memory SET complete_from_ms = ${DISCARDED_HISTORY_MS} WHERE signer IN (SELECT signer FROM signed)`
+    const markDiscarded = `UPDATE memory SET complete_from_ms = ${DISCARDED_SIGNING_HISTORY_MS} WHERE signer IN (SELECT signer FROM signed)`
     const affectedSigners = database.run(markDiscarded)
     database.exec('DELETE FROM signed; DELETE FROM low_water')
     return affectedSigners > 0

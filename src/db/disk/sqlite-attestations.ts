@@ -162,7 +162,7 @@ export function createPendingRowStore(database: SqliteDatabase): PendingRowStore
 }
 
 /** Despite its name, `memory` is an ordinary table. It stores the time from which each signer's history is complete. */
-const SELECT_HISTORY_START = 'SELECT complete_from_ms FROM memory WHERE signer = ?'
+const SELECT_COMPLETE_FROM = 'SELECT complete_from_ms FROM memory WHERE signer = ?'
 
 /**
  * Stores the statements that a signer has signed, so that it never signs two for the same slot (network, pair, round and proposer),
@@ -170,7 +170,7 @@ const SELECT_HISTORY_START = 'SELECT complete_from_ms FROM memory WHERE signer =
  */
 export function createSigningHistory(database: SqliteDatabase, signer: Address): SigningHistory {
   return {
-    completeFromMs: database.getValue(SELECT_HISTORY_START, signer) as number,
+    completeFromMs: database.getValue(SELECT_COMPLETE_FROM, signer) as number,
 
     findSignedInSlot({ network, pair, proposer, round }) {
       const select =

@@ -14,40 +14,40 @@ export interface QuorumChange {
 const TRANSITION_ROUNDS = 2
 
 /**
- * Returns the history with the currently configured quorum added. The first quorum in a history also applies to all earlier rows.
+ * Returns the changes with the currently configured quorum added. The first quorum also applies to all earlier rows.
  *
  * Around a change, the lower quorum is enough: an increase takes effect two rounds after now, and a decrease is backdated by two rounds.
  *
- * @param history - in ascending order of `fromMs`
+ * @param changes - in ascending order of `fromMs`
  */
 export function addQuorumChange(
-  history: readonly QuorumChange[],
+  changes: readonly QuorumChange[],
   { minimumSigners, nowMs, intervalMs }: Readonly<Record<'minimumSigners' | 'nowMs' | 'intervalMs', number>>,
 ): readonly QuorumChange[] {
-  const last = history.at(-1)
+  const last = changes.at(-1)
   if (last === undefined) return [{ fromMs: 0, minimumSigners }]
-  if (last.minimumSigners === minimumSigners) return history
+  if (last.minimumSigners === minimumSigners) return changes
 
   const transitionMs = TRANSITION_ROUNDS * intervalMs
   const isIncrease = minimumSigners > last.minimumSigners
   const fromMs = isIncrease ? nowMs + transitionMs : nowMs - transitionMs
   // The new change replaces any recorded changes that would take effect at the same time or later.
-  const earlierChanges = history.filter((change) => change.fromMs < fromMs)
+  const earlierChanges = changes.filter((change) => change.fromMs < fromMs)
   if (earlierChanges.at(-1)?.minimumSigners === minimumSigners) return earlierChanges
   return [...earlierChanges, { fromMs, minimumSigners }]
 }
 
-/** Returns the quorum for a statement that was observed at the given time, or 1 if the history is empty. */
-export function getQuorumAt(history: readonly QuorumChange[], observedAtMs: number): number {
-  const change = history.findLast(({ fromMs }) => fromMs <= observedAtMs) ?? history[0]
+/** Returns the quorum for a statement that was observed at the given time, or 1 if there are no changes. */
+export function getQuorumAt(changes: readonly QuorumChange[], observedAtMs: number): number {
+  const change = changes.findLast(({ fromMs }) => fromMs <= observedAtMs) ?? changes[0]
   return change?.minimumSigners ?? 1
 }
 
 /**
- * Stores which quorum this node was configured with over time, for each network. With this history, old rows can still be checked
+ * Stores which quorum this node was configured with over time, for each network. That way, old rows can still be checked
  * against the quorum that applied when they were signed.
  */
-export class QuorumHistoryStore {
+export class QuorumChangeStore {
   readonly #database: SqliteDatabase
 
   constructor(database: SqliteDatabase) {
@@ -61,12 +61,12 @@ export class QuorumHistoryStore {
     return rows.map(({ from_ms, minimum }) => ({ fromMs: from_ms, minimumSigners: minimum }))
   }
 
-  replace(network: string, history: readonly QuorumChange[]): void {
+  replace(network: string, changes: readonly QuorumChange[]): void {
     const insert = 'INSERT INTO quorums (network, from_ms, minimum) VALUES (?, ?, ?)'
     const database = this.#database
     database.transaction(() => {
       database.run('DELETE FROM quorums WHERE network = ?', network)
-      for (const { fromMs, minimumSigners } of history) {
+      for (const { fromMs, minimumSigners } of changes) {
         database.run(insert, network, Math.round(fromMs), minimumSigners)
       }
     })

@@ -21,36 +21,39 @@ import { type Attestation, listSignatures } from '../../protocol/statement.ts'
 
 /**
  * A signed day whose signatures serve as the proof for one or more days. The signatures prove this day's own record. That record also
- * contains a Merkle root of earlier records (its history), so the same signatures prove those earlier days too.
+ * contains a Merkle root of earlier records (its ancestors), so the same signatures prove those earlier days too.
  */
 export interface ProvingDay {
   readonly id: DayRecordId
   readonly signed: SignedRecord
-  /** The ids of the earlier records in its history, in any order. */
-  readonly history: readonly DayRecordId[]
+  /** The ids of its ancestors, in any order. */
+  readonly ancestorIds: readonly DayRecordId[]
 }
 
-export function createProvingDay({ id, record, signatures }: SignedDay, history: readonly DayRecordId[]): ProvingDay {
-  return { id, signed: { record, signatures: listSignatures(signatures) }, history }
+export function createProvingDay(
+  { id, record, signatures }: SignedDay,
+  ancestorIds: readonly DayRecordId[],
+): ProvingDay {
+  return { id, signed: { record, signatures: listSignatures(signatures) }, ancestorIds }
 }
 
 /**
  * Builds the proof that links a day's record to the signatures of `provingDay`.
  *
- * @throws {InvalidDataError} unless the record belongs to `provingDay` itself or is in its history
+ * @throws {InvalidDataError} unless the record belongs to `provingDay` itself or is one of its ancestors
  */
 export function proveDay(record: DayRecord, provingDay: ProvingDay): DayProof {
-  const { signed, history } = provingDay
+  const { signed, ancestorIds } = provingDay
   const id = computeRecordId(record)
   if (id === provingDay.id) return { record, historyPath: [], signed }
 
-  if (computeRecordsRoot(history) !== signed.record.history) {
+  if (computeRecordsRoot(ancestorIds) !== signed.record.history) {
     throw new InvalidDataError('a record in its history is missing or was replaced')
   }
-  if (!history.includes(id)) {
+  if (!ancestorIds.includes(id)) {
     throw new InvalidDataError(`its history does not include the record for ${formatDay(record.day, record.network)}`)
   }
-  return { record, historyPath: computeRecordsPath(history, id).map(toHex), signed }
+  return { record, historyPath: computeRecordsPath(ancestorIds, id).map(toHex), signed }
 }
 
 /** All rounds of one pair in a day, with the proof that they were signed. */

@@ -38,7 +38,7 @@ import type { ConnectionPool } from '../connection/connection-pool.ts'
 import * as sql from '../write/day-sql.ts'
 import { type VersionRow, decodeMemberNames } from '../write/stored-version.ts'
 
-/** The cache needs room for the newest record, and for the records of the eight days before it, which its history doesn't include yet. */
+/** The cache needs room for the newest record, and for the records of the eight days before it, which aren't its ancestors yet. */
 const MAX_CACHED_PROVING_DAYS = 16
 /** The Merkle roots of each day's pairs are cached for up to two years' worth of days. */
 const MAX_CACHED_PAIR_ROOTS = 732
@@ -103,7 +103,7 @@ interface SignedPriceFields extends Omit<PriceTypedData['message'], 'pair' | 'ro
 interface RecordRow {
   readonly day: DayNumber
   readonly record: unknown
-  /** The id of the signed record that proves `record`: either `record` itself, or a later record whose history includes it. */
+  /** The id of the signed record that proves `record`: either `record` itself, or a later record whose ancestors include it. */
   readonly provingId: DayRecordId
   /** The day of the record with the id `provingId`. */
   readonly provingDayNumber: DayNumber
@@ -151,8 +151,8 @@ export class SignedDayReader {
       ])
       return row && { text: row.text, token: row.token.toString('base64') }
     },
-    readHistory: async () => {
-      const rows = await this.query<{ day: DayNumber; id: DayRecordId }>(sql.READ_HISTORY, [])
+    readAncestors: async () => {
+      const rows = await this.query<{ day: DayNumber; id: DayRecordId }>(sql.READ_ANCESTORS, [])
       return Object.fromEntries(rows.map(({ day, id }) => [day, id]))
     },
   }

@@ -10,7 +10,7 @@ import { validateDaySigners } from '../../protocol/days/day-proof.ts'
 import {
   type DayNumber,
   type DayRules,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   type RoundContent,
   type SignedDay,
   computeRecordsRoot,
@@ -116,7 +116,7 @@ export class SignedRecords {
   async load(listedRecords: readonly ListedRecord[]): Promise<void> {
     for (const listed of listedRecords) await this.#loadRecord(listed)
     this.#findProvenDays()
-    this.#verifyHistory()
+    this.#verifyAncestors()
     this.problems.sort((a, b) => a.day - b.day)
   }
 
@@ -203,7 +203,7 @@ export class SignedRecords {
       this.#provenDays.add(record.day)
 
       const couldProveMoreDays = historyDays.some((day) => !this.#provenDays.has(day))
-      if (couldProveMoreDays && this.#computeHistoryRoot(signedDay) === record.history) {
+      if (couldProveMoreDays && this.#recomputeRecordsRoot(signedDay) === record.history) {
         for (const day of historyDays) this.#provenDays.add(day)
       }
     }
@@ -214,22 +214,22 @@ export class SignedRecords {
   }
 
   /** Recomputes a record's `history` from the earlier records in the table. Returns undefined if one of them is missing. */
-  #computeHistoryRoot({ historyDays }: SignedDay): Hex | undefined {
+  #recomputeRecordsRoot({ historyDays }: SignedDay): Hex | undefined {
     const ids = historyDays.flatMap((day) => this.getRecordId(day) ?? [])
     return ids.length === historyDays.length ? computeRecordsRoot(ids) : undefined
   }
 
   /** Rejects the records that are not proven, and reports earlier records that were deleted or replaced. */
-  #verifyHistory(): void {
+  #verifyAncestors(): void {
     const allRecords = [...this.#records.values()]
     const newestProven = allRecords.findLast(({ record }) => this.#provenDays.has(record.day))
     // Up to this day, a record is valid only if the newest proven record's `history` includes it. Later ones need their own proof.
-    const lastHistoryCoveredDay = (newestProven?.record.day ?? -Infinity) - HISTORY_DELAY_DAYS
+    const lastDecidedDay = (newestProven?.record.day ?? -Infinity) - ANCESTOR_DELAY_DAYS
 
     const recentProven: SignedDay[] = []
     for (const signedDay of allRecords) {
       const { day } = signedDay.record
-      if (day <= lastHistoryCoveredDay) {
+      if (day <= lastDecidedDay) {
         if (newestProven?.historyDays.includes(day) === true) continue
         this.#rejectRecord(day, 'it was signed too late to count: later records do not contain it')
       } else if (this.#provenDays.has(day)) {
@@ -242,8 +242,8 @@ export class SignedRecords {
 
     const missingDays = this.#reportMissingRecords(recentProven)
     // The `history` of the recent records includes all older records, so the older ones are only checked to locate a mismatch.
-    if (missingDays.size > 0 || recentProven.some((signedDay) => this.#hasWrongHistory(signedDay))) {
-      this.#reportFirstWrongHistory(allRecords)
+    if (missingDays.size > 0 || recentProven.some((signedDay) => this.#hasWrongRecordsRoot(signedDay))) {
+      this.#reportFirstWrongRecordsRoot(allRecords)
     }
   }
 
@@ -265,17 +265,17 @@ export class SignedRecords {
   }
 
   /** Returns whether a record's `history` contradicts the earlier records. If one of them is missing, the result is false. */
-  #hasWrongHistory(signedDay: SignedDay): boolean {
-    const root = this.#computeHistoryRoot(signedDay)
+  #hasWrongRecordsRoot(signedDay: SignedDay): boolean {
+    const root = this.#recomputeRecordsRoot(signedDay)
     return root !== undefined && root !== signedDay.record.history
   }
 
-  #reportFirstWrongHistory(records: readonly SignedDay[]): void {
-    const first = records.find((signedDay) => this.#hasWrongHistory(signedDay))
+  #reportFirstWrongRecordsRoot(records: readonly SignedDay[]): void {
+    const first = records.find((signedDay) => this.#hasWrongRecordsRoot(signedDay))
     if (first === undefined) return
 
-    const lastHistoryDay = formatDay(first.historyDays.at(-1) ?? first.record.day, this.network)
-    const message = `its history does not match the records in the table up to ${lastHistoryDay}: one of them was replaced`
+    const lastAncestorDay = formatDay(first.historyDays.at(-1) ?? first.record.day, this.network)
+    const message = `its history does not match the records in the table up to ${lastAncestorDay}: one of them was replaced`
     this.#addProblem('false-record', first.record.day, message)
   }
 }

@@ -3,7 +3,7 @@ import { sqlEpochMs } from './price-sql.ts'
 
 // This file contains the SQL that reads signed days, their timestamps and the network's versions. In every statement, $1 is the network.
 //
-// A signed day has a record with two Merkle roots: one of that day's prices, and one of earlier records (the record's history).
+// A signed day has a record with two Merkle roots: one of that day's prices, and one of earlier records (the record's ancestors).
 
 /** Tables and views that may be unavailable: databases from earlier releases don't have them, and not every role may read them. */
 export type OptionalTable = 'signed_days' | 'day_stamps' | 'network_versions' | 'price_finality'
@@ -36,7 +36,7 @@ const NEWEST_RECORD = `(
 )`
 
 /**
- * Chooses the record whose signatures prove a day: the newest record if its history includes the day, and otherwise the day's own record.
+ * Chooses the record whose signatures prove a day: the newest record if its ancestors include the day, and otherwise the day's own record.
  * This way, one set of signatures usually proves a whole page of days.
  */
 const PROVING_RECORD = `
@@ -95,7 +95,7 @@ FROM (
 CROSS JOIN ${NEWEST_RECORD} AS newest
 ORDER BY day DESC`
 
-/** Reads the record with the id $2, its signatures, and the ids of the records in its history. */
+/** Reads the record with the id $2, its signatures, and the ids of its ancestors. */
 export const READ_PROVING_DAY = `-- name: read_proving_day
 SELECT
   document AS record,
@@ -135,8 +135,8 @@ ORDER BY day`
 export const READ_TIMESTAMP = `-- name: read_stamp
 SELECT signed AS text, token FROM public.day_stamps WHERE network = $1 AND day = $2`
 
-/** Lists the records in the history of the newest record. */
-export const READ_HISTORY = `-- name: read_history
+/** Lists the ancestors of the newest record. */
+export const READ_ANCESTORS = `-- name: read_history
 SELECT day, id
 FROM public.signed_days
 WHERE network = $1 AND day IN (

@@ -140,7 +140,7 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
     }
 
     if (history === undefined) return 'no-history'
-    return queryDatabase(() => readHistory(history, request))
+    return queryDatabase(() => readAncestors(history, request))
   }
 
   function listPending({ after }: RequestOfKind<'pending'>): SyncResponse {
@@ -169,7 +169,7 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
     return { ...pendingOnly, range: servedRange, root: computeHistoryRoot(days) }
   }
 
-  async function readHistory(
+  async function readAncestors(
     source: PriceHistory,
     request: RequestOfKind<'days' | 'leaves' | 'attestations'>,
   ): Promise<SyncResponse> {

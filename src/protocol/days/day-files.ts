@@ -80,17 +80,17 @@ export function createDayIndex(
   if (newest === undefined) return undefined
 
   const historyDays = new Set(newest.historyDays)
-  const daysOutsideHistory = newestFirst.filter(({ record }) => !historyDays.has(record.day))
+  const nonAncestorDays = newestFirst.filter(({ record }) => !historyDays.has(record.day))
   const index: DayIndex = {
     network,
     intervalMs,
     pairs: [...new Set(pairs)].toSorted(),
-    signed: daysOutsideHistory.map(({ record, signatures }) => ({ record, signatures: listSignatures(signatures) })),
+    signed: nonAncestorDays.map(({ record, signatures }) => ({ record, signatures: listSignatures(signatures) })),
     days: Object.fromEntries(newestFirst.toReversed().map(({ id, record }) => [record.day, id])),
   }
 
-  const hasWholeHistory = newest.record.history === computeRecordsRoot(getHistoryRecordIds(index))
-  return hasWholeHistory ? index : undefined
+  const hasAllAncestors = newest.record.history === computeRecordsRoot(getAncestorIds(index))
+  return hasAllAncestors ? index : undefined
 }
 
 /** Returns all days in an index, in ascending order. */
@@ -99,14 +99,14 @@ export function getIndexDays({ days }: Pick<DayIndex, 'days'>): readonly DayNumb
 }
 
 /** Returns the ids of the records that make up the newest record's `history`. */
-export function getHistoryRecordIds(index: Pick<DayIndex, 'signed' | 'days'>): readonly DayRecordId[] {
-  return Object.values(getHistoryByDay(index))
+export function getAncestorIds(index: Pick<DayIndex, 'signed' | 'days'>): readonly DayRecordId[] {
+  return Object.values(getAncestorsByDay(index))
 }
 
-/** Like {@link getHistoryRecordIds}, but keyed by day number. */
-export function getHistoryByDay({ signed, days }: Pick<DayIndex, 'signed' | 'days'>): DayIndex['days'] {
-  const daysOutsideHistory = new Set(signed.map(({ record }) => String(record.day)))
-  return Object.fromEntries(Object.entries(days).filter(([day]) => !daysOutsideHistory.has(day)))
+/** Like {@link getAncestorIds}, but keyed by day number. */
+export function getAncestorsByDay({ signed, days }: Pick<DayIndex, 'signed' | 'days'>): DayIndex['days'] {
+  const nonAncestorDays = new Set(signed.map(({ record }) => String(record.day)))
+  return Object.fromEntries(Object.entries(days).filter(([day]) => !nonAncestorDays.has(day)))
 }
 
 const DayIndexSchema = v.object({

@@ -16,8 +16,8 @@ import {
   computeRecordId,
 } from './day-record.ts'
 
-/** The maximum number of days in a record's `history`. That is over a year even in a simulated network with 10-second rounds. */
-export const MAX_HISTORY_DAYS = 65_536
+/** The maximum number of a record's ancestors. That is over a year even in a simulated network with 10-second rounds. */
+export const MAX_ANCESTORS = 65_536
 
 /** A signed day together with the rounds from which its `prices` root was computed. */
 export interface StoredDay extends SignedDay {
@@ -25,7 +25,7 @@ export interface StoredDay extends SignedDay {
 }
 
 const DayNumberSchema = v.custom<DayNumber>(isNonNegativeInteger)
-const DayNumbersSchema = v.pipe(v.array(DayNumberSchema), v.maxLength(MAX_HISTORY_DAYS))
+const DayNumbersSchema = v.pipe(v.array(DayNumberSchema), v.maxLength(MAX_ANCESTORS))
 
 const DayRecordSchema = v.object({
   day: DayNumberSchema,

@@ -27,8 +27,11 @@ export type DayNumber = number & { readonly __brand: 'DayNumber' }
 /** The EIP-712 digest of a {@link DayRecord}. */
 export type DayRecordId = Hex & { readonly __brand: 'DayRecordId' }
 
-/** A record's `history` includes only records that are at least this many days older. By then, those can't gain more signatures. */
-export const HISTORY_DELAY_DAYS = 8
+/**
+ * A record's *ancestors* are the records that are at least this many days older, and its field `history` is their hash. By then,
+ * they can't gain more signatures.
+ */
+export const ANCESTOR_DELAY_DAYS = 8
 
 export interface DayRecord {
   readonly network: string
@@ -272,7 +275,7 @@ export function getMedianId(ids: RoundContent['ids']): StatementId | undefined {
 /**
  * Infers whether `day` has a record, by comparing the `history` of the records `before` and `after`.
  *
- * A record for `day` would enter the `history` {@link HISTORY_DELAY_DAYS} days later, on the *inclusion day*. So if `before` and
+ * A record for `day` would enter the `history` {@link ANCESTOR_DELAY_DAYS} days later, on the *inclusion day*. So if `before` and
  * `after` have the same `history`, then `day` has no record.
  *
  * @param before - a record from before the inclusion day, or undefined if there is none
@@ -284,13 +287,13 @@ export function inferRecordExists(
   before: Pick<DayRecord, 'day' | 'history'> | undefined,
   after: Pick<DayRecord, 'day' | 'history'>,
 ): boolean | undefined {
-  const inclusionDay = day + HISTORY_DELAY_DAYS
+  const inclusionDay = day + ANCESTOR_DELAY_DAYS
   if (after.day < inclusionDay) return undefined
   if (before === undefined) return after.history === ZERO_HASH ? false : undefined
   if (before.day >= inclusionDay) return undefined
   if (before.history === after.history) return false
 
-  // Unless the two records are from consecutive days, their histories could differ by the record of some other day.
+  // Unless the two records are from consecutive days, their ancestors could differ by the record of some other day.
   const areConsecutive = before.day === inclusionDay - 1 && after.day === inclusionDay
   return areConsecutive ? true : undefined
 }

@@ -4,7 +4,7 @@ import { formatUtcTime } from '../../lib/text.ts'
 import type { ListedDayProof } from '../days/day-proof.ts'
 import {
   type DayNumber,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   formatDay,
   formatDayLabel,
   getDayOfRound,
@@ -179,7 +179,7 @@ export function findSurroundingRecords<Proof extends Pick<ProvenRecord, 'record'
   day: DayNumber,
   records: readonly Proof[],
 ): { readonly exists: boolean | undefined; readonly around: readonly Proof[] } {
-  const inclusionDay = day + HISTORY_DELAY_DAYS
+  const inclusionDay = day + ANCESTOR_DELAY_DAYS
   const ascending = records.toSorted((a, b) => a.record.day - b.record.day)
   const before = ascending.findLast(({ record }) => record.day < inclusionDay)
   const after = ascending.find(({ record }) => record.day >= inclusionDay)

@@ -110,7 +110,7 @@ interface VerifiedDays {
 }
 
 /** Everything that is needed to look up the price of a moment. */
-interface PairHistory extends VerifiedDays, Pick<ListProof, 'network' | 'pair'> {
+interface PairDays extends VerifiedDays, Pick<ListProof, 'network' | 'pair'> {
   readonly timeZone: TimeZone
   readonly intervalMs: number
 }
@@ -144,9 +144,9 @@ export function verifyMomentsProof(json: unknown): PriceList {
   const { network, pair, moments, payments, ledger } = proof
   const days = verifyDays(proof, verifyRecord)
   const timeZone = resolveTimeZone(proof)
-  const history: PairHistory = { ...days, network, pair, timeZone, intervalMs: inferIntervalMs(days.rounds.values()) }
+  const pairDays: PairDays = { ...days, network, pair, timeZone, intervalMs: inferIntervalMs(days.rounds.values()) }
 
-  const entries = moments.map((moment) => verifyMoment(moment, history))
+  const entries = moments.map((moment) => verifyMoment(moment, pairDays))
   const offsets = typeof timeZone === 'string' ? '' : formatOffsets(timeZone)
   return { network, pair, about: [proof.timeZone], prices: entries, offsets, payments, ledger }
 }
@@ -234,13 +234,13 @@ function inferIntervalMs(rounds: Iterable<VerifiedRound>): number {
   return DAY_MS
 }
 
-function verifyMoment(moment: MomentProof, history: PairHistory): ListedPrice {
+function verifyMoment(moment: MomentProof, pairDays: PairDays): ListedPrice {
   const { signedPrice } = moment
   const selector = parseMomentRule(moment)
-  const price = findMomentPrice(selector, signedPrice, history)
+  const price = findMomentPrice(selector, signedPrice, pairDays)
 
   if (selector.rule === undefined) {
-    const localTime = formatLocalTime(selector.at, history.timeZone)
+    const localTime = formatLocalTime(selector.at, pairDays.timeZone)
     return { ...price, at: selector.at, rule: 'moment', texts: [localTime, ...price.texts] }
   }
   return { ...price, at: selector.day, rule: selector.rule, texts: [selector.day, ...price.texts] }
@@ -255,17 +255,17 @@ function parseMomentRule(json: unknown): MomentRule {
 function findMomentPrice(
   selector: MomentRule,
   signedPrice: SignedPriceFields | undefined,
-  history: PairHistory,
+  pairDays: PairDays,
 ): MomentPrice {
-  if (signedPrice !== undefined) return verifyPriceWithoutRecord(signedPrice, selector, history)
-  if (selector.rule === 'mean') return findMeanPrice(selector, history)
-  return findLastPrice(selector, history)
+  if (signedPrice !== undefined) return verifyPriceWithoutRecord(signedPrice, selector, pairDays)
+  if (selector.rule === 'mean') return findMeanPrice(selector, pairDays)
+  return findLastPrice(selector, pairDays)
 }
 
 /** Verifies a price that has only its own signatures. Without a record, another price might be the right one. */
-function verifyPriceWithoutRecord(fields: SignedPriceFields, selector: MomentRule, history: PairHistory): MomentPrice {
-  const price = parsePriceFields(fields, history)
-  if (!canPriceApply(price.statement, selector, history.timeZone)) {
+function verifyPriceWithoutRecord(fields: SignedPriceFields, selector: MomentRule, pairDays: PairDays): MomentPrice {
+  const price = parsePriceFields(fields, pairDays)
+  if (!canPriceApply(price.statement, selector, pairDays.timeZone)) {
     throw new InvalidDataError('a price was not observed at the time for which it is listed')
   }
 
@@ -274,7 +274,7 @@ function verifyPriceWithoutRecord(fields: SignedPriceFields, selector: MomentRul
   // it was the last price of the day. The level of proof is returned as `shown`, in the sense of "demonstrated".
   const isForTime = selector.rule === undefined
   const proofLevel = isForTime ? 'signed' : 'unproven'
-  return { texts: formatPriceCells(price, history.timeZone), prices: [signedPrice], shown: proofLevel, provenBy: [] }
+  return { texts: formatPriceCells(price, pairDays.timeZone), prices: [signedPrice], shown: proofLevel, provenBy: [] }
 }
 
 /** Returns whether a price was observed shortly before the selected time, or on the selected day. */
@@ -292,25 +292,25 @@ function canPriceApply({ round, observedAt }: PriceStatement, selector: MomentRu
  * Searches backward for the last price at a time or on a day. For each round that it skips, the file must prove either that the
  * round had no price, or that its price was observed after the selected time.
  */
-function findLastPrice(selector: MomentRule, history: PairHistory): MomentPrice {
-  const { first, last } = getCandidateRounds(selector, history)
+function findLastPrice(selector: MomentRule, pairDays: PairDays): MomentPrice {
+  const { first, last } = getCandidateRounds(selector, pairDays)
   const latestObservedMs = selector.rule === undefined ? selector.at : Infinity
   const provenBy = new Set<RecordEvidence>()
 
   for (let round = last; round >= first; round--) {
-    const { price, evidence } = getVerifiedRound(round, history)
+    const { price, evidence } = getVerifiedRound(round, pairDays)
     provenBy.add(evidence)
     if (price === undefined || price.statement.observedAt > latestObservedMs) continue
 
-    const texts = formatPriceCells(price, history.timeZone)
+    const texts = formatPriceCells(price, pairDays.timeZone)
     return { texts, prices: [price], shown: 'proven', provenBy: [...provenBy] }
   }
   throw new InvalidDataError('there is no price at one of its times')
 }
 
-function findMeanPrice(selector: MomentRule, history: PairHistory): MomentPrice {
-  const { first, last } = getCandidateRounds(selector, history)
-  const rounds = Array.from({ length: last + 1 - first }, (_, index) => getVerifiedRound(first + index, history))
+function findMeanPrice(selector: MomentRule, pairDays: PairDays): MomentPrice {
+  const { first, last } = getCandidateRounds(selector, pairDays)
+  const rounds = Array.from({ length: last + 1 - first }, (_, index) => getVerifiedRound(first + index, pairDays))
   const prices = rounds.flatMap(({ price }) => price ?? [])
 
   const mean = computeMeanPrice(prices.map(({ statement }) => statement.price))
@@ -325,16 +325,16 @@ function formatPriceCells({ id, statement }: ProvenPrice, timeZone: TimeZone): M
 }
 
 /** @throws {InvalidDataError} if the file doesn't prove what the round contains */
-function getVerifiedRound(round: number, history: PairHistory): VerifiedRound {
-  const verified = history.rounds.get(round)
+function getVerifiedRound(round: number, pairDays: PairDays): VerifiedRound {
+  const verified = pairDays.rounds.get(round)
   if (verified === undefined) {
-    const evidence = history.daysWithAllPairs.get(getDayOfRound(round as Round, history))
+    const evidence = pairDays.daysWithAllPairs.get(getDayOfRound(round as Round, pairDays))
     if (evidence === undefined) throw new InvalidDataError(`round ${round} is missing, and could have another price`)
     return { price: undefined, evidence }
   }
 
   const statement = verified.price?.statement
-  if (statement !== undefined && getRoundAt(statement.observedAt, history.intervalMs) !== statement.round) {
+  if (statement !== undefined && getRoundAt(statement.observedAt, pairDays.intervalMs) !== statement.round) {
     throw new InvalidDataError('its rounds have different lengths')
   }
   return verified
@@ -343,7 +343,7 @@ function getVerifiedRound(round: number, history: PairHistory): VerifiedRound {
 /** Returns the range of rounds whose prices can apply at the selected time or day. Both ends are inclusive. */
 export function getCandidateRounds(
   selector: MomentRule,
-  { intervalMs, timeZone }: Pick<PairHistory, 'intervalMs' | 'timeZone'>,
+  { intervalMs, timeZone }: Pick<PairDays, 'intervalMs' | 'timeZone'>,
 ): Range {
   if (selector.rule === undefined) {
     const earliestMs = Math.max(0, selector.at - MAX_PRICE_AGE_ROUNDS * intervalMs)

@@ -5,9 +5,9 @@
 import { mapInParallel } from '../../lib/async.ts'
 import { groupBy } from '../../lib/group-by.ts'
 import { tryParseJson } from '../../lib/text.ts'
-import { type DayIndex, formatDayName, getHistoryByDay, parseDayName } from '../days/day-files.ts'
+import { type DayIndex, formatDayName, getAncestorsByDay, parseDayName } from '../days/day-files.ts'
 import type { DayTimestamp, ListedTimestamp, TimestampProof } from '../days/day-proof.ts'
-import { type DayNumber, type DayRecordId, HISTORY_DELAY_DAYS, computeRecordsPath } from '../days/day-record.ts'
+import { type DayNumber, type DayRecordId, ANCESTOR_DELAY_DAYS, computeRecordsPath } from '../days/day-record.ts'
 import { toBase64, toHex } from '../hex.ts'
 
 /** The path of a JSON array with the names of all days that have a timestamp, in ascending order. */
@@ -20,8 +20,8 @@ export interface TimestampSource {
   /** Lists the days whose own record has a timestamp, in ascending order. */
   listDays(): Promise<readonly DayNumber[]>
   read(day: DayNumber): Promise<DayTimestamp | undefined>
-  /** Reads the ids of the records in the newest record's `history`, keyed by day number. */
-  readHistory(): Promise<DayIndex['days']>
+  /** Reads the ids of the newest record's ancestors, keyed by day number. */
+  readAncestors(): Promise<DayIndex['days']>
 }
 
 /**
@@ -34,8 +34,8 @@ export async function findTimestamps(
 ): Promise<ReadonlyMap<DayNumber, TimestampProof>> {
   const timestampedDays = days.length === 0 ? [] : await source.listDays()
   const daysByCoveringDay = groupBy(days, (day) => findCoveringDay(day, timestampedDays))
-  const needsHistory = timestampedDays.length > 0 && days.some((day) => !timestampedDays.includes(day))
-  const history = needsHistory ? await source.readHistory() : {}
+  const needsAncestors = timestampedDays.length > 0 && days.some((day) => !timestampedDays.includes(day))
+  const ancestors = needsAncestors ? await source.readAncestors() : {}
 
   const proofs = new Map<DayNumber, TimestampProof>()
   await mapInParallel([...daysByCoveringDay], async ([coveringDay, coveredDays]) => {
@@ -43,14 +43,14 @@ export async function findTimestamps(
     const timestamp = await source.read(coveringDay)
     if (timestamp === undefined) return
 
-    let historyIds: readonly DayRecordId[] | undefined
+    let ancestorIds: readonly DayRecordId[] | undefined
     for (const day of coveredDays) {
-      const recordId = history[day]
+      const recordId = ancestors[day]
       if (day === coveringDay) {
         proofs.set(day, { ...timestamp, historyPath: [] })
       } else if (recordId !== undefined) {
-        historyIds ??= getHistoryIdsOfDay(coveringDay, history)
-        proofs.set(day, { ...timestamp, historyPath: computeRecordsPath(historyIds, recordId).map(toHex) })
+        ancestorIds ??= getAncestorIdsOfDay(coveringDay, ancestors)
+        proofs.set(day, { ...timestamp, historyPath: computeRecordsPath(ancestorIds, recordId).map(toHex) })
       }
     }
   })
@@ -59,12 +59,14 @@ export async function findTimestamps(
 
 /** Finds the first timestamped day that is either the day itself, or late enough to include it in its `history`. */
 function findCoveringDay(day: DayNumber, timestampedDays: readonly DayNumber[]): DayNumber | undefined {
-  return timestampedDays.find((candidate) => candidate === day || candidate >= day + HISTORY_DELAY_DAYS)
+  return timestampedDays.find((candidate) => candidate === day || candidate >= day + ANCESTOR_DELAY_DAYS)
 }
 
 /** Returns the record ids in the `history` of a day's record. They are a subset of those in the newest record's `history`. */
-function getHistoryIdsOfDay(day: DayNumber, newestHistory: DayIndex['days']): readonly DayRecordId[] {
-  const entries = Object.entries(newestHistory).filter(([earlierDay]) => Number(earlierDay) + HISTORY_DELAY_DAYS <= day)
+function getAncestorIdsOfDay(day: DayNumber, newestAncestors: DayIndex['days']): readonly DayRecordId[] {
+  const entries = Object.entries(newestAncestors).filter(
+    ([earlierDay]) => Number(earlierDay) + ANCESTOR_DELAY_DAYS <= day,
+  )
   return entries.map(([, recordId]) => recordId)
 }
 
@@ -127,6 +129,6 @@ export function createFileTimestampSource(read: ReadFile, index: DayIndex): Time
       return dayNames.flatMap((name) => parseDayName(String(name), network) ?? [])
     },
     read: (day) => readTimestampFiles(read, getTimestampPaths(day, network)),
-    readHistory: async () => getHistoryByDay(index),
+    readAncestors: async () => getAncestorsByDay(index),
   }
 }

@@ -416,7 +416,7 @@ export class FakeTable implements PriceReader {
   readonly timestamps: PriceReader['timestamps'] = {
     listDays: async () => [...this.dayStamps.keys()],
     read: async (day) => this.dayStamps.get(day),
-    readHistory: async () => ({}),
+    readAncestors: async () => ({}),
   }
 
   async listVersions(): ReturnType<PriceReader['listVersions']> {

@@ -69,7 +69,7 @@ export function createDriver(
   const memory = new SigningHistoryInMemory()
   const engine = new Engine(createEngineSettings(createFixedSettings(settings)))
   const key = createLocalSigner(curve, signerKey)
-  const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: settings.intervalMs })
+  const signer = new Signer({ signingHistory: memory, clock, logger }, { key, intervalMs: settings.intervalMs })
   const published: StatementId[] = []
   /** The number of stored signatures of each statement when it was sent or its row was written. */
   const onDisk: (number | undefined)[] = []

@@ -111,7 +111,7 @@ const send = ({ id, statement: sent, signatures }: Attestation): void => {
 }
 const engine = new Engine(createEngineSettings(settings))
 const key = createLocalSigner(curve, alice)
-const signer = new Signer({ history: memory, clock, logger }, { key, intervalMs: settings.intervalMs })
+const signer = new Signer({ signingHistory: memory, clock, logger }, { key, intervalMs: settings.intervalMs })
 const { pool } = engine
 const publish = (id: StatementId): void => {
   clock.after(0, () => {

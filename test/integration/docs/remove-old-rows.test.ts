@@ -9,7 +9,7 @@ import { DAY_MS } from '../../../src/lib/time.ts'
 import type { StoredDay } from '../../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   formatDay,
   getFirstRoundOfDay,
 } from '../../../src/protocol/days/day-record.ts'
@@ -50,7 +50,7 @@ async function createHistory(t: TestContext): Promise<TestDatabase> {
       round: round(from + index),
       ids: index === 0 ? [row.attestation.id] : [],
     }))
-    const earlier = history.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
+    const earlier = history.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
     const signed = signDay(day as DayNumber, rounds, { history: earlier })
     history.push(signed)
     await table.saveDay(signed, { from, before })

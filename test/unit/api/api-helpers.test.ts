@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { getClientKey } from '../../../src/api/server/access-control.ts'
 import { formatCsv } from '../../../src/api/formats/csv.ts'
-import { EventHistory } from '../../../src/api/event-stream.ts'
+import { EventBuffer } from '../../../src/api/event-stream.ts'
 import {
   encodePriceCursor,
   decodePriceCursor,
@@ -83,7 +83,7 @@ describe('the event history', () => {
   it('keeps the newest events by number, and can resume after any of them', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 20 }), fc.nat({ max: 60 }), (limit, count) => {
-        const history = new EventHistory('b', limit)
+        const history = new EventBuffer('b', limit)
         for (let number = 1; number <= count; number++) history.add('peer', { number })
         assert.equal(history.lastNumber, count)
         for (let number = 0; number <= count + 1; number++) {

@@ -44,7 +44,7 @@ const networkResponse = fetchJson<NetworkResponse>('/v1/network')
 let chosenFiles: readonly File[] = []
 let loadedMapping: MappingFile | undefined
 /** The undo stack for changes that the user makes in the review. The last mapping is in effect. */
-let mappingHistory: readonly MappingFile[] = []
+let undoStack: readonly MappingFile[] = []
 /** The payments that the review shows. Undefined while there is no review that can be confirmed. */
 let reviewedPayments: OpenedPayments | undefined
 /** Identifies the user's latest action, so that the outcome of an earlier action is never shown after it. */
@@ -119,7 +119,7 @@ async function createRequest(): Promise<ValueRequest> {
   const rates = ratesFile && (await readFile(ratesFile))
   return {
     answers: { ...answers, timezone },
-    mappingFile: mappingHistory.at(-1) ?? loadedMapping,
+    mappingFile: undoStack.at(-1) ?? loadedMapping,
     rates,
     pairs: constants?.pairs ?? [],
     client: { ...trust, nodes: [new URL('.', location.href).href] } as PriceOptions,
@@ -162,8 +162,8 @@ function showReview(payments: OpenedPayments, focusedKey: string | null | undefi
   const wasHidden = review.hidden
   reviewedPayments = payments
   getElement('review-tables').replaceChildren(...toNodes(createReview(payments.files, changeMapping)))
-  // Undo is possible only if the history has an earlier mapping besides the current one.
-  getElement('undo').hidden = mappingHistory.length < 2
+  // Undo is possible only if the stack has an earlier mapping besides the current one.
+  getElement('undo').hidden = undoStack.length < 2
   review.hidden = false
   continueButton.hidden = true
   confirmButton.classList.add('primary')
@@ -183,12 +183,12 @@ function changeMapping(changedTable: PaymentTable, mapping: Mapping): void {
     ...file,
     tables: file.tables.map((table) => (table === changedTable ? { ...table, mapping } : table)),
   }))
-  // Undo must restore the mapping that the review showed. The last history entry is outdated if the user has since answered
+  // Undo must restore the mapping that the review showed. The last stack entry is outdated if the user has since answered
   // questions or changed settings, so it is replaced with that mapping.
-  const olderMappings = mappingHistory.slice(0, -1)
+  const olderMappings = undoStack.slice(0, -1)
   const mappingBeforeChange = createMappingFile(reviewedPayments.files)
   const mappingAfterChange = createMappingFile(changedFiles)
-  mappingHistory = [...olderMappings, mappingBeforeChange, mappingAfterChange]
+  undoStack = [...olderMappings, mappingBeforeChange, mappingAfterChange]
 
   // The answers are now part of the mapping. If they stayed in the form, they would override the change.
   clearQuestions()
@@ -250,7 +250,7 @@ async function startOver(files: readonly File[]): Promise<void> {
   const mappingFile = files.find(({ name }) => name.toLowerCase().endsWith('.json'))
   const paymentFiles = files.filter((file) => file !== mappingFile)
   if (paymentFiles.length > 0) setChosenFiles(paymentFiles)
-  mappingHistory = []
+  undoStack = []
   clearQuestions()
   hideReview()
 
@@ -297,7 +297,7 @@ confirmButton.addEventListener('click', () => {
   if (payments !== undefined) void runStep(async () => valueReviewedPayments(payments))
 })
 getElement('undo').addEventListener('click', () => {
-  mappingHistory = mappingHistory.slice(0, -1)
+  undoStack = undoStack.slice(0, -1)
   void readPayments()
 })
 getElement('save-mapping').addEventListener('click', () => {

@@ -86,7 +86,7 @@ export async function checkPrices(
   const momentRules = payments.flatMap((payment) =>
     getApplicableRules(payment).map((rule) => toMomentRule(payment, rule)),
   )
-  const history = await fetchDayPrices(momentRules, timeZone, source)
+  const dayPrices = await fetchDayPrices(momentRules, timeZone, source)
 
   const ledger: LedgerRow[] = []
   for (const payment of payments) {
@@ -98,7 +98,7 @@ export async function checkPrices(
 
     const prices: Partial<Record<ValuationRule, string>> = {}
     for (const rule of getApplicableRules(payment)) {
-      const result = history.find(toMomentRule(payment, rule))
+      const result = dayPrices.find(toMomentRule(payment, rule))
       if (!isErr(result)) prices[rule] = result.price
     }
     const decimalPlaces = text.split('.')[1]?.length ?? 0

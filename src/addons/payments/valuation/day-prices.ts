@@ -59,7 +59,7 @@ interface NoSignedPrice extends Err {
 }
 
 /** The signed prices of some days. */
-interface SignedHistory {
+interface SignedPrices {
   readonly days: readonly PricesOfDay[]
   /** The days whose prices could not be read up to the end. */
   readonly incompleteDays: readonly PricesOfDay[]
@@ -93,24 +93,24 @@ export async function fetchDayPrices(
   const { chain } = source
   const days = await fetchSignedDays(rules, timeZone, source)
   const networkIntervalMs = days[0]?.intervalMs
-  const history: SignedHistory = {
+  const signedPrices: SignedPrices = {
     days,
     incompleteDays: days.filter(({ until, end }) => until < end),
     // Without any prices, the round length doesn't matter.
     intervalMs: chain?.chooseIntervalMs(networkIntervalMs) ?? networkIntervalMs ?? DAY_MS,
     timeZone,
   }
-  if (chain === undefined) return { days, find: (rule) => findSignedPrice(rule, history) }
+  if (chain === undefined) return { days, find: (rule) => findSignedPrice(rule, signedPrices) }
 
-  const unsignedRules = rules.filter((rule) => isPermanentlyMissing(findSignedPrice(rule, history)))
-  const computedByStart = await chain.compute(unsignedRules.flatMap((rule) => listRoundsToCompute(rule, history)))
+  const unsignedRules = rules.filter((rule) => isPermanentlyMissing(findSignedPrice(rule, signedPrices)))
+  const computedByStart = await chain.compute(unsignedRules.flatMap((rule) => listRoundsToCompute(rule, signedPrices)))
 
   function find(rule: MomentRule): Result<PaymentPrice> {
-    const signed = findSignedPrice(rule, history)
+    const signed = findSignedPrice(rule, signedPrices)
     if (!isPermanentlyMissing(signed)) return signed
 
     // A mean needs all rounds of its day. The other rules need a single round, whose "mean" is simply its price.
-    const rounds = listRoundsToCompute(rule, history).map((startMs) => computedByStart.get(startMs))
+    const rounds = listRoundsToCompute(rule, signedPrices).map((startMs) => computedByStart.get(startMs))
     const prices = rounds.flatMap((round) => round?.price ?? [])
     const value = computeMeanPrice(prices)
     const computed = rounds.at(-1)
@@ -144,8 +144,8 @@ function isPermanentlyMissing(result: PaymentPrice | NoSignedPrice): boolean {
   return isErr(result) && result.isPermanentlyMissing === true
 }
 
-function findSignedPrice(rule: MomentRule, history: SignedHistory): PaymentPrice | NoSignedPrice {
-  const { days, incompleteDays, intervalMs, timeZone } = history
+function findSignedPrice(rule: MomentRule, signedPrices: SignedPrices): PaymentPrice | NoSignedPrice {
+  const { days, incompleteDays, intervalMs, timeZone } = signedPrices
   const rounds = getCandidateRounds(rule, { intervalMs, timeZone })
   const isExactTime = isExactTimeRule(rule)
 
@@ -193,7 +193,7 @@ function findSignedPrice(rule: MomentRule, history: SignedHistory): PaymentPrice
 }
 
 /** Returns the start times of the rounds whose prices have to be computed for a rule. */
-function listRoundsToCompute(rule: MomentRule, { intervalMs, timeZone }: SignedHistory): readonly number[] {
+function listRoundsToCompute(rule: MomentRule, { intervalMs, timeZone }: SignedPrices): readonly number[] {
   if (isExactTimeRule(rule)) return [findComputedRoundStartMs(rule.at, intervalMs)]
   const { first, last } = getCandidateRounds(rule, { intervalMs, timeZone })
   if (rule.rule === 'close') return [last * intervalMs]

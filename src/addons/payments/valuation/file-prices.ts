@@ -249,13 +249,13 @@ async function findCause(
     withTimes.map(({ valued }) => ({ at: correct(valued.payment.timeMs) })),
   )
   const pastRules = correctedRules.filter(({ at }) => at < Date.now())
-  const history = await fetchDayPrices(pastRules, withTimes[0]?.valued.table.timeZone ?? 'UTC', source)
+  const dayPrices = await fetchDayPrices(pastRules, withTimes[0]?.valued.table.timeZone ?? 'UTC', source)
 
   function computeCorrectedDifference(
     { correct }: TimeMistake,
     { filePrice, networkPrice, valued }: FilePrice,
   ): number {
-    const corrected = history.find({ at: correct(valued.payment.timeMs) })
+    const corrected = dayPrices.find({ at: correct(valued.payment.timeMs) })
     if (isErr(corrected)) return Infinity
     // `networkPrice` may have been converted to the file's currency. Scaling it by the ratio between the corrected and the
     // original price keeps it in that currency.

@@ -4,7 +4,7 @@ import type { PriceReader } from '../../../db/read/price-reader.ts'
 import { systemClock } from '../../../lib/clock.ts'
 import { formatList } from '../../../lib/text.ts'
 import { DAY_MS, findDayStartingAt } from '../../../lib/time.ts'
-import { HISTORY_DELAY_DAYS } from '../../../protocol/days/day-record.ts'
+import { ANCESTOR_DELAY_DAYS } from '../../../protocol/days/day-record.ts'
 import { isSimulatedNetwork } from '../../../protocol/network.ts'
 import type { ListedPrice } from '../../../protocol/proofs/price-list.ts'
 import { type ClosesProof, verifyClosesProof } from '../../../protocol/proofs/verify-daily-closes.ts'
@@ -61,10 +61,10 @@ async function readRange(reader: PriceReader, pair: string, flags: TimeRangeFlag
   const last = endDay - 1
   if (first > last) throw new CommandError('no day in this range has ended yet (days are in UTC)')
 
-  // Each record includes a hash of the records that are at least HISTORY_DELAY_DAYS older. We also read records from after the
+  // Each record includes a hash of the records that are at least ANCESTOR_DELAY_DAYS older. We also read records from after the
   // range, because they can prove that a day within it was never signed. That proof needs a record from at least one delay after
   // the day. Reading twice as far leaves a margin, in case the first such days have no record either.
-  const lastRecordDay = last + 2 * HISTORY_DELAY_DAYS
+  const lastRecordDay = last + 2 * ANCESTOR_DELAY_DAYS
   const records = await reader.listDayRecords({ first, last: lastRecordDay, limit: lastRecordDay - first + 1 })
   const closeIds = new Map(dailyPrices.map(({ day, closeId }) => [toDayNumber(day), closeId]))
   return { first, last, records, closeIds }

@@ -156,8 +156,8 @@ export class DayRecordComparison {
     }
 
     // An archive's index also lists the record ids of days without a timestamp file. The index is not signed, so we accept such an
-    // id only if a later record has a timestamp and its history hash covers that id.
-    const indexEntries = Object.entries(await source.readHistory())
+    // id only if a later record has a timestamp and its records root covers that id.
+    const indexEntries = Object.entries(await source.readAncestors())
     const idsWithoutTimestampFile = Object.fromEntries(
       indexEntries.filter(([day]) => !days.includes(Number(day) as DayNumber)),
     )

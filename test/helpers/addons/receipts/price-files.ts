@@ -1,7 +1,7 @@
 import { DAY_MS, HOUR_MS, listZoneOffsets } from '../../../../src/lib/time.ts'
 import type { StoredDay } from '../../../../src/protocol/days/day-json.ts'
 import type { ListedDayProof, SignedRecord } from '../../../../src/protocol/days/day-proof.ts'
-import { type DayNumber, HISTORY_DELAY_DAYS, getMedianId } from '../../../../src/protocol/days/day-record.ts'
+import { type DayNumber, ANCESTOR_DELAY_DAYS, getMedianId } from '../../../../src/protocol/days/day-record.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import { isSimulatedNetwork } from '../../../../src/protocol/network.ts'
 import { formatPrice } from '../../../../src/protocol/price.ts'
@@ -58,14 +58,14 @@ export function proveCloses(
   const first = Math.floor(startMs / dayMs)
   const records: StoredDay[] = []
   // Later records are needed to prove that a day has none.
-  const laterDays = /[-r]/.test(pattern) ? 'p'.repeat(HISTORY_DELAY_DAYS + 1) : ''
+  const laterDays = /[-r]/.test(pattern) ? 'p'.repeat(ANCESTOR_DELAY_DAYS + 1) : ''
   const allDays = Array.from(pattern + laterDays, (type, index) => {
     const day = (first + index) as DayNumber
     const pair = type === 'o' ? 'BTC-USD' : 'ETH-USD'
     const observedAt = (day + 1) * dayMs - INTERVAL_MS
     const close = attest(statement({ network, pair, observedAt, price: price(`${3_000 + index}.25`) }), ...SIGNERS)
     if (type === '-' || type === 'r') return { type, day, close, record: undefined }
-    const history = records.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
+    const history = records.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
     const record = signDay(day, [{ pair, round: close.statement.round, ids: [close.id] }], { history, network })
     records.push(record)
     return { type, day, close, record }

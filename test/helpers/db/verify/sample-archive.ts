@@ -12,7 +12,7 @@ import {
 } from '../../../../src/protocol/days/day-files.ts'
 import {
   type DayNumber,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   type RoundContent,
   getFirstRoundOfDay,
   computePairPath,
@@ -80,7 +80,7 @@ export function sampleDays({
     const contents = pairs.flatMap((pair) =>
       rounds.filter((round) => hasPair(pair, round)).map((round) => contentOf(pair, round)),
     )
-    const history = days.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
+    const history = days.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
     days.push(
       signDay(day as DayNumber, contents, { history, signers: typeof signers === 'function' ? signers(day) : signers }),
     )

@@ -8,7 +8,7 @@ import { DAY_MS } from '../../../../src/lib/time.ts'
 import {
   DAY_INDEX_PATH,
   VERSIONS_PATH,
-  getHistoryByDay,
+  getAncestorsByDay,
   parseDayIndex,
 } from '../../../../src/protocol/days/day-files.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
@@ -112,7 +112,7 @@ describe('gossip-price publish', () => {
   it('writes nothing when the index lists an old record as a day after the newest one', async (t) => {
     const directory = await temporaryDirectory(t)
     const text = files.get(DAY_INDEX_PATH) ?? ''
-    const day = Object.keys(getHistoryByDay(parseDayIndex(JSON.parse(text)))).at(-1)
+    const day = Object.keys(getAncestorsByDay(parseDayIndex(JSON.parse(text)))).at(-1)
     const { url } = await serveFiles(
       t,
       new Map([...files, [DAY_INDEX_PATH, text.replace(`"${day}":"0x`, '"99999":"0x')]]),

@@ -8,7 +8,7 @@ import { type PriceDayProof, verifyRecordInclusion } from '../../../../src/proto
 import {
   type DayNumber,
   type DayRules,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   type RoundContent,
   getDayOfRound,
   getFirstRoundOfDay,
@@ -17,7 +17,7 @@ import {
   computeRecordId,
   computeRecordsRoot,
 } from '../../../../src/protocol/days/day-record.ts'
-import { type DayFile, type DayIndex, getHistoryRecordIds } from '../../../../src/protocol/days/day-files.ts'
+import { type DayFile, type DayIndex, getAncestorIds } from '../../../../src/protocol/days/day-files.ts'
 import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
 import { computeRootFromPath } from '../../../../src/protocol/days/merkle-tree.ts'
 import type { Price } from '../../../../src/protocol/price.ts'
@@ -75,7 +75,7 @@ async function start(
   await table.write(ROWS.flat())
   const records: StoredDay[] = []
   for (const day of signedDays) {
-    const history = records.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
+    const history = records.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
     const signed = signDay(day, roundsOf(day), { history })
     records.push(signed)
     await table.saveDay(signed, {
@@ -244,7 +244,7 @@ describe('the rounds of signed days', () => {
       DAYS.slice(4).toReversed(),
     )
     assert.equal(days[FIRST], computeRecordId(record))
-    assert.equal(computeRecordsRoot(getHistoryRecordIds({ signed, days })), signed[0]?.record.history)
+    assert.equal(computeRecordsRoot(getAncestorIds({ signed, days })), signed[0]?.record.history)
 
     assert.equal(file.headers['cache-control'], 'public, max-age=31536000, immutable')
     assert.equal(index.headers['cache-control'], 'public, max-age=60')

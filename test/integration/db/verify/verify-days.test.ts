@@ -7,7 +7,7 @@ import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
 import type { StoredDay } from '../../../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,
-  HISTORY_DELAY_DAYS,
+  ANCESTOR_DELAY_DAYS,
   type RoundContent,
   getDayOfRound,
   getFirstRoundOfDay,
@@ -67,7 +67,7 @@ function signDays({
 } = {}): readonly StoredDay[] {
   const records: StoredDay[] = []
   for (const day of DAYS) {
-    const history = records.filter(({ record }) => record.day <= day - HISTORY_DELAY_DAYS)
+    const history = records.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
     if (day !== unsigned) records.push(signDay(day, roundsOf(rowsOf(day)), { history, signers: signersOf(day) }))
   }
   return records

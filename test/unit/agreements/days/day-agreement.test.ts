@@ -158,7 +158,7 @@ describe('DayAgreement', () => {
     const agreement = createAgreement()
     for (const day of [3, 1, 2]) agreement.addSignatures(complete(dayWith(day, day)))
     assert.deepEqual(
-      agreement.getHistory(10 as DayNumber)?.map(({ day }) => day),
+      agreement.getAncestors(10 as DayNumber)?.map(({ day }) => day),
       [1, 2],
     )
   })
@@ -224,7 +224,7 @@ describe('DayAgreement', () => {
     const table = [forged, second, newest]
     const agreement = createAgreement()
     assert.equal(agreement.restore(table), false)
-    assert.equal(agreement.getHistory(11 as DayNumber), undefined)
+    assert.equal(agreement.getAncestors(11 as DayNumber), undefined)
     assert.equal(agreement.addSignatures(newest, recordsOf(first, second)), true)
     assert.equal(agreement.restore(table), true)
     assert.deepEqual(agreement.getCompleteDays(), [10, 2])
@@ -268,14 +268,14 @@ describe('DayAgreement', () => {
     const agreement = createAgreement()
     assert.equal(agreement.addSignatures(former), false)
     assert.deepEqual([agreement.getCompleteDays(), agreement.getUnconfirmedDays(9 as DayNumber)], [[], [1]])
-    assert.deepEqual([agreement.getHistory(8 as DayNumber), agreement.getHistory(9 as DayNumber)], [[], undefined])
-    assert.deepEqual(agreement.getConfirmedHistory(9 as DayNumber), [])
+    assert.deepEqual([agreement.getAncestors(8 as DayNumber), agreement.getAncestors(9 as DayNumber)], [[], undefined])
+    assert.deepEqual(agreement.getConfirmedAncestors(9 as DayNumber), [])
     assert.equal(agreement.addConfirmation(confirmedBy(OTHERS[0] as Address)), false)
     assert.equal(agreement.addSignatures(former), false)
     assert.equal(agreement.addConfirmation(confirmedBy(OWN)), true)
     assert.equal(agreement.addConfirmation(confirmedBy(OWN)), false)
     assert.equal(agreement.addSignatures(former), true)
-    for (const history of [agreement.getHistory(9 as DayNumber), agreement.getConfirmedHistory(9 as DayNumber)]) {
+    for (const history of [agreement.getAncestors(9 as DayNumber), agreement.getConfirmedAncestors(9 as DayNumber)]) {
       assert.deepEqual(history, [former.record])
     }
   })
@@ -288,11 +288,11 @@ describe('DayAgreement', () => {
     assert.deepEqual(peer.getUnknownDays(), [1])
     const signer = createAgreement([first])
     assert.equal(signer.restore([complete(second), newest]), true)
-    const earlier = signer.getHistoryForPeer([newest.record.day], [])
+    const earlier = signer.getAncestorsForPeer([newest.record.day], [])
     assert.equal(peer.addSignatures(newest, recordsOf(...earlier.map((record) => ({ record })))), true)
     for (const agreement of [signer, peer]) {
       assert.deepEqual(
-        agreement.getHistory(11 as DayNumber)?.map(({ day }) => day),
+        agreement.getAncestors(11 as DayNumber)?.map(({ day }) => day),
         [1, 2],
       )
     }
@@ -304,7 +304,7 @@ describe('DayAgreement', () => {
     const agreement = createAgreement()
     assert.equal(agreement.restore(days.map((day) => complete(day))), true)
     const sent = (has: readonly number[]): unknown =>
-      agreement.getHistoryForPeer([19, 20] as DayNumber[], has as DayNumber[]).map(({ day }) => day)
+      agreement.getAncestorsForPeer([19, 20] as DayNumber[], has as DayNumber[]).map(({ day }) => day)
     assert.deepEqual(sent([]), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
     assert.deepEqual(sent([3, 17]), [10, 11, 12])
   })

@@ -57,7 +57,7 @@ function consider(
   const history = new SigningHistoryInMemory()
   const curve = createKeyedHashCurve()
   const signer = new Signer(
-    { history, clock, logger: new RecordingLogger() },
+    { signingHistory: history, clock, logger: new RecordingLogger() },
     { key: createLocalSigner(curve, own), intervalMs: ENGINE_SETTINGS.intervalMs },
   )
   clock.jumpWall(arrivesAfterMs)

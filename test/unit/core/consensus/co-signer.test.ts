@@ -50,7 +50,7 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   const history = new SigningHistoryInMemory()
   const logger = new RecordingLogger()
   const signer = new Signer(
-    { history, clock, logger },
+    { signingHistory: history, clock, logger },
     { key: createLocalSigner(testCurve, bob), intervalMs: INTERVAL_MS },
   )
   const requests: PriceRequest[] = []

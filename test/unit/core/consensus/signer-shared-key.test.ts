@@ -28,7 +28,7 @@ class Machines {
   start(name: string, history = this.newHistory()): { readonly signer: Signer; readonly logger: RecordingLogger } {
     const logger = new RecordingLogger()
     const key = createLocalSigner(createKeyedHashCurve(), alice)
-    const signer = new Signer({ history, clock: this.clock, logger }, { key, intervalMs: INTERVAL_MS })
+    const signer = new Signer({ signingHistory: history, clock: this.clock, logger }, { key, intervalMs: INTERVAL_MS })
     for (const attestation of this.#pending()) signer.checkSeenSignature(attestation)
     signer.recordFirstSync()
     this.#running.set(name, signer)
@@ -171,7 +171,10 @@ describe('a key on one machine', () => {
     const { clock } = machines
     const history = machines.newHistory()
     const key = createLocalSigner(createKeyedHashCurve(), alice)
-    const signer = new Signer({ history, clock, logger: new RecordingLogger() }, { key, intervalMs: INTERVAL_MS })
+    const signer = new Signer(
+      { signingHistory: history, clock, logger: new RecordingLogger() },
+      { key, intervalMs: INTERVAL_MS },
+    )
     const later = statement({ observedAt: OBSERVED_AT + 5 * INTERVAL_MS })
     assert.equal(signer.findObjection(digest(later), later)?.code, 'no-memory')
     signer.recordFirstSync()

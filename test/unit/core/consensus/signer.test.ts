@@ -40,7 +40,7 @@ function createSigner({
   const history = new SigningHistoryInMemory()
   history.completeFromMs = completeFromMs
   const logger = new RecordingLogger()
-  const signer = new Signer({ history, clock, logger }, { key, intervalMs })
+  const signer = new Signer({ signingHistory: history, clock, logger }, { key, intervalMs })
   const sign = (one: PriceStatement, held: SignatureSet = new Map()) =>
     signer.sign({ id: digest(one), statement: one, held })
   return { clock, history, logger, signer, sign }

@@ -260,7 +260,7 @@ describe('a full disk', () => {
     const clock = new ManualClock()
     const logger = new RecordingLogger()
     const signer = new Signer(
-      { history, clock, logger },
+      { signingHistory: history, clock, logger },
       { key: createLocalSigner(createKeyedHashCurve(), bob), intervalMs: INTERVAL_MS },
     )
     const sign = async (rounds: number): Promise<SignResult> => {

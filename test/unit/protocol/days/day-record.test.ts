@@ -170,10 +170,10 @@ describe('DayAgreement', () => {
 
   it('adds a record to the history eight days later, and never adds one that was completed after that', () => {
     const agreement = agreementOf()
-    const historyDays = (number: number): unknown => agreement.getHistory(day(number))?.map((record) => record.day)
+    const historyDays = (number: number): unknown => agreement.getAncestors(day(number))?.map((record) => record.day)
     for (const number of [0, 1, 3]) agreement.addSignatures(signedBy(created(number), 3))
     assert.deepEqual(historyDays(9), [0, 1])
-    const earlier = agreement.getHistory(day(10)) ?? assert.fail('it has all records')
+    const earlier = agreement.getAncestors(day(10)) ?? assert.fail('it has all records')
     agreement.addSignatures(signedBy(createUnsignedDay({ network: NETWORK, day: day(10) }, CONTENTS, earlier), 3))
     assert.deepEqual(historyDays(11), [0, 1, 3])
     // Its signatures were complete too late, or are by former signers.

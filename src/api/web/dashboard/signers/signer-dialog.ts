@@ -11,12 +11,12 @@ import { createButton, createList, createParagraph } from '../ui/elements.ts'
 import { formatSigner, localizeMessage } from '../ui/format.ts'
 import { formatTime } from '../ui/time-format.ts'
 import {
-  computeSignerHistory,
-  describeHistory,
-  drawHistoryBar,
+  computeSignerActivity,
+  describeActivity,
+  drawActivityBar,
   explainMissedRounds,
   listMissedRuns,
-} from './signer-history.ts'
+} from './signer-activity.ts'
 
 /** Opens the dialog that explains what a signer did in the live round, and why it missed earlier rounds. */
 export function openSignerDialog({ openDialog }: Page, address: string): void {
@@ -29,8 +29,8 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
   if (round === null || signer === undefined) return undefined
 
   const [status = '', ...reasons] = explainStatus(signer, page)
-  const history = computeSignerHistory(page, address)
-  const missedRuns = listMissedRuns(history)
+  const activity = computeSignerActivity(page, address)
+  const missedRuns = listMissedRuns(activity)
   const failedThisRound = signer.status === 'no-quorum' || signer.status === 'no-proposal'
   const load = async (): Promise<Content> => {
     const missingSignatures = failedThisRound ? await loadMissingSignatures(signer, round.number) : []
@@ -49,8 +49,8 @@ function getSignerDialog(page: Page, address: string): DialogContent | undefined
       createParagraph(status, 'strong'),
       createList(reasons),
       el('h3', {}, 'Recent rounds'),
-      el('div', {}, drawHistoryBar(history)),
-      createParagraph(`It ${describeHistory(history)}.`),
+      el('div', {}, drawActivityBar(activity)),
+      createParagraph(`It ${describeActivity(activity)}.`),
     ],
     load,
     // The reasons are loaded again whenever the round, its refusals or the missed rounds change.

@@ -3,7 +3,7 @@ import { DEFAULT_TABLE_ROWS, type Page, type PageState } from '../state/page-sta
 import { el } from '../ui/dom.ts'
 import { type TableRow, createSection, createSignerCell, createTable } from '../ui/table.ts'
 import { openSignerDialog } from './signer-dialog.ts'
-import { HISTORY_LENGTH, computeSignerHistory, describeHistory, drawHistoryBar } from './signer-history.ts'
+import { ACTIVITY_ROUNDS, computeSignerActivity, describeActivity, drawActivityBar } from './signer-activity.ts'
 import { getSignerAvailability, isNotSigning } from './signer-status.ts'
 
 interface SignerSummary {
@@ -23,7 +23,7 @@ export function drawSignerTable(page: Page): HTMLElement {
   if (isTruncated) signers.sort((a, b) => Number(isUpToDate(a.condition)) - Number(isUpToDate(b.condition)))
 
   const rows = signers.slice(0, DEFAULT_TABLE_ROWS).map((signer) => toSignerRow(page, signer))
-  const columns = { Name: 'who', [`Last ${HISTORY_LENGTH} rounds`]: 'rounds', Status: 'state' }
+  const columns = { Name: 'who', [`Last ${ACTIVITY_ROUNDS} rounds`]: 'rounds', Status: 'state' }
   const linkToAll =
     isTruncated && el('a', { id: 'all-signers', href: '#network' }, `Show all ${signers.length} signers`)
   return createSection('signers', 'Signers', createTable('signers', columns, rows), linkToAll)
@@ -38,13 +38,13 @@ function toSignerSummary(state: PageState, address: string, condition: NodeCondi
 }
 
 function toSignerRow(page: Page, { address, condition, status }: SignerSummary): TableRow {
-  const history = computeSignerHistory(page, address)
+  const activity = computeSignerActivity(page, address)
   const name = createSignerCell(address, page.network?.names)
-  const label = `${name.textContent}, ${status}, ${describeHistory(history)}. Show details`
+  const label = `${name.textContent}, ${status}, ${describeActivity(activity)}. Show details`
   return {
     key: address,
     state: condition,
-    cells: [name, drawHistoryBar(history), status],
+    cells: [name, drawActivityBar(activity), status],
     button: { label, open: () => openSignerDialog(page, address) },
   }
 }

@@ -11,9 +11,9 @@ import {
 import { buildSpreadsheetUrl, listTableEntries } from '../../../../../../src/api/web/dashboard/price/price-tables.ts'
 import { getLiveRound } from '../../../../../../src/api/web/dashboard/round/live-round.ts'
 import {
-  computeSignerHistory,
-  describeHistory,
-} from '../../../../../../src/api/web/dashboard/signers/signer-history.ts'
+  computeSignerActivity,
+  describeActivity,
+} from '../../../../../../src/api/web/dashboard/signers/signer-activity.ts'
 import {
   describeMissingQuorum,
   getReadinessProblems,
@@ -305,9 +305,9 @@ describe('a replaced signer', () => {
 
   it('counts in the rounds in which it was a signer', () => {
     const rounds = [0, 1, 2].map((age) => signedBy(own.round('ETH-USD', newest - age), old))
-    const historyOf = ({ address }: Member) => computeSignerHistory({ ...state, rounds, nowMs }, address)
-    assert.deepEqual(describeHistory(historyOf(old)).match(/\d+/g), ['2', '2', '0'])
-    assert.deepEqual(describeHistory(historyOf(successor)).match(/\d+/g), ['0', '1', '1'])
+    const historyOf = ({ address }: Member) => computeSignerActivity({ ...state, rounds, nowMs }, address)
+    assert.deepEqual(describeActivity(historyOf(old)).match(/\d+/g), ['2', '2', '0'])
+    assert.deepEqual(describeActivity(historyOf(successor)).match(/\d+/g), ['0', '1', '1'])
   })
 })
 
@@ -319,10 +319,10 @@ describe('the recent rounds of a signer', () => {
     const [last, ...others] = [1, 2, 4].map((age) => own.round('ETH-USD', newest - age)) as [RoundJson, ...RoundJson[]]
     const state = { ...known(own), rounds: [signedBy(last), ...others.map((round) => signedBy(round, alice))] }
     const endedMs = (newest + 1) * INTERVAL_MS + QUIET_MS
-    const history = computeSignerHistory(atTime(state, endedMs), alice.address)
+    const history = computeSignerActivity(atTime(state, endedMs), alice.address)
     assert.deepEqual([history.firstRound, history.states.length], [newest - 47, 48])
     assert.deepEqual(history.states.slice(-6), ['not-counted', 'signed', 'no-price', 'signed', 'missed', 'no-price'])
-    assert.deepEqual(describeHistory(history).match(/\d+/g), ['2', '5', '1', '2'])
+    assert.deepEqual(describeActivity(history).match(/\d+/g), ['2', '5', '1', '2'])
   })
 })
 

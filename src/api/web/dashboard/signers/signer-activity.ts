@@ -19,22 +19,22 @@ import { getSignersAt } from './signer-status.ts'
  */
 type RoundState = 'signed' | 'missed' | 'no-price' | 'not-counted'
 
-/** How many rounds a signer's history covers. */
-export const HISTORY_LENGTH = 48
+/** How many rounds a signer's activity bar covers. */
+export const ACTIVITY_ROUNDS = 48
 
-interface SignerHistory {
+interface SignerActivity {
   readonly firstRound: number
   /** One state per round, starting with `firstRound`. */
   readonly states: readonly RoundState[]
 }
 
-export function computeSignerHistory(state: PageState, signer: string): SignerHistory {
+export function computeSignerActivity(state: PageState, signer: string): SignerActivity {
   const { rounds } = state
   const { intervalMs } = getSettings(state)
   const lastRound = Math.max(getLastPastDueRound(state), rounds[0]?.round ?? 0)
-  const firstRound = lastRound - HISTORY_LENGTH + 1
+  const firstRound = lastRound - ACTIVITY_ROUNDS + 1
   const oldestLoadedRound = rounds.at(-1)?.round ?? Infinity
-  const roundsByNumber = new Map(rounds.slice(0, HISTORY_LENGTH).map((round) => [round.round, round]))
+  const roundsByNumber = new Map(rounds.slice(0, ACTIVITY_ROUNDS).map((round) => [round.round, round]))
 
   function getRoundState(roundNumber: number): RoundState {
     // An open network has no list of signers, so anyone may sign.
@@ -46,11 +46,14 @@ export function computeSignerHistory(state: PageState, signer: string): SignerHi
     return round.signers.includes(signer) ? 'signed' : 'missed'
   }
 
-  return { firstRound, states: Array.from({ length: HISTORY_LENGTH }, (_, index) => getRoundState(firstRound + index)) }
+  return {
+    firstRound,
+    states: Array.from({ length: ACTIVITY_ROUNDS }, (_, index) => getRoundState(firstRound + index)),
+  }
 }
 
-/** Describes a history, for example as `signed 46 of the last 48 rounds and missed 2`. */
-export function describeHistory({ states }: SignerHistory): string {
+/** Describes a signer's activity, for example as `signed 46 of the last 48 rounds and missed 2`. */
+export function describeActivity({ states }: SignerActivity): string {
   const count = (wanted: RoundState): number => states.filter((state) => state === wanted).length
   const countedRounds = states.length - count('not-counted')
   const summary = `signed ${count('signed')} of the last ${formatCount(countedRounds, 'round')} and missed ${count('missed')}`
@@ -70,26 +73,26 @@ const MARKS = [
   { state: 'no-price', height: 2, fill: 'var(--control)' },
 ] as const
 
-/** Draws a history as a row of marks, with the oldest round on the left. */
-export function drawHistoryBar(history: SignerHistory): SVGElement {
+/** Draws a signer's activity as a row of marks, with the oldest round on the left. */
+export function drawActivityBar(activity: SignerActivity): SVGElement {
   const paths = MARKS.map(({ state, height, fill }) => {
-    const rectangles = findIndexes(history, state).map(
+    const rectangles = findIndexes(activity, state).map(
       (index) => `M${MARK_PITCH * index} ${BAR_HEIGHT - height}h${MARK_WIDTH}v${height}h-${MARK_WIDTH}z`,
     )
     return svg('path', { fill, d: rectangles.join('') })
   })
   const attributes = {
     class: 'rounds-bar',
-    viewBox: `0 0 ${MARK_PITCH * history.states.length} ${BAR_HEIGHT}`,
+    viewBox: `0 0 ${MARK_PITCH * activity.states.length} ${BAR_HEIGHT}`,
     preserveAspectRatio: 'none',
     role: 'img',
-    'aria-label': describeHistory(history),
+    'aria-label': describeActivity(activity),
   }
   return svg('svg', attributes, paths)
 }
 
-/** Finds the positions in a history that have the given state. */
-function findIndexes({ states }: SignerHistory, state: RoundState): readonly number[] {
+/** Finds the positions of the rounds that have the given state. */
+function findIndexes({ states }: SignerActivity, state: RoundState): readonly number[] {
   return [...states.keys()].filter((index) => states[index] === state)
 }
 
@@ -104,10 +107,10 @@ interface MissedRun {
 const MAX_EXPLAINED_RUNS = 8
 
 /** Groups the rounds that a signer didn't sign into runs, newest first. */
-export function listMissedRuns(history: SignerHistory): readonly MissedRun[] {
+export function listMissedRuns(activity: SignerActivity): readonly MissedRun[] {
   const runs: MissedRun[] = []
   for (const state of ['missed', 'no-price'] as const) {
-    const rounds = findIndexes(history, state).map((index) => history.firstRound + index)
+    const rounds = findIndexes(activity, state).map((index) => activity.firstRound + index)
     for (const { first, last } of groupIntoRanges(rounds)) runs.push({ state, first, last })
   }
   return runs.toSorted((a, b) => b.last - a.last).slice(0, MAX_EXPLAINED_RUNS)

@@ -7,22 +7,22 @@ import { PACKAGE_DIRECTORY } from '../../version.ts'
 export const MIGRATIONS_DIRECTORY = join(PACKAGE_DIRECTORY, 'migrations')
 
 /**
- * Finds out which history tables exist and can be read. Simply trying to query them would leave errors in the server's log.
+ * Finds out which migrations tables exist and can be read. Simply trying to query them would leave errors in the server's log.
  * A `pgmigrations` table that belongs to another program may be unreadable.
  */
-const FIND_HISTORY_TABLES = `
+const FIND_MIGRATIONS_TABLES = `
 SELECT relname AS table, has_table_privilege(oid, 'SELECT') AND attname IS NOT NULL AS readable
 FROM pg_class LEFT JOIN pg_attribute ON attrelid = oid AND attname = 'name'
 WHERE oid IN (to_regclass('public.gossip_price_migrations'), to_regclass('public.pgmigrations'))`
 
-const CREATE_HISTORY_TABLE = `
+const CREATE_MIGRATIONS_TABLE = `
 CREATE TABLE IF NOT EXISTS public.gossip_price_migrations (
   name         text PRIMARY KEY,
   applied_time timestamptz NOT NULL DEFAULT now()
 );
 COMMENT ON TABLE public.gossip_price_migrations IS 'The migrations of gossip-price that have been applied to this database.';
 GRANT SELECT ON public.gossip_price_migrations TO PUBLIC`
-const INSERT_INTO_HISTORY = `INSERT INTO public.gossip_price_migrations SELECT unnest($1::text[]) ON CONFLICT DO NOTHING`
+const INSERT_INTO_MIGRATIONS_TABLE = `INSERT INTO public.gossip_price_migrations SELECT unnest($1::text[]) ON CONFLICT DO NOTHING`
 
 const CREATE_LEGACY_TABLE = `
 CREATE TABLE public.pgmigrations (
@@ -40,26 +40,26 @@ const DELETE_FROM_LEGACY_TABLE = `DELETE FROM public.pgmigrations WHERE name = A
 /**
  * Which migrations have been applied to a database. Two tables record this:
  *
- * - `gossip_price_migrations` is the current history table.
+ * - `gossip_price_migrations` is the current migrations table.
  * - `pgmigrations` is the legacy table, which releases up to 0.4 use. It is the default table of the library node-pg-migrate, so
  *   another program in the same database may use it too.
  */
-export interface MigrationHistory {
+export interface MigrationStatus {
   /** All migrations that this release contains. A newer release may have applied more. */
   readonly known: readonly string[]
   /** The known migrations that are in neither table. */
   readonly pending: readonly string[]
   /** Whether the table `gossip_price_migrations` exists. */
-  readonly hasHistoryTable: boolean
+  readonly hasMigrationsTable: boolean
   /** The entries of the legacy table, or undefined if it doesn't exist. */
   readonly legacyEntries: readonly string[] | undefined
 }
 
-export async function readMigrationHistory(client: Client): Promise<MigrationHistory> {
+export async function readMigrationStatus(client: Client): Promise<MigrationStatus> {
   const files = await readdir(MIGRATIONS_DIRECTORY)
   const known = files.map((file) => basename(file, '.sql')).toSorted()
 
-  const { rows: tables } = await client.query<{ table: string; readable: boolean }>(FIND_HISTORY_TABLES)
+  const { rows: tables } = await client.query<{ table: string; readable: boolean }>(FIND_MIGRATIONS_TABLES)
   const entriesByTable = new Map<string, readonly string[]>()
   for (const { table, readable } of tables) {
     entriesByTable.set(table, readable ? await readEntries(client, table) : [])
@@ -69,7 +69,7 @@ export async function readMigrationHistory(client: Client): Promise<MigrationHis
   return {
     known,
     pending: known.filter((name) => !applied.has(name)),
-    hasHistoryTable: entriesByTable.has('gossip_price_migrations'),
+    hasMigrationsTable: entriesByTable.has('gossip_price_migrations'),
     legacyEntries: entriesByTable.get('pgmigrations'),
   }
 }
@@ -80,26 +80,26 @@ async function readEntries(client: Client, table: string): Promise<readonly stri
 }
 
 /** Whether none of our migrations has been applied yet. */
-export function isNewDatabase({ known, pending }: MigrationHistory): boolean {
+export function isNewDatabase({ known, pending }: MigrationStatus): boolean {
   return pending.length === known.length
 }
 
 /**
  * Records that all known migrations have been applied.
  *
- * @param history - the history from before the pending migrations ran
+ * @param status - the status from before the pending migrations ran
  */
-export async function recordMigrations(logger: Logger, client: Client, history: MigrationHistory): Promise<void> {
-  await client.query(CREATE_HISTORY_TABLE)
-  await client.query(INSERT_INTO_HISTORY, [history.known])
-  await updateLegacyTable(logger, client, history)
+export async function recordMigrations(logger: Logger, client: Client, status: MigrationStatus): Promise<void> {
+  await client.query(CREATE_MIGRATIONS_TABLE)
+  await client.query(INSERT_INTO_MIGRATIONS_TABLE, [status.known])
+  await updateLegacyTable(logger, client, status)
 }
 
 /** Keeps the legacy table up to date for nodes on older releases, unless another program uses it too. */
-async function updateLegacyTable(logger: Logger, client: Client, history: MigrationHistory): Promise<void> {
-  const { known, pending, legacyEntries } = history
+async function updateLegacyTable(logger: Logger, client: Client, status: MigrationStatus): Promise<void> {
+  const { known, pending, legacyEntries } = status
   if (legacyEntries === undefined) {
-    if (!isNewDatabase(history)) return
+    if (!isNewDatabase(status)) return
     await client.query(CREATE_LEGACY_TABLE)
     await client.query(INSERT_INTO_LEGACY_TABLE, [known])
     return

@@ -40,7 +40,7 @@ interface BlockRange {
  *
  * Every submission changes the stored round, so events are requested only for blocks in which the stored price changed.
  */
-export class FeedHistory {
+export class FeedEventReader {
   readonly #clock: Clock
   readonly #chain: Chain
   readonly #feed: Address

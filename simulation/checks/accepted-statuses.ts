@@ -6,7 +6,7 @@ import { STATUS_INTERVAL_MS, type SignedStatus } from '../../src/protocol/status
 const STATUS_MEMORY_MS = 3 * STATUS_INTERVAL_MS
 
 /** Tracks the status messages that one process has accepted, to check the invariant `newest-status`. */
-export class StatusHistory {
+export class AcceptedStatuses {
   readonly #previousBySigner = new Map<Address, { readonly sequence: number; readonly acceptedAtMs: number }>()
 
   /** Records an accepted status. Returns an error if the process should have ignored it. */
