@@ -20,7 +20,7 @@ import {
 } from '../../api/web/dashboard/ui/dom.ts'
 import { shortenPeerId } from '../../api/web/dashboard/ui/format.ts'
 import { chooseDecimals, formatDisplayPrice, getCurrencySymbol } from '../../api/web/dashboard/ui/price-format.ts'
-import { type TableRow, createSection, createTable } from '../../api/web/dashboard/ui/table.ts'
+import { type HtmlRow, createSection, createHtmlTable } from '../../api/web/dashboard/ui/html-table.ts'
 import { formatAge, formatTableTime, formatTimeZone } from '../../api/web/dashboard/ui/time-format.ts'
 import { showNetworkInHeader } from '../../api/web/site/header.ts'
 import type { PriceStore } from './price-store.ts'
@@ -64,7 +64,7 @@ function drawPriceTable(
   nowMs: number,
 ): HTMLElement {
   const { settings } = state
-  const rows: TableRow[] = []
+  const rows: HtmlRow[] = []
   for (const [index, { statement, signatures }] of prices.entries()) {
     const signerCount = settings.signers.getSizeAt(statement.round)
     const cells = [
@@ -79,11 +79,11 @@ function drawPriceTable(
     if (gap.first <= gap.last) rows.push(toGapRow(gap, state))
   }
   const columns = { [`Time ${formatTimeZone(nowMs)}`]: '', Price: 'number strong', 'Signed by': 'signature-count' }
-  return createSection('rounds', 'Prices', createTable('rounds', columns, rows.slice(0, MAX_TABLE_ROWS)))
+  return createSection('rounds', 'Prices', createHtmlTable('rounds', columns, rows.slice(0, MAX_TABLE_ROWS)))
 }
 
 /** Explains why the table skips some rounds. Past prices arrive in no particular order, so it has many gaps while they load. */
-function toGapRow(gap: Gap, { settings, peers, loadedUntilMs }: PeerState): TableRow {
+function toGapRow(gap: Gap, { settings, peers, loadedUntilMs }: PeerState): HtmlRow {
   const key = String(gap.last)
   const endMs = (gap.last + 1) * settings.intervalMs
   if (endMs <= loadedUntilMs) return { key, state: 'missing', cells: [describeGap(gap, '')] }
@@ -99,12 +99,12 @@ function formatSignatureCount(count: number, signerCount: number): string {
 }
 
 function drawConnectionTable(peers: readonly ConnectedPeer[]): HTMLElement {
-  const rows = peers.map(({ peerId, connection, addresses }): TableRow => {
+  const rows = peers.map(({ peerId, connection, addresses }): HtmlRow => {
     const address = connection === 'relayed' ? 'relayed by another node' : formatHostAndPort(addresses[0] ?? '')
     // The stylesheet colors the state `here` (online) green.
     return { key: peerId, state: 'here', cells: [shortenPeerId(peerId), address] }
   })
-  return createSection('nodes', 'Connections', createTable('nodes', { Node: 'hex', Address: 'state' }, rows))
+  return createSection('nodes', 'Connections', createHtmlTable('nodes', { Node: 'hex', Address: 'state' }, rows))
 }
 
 /** Turns a multiaddr such as `/ip4/192.168.1.5/tcp/8080/ws` into `192.168.1.5:8080`. */

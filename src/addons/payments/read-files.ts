@@ -2,10 +2,10 @@ import { formatList } from '../../lib/text.ts'
 import { compileTerms, normalizeText } from './cells/vocabulary.ts'
 import { type Sheet, readColumns, splitList } from './files/columns.ts'
 import { MAX_PAYMENTS, TOLERATED_EXTRA_PAYMENTS, createLimitError } from './files/limits.ts'
-import { type NamedBytes, openTableFile } from './files/table-file.ts'
-import { type Table, TableError, type TableFile, hasContent } from './files/table.ts'
+import { type NamedBytes, openSpreadsheet } from './files/open-spreadsheet.ts'
+import { type Grid, SpreadsheetError, type Spreadsheet, hasContent } from './files/grid.ts'
 import { createExportMapping, findKnownExport } from './known-exports/known-exports.ts'
-import type { PaymentTable } from './mapping/apply-mapping.ts'
+import type { PaymentSheet } from './mapping/apply-mapping.ts'
 import { skipDuplicates } from './mapping/duplicates.ts'
 import { type MappingFile, findSavedMapping, formatMappingFile } from './mapping/mapping-file.ts'
 import type { Mapping } from './mapping/mapping.ts'
@@ -27,9 +27,9 @@ const SUMMARY_SHEETS = compileTerms(
 /** A file whose payments have been read. */
 export interface PaymentFile {
   readonly name: string
-  readonly file: TableFile
-  /** The tables that were read. A workbook may have more. */
-  readonly tables: readonly PaymentTable[]
+  readonly file: Spreadsheet
+  /** The sheets that were read. A workbook may have more. */
+  readonly sheets: readonly PaymentSheet[]
 }
 
 export interface ReadOptions extends Pick<Sheet, 'base' | 'nowMs'> {
@@ -37,15 +37,15 @@ export interface ReadOptions extends Pick<Sheet, 'base' | 'nowMs'> {
   readonly mappingFile?: MappingFile | undefined
 }
 
-interface OpenedFile extends Omit<PaymentFile, 'tables'> {
+interface OpenedFile extends Omit<PaymentFile, 'sheets'> {
   readonly sheets: readonly SheetWithPreset[]
 }
 
 /**
- * Reads the payments in CSV files and Excel workbooks. Each table is read with a mapping, which specifies what its columns and
- * types mean. The mapping comes from a mapping file or a known export if possible, and is otherwise inferred from the table.
+ * Reads the payments in CSV files and Excel workbooks. Each sheet is read with a mapping, which specifies what its columns and
+ * types mean. The mapping comes from a mapping file or a known export if possible, and is otherwise inferred from the sheet.
  *
- * @throws {TableError} if a file has another format, is too large, or has no usable columns
+ * @throws {SpreadsheetError} if a file has another format, is too large, or has no usable columns
  * @throws {QuestionError} if the user has to resolve an ambiguity first
  */
 export async function readPaymentFiles(
@@ -59,52 +59,54 @@ export async function readPaymentFiles(
 
   const answersBySheet = distributeAnswers(sheets, answers)
   const proposals = openedFiles.flatMap((file) => proposeForFile(file, answersBySheet))
-  const tables = proposals.map(({ result }) => result)
+  const paymentSheets = proposals.map(({ result }) => result)
   const questions = collectQuestions(proposals, answers)
   if (questions.length > 0) {
-    const mappingFile = formatMappingFile(createMappingFile(groupByFile(tables, openedFiles), options.mappingFile))
-    throw new QuestionError(questions, { mappingFile, guesses: tables.flatMap(({ guesses }) => guesses) })
+    const mappingFile = formatMappingFile(
+      createMappingFile(groupByFile(paymentSheets, openedFiles), options.mappingFile),
+    )
+    throw new QuestionError(questions, { mappingFile, guesses: paymentSheets.flatMap(({ guesses }) => guesses) })
   }
 
-  const files = groupByFile(skipDuplicates(tables), openedFiles)
+  const files = groupByFile(skipDuplicates(paymentSheets), openedFiles)
   for (const sheetAnswers of answersBySheet.values()) requireExistingValues(proposals, sheetAnswers)
   for (const file of files) requirePaymentLimit(file)
   return files
 }
 
-function groupByFile(tables: readonly PaymentTable[], openedFiles: readonly OpenedFile[]): readonly PaymentFile[] {
+function groupByFile(sheets: readonly PaymentSheet[], openedFiles: readonly OpenedFile[]): readonly PaymentFile[] {
   return openedFiles.map(({ name, file }) => ({
     name,
     file,
-    tables: tables.filter(({ table }) => file.tables.includes(table)),
+    sheets: sheets.filter(({ grid }) => file.grids.includes(grid)),
   }))
 }
 
 /**
  * Returns the mappings of some files in a form that can be saved.
  *
- * @param previous - the mapping file with which the files were read. Its mappings for other tables are kept.
+ * @param previous - the mapping file with which the files were read. Its mappings for other sheets are kept.
  */
 export function createMappingFile(files: readonly PaymentFile[], previous?: MappingFile): MappingFile {
-  const tables = files.flatMap((file) => file.tables)
+  const sheets = files.flatMap((file) => file.sheets)
   const usedMappings = new Set(
-    tables.map(({ table, fileName }) => previous && findSavedMapping(previous, table, fileName)?.mapping),
+    sheets.map(({ grid, fileName }) => previous && findSavedMapping(previous, grid, fileName)?.mapping),
   )
   const unusedMappings = previous?.tables.filter((mapping) => !usedMappings.has(mapping)) ?? []
 
-  const nonEmptyTables = files.flatMap(({ file }) => file.tables.filter(hasContent))
-  const knownSheets = new Set([...nonEmptyTables.flatMap(({ sheet }) => sheet ?? []), ...(previous?.skipSheets ?? [])])
-  const readSheets = new Set(tables.map(({ table }) => table.sheet))
+  const nonEmptyGrids = files.flatMap(({ file }) => file.grids.filter(hasContent))
+  const knownSheets = new Set([...nonEmptyGrids.flatMap(({ sheet }) => sheet ?? []), ...(previous?.skipSheets ?? [])])
+  const readSheets = new Set(sheets.map(({ grid }) => grid.sheet))
   const skipSheets = [...knownSheets].filter((sheet) => !readSheets.has(sheet))
   return {
     version: 1,
-    tables: [...tables.map(toSavedMapping), ...unusedMappings],
+    tables: [...sheets.map(toSavedMapping), ...unusedMappings],
     skipSheets: skipSheets.length > 0 ? skipSheets : undefined,
   }
 }
 
 /** Leaves out what the program detected about this particular file, because it has to be detected again for the next one. */
-function toSavedMapping({ mapping, table }: PaymentTable): Mapping {
+function toSavedMapping({ mapping, grid }: PaymentSheet): Mapping {
   // A refused row (`treat: null`) is saved too, so that the user can decide about it by editing the mapping file.
   const overrides = mapping.rows.filter((override) => isUserOverride(override) || override.treat === null)
   // Detection never sets `swapDayAndMonth` to false. So false is the user's choice and is saved, whereas true is dropped.
@@ -112,27 +114,27 @@ function toSavedMapping({ mapping, table }: PaymentTable): Mapping {
   return {
     ...mapping,
     swapDayAndMonth: isSwapDisabledByUser ? false : undefined,
-    rows: addRowContents(overrides, table),
+    rows: addRowContents(overrides, grid),
   }
 }
 
 /** Opens a file, chooses its sheets, and finds each sheet's header and its saved or built-in mapping, if it has one. */
 async function openFile(input: NamedBytes, isOneOfSeveral: boolean, options: ReadOptions): Promise<OpenedFile> {
   const { name } = input
-  const file = await openTableFile(input)
-  const tables = chooseTables(name, file, options)
+  const file = await openSpreadsheet(input)
+  const grids = chooseGrids(name, file, options)
   const fileName = name.replace(/.*[/\\]/, '')
 
-  const sheets = tables.map((table) => {
+  const sheets = grids.map((grid) => {
     // Messages only mention the file if there are several files, and the sheet if there are several sheets.
-    const labelParts = [isOneOfSeveral ? name : '', tables.length > 1 ? (table.sheet ?? '') : '']
+    const labelParts = [isOneOfSeveral ? name : '', grids.length > 1 ? (grid.sheet ?? '') : '']
     const label = labelParts.filter((part) => part !== '').join(', ')
-    return prepareSheet({ name: label, fileName, table }, options)
+    return prepareSheet({ name: label, fileName, grid }, options)
   })
 
   const isMappingUsed = sheets.some(({ origin }) => origin === 'mapping file')
   if (options.mappingFile !== undefined && sheets.length > 0 && !isMappingUsed) {
-    throw new TableError(
+    throw new SpreadsheetError(
       `${name}: the saved mapping was made for a table with other columns. Read this file without --mapping`,
     )
   }
@@ -140,53 +142,50 @@ async function openFile(input: NamedBytes, isOneOfSeveral: boolean, options: Rea
 }
 
 function prepareSheet(
-  { name, fileName, table }: Pick<Sheet, 'name' | 'fileName' | 'table'>,
+  { name, fileName, grid }: Pick<Sheet, 'name' | 'fileName' | 'grid'>,
   { base, nowMs, mappingFile, answers = {} }: ReadOptions,
 ): SheetWithPreset {
   const mentionedValues = new Set([...parseValueList(answers.types), ...parseTreatments(answers).keys()])
   function createSheet(headerRow: number): Omit<SheetWithPreset, 'origin' | 'preset'> {
-    return { name, fileName, table, headerRow, columns: readColumns(table, headerRow), base, nowMs, mentionedValues }
+    return { name, fileName, grid, headerRow, columns: readColumns(grid, headerRow), base, nowMs, mentionedValues }
   }
 
-  const saved = mappingFile && findSavedMapping(mappingFile, table, fileName)
+  const saved = mappingFile && findSavedMapping(mappingFile, grid, fileName)
   if (saved !== undefined) return { ...createSheet(saved.headerRow - 1), origin: 'mapping file', preset: saved.mapping }
 
-  const recognized = findKnownExport(table)
+  const recognized = findKnownExport(grid)
   if (recognized !== undefined) {
     const sheet = createSheet(recognized.headerRow)
     return { ...sheet, origin: 'known export', preset: createExportMapping(recognized.known, sheet) }
   }
-  return { ...createSheet(findHeaderRow(table)), origin: 'proposal', preset: undefined }
+  return { ...createSheet(findHeaderRow(grid)), origin: 'proposal', preset: undefined }
 }
 
 /**
  * Returns the sheets that `--sheet` lists. Without that option, it returns the sheets for which the mapping file has a mapping,
  * and all other visible sheets that don't look like summaries.
  */
-function chooseTables(name: string, file: TableFile, { answers, mappingFile }: ReadOptions): readonly Table[] {
-  const nonEmpty = file.tables.filter(hasContent)
+function chooseGrids(name: string, file: Spreadsheet, { answers, mappingFile }: ReadOptions): readonly Grid[] {
+  const nonEmpty = file.grids.filter(hasContent)
   if (answers?.sheet !== undefined) {
     const wantedNames = splitList(answers.sheet)
     const chosen = nonEmpty.filter(({ sheet }) => sheet === undefined || wantedNames.includes(sheet.trim()))
     if (chosen.length > 0 || nonEmpty.length === 0) return chosen
     const sheetNames = nonEmpty.map(({ sheet }) => `"${sheet}"`).join(', ')
-    throw new TableError(`${name}: there is no sheet "${answers.sheet}". The sheets are ${sheetNames}`)
+    throw new SpreadsheetError(`${name}: there is no sheet "${answers.sheet}". The sheets are ${sheetNames}`)
   }
 
-  const isMapped = ({ sheet }: Table): boolean =>
-    mappingFile?.tables.some((mapping) => mapping.sheet === sheet) === true
-  const isSkipped = ({ sheet = '' }: Table): boolean => mappingFile?.skipSheets?.includes(sheet) === true
-  const visible = nonEmpty.filter((table) => !isSkipped(table) && (table.isHidden !== true || isMapped(table)))
-  const withoutSummaries = visible.filter(
-    (table) => isMapped(table) || !SUMMARY_SHEETS.test(normalizeText(table.sheet)),
-  )
+  const isMapped = ({ sheet }: Grid): boolean => mappingFile?.tables.some((mapping) => mapping.sheet === sheet) === true
+  const isSkipped = ({ sheet = '' }: Grid): boolean => mappingFile?.skipSheets?.includes(sheet) === true
+  const visible = nonEmpty.filter((grid) => !isSkipped(grid) && (grid.isHidden !== true || isMapped(grid)))
+  const withoutSummaries = visible.filter((grid) => isMapped(grid) || !SUMMARY_SHEETS.test(normalizeText(grid.sheet)))
   return withoutSummaries.length > 0 ? withoutSummaries : visible
 }
 
 /**
  * Checks the entries of `--alias` and `--row` up front, so that a mistake in them isn't blamed on one of the sheets.
  *
- * @throws {TableError} if an entry is malformed, or if an entry of `--row` doesn't refer to exactly one table
+ * @throws {SpreadsheetError} if an entry is malformed, or if an entry of `--row` doesn't refer to exactly one sheet
  */
 function requireValidEntries(sheets: readonly Sheet[], answers: Answers): void {
   for (const entry of answers.alias ?? []) splitEntry(entry, 'alias', 'ETH2=ETH')
@@ -195,14 +194,14 @@ function requireValidEntries(sheets: readonly Sheet[], answers: Answers): void {
     const matchingSheets = sheets.filter((sheet) => isEditForSheet(edit, sheet))
     if (matchingSheets.length === 1) continue
 
-    const tableNames = sheets.map(({ name, fileName }) => `"${name || fileName}"`).join(', ')
-    throw new TableError(
-      `--row ${entry} must start with the name of one table, followed by a colon. The tables are ${tableNames}`,
+    const sheetNames = sheets.map(({ name, fileName }) => `"${name || fileName}"`).join(', ')
+    throw new SpreadsheetError(
+      `--row ${entry} must start with the name of one table, followed by a colon. The tables are ${sheetNames}`,
     )
   }
 }
 
-/** @throws {TableError} if an option lists a type or status that no row has. A typo could otherwise leave out payments. */
+/** @throws {SpreadsheetError} if an option lists a type or status that no row has. A typo could otherwise leave out payments. */
 function requireExistingValues(proposals: readonly MappingProposal[], answers: Answers): void {
   const existingValues = new Set(proposals.flatMap(({ typeValues }) => typeValues))
   const plainValues = [...existingValues].filter((value) => !value.includes(':'))
@@ -216,12 +215,13 @@ function requireExistingValues(proposals: readonly MappingProposal[], answers: A
     const unknownValue = values.find((value) => !existingValues.has(normalizeType(value)))
     if (unknownValue === undefined) continue
     const problem = `--${option} lists "${unknownValue}", but no row has that value`
-    if (existingValues.size === 0) throw new TableError(problem)
-    throw new TableError(`${problem}. The values are ${formatList(plainValues, MAX_LISTED_VALUES)}`)
+    if (existingValues.size === 0) throw new SpreadsheetError(problem)
+    throw new SpreadsheetError(`${problem}. The values are ${formatList(plainValues, MAX_LISTED_VALUES)}`)
   }
 }
 
-function requirePaymentLimit({ name, tables }: PaymentFile): void {
-  const isTooLarge = tables.some(({ payments }) => payments.length > MAX_PAYMENTS + TOLERATED_EXTRA_PAYMENTS)
-  if (isTooLarge) throw new TableError(`${name}: ${createLimitError(MAX_PAYMENTS, 'payments in one table').message}`)
+function requirePaymentLimit({ name, sheets }: PaymentFile): void {
+  const isTooLarge = sheets.some(({ payments }) => payments.length > MAX_PAYMENTS + TOLERATED_EXTRA_PAYMENTS)
+  if (isTooLarge)
+    throw new SpreadsheetError(`${name}: ${createLimitError(MAX_PAYMENTS, 'payments in one table').message}`)
 }

@@ -4,8 +4,8 @@ import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { findUnit } from './cells/assets.ts'
 import { formatGrouped } from './cells/money.ts'
 import type { Column } from './files/columns.ts'
-import { formatRowNumbers, hasContent } from './files/table.ts'
-import type { OtherRow, PaymentTable } from './mapping/apply-mapping.ts'
+import { formatRowNumbers, hasContent } from './files/grid.ts'
+import type { OtherRow, PaymentSheet } from './mapping/apply-mapping.ts'
 import { quoteArgument } from './mapping/questions.ts'
 import { type AmountColumn, isMainAmount, isOutgoingColumn } from './mapping/read-rows.ts'
 import type { PaymentFile } from './read-files.ts'
@@ -80,9 +80,9 @@ function describeCounts({ count, others }: ValuedPayments): string {
 
 type RowsWithSameReason = readonly [UnvaluedRow, ...UnvaluedRow[]]
 
-/** Groups the rows of each table that have the same reason. */
+/** Groups the rows of each sheet that have the same reason. */
 export function groupByReason(rows: readonly UnvaluedRow[]): readonly RowsWithSameReason[] {
-  const groups = Map.groupBy(rows, ({ table, reason }) => `${table.name}\n${reason}`)
+  const groups = Map.groupBy(rows, ({ sheet, reason }) => `${sheet.name}\n${reason}`)
   return [...groups.values()] as [UnvaluedRow, ...UnvaluedRow[]][]
 }
 
@@ -96,30 +96,30 @@ function listReasons(rows: readonly UnvaluedRow[]): readonly string[] {
 
 /** Explains why some rows have no value. If a `--row` option would fix that, it is shown for the first of the rows. */
 function describeReason(rows: RowsWithSameReason): string {
-  const [{ table, reason, remedy, row: firstRow }] = rows
+  const [{ sheet, reason, remedy, row: firstRow }] = rows
   const rowNumbers = formatRowNumbers(rows.map(({ row }) => row))
-  const location = table.name === '' ? rowNumbers : `${table.name}, ${rowNumbers}`
+  const location = sheet.name === '' ? rowNumbers : `${sheet.name}, ${rowNumbers}`
   if (remedy === undefined) return `${location}: ${reason}`
 
-  const tablePrefix = table.name === '' ? '' : `${quoteArgument(table.name)}:`
-  // A replacer function keeps a `$` in the table's name from being treated as a replacement pattern.
-  const options = remedy.replaceAll('--row ROW', () => `--row ${tablePrefix}${firstRow + 1}`)
+  const sheetPrefix = sheet.name === '' ? '' : `${quoteArgument(sheet.name)}:`
+  // A replacer function keeps a `$` in the sheet's name from being treated as a replacement pattern.
+  const options = remedy.replaceAll('--row ROW', () => `--row ${sheetPrefix}${firstRow + 1}`)
   return `${location}: ${reason}. Use ${options}`
 }
 
 /** Describes which sheets and columns of a file were read, and what was assumed. */
 export function describeFile(file: PaymentFile): readonly string[] {
-  const descriptions = file.tables.map((table) => {
-    const description = describeTable(table).join('; ')
-    return table.name === '' ? description : `${table.name}: ${description}`
+  const descriptions = file.sheets.map((sheet) => {
+    const description = describeSheet(sheet).join('; ')
+    return sheet.name === '' ? description : `${sheet.name}: ${description}`
   })
   return [...descriptions, ...describeUnreadSheets(file)]
 }
 
 /** Returns one message that lists the non-empty sheets that were not read, or no message if there are none. */
-export function describeUnreadSheets({ name, file, tables }: PaymentFile): readonly string[] {
-  const readTables = new Set(tables.map(({ table }) => table))
-  const unread = file.tables.filter((table) => hasContent(table) && !readTables.has(table))
+export function describeUnreadSheets({ name, file, sheets }: PaymentFile): readonly string[] {
+  const readGrids = new Set(sheets.map(({ grid }) => grid))
+  const unread = file.grids.filter((grid) => hasContent(grid) && !readGrids.has(grid))
   if (unread.length === 0) return []
 
   const noun = unread.length === 1 ? 'sheet' : 'sheets'
@@ -129,9 +129,9 @@ export function describeUnreadSheets({ name, file, tables }: PaymentFile): reado
 
 const RULE_DESCRIPTIONS = { moment: 'times', close: 'last price of each day', mean: 'mean of each day' } as const
 
-/** Describes which columns of a table were read, and what was assumed. */
-export function describeTable(table: PaymentTable): readonly string[] {
-  const { base, time, clock, zone, amounts, rule, timeZone, notes } = table
+/** Describes which columns of a sheet were read, and what was assumed. */
+export function describeSheet(sheet: PaymentSheet): readonly string[] {
+  const { base, time, clock, zone, amounts, rule, timeZone, notes } = sheet
   const mainAmounts = amounts.filter(isMainAmount)
   const timeColumns = [time, clock, zone].filter((column) => column !== undefined)
   const assetColumns = mainAmounts.map(({ asset }) => asset).filter((column) => column !== undefined)

@@ -1,7 +1,7 @@
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
-import type { NamedBytes } from './files/table-file.ts'
-import { TableError } from './files/table.ts'
-import type { PaymentTable } from './mapping/apply-mapping.ts'
+import type { NamedBytes } from './files/open-spreadsheet.ts'
+import { SpreadsheetError } from './files/grid.ts'
+import type { PaymentSheet } from './mapping/apply-mapping.ts'
 import type { MappingFile } from './mapping/mapping-file.ts'
 import type { Answers } from './mapping/questions.ts'
 import { type PaymentFile, readPaymentFiles } from './read-files.ts'
@@ -15,10 +15,10 @@ import { type ValuedPayments, valuePayments } from './valuation/value-payments.t
 // The work is divided among the folders next to this file:
 //
 // 1. `files/` opens CSV files and workbooks, and `cells/` parses the dates, numbers and assets in them.
-// 2. Each table gets a mapping, which specifies how to read it. The mapping comes from a saved file, from `known-exports/`, or
+// 2. Each sheet gets a mapping, which specifies how to read it. The mapping comes from a saved file, from `known-exports/`, or
 //    from `propose/`, which infers it and asks the user about anything doubtful.
-// 3. `mapping/` applies the mapping to the table, which yields the payments.
-// 4. `valuation/` finds the payments' prices, and `proof/` links the proof of those prices to the tables.
+// 3. `mapping/` applies the mapping to the sheet, which yields the payments.
+// 4. `valuation/` finds the payments' prices, and `proof/` links the proof of those prices to the sheets.
 
 /** The user's options, and what is known about the network. */
 export interface ValueRequest extends Omit<PaymentPriceSource, 'pair'> {
@@ -50,7 +50,7 @@ const RATES_EXAMPLE = '--currency EUR and --rates eurofxref-hist.zip, the daily 
 /**
  * Reads the payments in some files. This needs no prices, so the user can review the result first.
  *
- * @throws {TableError} if a file can't be read
+ * @throws {SpreadsheetError} if a file can't be read
  * @throws {QuestionError} if something in a file is ambiguous
  */
 export async function openPayments(inputs: readonly NamedBytes[], request: ValueRequest): Promise<OpenedPayments> {
@@ -60,32 +60,32 @@ export async function openPayments(inputs: readonly NamedBytes[], request: Value
   return { pair, files: await readPaymentFiles(inputs, { base, nowMs, answers, mappingFile }) }
 }
 
-/** @throws {TableError} if no row is or could be a payment */
+/** @throws {SpreadsheetError} if no row is or could be a payment */
 export function requirePayments({ files }: OpenedPayments): void {
-  const tables = files.flatMap((file) => file.tables)
-  if (tables.some(mayHavePayments)) return
+  const sheets = files.flatMap((file) => file.sheets)
+  if (sheets.some(mayHavePayments)) return
 
   const details = files.flatMap(describeFile)
-  const example = tables.flatMap(({ others }) => others).find(({ kind }) => kind !== 'no-amount')
+  const example = sheets.flatMap(({ others }) => others).find(({ kind }) => kind !== 'no-amount')
   if (example !== undefined) details.push(`row ${example.row + 1}: ${example.reason}`)
   const fileNames = files.map(({ name }) => name).join(', ')
-  throw new TableError(
-    `${fileNames} has no payment in ${tables[0]?.base} (${details.join('; ')}). Check --amount, --asset, --unit, --alias and --pair`,
+  throw new SpreadsheetError(
+    `${fileNames} has no payment in ${sheets[0]?.base} (${details.join('; ')}). Check --amount, --asset, --unit, --alias and --pair`,
   )
 }
 
-function mayHavePayments({ payments, others }: PaymentTable): boolean {
+function mayHavePayments({ payments, others }: PaymentSheet): boolean {
   return payments.length > 0 || others.some(({ kind }) => kind === 'refused')
 }
 
 /**
  * Chooses the pair from `--pair`, `--currency` and the network's pairs.
  *
- * @throws {TableError} unless exactly one pair fits
+ * @throws {SpreadsheetError} unless exactly one pair fits
  */
 function choosePair({ answers, rates, pairs: networkPairs }: ValueRequest): string {
   if (rates !== undefined && answers.currency === undefined) {
-    throw new TableError('--rates requires your accounting currency, for example --currency EUR')
+    throw new SpreadsheetError('--rates requires your accounting currency, for example --currency EUR')
   }
 
   // Without `--rates`, the network itself has to sign prices in the user's currency, so only pairs that are quoted in it
@@ -104,26 +104,29 @@ function choosePair({ answers, rates, pairs: networkPairs }: ValueRequest): stri
   const [pair, anotherPair] = new Set(matching)
   const prefix = networkPairs.length === 0 ? '' : `the network has prices for ${networkPairs.join(', ')}: `
   if (pair === undefined) {
-    if (candidates.every((candidate) => candidate.endsWith('-USDC'))) throw new TableError(USDC_CONVERSION_MESSAGE)
-    throw new TableError(
+    if (candidates.every((candidate) => candidate.endsWith('-USDC')))
+      throw new SpreadsheetError(USDC_CONVERSION_MESSAGE)
+    throw new SpreadsheetError(
       `${prefix}values in another currency require official exchange rates, for example ${RATES_EXAMPLE}`,
     )
   }
-  if (anotherPair !== undefined) throw new TableError(`${prefix}choose one, for example with --pair ${pair}`)
+  if (anotherPair !== undefined) throw new SpreadsheetError(`${prefix}choose one, for example with --pair ${pair}`)
   return pair
 }
 
 /**
  * Values the payments in some opened files, and creates the files' new content and the proof.
  *
- * @throws {TableError} if there are no payments, or if the network has no prices for the pair
+ * @throws {SpreadsheetError} if there are no payments, or if the network has no prices for the pair
  */
 export async function valueFiles(opened: OpenedPayments, request: ValueRequest): Promise<ValuedFiles> {
   const { answers, pairs: networkPairs, client, chain, nowMs } = request
   const { pair, files } = opened
   requirePayments(opened)
   if (chain !== undefined && pair !== UNISWAP.pair) {
-    throw new TableError(`--rpc can only compute ${UNISWAP.pair}, not ${pair}. To use it, pass --pair ${UNISWAP.pair}`)
+    throw new SpreadsheetError(
+      `--rpc can only compute ${UNISWAP.pair}, not ${pair}. To use it, pass --pair ${UNISWAP.pair}`,
+    )
   }
 
   const [, quoteCurrency = ''] = pair.split('-')
@@ -136,19 +139,19 @@ export async function valueFiles(opened: OpenedPayments, request: ValueRequest):
   try {
     valued = await valuePayments(files, { pair, client, chain, ownPrices: answers.ownPrices, rates })
   } catch (error) {
-    if (isUnlistedPair && !(error instanceof TableError)) throw createUnlistedPairError(pair, networkPairs)
+    if (isUnlistedPair && !(error instanceof SpreadsheetError)) throw createUnlistedPairError(pair, networkPairs)
     throw error
   }
   if (isUnlistedPair && valued.count === 0) throw createUnlistedPairError(pair, networkPairs)
 
   const contents = await Promise.all(
-    files.map(async ({ file, tables }) => file.write(valued.added, tables[0]?.decimalMark)),
+    files.map(async ({ file, sheets }) => file.write(valued.added, sheets[0]?.decimalMark)),
   )
   return { pair, files, valued, summary: summarizePayments(valued, { files, pair, nowMs }), contents }
 }
 
-function createUnlistedPairError(pair: string, networkPairs: readonly string[]): TableError {
+function createUnlistedPairError(pair: string, networkPairs: readonly string[]): SpreadsheetError {
   const hasOnlyUsdc = networkPairs.join() === UNISWAP.pair
   const advice = hasOnlyUsdc ? USDC_CONVERSION_MESSAGE : `convert them with ${RATES_EXAMPLE}`
-  return new TableError(`the network has prices for ${networkPairs.join(', ')}, but not for ${pair}: ${advice}`)
+  return new SpreadsheetError(`the network has prices for ${networkPairs.join(', ')}, but not for ${pair}: ${advice}`)
 }

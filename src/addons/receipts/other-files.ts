@@ -11,7 +11,7 @@ import { hasSplitCharacter, joinSplitCharacters } from './wrapped-lines.ts'
 export const MAX_PROOF_FILE_MB = 200
 
 export const INCOMPLETE_FILE_MESSAGE = 'it is incomplete: download or copy it again'
-export const TABLE_FILE_MESSAGE =
+export const SPREADSHEET_MESSAGE =
   'a table has no signatures. Add the proof that was created with it, whose name ends with -proof.html'
 const UNKNOWN_FILE_MESSAGE = 'it is neither a proof nor a receipt'
 const ASK_FOR_ORIGINAL = 'Ask for the original file, whose name ends with .html'
@@ -41,7 +41,7 @@ const BINARY_FILE_TYPES: readonly FileType[] = [
       /^PK\.\..{26}(?:\[Content_Types\]|_rels\/|docProps\/|xl\/|mimetype)/s, // .xlsx and .ods, which are ZIP files
       /^\xd0\xcf\.\xe0/, // .xls
     ],
-    explanation: TABLE_FILE_MESSAGE,
+    explanation: SPREADSHEET_MESSAGE,
   },
   {
     // ZIP, gzip, 7-Zip and RAR
@@ -76,7 +76,7 @@ const TEXT_FILE_TYPES: readonly FileType[] = [
   {
     // CSV or tab-separated values
     patterns: [/^[^\n]*[,;\t][^\n]*\n/],
-    explanation: TABLE_FILE_MESSAGE,
+    explanation: SPREADSHEET_MESSAGE,
   },
 ]
 

@@ -60,7 +60,7 @@ export interface MomentsProof extends ListProof {
   /** The rounds that determine the prices of the moments, grouped by signed day. */
   readonly days: readonly ProvenRounds[]
   readonly moments: readonly MomentProof[]
-  /** The encrypted payments. See `src/addons/payments/proof/compare-tables.ts`. */
+  /** The encrypted payments. See `src/addons/payments/proof/compare-sheets.ts`. */
   readonly payments?: string
   /** See {@link PriceList.ledger}. Missing in files written before release 1.0. */
   readonly ledger?: string

@@ -1,6 +1,6 @@
 import { compileTerms } from './vocabulary.ts'
 
-// Recognizes the many ways in which users' tables refer to an asset. In this file, `asset` is always a ticker such as `ETH`.
+// Recognizes the many ways in which users' sheets refer to an asset. In this file, `asset` is always a ticker such as `ETH`.
 
 /** Other names for the assets that networks commonly sign. */
 const ASSET_NAMES: Readonly<Record<string, readonly string[]>> = {

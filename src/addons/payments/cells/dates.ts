@@ -1,7 +1,7 @@
-import { type Cell, formatCell } from '../files/table.ts'
+import { type Cell, formatCell } from '../files/grid.ts'
 import { type WrittenTime, normalizeOffset } from './time-zones.ts'
 
-// Parses dates and times in the many formats that people and programs use in tables of payments.
+// Parses dates and times in the many formats that people and programs use in sheets of payments.
 
 /** The ways to read an ambiguous date such as `01/02/03`. A date that starts with a four-digit year is never ambiguous. */
 export const DATE_ORDERS = ['day-first', 'month-first', 'year-first'] as const

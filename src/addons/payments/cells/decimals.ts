@@ -1,7 +1,7 @@
-import { type Cell, Quantity, formatCell } from '../files/table.ts'
+import { type Cell, Quantity, formatCell } from '../files/grid.ts'
 import { shiftDecimal } from './money.ts'
 
-// Parses numbers in the many formats that people and programs use in tables of payments.
+// Parses numbers in the many formats that people and programs use in sheets of payments.
 
 export type DecimalMark = '.' | ','
 

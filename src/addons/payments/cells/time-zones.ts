@@ -1,9 +1,9 @@
 import type { Result } from '../../../lib/result.ts'
 import { DAY_MS, HOUR_MS, formatLocalTime, isTimeZone, listZoneOffsets, parseLocalTime } from '../../../lib/time.ts'
 
-// Recognizes time zones in users' tables, and converts the local times in those tables to timestamps.
+// Recognizes time zones in users' sheets, and converts the local times in those sheets to timestamps.
 
-/** A time zone as a table states it. Only one of the two fields is set. */
+/** A time zone as a sheet states it. Only one of the two fields is set. */
 interface WrittenZone {
   /** An offset such as `+09:00`, or an IANA time zone such as `Asia/Tokyo`. */
   readonly zone?: string | undefined
@@ -11,7 +11,7 @@ interface WrittenZone {
   readonly abbreviation?: string | undefined
 }
 
-/** A date and time as a table states it, before a time zone has been applied. */
+/** A date and time as a sheet states it, before a time zone has been applied. */
 export interface WrittenTime extends Pick<WrittenZone, 'abbreviation'> {
   /** For example `2026-01-31`. */
   readonly day: string
@@ -60,7 +60,7 @@ const ABBREVIATED_ZONES: readonly AbbreviatedZone[] = [
   { offsetHours: 13, abbreviations: ['NZDT'] },
 ]
 
-/** The time zones that a table can specify by city or region alone, for example `Berlin` for `Europe/Berlin`. */
+/** The time zones that a sheet can specify by city or region alone, for example `Berlin` for `Europe/Berlin`. */
 const CITY_ZONES = [...Intl.supportedValuesOf('timeZone'), 'US/Eastern', 'US/Central', 'US/Mountain', 'US/Pacific']
 
 /** No time zone is further from UTC than this. */
@@ -161,7 +161,7 @@ export function formatLocalDateTime(timeMs: number, zone: string): string {
 }
 
 /**
- * Converts a date and time to milliseconds since the Unix epoch. The error messages are written to users' tables and proofs.
+ * Converts a date and time to milliseconds since the Unix epoch. The error messages are written to users' sheets and proofs.
  *
  * @param zone - an offset or an IANA time zone. It applies to times without an offset, and resolves ambiguous abbreviations.
  */

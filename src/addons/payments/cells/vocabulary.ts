@@ -1,6 +1,6 @@
-import { type Cell, formatCell } from '../files/table.ts'
+import { type Cell, formatCell } from '../files/grid.ts'
 
-// The words from which the program guesses what the columns and rows of an unknown table mean. To support the export of another
+// The words from which the program guesses what the columns and rows of an unknown sheet mean. To support the export of another
 // exchange or wallet, add its layout to the folder `known-exports` instead of adding words here.
 
 /** A list of terms to search for in normalized text. */
@@ -83,7 +83,7 @@ export const WORDS = {
     =* error, error:, =fehler, fehlgeschlagen, abgelehnt, abgebrochen, abgelaufen, storniert, erstattet, entwurf, unbezahlt, nicht bezahlt,
     echoue, annule, annulee, anulad*, annullat*, geannuleerd, anulowan*, estornad*, reembolsad*, rembourse, remboursee, fallid*,
     fallit*, cancelad*, rechazad*, 取消, キャンセル, 失敗, 失败`),
-  /** A row with one of these statuses is often not a payment, but that depends on the program that exported the table. */
+  /** A row with one of these statuses is often not a payment, but that depends on the program that exported the sheet. */
   doubtfulStatus:
     compileTerms(`pending, unconfirmed, processing, waiting, awaiting, on hold, on-hold, overdue, internal, reversal,
     chargeback, charge back, error, ausstehend, en attente, pendiente, partial*, teilweise, not, nicht, =open, =offen, =new, =due, =self`),

@@ -1,13 +1,13 @@
 import { type Range, groupIntoRanges } from '../../../lib/ranges.ts'
 import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
-import { formatRowNumbers } from '../files/table.ts'
+import { formatRowNumbers } from '../files/grid.ts'
 import type { ValuationRule } from '../mapping/mapping.ts'
 import { describeFile } from '../summary.ts'
 import { type CheckedPrices, type CheckedRow, PRICE_TOLERANCE, checkPrices } from '../valuation/check-prices.ts'
 import { type OpenedPayments, type ValueRequest, requirePayments } from '../value-files.ts'
 import { CommandError } from '../../../cli/errors.ts'
-import { type TableColumn, layOutTable } from '../../../cli/output/table.ts'
+import { type TextColumn, layOutTextTable } from '../../../cli/output/text-table.ts'
 import { type JsonFlag, printResult } from '../../../cli/output/terminal.ts'
 import { writeSiblingFiles } from '../../../cli/output/write-files.ts'
 import { createGroupsJson, formatRowGroups } from './value-row-groups.ts'
@@ -36,7 +36,7 @@ export async function checkLedger(
   requirePayments(opened)
   const { files, pair } = opened
   const [ledger] = files
-  const [sheet, ...otherSheets] = files.flatMap(({ tables }) => tables)
+  const [sheet, ...otherSheets] = files.flatMap(({ sheets }) => sheets)
   if (ledger === undefined || sheet === undefined || otherSheets.length > 0) {
     throw new CommandError('--check compares one table: pass one file, and select its sheet with --sheet')
   }
@@ -45,8 +45,8 @@ export async function checkLedger(
   const { rules, areValues: columnHoldsTotalValues, lines: checkedRows, added: cellsToAppend, decimalMark } = checked
 
   // `file.write` only serializes the ledger with the extra cells. `writeSiblingFiles` saves the result to disk.
-  const cellsByTable = new Map([[sheet.table, cellsToAppend]])
-  const content = await ledger.file.write(cellsByTable, decimalMark)
+  const cellsByGrid = new Map([[sheet.grid, cellsToAppend]])
+  const content = await ledger.file.write(cellsByGrid, decimalMark)
   const [outputFile = ''] = await writeSiblingFiles(ledger.name, [{ suffix: '-checked', content }])
 
   const unexplainedRows = checkedRows.filter(({ explainedBy }) => explainedBy.length === 0)
@@ -63,15 +63,15 @@ export async function checkLedger(
     groups: createGroupsJson(files),
     file: outputFile,
     warnings: warnAboutGuesses(
-      sheet.payments.map((payment) => ({ table: sheet, payment })),
+      sheet.payments.map((payment) => ({ sheet, payment })),
       pair,
     ),
   }
   const columnContent = columnHoldsTotalValues ? 'values' : 'prices'
   const report = [
-    // `--check` opens the table with the rule `close` as a placeholder. Describe it with the rule `moment` (the price at the time
+    // `--check` opens the sheet with the rule `close` as a placeholder. Describe it with the rule `moment` (the price at the time
     // of each payment), so that the output doesn't claim that daily closes were used.
-    ...describeFile({ ...ledger, tables: [{ ...sheet, rule: 'moment' }] }),
+    ...describeFile({ ...ledger, sheets: [{ ...sheet, rule: 'moment' }] }),
     `${formatCount(checkedRows.length, 'line')} with ${columnContent} in "${column}"    ${outputFile}`,
     ...formatRuleTable(rules, checkedRows.length),
     ...describeExceptions(rules, checkedRows, unexplainedRows),
@@ -87,7 +87,7 @@ function toRowJson({ row, ...fields }: CheckedRow): object {
 
 /** Formats a table that shows how well each rule matches the ledger. */
 function formatRuleTable(rules: readonly RuleResult[], rowCount: number): readonly string[] {
-  const columns: readonly TableColumn<RuleResult>[] = [
+  const columns: readonly TextColumn<RuleResult>[] = [
     { header: '', cell: ({ rule }) => RULE_NAMES[rule] },
     {
       header: `matches within ${formatPercentage(PRICE_TOLERANCE)}`,
@@ -105,7 +105,7 @@ function formatRuleTable(rules: readonly RuleResult[], rowCount: number): readon
       cell: ({ compared, greatest }) => (compared === 0 ? null : formatPercentage(greatest)),
     },
   ]
-  return layOutTable(columns, { rows: rules, width: Infinity }).lines
+  return layOutTextTable(columns, { rows: rules, width: Infinity }).lines
 }
 
 /** Describes the rows that the best-matching rule doesn't explain, and the rows that couldn't be compared. */

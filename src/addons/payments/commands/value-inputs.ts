@@ -1,8 +1,8 @@
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import { systemClock } from '../../../lib/clock.ts'
 import { getErrorCode } from '../../../lib/errors.ts'
-import { type NamedBytes, requireFileSizeLimit } from '../files/table-file.ts'
-import { TableError } from '../files/table.ts'
+import { type NamedBytes, requireFileSizeLimit } from '../files/open-spreadsheet.ts'
+import { SpreadsheetError } from '../files/grid.ts'
 import { type MappingFile, formatMappingFile, parseMappingFile } from '../mapping/mapping-file.ts'
 import { type Answers, QuestionError, formatOption, quoteArgument } from '../mapping/questions.ts'
 import { createMappingFile } from '../read-files.ts'
@@ -47,7 +47,7 @@ export async function withPaymentFiles(
 
     if (flags.saveMapping !== undefined) {
       await writeMappingFile(flags.saveMapping, formatMappingFile(createMappingFile(opened.files, mappingFile)))
-      const guesses = opened.files.flatMap(({ tables }) => tables).flatMap((table) => table.guesses)
+      const guesses = opened.files.flatMap(({ sheets }) => sheets).flatMap((sheet) => sheet.guesses)
       warnAboutSavedGuesses(guesses, flags.saveMapping)
     }
     await processFiles(opened, request)
@@ -70,7 +70,7 @@ async function readInputFile(name: string): Promise<NamedBytes> {
     requireFileSizeLimit(name, size)
     return { name, bytes: await readFile(name) }
   } catch (cause) {
-    if (cause instanceof TableError) throw cause
+    if (cause instanceof SpreadsheetError) throw cause
     throw new CommandError(`${name} cannot be read (${getErrorCode(cause)})`, { cause })
   }
 }
@@ -119,7 +119,7 @@ function redactRpcUrl(args: readonly string[]): readonly string[] {
   })
 }
 
-/** @throws {CommandError} if the file can't be read, or a {@link TableError} if it is not a mapping file */
+/** @throws {CommandError} if the file can't be read, or a {@link SpreadsheetError} if it is not a mapping file */
 async function readMappingFile(path: string): Promise<MappingFile> {
   const text = await readFile(path, 'utf8').catch((cause: unknown) => {
     throw new CommandError(`cannot read the mapping file ${path} (${getErrorCode(cause)})`, { cause })
@@ -127,13 +127,13 @@ async function readMappingFile(path: string): Promise<MappingFile> {
   return parseMappingFile(path, text)
 }
 
-/** Saves a mapping, which describes the columns of a table. It may overwrite an earlier mapping file, but no other kind of file. */
+/** Saves a mapping, which describes the columns of a sheet. It may overwrite an earlier mapping file, but no other kind of file. */
 async function writeMappingFile(path: string, content: string): Promise<void> {
   try {
     await readMappingFile(path)
   } catch (cause) {
-    // A TableError means that the file exists, but isn't a mapping. Any other error usually means that it doesn't exist yet.
-    if (cause instanceof TableError) {
+    // A SpreadsheetError means that the file exists, but isn't a mapping. Any other error usually means that it doesn't exist yet.
+    if (cause instanceof SpreadsheetError) {
       throw new CommandError(`${path} exists and is not a mapping file. Pass another name to --save-mapping`, { cause })
     }
   }

@@ -4,19 +4,19 @@
  */
 
 import { formatGrouped } from '../cells/money.ts'
-import { formatRowNumbers } from '../files/table.ts'
+import { formatRowNumbers } from '../files/grid.ts'
 import { type RowGroup, describeTreatment, groupRows } from '../mapping/review.ts'
 import type { PaymentFile } from '../read-files.ts'
-import { type TableColumn, layOutTable } from '../../../cli/output/table.ts'
+import { type TextColumn, layOutTextTable } from '../../../cli/output/text-table.ts'
 
 /** Formats a table with one line per group. Columns that would be empty are left out. */
 export function formatRowGroups(files: readonly PaymentFile[]): readonly string[] {
   const groups = listGroups(files)
-  const hasTableNames = groups.some(({ table }) => table.name !== '')
+  const hasSheetNames = groups.some(({ sheet }) => sheet.name !== '')
   const hasLabels = groups.some(({ label }) => label !== '')
 
-  const columns: TableColumn<RowGroup>[] = []
-  if (hasTableNames) columns.push({ header: 'table', cell: ({ table }) => table.name })
+  const columns: TextColumn<RowGroup>[] = []
+  if (hasSheetNames) columns.push({ header: 'table', cell: ({ sheet }) => sheet.name })
   columns.push({ header: 'asset', cell: ({ asset }) => asset || null })
   if (hasLabels) columns.push({ header: 'type and status', cell: ({ label }) => label || null })
   columns.push(
@@ -25,14 +25,14 @@ export function formatRowGroups(files: readonly PaymentFile[]): readonly string[
     { header: 'treated as', cell: describeGroup },
   )
 
-  const { lines } = layOutTable(columns, { rows: groups, width: Infinity })
+  const { lines } = layOutTextTable(columns, { rows: groups, width: Infinity })
   return lines.map((line) => `  ${line}`)
 }
 
 /** Returns the groups for `--json`. */
 export function createGroupsJson(files: readonly PaymentFile[]): readonly object[] {
-  return listGroups(files).map(({ table, asset, label, rows, sum, treatment, reason }) => ({
-    table: table.name || undefined,
+  return listGroups(files).map(({ sheet, asset, label, rows, sum, treatment, reason }) => ({
+    table: sheet.name || undefined,
     asset,
     type: label,
     count: rows.length,
@@ -43,7 +43,7 @@ export function createGroupsJson(files: readonly PaymentFile[]): readonly object
 }
 
 function listGroups(files: readonly PaymentFile[]): readonly RowGroup[] {
-  return files.flatMap(({ tables }) => tables.flatMap(groupRows))
+  return files.flatMap(({ sheets }) => sheets.flatMap(groupRows))
 }
 
 /** Describes how a group's rows were treated. If there was a special reason, it lists the row numbers for the user to check. */

@@ -1,13 +1,13 @@
 /** Warns about the directions that `gossip-price value` has assumed for ambiguous words such as "payout". */
 
 import { formatGrouped, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
-import type { Payment, PaymentTable } from '../mapping/apply-mapping.ts'
+import type { Payment, PaymentSheet } from '../mapping/apply-mapping.ts'
 import { type Guess, formatOption, quoteArgument } from '../mapping/questions.ts'
 import { printNote } from '../../../cli/output/terminal.ts'
 
 /** A payment that is part of the total. With `--check`, payments have no value. */
 interface CountedPayment {
-  readonly table: PaymentTable
+  readonly sheet: PaymentSheet
   readonly payment: Payment
   readonly value?: string
 }
@@ -31,11 +31,11 @@ const DIRECTION_LABELS = { in: 'received', out: 'sent' } as const
 /** Prints a warning to standard error for each guess that affects the total, and returns the warnings for `--json`. */
 export function warnAboutGuesses(counted: readonly CountedPayment[], pair: string): readonly DirectionWarning[] {
   const warnings: DirectionWarning[] = []
-  for (const [table, payments] of Map.groupBy(counted, (payment) => payment.table)) {
-    for (const guess of table.guesses) {
+  for (const [sheet, payments] of Map.groupBy(counted, (payment) => payment.sheet)) {
+    for (const guess of sheet.guesses) {
       const rows = new Set(guess.rows)
       const affected = payments.filter(({ payment }) => rows.has(payment.row))
-      if (affected.length > 0) warnings.push(createWarning(guess, { table, affected, counted, pair }))
+      if (affected.length > 0) warnings.push(createWarning(guess, { sheet, affected, counted, pair }))
     }
   }
   for (const { message } of warnings) printNote(`Warning: ${message}`)
@@ -55,13 +55,13 @@ export function warnAboutSavedGuesses(guesses: readonly Guess[], mappingPath: st
 }
 
 interface WarningContext {
-  readonly table: PaymentTable
+  readonly sheet: PaymentSheet
   readonly affected: readonly CountedPayment[]
   readonly counted: readonly CountedPayment[]
   readonly pair: string
 }
 
-function createWarning(guess: Guess, { table, affected, counted, pair }: WarningContext): DirectionWarning {
+function createWarning(guess: Guess, { sheet, affected, counted, pair }: WarningContext): DirectionWarning {
   const [asset, currency] = pair.split('-')
   const affectedSet = new Set(affected)
   const reverseIfAffected = (payment: CountedPayment, decimal: string): string =>
@@ -75,7 +75,7 @@ function createWarning(guess: Guess, { table, affected, counted, pair }: Warning
 
   const flag = formatOption(guess.option)
   const [inAnswer = '', outAnswer = ''] = guess.answers
-  const location = table.name === '' ? '' : `${table.name}: `
+  const location = sheet.name === '' ? '' : `${sheet.name}: `
   const message =
     `${location}${guess.text}. It was taken as ${DIRECTION_LABELS[guess.direction]}. ` +
     `Otherwise the total would be ${totals.join(': ')}. ` +
@@ -83,7 +83,7 @@ function createWarning(guess: Guess, { table, affected, counted, pair }: Warning
   return {
     code: 'assumed-direction',
     message,
-    table: table.name || undefined,
+    table: sheet.name || undefined,
     rows: affected.map(({ payment }) => payment.row + 1),
     assumed: guess.direction,
     otherwise: { amount, total },

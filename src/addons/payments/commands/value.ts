@@ -52,7 +52,7 @@ Exit codes:
 /** The paths of the files that the command has written. */
 interface OutputFiles {
   /** One copy of each input file, with the values added. */
-  readonly tables: readonly string[]
+  readonly spreadsheets: readonly string[]
   readonly proof: string | undefined
 }
 
@@ -137,24 +137,24 @@ async function runValue(paths: readonly string[], flags: ValueFlags): Promise<vo
   })
 }
 
-/** Writes each valued table next to its input file. A single proof covers all tables, and is written next to the first file. */
+/** Writes each valued sheet next to its input file. A single proof covers all sheets, and is written next to the first file. */
 async function writeOutputFiles(
   opened: OpenedPayments,
   { valued, contents }: ValuedFiles,
   { nowMs, versions }: ValueRequest & PaymentPriceSource,
 ): Promise<OutputFiles> {
   const proofPage = valued.proof && createMomentsPageParts(valued.proof, { nowMs, versions })
-  const tables: string[] = []
+  const spreadsheets: string[] = []
   let proof: string | undefined
   for (const [index, content] of contents.entries()) {
     const files: SiblingFile[] = [{ suffix: '-valued', content }]
     if (index === 0 && proofPage !== undefined) files.push({ suffix: '-proof', extension: '.html', content: proofPage })
 
-    const [tablePath = '', proofPath] = await writeSiblingFiles(opened.files[index]?.name ?? '', files)
-    tables.push(tablePath)
+    const [spreadsheetPath = '', proofPath] = await writeSiblingFiles(opened.files[index]?.name ?? '', files)
+    spreadsheets.push(spreadsheetPath)
     proof ??= proofPath
   }
-  return { tables, proof }
+  return { spreadsheets, proof }
 }
 
 function printSummary({ files, summary }: ValuedFiles, outputFiles: OutputFiles): void {
@@ -164,7 +164,7 @@ function printSummary({ files, summary }: ValuedFiles, outputFiles: OutputFiles)
   const fileColumn = Math.max(totalLine.length, proofLine.length) + 4
   const lines = [
     ...sourceLines,
-    `${totalLine.padEnd(fileColumn)}${outputFiles.tables.join(', ')}`,
+    `${totalLine.padEnd(fileColumn)}${outputFiles.spreadsheets.join(', ')}`,
     `${proofLine.padEnd(fileColumn)}${outputFiles.proof ?? ''}`.trimEnd(),
     countLine,
     ...formatRowGroups(files),
@@ -176,10 +176,10 @@ function printSummary({ files, summary }: ValuedFiles, outputFiles: OutputFiles)
   for (const line of noPriceLines) printNote(`  ${line}`)
 }
 
-/** Converts the result for `--json`. The fields `rule`, `timeZone`, `columns` and `file` describe only the first table. */
-function toResultJson({ files, valued, pair, summary }: ValuedFiles, { tables, proof }: OutputFiles): object {
+/** Converts the result for `--json`. The fields `rule`, `timeZone`, `columns` and `file` describe only the first sheet. */
+function toResultJson({ files, valued, pair, summary }: ValuedFiles, { spreadsheets, proof }: OutputFiles): object {
   const { count: payments, amount, total, converted, proven, computed } = valued
-  const [firstTable] = files.flatMap((file) => file.tables)
+  const [firstSheet] = files.flatMap((file) => file.sheets)
   const { missing, others } = groupUnvaluedRows(valued)
   return {
     pair,
@@ -189,25 +189,25 @@ function toResultJson({ files, valued, pair, summary }: ValuedFiles, { tables, p
     converted,
     proven,
     computed,
-    rule: firstTable?.rule,
-    timeZone: firstTable?.timeZone,
-    columns: toColumnsJson(firstTable),
+    rule: firstSheet?.rule,
+    timeZone: firstSheet?.timeZone,
+    columns: toColumnsJson(firstSheet),
     missing,
     others,
     groups: createGroupsJson(files),
     notes: summary.source,
-    file: tables[0],
-    files: tables,
+    file: spreadsheets[0],
+    files: spreadsheets,
     proof,
   }
 }
 
 /** Returns the names of the columns that were read. `clock` is a separate column with the time of day. */
-function toColumnsJson(table: PaymentFile['tables'][number] | undefined): object {
-  const amounts = table?.amounts.filter(isMainAmount) ?? []
+function toColumnsJson(sheet: PaymentFile['sheets'][number] | undefined): object {
+  const amounts = sheet?.amounts.filter(isMainAmount) ?? []
   return {
-    time: table?.time?.name,
-    clock: table?.clock?.name,
+    time: sheet?.time?.name,
+    clock: sheet?.clock?.name,
     amount: amounts.map(({ column }) => column.name).join(', '),
     asset: amounts.find(({ asset }) => asset !== undefined)?.asset?.name,
   }
@@ -218,11 +218,11 @@ function groupUnvaluedRows(valued: ValuedFiles['valued']): { readonly missing: o
   const missing: object[] = []
   const others: object[] = []
   for (const group of groupByReason(valued.others)) {
-    const [{ table, kind, reason }] = group
-    const tableName = table.name || undefined
+    const [{ sheet, kind, reason }] = group
+    const sheetName = sheet.name || undefined
     const rowNumbers = group.map(({ row }) => row + 1)
-    if (kind === 'refused') missing.push({ table: tableName, reason, rows: rowNumbers })
-    else others.push({ table: tableName, kind, reason, rows: rowNumbers })
+    if (kind === 'refused') missing.push({ table: sheetName, reason, rows: rowNumbers })
+    else others.push({ table: sheetName, kind, reason, rows: rowNumbers })
   }
   return { missing, others }
 }

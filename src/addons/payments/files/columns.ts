@@ -1,7 +1,7 @@
 import { normalizeText } from '../cells/vocabulary.ts'
-import { type Cell, type CellWithRow, type Table, TableError, cleanText, formatCell, isFilled } from './table.ts'
+import { type Cell, type CellWithRow, type Grid, SpreadsheetError, cleanText, formatCell, isFilled } from './grid.ts'
 
-/** A column of a user's table. */
+/** A column of a user's sheet. */
 export interface Column {
   readonly index: number
   /** The column's header, or a name such as `column C` if it has none. */
@@ -12,13 +12,13 @@ export interface Column {
   readonly cells: readonly CellWithRow[]
 }
 
-/** A table whose header row has been found, with the context that is needed to read its payments. */
+/** A sheet whose header row has been found, with the context that is needed to read its payments. */
 export interface Sheet {
-  /** Identifies the table in messages by its file, its sheet, or both. It is empty if there is only one table. */
+  /** Identifies the sheet in messages by its file, its name, or both. It is empty if there is only one sheet. */
   readonly name: string
   /** The name of the file, without its directory. */
   readonly fileName: string
-  readonly table: Table
+  readonly grid: Grid
   /** The index of the header row, or -1 if there is none. */
   readonly headerRow: number
   /** Every column that has a header or any content. */
@@ -34,8 +34,8 @@ const ALPHABET_LENGTH = 26
 /** Guesses about a column's content look at no more than this many of its cells. */
 const MAX_SAMPLE_CELLS = 100
 
-/** Returns the columns of a table that have a header or any content below the header row. */
-export function readColumns({ rows }: Table, headerRow: number): readonly Column[] {
+/** Returns the columns of a sheet that have a header or any content below the header row. */
+export function readColumns({ rows }: Grid, headerRow: number): readonly Column[] {
   const header = rows[headerRow] ?? []
   const width = rows.reduce((widest, row) => Math.max(widest, row.length), 0)
   const columns = Array.from({ length: width }, (_, index) => {
@@ -92,16 +92,16 @@ export function splitList(list: string): readonly string[] {
   return [...new Set(items)]
 }
 
-/** @throws {TableError} unless exactly one column has this name */
+/** @throws {SpreadsheetError} unless exactly one column has this name */
 export function requireColumn(columns: readonly Column[], name: string): Column {
   const matches = findColumns(columns, name)
   const [column] = matches
   if (column === undefined) {
-    throw new TableError(`there is no column "${name}". The columns are ${formatColumnList(columns)}`)
+    throw new SpreadsheetError(`there is no column "${name}". The columns are ${formatColumnList(columns)}`)
   }
   if (matches.length > 1) {
     const letters = matches.map(({ index }) => formatColumnLetter(index)).join(', ')
-    throw new TableError(`several columns are called "${name}". Specify one by its letter: ${letters}`)
+    throw new SpreadsheetError(`several columns are called "${name}". Specify one by its letter: ${letters}`)
   }
   return column
 }

@@ -1,6 +1,6 @@
 import { type Encoding, detectEncoding } from './encoding.ts'
 import { MAX_ROWS, createLimitError } from './limits.ts'
-import { type AddedCell, type AddedCells, type Table, TableError, type TableFile, cleanText } from './table.ts'
+import { type AddedCell, type AddedCells, type Grid, SpreadsheetError, type Spreadsheet, cleanText } from './grid.ts'
 
 const SEPARATORS = [',', ';', '\t', '|'] as const
 /** The number of rows from which the separator is guessed. */
@@ -38,21 +38,21 @@ interface CsvSource {
  * Reads a CSV file, and detects its encoding and separator. When the file is written again, the original content is preserved
  * byte for byte, except that dangerous formulas are neutralized.
  *
- * @throws {TableError} if the file is not text, has too many rows, or has an unclosed quotation mark
+ * @throws {SpreadsheetError} if the file is not text, has too many rows, or has an unclosed quotation mark
  */
-export function readCsv(bytes: Uint8Array): TableFile {
+export function readCsv(bytes: Uint8Array): Spreadsheet {
   const source = parseSource(bytes)
   const { encoding, separator } = source
-  const table: Table = {
+  const grid: Grid = {
     sheet: undefined,
     rows: source.rows.map(({ fields }) => fields.map((field) => cleanText(encoding.decode(unquote(field))))),
   }
   // Locales that separate fields with semicolons do so because the comma is their decimal mark.
   const defaultDecimalMark = separator === ';' ? ',' : '.'
   return {
-    tables: [table],
-    async write(addedByTable, decimalMark = defaultDecimalMark) {
-      return writeCsv(source, addedByTable.get(table) ?? new Map(), decimalMark)
+    grids: [grid],
+    async write(addedByGrid, decimalMark = defaultDecimalMark) {
+      return writeCsv(source, addedByGrid.get(grid) ?? new Map(), decimalMark)
     },
   }
 }
@@ -73,7 +73,7 @@ function parseSource(bytes: Uint8Array): CsvSource {
   // An unclosed quotation mark turns the rest of the file into one field, which is therefore the last one.
   const lastField = rows.at(-1)?.fields.at(-1) ?? ''
   if (UNCLOSED_QUOTE.test(lastField)) {
-    throw new TableError(`row ${rows.length} has a quotation mark " that is never closed. Close it or remove it`)
+    throw new SpreadsheetError(`row ${rows.length} has a quotation mark " that is never closed. Close it or remove it`)
   }
   return { encoding, byteOrderMark, separator, rows, trailer: text.slice(contentEnd) }
 }

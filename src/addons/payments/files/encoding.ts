@@ -1,4 +1,4 @@
-import { TableError } from './table.ts'
+import { SpreadsheetError } from './grid.ts'
 
 /**
  * A text file together with its character encoding.
@@ -29,7 +29,7 @@ const CHUNK_LENGTH = 8_192
 /**
  * Detects UTF-8, UTF-16, and the legacy code pages in which Excel saves CSV files.
  *
- * @throws {TableError} if the file is not text
+ * @throws {SpreadsheetError} if the file is not text
  */
 export function detectEncoding(bytes: Uint8Array): Encoding {
   const utf16Order = detectUtf16Order(bytes)
@@ -37,7 +37,7 @@ export function detectEncoding(bytes: Uint8Array): Encoding {
 
   const raw = codeUnitsToString(bytes)
   if (raw.includes('\0')) {
-    throw new TableError('it is neither a text file nor an .xlsx workbook. Save it as CSV or .xlsx')
+    throw new SpreadsheetError('it is neither a text file nor an .xlsx workbook. Save it as CSV or .xlsx')
   }
 
   const name = isUtf8(bytes) ? 'utf-8' : guessLegacyEncoding(raw, bytes)

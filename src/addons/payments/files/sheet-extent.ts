@@ -25,7 +25,7 @@ const MARGIN: Extent = { rows: 1_000, columns: 20 }
  * billions of cells away from the last value.
  *
  * @returns the range to read, such as `A1:Z1200`, or undefined if the whole workbook can be read
- * @throws {TableError} if the content exceeds a limit
+ * @throws {SpreadsheetError} if the content exceeds a limit
  * @throws {InvalidDataError} if the archive is truncated
  */
 export async function findRangeToRead(bytes: Uint8Array): Promise<string | undefined> {
@@ -55,7 +55,7 @@ export async function findRangeToRead(bytes: Uint8Array): Promise<string | undef
  * Returns two extents of a sheet: `content` encloses the cells with a value or formula, and `emptyCells` encloses the other cells,
  * which a workbook only stores for their format.
  *
- * @throws {TableError} if the content exceeds a limit
+ * @throws {SpreadsheetError} if the content exceeds a limit
  */
 function measureSheet(xml: string): { readonly content: Extent; readonly emptyCells: Extent } {
   const content: Extent = { rows: 0, columns: 0 }

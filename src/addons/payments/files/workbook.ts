@@ -8,11 +8,11 @@ import {
   type AddedCells,
   type Cell,
   Quantity,
-  type Table,
-  TableError,
-  type TableFile,
+  type Grid,
+  SpreadsheetError,
+  type Spreadsheet,
   cleanText,
-} from './table.ts'
+} from './grid.ts'
 
 type Worksheet = RoundtripWorkbook['sheets'][number]
 type CellValue = Worksheet['rows'][number][number]
@@ -20,15 +20,15 @@ type CellValue = Worksheet['rows'][number][number]
 /**
  * Reads an Excel workbook. When it is written again, it keeps its other sheets, formulas, formats and charts.
  *
- * @throws {TableError} if the workbook is corrupt or too large
+ * @throws {SpreadsheetError} if the workbook is corrupt or too large
  */
-export async function readWorkbook(bytes: Uint8Array): Promise<TableFile> {
+export async function readWorkbook(bytes: Uint8Array): Promise<Spreadsheet> {
   const workbook = await openWorkbook(bytes)
-  const sheetsByTable = new Map<Table, Worksheet>(workbook.sheets.map((sheet) => [convertSheet(sheet), sheet]))
+  const worksheetsByGrid = new Map<Grid, Worksheet>(workbook.sheets.map((sheet) => [convertSheet(sheet), sheet]))
   return {
-    tables: [...sheetsByTable.keys()],
-    async write(addedByTable) {
-      for (const [table, sheet] of sheetsByTable) appendColumns(sheet, addedByTable.get(table) ?? new Map())
+    grids: [...worksheetsByGrid.keys()],
+    async write(addedByGrid) {
+      for (const [grid, sheet] of worksheetsByGrid) appendColumns(sheet, addedByGrid.get(grid) ?? new Map())
       return saveXlsx(workbook)
     },
   }
@@ -39,8 +39,8 @@ async function openWorkbook(bytes: Uint8Array): Promise<RoundtripWorkbook> {
     const range = await findRangeToRead(bytes)
     return await openXlsx(bytes, range === undefined ? { readStyles: true } : { readStyles: true, range })
   } catch (cause) {
-    if (cause instanceof TableError) throw cause
-    throw new TableError('it is not a readable .xlsx workbook. Download it again, or export it as CSV', { cause })
+    if (cause instanceof SpreadsheetError) throw cause
+    throw new SpreadsheetError('it is not a readable .xlsx workbook. Download it again, or export it as CSV', { cause })
   }
 }
 
@@ -49,7 +49,7 @@ function getCellKey(row: number, column: number): string {
   return `${row},${column}`
 }
 
-function convertSheet(sheet: Worksheet): Table {
+function convertSheet(sheet: Worksheet): Grid {
   const { merges = [], rowDefs } = sheet
   const rows = sheet.rows.map((values, row) =>
     values.map((value, column) => convertCell(value, sheet.cells?.get(getCellKey(row, column)), sheet)),

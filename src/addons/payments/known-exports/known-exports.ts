@@ -1,6 +1,6 @@
 import { normalizeText } from '../cells/vocabulary.ts'
 import { type Column, type Sheet, formatRowCells, getColumnId, requireColumn } from '../files/columns.ts'
-import type { Table } from '../files/table.ts'
+import type { Grid } from '../files/grid.ts'
 import { type AmountMapping, type Mapping, TREATMENTS, type Treatment, type TypeMapping } from '../mapping/mapping.ts'
 import { normalizeType } from '../mapping/read-types.ts'
 import { EXCHANGE_EXPORTS } from './exchange-exports.ts'
@@ -20,7 +20,7 @@ export interface RecognizedExport {
 }
 
 /** Recognizes an export by its header, which must have all of a layout's columns in their order, and no others. */
-export function findKnownExport({ rows }: Table): RecognizedExport | undefined {
+export function findKnownExport({ rows }: Grid): RecognizedExport | undefined {
   for (const [headerRow, cells] of rows.slice(0, HEADER_SEARCH_ROWS).entries()) {
     const header = formatRowCells(cells)
     const known = KNOWN_EXPORTS.find(({ layouts }) => layouts.some((layout) => matchesLayout(header, layout)))
@@ -53,8 +53,8 @@ function matchesPattern(columnName: string, pattern: string): boolean {
 }
 
 /**
- * Creates the mapping for a table with a known layout. A mapping specifies how to read the table's payments, and is derived by
- * replacing the export's header patterns with the table's actual column names.
+ * Creates the mapping for a sheet with a known layout. A mapping specifies how to read the sheet's payments, and is derived by
+ * replacing the export's header patterns with the sheet's actual column names.
  */
 export function createExportMapping(known: KnownExport, { columns, headerRow }: Sheet): Mapping {
   function findColumn(pattern: string): Column | undefined {

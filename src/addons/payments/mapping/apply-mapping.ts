@@ -1,7 +1,7 @@
 import { isErr } from '../../../lib/result.ts'
 import type { DecimalMark } from '../cells/decimals.ts'
 import type { Sheet } from '../files/columns.ts'
-import { formatCell } from '../files/table.ts'
+import { formatCell } from '../files/grid.ts'
 import { type Mapping, type Treatment, type ValuationRule, getDecimalMark, getOwnProperty } from './mapping.ts'
 import { type AnnotatedSheet, quoteArgument } from './questions.ts'
 import { type AmountColumn, type Leg, type Row, readRows, resolveAmountColumns } from './read-rows.ts'
@@ -17,7 +17,7 @@ import { isUserOverride } from './row-overrides.ts'
 
 /** The fields that payments and other rows have in common. */
 interface ClassifiedRow {
-  /** The index of the row in its table. */
+  /** The index of the row in its sheet. */
   readonly row: number
   /** The row's value in each of the mapping's type columns, for example `['deposit', 'completed']`. */
   readonly typeValues: readonly string[]
@@ -43,7 +43,7 @@ export interface OtherRow extends ClassifiedRow {
    * - `no-amount`: the row's amount is empty or zero.
    */
   readonly kind: 'refused' | 'other-asset' | 'no-payment' | 'no-amount'
-  /** Why the row gets no price. This message is written to the user's table and to the proof. */
+  /** Why the row gets no price. This message is written to the user's sheet and to the proof. */
   readonly reason: string
   /** The command-line options with which the user can fix a refused row. `ROW` stands for the row's number. */
   readonly remedy?: string | undefined
@@ -51,8 +51,8 @@ export interface OtherRow extends ClassifiedRow {
   readonly asset?: string | undefined
 }
 
-/** A table after its mapping has been applied. Every non-empty data row is in either `payments` or `others`. */
-export interface PaymentTable extends AnnotatedSheet, TimeColumns {
+/** A sheet after its mapping has been applied. Every non-empty data row is in either `payments` or `others`. */
+export interface PaymentSheet extends AnnotatedSheet, TimeColumns {
   readonly mapping: Mapping
   readonly amounts: readonly AmountColumn[]
   readonly payments: readonly Payment[]
@@ -77,12 +77,12 @@ const REMEDIES = {
 }
 
 /**
- * Applies a mapping, which specifies what a table's columns and types mean, and sorts the rows into payments and others. It never
+ * Applies a mapping, which specifies what a sheet's columns and types mean, and sorts the rows into payments and others. It never
  * guesses: if the mapping doesn't determine how to read a row, the row is refused.
  *
- * @throws {TableError} if the table is missing a column of the mapping
+ * @throws {SpreadsheetError} if the sheet is missing a column of the mapping
  */
-export function applyMapping(sheet: AnnotatedSheet, mapping: Mapping): PaymentTable {
+export function applyMapping(sheet: AnnotatedSheet, mapping: Mapping): PaymentSheet {
   const rows = readRows(sheet, mapping)
   const readRowTime = createTimeReader(sheet, mapping)
   const timeColumns = resolveTimeColumns(sheet, mapping)
@@ -140,10 +140,10 @@ function isExclusion(decision: PaymentTreatment | Exclusion): decision is Exclus
 }
 
 /** Reports whether a workbook hides a row or strikes out its amount. For a row with an override, both are ignored. */
-export function findRemovalReason({ index, legs, override }: Row, { table }: Sheet): string | undefined {
+export function findRemovalReason({ index, legs, override }: Row, { grid }: Sheet): string | undefined {
   if (override !== undefined) return undefined
   const amountColumn = legs[0]?.source.column.index ?? 0
-  return table.findRemovalReason?.(index, amountColumn)
+  return grid.findRemovalReason?.(index, amountColumn)
 }
 
 /** Returns how a row's amount is to be counted (`in`, `out` or `as signed`), or why the row is not a payment. */

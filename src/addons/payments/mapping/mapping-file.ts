@@ -4,14 +4,14 @@ import { parsePaymentTimeZone } from '../cells/time-zones.ts'
 import { normalizeText } from '../cells/vocabulary.ts'
 import { findColumns, formatRowCells, readColumns } from '../files/columns.ts'
 import { MAX_TITLE_ROWS } from '../files/limits.ts'
-import { type Table, TableError } from '../files/table.ts'
+import { type Grid, SpreadsheetError } from '../files/grid.ts'
 import { type Mapping, MappingSchema, type TypeMapping, jsonArray } from './mapping.ts'
 import { isMainAmount } from './read-rows.ts'
 import { normalizeType } from './read-types.ts'
 
 /**
- * The file that `--save-mapping` writes and `--mapping` reads. It contains one mapping per table, which specifies what the table's
- * columns and types mean, so that users can reuse their answers for next month's tables.
+ * The file that `--save-mapping` writes and `--mapping` reads. It contains one mapping per sheet, which specifies what the sheet's
+ * columns and types mean, so that users can reuse their answers for next month's sheets.
  */
 export type MappingFile = Readonly<v.InferOutput<typeof FileSchema>>
 const FileSchema = v.strictObject({
@@ -25,28 +25,28 @@ export function formatMappingFile(file: MappingFile): string {
   return `${JSON.stringify(file, undefined, 2)}\n`
 }
 
-/** @throws {TableError} if the text is not a valid mapping file */
+/** @throws {SpreadsheetError} if the text is not a valid mapping file */
 export function parseMappingFile(fileName: string, text: string): MappingFile {
   const json = tryParseJson(text.trim())
-  if (json === undefined) throw new TableError(`${fileName} is not a valid mapping file: it is not JSON`)
+  if (json === undefined) throw new SpreadsheetError(`${fileName} is not a valid mapping file: it is not JSON`)
   const result = v.safeParse(FileSchema, json, { abortEarly: true, message: describeIssue })
   if (!result.success) {
     const [issue] = result.issues
     const path = v.getDotPath(issue)?.replace(/\.(?<index>\d+)/g, '[$<index>]') ?? 'it'
-    throw new TableError(`${fileName} is not a valid mapping file: ${path} ${issue.message}`)
+    throw new SpreadsheetError(`${fileName} is not a valid mapping file: ${path} ${issue.message}`)
   }
 
-  const tables = result.output.tables.map((mapping, index) => {
+  const mappings = result.output.tables.map((mapping, index) => {
     const { amounts, types, timeZone } = mapping
     if (!amounts.some(isMainAmount)) {
-      throw new TableError(`${fileName}: tables[${index}].amounts needs a column to value`)
+      throw new SpreadsheetError(`${fileName}: tables[${index}].amounts needs a column to value`)
     }
     if (types.some(({ column, read }) => column === undefined && read !== 'title')) {
-      throw new TableError(`${fileName}: every entry of tables[${index}].types needs a "column"`)
+      throw new SpreadsheetError(`${fileName}: every entry of tables[${index}].types needs a "column"`)
     }
     return { ...mapping, types: types.map(normalizeTypeValues), timeZone: timeZone && parsePaymentTimeZone(timeZone) }
   })
-  return { ...result.output, tables }
+  return { ...result.output, tables: mappings }
 }
 
 function describeIssue({ expected, received }: v.BaseIssue<unknown>): string {
@@ -54,7 +54,7 @@ function describeIssue({ expected, received }: v.BaseIssue<unknown>): string {
   return received === 'undefined' ? 'is missing' : `is ${received}, but should be ${expected}`
 }
 
-/** Users write a type's values as their table spells them, but they are looked up in normalized form. */
+/** Users write a type's values as their sheet spells them, but they are looked up in normalized form. */
 function normalizeTypeValues(type: TypeMapping): TypeMapping {
   const entries = Object.entries(type.values).map(([value, treatment]) => [normalizeType(value), treatment] as const)
   return { ...type, values: Object.fromEntries(entries) }
@@ -62,37 +62,37 @@ function normalizeTypeValues(type: TypeMapping): TypeMapping {
 
 interface SavedMappingMatch {
   readonly mapping: Mapping
-  /** The number of the header row in the table, starting at 1. It can differ from the number that was saved. */
+  /** The number of the header row in the sheet, starting at 1. It can differ from the number that was saved. */
   readonly headerRow: number
 }
 
 /**
- * Finds the saved mapping whose header matches a table.
+ * Finds the saved mapping whose header matches a sheet.
  *
- * @throws {TableError} if several mappings fit equally well and contradict each other
+ * @throws {SpreadsheetError} if several mappings fit equally well and contradict each other
  */
-export function findSavedMapping(file: MappingFile, table: Table, fileName: string): SavedMappingMatch | undefined {
+export function findSavedMapping(file: MappingFile, grid: Grid, fileName: string): SavedMappingMatch | undefined {
   const matches: (SavedMappingMatch & { readonly score: number })[] = []
   for (const mapping of file.tables) {
-    const headerRow = findHeaderRowNumber(mapping, table)
-    if (headerRow !== undefined) matches.push({ mapping, headerRow, score: scoreOrigin(mapping, table, fileName) })
+    const headerRow = findHeaderRowNumber(mapping, grid)
+    if (headerRow !== undefined) matches.push({ mapping, headerRow, score: scoreOrigin(mapping, grid, fileName) })
   }
 
   const bestScore = Math.max(...matches.map(({ score }) => score))
   const [best, ...equallyGood] = matches.filter(({ score }) => score === bestScore)
   if (best !== undefined && equallyGood.some(({ mapping }) => areContradictory(best.mapping, mapping))) {
-    throw new TableError('several saved mappings fit this table. Set "file" or "sheet" in the one to use')
+    throw new SpreadsheetError('several saved mappings fit this table. Set "file" or "sheet" in the one to use')
   }
   return best
 }
 
 /**
- * Scores how well the sheet and file for which a mapping was saved match this table. The weights are powers of two, so that each
+ * Scores how well the sheet name and file for which a mapping was saved match this sheet. The weights are powers of two, so that each
  * criterion outweighs all the later ones together.
  */
-function scoreOrigin(mapping: Mapping, table: Table, fileName: string): number {
+function scoreOrigin(mapping: Mapping, grid: Grid, fileName: string): number {
   let score = 0
-  if (table.sheet !== undefined && mapping.sheet === table.sheet) score += 4
+  if (grid.sheet !== undefined && mapping.sheet === grid.sheet) score += 4
   if (mapping.file === fileName) score += 2
   // Next month's file usually differs only in the digits of its name.
   if (removeDigits(mapping.file) === removeDigits(fileName)) score += 1
@@ -103,18 +103,18 @@ function removeDigits(name = ''): string {
   return name.replace(/\d/g, '')
 }
 
-/** Returns the number of a table's header row, or undefined if the mapping doesn't fit the table. */
-function findHeaderRowNumber({ header, headerRow, time, amounts }: Mapping, table: Table): number | undefined {
-  // A mapping without a saved header fits any table that has its columns.
+/** Returns the number of a sheet's header row, or undefined if the mapping doesn't fit the sheet. */
+function findHeaderRowNumber({ header, headerRow, time, amounts }: Mapping, grid: Grid): number | undefined {
+  // A mapping without a saved header fits any sheet that has its columns.
   if (header === undefined) {
-    const columns = readColumns(table, headerRow - 1)
+    const columns = readColumns(grid, headerRow - 1)
     const requiredNames = [time, ...amounts.map(({ column }) => column)]
     const hasAllColumns = requiredNames.every((name) => findColumns(columns, name).length > 0)
     return hasAllColumns ? headerRow : undefined
   }
 
   const key = getHeaderKey(header)
-  const candidates = table.rows.slice(0, headerRow + MAX_TITLE_ROWS)
+  const candidates = grid.rows.slice(0, headerRow + MAX_TITLE_ROWS)
   const index = candidates.findIndex((cells) => getHeaderKey(formatRowCells(cells)) === key)
   return index === -1 ? undefined : index + 1
 }
@@ -124,7 +124,7 @@ function getHeaderKey(names: readonly string[]): string {
   return names.map((name) => normalizeText(name).replace(/@.*/, '')).join('\n')
 }
 
-/** Whether two mappings would read the same table differently. */
+/** Whether two mappings would read the same sheet differently. */
 function areContradictory(a: Mapping, b: Mapping): boolean {
   if (getSettingsKey(a) !== getSettingsKey(b)) return true
   return a.types.some(({ column, values }) => {

@@ -20,7 +20,7 @@ export type Treatment = (typeof TREATMENTS)[number]
 
 export const OVERRIDE_AMOUNT_PATTERN = /^[+-]?\d+(?:\.\d+)?$/
 
-/** Whether a text is a valid time for an override. The year must come first, so that the table's date order doesn't matter. */
+/** Whether a text is a valid time for an override. The year must come first, so that the sheet's date order doesn't matter. */
 export function isOverrideTime(text: string): boolean {
   return /^\d{4}-/.test(text) && isDate(text)
 }
@@ -34,7 +34,7 @@ export function jsonArray<Item>(item: v.GenericSchema<unknown, Item>): v.Generic
   return v.array(item, 'must be a list')
 }
 
-/** `v.record` would accept arrays, and would drop keys such as `constructor`, which can be a value in a user's table. */
+/** `v.record` would accept arrays, and would drop keys such as `constructor`, which can be a value in a user's sheet. */
 function jsonRecord<Value>(value: v.GenericSchema<Value>): v.GenericSchema<unknown, Readonly<Record<string, Value>>> {
   return v.pipe(
     v.custom<object>((input) => isObject(input) && !Array.isArray(input), 'must be a JSON object'),
@@ -97,8 +97,8 @@ const RowSchema = v.strictObject({
 })
 
 /**
- * A mapping specifies how to read one table of payments: which columns contain the times and amounts, and which rows are payments.
- * The table and its mapping fully determine the payments.
+ * A mapping specifies how to read one sheet of payments: which columns contain the times and amounts, and which rows are payments.
+ * The sheet and its mapping fully determine the payments.
  *
  * A mapping is plain data. `--save-mapping` and proofs of payments store these fields as they are, so their names are part of a
  * file format. docs/payments.md describes it for users.
@@ -114,7 +114,7 @@ export const MappingSchema = v.strictObject({
   sheet: v.optional(v.string()),
   /** The number of the header row, starting at 1, or 0 if there is none. */
   headerRow: v.optional(v.pipe(v.number(), v.integer('must be a row number'), v.minValue(0)), 1),
-  /** The cells of the header row. A saved mapping applies to tables that have this row, wherever it is. */
+  /** The cells of the header row. A saved mapping applies to sheets that have this row, wherever it is. */
   header: v.optional(jsonArray(v.string())),
   /** The column with each payment's date, and usually its time of day. */
   time: v.string(),

@@ -1,19 +1,19 @@
 import type { DateOrder } from '../cells/dates.ts'
 import { type Column, type Sheet, getColumnId } from '../files/columns.ts'
-import { TableError } from '../files/table.ts'
+import { SpreadsheetError } from '../files/grid.ts'
 import type { ValuationRule } from './mapping.ts'
 
 // If something that could change a result is unclear, the program stops with a question, which the user answers with a command-line
 // option, or with a form field on the web page. The only exception is a `Guess`.
 
-/** The user's choices about how to read a table. Each field is an option of `gossip-price value`, and an input on the web page. */
+/** The user's choices about how to read a sheet. Each field is an option of `gossip-price value`, and an input on the web page. */
 export interface Answers {
   readonly timezone?: string | undefined
   readonly rule?: ValuationRule | undefined
   readonly dates?: DateOrder | undefined
   readonly decimal?: 'point' | 'comma' | undefined
   /**
-   * `time`, `amount`, `out` and `asset` each specify a column by its header or letter. For several tables with different headers,
+   * `time`, `amount`, `out` and `asset` each specify a column by its header or letter. For several sheets with different headers,
    * they can be comma-separated lists.
    */
   readonly time?: string | undefined
@@ -49,7 +49,7 @@ export interface Question {
   readonly answers: readonly string[]
   /** `examples` if other values are valid too, `several` if more than one can be chosen, and `column` if they are columns. */
   readonly kind?: 'examples' | 'several' | 'column'
-  /** Answers that use another option. Each one starts with its table's name if there are several tables. */
+  /** Answers that use another option. Each one starts with its sheet's name if there are several sheets. */
   readonly alternatives?: readonly { readonly option: keyof Answers; readonly answer: string }[] | undefined
 }
 
@@ -61,27 +61,27 @@ export interface Guess extends Question {
   readonly rows: readonly number[]
 }
 
-/** A table with the assumptions that the user should know about. */
+/** A sheet with the assumptions that the user should know about. */
 export interface AnnotatedSheet extends Sheet {
   readonly notes: string[]
   readonly guesses: Guess[]
 }
 
 /**
- * A table whose mapping is still being worked out. A mapping specifies how to read the table. The draft collects the open
+ * A sheet whose mapping is still being worked out. A mapping specifies how to read the sheet. The draft collects the open
  * questions, so that the user gets all of them together.
  */
 export interface MappingDraft extends AnnotatedSheet {
-  /** Where the mapping's columns come from. `proposal` means that they are inferred from the table's content. */
+  /** Where the mapping's columns come from. `proposal` means that they are inferred from the sheet's content. */
   readonly origin: 'proposal' | 'known export' | 'mapping file'
-  /** The values that `--types` and `--treat` mention, whichever table they are meant for. */
+  /** The values that `--types` and `--treat` mention, whichever sheet they are meant for. */
   readonly mentionedValues: ReadonlySet<string>
   readonly answers: Answers
   readonly questions: Question[]
 }
 
 /** A mapping has open questions. The message has one line per question, with the options that answer it. */
-export class QuestionError extends TableError {
+export class QuestionError extends SpreadsheetError {
   override readonly name = 'QuestionError'
   readonly questions: readonly Question[]
   /** The content of a mapping file with everything that is known so far, and the guesses that went into it. */
@@ -94,7 +94,7 @@ export class QuestionError extends TableError {
   }
 }
 
-/** Creates a question whose answers are some of a table's columns. */
+/** Creates a question whose answers are some of a sheet's columns. */
 export function createColumnQuestion(
   { option, text }: Pick<Question, 'option' | 'text'>,
   candidates: readonly Column[],
@@ -111,8 +111,8 @@ function describeQuestion({ option, text, answers, kind, alternatives = [] }: Qu
   return kind === 'examples' ? `${text}: for example ${choices}` : `${text}: ${choices}`
 }
 
-/** Returns the prefix that restricts an answer to one of several tables. It has no commas, because they separate answers. */
-export function getTablePrefix({ name }: Sheet): string {
+/** Returns the prefix that restricts an answer to one of several sheets. It has no commas, because they separate answers. */
+export function getSheetPrefix({ name }: Sheet): string {
   return name === '' ? '' : `${name.replaceAll(',', '')}:`
 }
 
@@ -134,7 +134,7 @@ export function quoteArgument(text: string): string {
  * Splits an option's entry, such as `ETH2=ETH`, at its last equals sign.
  *
  * @param example - a valid entry, for the error message
- * @throws {TableError} if either side is empty
+ * @throws {SpreadsheetError} if either side is empty
  */
 export function splitEntry(
   entry: string,
@@ -146,7 +146,7 @@ export function splitEntry(
   const value = entry.slice(separatorIndex + 1).trim()
   if (key === '' || value === '') {
     const flag = formatOption(option)
-    throw new TableError(`invalid ${flag} ${quoteArgument(entry)}. Expected something like ${flag} ${example}`)
+    throw new SpreadsheetError(`invalid ${flag} ${quoteArgument(entry)}. Expected something like ${flag} ${example}`)
   }
   return [key, value]
 }

@@ -5,11 +5,11 @@ import { type DecimalMark, parseCellDecimal } from '../cells/decimals.ts'
 import { shiftDecimal } from '../cells/money.ts'
 import { findDirection } from '../cells/vocabulary.ts'
 import { type Column, type Sheet, requireColumn } from '../files/columns.ts'
-import { type Cell, formatCell, isFilled } from '../files/table.ts'
+import { type Cell, formatCell, isFilled } from '../files/grid.ts'
 import { type AmountMapping, type Mapping, type RowOverride, getDecimalMark } from './mapping.ts'
 import { normalizeType } from './read-types.ts'
 
-/** An {@link AmountMapping} whose columns have been looked up in a table. */
+/** An {@link AmountMapping} whose columns have been looked up in a sheet. */
 export interface AmountColumn extends Omit<AmountMapping, 'column' | 'asset'> {
   readonly column: Column
   readonly asset?: Column | undefined
@@ -31,7 +31,7 @@ export interface Leg {
   readonly problem?: LegProblem | undefined
 }
 
-/** Why an amount can't be used. The text is written to the user's table and to the proof. */
+/** Why an amount can't be used. The text is written to the user's sheet and to the proof. */
 interface LegProblem {
   readonly text: string
   /** How the user can fix it: by declaring what an asset's name means (`--alias`), or by setting the row's amount (`--row`). */
@@ -45,7 +45,7 @@ export interface Row {
   /** The row's nonzero amounts. Amounts of the base asset come first. */
   readonly legs: readonly Leg[]
   /**
-   * The text that describes the row's section of the table, such as `Withdrawals`. A title is a row with a single filled cell.
+   * The text that describes the row's section of the sheet, such as `Withdrawals`. A title is a row with a single filled cell.
    * This is the nearest preceding title below the header row. If there is none, it is the file name, the sheet name and any titles
    * above the header row, joined with spaces.
    */
@@ -56,7 +56,7 @@ export interface Row {
 /** If a row's only cell has more words than this, it is a remark. A currency in a remark is not the unit of the rows below. */
 const MAX_TITLE_WORDS = 4
 
-/** @throws {TableError} if a column doesn't exist */
+/** @throws {SpreadsheetError} if a column doesn't exist */
 export function resolveAmountColumns({ columns }: Sheet, mapping: Mapping): readonly AmountColumn[] {
   return mapping.amounts.map(({ column, asset, ...settings }) => ({
     ...settings,
@@ -76,16 +76,16 @@ export function isOutgoingColumn({ direction }: Pick<AmountMapping, 'direction'>
 
 /** Reads the amounts of every row, without deciding yet whether the row is a payment. */
 export function readRows(sheet: Sheet, mapping: Mapping): readonly Row[] {
-  const { fileName, table, headerRow, base } = sheet
-  const header = table.rows[headerRow] ?? []
+  const { fileName, grid, headerRow, base } = sheet
+  const header = grid.rows[headerRow] ?? []
   const timeColumn = requireColumn(sheet.columns, mapping.time)
   const readLegs = createLegReader(sheet, mapping)
   const overrides = new Map(mapping.rows.map((override) => [override.row - 1, override]))
-  let title = `${fileName} ${table.sheet ?? ''}`
-  let titleUnit = findUnit(table.sheet ?? '', base) ?? findUnit(fileName, base)
+  let title = `${fileName} ${grid.sheet ?? ''}`
+  let titleUnit = findUnit(grid.sheet ?? '', base) ?? findUnit(fileName, base)
 
   const rows: Row[] = []
-  for (const [index, cells] of table.rows.entries()) {
+  for (const [index, cells] of grid.rows.entries()) {
     const filledCells = cells.filter(isFilled)
     if (filledCells.length === 0) continue
 
@@ -164,7 +164,7 @@ function createLegReader(sheet: Sheet, mapping: Mapping): LegReader {
   }
 }
 
-/** The results are cached, because a table repeats the same few names in every row. */
+/** The results are cached, because a sheet repeats the same few names in every row. */
 function createBaseMatcher(base: string, { aliases }: Mapping): LegContext['matchBase'] {
   const assetsByAlias = new Map(Object.entries(aliases).map(([alias, asset]) => [alias.toUpperCase(), asset]))
   const cache = new Map<string, AssetMatch>()

@@ -2,7 +2,7 @@ import { type Err, isErr } from '../../../lib/result.ts'
 import { hasTimeOfDay, parseCellTime, parseTimeOfDay } from '../cells/dates.ts'
 import { type WrittenTime, formatLocalDateTime, parseZone, resolveTime } from '../cells/time-zones.ts'
 import { type Column, type Sheet, requireColumn } from '../files/columns.ts'
-import { type Cell, formatCell, isFilled } from '../files/table.ts'
+import { type Cell, formatCell, isFilled } from '../files/grid.ts'
 import type { Mapping } from './mapping.ts'
 import type { Row } from './read-rows.ts'
 
@@ -10,13 +10,13 @@ import type { Row } from './read-rows.ts'
 export interface PaymentTime {
   /** Milliseconds since the Unix epoch. For a date without a time, it is the start of that date in UTC. */
   readonly timeMs: number
-  /** False if the table only contains the payment's date, without a time of day. */
+  /** False if the sheet only contains the payment's date, without a time of day. */
   readonly hasTime: boolean
   /** The date in the output's time zone, such as `2026-01-31`. */
   readonly day: string
 }
 
-/** Why a row's time can't be read. The message is written to the user's table and to the proof. */
+/** Why a row's time can't be read. The message is written to the user's sheet and to the proof. */
 interface TimeError extends Err {
   /** Whether the time could be read if the mapping had a time zone. */
   readonly needsTimeZone?: boolean
@@ -32,7 +32,7 @@ export interface TimeColumns {
   readonly zone: Column | undefined
 }
 
-/** @throws {TableError} if a column doesn't exist */
+/** @throws {SpreadsheetError} if a column doesn't exist */
 export function resolveTimeColumns({ columns }: Sheet, { time, clock, zoneColumn }: Mapping): TimeColumns {
   return {
     time: requireColumn(columns, time),
@@ -61,7 +61,7 @@ function isPlaceholderMidnight(cell: Cell, mapping: Mapping): boolean {
   return !isMidnightConfirmed(mapping) && /[ T]0?0:00(?::00[.0]*Z)?$/.test(formatCell(cell))
 }
 
-/** Whether a cell is only a date, in a table whose other rows have times of day. */
+/** Whether a cell is only a date, in a sheet whose other rows have times of day. */
 function isDateWithoutTime(cell: Cell, mapping: Mapping): boolean {
   // Many programs write a plain date as midnight, so midnight counts as a date unless the user has confirmed that it is a time.
   // A text cell has to end in midnight. For a workbook's `Date` cell, `hasTimeOfDay` below makes that check.
@@ -69,7 +69,7 @@ function isDateWithoutTime(cell: Cell, mapping: Mapping): boolean {
   return mayBePlaceholder && !hasTimeOfDay(cell)
 }
 
-/** Whether a table has times of day, and not only dates. */
+/** Whether a sheet has times of day, and not only dates. */
 export function hasTimesOfDay({ time: dateColumn, clock: timeOfDayColumn }: TimeColumns, mapping: Mapping): boolean {
   if (timeOfDayColumn !== undefined) return true
   const { cells } = dateColumn
@@ -91,7 +91,7 @@ export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => 
   const { time: dateColumn, clock: timeOfDayColumn, zone: zoneColumn } = columns
   const { dates: dateOrder = 'day-first', rule = 'moment' } = mapping
   const currentYear = new Date(sheet.nowMs).getUTCFullYear()
-  const tableHasTimes = hasTimesOfDay(columns, mapping)
+  const sheetHasTimes = hasTimesOfDay(columns, mapping)
   const resultZone = getResultTimeZone(mapping)
   const fileZone = mapping.fileTimeZone === undefined ? undefined : parseZone(mapping.fileTimeZone)
   const inheritedDates = mapping.fillDates === true ? fillDownDates(sheet, dateColumn) : []
@@ -114,7 +114,7 @@ export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => 
       return { ...written, time: undefined, ...readTimeOfDayColumn(cells, timeOfDayColumn), day }
     }
 
-    const isPlainDate = !tableHasTimes || isDateWithoutTime(cell, mapping)
+    const isPlainDate = !sheetHasTimes || isDateWithoutTime(cell, mapping)
     return { ...written, day, time: isPlainDate ? undefined : written.time }
   }
 
@@ -122,7 +122,7 @@ export function createTimeReader(sheet: Sheet, mapping: Mapping): (row: Row) => 
   function applyTimeZone(written: WrittenTime, { cells }: Row): PaymentTime | TimeError {
     const usesZoneColumn = fileZone === undefined && zoneColumn !== undefined
     const zoneCell = usesZoneColumn ? formatCell(cells[zoneColumn.index]) : ''
-    // The zone that the table states, either for the whole file or for this row.
+    // The zone that the sheet states, either for the whole file or for this row.
     const statedZone = fileZone ?? parseZone(zoneCell)
     const isBlankOrLocal = zoneCell === '' || zoneCell.toLowerCase().startsWith('local')
     if (statedZone === undefined && !isBlankOrLocal && written.offset === undefined) {
@@ -159,9 +159,9 @@ function readTimeOfDayColumn(cells: readonly Cell[], { index }: Column): Omit<Wr
 }
 
 /** Returns, for each row, the last date at or above it. */
-function fillDownDates({ table }: Sheet, timeColumn: Column): readonly Cell[] {
+function fillDownDates({ grid }: Sheet, timeColumn: Column): readonly Cell[] {
   const datesByRow = new Map(timeColumn.cells.map(({ row, cell }) => [row, cell]))
   const dates: Cell[] = []
-  for (const row of table.rows.keys()) dates.push(datesByRow.get(row) ?? dates.at(-1) ?? null)
+  for (const row of grid.rows.keys()) dates.push(datesByRow.get(row) ?? dates.at(-1) ?? null)
   return dates
 }

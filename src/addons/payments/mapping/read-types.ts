@@ -2,10 +2,10 @@ import { getOrInsert } from '../../../lib/memoize.ts'
 import { parseAnyDecimal } from '../cells/decimals.ts'
 import { type Terms, WORDS, compileTerms, findDirection, normalizeText } from '../cells/vocabulary.ts'
 import { type Column, type Sheet, requireColumn } from '../files/columns.ts'
-import { type Cell, formatCell } from '../files/table.ts'
+import { type Cell, formatCell } from '../files/grid.ts'
 import type { TypeMapping } from './mapping.ts'
 
-// A type column classifies the rows of a table, for example as deposits, withdrawals or failed payments. This file derives each
+// A type column classifies the rows of a sheet, for example as deposits, withdrawals or failed payments. This file derives each
 // row's value in such a column. The values are the keys in mapping files, so they must stay the same between releases.
 
 /** The value of an empty cell. */
@@ -71,7 +71,7 @@ export function findFlagLabels({ normalizedName }: Column): FlagLabels | undefin
  * - `balance`: `falling` if a running balance drops by the row's amount.
  * - `title`: a word such as `withdrawals` in the title above the row, or in the name of its sheet or file.
  *
- * @throws {TableError} if the column doesn't exist
+ * @throws {SpreadsheetError} if the column doesn't exist
  */
 export function readTypeValues(rows: readonly TypedRow[], type: TypeMapping, { columns }: Sheet): readonly string[] {
   if (type.read === 'title') {
@@ -143,7 +143,7 @@ function readBalanceTrends(rows: readonly TypedRow[], balanceColumn: Column): re
 
   const fallingRows = new Set<TypedRow>()
   for (const [index, row] of baseRows.entries()) {
-    // The table can be sorted in either direction, so the previous balance is in one of the two neighboring rows.
+    // The sheet can be sorted in either direction, so the previous balance is in one of the two neighboring rows.
     const neighbors = [balances[index - 1], balances[index + 1]]
     const amount = Number(row.legs[0]?.amount)
     // A ratio of -1 means that the balance fell by exactly the amount, and 1 means that it rose by the amount.

@@ -1,15 +1,15 @@
 import { sumDecimals } from '../cells/money.ts'
-import { type OtherRow, type Payment, type PaymentTable, applyMapping } from './apply-mapping.ts'
+import { type OtherRow, type Payment, type PaymentSheet, applyMapping } from './apply-mapping.ts'
 import type { Mapping, RowOverride, Treatment } from './mapping.ts'
 import { EMPTY_VALUE, OTHER_VALUE } from './read-types.ts'
 import { mergeOverrides } from './row-overrides.ts'
 
-// The review shows the user how the rows of a table were treated (as received, sent, skipped or refused), so that the user can
-// check and correct the table's mapping group by group.
+// The review shows the user how the rows of a sheet were treated (as received, sent, skipped or refused), so that the user can
+// check and correct the sheet's mapping group by group.
 
-/** Rows of one table that have the same asset, type and status, and were treated alike. */
+/** Rows of one sheet that have the same asset, type and status, and were treated alike. */
 export interface RowGroup {
-  readonly table: PaymentTable
+  readonly sheet: PaymentSheet
   readonly asset: string
   /** The rows' value in each of the mapping's type columns. */
   readonly typeValues: readonly string[]
@@ -27,19 +27,19 @@ export interface RowGroup {
 type RowOutcome = Pick<RowGroup, 'asset' | 'treatment' | 'reason'>
 
 /** Groups every row that has an amount or was refused. Payments come first, and other assets last. */
-export function groupRows(table: PaymentTable): readonly RowGroup[] {
-  const allRows = [...table.payments, ...table.others]
-  const rowsByKey = Map.groupBy(allRows, (row) => JSON.stringify([getOutcome(row, table), row.typeValues]))
+export function groupRows(sheet: PaymentSheet): readonly RowGroup[] {
+  const allRows = [...sheet.payments, ...sheet.others]
+  const rowsByKey = Map.groupBy(allRows, (row) => JSON.stringify([getOutcome(row, sheet), row.typeValues]))
 
   const groups: RowGroup[] = []
   for (const rows of rowsByKey.values()) {
     const first = rows[0] as Payment | OtherRow
-    const outcome = getOutcome(first, table)
+    const outcome = getOutcome(first, sheet)
     if (outcome === undefined) continue
 
     const { typeValues } = first
     groups.push({
-      table,
+      sheet,
       ...outcome,
       typeValues,
       label: typeValues.filter((value) => value !== EMPTY_VALUE && value !== OTHER_VALUE).join(', '),
@@ -52,7 +52,7 @@ export function groupRows(table: PaymentTable): readonly RowGroup[] {
 }
 
 /** Returns undefined for a row without an amount, which is not part of the review. */
-function getOutcome(row: Payment | OtherRow, { base }: PaymentTable): RowOutcome | undefined {
+function getOutcome(row: Payment | OtherRow, { base }: PaymentSheet): RowOutcome | undefined {
   if (!('kind' in row)) return { asset: base, treatment: row.treatment, reason: undefined }
 
   const { kind, asset = '', reason } = row
@@ -89,31 +89,31 @@ export function describeTreatment({ treatment, reason }: RowGroup): string {
  * it overrides each of the group's rows instead.
  */
 export function changeTreatment(group: RowGroup, treatment: Treatment): Mapping {
-  const { table, typeValues, rows } = group
-  const { mapping } = table
+  const { sheet, typeValues, rows } = group
+  const { mapping } = sheet
   const edits = rows.map((row) => ({ row: row + 1, treat: treatment }))
-  const withOverrides = overrideRows(table, edits)
-  const wantedOutcomes = describeOutcomes(table, withOverrides)
+  const withOverrides = overrideRows(sheet, edits)
+  const wantedOutcomes = describeOutcomes(sheet, withOverrides)
 
   // A group is identified by its first row.
-  const otherGroups = groupRows(table).filter((other) => other.asset === table.base && other.rows[0] !== rows[0])
+  const otherGroups = groupRows(sheet).filter((other) => other.asset === sheet.base && other.rows[0] !== rows[0])
   for (const [index, type] of mapping.types.entries()) {
     const value = typeValues[index] ?? ''
     if (otherGroups.some((other) => other.typeValues[index] === value)) continue
     const types = mapping.types.with(index, { ...type, values: { ...type.values, [value]: treatment } })
-    if (describeOutcomes(table, { ...mapping, types }) === wantedOutcomes) return { ...mapping, types }
+    if (describeOutcomes(sheet, { ...mapping, types }) === wantedOutcomes) return { ...mapping, types }
   }
   return withOverrides
 }
 
 /** Returns a text that is the same for two mappings if they treat every row alike. */
-function describeOutcomes(table: PaymentTable, mapping: Mapping): string {
-  const { payments, others } = applyMapping(table, mapping)
+function describeOutcomes(sheet: PaymentSheet, mapping: Mapping): string {
+  const { payments, others } = applyMapping(sheet, mapping)
   const paymentOutcomes = payments.map(({ row, amount, treatment }) => [row, amount, treatment])
   return JSON.stringify([paymentOutcomes, others.map(({ kind }) => kind)])
 }
 
-/** Returns a table's mapping with the user's edits to single rows. */
-export function overrideRows({ mapping, table }: PaymentTable, edits: readonly RowOverride[]): Mapping {
-  return { ...mapping, rows: mergeOverrides(mapping.rows, edits, table) }
+/** Returns a sheet's mapping with the user's edits to single rows. */
+export function overrideRows({ mapping, grid }: PaymentSheet, edits: readonly RowOverride[]): Mapping {
+  return { ...mapping, rows: mergeOverrides(mapping.rows, edits, grid) }
 }

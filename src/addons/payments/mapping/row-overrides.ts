@@ -1,14 +1,14 @@
 import { type Sheet, formatRowCells } from '../files/columns.ts'
-import { type Table, TableError } from '../files/table.ts'
+import { type Grid, SpreadsheetError } from '../files/grid.ts'
 import { OVERRIDE_AMOUNT_PATTERN, type RowOverride, isOverrideTime } from './mapping.ts'
 import { splitEntry } from './questions.ts'
 import { parseTreatment } from './treatments.ts'
 
-// A row override is a decision about a single row of a table, such as skipping it or correcting its amount. A saved override
+// A row override is a decision about a single row of a sheet, such as skipping it or correcting its amount. A saved override
 // includes the row's content, so that it can be found again after rows have been inserted or sorted.
 
-/** Returns the `content` that identifies each row of a table. Identical rows are told apart by a counter. */
-function listRowContents({ rows }: Table): readonly string[] {
+/** Returns the `content` that identifies each row of a sheet. Identical rows are told apart by a counter. */
+function listRowContents({ rows }: Grid): readonly string[] {
   const counts = new Map<string, number>()
   const contents: string[] = []
   for (const cells of rows) {
@@ -26,16 +26,16 @@ export function isUserOverride(override: RowOverride | undefined): boolean {
 }
 
 /** Records each row's content in its override, so that the override can be saved. */
-export function addRowContents(overrides: readonly RowOverride[], table: Table): readonly RowOverride[] {
+export function addRowContents(overrides: readonly RowOverride[], grid: Grid): readonly RowOverride[] {
   if (overrides.length === 0) return []
-  const contents = listRowContents(table)
+  const contents = listRowContents(grid)
   return overrides.map((override) => ({ ...override, content: contents[override.row - 1] }))
 }
 
 /** Moves saved overrides to the current positions of their rows, and drops those whose row no longer exists. */
-export function relocateOverrides(overrides: readonly RowOverride[], table: Table): readonly RowOverride[] {
+export function relocateOverrides(overrides: readonly RowOverride[], grid: Grid): readonly RowOverride[] {
   if (overrides.length === 0) return []
-  const indexesByContent = new Map(listRowContents(table).map((content, index) => [content, index]))
+  const indexesByContent = new Map(listRowContents(grid).map((content, index) => [content, index]))
 
   return overrides.flatMap((override) => {
     const index = override.content === undefined ? override.row - 1 : indexesByContent.get(override.content)
@@ -46,23 +46,23 @@ export function relocateOverrides(overrides: readonly RowOverride[], table: Tabl
 /** An entry of `--row`, such as `7=skip` or `May:7=0.5`. */
 export interface RowEdit extends RowOverride {
   /** The name of the file or sheet, if the entry specifies one. */
-  readonly table: string | undefined
+  readonly sheetName: string | undefined
 }
 
-/** @throws {TableError} if the entry is malformed */
+/** @throws {SpreadsheetError} if the entry is malformed */
 export function parseRowEdit(entry: string): RowEdit {
   const [target, value] = splitEntry(entry, 'row', '7=skip')
-  const { table, rowNumber } = /^(?:(?<table>.+):)?(?<rowNumber>[1-9]\d*)$/.exec(target)?.groups ?? {}
+  const { sheetName, rowNumber } = /^(?:(?<sheetName>.+):)?(?<rowNumber>[1-9]\d*)$/.exec(target)?.groups ?? {}
   if (rowNumber === undefined) {
-    throw new TableError(`--row ${entry} must start with a row number, for example --row 7=skip`)
+    throw new SpreadsheetError(`--row ${entry} must start with a row number, for example --row 7=skip`)
   }
 
   const row = Number(rowNumber)
   const treat = value.toLowerCase() === 'count' ? 'count' : parseTreatment(value)
-  if (treat !== undefined) return { table, row, treat }
-  if (OVERRIDE_AMOUNT_PATTERN.test(value)) return { table, row, amount: value }
-  if (isOverrideTime(value)) return { table, row, time: value }
-  throw new TableError(
+  if (treat !== undefined) return { sheetName, row, treat }
+  if (OVERRIDE_AMOUNT_PATTERN.test(value)) return { sheetName, row, amount: value }
+  if (isOverrideTime(value)) return { sheetName, row, time: value }
+  throw new SpreadsheetError(
     `--row ${entry} must end in skip, count, in, out or signed, an amount such as -0.5, or a time such as 2026-11-05 14:05`,
   )
 }
@@ -72,21 +72,21 @@ export function formatRowKey(rowIndex: number, { name }: Sheet): string {
   return name === '' ? `${rowIndex + 1}` : `${name}:${rowIndex + 1}`
 }
 
-/** Whether an entry of `--row` can refer to a table. An entry without a table name can refer to any table. */
-export function isEditForSheet(edit: RowEdit, { name, fileName, table }: Sheet): boolean {
-  return edit.table === undefined || [name, fileName, table.sheet].includes(edit.table)
+/** Whether an entry of `--row` can refer to a sheet. An entry without a sheet name can refer to any sheet. */
+export function isEditForSheet(edit: RowEdit, { name, fileName, grid }: Sheet): boolean {
+  return edit.sheetName === undefined || [name, fileName, grid.sheet].includes(edit.sheetName)
 }
 
 /**
  * Merges the user's edits into a list of overrides. An edit replaces whatever the program had proposed for its row, and extends
  * the user's earlier edits.
  *
- * @throws {TableError} if a row is empty or doesn't exist
+ * @throws {SpreadsheetError} if a row is empty or doesn't exist
  */
 export function mergeOverrides(
   overrides: readonly RowOverride[],
   edits: readonly RowOverride[],
-  { rows }: Table,
+  { rows }: Grid,
 ): readonly RowOverride[] {
   const overridesByRow = new Map(overrides.map((override) => [override.row, override]))
   for (const edit of edits) {
@@ -98,7 +98,7 @@ export function mergeOverrides(
 
   for (const row of overridesByRow.keys()) {
     const isEmpty = formatRowCells(rows[row - 1]).length === 0
-    if (isEmpty) throw new TableError(`cannot override row ${row}, because it is empty`)
+    if (isEmpty) throw new SpreadsheetError(`cannot override row ${row}, because it is empty`)
   }
   return [...overridesByRow.values()]
 }

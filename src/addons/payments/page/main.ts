@@ -6,8 +6,8 @@
 import type { PinOptions, PriceOptions, SignerOptions } from '../../../client/client.d.ts'
 import { toSentence } from '../../../lib/text.ts'
 import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone } from '../cells/time-zones.ts'
-import { type NamedBytes, requireFileSizeLimit } from '../files/table-file.ts'
-import type { PaymentTable } from '../mapping/apply-mapping.ts'
+import { type NamedBytes, requireFileSizeLimit } from '../files/open-spreadsheet.ts'
+import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import { type MappingFile, formatMappingFile, parseMappingFile } from '../mapping/mapping-file.ts'
 import type { Mapping } from '../mapping/mapping.ts'
 import { QuestionError } from '../mapping/questions.ts'
@@ -150,8 +150,8 @@ async function readPayments(): Promise<void> {
 
 /** @throws {QuestionError} about each direction that the command would assume. The page has no scripts that depend on those defaults. */
 function requireNoGuesses({ files }: OpenedPayments): void {
-  const tables = files.flatMap((file) => file.tables)
-  const questions = tables.flatMap(({ name, guesses }) =>
+  const sheets = files.flatMap((file) => file.sheets)
+  const questions = sheets.flatMap(({ name, guesses }) =>
     guesses.map((guess) => (name === '' ? guess : { ...guess, text: `${name}: ${guess.text}` })),
   )
   if (questions.length > 0) throw new QuestionError(questions)
@@ -177,11 +177,11 @@ function showReview(payments: OpenedPayments, focusedKey: string | null | undefi
 }
 
 /** Applies a change from the review, and reads the files again with the new mapping. */
-function changeMapping(changedTable: PaymentTable, mapping: Mapping): void {
+function changeMapping(changedSheet: PaymentSheet, mapping: Mapping): void {
   if (reviewedPayments === undefined) return
   const changedFiles = reviewedPayments.files.map((file) => ({
     ...file,
-    tables: file.tables.map((table) => (table === changedTable ? { ...table, mapping } : table)),
+    sheets: file.sheets.map((sheet) => (sheet === changedSheet ? { ...sheet, mapping } : sheet)),
   }))
   // Undo must restore the mapping that the review showed. The last stack entry is outdated if the user has since answered
   // questions or changed settings, so it is replaced with that mapping.

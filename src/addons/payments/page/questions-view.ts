@@ -100,7 +100,7 @@ function readAnswers(fieldset: HTMLFieldSetElement | undefined): readonly string
 }
 
 /**
- * Most options have a single field that applies to all tables. For a repeatable option, the first answer identifies the field. A
+ * Most options have a single field that applies to all sheets. For a repeatable option, the first answer identifies the field. A
  * question with alternatives gets a separate field, so that a later question doesn't replace an answer for another option.
  */
 function getFieldName({ option, answers, text, alternatives }: Question): string {
@@ -130,12 +130,12 @@ function createInputs(name: string, questions: readonly Question[]): Content {
   const isList = questions.some((question) => question.kind === 'several')
   if (option === 'sent' && isList) answers.add('none')
 
-  // Checkboxes allow several answers, which may also be needed if several tables raise the question. A question with only one
+  // Checkboxes allow several answers, which may also be needed if several sheets raise the question. A question with only one
   // possible answer gets a checkbox too, because a radio button can't be deselected.
-  const isAnsweredPerTable = questions.length > 1 && (kind === 'column' || option === 'sent')
+  const isAnsweredPerSheet = questions.length > 1 && (kind === 'column' || option === 'sent')
   const alternativeInputs = createAlternativeInputs(name, questions)
   const hasOneChoice = answers.size + alternativeInputs.length === 1
-  const type = isList || isAnsweredPerTable || hasOneChoice ? 'checkbox' : 'radio'
+  const type = isList || isAnsweredPerSheet || hasOneChoice ? 'checkbox' : 'radio'
   const inputs = Array.from(answers, (value) =>
     el('label', {}, el('input', { type, name, value }), ` ${getAnswerLabel(option, value, questions)}`),
   )
@@ -156,11 +156,11 @@ function getAnswerLabel(option: string, answer: string, questions: readonly Ques
   const { text } = questions[0] as Question
   if (REPEATABLE_OPTIONS.has(option)) return ANSWER_LABELS[`${option} ${answer.split('=').at(-1)}`] ?? answer
 
-  // An answer may repeat earlier ones, and may start with a table or a column, as in `Total,shop.csv:none`.
+  // An answer may repeat earlier ones, and may start with a sheet or a column, as in `Total,shop.csv:none`.
   const newItem = answer.split(/,(?! )/).at(-1) ?? answer
   const parts = newItem.split(/:(?! )/)
   const value = parts.pop()
-  // A single question already names its table.
+  // A single question already names its sheet.
   const prefixes = parts.filter((part) => questions.length > 1 || !text.includes(`${part}: `))
   return [...prefixes, ANSWER_LABELS[`${option} ${value}`] ?? value].join(': ')
 }

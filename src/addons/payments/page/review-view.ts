@@ -2,8 +2,8 @@ import { toSentence } from '../../../lib/text.ts'
 import { matchAsset } from '../cells/assets.ts'
 import { formatGrouped } from '../cells/money.ts'
 import { formatRowCells } from '../files/columns.ts'
-import { formatRowNumbers } from '../files/table.ts'
-import type { PaymentTable } from '../mapping/apply-mapping.ts'
+import { formatRowNumbers } from '../files/grid.ts'
+import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import {
   type Mapping,
   OVERRIDE_AMOUNT_PATTERN,
@@ -13,12 +13,12 @@ import {
 } from '../mapping/mapping.ts'
 import { type RowGroup, changeTreatment, groupRows, overrideRows } from '../mapping/review.ts'
 import type { PaymentFile } from '../read-files.ts'
-import { describeTable, describeUnreadSheets } from '../summary.ts'
+import { describeSheet, describeUnreadSheets } from '../summary.ts'
 import { type Content, el } from '../../../api/web/dashboard/ui/dom.ts'
 import { replaceFlagsWithLabels } from './questions-view.ts'
 
-/** Called with a table's new mapping after the user has changed it. */
-export type MappingListener = (table: PaymentTable, mapping: Mapping) => void
+/** Called with a sheet's new mapping after the user has changed it. */
+export type MappingListener = (sheet: PaymentSheet, mapping: Mapping) => void
 
 const TREATMENT_LABELS: Readonly<Record<Treatment, string>> = {
   in: 'Received',
@@ -41,18 +41,18 @@ const COUNT_ROW_KEYWORD = 'count'
 const REFUSED_UNTIL_DECIDED = 'refused'
 
 /**
- * Creates the review on the payments page. It groups each table's rows by asset and type, shows how each group will be treated
+ * Creates the review on the payments page. It groups each sheet's rows by asset and type, shows how each group will be treated
  * (as received, sent or skipped), and lets the user change that.
  */
 export function createReview(files: readonly PaymentFile[], onChange: MappingListener): Content {
   return files.map((file) => [
-    file.tables.map((table) => createTableReview(table, onChange)),
+    file.sheets.map((sheet) => createSheetReview(sheet, onChange)),
     describeUnreadSheets(file).map((text) => el('p', { class: 'soft' }, text)),
   ])
 }
 
-function createTableReview(table: PaymentTable, onChange: MappingListener): HTMLElement {
-  const facts = describeTable(table).map((text) => el('li', {}, toSentence(replaceFlagsWithLabels(text))))
+function createSheetReview(sheet: PaymentSheet, onChange: MappingListener): HTMLElement {
+  const facts = describeSheet(sheet).map((text) => el('li', {}, toSentence(replaceFlagsWithLabels(text))))
   const header = el(
     'tr',
     {},
@@ -61,20 +61,20 @@ function createTableReview(table: PaymentTable, onChange: MappingListener): HTML
     el('th', { scope: 'col', class: 'numeric' }, 'Sum'),
     el('th', { scope: 'col' }, 'Treated as'),
   )
-  const rows = groupRows(table).map((group) => createGroupRow(group, onChange))
+  const rows = groupRows(sheet).map((group) => createGroupRow(group, onChange))
   return el(
     'section',
     { class: 'table-review' },
-    table.name !== '' && el('h3', {}, table.name),
+    sheet.name !== '' && el('h3', {}, sheet.name),
     el('ul', { class: 'soft' }, facts),
     el('table', {}, el('thead', {}, header), el('tbody', {}, rows)),
-    createOverrideForm(table, onChange),
+    createOverrideForm(sheet, onChange),
   )
 }
 
 function createGroupRow(group: RowGroup, onChange: MappingListener): HTMLElement {
   const { asset, label, rows, sum, treatment } = group
-  // Phones hide the table's header, so they show this unit after the count instead.
+  // Phones hide the sheet's header, so they show this unit after the count instead.
   const unit = el('span', { class: 'unit' }, rows.length === 1 ? ' row' : ' rows')
   return el('tr', { 'data-treatment': treatment }, [
     el('th', { scope: 'row' }, el('strong', {}, asset || 'No amount'), ` ${label}`, createReason(group)),
@@ -96,29 +96,29 @@ function createReason({ reason, rows, treatment }: RowGroup): Content {
  * one being priced, the dropdown instead lets the user choose between "same asset" and "another asset".
  */
 function createTreatmentDropdown(group: RowGroup, onChange: MappingListener): HTMLElement {
-  const { table, asset, label, rows, treatment } = group
+  const { sheet, asset, label, rows, treatment } = group
   const isAssetUnclear =
-    treatment === REFUSED_UNTIL_DECIDED && asset !== '' && matchAsset(asset, table.base) === 'unclear'
+    treatment === REFUSED_UNTIL_DECIDED && asset !== '' && matchAsset(asset, sheet.base) === 'unclear'
   const selectsAsset = treatment === 'other asset' || isAssetUnclear
 
-  const assetLabels = { 'other asset': 'Another asset', base: `Same as ${table.base}` }
+  const assetLabels = { 'other asset': 'Another asset', base: `Same as ${sheet.base}` }
   const choices = selectsAsset ? Object.entries(assetLabels) : listTreatmentChoices()
   if (treatment === REFUSED_UNTIL_DECIDED) choices.unshift([REFUSED_UNTIL_DECIDED, 'Undecided'])
 
   const groupName = [asset, label].filter(Boolean).join(' ')
   const attributes = {
     'aria-label': `Treatment of ${groupName}, ${formatRowNumbers(rows)}`,
-    'data-key': `${table.name} ${rows[0]}`,
+    'data-key': `${sheet.name} ${rows[0]}`,
   }
   const options = choices.map(([value, text]) => el('option', { value, selected: value === treatment }, text))
   const dropdown = el('select', attributes, options)
 
   dropdown.addEventListener('change', () => {
     if (selectsAsset) {
-      const alias = dropdown.value === 'base' ? table.base : 'other'
-      onChange(table, { ...table.mapping, aliases: { ...table.mapping.aliases, [asset]: alias } })
+      const alias = dropdown.value === 'base' ? sheet.base : 'other'
+      onChange(sheet, { ...sheet.mapping, aliases: { ...sheet.mapping.aliases, [asset]: alias } })
     } else {
-      onChange(table, changeTreatment(group, dropdown.value as Treatment))
+      onChange(sheet, changeTreatment(group, dropdown.value as Treatment))
     }
   })
   return dropdown
@@ -129,13 +129,13 @@ function listTreatmentChoices(): [value: string, label: string][] {
 }
 
 /** Creates the form for correcting a single row. If a row could not be interpreted, the form starts out open with that row. */
-function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTMLElement {
-  const { table: spreadsheet, others: unpricedRows } = table
+function createOverrideForm(sheet: PaymentSheet, onChange: MappingListener): HTMLElement {
+  const { grid, others: unpricedRows } = sheet
   const firstUndecided = unpricedRows.find(({ kind }) => kind === REFUSED_UNTIL_DECIDED)
   const rowInput = el('input', {
     type: 'number',
     min: 1,
-    max: spreadsheet.rows.length,
+    max: grid.rows.length,
     required: true,
     // Users see row numbers that start at 1.
     value: firstUndecided && firstUndecided.row + 1,
@@ -149,7 +149,7 @@ function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTM
   const preview = el('p', { class: 'soft' })
 
   function previewAndValidate(): void {
-    const cells = formatRowCells(spreadsheet.rows[rowInput.valueAsNumber - 1])
+    const cells = formatRowCells(grid.rows[rowInput.valueAsNumber - 1])
     preview.textContent = cells.join(' · ')
 
     const isAmountValid = amountInput.value === '' || OVERRIDE_AMOUNT_PATTERN.test(amountInput.value.trim())
@@ -162,7 +162,7 @@ function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTM
   const fields = el('div', { class: 'fields' }, [
     el('label', {}, 'Row number', rowInput),
     el('label', {}, 'Treated as', treatmentDropdown),
-    el('label', {}, `Amount in ${table.base}`, amountInput),
+    el('label', {}, `Amount in ${sheet.base}`, amountInput),
     el('label', {}, 'Time', timeInput),
   ])
   const form = el('form', {}, fields, preview, el('button', { type: 'submit' }, 'Apply'))
@@ -175,7 +175,7 @@ function createOverrideForm(table: PaymentTable, onChange: MappingListener): HTM
       amount: amountInput.value.trim() || undefined,
       time: timeInput.value.trim() || undefined,
     }
-    onChange(table, overrideRows(table, [override]))
+    onChange(sheet, overrideRows(sheet, [override]))
   })
 
   previewAndValidate()

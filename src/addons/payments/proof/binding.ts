@@ -2,18 +2,18 @@ import { gcm } from '@noble/ciphers/aes.js'
 import { base32nopad } from '@scure/base'
 import { codeUnitsToString, binaryStringToBytes } from '../files/encoding.ts'
 import type { Mapping } from '../mapping/mapping.ts'
-import { type Cell, formatCell } from '../files/table.ts'
+import { type Cell, formatCell } from '../files/grid.ts'
 
-// A proof of payments is bound to the valued tables, which are the user's tables with the prices added, by two encrypted fields.
-// These fields contain a copy of the tables' relevant cells: `payments` has the rows that got a value, and `ledger`, despite its
-// name, has only the rows that got none. The encryption key exists only in the tables: each valued row has a "proof code" that
+// A proof of payments is bound to the valued sheets, which are the user's sheets with the prices added, by two encrypted fields.
+// These fields contain a copy of the sheets' relevant cells: `payments` has the rows that got a value, and `ledger`, despite its
+// name, has only the rows that got none. The encryption key exists only in the sheets: each valued row has a "proof code" that
 // consists of the row's position in the proof and the key. Someone with both files can see what was changed, and someone with only
 // the proof learns no amounts.
 //
 // The field names of the following types are part of the proof's format.
 
-/** One table in the field `payments`. */
-export interface BoundTable {
+/** One sheet in the field `payments`. */
+export interface BoundSheet {
   /** The input columns, which are those that the mapping reads, starting with the time column. `place` is a column's index. */
   readonly read: readonly { readonly name: string; readonly place: number }[]
   /** The headers of the columns that were added after the proof code. */
@@ -39,21 +39,21 @@ export type BoundPayment = readonly [
 ]
 
 /**
- * One table in the field `ledger`, which records the rows that got no value. The tables are in the same order as in `payments`.
+ * One sheet in the field `ledger`, which records the rows that got no value. The sheets are in the same order as in `payments`.
  * These rows can't be stored in `payments`, because release 0.5 would report each of them as a missing payment.
  */
 export interface BoundUnvaluedRows {
   readonly mapping: Mapping
-  /** The positions of the amount columns among the table's input columns. */
+  /** The positions of the amount columns among the sheet's input columns. */
   readonly amountColumns: readonly number[]
   /** Every row that has an amount but no value, with its cells in the input columns. */
   readonly rows: readonly (readonly [inputCells: readonly string[], reason: string])[]
 }
 
 export interface Binding {
-  /** The rows that got a value, by table. */
-  readonly payments: readonly BoundTable[]
-  /** The rows that got no value, by table. */
+  /** The rows that got a value, by sheet. */
+  readonly payments: readonly BoundSheet[]
+  /** The rows that got no value, by sheet. */
   readonly ledger: readonly BoundUnvaluedRows[]
 }
 
@@ -69,7 +69,7 @@ const NONCES = { payments: new Uint8Array(12), ledger: new Uint8Array(12).fill(1
 
 /** Holds the encryption key of one proof. */
 export interface Sealer {
-  /** Returns the proof code for the payment at an index, counted across all tables. */
+  /** Returns the proof code for the payment at an index, counted across all sheets. */
   createCode(index: number): string
   /** Encrypts the fields for the proof. It must be called only once. */
   seal(binding: Binding): Record<keyof Binding, string>

@@ -1,17 +1,17 @@
 import { DATE_ORDERS, parseCellTime, parseTimeOfDay } from '../cells/dates.ts'
 import { type Decimal, parseCellDecimal } from '../cells/decimals.ts'
-import { type Cell, formatCell } from '../files/table.ts'
+import { type Cell, formatCell } from '../files/grid.ts'
 
 /** A spreadsheet keeps about six significant digits of a number in scientific notation, and about ten otherwise. */
 const SCIENTIFIC_TOLERANCE = 5e-6
 const PLAIN_TOLERANCE = 5e-10
 
 /**
- * Whether a cell still has the meaning of its original text. Spreadsheets save what they display, so a table that was only opened
+ * Whether a cell still has the meaning of its original text. Spreadsheets save what they display, so a sheet that was only opened
  * and saved may have fewer digits, other number and date formats, and no seconds.
  */
 export function isSameCell(cell: Cell | undefined, original: string): boolean {
-  // Text that looks like a formula is written to the valued table with an apostrophe in front.
+  // Text that looks like a formula is written to the valued sheet with an apostrophe in front.
   const text = formatCell(cell).replace(/^'(?=[=+@-])/, '')
   return text.toLowerCase() === original.toLowerCase() || isSameNumber(cell, original) || isSameTime(cell, original)
 }

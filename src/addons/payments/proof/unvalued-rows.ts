@@ -1,12 +1,12 @@
-import { type Cell, formatCell } from '../files/table.ts'
+import { type Cell, formatCell } from '../files/grid.ts'
 import type { BoundUnvaluedRows } from './binding.ts'
 import { isSameCell } from './same-cell.ts'
 
 /** A row as the proof recorded it: its cells, and the reason why it has no value. */
 type BoundRow = BoundUnvaluedRows['rows'][number]
 
-/** A row as it is in the user's table now. */
-interface TableRow {
+/** A row as it is in the user's sheet now. */
+interface SheetRow {
   /** The cells of the columns that the proof covers. */
   readonly cells: readonly Cell[]
 }
@@ -19,19 +19,19 @@ interface RowDifferences<Row> {
 }
 
 /**
- * Comparing all unmatched rows of the table with all those of the proof takes quadratic time. If there are more pairs than this,
+ * Comparing all unmatched rows of the sheet with all those of the proof takes quadratic time. If there are more pairs than this,
  * the unmatched rows are simply reported as added and missing.
  */
 const MAX_PAIRS = 250_000
 
 /**
- * Pairs the rows of a table that got no value, such as skipped rows, with the rows that a proof of payments recorded, and returns
+ * Pairs the rows of a sheet that got no value, such as skipped rows, with the rows that a proof of payments recorded, and returns
  * what doesn't match. Valued rows have a code that identifies them, but these rows don't, so they are matched by their content.
  *
  * @param amountPositions - the positions of the amounts among a row's cells
  */
-export function matchUnvaluedRows<Row extends TableRow>(
-  tableRows: readonly Row[],
+export function matchUnvaluedRows<Row extends SheetRow>(
+  sheetRows: readonly Row[],
   boundRows: readonly BoundRow[],
   amountPositions: readonly number[],
 ): RowDifferences<Row> {
@@ -42,7 +42,7 @@ export function matchUnvaluedRows<Row extends TableRow>(
 
   // Each pass tolerates more reformatting than the one before, and is slower. The first pass pairs rows with identical text, the
   // second those whose amounts start with the same digits, and the third tries all remaining pairs.
-  let unmatched = removeMatches(tableRows, missing, (cells) => cells.map(formatCell).join('\n'))
+  let unmatched = removeMatches(sheetRows, missing, (cells) => cells.map(formatCell).join('\n'))
   unmatched = removeMatches(unmatched, missing, getAmountKey)
   if (unmatched.length * missing.size > MAX_PAIRS) return { changed: [], added: unmatched, missing: [...missing] }
   // With the same key for every row, each row is compared with every missing row.
@@ -67,7 +67,7 @@ export function matchUnvaluedRows<Row extends TableRow>(
  *
  * @returns the rows that have no match
  */
-function removeMatches<Row extends TableRow>(
+function removeMatches<Row extends SheetRow>(
   rows: readonly Row[],
   missing: Set<BoundRow>,
   getKey: (cells: readonly Cell[]) => string,
@@ -96,11 +96,11 @@ function findFirst(rows: Iterable<BoundRow>, test: (row: BoundRow) => boolean): 
   return undefined
 }
 
-function isSameRow({ cells }: TableRow, [originalCells]: BoundRow): boolean {
+function isSameRow({ cells }: SheetRow, [originalCells]: BoundRow): boolean {
   return originalCells.every((original, index) => isSameCell(cells[index], original))
 }
 
-function countDifferences({ cells }: TableRow, [originalCells]: BoundRow): number {
+function countDifferences({ cells }: SheetRow, [originalCells]: BoundRow): number {
   return originalCells.filter((original, index) => !isSameCell(cells[index], original)).length
 }
 

@@ -1,16 +1,16 @@
 import { isFeeHeader } from '../cells/vocabulary.ts'
 import { type Column, formatColumnList } from '../files/columns.ts'
-import { type Cell, TableError, formatCell } from '../files/table.ts'
+import { type Cell, SpreadsheetError, formatCell } from '../files/grid.ts'
 import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
 
-// Helpers for choosing among the columns of a table whose layout is unknown. A draft collects the questions for the user that
+// Helpers for choosing among the columns of a sheet whose layout is unknown. A draft collects the questions for the user that
 // come up while the layout is being worked out.
 
 /**
- * Returns the first candidate for a table's time, amount or asset column. If there are several, it also adds a question to the
+ * Returns the first candidate for a sheet's time, amount or asset column. If there are several, it also adds a question to the
  * draft, so the choice is only provisional.
  *
- * @throws {TableError} if there is no candidate
+ * @throws {SpreadsheetError} if there is no candidate
  */
 export function chooseColumn(
   candidates: readonly Column[],
@@ -21,7 +21,9 @@ export function chooseColumn(
   const [column] = candidates
   if (column === undefined) {
     const message = `cannot find the column with the ${option}s. Specify it with --${option}`
-    throw new TableError(columns.length === 0 ? message : `${message}. The columns are ${formatColumnList(columns)}`)
+    throw new SpreadsheetError(
+      columns.length === 0 ? message : `${message}. The columns are ${formatColumnList(columns)}`,
+    )
   }
   if (candidates.length > 1) {
     questions.push(

@@ -1,7 +1,7 @@
 import { isDate } from '../cells/dates.ts'
 import { WORDS, compileTerms, findDirection, normalizeText } from '../cells/vocabulary.ts'
 import type { Column } from '../files/columns.ts'
-import { type Cell, formatCell, isFilled } from '../files/table.ts'
+import { type Cell, formatCell, isFilled } from '../files/grid.ts'
 import type { AmountColumn, Row } from '../mapping/read-rows.ts'
 
 /** How likely a row is to be a total. A `certain` total is skipped, and the user has to decide about a `possible` total. */
@@ -48,7 +48,7 @@ class RunningSums {
   }
 }
 
-/** Finds the rows of a table that contain a balance or the sum of other rows, and must therefore not be counted as payments. */
+/** Finds the rows of a sheet that contain a balance or the sum of other rows, and must therefore not be counted as payments. */
 export function findTotals(
   rows: readonly Row[],
   timeColumn: Column,

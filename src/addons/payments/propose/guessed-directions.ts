@@ -1,6 +1,6 @@
 import { WORDS, findDirection, normalizeText } from '../cells/vocabulary.ts'
-import { formatRowNumbers } from '../files/table.ts'
-import { type Guess, type MappingDraft, getTablePrefix } from '../mapping/questions.ts'
+import { formatRowNumbers } from '../files/grid.ts'
+import { type Guess, type MappingDraft, getSheetPrefix } from '../mapping/questions.ts'
 import type { Leg, Row } from '../mapping/read-rows.ts'
 import { formatRowKey } from '../mapping/row-overrides.ts'
 import { type TypeDraft, filterRows, findRows, findRowsTreatedAs, isNegative, nameValue } from './type-draft.ts'
@@ -8,7 +8,7 @@ import { type TypeDraft, filterRows, findRows, findRowsTreatedAs, isNegative, na
 // A word such as "payout" or "buy" can stand for either direction. Scripts rely on the direction that release 1.0 assumed for it,
 // so that is still the default, but the user is told about it.
 
-/** Lists the ambiguous types that decide the direction of their rows, in a table whose amounts have no signs. */
+/** Lists the ambiguous types that decide the direction of their rows, in a sheet whose amounts have no signs. */
 export function listGuessedTypes(
   columns: readonly TypeDraft[],
   amountColumn: string,
@@ -29,7 +29,7 @@ export function listGuessedTypes(
       const indexes = rows.map(({ index }) => index)
       const finding = `"${column.column}" says "${value}" in ${formatRowNumbers(indexes)}`
       const text = `${finding}, which can mean that "${amountColumn}" was received or sent`
-      const answers = createAnswers(getTablePrefix(draft) + nameValue(value, column, columns))
+      const answers = createAnswers(getSheetPrefix(draft) + nameValue(value, column, columns))
       guesses.push({ option: 'treat', text, answers, direction, rows: indexes })
     }
   }

@@ -13,8 +13,8 @@ import {
   requireColumn,
   splitList,
 } from '../files/columns.ts'
-import { type Table, describeCell, formatCell, formatRowNumbers } from '../files/table.ts'
-import type { OtherRow, PaymentTable } from '../mapping/apply-mapping.ts'
+import { type Grid, describeCell, formatCell, formatRowNumbers } from '../files/grid.ts'
+import type { OtherRow, PaymentSheet } from '../mapping/apply-mapping.ts'
 import type { AmountMapping, Mapping } from '../mapping/mapping.ts'
 import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
 import { findAmountInText, isMainAmount } from '../mapping/read-rows.ts'
@@ -32,15 +32,15 @@ interface Mention {
 }
 
 /** Adds a question to the draft if some rows have no amount of the base asset, but mention it in a trading pair or a note. */
-export function askAboutOtherSide(draft: MappingDraft, paymentTable: PaymentTable): void {
-  const { base, table, columns, origin, answers, questions, notes } = draft
-  const { mapping, time, payments, others } = paymentTable
-  const unreadColumns = listUnreadColumns(paymentTable)
-  const mentions = findMentions(draft, paymentTable, unreadColumns)
+export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentSheet): void {
+  const { base, grid, columns, origin, answers, questions, notes } = draft
+  const { mapping, time, payments, others } = paymentSheet
+  const unreadColumns = listUnreadColumns(paymentSheet)
+  const mentions = findMentions(draft, paymentSheet, unreadColumns)
   const [first] = mentions
   if (first === undefined) return
 
-  const firstText = readCell(table, first.row, first.column)
+  const firstText = readCell(grid, first.row, first.column)
   const columnNames = formatList([...new Set(mentions.map(({ column }) => `"${column.name}"`))])
   const rowNumbers = formatRowNumbers(mentions.map(({ row }) => row))
   const example = describeCell({ row: first.row, cell: firstText })
@@ -51,7 +51,7 @@ export function askAboutOtherSide(draft: MappingDraft, paymentTable: PaymentTabl
   }
 
   const listNumericColumns = (row: number): readonly Column[] =>
-    columns.filter((column) => column !== time && parseAnyDecimal(table.rows[row]?.[column.index]) !== undefined)
+    columns.filter((column) => column !== time && parseAnyDecimal(grid.rows[row]?.[column.index]) !== undefined)
 
   // If the inferred column has no amount of the base asset at all, it may simply be the wrong one.
   const hasBaseAmounts = payments.length > 0 || others.some(({ asset }) => asset === base)
@@ -67,7 +67,7 @@ export function askAboutOtherSide(draft: MappingDraft, paymentTable: PaymentTabl
   // The amount is either in the text that mentions the asset, or in one of the row's other numeric cells.
   const mentionedAmounts = new Set(
     mentions.flatMap(({ row, column }) =>
-      hasAmountInText(readCell(table, row, column), base) ? column : listNumericColumns(row),
+      hasAmountInText(readCell(grid, row, column), base) ? column : listNumericColumns(row),
     ),
   )
   const candidates = unreadColumns.filter((column) => mentionedAmounts.has(column) && hasAmounts(column))
@@ -87,7 +87,7 @@ export function askAboutOtherSide(draft: MappingDraft, paymentTable: PaymentTabl
  * Returns the columns to search for mentions of the base asset. It leaves out the columns that the mapping already reads in every
  * row, and those in which a mention doesn't indicate a payment: prices, balances, accounts and fees.
  */
-function listUnreadColumns({ columns, amounts }: PaymentTable): readonly Column[] {
+function listUnreadColumns({ columns, amounts }: PaymentSheet): readonly Column[] {
   return columns.filter((column) => {
     const isRead = amounts.some(
       (amount) => amount.asset === column || (amount.column === column && amount.onlyTypes === undefined),
@@ -101,12 +101,12 @@ function listUnreadColumns({ columns, amounts }: PaymentTable): readonly Column[
 
 function findMentions(
   draft: MappingDraft,
-  paymentTable: PaymentTable,
+  paymentSheet: PaymentSheet,
   unreadColumns: readonly Column[],
 ): readonly Mention[] {
-  const { base, table, answers } = draft
-  const { mapping, amounts, payments, others } = paymentTable
-  const readTime = (row: number): string => readCell(table, row, paymentTable.time)
+  const { base, grid, answers } = draft
+  const { mapping, amounts, payments, others } = paymentSheet
+  const readTime = (row: number): string => readCell(grid, row, paymentSheet.time)
   const assetColumns = amounts.filter(isMainAmount).flatMap(({ asset }) => asset ?? [])
   // A payment is still refused while its type or time zone is undecided.
   const undecidedPayments = others.filter(({ kind, asset }) => kind === 'refused' && asset === base)
@@ -116,7 +116,7 @@ function findMentions(
 
   /**
    * Whether the trade is already counted through another row, since many exports give each side of a trade a separate row. If the
-   * table has dates without times, only an adjacent row is likely to be the same trade.
+   * sheet has dates without times, only an adjacent row is likely to be the same trade.
    */
   function hasMatchingPayment(row: number): boolean {
     const time = readTime(row)
@@ -125,7 +125,7 @@ function findMentions(
   }
 
   function mentionsBase({ row, kind }: OtherRow, column: Column): boolean {
-    const text = readCell(table, row, column)
+    const text = readCell(grid, row, column)
     if (hasAmountInText(text, base)) return true
     // The columns of a known export are understood, so the weaker kinds of evidence below don't apply to it.
     const isKnownExport = mapping.export !== undefined
@@ -137,7 +137,7 @@ function findMentions(
   }
 
   function findMentioningColumn(other: OtherRow): Column | undefined {
-    const pairColumn = assetColumns.find((column) => isQuotedIn(readCell(table, other.row, column), base))
+    const pairColumn = assetColumns.find((column) => isQuotedIn(readCell(grid, other.row, column), base))
     if (pairColumn !== undefined) return pairColumn
     // A refused row already needs the user's attention.
     if (other.kind === 'refused' || hasMatchingPayment(other.row)) return undefined
@@ -157,7 +157,7 @@ function findMentions(
   return mentions
 }
 
-function readCell({ rows }: Table, row: number, column: Column): string {
+function readCell({ rows }: Grid, row: number, column: Column): string {
   return formatCell(rows[row]?.[column.index])
 }
 
@@ -168,7 +168,7 @@ function hasAmountInText(text: string, base: string): boolean {
 /**
  * Applies `--other-side`, which lists the columns with the other side's amounts, and `none` to ignore the remaining rows.
  *
- * @throws {TableError} if the table has none of the columns
+ * @throws {SpreadsheetError} if the sheet has none of the columns
  */
 export function applyOtherSideAnswer(mapping: Mapping, draft: MappingDraft): Mapping {
   const { columns, answers } = draft
@@ -179,7 +179,7 @@ export function applyOtherSideAnswer(mapping: Mapping, draft: MappingDraft): Map
     names.flatMap((name) => (findColumns(columns, name).length > 0 ? requireColumn(columns, name) : [])),
   )
   const ignoresRest = names.includes('none')
-  // With several tables, the columns may be meant for another one.
+  // With several sheets, the columns may be meant for another one.
   const needsColumn = !ignoresRest || (names.length > 1 && draft.name === '')
   if (needsColumn) chosen.add(requireColumn(columns, answers.otherSide))
 

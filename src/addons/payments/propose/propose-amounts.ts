@@ -2,7 +2,7 @@ import { findOtherCurrency, findUnit, isAsset, mentionsAsset } from '../cells/as
 import { parseAnyDecimal } from '../cells/decimals.ts'
 import { HEADERS, type Terms, isFeeHeader } from '../cells/vocabulary.ts'
 import { type Column, getColumnId, hasAmounts, isNonZero, mostCellsMatch, requireColumn } from '../files/columns.ts'
-import { type Cell, formatCell } from '../files/table.ts'
+import { type Cell, formatCell } from '../files/grid.ts'
 import type { AmountMapping } from '../mapping/mapping.ts'
 import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
 import { isMainAmount } from '../mapping/read-rows.ts'
@@ -10,11 +10,11 @@ import { chooseColumn, removeDuplicateColumns } from './choose-column.ts'
 import { findAssetColumn } from './propose-asset-column.ts'
 
 /**
- * Chooses a table's amount columns and their asset columns. The user's `--amount`, `--out`, `--asset` and `--unit` take
- * precedence, followed by the preset. Anything else is inferred from the table, and may add questions to the draft.
+ * Chooses a sheet's amount columns and their asset columns. The user's `--amount`, `--out`, `--asset` and `--unit` take
+ * precedence, followed by the preset. Anything else is inferred from the sheet, and may add questions to the draft.
  *
  * @param preset - the amount columns of a known export or a mapping file, or an empty list
- * @throws {TableError} if no column contains amounts, or if a specified column doesn't exist
+ * @throws {SpreadsheetError} if no column contains amounts, or if a specified column doesn't exist
  */
 export function proposeAmounts(
   draft: MappingDraft,
@@ -60,7 +60,7 @@ export function proposeAmounts(
       ...amount,
       asset,
       direction: isReversed ? 'reversed' : amount.direction,
-      // Answers for several tables are joined into a list, which may leave more than one for this table.
+      // Answers for several sheets are joined into a list, which may leave more than one for this sheet.
       unit: answers.unit?.split(',').at(-1) ?? amount.unit,
     }
   }
@@ -69,7 +69,7 @@ export function proposeAmounts(
 }
 
 /**
- * Infers the amount columns from a table's headers and content. If it returns two columns, the second is the outgoing one.
+ * Infers the amount columns from a sheet's headers and content. If it returns two columns, the second is the outgoing one.
  *
  * @param hasUserChoice - whether the user has chosen a column. In that case, this function adds no questions, and only looks for
  *   an obvious pair of incoming and outgoing columns.
@@ -269,7 +269,7 @@ function hasFractions({ cells }: Column): boolean {
 
 /**
  * Whether `totals` looks like a running total of `amounts`: its first two numbers must differ by the first or the second amount,
- * depending on the table's sort order.
+ * depending on the sheet's sort order.
  */
 function isRunningTotal(totals: Column, amounts: Column): boolean {
   const [firstTotal = NaN, secondTotal = NaN] = readFirstTwoMagnitudes(totals)

@@ -1,16 +1,16 @@
 import { isAsset, isCurrency, isQuotedIn, mentionsAsset } from '../cells/assets.ts'
 import { HEADERS } from '../cells/vocabulary.ts'
 import { type Column, hasCell, mostCellsMatch } from '../files/columns.ts'
-import { formatCell } from '../files/table.ts'
+import { formatCell } from '../files/grid.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
 import { chooseColumn, isFeeColumn, removeDuplicateColumns } from './choose-column.ts'
 
 /** An amount column for which the matching asset column is needed. */
 interface AssetSearch {
   readonly amount: Column
-  /** All of the table's amount columns, including `amount`. */
+  /** All of the sheet's amount columns, including `amount`. */
   readonly amountColumns: readonly Column[]
-  /** Whether the table has an incoming and an outgoing amount column, and `amount` is the outgoing one. */
+  /** Whether the sheet has an incoming and an outgoing amount column, and `amount` is the outgoing one. */
   readonly isOutgoing: boolean
 }
 
@@ -23,7 +23,7 @@ const TOKEN_ID = /^\S+:0x\w{40}$/
  * Finds the column that states the asset of each amount. It looks at the headers first, and then at the content. If several
  * columns fit, it adds a question to the draft.
  *
- * @returns undefined if the table has no such column
+ * @returns undefined if the sheet has no such column
  */
 export function findAssetColumn(search: AssetSearch, draft: MappingDraft): Column | undefined {
   const { amount } = search

@@ -1,6 +1,6 @@
 import { type DecimalMark, parseCellDecimal } from '../cells/decimals.ts'
 import type { Column } from '../files/columns.ts'
-import { type Cell, describeCell } from '../files/table.ts'
+import { type Cell, describeCell } from '../files/grid.ts'
 import type { Question } from '../mapping/questions.ts'
 
 /**

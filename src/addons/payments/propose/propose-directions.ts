@@ -1,7 +1,7 @@
 import { isAsset, isFiatCurrency } from '../cells/assets.ts'
 import { HEADERS, findDirection, isFeeHeader } from '../cells/vocabulary.ts'
 import { hasAmounts } from '../files/columns.ts'
-import { formatCell } from '../files/table.ts'
+import { formatCell } from '../files/grid.ts'
 import type { Mapping } from '../mapping/mapping.ts'
 import type { MappingDraft, Question } from '../mapping/questions.ts'
 import { type Row, isMainAmount, resolveAmountColumns } from '../mapping/read-rows.ts'
@@ -22,7 +22,7 @@ import {
   setDefaultTreatment,
 } from './type-draft.ts'
 
-/** What a table has revealed about the direction of its payments. */
+/** What a sheet has revealed about the direction of its payments. */
 interface DirectionEvidence {
   readonly isKnownExport: boolean
   /** Whether the amount columns determine the direction, as separate columns for incoming and outgoing amounts do. */
@@ -36,10 +36,10 @@ interface DirectionEvidence {
 
 /**
  * Decides which payments were sent rather than received. A type column classifies rows with values such as "withdrawal", and this
- * function records a treatment such as `out` for each value whose direction it can tell. Many tables list outgoing amounts
- * without a minus sign. If this table may do so, it applies the user's `--sent`, or adds a question for that option.
+ * function records a treatment such as `out` for each value whose direction it can tell. Many sheets list outgoing amounts
+ * without a minus sign. If this sheet may do so, it applies the user's `--sent`, or adds a question for that option.
  *
- * @param columns - the table's type columns. One of them is not a real column, but stands for the title, sheet and file name.
+ * @param columns - the sheet's type columns. One of them is not a real column, but stands for the title, sheet and file name.
  */
 export function decideDirections(columns: readonly TypeDraft[], draft: MappingDraft, mapping: Mapping): void {
   const { answers, questions, guesses, notes } = draft
@@ -64,7 +64,7 @@ export function decideDirections(columns: readonly TypeDraft[], draft: MappingDr
 
   const openValues = columns.flatMap((column) => findPossiblyOutgoing(column, evidence) ?? [])
 
-  // If nothing in the rows suggests a direction, the table as a whole may still look like a list of withdrawals.
+  // If nothing in the rows suggests a direction, the sheet as a whole may still look like a list of withdrawals.
   const hasNoDirection =
     !evidence.hasMinus && evidence.directedRows.size === 0 && allRows.some((row) => isReceivedByDefault(row, evidence))
   const title = columns.find(({ read }) => read === 'title') as TypeDraft
@@ -73,7 +73,7 @@ export function decideDirections(columns: readonly TypeDraft[], draft: MappingDr
     hasNoDirection && openValues.length === 0 && isTitleUndecided && !hasPresetDirections(columns)
   const layoutReason = shouldCheckLayout ? explainWithdrawalLayout(draft, mapping, allRows) : undefined
   if (layoutReason !== undefined) {
-    // A mapping has no field for the direction of a whole table, so the answer is stored as a treatment of the table's title.
+    // A mapping has no field for the direction of a whole sheet, so the answer is stored as a treatment of the sheet's title.
     openValues.push({ column: title, rowsByValue: filterRows(title, (_, value) => value === OTHER_VALUE) })
   }
 
@@ -82,9 +82,9 @@ export function decideDirections(columns: readonly TypeDraft[], draft: MappingDr
     applySentAnswer(columns, answers.sent, openValues)
   } else if (openValues.length > 0) {
     setDefaultTreatment(openValues, null)
-    const isAboutWholeTable = openValues.every(({ column }) => column === title) && title.rowsByValue.size === 1
+    const isAboutWholeSheet = openValues.every(({ column }) => column === title) && title.rowsByValue.size === 1
     const text = `"${amountColumn}" has no minus sign there. Choose the ones for which it was sent, or "none"`
-    if (isAboutWholeTable) questions.push(createWholeTableQuestion(title, layoutReason))
+    if (isAboutWholeSheet) questions.push(createWholeSheetQuestion(title, layoutReason))
     else questions.push(createTypeQuestion({ option: 'sent', text }, openValues, columns))
   } else if (hasNoDirection && !allRows.some(({ legs }) => legs[0]?.isOutgoing === true)) {
     // The web page has no command-line options, so it removes the part of this note that is in parentheses.
@@ -112,7 +112,7 @@ function guessDirections(column: TypeDraft, evidence: DirectionEvidence): void {
     if (!mayGuess) continue
 
     // A direction is only recorded where it is needed. If the amount columns give the direction, it is only needed for rows with
-    // an amount in both columns. Otherwise only `out` is recorded, and only if it doesn't contradict the table's minus signs.
+    // an amount in both columns. Otherwise only `out` is recorded, and only if it doesn't contradict the sheet's minus signs.
     const agreesWithSigns = direction === 'out' && (!hasMinus || rows.every(isNegative))
     const shouldRecord = hasColumnDirections ? hasBaseOnBothSides : agreesWithSigns
     if (shouldRecord) column.treatments.set(value, direction)
@@ -123,7 +123,7 @@ function findValueDirection(value: string, { rowsByValue }: TypeDraft): 'in' | '
   const direction = findDirection(value)
   if (!value.includes('payout')) return direction
 
-  // A mining pool's payout is income, but a shop's payout is a withdrawal. A payout is only treated as outgoing if the table also
+  // A mining pool's payout is income, but a shop's payout is a withdrawal. A payout is only treated as outgoing if the sheet also
   // has other types, and none of them already stands for withdrawals.
   const values = [...rowsByValue.keys()]
   const hasOtherTypes = values.some((other) => !other.includes('payout'))
@@ -147,7 +147,7 @@ function findPossiblyOutgoing(column: TypeDraft, evidence: DirectionEvidence): O
   const rowsByValue = filterRows(column, (row, value) => {
     const isDecided = (column.treatments.get(value) ?? null) !== null
     if (isDecided || !isReceivedByDefault(row, evidence)) return false
-    // In a table that uses minus signs, a row without one is only doubtful if its type sounds outgoing. A positive "refund", for
+    // In a sheet that uses minus signs, a row without one is only doubtful if its type sounds outgoing. A positive "refund", for
     // example, could have been sent or received.
     if (hasMinus) return column.role === 'type' && findDirection(value) === 'out'
     return !directedRows.has(row) && doubtfulValues.has(value)
@@ -185,31 +185,31 @@ function hasPresetDirections(columns: readonly TypeDraft[]): boolean {
   })
 }
 
-/** Creates the question for `--sent` if only the table's title or layout suggests outgoing payments. */
-function createWholeTableQuestion(title: TypeDraft, layoutReason: string | undefined): Question {
+/** Creates the question for `--sent` if only the sheet's title or layout suggests outgoing payments. */
+function createWholeSheetQuestion(title: TypeDraft, layoutReason: string | undefined): Question {
   const [titleKeyword] = title.rowsByValue.keys()
   const reason = layoutReason ?? `${describeColumn(title)} says "${titleKeyword}"`
   const text = `the amounts have no sign, but they may be withdrawals, because ${reason}. Choose whether they were sent`
   return { option: 'sent', text, answers: ['all', 'none'] }
 }
 
-/** Applies `--sent`, which is a list of outgoing values, or `all` or `none` for the whole table. */
+/** Applies `--sent`, which is a list of outgoing values, or `all` or `none` for the whole sheet. */
 function applySentAnswer(columns: readonly TypeDraft[], answer: string, asked: readonly OpenValues[]): void {
   const sentValues = parseValueList(answer)
   for (const column of columns) {
     const { read, rowsByValue, treatments, userValues } = column
-    const coversWholeTable = read === 'title'
+    const coversWholeSheet = read === 'title'
     for (const value of rowsByValue.keys()) {
       if (treatments.get(value) === 'skip') continue
       if (isListed(sentValues, value, column)) userValues.add(value)
-      const isSent = isListed(sentValues, value, column, asked) || (coversWholeTable && sentValues.has('all'))
+      const isSent = isListed(sentValues, value, column, asked) || (coversWholeSheet && sentValues.has('all'))
       if (isSent) treatments.set(value, 'out')
-      else if (coversWholeTable && sentValues.has('none')) treatments.set(value, 'as signed')
+      else if (coversWholeSheet && sentValues.has('none')) treatments.set(value, 'as signed')
     }
   }
 }
 
-/** Explains why a table's columns look like a list of withdrawals or trades, or returns undefined if they don't. */
+/** Explains why a sheet's columns look like a list of withdrawals or trades, or returns undefined if they don't. */
 function explainWithdrawalLayout(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): string | undefined {
   const { columns, answers, base } = draft
   const filledColumns = columns.filter(({ cells }) => cells.length > 0)

@@ -1,11 +1,11 @@
 import { mentionsAsset } from '../cells/assets.ts'
 import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
 import { type Sheet, findColumns } from '../files/columns.ts'
-import { type Table, TableError, formatCell } from '../files/table.ts'
-import { type Answers, getTablePrefix } from '../mapping/questions.ts'
+import { type Grid, SpreadsheetError, formatCell } from '../files/grid.ts'
+import { type Answers, getSheetPrefix } from '../mapping/questions.ts'
 import { type MappingProposal, type SheetWithPreset, proposeMapping } from './propose-mapping.ts'
 
-// Coordinates the proposals of mappings, which specify how to read a table, when there are several tables. All of them share one
+// Coordinates the proposals of mappings, which specify how to read a sheet, when there are several sheets. All of them share one
 // set of command-line options ("answers").
 
 /** A longer text that mentions the asset is a title or a remark, not a column header. */
@@ -14,19 +14,19 @@ const MAX_SHORT_HEADER_LENGTH = 15
 type AnswerFilter = (sheet: SheetWithPreset, answer: string) => boolean
 
 /**
- * Decides which of the user's answers apply to which table. A column name applies to the tables that have that column, and a format
- * or type applies to the tables that raise a question about it. An answer that fits no table in particular applies to all of them.
- * An answer that starts with a table's name applies only to that table.
+ * Decides which of the user's answers apply to which sheet. A column name applies to the sheets that have that column, and a format
+ * or type applies to the sheets that raise a question about it. An answer that fits no sheet in particular applies to all of them.
+ * An answer that starts with a sheet's name applies only to that sheet.
  */
 export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: Answers): ReadonlyMap<Sheet, Answers> {
   const { time, amount, out, asset, otherSide, unit, dates, decimal, types, sent, ...commonAnswers } = answers
 
-  /** Leaves out the items that start with another table's name, and removes this table's name from the rest. */
+  /** Leaves out the items that start with another sheet's name, and removes this sheet's name from the rest. */
   function selectItems(items: readonly string[] | undefined, sheet: Sheet): readonly string[] {
     return (items ?? []).flatMap((item) => {
-      const target = sheets.find((other) => other.name !== '' && item.startsWith(getTablePrefix(other)))
+      const target = sheets.find((other) => other.name !== '' && item.startsWith(getSheetPrefix(other)))
       if (target === undefined) return item
-      return target === sheet ? item.slice(getTablePrefix(sheet).length) : []
+      return target === sheet ? item.slice(getSheetPrefix(sheet).length) : []
     })
   }
 
@@ -38,24 +38,24 @@ export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: A
     if (answer === undefined) return
     const offers = sheets.map((sheet) => ({ sheet, list: selectItems(answer.split(','), sheet).join() }))
     const addressed = offers.filter(({ list }) => list !== '' || answer === '')
-    const isNamed = (sheet: Sheet): boolean => sheets.length === 1 || answer.includes(getTablePrefix(sheet))
+    const isNamed = (sheet: Sheet): boolean => sheets.length === 1 || answer.includes(getSheetPrefix(sheet))
     const matching = addressed.filter(({ sheet, list }) => isNamed(sheet) || appliesTo(sheet, list))
     for (const { sheet, list } of matching.length > 0 ? matching : addressed) {
       answersBySheet.set(sheet, { ...answersBySheet.get(sheet), [option]: list })
     }
   }
 
-  /** Whether a table raises a question for an option, given the answers that it has received so far. */
+  /** Whether a sheet raises a question for an option, given the answers that it has received so far. */
   function asksFor(sheet: SheetWithPreset, option: string): boolean {
     const outcome = tryProposeMapping(sheet, answersBySheet.get(sheet))
-    return !(outcome instanceof TableError) && outcome.questions.some((question) => question.option === option)
+    return !(outcome instanceof SpreadsheetError) && outcome.questions.some((question) => question.option === option)
   }
 
   for (const [option, answer] of Object.entries({ time, amount, out, asset })) distribute(option, answer, hasColumn)
   for (const [option, answer] of Object.entries({ unit, dates, decimal, otherSide, types })) {
     distribute(option, answer, (sheet) => asksFor(sheet, option))
   }
-  // A list of types can be passed to every table, but `--sent all` and `--sent none` must not change a table whose direction was
+  // A list of types can be passed to every sheet, but `--sent all` and `--sent none` must not change a sheet whose direction was
   // never in doubt.
   distribute('sent', sent, (sheet, list) => !['all', 'none'].includes(list) || asksFor(sheet, 'sent'))
   return answersBySheet
@@ -65,11 +65,11 @@ function hasColumn({ origin, columns }: SheetWithPreset, names: string): boolean
   return origin !== 'known export' && findColumns(columns, names).length > 0
 }
 
-function tryProposeMapping(sheet: SheetWithPreset, answers: Answers = {}): MappingProposal | TableError {
+function tryProposeMapping(sheet: SheetWithPreset, answers: Answers = {}): MappingProposal | SpreadsheetError {
   try {
     return proposeMapping(sheet, answers)
   } catch (error) {
-    if (error instanceof TableError) return error
+    if (error instanceof SpreadsheetError) return error
     throw error
   }
 }
@@ -77,41 +77,41 @@ function tryProposeMapping(sheet: SheetWithPreset, answers: Answers = {}): Mappi
 /**
  * Proposes a mapping for each sheet of a file. Sheets that can't be read, such as a cover page, are left out.
  *
- * @throws {TableError} if an unreadable sheet may contain payments, or if no sheet is left
+ * @throws {SpreadsheetError} if an unreadable sheet may contain payments, or if no sheet is left
  */
 export function proposeForFile(
   { name, sheets }: { readonly name: string; readonly sheets: readonly SheetWithPreset[] },
   answersBySheet: ReadonlyMap<Sheet, Answers>,
 ): readonly MappingProposal[] {
   const proposals: MappingProposal[] = []
-  const failures: { readonly sheet: SheetWithPreset; readonly error: TableError }[] = []
+  const failures: { readonly sheet: SheetWithPreset; readonly error: SpreadsheetError }[] = []
   for (const sheet of sheets) {
     const outcome = tryProposeMapping(sheet, answersBySheet.get(sheet))
-    if (outcome instanceof TableError) failures.push({ sheet, error: outcome })
+    if (outcome instanceof SpreadsheetError) failures.push({ sheet, error: outcome })
     else proposals.push(outcome)
   }
 
   const fatalFailures = failures.filter(({ sheet }) => {
     const isChosenByUser = answersBySheet.get(sheet)?.sheet !== undefined
-    const mayContainPayments = sheet.preset !== undefined || hasAmountColumn(sheet.table, sheet.base)
+    const mayContainPayments = sheet.preset !== undefined || hasAmountColumn(sheet.grid, sheet.base)
     return proposals.length === 0 || isChosenByUser || mayContainPayments
   })
   // The largest sheet's error is the most likely to be relevant.
-  const [failure] = fatalFailures.toSorted((a, b) => b.sheet.table.rows.length - a.sheet.table.rows.length)
+  const [failure] = fatalFailures.toSorted((a, b) => b.sheet.grid.rows.length - a.sheet.grid.rows.length)
   if (failure === undefined) {
-    if (proposals.length === 0) throw new TableError(`${name}: it is empty`)
+    if (proposals.length === 0) throw new SpreadsheetError(`${name}: it is empty`)
     return proposals
   }
 
-  const location = sheets.length > 1 ? `${name}, sheet "${failure.sheet.table.sheet}"` : name
+  const location = sheets.length > 1 ? `${name}, sheet "${failure.sheet.grid.sheet}"` : name
   const message = `${location}: ${failure.error.message}`
-  if (proposals.length === 0) throw new TableError(message)
-  const readableSheets = proposals.map(({ result }) => result.table.sheet).join()
-  throw new TableError(`${message}. To leave it out: --sheet "${readableSheets}"`)
+  if (proposals.length === 0) throw new SpreadsheetError(message)
+  const readableSheets = proposals.map(({ result }) => result.grid.sheet).join()
+  throw new SpreadsheetError(`${message}. To leave it out: --sheet "${readableSheets}"`)
 }
 
-/** Whether any row of a table has a header for amounts, with numbers somewhere below it. */
-function hasAmountColumn({ rows }: Table, base: string): boolean {
+/** Whether any row of a sheet has a header for amounts, with numbers somewhere below it. */
+function hasAmountColumn({ rows }: Grid, base: string): boolean {
   function isAmountHeader(text: string): boolean {
     const normalized = normalizeText(text)
     if (HEADERS.amount.test(normalized)) return true

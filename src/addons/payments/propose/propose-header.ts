@@ -1,18 +1,18 @@
 import { isDate } from '../cells/dates.ts'
 import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
 import { MAX_TITLE_ROWS } from '../files/limits.ts'
-import { type Cell, type Table, formatCell, isFilled } from '../files/table.ts'
+import { type Cell, type Grid, formatCell, isFilled } from '../files/grid.ts'
 
 /** A date must follow within this many non-empty rows of the header. The name of an account can come in between. */
 const MAX_ROWS_TO_FIRST_DATE = 3
 
 /**
- * Returns the index of the row that looks most like a table's header, or -1 if there is none.
+ * Returns the index of the row that looks most like a sheet's header, or -1 if there is none.
  *
  * Rows are ranked by how many of the three expected headers (time, amount and asset) they contain, and then by their number of
  * filled cells. In a tie, the later row wins unless there is data between the two.
  */
-export function findHeaderRow({ rows }: Table): number {
+export function findHeaderRow({ rows }: Grid): number {
   const filledRowIndexes = [...rows.keys()].filter((index) => rows[index]?.some(isFilled))
   // Starting with a width of 1 rules out titles, which have a single cell.
   let best = { index: -1, knownHeaderCount: 0, width: 1 }

@@ -2,9 +2,9 @@ import { isErr } from '../../../lib/result.ts'
 import { formatCount } from '../../../lib/text.ts'
 import { isFeeHeader } from '../cells/vocabulary.ts'
 import { type Sheet, formatRowCells, hasAmounts, requireColumn } from '../files/columns.ts'
-import { formatCell, formatRowNumbers } from '../files/table.ts'
+import { formatCell, formatRowNumbers } from '../files/grid.ts'
 import { findKnownExport } from '../known-exports/known-exports.ts'
-import { type PaymentTable, applyMapping, findRemovalReason } from '../mapping/apply-mapping.ts'
+import { type PaymentSheet, applyMapping, findRemovalReason } from '../mapping/apply-mapping.ts'
 import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import { type Answers, type MappingDraft, type Question, splitEntry } from '../mapping/questions.ts'
 import { type Row, isMainAmount, readRows } from '../mapping/read-rows.ts'
@@ -19,25 +19,25 @@ import { proposeTypes } from './propose-types.ts'
 import { askAboutUnits } from './unit-questions.ts'
 
 export interface SheetWithPreset extends Sheet, Pick<MappingDraft, 'origin' | 'mentionedValues'> {
-  /** The mapping that a known export or a mapping file provides for the table, if there is one. */
+  /** The mapping that a known export or a mapping file provides for the sheet, if there is one. */
   readonly preset: Mapping | undefined
 }
 
 export interface MappingProposal {
-  /** The result of applying the proposed mapping to the table. It is provisional as long as there are questions. */
-  readonly result: PaymentTable
+  /** The result of applying the proposed mapping to the sheet. It is provisional as long as there are questions. */
+  readonly result: PaymentSheet
   readonly questions: readonly Question[]
   /** Every value that `--types`, `--sent` and `--treat` can refer to. */
   readonly typeValues: readonly string[]
 }
 
 /**
- * Works out a table's mapping, which specifies how to read its payments, and applies it.
+ * Works out a sheet's mapping, which specifies how to read its payments, and applies it.
  *
  * The user's answers take precedence over the preset, which is a saved or built-in mapping. Anything that neither specifies is
- * inferred from the table's content, and anything doubtful becomes a question for the user.
+ * inferred from the sheet's content, and anything doubtful becomes a question for the user.
  *
- * @throws {TableError} if the table has no usable columns, or an answer doesn't fit it
+ * @throws {SpreadsheetError} if the sheet has no usable columns, or an answer doesn't fit it
  */
 export function proposeMapping(sheet: SheetWithPreset, answers: Answers): MappingProposal {
   const draft: MappingDraft = { ...sheet, answers, questions: [], guesses: [], notes: [] }
@@ -78,7 +78,7 @@ export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Mappin
 
 /** Returns a mapping that is complete enough to read each row's amounts. */
 function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mapping {
-  const { columns, table, headerRow, answers } = draft
+  const { columns, grid, headerRow, answers } = draft
   const timeSettings = proposeTimeColumns(draft, preset)
   const amounts = proposeAmounts(draft, requireColumn(columns, timeSettings.time), preset?.amounts ?? [])
   const mainColumns = amounts.filter(isMainAmount).map(({ column }) => requireColumn(columns, column))
@@ -89,9 +89,9 @@ function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mappin
   const mapping: Mapping = {
     ...preset,
     file: draft.fileName,
-    sheet: table.sheet,
+    sheet: grid.sheet,
     headerRow: headerRow + 1,
-    header: headerRow === -1 ? undefined : formatRowCells(table.rows[headerRow]),
+    header: headerRow === -1 ? undefined : formatRowCells(grid.rows[headerRow]),
     ...timeSettings,
     timeZone: answers.timezone ?? preset?.timeZone,
     dates: answers.dates ?? preset?.dates,
@@ -100,13 +100,13 @@ function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mappin
     amounts,
     aliases: { ...preset?.aliases, ...Object.fromEntries(aliases) },
     types: preset?.types ?? [],
-    rows: mergeOverrides(savedOverrides, rowEdits, table),
+    rows: mergeOverrides(savedOverrides, rowEdits, grid),
   }
   return applyOtherSideAnswer(mapping, draft)
 }
 
 /** Moves a mapping file's overrides to the current positions of their rows, and adds a note if some of those rows are gone. */
-function restoreSavedOverrides({ table, notes }: MappingDraft, saved: readonly RowOverride[]): readonly RowOverride[] {
+function restoreSavedOverrides({ grid, notes }: MappingDraft, saved: readonly RowOverride[]): readonly RowOverride[] {
   // `treat: null` marks a row that the program refused. Only an amount or a time that the user has added is kept, and the problem
   // will be detected again if it still exists.
   const decided = saved.flatMap((override) => {
@@ -114,7 +114,7 @@ function restoreSavedOverrides({ table, notes }: MappingDraft, saved: readonly R
     if (treat !== null) return override
     return amount === undefined && time === undefined ? [] : { row, content, amount, time }
   })
-  const restored = relocateOverrides(decided, table)
+  const restored = relocateOverrides(decided, grid)
   const lostCount = decided.length - restored.length
   if (lostCount > 0) {
     notes.push(`not applied, because the table has no such row: ${formatCount(lostCount, 'saved row override')}`)
@@ -135,12 +135,12 @@ function selectCandidateRows(rows: readonly Row[], mapping: Mapping, sheet: Shee
 
 /** Applies a known export's special rules for single rows, such as Coinbase's conversions. */
 function proposeExportOverrides(
-  { table, columns, base }: MappingDraft,
+  { grid, columns, base }: MappingDraft,
   mapping: Mapping,
   rows: readonly Row[],
 ): readonly RowOverride[] {
   if (mapping.export === undefined) return []
-  const treatRow = findKnownExport(table)?.known.treatRow
+  const treatRow = findKnownExport(grid)?.known.treatRow
   if (treatRow === undefined) return []
 
   const indexesByHeader = new Map(columns.map(({ name, index }) => [name, index]))
@@ -155,7 +155,7 @@ function proposeExportOverrides(
 }
 
 /** Whether the user has to specify a time zone. This includes rows whose type is undecided, to save a second round of questions. */
-function needsTimeZone(result: PaymentTable, rows: readonly Row[]): boolean {
+function needsTimeZone(result: PaymentSheet, rows: readonly Row[]): boolean {
   const refusedIndexes = new Set(result.others.filter(({ kind }) => kind === 'refused').map(({ row }) => row))
   const refusedRows = rows.filter(({ index, legs }) => refusedIndexes.has(index) && legs[0]?.isBase === true)
   return refusedRows

@@ -1,7 +1,7 @@
 import { isDate } from '../cells/dates.ts'
 import { WORDS, isStatusHeader, normalizeText } from '../cells/vocabulary.ts'
 import { type Column, isNonZero } from '../files/columns.ts'
-import { formatCell, isFilled } from '../files/table.ts'
+import { formatCell, isFilled } from '../files/grid.ts'
 import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
 import { type AmountColumn, type Row, isMainAmount, resolveAmountColumns } from '../mapping/read-rows.ts'
@@ -12,7 +12,7 @@ import { findComplementaryColumns } from './propose-amounts.ts'
 /**
  * Proposes overrides for single rows. Totals are skipped. Rows that look malformed or incomplete are refused (`treat: null`), so
  * they get no price until the user decides. Rows that the user has already overridden are left alone. The reasons are written to
- * the user's table and to the proof.
+ * the user's sheet and to the proof.
  */
 export function proposeRowOverrides(
   draft: MappingDraft,
@@ -59,11 +59,11 @@ function createSplitAmountCheck(
   rows: readonly Row[],
   amounts: readonly AmountColumn[],
 ): (row: Row) => boolean {
-  const { table, headerRow, answers, origin } = draft
-  const isWorkbook = table.sheet !== undefined
+  const { grid, headerRow, answers, origin } = draft
+  const isWorkbook = grid.sheet !== undefined
   if (isWorkbook) return () => false
 
-  const headerWidth = table.rows[headerRow]?.length ?? Infinity
+  const headerWidth = grid.rows[headerRow]?.length ?? Infinity
   const hasDecimalPoint = ({ cells }: Row): boolean =>
     amounts.some(({ column }) => formatCell(cells[column.index]).includes('.'))
   // Many programs end every row with a separator, which also makes rows longer than the header. Trailing empty cells are therefore
@@ -107,7 +107,7 @@ function createMissingAmountCheck(
     return features.join()
   }
 
-  // Most tables have no row without an amount, so the shapes are only computed when they are needed.
+  // Most sheets have no row without an amount, so the shapes are only computed when they are needed.
   let paymentShapes: ReadonlySet<string> | undefined
   return (row) => {
     if (!isDate(row.cells[time.index])) return undefined

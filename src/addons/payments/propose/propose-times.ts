@@ -2,7 +2,14 @@ import { DATE_ORDERS, type DateOrder, hasTimeOfDay, isDate, parseCellTime, parse
 import { findZoneInText, parseZone } from '../cells/time-zones.ts'
 import { HEADERS } from '../cells/vocabulary.ts'
 import { type Column, getColumnId, mostCellsMatch, requireColumn } from '../files/columns.ts'
-import { type Cell, type CellWithRow, TableError, describeCell, formatCell, formatRowNumbers } from '../files/table.ts'
+import {
+  type Cell,
+  type CellWithRow,
+  SpreadsheetError,
+  describeCell,
+  formatCell,
+  formatRowNumbers,
+} from '../files/grid.ts'
 import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
 import type { Row } from '../mapping/read-rows.ts'
@@ -12,10 +19,10 @@ import { chooseColumn, removeDuplicateColumns } from './choose-column.ts'
 type TimeSettings = Pick<Mapping, 'time' | 'clock' | 'zoneColumn' | 'fileTimeZone'>
 
 /**
- * Chooses a table's columns for the date, the time of day and the time zone. The user's `--time` takes precedence over the preset.
+ * Chooses a sheet's columns for the date, the time of day and the time zone. The user's `--time` takes precedence over the preset.
  *
  * @param preset - the mapping of a known export or a mapping file
- * @throws {TableError} if no column has dates
+ * @throws {SpreadsheetError} if no column has dates
  */
 export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefined): TimeSettings {
   const { columns, answers } = draft
@@ -53,8 +60,8 @@ function findHeaderZone(column: Column | undefined): string | undefined {
 }
 
 /** Finds a time zone in the rows above the header, as in "All times are in UTC". */
-function findTitleZone({ table, headerRow }: MappingDraft): string | undefined {
-  const titles = table.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
+function findTitleZone({ grid, headerRow }: MappingDraft): string | undefined {
+  const titles = grid.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
   for (const title of titles) {
     // A title with a year or a time states when the file was created, not which time zone its rows are in.
     if (/\d{4}|\d:\d\d:/.test(title)) continue
@@ -68,13 +75,15 @@ function findTimeColumn(draft: MappingDraft): Column {
   const dateColumns = draft.columns.filter(hasDates)
   const hasSeveralRows = draft.columns.some(({ cells }) => cells.length > 1)
   if (dateColumns.length === 0 && hasSeveralRows) {
-    throw new TableError('no column contains dates with a day, month and year, such as 2026-11-05 14:05 or 5 Nov 2026')
+    throw new SpreadsheetError(
+      'no column contains dates with a day, month and year, such as 2026-11-05 14:05 or 5 Nov 2026',
+    )
   }
 
   let likely = dateColumns.filter(
     (column) => !HEADERS.dueDate.test(column.normalizedName) && !mayBeInvoiceNumbers(column),
   )
-  // If a table has both UTC and local times, UTC is better, because it needs no time zone.
+  // If a sheet has both UTC and local times, UTC is better, because it needs no time zone.
   if (likely.some(({ normalizedName }) => normalizedName.includes('utc'))) {
     likely = likely.filter(({ normalizedName }) => !normalizedName.includes('local'))
   }
@@ -118,7 +127,7 @@ function isClearlyZone(text: string): boolean {
 }
 
 /**
- * Works out how a table's dates are written, and adds a question to the draft for anything that remains ambiguous.
+ * Works out how a sheet's dates are written, and adds a question to the draft for anything that remains ambiguous.
  *
  * @param rows - the rows with an amount of the asset that is being valued
  */
@@ -155,7 +164,7 @@ export function proposeTimeFormat(draft: MappingDraft, mapping: Mapping, rows: r
 }
 
 /**
- * The default valuation rule uses the price at each payment's exact time. If the table has no real times of day, the user has to
+ * The default valuation rule uses the price at each payment's exact time. If the sheet has no real times of day, the user has to
  * choose another rule.
  */
 function askAboutRule(
@@ -244,7 +253,7 @@ function listUndatedRows(timeColumn: Column, rows: readonly Row[]): readonly num
   return rows.map(({ index }) => index).filter((index) => !datedRows.has(index))
 }
 
-/** Whether a table states each date only once, at the start of a group of rows that all belong to that date. */
+/** Whether a sheet states each date only once, at the start of a group of rows that all belong to that date. */
 function areDatesGrouped({ cells, normalizedName }: Column, undatedCount: number, rowCount: number): boolean {
   // If only a single row or less than a fifth of the rows have no date, those dates were probably just forgotten.
   if (undatedCount < Math.max(2, rowCount / 5)) return false

@@ -1,4 +1,4 @@
-import { formatRowNumbers } from '../files/table.ts'
+import { formatRowNumbers } from '../files/grid.ts'
 import type { Mapping, TypeMapping } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
 import type { Row } from '../mapping/read-rows.ts'
@@ -28,7 +28,7 @@ export interface ProposedTypes {
 }
 
 /**
- * Decides how the values in a table's type and status columns affect their rows: whether "failed" is skipped, for example, and
+ * Decides how the values in a sheet's type and status columns affect their rows: whether "failed" is skipped, for example, and
  * whether "withdrawal" is outgoing. It adds questions to the draft for the values that it can't decide.
  *
  * @param rows - the rows with an amount of the asset that is being valued

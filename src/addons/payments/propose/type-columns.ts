@@ -2,13 +2,13 @@ import { isDate } from '../cells/dates.ts'
 import { sumDecimals } from '../cells/money.ts'
 import { HEADERS, WORDS, compileTerms, findDirection, isFeeHeader, isStatusHeader } from '../cells/vocabulary.ts'
 import { type Column, getColumnId, mostCellsMatch, requireColumn } from '../files/columns.ts'
-import { type Cell, formatCell } from '../files/table.ts'
+import { type Cell, formatCell } from '../files/grid.ts'
 import type { Mapping, TypeMapping } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
 import type { Row } from '../mapping/read-rows.ts'
 import { OTHER_VALUE, findFlagLabels, findRemarkKeyword, normalizeType } from '../mapping/read-types.ts'
 
-// Finds the columns of an unknown table that classify its rows, for example as deposits, withdrawals or failed payments.
+// Finds the columns of an unknown sheet that classify its rows, for example as deposits, withdrawals or failed payments.
 
 /**
  * What a column can reveal about its rows.
@@ -56,9 +56,9 @@ export function getTypeRole({ column = '', read }: TypeMapping, { columns }: Map
   return isStatusHeader(requireColumn(columns, column).normalizedName) ? 'status' : 'type'
 }
 
-interface TableContext {
+interface SheetContext {
   readonly columns: readonly Column[]
-  /** Whether the table is a double-entry journal, which lists each payment twice with opposite signs. */
+  /** Whether the sheet is a double-entry journal, which lists each payment twice with opposite signs. */
   readonly isJournal: boolean
   /** Whether the headers are in a language that the vocabulary doesn't cover. */
   readonly isUnknownLanguage: boolean
@@ -92,7 +92,7 @@ export function findTypeCandidates(
   const getHeader = (name: string): string => requireColumn(columns, name).normalizedName
   const hasKnownHeaders =
     HEADERS.time.test(getHeader(mapping.time)) || amounts.some(({ column }) => HEADERS.amount.test(getHeader(column)))
-  const context: TableContext = {
+  const context: SheetContext = {
     columns,
     isJournal: rows.length > 1 && sumDecimals(rows.map(({ legs }) => legs[0]?.amount ?? '')) === '0',
     isUnknownLanguage: draft.headerRow >= 0 && !hasKnownHeaders,
@@ -125,7 +125,7 @@ const PAID_STATUSES = compileTerms(
 const MAX_DISTINCT_TYPES = 5
 
 /** Decides from its header and content how a column should be read. It returns undefined if the column classifies nothing. */
-function classifyColumn(column: Column, context: TableContext): Classification | undefined {
+function classifyColumn(column: Column, context: SheetContext): Classification | undefined {
   const { normalizedName: header, cells } = column
   const role = isStatusHeader(header) ? 'status' : 'type'
   const hasTypeHeader = role === 'status' || (HEADERS.type.test(header) && !HEADERS.notType.test(header))
@@ -166,7 +166,7 @@ function classifyColumn(column: Column, context: TableContext): Classification |
 }
 
 /** Whether a column's cells look like types or statuses, although its header doesn't suggest that. */
-function hasTypeContent(column: Column, { isJournal, isUnknownLanguage }: TableContext): boolean {
+function hasTypeContent(column: Column, { isJournal, isUnknownLanguage }: SheetContext): boolean {
   const { normalizedName: header, cells } = column
   const values = [...new Set(cells.map(({ cell }) => formatCell(cell)))]
 

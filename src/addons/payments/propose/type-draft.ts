@@ -6,7 +6,7 @@ import { type Row, isMainAmount } from '../mapping/read-rows.ts'
 import { normalizeType } from '../mapping/read-types.ts'
 import type { TypeCandidate } from './type-columns.ts'
 
-/** The rows of a table, grouped by their value in one type column. */
+/** The rows of a sheet, grouped by their value in one type column. */
 export type RowsByValue = ReadonlyMap<string, readonly Row[]>
 
 /**

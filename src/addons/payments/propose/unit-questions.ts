@@ -5,9 +5,9 @@ import { computeMedian } from '../cells/money.ts'
 import { parseZone } from '../cells/time-zones.ts'
 import { HEADERS, compileTerms } from '../cells/vocabulary.ts'
 import { type Column, getColumnId, mostCellsMatch } from '../files/columns.ts'
-import { type CellWithRow, describeCell, formatCell, formatRowNumbers } from '../files/table.ts'
+import { type CellWithRow, describeCell, formatCell, formatRowNumbers } from '../files/grid.ts'
 import type { Mapping } from '../mapping/mapping.ts'
-import { type MappingDraft, type Question, createColumnQuestion, getTablePrefix } from '../mapping/questions.ts'
+import { type MappingDraft, type Question, createColumnQuestion, getSheetPrefix } from '../mapping/questions.ts'
 import { type AmountColumn, type Row, isMainAmount, resolveAmountColumns } from '../mapping/read-rows.ts'
 import { formatRowKey } from '../mapping/row-overrides.ts'
 import { isFeeColumn } from './choose-column.ts'
@@ -39,7 +39,7 @@ const CODE_HEADERS = compileTerms(
 const COMMON_WORDS: ReadonlySet<string> = new Set(['YES', 'TRUE', 'FALSE', 'NONE', 'NULL', 'NET', 'GROSS', 'TOTAL'])
 
 /**
- * Looks for signs of other assets in a table whose amounts have no stated asset. If the user chose the amount column, it only adds
+ * Looks for signs of other assets in a sheet whose amounts have no stated asset. If the user chose the amount column, it only adds
  * a note to the draft instead of returning a question.
  */
 function checkForOtherAssets(draft: MappingDraft, mapping: Mapping, amountColumn: Column): Question | undefined {
@@ -62,7 +62,7 @@ function checkForOtherAssets(draft: MappingDraft, mapping: Mapping, amountColumn
     }
     const text = `${finding}. Choose the column with the assets, or the unit if all amounts are in ${base} anyway`
     const question = createColumnQuestion({ option: 'asset', text }, [column], draft)
-    return { ...question, alternatives: [{ option: 'unit', answer: getTablePrefix(draft) + base }] }
+    return { ...question, alternatives: [{ option: 'unit', answer: getSheetPrefix(draft) + base }] }
   }
   return undefined
 }
@@ -72,7 +72,7 @@ function offerOtherColumns(draft: MappingDraft, amountColumn: Column): Question[
   const { columns } = draft
   const numeric = columns.filter((column) => mostCellsMatch(column, (cell) => parseAnyDecimal(cell) !== undefined))
   const others = numeric.filter((column) => column !== amountColumn && !mostCellsMatch(column, isDate))
-  return others.map((column) => ({ option: 'amount', answer: getTablePrefix(draft) + getColumnId(column, columns) }))
+  return others.map((column) => ({ option: 'amount', answer: getSheetPrefix(draft) + getColumnId(column, columns) }))
 }
 
 /**
@@ -132,7 +132,7 @@ const MIN_MONEY_MEDIAN = {
 
 /**
  * A single amount is suspected to be fiat money if it is at least `minSize`, and more than `factor` times the median amount. If
- * the table states the asset, `factorWithStatedAsset` applies instead.
+ * the sheet states the asset, `factorWithStatedAsset` applies instead.
  */
 const OUTLIER = { minSize: 50, factor: 50, factorWithStatedAsset: 500 }
 
@@ -176,7 +176,7 @@ function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: reado
   }
 
   // `computeMedian` returns the higher of two middle numbers. Negating its input and its result gives the lower one, so that in a
-  // table with two amounts, the smaller amount is treated as the usual size.
+  // sheet with two amounts, the smaller amount is treated as the usual size.
   const usualSize = -computeMedian(amounts.map(({ size }) => -size))
   const factor = isStated || isBaseInHeader ? OUTLIER.factorWithStatedAsset : OUTLIER.factor
   const outliers = moneyLike.filter(({ size }) => size >= OUTLIER.minSize && size > usualSize * factor)

@@ -2,14 +2,14 @@ import { isErr } from '../../../lib/result.ts'
 import { type DecimalMark, parseCellDecimal } from '../cells/decimals.ts'
 import { computeMedian } from '../cells/money.ts'
 import { requireColumn } from '../files/columns.ts'
-import type { AddedCell, AddedCells } from '../files/table.ts'
-import type { Payment, PaymentTable } from '../mapping/apply-mapping.ts'
+import type { AddedCell, AddedCells } from '../files/grid.ts'
+import type { Payment, PaymentSheet } from '../mapping/apply-mapping.ts'
 import { VALUATION_RULES, type ValuationRule, getDecimalMark } from '../mapping/mapping.ts'
 import { type Answers, type Question, QuestionError } from '../mapping/questions.ts'
 import { inferDecimalMark } from '../propose/propose-decimal-mark.ts'
 import { type PaymentPriceSource, fetchDayPrices, toMomentRule } from './day-prices.ts'
 
-// Implements `gossip-price value --check`, which finds out whether the prices in a ledger (a table of payments that already has
+// Implements `gossip-price value --check`, which finds out whether the prices in a ledger (a sheet of payments that already has
 // prices) follow one of the valuation rules: the price at the time of each payment, the day's close, or the day's mean. A rule
 // "explains" a row if it yields the row's price. All differences are fractions, so 0.01 means 1%. The field names of the results
 // appear in the JSON output.
@@ -31,7 +31,7 @@ interface RuleCheck {
 }
 
 export interface CheckedRow {
-  /** The index of the row in its table. */
+  /** The index of the row in its sheet. */
   readonly row: number
   /** The ledger's price for one unit. */
   readonly price: number
@@ -48,7 +48,7 @@ export interface CheckedPrices {
   readonly lines: readonly CheckedRow[]
   /** The rule that explains the most rows comes first. */
   readonly rules: readonly RuleCheck[]
-  /** The cells to append to the table. */
+  /** The cells to append to the sheet. */
   readonly added: AddedCells
   readonly decimalMark: DecimalMark | undefined
 }
@@ -68,15 +68,15 @@ const RULE_HEADERS: Readonly<Record<ValuationRule, string>> = { moment: 'Price',
  * Compares the prices in a ledger with the network's prices under each rule.
  *
  * @param columnName - the header or letter of the column with the ledger's prices or values
- * @throws {TableError} if there is no such column
+ * @throws {SpreadsheetError} if there is no such column
  * @throws {QuestionError} if the column's decimal mark is ambiguous
  */
 export async function checkPrices(
-  sheet: PaymentTable,
+  sheet: PaymentSheet,
   columnName: string,
   source: PaymentPriceSource & Pick<Answers, 'decimal'>,
 ): Promise<CheckedPrices> {
-  const { table, headerRow, payments, timeZone } = sheet
+  const { grid, headerRow, payments, timeZone } = sheet
   const column = requireColumn(sheet.columns, columnName)
   const questions: Question[] = []
   const decimal = source.decimal ?? inferDecimalMark([column], questions)
@@ -91,7 +91,7 @@ export async function checkPrices(
   const ledger: LedgerRow[] = []
   for (const payment of payments) {
     const { row } = payment
-    const text = parseCellDecimal(table.rows[row]?.[column.index], decimalMark ?? '.')?.text ?? '0'
+    const text = parseCellDecimal(grid.rows[row]?.[column.index], decimalMark ?? '.')?.text ?? '0'
     const priceOrValue = Math.abs(Number(text))
     const amount = Math.abs(Number(payment.amount))
     if (priceOrValue === 0 || amount === 0) continue

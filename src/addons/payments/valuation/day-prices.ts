@@ -49,7 +49,7 @@ export interface PaymentPriceSource {
 interface DayPrices {
   /** In ascending order. */
   readonly days: readonly PricesOfDay[]
-  /** Returns the price for a rule, or the reason why there is none. That reason is written to the user's table and to the proof. */
+  /** Returns the price for a rule, or the reason why there is none. That reason is written to the user's sheet and to the proof. */
   readonly find: (rule: MomentRule) => Result<PaymentPrice>
 }
 

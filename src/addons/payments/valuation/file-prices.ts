@@ -5,14 +5,14 @@ import { parseAnyDecimal, parseCellDecimal } from '../cells/decimals.ts'
 import { computeMedian } from '../cells/money.ts'
 import { HEADERS, isFeeHeader } from '../cells/vocabulary.ts'
 import type { Column } from '../files/columns.ts'
-import { formatCell, formatRowNumbers } from '../files/table.ts'
-import type { PaymentTable } from '../mapping/apply-mapping.ts'
+import { formatCell, formatRowNumbers } from '../files/grid.ts'
+import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import { QuestionError } from '../mapping/questions.ts'
 import { findNearestColumn } from '../propose/choose-column.ts'
 import { type PaymentPriceSource, fetchDayPrices, isExactTimeRule } from './day-prices.ts'
 import type { ValuedPayment } from './valued-payment.ts'
 
-// Many tables already contain a price or a value for each payment. Comparing those with the network's prices catches mistakes
+// Many sheets already contain a price or a value for each payment. Comparing those with the network's prices catches mistakes
 // that nothing else would reveal, such as a wrong time zone or unit. All differences are fractions, so 0.05 means 5%.
 
 /** Between two exchanges, the median difference of the prices is normally less than this. */
@@ -23,7 +23,7 @@ const MAX_SINGLE_DIFFERENCE = 0.1
 const SAME_TIME_TOLERANCE = 0.005
 /** This many rows are enough to show whether the times are wrong. */
 const MAX_SAMPLE_ROWS = 200
-/** If a table's prices are this many times higher or lower than the network's, the amounts must be in another unit or currency. */
+/** If a sheet's prices are this many times higher or lower than the network's, the amounts must be in another unit or currency. */
 const WRONG_UNIT_FACTOR = 5
 /** A correction of the times is only suggested if it divides the median difference by more than this factor. */
 const MIN_IMPROVEMENT_FACTOR = 4
@@ -38,7 +38,7 @@ const UNRELATED_HEADER =
 const VALUE_HEADER = /value|total|amount|wert|betrag/
 const CURRENCIES_BY_SYMBOL: Readonly<Record<string, string>> = { $: 'USD', '€': 'EUR', '£': 'GBP' }
 
-/** The price of one unit according to a row of the user's table, next to the network's price in the same currency. */
+/** The price of one unit according to a row of the user's sheet, next to the network's price in the same currency. */
 interface FilePrice {
   readonly valued: ValuedPayment
   readonly column: Column
@@ -49,9 +49,9 @@ interface FilePrice {
 }
 
 /**
- * Compares the prices and values that the tables already contain with the network's prices.
+ * Compares the prices and values that the sheets already contain with the network's prices.
  *
- * @returns a note about the largest difference in each table that has such a column
+ * @returns a note about the largest difference in each sheet that has such a column
  * @throws {QuestionError} with the likely cause if the differences are suspicious
  */
 export async function compareFilePrices(
@@ -59,16 +59,16 @@ export async function compareFilePrices(
   source: PaymentPriceSource,
 ): Promise<readonly string[]> {
   const notes: string[] = []
-  for (const [table, payments] of Map.groupBy(allPayments, (payment) => payment.table)) {
-    const prices = listClosestFilePrices(table, payments, source.pair)
+  for (const [sheet, payments] of Map.groupBy(allPayments, (payment) => payment.sheet)) {
+    const prices = listClosestFilePrices(sheet, payments, source.pair)
     const [worst] = prices.toSorted((a, b) => b.difference - a.difference)
     if (worst === undefined) continue
 
     const median = computeMedian(prices.map(({ difference }) => difference))
-    // If the median difference is too high, the whole table is suspect, and the stricter limit applies to every row. Otherwise a
+    // If the median difference is too high, the whole sheet is suspect, and the stricter limit applies to every row. Otherwise a
     // row is only reported if it exceeds the more generous limit for single rows.
-    const isWholeTableSuspect = median > MAX_MEDIAN_DIFFERENCE
-    const rowLimit = isWholeTableSuspect ? MAX_MEDIAN_DIFFERENCE : MAX_SINGLE_DIFFERENCE
+    const isWholeSheetSuspect = median > MAX_MEDIAN_DIFFERENCE
+    const rowLimit = isWholeSheetSuspect ? MAX_MEDIAN_DIFFERENCE : MAX_SINGLE_DIFFERENCE
     const outliers = prices.filter(({ difference }) => difference > rowLimit)
     const hasOutliers = outliers.length > 0
     const suspects = hasOutliers ? outliers : prices
@@ -78,7 +78,7 @@ export async function compareFilePrices(
       ? await findCause(suspects.slice(0, MAX_SAMPLE_ROWS), hasOutliers, source)
       : undefined
 
-    const location = table.name === '' ? `"${worst.column.name}"` : `${table.name}: "${worst.column.name}"`
+    const location = sheet.name === '' ? `"${worst.column.name}"` : `${sheet.name}: "${worst.column.name}"`
     const finding = `${location} differs from the network's prices by up to ${formatPercent(worst.difference)}`
     if (!hasOutliers && cause === undefined) {
       notes.push(finding)
@@ -101,18 +101,18 @@ function formatPercent(fraction: number): string {
 }
 
 /**
- * Returns the price that the table itself states for each payment, where there is one. If several columns state a price, the one
+ * Returns the price that the sheet itself states for each payment, where there is one. If several columns state a price, the one
  * that is closest to the network's is used.
  */
 function listClosestFilePrices(
-  table: PaymentTable,
+  sheet: PaymentSheet,
   payments: readonly ValuedPayment[],
   pair: string,
 ): readonly FilePrice[] {
   const closestByPayment = new Map<ValuedPayment, FilePrice>()
-  for (const column of table.columns) {
-    if (!mayContainPrices(column, table)) continue
-    for (const price of readFilePrices(column, { table, payments, pair })) {
+  for (const column of sheet.columns) {
+    if (!mayContainPrices(column, sheet)) continue
+    for (const price of readFilePrices(column, { sheet, payments, pair })) {
       const closest = closestByPayment.get(price.valued)
       if (closest === undefined || price.difference < closest.difference) closestByPayment.set(price.valued, price)
     }
@@ -120,7 +120,7 @@ function listClosestFilePrices(
   return [...closestByPayment.values()]
 }
 
-function mayContainPrices(column: Column, { amounts }: PaymentTable): boolean {
+function mayContainPrices(column: Column, { amounts }: PaymentSheet): boolean {
   const header = column.normalizedName
   const isOtherNumber = UNRELATED_HEADER.test(header) || HEADERS.balance.test(header) || isFeeHeader(header)
   const isAmountColumn = amounts.some((amount) => amount.column === column && amount.direction !== 'opposite')
@@ -136,20 +136,20 @@ interface FileNumber extends Pick<FilePrice, 'valued' | 'column' | 'networkPrice
 function readFilePrices(
   column: Column,
   {
-    table,
+    sheet,
     payments,
     pair,
-  }: { readonly table: PaymentTable; readonly payments: readonly ValuedPayment[]; readonly pair: string },
+  }: { readonly sheet: PaymentSheet; readonly payments: readonly ValuedPayment[]; readonly pair: string },
 ): readonly FilePrice[] {
   const [base = '', quoteCurrency = ''] = pair.split('-')
   const headerCurrency = findOtherCurrency(column.name, base)
-  const currencyColumn = findCurrencyColumn(column, table)
+  const currencyColumn = findCurrencyColumn(column, sheet)
 
   const numbers: FileNumber[] = []
   for (const valued of payments) {
-    const cells = table.table.rows[valued.payment.row] ?? []
+    const cells = sheet.grid.rows[valued.payment.row] ?? []
     const cell = cells[column.index]
-    const { text = '0', unit = '' } = parseCellDecimal(cell, table.decimalMark ?? '.') ?? parseAnyDecimal(cell) ?? {}
+    const { text = '0', unit = '' } = parseCellDecimal(cell, sheet.decimalMark ?? '.') ?? parseAnyDecimal(cell) ?? {}
     const rowCurrency = formatCell(currencyColumn && cells[currencyColumn.index]).toUpperCase()
     const currency = chooseCurrency(unit, headerCurrency, rowCurrency)
 
@@ -169,7 +169,7 @@ function readFilePrices(
 }
 
 /** Finds the nearest column that states a currency, other than the asset column of the payments themselves. */
-function findCurrencyColumn(priceColumn: Column, { columns, amounts }: PaymentTable): Column | undefined {
+function findCurrencyColumn(priceColumn: Column, { columns, amounts }: PaymentSheet): Column | undefined {
   const candidates = columns.filter((column) => {
     const { normalizedName, cells } = column
     if (!HEADERS.asset.test(normalizedName) || isFeeHeader(normalizedName)) return false
@@ -202,7 +202,7 @@ function computeDistance(prices: readonly FilePrice[]): number {
   return computeMedian(prices.map(({ filePrice, networkPrice }) => Math.abs(Math.log(filePrice / networkPrice))))
 }
 
-/** A way in which the times of a table may have been misread. */
+/** A way in which the times of a sheet may have been misread. */
 interface TimeMistake {
   readonly explanation: string
   /** Returns the time that the payment would have without this mistake. */
@@ -225,7 +225,7 @@ function listTimeMistakes(): readonly TimeMistake[] {
 }
 
 /**
- * Looks for a different reading of the table that would explain its prices, and returns advice for the user.
+ * Looks for a different reading of the sheet that would explain its prices, and returns advice for the user.
  *
  * @param areOutliers - whether the differences are large. For small differences, at least three rows are required, since one or
  *   two can match the prices of another time by chance.
@@ -249,7 +249,7 @@ async function findCause(
     withTimes.map(({ valued }) => ({ at: correct(valued.payment.timeMs) })),
   )
   const pastRules = correctedRules.filter(({ at }) => at < Date.now())
-  const dayPrices = await fetchDayPrices(pastRules, withTimes[0]?.valued.table.timeZone ?? 'UTC', source)
+  const dayPrices = await fetchDayPrices(pastRules, withTimes[0]?.valued.sheet.timeZone ?? 'UTC', source)
 
   function computeCorrectedDifference(
     { correct }: TimeMistake,

@@ -3,8 +3,8 @@ import { DAY_MS } from '../../../lib/time.ts'
 import { type Price, formatPrice, parsePrice } from '../../../protocol/price.ts'
 import { parseCellTime } from '../cells/dates.ts'
 import { readCsv } from '../files/csv.ts'
-import type { NamedBytes } from '../files/table-file.ts'
-import { TableError, formatCell } from '../files/table.ts'
+import type { NamedBytes } from '../files/open-spreadsheet.ts'
+import { SpreadsheetError, formatCell } from '../files/grid.ts'
 import { type ZipEntry, listZipEntries } from '../files/zip.ts'
 
 /** The search for the most recent rate covers this many days. Banks are never closed for a whole week. */
@@ -24,7 +24,7 @@ export interface OfficialRates {
   readonly currency: string
   /** The name of the file that the rates come from. */
   readonly source: string
-  /** Returns the rate for a day such as `2026-01-31`. An error is written to the user's table and to the proof. */
+  /** Returns the rate for a day such as `2026-01-31`. An error is written to the user's sheet and to the proof. */
   findRate(day: string): Result<OfficialRate>
 }
 
@@ -54,12 +54,12 @@ interface EuroRates {
  * contains what one euro costs in a currency.
  *
  * @param file - a CSV file, or a ZIP archive that contains one
- * @throws {TableError} if the file has another format, or is missing one of the currencies
+ * @throws {SpreadsheetError} if the file has another format, or is missing one of the currencies
  */
 export async function readOfficialRates(file: NamedBytes, currencies: Currencies): Promise<OfficialRates> {
   const { name, bytes } = file
   const { from, to } = currencies
-  if (from === to) throw new TableError(`the prices are already in ${to}, so --rates is not needed`)
+  if (from === to) throw new SpreadsheetError(`the prices are already in ${to}, so --rates is not needed`)
 
   // A ZIP archive starts with the letters "PK".
   const isZip = bytes[0] === 0x50 && bytes[1] === 0x4b
@@ -103,12 +103,12 @@ export async function readOfficialRates(file: NamedBytes, currencies: Currencies
 
 /** Returns the rates by day. Days on which either currency has no rate are left out. */
 function parseRates({ name, bytes }: NamedBytes, currencies: Currencies): ReadonlyMap<string, EuroRates> {
-  const [table] = readCsv(bytes).tables
-  const [headers = [], ...rows] = (table?.rows ?? []).map((row) => row.map(formatCell))
+  const [grid] = readCsv(bytes).grids
+  const [headers = [], ...rows] = (grid?.rows ?? []).map((row) => row.map(formatCell))
   const hasCurrency = (currency: string): boolean => currency === 'EUR' || headers.includes(currency)
-  if (currencies.from === 'USDC' && !hasCurrency('USDC')) throw new TableError(USDC_CONVERSION_MESSAGE)
+  if (currencies.from === 'USDC' && !hasCurrency('USDC')) throw new SpreadsheetError(USDC_CONVERSION_MESSAGE)
 
-  // A table with a column for the euro must be based on another currency, so its rates would be misread.
+  // A sheet with a column for the euro must be based on another currency, so its rates would be misread.
   const isEuroBased = headers[0] === 'Date' && !headers.includes('EUR')
   if (!isEuroBased || !hasCurrency(currencies.from) || !hasCurrency(currencies.to)) {
     throw createNoRatesError(name, currencies)
@@ -128,7 +128,7 @@ function parseRates({ name, bytes }: NamedBytes, currencies: Currencies): Readon
     // A spreadsheet may have saved the dates with either the day or the month first.
     const isAmbiguous = /^\d\d?[/-]\d/.test(date)
     if (day === undefined || isAmbiguous) {
-      throw new TableError(`${name} has an invalid or ambiguous date, "${date}". ${DOWNLOAD_ADVICE}`)
+      throw new SpreadsheetError(`${name} has an invalid or ambiguous date, "${date}". ${DOWNLOAD_ADVICE}`)
     }
 
     const from = readRate(row, currencies.from)
@@ -138,8 +138,8 @@ function parseRates({ name, bytes }: NamedBytes, currencies: Currencies): Readon
   return ratesByDay
 }
 
-function createNoRatesError(fileName: string, { from, to }: Currencies): TableError {
-  return new TableError(`${fileName} has no daily rates for ${from} and ${to}. ${DOWNLOAD_ADVICE}`)
+function createNoRatesError(fileName: string, { from, to }: Currencies): SpreadsheetError {
+  return new SpreadsheetError(`${fileName} has no daily rates for ${from} and ${to}. ${DOWNLOAD_ADVICE}`)
 }
 
 function divideAndRound(dividend: bigint, divisor: bigint): bigint {
@@ -150,6 +150,6 @@ async function unzipFirstFile({ name, bytes }: NamedBytes): Promise<Uint8Array> 
   try {
     return await (listZipEntries(bytes)[0] as ZipEntry).read()
   } catch (cause) {
-    throw new TableError(`${name} is corrupt or incomplete. Download it again`, { cause })
+    throw new SpreadsheetError(`${name} is corrupt or incomplete. Download it again`, { cause })
   }
 }

@@ -1,9 +1,9 @@
 import { isErr } from '../../../lib/result.ts'
 import type { MomentsProof } from '../../../protocol/proofs/verify-moments.ts'
 import { computeValue, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
-import type { AddedCells, Table } from '../files/table.ts'
-import type { PaymentTable } from '../mapping/apply-mapping.ts'
-import { annotateTables } from '../proof/annotate-tables.ts'
+import type { AddedCells, Grid } from '../files/grid.ts'
+import type { PaymentSheet } from '../mapping/apply-mapping.ts'
+import { annotateSheets } from '../proof/annotate-sheets.ts'
 import { createSealer } from '../proof/binding.ts'
 import { createPaymentsProof } from '../proof/create-proof.ts'
 import type { PaymentFile } from '../read-files.ts'
@@ -14,8 +14,8 @@ import { type UnvaluedRow, type ValuedPayment, getPriceRequestKey } from './valu
 
 /** The result of valuing the payments in some files. Amounts and values are exact decimal strings. */
 export interface ValuedPayments {
-  /** The cells to append to each table. */
-  readonly added: ReadonlyMap<Table, AddedCells>
+  /** The cells to append to each sheet. */
+  readonly added: ReadonlyMap<Grid, AddedCells>
   /** The payments that have a price, and their number. */
   readonly payments: readonly ValuedPayment[]
   readonly count: number
@@ -27,7 +27,7 @@ export interface ValuedPayments {
   readonly converted: { readonly total: string; readonly currency: string } | undefined
   /** All other rows, in the order of the files. */
   readonly others: readonly UnvaluedRow[]
-  /** How the prices that the tables already contained compare with the network's. */
+  /** How the prices that the sheets already contained compare with the network's. */
   readonly notes: readonly string[]
   /** The number of payments whose price is proven by the record of its day, which the network signs after the day has ended. */
   readonly proven: number
@@ -40,45 +40,45 @@ export interface ValuedPayments {
 }
 
 interface ValueOptions extends PaymentPriceSource {
-  /** `ignore` skips the comparison of the prices that the tables already contain with the network's. */
+  /** `ignore` skips the comparison of the prices that the sheets already contain with the network's. */
   readonly ownPrices?: 'ignore' | undefined
   /** Converts the values to a currency in which the network signs no prices. */
   readonly rates?: OfficialRates | undefined
 }
 
 /**
- * Finds the price and value of each payment, and creates a proof of those prices that is bound to the tables.
+ * Finds the price and value of each payment, and creates a proof of those prices that is bound to the sheets.
  *
  * @throws {PriceError} if no node or archive has prices
  * @throws {QuestionError} if the files contain prices that contradict the network's
  */
 export async function valuePayments(files: readonly PaymentFile[], options: ValueOptions): Promise<ValuedPayments> {
   const { pair, client, ownPrices, rates } = options
-  const tables = files.flatMap((file) => file.tables)
-  const timeZone = tables[0]?.timeZone ?? 'UTC'
+  const sheets = files.flatMap((file) => file.sheets)
+  const timeZone = sheets[0]?.timeZone ?? 'UTC'
   const [, currency = ''] = pair.split('-')
   const places = getDecimalPlaces(currency)
   const convertedPlaces = getDecimalPlaces(rates?.currency ?? currency)
 
-  const pendingPayments = tables.flatMap((table) =>
-    table.payments.map((payment) => ({ table, payment, priceRequest: toMomentRule(payment, table.rule) })),
+  const pendingPayments = sheets.flatMap((sheet) =>
+    sheet.payments.map((payment) => ({ sheet, payment, priceRequest: toMomentRule(payment, sheet.rule) })),
   )
   const priceRequests = pendingPayments.map(({ priceRequest }) => priceRequest)
   const { days, find: findPrice } = await fetchDayPrices(priceRequests, timeZone, options)
 
   const valued: ValuedPayment[] = []
-  const others = tables.flatMap((table) => table.others.map((row): UnvaluedRow => ({ ...row, table })))
-  for (const { table, payment, priceRequest } of pendingPayments) {
+  const others = sheets.flatMap((sheet) => sheet.others.map((row): UnvaluedRow => ({ ...row, sheet })))
+  for (const { sheet, payment, priceRequest } of pendingPayments) {
     const price = findPrice(priceRequest)
     const rate = rates?.findRate(payment.day)
     if (isErr(price)) {
-      others.push(refusePayment(table, payment, price.error))
+      others.push(refusePayment(sheet, payment, price.error))
     } else if (isErr(rate)) {
-      others.push(refusePayment(table, payment, rate.error))
+      others.push(refusePayment(sheet, payment, rate.error))
     } else {
       const value = computeValue(payment.amount, price.value, places)
       const converted = rate && computeValue(payment.amount, rate.convert(price.value), convertedPlaces)
-      valued.push({ table, payment, priceRequest, price, value, converted, rate })
+      valued.push({ sheet, payment, priceRequest, price, value, converted, rate })
     }
   }
   const notes = ownPrices === 'ignore' ? [] : await compareFilePrices(valued, { pair, client })
@@ -95,7 +95,7 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
   const unproven = chronological.filter(({ priceRequest }) => !provenKeys.has(getPriceRequestKey(priceRequest)))
 
   const sealer = createSealer()
-  const { added, binding } = annotateTables(tables, { valued, others, proof, sealer, currency, rates })
+  const { added, binding } = annotateSheets(sheets, { valued, others, proof, sealer, currency, rates })
   const values = valued.map(({ value }) => value)
   const convertedValues = valued.flatMap(({ converted }) => converted ?? [])
   return {
@@ -105,7 +105,7 @@ export async function valuePayments(files: readonly PaymentFile[], options: Valu
     amount: sumDecimals(valued.map(({ payment }) => payment.amount)),
     total: sumDecimals(values, places),
     converted: rates && { total: sumDecimals(convertedValues, convertedPlaces), currency: rates.currency },
-    others: others.toSorted((a, b) => tables.indexOf(a.table) - tables.indexOf(b.table) || a.row - b.row),
+    others: others.toSorted((a, b) => sheets.indexOf(a.sheet) - sheets.indexOf(b.sheet) || a.row - b.row),
     notes,
     proven: signed.length - unproven.length,
     oldestUnprovenMs: unproven[0]?.payment.timeMs,
@@ -122,7 +122,7 @@ function isProvenByDayRecord({ signedPrice }: MomentsProof['moments'][number]): 
   return signedPrice === undefined
 }
 
-function refusePayment(table: PaymentTable, payment: ValuedPayment['payment'], reason: string): UnvaluedRow {
+function refusePayment(sheet: PaymentSheet, payment: ValuedPayment['payment'], reason: string): UnvaluedRow {
   const { row, typeValues, amount } = payment
-  return { table, row, typeValues, amount, asset: table.base, kind: 'refused', reason }
+  return { sheet, row, typeValues, amount, asset: sheet.base, kind: 'refused', reason }
 }

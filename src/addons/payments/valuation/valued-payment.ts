@@ -1,11 +1,11 @@
 import type { MomentRule } from '../../../protocol/proofs/verify-moments.ts'
-import type { OtherRow, Payment, PaymentTable } from '../mapping/apply-mapping.ts'
+import type { OtherRow, Payment, PaymentSheet } from '../mapping/apply-mapping.ts'
 import { type PaymentPrice, isExactTimeRule } from './day-prices.ts'
 import type { OfficialRate } from './official-rates.ts'
 
 /** A payment whose price has been found. */
 export interface ValuedPayment {
-  readonly table: PaymentTable
+  readonly sheet: PaymentSheet
   readonly payment: Payment
   /** Specifies which price applies: the last one before the payment's time, or its day's close or mean. */
   readonly priceRequest: MomentRule
@@ -20,7 +20,7 @@ export interface ValuedPayment {
 
 /** A row that has no value, either because it is not a payment or because no price was found for it. */
 export interface UnvaluedRow extends OtherRow {
-  readonly table: PaymentTable
+  readonly sheet: PaymentSheet
 }
 
 /** Returns a key that is the same for all requests for the same price: the exact time, or the day with `close` or `mean`. */

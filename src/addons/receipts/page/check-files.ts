@@ -1,14 +1,14 @@
 /** Checks the files that the user has dropped on the check page, first one by one and then against each other. */
 
 import { createBrowserTimeSlice } from '../../../lib/async.ts'
-import type { NamedBytes } from '../../payments/files/table-file.ts'
-import type { ComparedTables } from '../../payments/proof/compare-tables.ts'
-import { matchTables } from '../../payments/proof/match-tables.ts'
+import type { NamedBytes } from '../../payments/files/open-spreadsheet.ts'
+import type { SheetComparison } from '../../payments/proof/compare-sheets.ts'
+import { matchSheets } from '../../payments/proof/match-sheets.ts'
 import type { PriceList } from '../../../protocol/proofs/price-list.ts'
 import type { TimestampVerifierOptions } from '../../../protocol/timestamps/verify-timestamps.ts'
 import { type FileResult, checkFile } from '../check-file.ts'
 import { type FoundRecord, findConflictingRecords, locateRecords } from '../conflicting-records.ts'
-import { MAX_PROOF_FILE_MB, TABLE_FILE_MESSAGE, readDocuments } from '../other-files.ts'
+import { MAX_PROOF_FILE_MB, SPREADSHEET_MESSAGE, readDocuments } from '../other-files.ts'
 import { isNotAProofError } from '../proof-file-error.ts'
 import { type PageTrust, isMissingVersionsError } from './trust.ts'
 
@@ -17,8 +17,8 @@ export interface CheckedProof {
   readonly name: string
   readonly file: File
   readonly result: FileResult
-  /** For a proof of payments, the result of comparing it with the user's spreadsheets (tables) that were valued with it. */
-  readonly tables?: ComparedTables | undefined
+  /** For a proof of payments, the result of comparing it with the user's spreadsheets that were valued with it. */
+  readonly comparison?: SheetComparison | undefined
   /** A day record from any checked file that differs from this file's record of the same day. Both have valid signatures. */
   readonly conflict?: FoundRecord | undefined
 }
@@ -27,7 +27,7 @@ export interface CheckedProof {
 export interface UncheckedFile {
   readonly name: string
   readonly reason: string
-  /** Set if the file was readable but contains no proof. It may then be a table of payments. */
+  /** Set if the file was readable but contains no proof. It may then be a sheet of payments. */
   readonly content?: NamedBytes
 }
 
@@ -43,7 +43,7 @@ function isUncheckedFile(file: CheckedFile): file is UncheckedFile {
 
 const MAX_PROOF_FILE_BYTES = MAX_PROOF_FILE_MB * 2 ** 20
 
-const UNMATCHED_TABLE_REASON =
+const UNMATCHED_SHEET_REASON =
   'this table belongs to none of these proofs, so its values are not proven. It needs the column "Proof code", and the proof that was created with it'
 
 /**
@@ -82,12 +82,12 @@ export class CheckSession {
     }
   }
 
-  /** Attaches each table of payments to its proof, and marks the proofs whose signed records conflict with each other. */
+  /** Attaches each sheet of payments to its proof, and marks the proofs whose signed records conflict with each other. */
   async crossCheck(files: readonly CheckedFile[]): Promise<readonly CheckedFile[]> {
     const proofs = files.filter(isCheckedProof)
-    const possibleTables = files.filter(isUncheckedFile).flatMap(({ content }) => content ?? [])
+    const possibleSheets = files.filter(isUncheckedFile).flatMap(({ content }) => content ?? [])
     const paymentLists = proofs.flatMap((proof) => getPaymentsList(proof) ?? [])
-    const { comparisons, unmatched } = await matchTables(possibleTables, paymentLists)
+    const { comparisons, unmatched } = await matchSheets(possibleSheets, paymentLists)
 
     const recordsByProof = new Map(proofs.map((proof) => [proof, listRecords(proof)]))
     for (const record of [...recordsByProof.values()].flat()) this.#seenRecords.push(record)
@@ -98,15 +98,15 @@ export class CheckSession {
       if (isCheckedProof(file)) {
         const paymentList = getPaymentsList(file)
         const conflict = findConflictingRecord(recordsByProof.get(file) ?? [], conflicts)
-        results.push({ ...file, tables: paymentList && comparisons.get(paymentList), conflict })
+        results.push({ ...file, comparison: paymentList && comparisons.get(paymentList), conflict })
         continue
       }
 
-      // A table that matches a proof is displayed as part of that proof.
-      const isMatchedTable = file.content !== undefined && !unmatched.includes(file.content)
-      if (isMatchedTable) continue
-      const isUnmatchedTable = file.reason === TABLE_FILE_MESSAGE && paymentLists.length > 0
-      if (isUnmatchedTable) results.push({ ...file, reason: UNMATCHED_TABLE_REASON })
+      // A sheet that matches a proof is displayed as part of that proof.
+      const isMatchedSheet = file.content !== undefined && !unmatched.includes(file.content)
+      if (isMatchedSheet) continue
+      const isUnmatchedSheet = file.reason === SPREADSHEET_MESSAGE && paymentLists.length > 0
+      if (isUnmatchedSheet) results.push({ ...file, reason: UNMATCHED_SHEET_REASON })
       else results.push(file)
     }
     return results

@@ -102,7 +102,7 @@ function describeInvalidFile({ code, message, prices }: InvalidFile, trust: Page
 }
 
 /** Finds a problem that makes a file unusable even though its signatures are valid. */
-function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Verdict | undefined {
+function findProblem({ conflict, comparison }: CheckedProof, result: SignedFile): Verdict | undefined {
   if (conflict !== undefined) {
     // A record's `name` is its formatted day, and its `place` is the file in which it was found.
     const { name: day, place: otherFile } = conflict
@@ -110,7 +110,7 @@ function findProblem({ conflict, tables }: CheckedProof, result: SignedFile): Ve
     return { state: 'bad', title: 'Invalid: the signers signed two histories', explanation }
   }
   // `tables` is the result of comparing the user's tables of valued payments with the proof.
-  if (tables?.isRight === false) {
+  if (comparison?.isRight === false) {
     const explanation =
       "The prices in this proof are signed, but the table that you provided differs from the proof. Don't rely on the table."
     return { state: 'bad', title: "Invalid: the table doesn't match its proof", explanation }

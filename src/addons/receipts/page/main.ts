@@ -75,8 +75,8 @@ async function checkFiles(files: readonly File[], { isNewDrop }: { readonly isNe
   }
 
   // If the user has dropped only tables, check them together with the proofs of payments that were already displayed.
-  const hasOnlyTables = !checked.some(isCheckedProof)
-  if (isNewDrop && hasOnlyTables && paymentProofs.length > 0) {
+  const hasOnlySheets = !checked.some(isCheckedProof)
+  if (isNewDrop && hasOnlySheets && paymentProofs.length > 0) {
     const earlierProofs = paymentProofs
     paymentProofs = []
     return checkFiles([...earlierProofs, ...files], { isNewDrop })

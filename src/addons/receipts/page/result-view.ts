@@ -1,7 +1,7 @@
 /** Renders the results on the check page: a card for each file, and an overall verdict. */
 
 import { formatList } from '../../../lib/text.ts'
-import type { ComparedTables } from '../../payments/proof/compare-tables.ts'
+import type { SheetComparison } from '../../payments/proof/compare-sheets.ts'
 import { type Content, el } from '../../../api/web/dashboard/ui/dom.ts'
 import { type CheckedFile, getPaymentsList, isCheckedProof } from './check-files.ts'
 import type { FileDescription, Verdict } from './describe-file.ts'
@@ -45,7 +45,7 @@ export function renderFile({ file, description }: DescribedFile): HTMLElement {
     el('p', { class: 'soft' }, file.name),
     el('h2', {}, formatTitle(description)),
     explanation !== undefined && el('p', {}, explanation),
-    isPaymentsProof && renderComparison(file.tables, file.name),
+    isPaymentsProof && renderComparison(file.comparison, file.name),
     price && el('p', { class: 'price' }, price.before, ' ', el('strong', {}, price.amount), ' ', price.after),
     rows && renderTable(rows, { label: `Signed prices in ${file.name}`, hasHeader: true }),
     isSigned && el('p', { class: 'question' }, "Does your document show the same? If not, don't rely on it."),
@@ -54,21 +54,21 @@ export function renderFile({ file, description }: DescribedFile): HTMLElement {
   )
 }
 
-/** Renders the comparison between a proof of payments and its tables, with the incorrect rows first. */
-function renderComparison(tables: ComparedTables | undefined, proofName: string): Content {
-  if (tables === undefined) {
+/** Renders the comparison between a proof of payments and its comparison, with the incorrect rows first. */
+function renderComparison(comparison: SheetComparison | undefined, proofName: string): Content {
+  if (comparison === undefined) {
     return el('p', {}, 'To compare a table of payments with this proof, drop the table on this page too.')
   }
 
   // `false` sorts before `true`, so the rows that are right come last.
-  const incorrectFirst = tables.rows.toSorted((a, b) => Number(a.state === 'right') - Number(b.state === 'right'))
+  const incorrectFirst = comparison.rows.toSorted((a, b) => Number(a.state === 'right') - Number(b.state === 'right'))
   const rows = incorrectFirst.map(({ state, place: rowLocation, text }) => {
     // A no-break space keeps the symbol and the word together.
     const status = state === 'right' ? '✓\u{a0}correct' : `✕\u{a0}${state}`
     return [status, rowLocation, text]
   })
   const table = renderTable(rows, { label: `Rows compared with ${proofName}`, hasHeader: false })
-  return el('div', { class: 'tables' }, el('p', {}, tables.sentence), table)
+  return el('div', { class: 'tables' }, el('p', {}, comparison.sentence), table)
 }
 
 function renderTable(

@@ -28,7 +28,7 @@ import {
 import { type Address, toChecksumAddress } from '../../../protocol/address.ts'
 import type { Member, NetworkChange } from '../../../protocol/members/network-version.ts'
 import { abbreviateName, formatRoughDuration } from '../../output/abbreviate.ts'
-import { type Cell, type TableColumn, layOutTable } from '../../output/table.ts'
+import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
 import { wrapToWidth } from '../../output/text-width.ts'
 
@@ -161,7 +161,7 @@ function formatRequestTable(requests: readonly JoinRequest[], context: MembersCo
     return formatIndicator(isOnline, formatConnection(isOnline), paint)
   }
 
-  const columns: readonly TableColumn<JoinRequest>[] = [
+  const columns: readonly TextColumn<JoinRequest>[] = [
     ...createColumns('asks to join', formatState),
     { header: 'asked', dropPriority: 2, cell: ({ requestedAt }) => `${formatRoughDuration(nowMs - requestedAt)} ago` },
   ]
@@ -173,7 +173,7 @@ function createColumns<Row extends NamedSigner>(
   addressHeader: string,
   formatState: (row: Row) => Cell,
   localSigner?: Address,
-): TableColumn<Row>[] {
+): TextColumn<Row>[] {
   return [
     {
       header: addressHeader,
@@ -186,11 +186,11 @@ function createColumns<Row extends NamedSigner>(
 
 function formatTable<Row>(
   rows: readonly Row[],
-  columns: readonly TableColumn<Row>[],
+  columns: readonly TextColumn<Row>[],
   { width, paint }: Layout,
 ): readonly string[] {
   if (rows.length === 0) return []
-  return ['', ...layOutTable(columns, { rows, width, paint }).lines]
+  return ['', ...layOutTextTable(columns, { rows, width, paint }).lines]
 }
 
 function formatIndicator(isGood: boolean, label: string, paint: Paint): Cell {

@@ -2,7 +2,7 @@
 
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { shortenId } from '../../../lib/text.ts'
-import { type Cell, type TableColumn, layOutTable } from '../../output/table.ts'
+import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
 
 type Explanation = ApiJson<'Story'>
@@ -37,7 +37,7 @@ const PHASE_COLORS: Readonly<Partial<Record<Explanation['phase'], 'green' | 'yel
 
 /** Formats one line per statement, with its price, its state, who has signed it and who hasn't. */
 export function formatStatementTable(rows: readonly StatementRow[], { width, paint }: Layout): readonly string[] {
-  const columns: readonly TableColumn<StatementRow>[] = [
+  const columns: readonly TextColumn<StatementRow>[] = [
     { header: 'statement', cell: ({ id }) => shortenId(id) },
     { header: 'pair', cell: ({ statement }) => statement?.pair },
     { header: 'price', align: 'right', cell: ({ statement }) => statement?.price },
@@ -48,7 +48,7 @@ export function formatStatementTable(rows: readonly StatementRow[], { width, pai
     { header: 'by', dropPriority: 1, cell: ({ statement }) => statement?.signers.map(getAddressPrefix).join(' ') },
     { header: 'missing', cell: (row) => ({ text: formatMissingSigners(row), paint: paint.yellow }) },
   ]
-  return layOutTable(columns, { rows, width, paint }).lines
+  return layOutTextTable(columns, { rows, width, paint }).lines
 }
 
 /** Converts an item of `/v1/statements` into a table row. In the list of missing signers, those that refused to sign come first. */

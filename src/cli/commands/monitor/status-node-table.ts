@@ -4,7 +4,7 @@ import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { escapeUnprintable, formatClockOffset, formatList } from '../../../lib/text.ts'
 import type { NetworkResponse } from '../../connect/node-api.ts'
 import { abbreviateAddress, abbreviateName, formatRoughDuration } from '../../output/abbreviate.ts'
-import { type Cell, type TableColumn, layOutTable } from '../../output/table.ts'
+import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
 import { wrapToWidth } from '../../output/text-width.ts'
 
@@ -41,7 +41,7 @@ export function formatNodeTable(network: NetworkResponse, { width, paint }: Layo
   const { nodes } = network
   if (nodes.length === 0) return { lines: ['No status received.'], legend: '' }
 
-  const { lines, droppedHeaders } = layOutTable(createColumns(network, paint, nowMs), { rows: nodes, width, paint })
+  const { lines, droppedHeaders } = layOutTextTable(createColumns(network, paint, nowMs), { rows: nodes, width, paint })
   const noteLines = listNotes(nodes).flatMap((note) =>
     wrapToWidth(escapeUnprintable(`  ${note}`), { width, indent: '    ' }),
   )
@@ -79,7 +79,7 @@ function formatLegend(droppedHeaders: readonly string[]): string {
   return `${legend} A wider terminal also shows ${droppedHeaders.join(', ')}.`
 }
 
-function createColumns(network: NetworkResponse, paint: Paint, nowMs: number): readonly TableColumn<NodeStatus>[] {
+function createColumns(network: NetworkResponse, paint: Paint, nowMs: number): readonly TextColumn<NodeStatus>[] {
   const { self: queriedSigner, names = {} } = network
   const highlight = (text: string): Cell => ({ text, paint: paint.yellow })
   const isQueriedNode = ({ signer }: NodeStatus): boolean => signer !== null && signer === queriedSigner
@@ -121,7 +121,7 @@ function createColumns(network: NetworkResponse, paint: Paint, nowMs: number): r
     return `${formatRoughDuration(nowMs - Date.parse(lastCommittedTime))} ago`
   }
 
-  const columns: readonly TableColumn<NodeStatus>[] = [
+  const columns: readonly TextColumn<NodeStatus>[] = [
     { header: 'node', cell: formatNode },
     { header: 'name', dropPriority: 1, cell: ({ signer }) => abbreviateName(names[signer]) },
     { header: 'state', cell: formatState },

@@ -10,7 +10,7 @@ import { shortenId } from '../../../lib/text.ts'
 import { formatPrice } from '../../../protocol/price.ts'
 import { listSignatures } from '../../../protocol/statement.ts'
 import { abbreviateAddress } from '../../output/abbreviate.ts'
-import { type TableColumn, layOutTable } from '../../output/table.ts'
+import { type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import { type JsonFlag, formatJsonLine, getOutputWidth, printLines } from '../../output/terminal.ts'
 import { writeNewFile } from '../../output/write-files.ts'
 
@@ -187,14 +187,14 @@ export function createListFormatter<Item>(
     isFirstBatch = false
     if (csv === true) return formatCsv(columns, rows, { hasHeader })
 
-    const table = layOutTable(tableColumns, { rows, width })
+    const table = layOutTextTable(tableColumns, { rows, width })
     tableColumns = table.visibleColumns
     const lines = hasHeader ? table.lines : table.lines.slice(1)
     return lines.map((line) => `${line}\n`).join('')
   }
 }
 
-function createTableColumns(dropPriorityByField: Readonly<Record<string, number>>): readonly TableColumn<JsonObject>[] {
+function createTableColumns(dropPriorityByField: Readonly<Record<string, number>>): readonly TextColumn<JsonObject>[] {
   return Object.entries(dropPriorityByField).map(([field, dropPriority]) => ({
     header: HEADERS[field] ?? field,
     align: RIGHT_ALIGNED_FIELDS.has(field) ? 'right' : undefined,

@@ -2,7 +2,7 @@
 
 import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
-import type { ComparedTables } from '../../../addons/payments/proof/compare-tables.ts'
+import type { SheetComparison } from '../../../addons/payments/proof/compare-sheets.ts'
 import type { PriceRules } from '../../../protocol/price-rules.ts'
 import { formatPrice } from '../../../protocol/price.ts'
 import { ROLE_DESCRIPTIONS } from '../../../protocol/proofs/verify-price.ts'
@@ -21,7 +21,7 @@ type SignedListFile = Exclude<SignedFile, { readonly kind: 'price' }>
 interface OutputOptions {
   readonly flags: JsonFlag
   /** With `--table`, the result of comparing a proof of payments with its spreadsheets. */
-  readonly tables: ComparedTables | undefined
+  readonly comparison: SheetComparison | undefined
 }
 
 /** Describes what a file proves, for people and for `--json`. */
@@ -48,15 +48,15 @@ function printInvalidFile(file: string, { code, message }: InvalidFile, { flags 
  * Prints the verdict for a file whose signatures are valid. The file can still fail: a spreadsheet may not match it, its HTML may
  * differ from the page that we would generate, or some of its days may have no proof.
  */
-function printSignedFile(file: string, result: SignedFile, { flags, tables }: OutputOptions): void {
+function printSignedFile(file: string, result: SignedFile, { flags, comparison }: OutputOptions): void {
   const { records, difference: htmlDifference, nameStatus, info } = result
   const list = result.kind === 'price' ? undefined : result.list
-  const isTableWrong = tables?.isRight === false
-  const reason = findFailureReason(result, isTableWrong)
+  const isSheetWrong = comparison?.isRight === false
+  const reason = findFailureReason(result, isSheetWrong)
 
   // The signed prices follow the verdict on the same line, as in "INVALID: reason; signed: ETH-USD …".
   let verdict = 'valid'
-  if (isTableWrong) {
+  if (isSheetWrong) {
     verdict = `INVALID: ${reason}; signed`
     process.exitCode = EXIT_CODES.failed
   } else if (reason !== undefined) {
@@ -72,7 +72,7 @@ function printSignedFile(file: string, result: SignedFile, { flags, tables }: Ou
     describeNames(nameStatus),
     ...unsignedInputs,
   ])
-  const lines = [headline, ...formatTableComparison(tables)]
+  const lines = [headline, ...formatSheetComparison(comparison)]
   // If the HTML page was modified, list the signed prices, so that the user can compare them with what the page displays.
   if (htmlDifference !== undefined) {
     for (const { texts } of list?.prices ?? []) lines.push(`  ${texts.join('  ')}`)
@@ -87,23 +87,23 @@ function printSignedFile(file: string, result: SignedFile, { flags, tables }: Ou
     namesConfirmed: nameStatus === 'none' ? undefined : nameStatus === 'confirmed',
     unsigned: unsignedInputs.length === 0 ? undefined : unsignedInputs,
     stamps: records.map(toTimestampJson),
-    tables,
+    tables: comparison,
   }
   printResult(flags, json, lines.map(escapeUnprintable))
 }
 
-function findFailureReason(result: SignedFile, isTableWrong: boolean): string | undefined {
+function findFailureReason(result: SignedFile, isSheetWrong: boolean): string | undefined {
   const reasons: string[] = []
-  if (isTableWrong) reasons.push('the table does not match this proof')
+  if (isSheetWrong) reasons.push('the table does not match this proof')
   if (result.difference !== undefined) reasons.push(describeDifference(result.difference))
   if (result.kind !== 'price' && result.verdict.unproven !== undefined) reasons.push(result.verdict.unproven)
   return reasons.length === 0 ? undefined : reasons.join('; and ')
 }
 
-function formatTableComparison(tables: ComparedTables | undefined): readonly string[] {
-  if (tables === undefined) return []
-  const wrongRows = tables.rows.filter(({ state }) => state !== 'right')
-  return [tables.sentence, ...wrongRows.map((row) => `  ${row.state.toUpperCase()}: ${row.place}: ${row.text}`)]
+function formatSheetComparison(comparison: SheetComparison | undefined): readonly string[] {
+  if (comparison === undefined) return []
+  const wrongRows = comparison.rows.filter(({ state }) => state !== 'right')
+  return [comparison.sentence, ...wrongRows.map((row) => `  ${row.state.toUpperCase()}: ${row.place}: ${row.text}`)]
 }
 
 function summarizePrice({ price, verdict, rules }: SignedFile & { readonly kind: 'price' }): PriceSummary {

@@ -2,8 +2,8 @@ import { describeReadError } from '../../../config/parse.ts'
 import { readFileBytes, readStreamBytes } from '../../../lib/files.ts'
 import { escapeUnprintable } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
-import { type ComparedTables, compareTables } from '../../../addons/payments/proof/compare-tables.ts'
-import { matchTables } from '../../../addons/payments/proof/match-tables.ts'
+import { type SheetComparison, compareSheets } from '../../../addons/payments/proof/compare-sheets.ts'
+import { matchSheets } from '../../../addons/payments/proof/match-sheets.ts'
 import type { PriceList } from '../../../protocol/proofs/price-list.ts'
 import { type CheckOptions, type FileResult, checkFile } from '../../../addons/receipts/check-file.ts'
 import { MAX_PROOF_FILE_MB, readDocuments } from '../../../addons/receipts/other-files.ts'
@@ -37,25 +37,25 @@ as ADDRESS@-ROUND.`
  * is not proven or can't be read.
  */
 export async function verifyFiles(paths: readonly string[], context: VerifyContext): Promise<void> {
-  const { url, pin, table: tablePaths } = context
+  const { url, pin, table: sheetPaths } = context
   if (url !== undefined && pin === undefined) {
     throw new CommandError('for files, --url is only used to read the network versions for --pin: add --pin')
   }
 
   let files: AsyncIterable<CheckedFile> | readonly CheckedFile[] = checkFiles(paths, context)
-  let comparisons: ReadonlyMap<PriceList, ComparedTables> | undefined
-  if (tablePaths !== undefined) {
+  let comparisons: ReadonlyMap<PriceList, SheetComparison> | undefined
+  if (sheetPaths !== undefined) {
     // A spreadsheet can belong to any of the proofs, so all proofs must be read before the first verdict is printed.
     const allFiles: CheckedFile[] = []
     for await (const file of files) allFiles.push(file)
-    comparisons = await catchAndReport('--table', () => compareWithTables(allFiles, tablePaths))
+    comparisons = await catchAndReport('--table', () => compareWithSheets(allFiles, sheetPaths))
     files = allFiles
   }
 
   let hasUnknownSigners = false
   for await (const { name, result } of files) {
     const paymentPrices = getPaymentPrices(result)
-    printFileResult(name, result, { flags: context, tables: paymentPrices && comparisons?.get(paymentPrices) })
+    printFileResult(name, result, { flags: context, comparison: paymentPrices && comparisons?.get(paymentPrices) })
     if (result.status === 'invalid' && UNKNOWN_SIGNER_CODES.has(result.code)) hasUnknownSigners = true
   }
   if (hasUnknownSigners) process.stderr.write(`${FORMER_SIGNERS_ADVICE}\n`)
@@ -119,19 +119,19 @@ async function readInput(path: string, displayName: string): Promise<Uint8Array>
 }
 
 /** Compares the spreadsheets in `--table` with the proofs that `gossip-price value` wrote for them. */
-async function compareWithTables(
+async function compareWithSheets(
   files: readonly CheckedFile[],
-  tablePaths: readonly string[],
-): Promise<ReadonlyMap<PriceList, ComparedTables>> {
+  sheetPaths: readonly string[],
+): Promise<ReadonlyMap<PriceList, SheetComparison>> {
   const proofs = files.flatMap(({ result }) => getPaymentPrices(result) ?? [])
   const [firstProof] = proofs
   if (firstProof === undefined) throw new CommandError('--table needs a valid proof from gossip-price value')
 
-  const tables = await Promise.all(tablePaths.map(async (name) => ({ name, bytes: await readInput(name, name) })))
-  // With a single proof there is nothing to match. If a table doesn't belong to that proof, the comparison reports why.
-  if (proofs.length === 1) return new Map([[firstProof, await compareTables(tables, firstProof)]])
+  const sheets = await Promise.all(sheetPaths.map(async (name) => ({ name, bytes: await readInput(name, name) })))
+  // With a single proof there is nothing to match. If a sheet doesn't belong to that proof, the comparison reports why.
+  if (proofs.length === 1) return new Map([[firstProof, await compareSheets(sheets, firstProof)]])
 
-  const { comparisons, unmatched } = await matchTables(tables, proofs)
+  const { comparisons, unmatched } = await matchSheets(sheets, proofs)
   for (const { name } of unmatched) {
     process.stderr.write(`${escapeUnprintable(name)} does not belong to any of these proofs.\n`)
     process.exitCode = EXIT_CODES.failed

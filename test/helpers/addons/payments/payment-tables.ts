@@ -23,8 +23,8 @@ export function readTable(
 
 /** Returns each row's amount if it is a payment, and its kind otherwise. */
 export async function readOutcomes(content: string | Uint8Array, options?: ReadOptions): Promise<string> {
-  const tables = (await readTable(content, options)).flatMap((file) => file.tables)
-  const rows = tables.flatMap(({ payments, others }) => [...payments, ...others].toSorted((a, b) => a.row - b.row))
+  const sheets = (await readTable(content, options)).flatMap((file) => file.sheets)
+  const rows = sheets.flatMap(({ payments, others }) => [...payments, ...others].toSorted((a, b) => a.row - b.row))
   return rows.map((row) => ('kind' in row ? row.kind : row.amount)).join(', ')
 }
 

@@ -17,15 +17,15 @@ const RUNS = { numRuns: 25 }
 const oneLedger = fc.tuple(arbitraryLedger())
 const twoLedgers = fc.tuple(arbitraryLedger({ name: 'a.csv' }), arbitraryLedger({ name: 'b.csv', day: '2026-11-06' }))
 
-/** Returns the tables, or the questions that prevent them from being read. */
+/** Returns the sheets, or the questions that prevent them from being read. */
 async function read(ledgers: readonly Ledger[], answers: Answers) {
   const inputs = ledgers.map(({ name, text }) => ({ name, bytes: Buffer.from(text) }))
   try {
     const files = await readPaymentFiles(inputs, { base: 'ETH', nowMs: NOW, answers })
-    return { tables: files.flatMap(({ tables }) => tables), questions: [] }
+    return { sheets: files.flatMap(({ sheets }) => sheets), questions: [] }
   } catch (error) {
     if (!(error instanceof QuestionError)) throw error
-    return { tables: [], questions: error.questions }
+    return { sheets: [], questions: error.questions }
   }
 }
 
@@ -43,8 +43,8 @@ async function answerQuestions(ledgers: readonly Ledger[]) {
   let answers: Answers = {}
   const seenTexts = new Set<string>()
   for (let round = 0; round < MAX_ROUNDS; round++) {
-    const { tables, questions } = await read(ledgers, answers)
-    if (questions.length === 0) return { tables, answers }
+    const { sheets, questions } = await read(ledgers, answers)
+    if (questions.length === 0) return { sheets, answers }
     for (const { text } of questions) {
       assert.ok(!seenTexts.has(text), `asked again: ${text}`)
       seenTexts.add(text)
@@ -61,11 +61,11 @@ function listAmounts({ payments }: { payments: readonly { row: number; amount: s
 describe('a generated ledger', () => {
   it('has a guess for exactly the rows whose direction comes from an ambiguous word', async () => {
     const property = fc.asyncProperty(arbitraryLedger({ layouts: [LAYOUTS.unsigned] }), async (ledger) => {
-      const { tables, answers } = await answerQuestions([ledger])
-      const [table = assert.fail()] = tables
-      for (const { row, amount, typeValues } of table.payments) {
+      const { sheets, answers } = await answerQuestions([ledger])
+      const [sheet = assert.fail()] = sheets
+      for (const { row, amount, typeValues } of sheet.payments) {
         const [type = ''] = typeValues
-        const guess = table.guesses.find(({ rows }) => rows.includes(row))
+        const guess = sheet.guesses.find(({ rows }) => rows.includes(row))
         const wasAsked = type === 'payouts' && answers.sent !== undefined && guess === undefined
         const isAmbiguous = ['payouts', 'refund', 'buy', 'sell'].includes(type) && !wasAsked
         assert.equal(guess !== undefined, isAmbiguous)
@@ -83,8 +83,8 @@ describe('a generated ledger', () => {
       fc.pre(question !== undefined && !question.text.includes('"Type"'))
 
       const types = question.answers.join().replaceAll('status:', '')
-      const [table = assert.fail()] = (await read([ledger], { types, sent: 'none' })).tables
-      const typeColumn = table.mapping.types.find(({ column }) => column === 'Type') ?? assert.fail()
+      const [sheet = assert.fail()] = (await read([ledger], { types, sent: 'none' })).sheets
+      const typeColumn = sheet.mapping.types.find(({ column }) => column === 'Type') ?? assert.fail()
       assert.ok(!Object.values(typeColumn.values).includes('skip'))
     })
     await fc.assert(property, RUNS)
@@ -93,15 +93,15 @@ describe('a generated ledger', () => {
   for (const [title, ledgerList] of Object.entries({ alone: oneLedger, 'next to another one': twoLedgers })) {
     it(`gets the right amounts from the offered answers, without a repeated question: ${title}`, async () => {
       const property = fc.asyncProperty(ledgerList as fc.Arbitrary<Ledger[]>, async (ledgers) => {
-        const { tables, answers } = await answerQuestions(ledgers)
-        const guesses = tables.flatMap((table) => table.guesses)
+        const { sheets, answers } = await answerQuestions(ledgers)
+        const guesses = sheets.flatMap((sheet) => sheet.guesses)
         const settled = await read(ledgers, addAnswers(ledgers, answers, guesses))
         assert.deepEqual(
-          settled.tables.map(listAmounts),
+          settled.sheets.map(listAmounts),
           ledgers.map(({ payments }) => payments),
         )
         assert.deepEqual(
-          settled.tables.flatMap((table) => table.guesses),
+          settled.sheets.flatMap((sheet) => sheet.guesses),
           [],
         )
       })

@@ -16,7 +16,7 @@ function createTable(header: string, ...rows: readonly string[]) {
 async function getTotal(tables: readonly string[], answers: Answers) {
   const inputs = tables.map((text, index) => ({ name: `${index + 1}.csv`, bytes: Buffer.from(text) }))
   const files = await readPaymentFiles(inputs, { base: 'ETH', nowMs: NOW, answers })
-  const payments = files.flatMap((file) => file.tables).flatMap((table) => table.payments)
+  const payments = files.flatMap((file) => file.sheets).flatMap((sheet) => sheet.payments)
   return sumDecimals(payments.map(({ amount }) => amount))
 }
 

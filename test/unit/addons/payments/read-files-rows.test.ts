@@ -21,8 +21,8 @@ function open(contents: readonly (string | Uint8Array)[], answers: Answers = {})
 
 /** What becomes of each line: the letter of its time and its amount, or its kind. */
 function linesOf(files: readonly PaymentFile[]): string {
-  const lines = files.flatMap(({ tables }) =>
-    tables.flatMap(({ payments, others }) => {
+  const lines = files.flatMap(({ sheets }) =>
+    sheets.flatMap(({ payments, others }) => {
       const paid = payments.map(({ row, timeMs, amount }) => {
         const [name = timeMs] = Object.entries(TIMES).find(([, time]) => Date.parse(time) === timeMs) ?? []
         return { row, kind: `${name} ${amount}` }

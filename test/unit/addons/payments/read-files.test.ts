@@ -20,8 +20,8 @@ async function open(content: string | Uint8Array, answers: Answers = {}): Promis
 
 /** What is read of a file: times in UTC and amounts, names of columns, and reasons of other lines. */
 async function read(content: string | Uint8Array, answers: Answers = {}): Promise<Read> {
-  const { tables } = await open(content, answers)
-  const list = tables[0] ?? assert.fail()
+  const { sheets } = await open(content, answers)
+  const list = sheets[0] ?? assert.fail()
   const { time, clock, amounts } = list
   const assets = amounts.map(({ asset }) => asset)
   return {
@@ -190,8 +190,8 @@ describe('a table of payments', () => {
 
 /** What becomes of each line, as `row: amount` of payments, and `row kind` of others. */
 async function linesOf(content: string | Uint8Array, answers: Answers = {}): Promise<readonly string[]> {
-  const { tables } = await open(content, answers)
-  return tables.flatMap((list) =>
+  const { sheets } = await open(content, answers)
+  return sheets.flatMap((list) =>
     list.payments
       .map(({ row, amount, timeMs }) => `${row + 1}: ${amount} ${new Date(timeMs).toISOString().slice(5, 16)}`)
       .concat(list.others.map(({ row, kind }) => `${row + 1} ${kind}`)),
@@ -302,7 +302,7 @@ describe('each row of a table', () => {
     const bytes = await writeXlsx({ sheets })
     const named = ['a.xlsx', 'b.xlsx'].map((name) => ({ name, bytes }))
     const files = await readPaymentFiles(named, { base: 'ETH', nowMs: NOW })
-    const payments = files.flatMap(({ tables }) => tables.map((list) => list.payments.length))
+    const payments = files.flatMap((paymentFile) => paymentFile.sheets.map((list) => list.payments.length))
     assert.deepEqual(payments, [1, 1, 0, 0])
   })
 })
@@ -360,8 +360,8 @@ describe('a valued table', () => {
     const head = Buffer.from('Börse\r\nDatum;Menge;\r\n', 'latin1')
     const bytes = Buffer.concat([head, Buffer.from('03.11.2026 14:05;"1,5"\r\n\r\n;-0,5;x')])
     const { file } = await open(bytes, berlin)
-    const [table] = file.tables as [(typeof file.tables)[number]]
-    const text = Buffer.from(await file.write(new Map([[table, added]]), ',')).toString('latin1')
+    const [grid] = file.grids as [(typeof file.grids)[number]]
+    const text = Buffer.from(await file.write(new Map([[grid, added]]), ',')).toString('latin1')
     assert.equal(text, `Börse\r\nDatum;Menge;;Price;Id\r\n03.11.2026 14:05;"1,5";;3021,455;'=1\r\n\r\n;-0,5;x`)
   })
 

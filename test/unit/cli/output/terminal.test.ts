@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { stripVTControlCharacters } from 'node:util'
 import { createProgressBar } from '../../../../src/cli/output/progress-bar.ts'
-import { type TableColumn, layOutTable } from '../../../../src/cli/output/table.ts'
+import { type TextColumn, layOutTextTable } from '../../../../src/cli/output/text-table.ts'
 import { truncateToWidth, getDisplayWidth, wrapToWidth } from '../../../../src/cli/output/text-width.ts'
 import { supportsColor } from '../../../../src/cli/output/terminal.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -18,7 +18,7 @@ const ROWS: readonly Fruit[] = [
   { name: '梨', weight: '120', from: 'far away' },
 ]
 
-const COLUMNS: readonly TableColumn<Fruit>[] = [
+const COLUMNS: readonly TextColumn<Fruit>[] = [
   { header: 'fruit', dropPriority: 0, cell: ({ name }) => ({ text: name }) },
   { header: 'gram', align: 'right', dropPriority: 1, cell: ({ weight }) => ({ text: weight }) },
   { header: 'from', dropPriority: 2, cell: ({ from }) => ({ text: from, paint: (text) => `<${text}>` }) },
@@ -52,9 +52,9 @@ describe('text width', () => {
   })
 })
 
-describe('layOutTable', () => {
+describe('layOutTextTable', () => {
   it('fits columns to their content, ignores colors in the width and adds no trailing spaces', () => {
-    const { lines, droppedHeaders: leftOut } = layOutTable(COLUMNS, {
+    const { lines, droppedHeaders: leftOut } = layOutTextTable(COLUMNS, {
       rows: ROWS,
       width: Infinity,
       paint: { dim: (text) => `*${text}*` },
@@ -64,14 +64,14 @@ describe('layOutTable', () => {
   })
 
   it('omits optional columns until the table fits, and returns their names', () => {
-    assert.deepEqual(layOutTable(COLUMNS, { rows: ROWS, width: 21 }).droppedHeaders, [])
-    assert.deepEqual(layOutTable(COLUMNS, { rows: ROWS, width: 20 }).droppedHeaders, ['from'])
-    assert.deepEqual(layOutTable(COLUMNS, { rows: ROWS, width: 10 }).droppedHeaders, ['gram', 'from'])
+    assert.deepEqual(layOutTextTable(COLUMNS, { rows: ROWS, width: 21 }).droppedHeaders, [])
+    assert.deepEqual(layOutTextTable(COLUMNS, { rows: ROWS, width: 20 }).droppedHeaders, ['from'])
+    assert.deepEqual(layOutTextTable(COLUMNS, { rows: ROWS, width: 10 }).droppedHeaders, ['gram', 'from'])
   })
 
   it('never exceeds the width of the terminal', () => {
     for (let width = 1; width < 30; width++) {
-      const { lines } = layOutTable(COLUMNS, { rows: ROWS, width })
+      const { lines } = layOutTextTable(COLUMNS, { rows: ROWS, width })
       for (const line of lines) assert.ok(getDisplayWidth(line.replaceAll(/[<>*]/g, '')) <= width, `${width}: ${line}`)
     }
   })

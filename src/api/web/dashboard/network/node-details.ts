@@ -5,7 +5,7 @@ import type { DialogContent } from '../ui/dialog.ts'
 import { type Content, el } from '../ui/dom.ts'
 import { type Facts, createFactList } from '../ui/elements.ts'
 import { type SignerNames, formatSigner, shortenPeerId } from '../ui/format.ts'
-import { createSignerCell, createTable } from '../ui/table.ts'
+import { createSignerCell, createHtmlTable } from '../ui/html-table.ts'
 import { formatAge, formatDuration, formatTime } from '../ui/time-format.ts'
 import { describeCondition, formatPeerName, listConnectedPeers } from './node-condition.ts'
 
@@ -88,6 +88,6 @@ function drawReceivedMessages({ received }: SeenNode, names: SignerNames | undef
   }))
   return [
     el('h3', { id: 'received-title' }, 'Messages received'),
-    createTable('received', { Signer: '', Statements: 'number', Signatures: 'number' }, rows),
+    createHtmlTable('received', { Signer: '', Statements: 'number', Signatures: 'number' }, rows),
   ]
 }

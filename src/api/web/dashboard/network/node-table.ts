@@ -3,7 +3,7 @@ import { getSignerAvailability, isNotSigning } from '../signers/signer-status.ts
 import type { Network } from '../state/api-types.ts'
 import type { BootstrapNode, NodeSnapshot, PageState } from '../state/page-state.ts'
 import { shortenPeerId } from '../ui/format.ts'
-import { type TableRow, createSignerCell, createTable } from '../ui/table.ts'
+import { type HtmlRow, createSignerCell, createHtmlTable } from '../ui/html-table.ts'
 import { formatAge, formatDuration, formatTableTime, formatTimeZone } from '../ui/time-format.ts'
 import {
   CONDITION_LABELS,
@@ -49,16 +49,16 @@ export function drawNodeTable(state: PageState, network: Network, openNode: Open
     [`Latest price (${formatTimeZone(state.nowMs)})`]: 'number from-laptop',
     Uptime: 'number from-tablet',
   }
-  return createTable('nodes', columns, rows)
+  return createHtmlTable('nodes', columns, rows)
 }
 
 /** The row of a signer from which no status message has arrived, so that there are no details to show. */
-function toRowWithoutStatus(signer: string, condition: NodeCondition, { names }: Network): TableRow {
+function toRowWithoutStatus(signer: string, condition: NodeCondition, { names }: Network): HtmlRow {
   const cells = [createSignerCell(signer, names), 'signer', CONDITION_LABELS[condition], '']
   return { key: signer, cells, state: condition }
 }
 
-function toNodeRow(snapshot: NodeSnapshot, condition: NodeCondition, state: PageState, openNode: OpenNode): TableRow {
+function toNodeRow(snapshot: NodeSnapshot, condition: NodeCondition, state: PageState, openNode: OpenNode): HtmlRow {
   const { node } = snapshot
   const name = createSignerCell(node.signer, state.network?.names)
   const isConnected = condition !== 'unconnected' && condition !== 'gone'
@@ -104,7 +104,7 @@ export function formatNodeCells(
   ]
 }
 
-function toBootstrapRow({ peer, isConnected }: BootstrapNode, { links }: Network, openNode: OpenNode): TableRow {
+function toBootstrapRow({ peer, isConnected }: BootstrapNode, { links }: Network, openNode: OpenNode): HtmlRow {
   const { peerId } = peer
   const name = shortenPeerId(peerId)
   const status = isConnected ? 'online' : 'offline'

@@ -16,7 +16,7 @@ import {
 import { type Content, el } from '../ui/dom.ts'
 import { createParagraph } from '../ui/elements.ts'
 import { chooseDecimals, formatDisplayPrice, isDecimal } from '../ui/price-format.ts'
-import { type TableRow, createSection, createSignerCell, createTable } from '../ui/table.ts'
+import { type HtmlRow, createSection, createSignerCell, createHtmlTable } from '../ui/html-table.ts'
 import { formatCountdown, formatRoundTime, formatTableTime, formatTimeZone } from '../ui/time-format.ts'
 import { type CheckState, getCheckState, priceToRow } from '../verification/row-checker.ts'
 
@@ -193,7 +193,7 @@ function drawTable(page: Page, id: string, entries: readonly StatementEntry[]): 
     ({ statement: a }, { statement: b }) =>
       a.pair.localeCompare(b.pair) || Number(a.price) - Number(b.price) || a.proposer.localeCompare(b.proposer),
   )
-  const rows = sorted.map(({ statement, state, status }): TableRow => {
+  const rows = sorted.map(({ statement, state, status }): HtmlRow => {
     const { pair, proposer, signers } = statement
     const price = formatDisplayPrice(statement.price)
     const isOnlyPair = pairs.length === 1 && pairs[0] === pair
@@ -216,5 +216,5 @@ function drawTable(page: Page, id: string, entries: readonly StatementEntry[]): 
     Observed: 'number from-tablet',
     Status: 'price-status',
   }
-  return createTable(id, columns, rows)
+  return createHtmlTable(id, columns, rows)
 }

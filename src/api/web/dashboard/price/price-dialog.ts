@@ -20,7 +20,7 @@ import {
   formatDisplayPrice,
   formatPriceWithSymbol,
 } from '../ui/price-format.ts'
-import { createSignerCell } from '../ui/table.ts'
+import { createSignerCell } from '../ui/html-table.ts'
 import { formatDateTime } from '../ui/time-format.ts'
 import { getCheckState, priceToRow, roundToRow } from '../verification/row-checker.ts'
 import { drawPriceDetails, drawVerificationResult } from './proof-details.ts'

@@ -9,7 +9,7 @@ import { formatLinkTime } from '../state/page-link.ts'
 import { type Page, type PageState, getSettings, getVisibleRounds } from '../state/page-state.ts'
 import { type Content, el } from '../ui/dom.ts'
 import { chooseDecimalsForRounds, formatDisplayPrice } from '../ui/price-format.ts'
-import { type TableRow, createSection, createTable } from '../ui/table.ts'
+import { type HtmlRow, createSection, createHtmlTable } from '../ui/html-table.ts'
 import { MINUTE_MS, formatAge, formatRoundTime, formatTimeZone } from '../ui/time-format.ts'
 import { getCheckState, roundToRow } from '../verification/row-checker.ts'
 import { openPastPrices } from './past-prices.ts'
@@ -54,7 +54,7 @@ export function drawRecentPrices(page: Page): HTMLElement {
   const showOlder = (): void => page.update({ tableRowCount: tableRowCount + OLDER_ROWS_PER_CLICK })
   return el('section', { 'aria-labelledby': 'rounds-title' }, [
     header,
-    createTable('rounds', columns, rows),
+    createHtmlTable('rounds', columns, rows),
     hasOlderEntries && [el('button', { type: 'button', id: 'older', onclick: showOlder }, 'Show older prices'), ' '],
     page.isLoaded && page.rounds.length > 0 && drawSpreadsheetLink(page),
   ])
@@ -128,7 +128,7 @@ export function buildSpreadsheetUrl({ pair, range, zoom, nowMs }: PageState): st
   return buildPath('./v1/rounds', { format: 'xlsx', pair, from, to })
 }
 
-function toGapRow(page: Page, gap: Gap): TableRow {
+function toGapRow(page: Page, gap: Gap): HtmlRow {
   const cells = formatGapCells(page, gap)
   const button = { label: `${cells.join(', ')}. Show why`, open: () => openRoundByNumber(page, gap.first) }
   return { key: String(gap.first), cells, state: 'missing', button }
@@ -145,7 +145,7 @@ function formatGapCells(state: PageState, gap: Gap): readonly string[] {
   return [formatRoundTime(gap.first * intervalMs, intervalMs, state.nowMs), describeGap(gap, '')]
 }
 
-function toPriceRow(page: Page, round: RoundJson): TableRow {
+function toPriceRow(page: Page, round: RoundJson): HtmlRow {
   const check = page.checker.check(roundToRow(round))
   const checkState = getCheckState(check)
   const isValidButUnstored = checkState === 'valid' && round.unstored !== undefined
@@ -179,7 +179,7 @@ export function drawSourceTable({ network, pair, rounds, nowMs }: PageState, not
   const sources = network?.sources.filter((source) => source.pair === pair) ?? []
   if (sources.length === 0) return null
 
-  const rows = sources.map(({ name, price, time, problem }): TableRow => {
+  const rows = sources.map(({ name, price, time, problem }): HtmlRow => {
     if (problem !== null && !notice.includes(problem)) return { key: name, state: 'missing', cells: [name, problem] }
     const formattedPrice = price === null ? '–' : formatDisplayPrice(price, chooseDecimalsForRounds(rounds))
     const age = time && formatAge(nowMs - Date.parse(time))
@@ -188,5 +188,5 @@ export function drawSourceTable({ network, pair, rounds, nowMs }: PageState, not
     return { key: name, state, cells: [name, formattedPrice, age] }
   })
   const columns = { Name: '', Price: 'number', Fetched: 'state' }
-  return createSection('sources', 'Sources', createTable('sources', columns, rows))
+  return createSection('sources', 'Sources', createHtmlTable('sources', columns, rows))
 }

@@ -1,7 +1,7 @@
 import { CONDITION_LABELS, NOT_SIGNING_LABEL, type NodeCondition, isUpToDate } from '../network/node-condition.ts'
 import { DEFAULT_TABLE_ROWS, type Page, type PageState } from '../state/page-state.ts'
 import { el } from '../ui/dom.ts'
-import { type TableRow, createSection, createSignerCell, createTable } from '../ui/table.ts'
+import { type HtmlRow, createSection, createSignerCell, createHtmlTable } from '../ui/html-table.ts'
 import { openSignerDialog } from './signer-dialog.ts'
 import { ACTIVITY_ROUNDS, computeSignerActivity, describeActivity, drawActivityBar } from './signer-activity.ts'
 import { getSignerAvailability, isNotSigning } from './signer-status.ts'
@@ -26,7 +26,7 @@ export function drawSignerTable(page: Page): HTMLElement {
   const columns = { Name: 'who', [`Last ${ACTIVITY_ROUNDS} rounds`]: 'rounds', Status: 'state' }
   const linkToAll =
     isTruncated && el('a', { id: 'all-signers', href: '#network' }, `Show all ${signers.length} signers`)
-  return createSection('signers', 'Signers', createTable('signers', columns, rows), linkToAll)
+  return createSection('signers', 'Signers', createHtmlTable('signers', columns, rows), linkToAll)
 }
 
 function toSignerSummary(state: PageState, address: string, condition: NodeCondition): SignerSummary {
@@ -37,7 +37,7 @@ function toSignerSummary(state: PageState, address: string, condition: NodeCondi
   return { address, condition, status: CONDITION_LABELS[condition] }
 }
 
-function toSignerRow(page: Page, { address, condition, status }: SignerSummary): TableRow {
+function toSignerRow(page: Page, { address, condition, status }: SignerSummary): HtmlRow {
   const activity = computeSignerActivity(page, address)
   const name = createSignerCell(address, page.network?.names)
   const label = `${name.textContent}, ${status}, ${describeActivity(activity)}. Show details`

@@ -271,6 +271,6 @@ describe('rows of known exports', () => {
     const [file] = await readTable(`${KRAKEN}\nL,R,2026-11-01 14:05:00,deposit,,c,ETH,1,0,0`, {
       timezone: 'Asia/Tokyo',
     })
-    assert.equal(file?.tables[0]?.payments[0]?.timeMs, Date.parse('2026-11-01T14:05Z'))
+    assert.equal(file?.sheets[0]?.payments[0]?.timeMs, Date.parse('2026-11-01T14:05Z'))
   })
 })

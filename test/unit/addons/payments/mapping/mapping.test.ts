@@ -35,7 +35,7 @@ describe('a proposed mapping without open questions', () => {
 
   it('reads times that end with the year', async () => {
     const [file] = await readTable('Time,ETH\nTue Sep 01 12:00:00 EDT 2026,0.85', { timezone: 'UTC' })
-    assert.equal(file?.tables[0]?.payments[0]?.timeMs, Date.parse('2026-09-01T16:00:00Z'))
+    assert.equal(file?.sheets[0]?.payments[0]?.timeMs, Date.parse('2026-09-01T16:00:00Z'))
   })
 })
 
@@ -115,7 +115,7 @@ describe('an ambiguous word', () => {
   }
   for (const [title, [table, answers]] of Object.entries(cases)) {
     it(`causes ${answers.length > 0 ? 'a' : 'no'} guess ${title}`, async () => {
-      const guesses = (await readTable(table))[0]?.tables[0]?.guesses
+      const guesses = (await readTable(table))[0]?.sheets[0]?.guesses
       assert.deepEqual(
         guesses?.map((guess) => guess.answers[0]),
         answers,
@@ -170,7 +170,7 @@ describe('a saved mapping', () => {
     const december = `Report\n${header}\n01/12/2026 10:00;Rent;Ben;1,500;ETH\n02/12/2026 10:00;Tip;Dora;2;ETH2`
     const [file] = await readTable(december, { mapping })
     assert.deepEqual(
-      file?.tables[0]?.payments.map(({ amount, timeMs }) => [amount, new Date(timeMs).toISOString()]),
+      file?.sheets[0]?.payments.map(({ amount, timeMs }) => [amount, new Date(timeMs).toISOString()]),
       [
         ['-1.5', '2026-12-01T09:00:00.000Z'],
         ['2', '2026-12-02T09:00:00.000Z'],
@@ -278,7 +278,7 @@ describe('a refused row', () => {
       { treat: ['gift=in'] },
       { alias: ['ETH2'] },
     ]) {
-      await assert.rejects(readTable(PLAIN, answers), { name: 'TableError' })
+      await assert.rejects(readTable(PLAIN, answers), { name: 'SpreadsheetError' })
     }
   })
 })
@@ -293,7 +293,7 @@ describe('the review', () => {
 ,Total,,3.5,ETH`
 
   it('has one group per asset, type and status', async () => {
-    const groups = (await readTable(table))[0]?.tables.flatMap(groupRows) ?? []
+    const groups = (await readTable(table))[0]?.sheets.flatMap(groupRows) ?? []
     assert.deepEqual(
       groups.map(({ asset, label, rows, sum, treatment }) => [asset, label, rows.length, sum, treatment].join(' | ')),
       [
@@ -308,14 +308,14 @@ describe('the review', () => {
 
   it('changes exactly the chosen group, also after saving', async () => {
     const [file = assert.fail()] = await readTable(table.replace(',Total,', '@6,Total,'))
-    const [read = assert.fail()] = file.tables
+    const [read = assert.fail()] = file.sheets
     for (const group of groupRows(read).filter(({ asset }) => asset === 'ETH')) {
       for (const treatment of TREATMENTS.filter((each) => each !== 'as signed')) {
         const changed = applyMapping(read, changeTreatment(group, treatment))
         const [reread] = await readTable(table.replace(',Total,', '@6,Total,'), {
-          mapping: formatMappingFile(createMappingFile([{ ...file, tables: [changed] }])),
+          mapping: formatMappingFile(createMappingFile([{ ...file, sheets: [changed] }])),
         })
-        const payments = reread?.tables[0]?.payments ?? []
+        const payments = reread?.sheets[0]?.payments ?? []
         const isInGroup = ({ row }: { row: number }): boolean => group.rows.includes(row)
         const signs = payments.filter(isInGroup).map(({ amount }) => (amount.startsWith('-') ? 'out' : 'in'))
         assert.deepEqual(signs, treatment === 'skip' ? [] : group.rows.map(() => treatment))
@@ -330,7 +330,7 @@ describe('the review', () => {
 describe('limits', () => {
   it('apply to payments, not to empty rows or other assets', async () => {
     const table = `Time,Amount,Coin\n@1,0.85,ETH\n${'@2,5,USDC\n'.repeat(10_001)}${',,\n'.repeat(300_000)}`
-    assert.equal((await readTable(table))[0]?.tables[0]?.payments.length, 1)
+    assert.equal((await readTable(table))[0]?.sheets[0]?.payments.length, 1)
   })
 
   it('are reported for rows and bytes', async () => {
@@ -415,7 +415,7 @@ describe('fixed offsets', () => {
       ['Date', '+01:00'],
     ] as const) {
       const [file] = await readTable(`${header},ETH\n2026-07-01 14:05,1`, { timezone })
-      assert.equal(file?.tables[0]?.payments[0]?.timeMs, Date.parse('2026-07-01T13:05Z'))
+      assert.equal(file?.sheets[0]?.payments[0]?.timeMs, Date.parse('2026-07-01T13:05Z'))
     }
   })
 })

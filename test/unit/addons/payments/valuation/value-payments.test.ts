@@ -286,7 +286,7 @@ describe('the prices in a ledger', () => {
     const bytes = new TextEncoder().encode(['time,amount,price', ...lines].join('\n'))
     const answers = { rule: 'close', timezone: 'UTC' } as const
     const [file] = await readPaymentFiles([{ name: 'a.csv', bytes }], { base: 'ETH', nowMs: NOW, answers })
-    const found = file?.tables[0] ?? assert.fail()
+    const found = file?.sheets[0] ?? assert.fail()
     const signers = SIGNERS.map(({ address }) => address)
     const client = { nodes: ['http://node'], signers, network: 'test-network' } as PriceOptions
     const { lines: checked, rules, areValues } = await run(checkPrices(found, 'price', { pair: 'ETH-USD', client }))

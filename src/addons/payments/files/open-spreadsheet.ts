@@ -1,6 +1,6 @@
 import { readCsv } from './csv.ts'
 import { MAX_FILE_BYTES, createLimitError } from './limits.ts'
-import { TableError, type TableFile } from './table.ts'
+import { SpreadsheetError, type Spreadsheet } from './grid.ts'
 
 /** A file that the user has supplied. */
 export interface NamedBytes {
@@ -20,24 +20,26 @@ const MAGIC_BYTES = {
  * Opens a CSV file or an Excel workbook. The format is recognized by the content, not by the file's name.
  *
  * @param isValued - whether `gossip-price value` wrote the file. It may then be twice as large, because of the added columns.
- * @throws {TableError} if the file has another format or is too large. The message starts with the file's name.
+ * @throws {SpreadsheetError} if the file has another format or is too large. The message starts with the file's name.
  */
-export async function openTableFile({ name, bytes }: NamedBytes, { isValued = false } = {}): Promise<TableFile> {
+export async function openSpreadsheet({ name, bytes }: NamedBytes, { isValued = false } = {}): Promise<Spreadsheet> {
   requireFileSizeLimit(name, isValued ? bytes.length / 2 : bytes.length)
   try {
-    return await readTables(bytes)
+    return await readSpreadsheet(bytes)
   } catch (cause) {
-    if (!(cause instanceof TableError)) throw cause
-    throw new TableError(`${name}: ${cause.message}`, { cause })
+    if (!(cause instanceof SpreadsheetError)) throw cause
+    throw new SpreadsheetError(`${name}: ${cause.message}`, { cause })
   }
 }
 
-async function readTables(bytes: Uint8Array): Promise<TableFile> {
+async function readSpreadsheet(bytes: Uint8Array): Promise<Spreadsheet> {
   const magic = String.fromCharCode(...bytes.subarray(0, 4))
   if (magic === MAGIC_BYTES.compoundFile) {
-    throw new TableError('it is an old .xls workbook, or it is password-protected. Save it as .xlsx without a password')
+    throw new SpreadsheetError(
+      'it is an old .xls workbook, or it is password-protected. Save it as .xlsx without a password',
+    )
   }
-  if (magic === MAGIC_BYTES.pdf) throw new TableError('it is a PDF. Export the table as CSV or .xlsx')
+  if (magic === MAGIC_BYTES.pdf) throw new SpreadsheetError('it is a PDF. Export the table as CSV or .xlsx')
   if (magic !== MAGIC_BYTES.zip) return readCsv(bytes)
 
   // The workbook library is large, so it is only loaded when it is needed.
@@ -45,9 +47,9 @@ async function readTables(bytes: Uint8Array): Promise<TableFile> {
   return readWorkbook(bytes)
 }
 
-/** @throws {TableError} if a file of this size is too large to read */
+/** @throws {SpreadsheetError} if a file of this size is too large to read */
 export function requireFileSizeLimit(name: string, sizeBytes: number): void {
   if (sizeBytes <= MAX_FILE_BYTES) return
   const { message } = createLimitError(MAX_FILE_BYTES / 1e6, 'MB')
-  throw new TableError(`${name}: ${message}`)
+  throw new SpreadsheetError(`${name}: ${message}`)
 }

@@ -14,7 +14,7 @@ interface PaintedText {
 /** The content of a table cell. It may be untrusted text. Null and undefined mean that the value is unknown. */
 export type Cell = string | number | null | undefined | PaintedText
 
-export interface TableColumn<Row> {
+export interface TextColumn<Row> {
   readonly header: string
   readonly align?: 'right' | undefined
   /**
@@ -28,17 +28,17 @@ export interface TableColumn<Row> {
   cell(row: Row): Cell
 }
 
-interface MeasuredColumn<Row> extends TableColumn<Row> {
+interface MeasuredColumn<Row> extends TextColumn<Row> {
   readonly width: number
   /** The header, followed by one cell for each row. */
   readonly cells: readonly PaintedText[]
 }
 
-interface Table<Row> {
+interface TextTable<Row> {
   /** The header line, followed by one line for each row. */
   readonly lines: readonly string[]
   /** The columns that fit, with their widths. Pass them to the next call to continue the table with more rows. */
-  readonly visibleColumns: readonly TableColumn<Row>[]
+  readonly visibleColumns: readonly TextColumn<Row>[]
   readonly droppedHeaders: readonly string[]
 }
 
@@ -46,10 +46,10 @@ interface Table<Row> {
  * Formats rows as a text table. Each column is as wide as its content. If the table is wider than `width`, optional columns
  * are dropped, and after that the lines are truncated. Headers and unknown values are dimmed.
  */
-export function layOutTable<Row>(
-  columns: readonly TableColumn<Row>[],
+export function layOutTextTable<Row>(
+  columns: readonly TextColumn<Row>[],
   options: { readonly rows: readonly Row[]; readonly width: number; readonly paint?: Pick<Paint, 'dim'> },
-): Table<Row> {
+): TextTable<Row> {
   const { rows, width, paint } = options
   const allColumns = columns.map((column) => measureColumn(column, rows, paint?.dim))
   const visibleColumns = dropColumnsToFit(allColumns, width)
@@ -61,7 +61,7 @@ export function layOutTable<Row>(
 }
 
 function measureColumn<Row>(
-  column: TableColumn<Row>,
+  column: TextColumn<Row>,
   rows: readonly Row[],
   dim: PaintedText['paint'],
 ): MeasuredColumn<Row> {

@@ -1,7 +1,7 @@
 import { type Content, el, setAttributes } from './dom.ts'
 import { type SignerNames, shortenHex } from './format.ts'
 
-export interface TableRow {
+export interface HtmlRow {
   /** Identifies the row across renders. */
   readonly key: string
   /** One cell per column. If there are fewer cells than columns, the last cell spans the remaining columns. */
@@ -24,10 +24,10 @@ const MIN_NUMBER_LENGTH = 8
  *
  * @param columns - maps each column's header to the CSS classes of its cells
  */
-export function createTable(
+export function createHtmlTable(
   id: string,
   columns: Readonly<Record<string, string>>,
-  rows: readonly TableRow[],
+  rows: readonly HtmlRow[],
 ): HTMLElement {
   const columnClasses = Object.values(columns)
   const headers = Object.entries(columns).map(([header, classes]) => el('th', { scope: 'col', class: classes }, header))
@@ -41,7 +41,7 @@ export function createTable(
   return el('table', attributes, el('thead', {}, el('tr', {}, headers)), el('tbody', {}, rowElements))
 }
 
-function getMaxNumberLength(rows: readonly TableRow[], columnClasses: readonly string[]): number {
+function getMaxNumberLength(rows: readonly HtmlRow[], columnClasses: readonly string[]): number {
   let maxLength = MIN_NUMBER_LENGTH
   for (const { cells } of rows) {
     // A row with fewer cells contains a message instead of numbers.
@@ -54,7 +54,7 @@ function getMaxNumberLength(rows: readonly TableRow[], columnClasses: readonly s
   return maxLength
 }
 
-function createRow({ key, cells, state, button, signatures }: TableRow, columnClasses: readonly string[]): HTMLElement {
+function createRow({ key, cells, state, button, signatures }: HtmlRow, columnClasses: readonly string[]): HTMLElement {
   const cellElements = cells.map((cell, index) => {
     const spansRemainingColumns = index === cells.length - 1 && cells.length < columnClasses.length
     const attributes = { class: columnClasses[index], colspan: spansRemainingColumns && columnClasses.length - index }

@@ -23,22 +23,22 @@ export class Quantity {
 }
 
 export interface CellWithRow {
-  /** The index of the row in its table. */
+  /** The index of the row in its sheet. */
   readonly row: number
   readonly cell: Cell
 }
 
 /**
- * A cell that the program adds to a user's table, or undefined for an empty one. A `text` is written in such a way that a
+ * A cell that the program adds to a user's sheet, or undefined for an empty one. A `text` is written in such a way that a
  * spreadsheet never evaluates it as a formula. A `decimal` looks like `-1234.5`, and a `time` like `2026-01-31 14:05:06`.
  */
 export type AddedCell = { readonly text: string } | { readonly decimal: string } | { readonly time: string } | undefined
 
-/** The cells to append to the rows of a table, by row index. Every row gets the same number of cells. */
+/** The cells to append to the rows of a sheet, by row index. Every row gets the same number of cells. */
 export type AddedCells = ReadonlyMap<number, readonly AddedCell[]>
 
-/** A CSV file or one sheet of a workbook, exactly as it was saved. It may include titles, totals and empty rows. */
-export interface Table {
+/** The cells of a CSV file or of one sheet of a workbook, exactly as they were saved. They may include titles, totals and empty rows. */
+export interface Grid {
   /** The name of the sheet, or undefined for a CSV file. */
   readonly sheet: string | undefined
   readonly rows: readonly (readonly Cell[])[]
@@ -48,22 +48,22 @@ export interface Table {
   readonly isHidden?: boolean
 }
 
-/** An opened file. A CSV file has one table, and a workbook has one for each sheet. */
-export interface TableFile {
-  readonly tables: readonly Table[]
+/** An opened file. A CSV file has one grid, and a workbook has one for each sheet. */
+export interface Spreadsheet {
+  readonly grids: readonly Grid[]
   /**
-   * Returns the content of the file with columns appended to its tables.
+   * Returns the content of the file with columns appended to its grids.
    *
    * @param decimalMark - for the numbers that are added to a CSV file. The default depends on the file's separator.
    */
-  write(added: ReadonlyMap<Table, AddedCells>, decimalMark?: '.' | ','): Promise<Uint8Array>
+  write(added: ReadonlyMap<Grid, AddedCells>, decimalMark?: '.' | ','): Promise<Uint8Array>
 }
 
 /** The user's files or options can't be used as they are. The message states the cause, and the option or change that fixes it. */
-export class TableError extends CodedError<'unusable-input' | 'open-questions'> {
-  override readonly name: string = 'TableError'
+export class SpreadsheetError extends CodedError<'unusable-input' | 'open-questions'> {
+  override readonly name: string = 'SpreadsheetError'
 
-  constructor(message: string, options?: ErrorOptions & { readonly code?: TableError['code'] }) {
+  constructor(message: string, options?: ErrorOptions & { readonly code?: SpreadsheetError['code'] }) {
     super(options?.code ?? 'unusable-input', message, options)
   }
 }
@@ -97,7 +97,7 @@ export function isFilled(cell: Cell | undefined): boolean {
   return (cell ?? '') !== ''
 }
 
-export function hasContent({ rows }: Table): boolean {
+export function hasContent({ rows }: Grid): boolean {
   return rows.some((row) => row.some(isFilled))
 }
 

@@ -3,7 +3,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { deflateRawSync } from 'node:zlib'
 import { writeXlsx } from 'hucre/xlsx'
 import type { PriceOptions } from '../../../../../src/client/client.d.ts'
-import { compareTables } from '../../../../../src/addons/payments/proof/compare-tables.ts'
+import { compareSheets } from '../../../../../src/addons/payments/proof/compare-sheets.ts'
 import { readOfficialRates } from '../../../../../src/addons/payments/valuation/official-rates.ts'
 import { readPaymentFiles } from '../../../../../src/addons/payments/read-files.ts'
 import { valuePayments } from '../../../../../src/addons/payments/valuation/value-payments.ts'
@@ -49,7 +49,7 @@ async function value(t: TestContext, table = TABLE, rates?: string): Promise<Val
 /** What is wrong with a table, by state. */
 async function faultsOf(bytes: string | Uint8Array, list: PriceList): Promise<readonly string[]> {
   const file = { name: 'a.csv', bytes: Buffer.from(bytes) }
-  const { rows, isRight } = await compareTables([file], list)
+  const { rows, isRight } = await compareSheets([file], list)
   const wrong = rows.filter(({ state }) => state !== 'right')
   assert.equal(isRight, wrong.length === 0)
   return wrong.map(({ state, text }) => `${state}: ${text}`)
@@ -99,7 +99,7 @@ describe('comparing a table with its proof', () => {
     t.mock.reset()
     t.mock.timers.reset()
     const { text } = await value(t)
-    const { isRight, sentence } = await compareTables([{ name: 'a.csv', bytes: Buffer.from(text) }], list)
+    const { isRight, sentence } = await compareSheets([{ name: 'a.csv', bytes: Buffer.from(text) }], list)
     assert.deepEqual([isRight, /another proof/.test(sentence)], [false, true])
   })
 
@@ -145,7 +145,7 @@ describe('rows without a value', () => {
     assert.match(await compare(paid, other), /^missing: .*7\.25/)
     assert.equal(await compare(paid, failed, other, ',Total,1.5'), '')
 
-    const { mappings } = await compareTables([{ name: 'a.csv', bytes: Buffer.from(text) }], list)
+    const { mappings } = await compareSheets([{ name: 'a.csv', bytes: Buffer.from(text) }], list)
     assert.deepEqual(mappings?.[0]?.types[0]?.values, { failed: 'skip', completed: 'as signed' })
   })
 

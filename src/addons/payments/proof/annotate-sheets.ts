@@ -4,8 +4,8 @@ import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
 import { isDate } from '../cells/dates.ts'
 import { formatLocalDateTime } from '../cells/time-zones.ts'
 import { type Column, requireColumn } from '../files/columns.ts'
-import { type AddedCell, type AddedCells, type Cell, type Table, formatCell, isFilled } from '../files/table.ts'
-import type { PaymentTable } from '../mapping/apply-mapping.ts'
+import { type AddedCell, type AddedCells, type Cell, type Grid, formatCell, isFilled } from '../files/grid.ts'
+import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import type { PaymentPrice } from '../valuation/day-prices.ts'
 import type { OfficialRates } from '../valuation/official-rates.ts'
 import { type UnvaluedRow, type ValuedPayment, getPriceRequestKey } from '../valuation/valued-payment.ts'
@@ -13,7 +13,7 @@ import {
   type Binding,
   type BoundUnvaluedRows,
   type BoundPayment,
-  type BoundTable,
+  type BoundSheet,
   CODE_HEADER,
   MEAN_PRICE_ID,
   PROVEN_COLUMN_COUNT,
@@ -24,7 +24,7 @@ import {
 const PRICE_ID_HEADER = 'Price id'
 
 interface Valuation {
-  /** The valued payments of all tables, in the order of the tables. */
+  /** The valued payments of all sheets, in the order of the sheets. */
   readonly valued: readonly ValuedPayment[]
   /** The rows that got no value. */
   readonly others: readonly UnvaluedRow[]
@@ -36,28 +36,28 @@ interface Valuation {
 }
 
 /**
- * Creates the cells that are appended to the user's tables, and the binding: a copy of the tables' relevant cells that is
- * encrypted into the proof. `compareTables` later checks the tables against that copy. See `binding.ts`.
+ * Creates the cells that are appended to the user's sheets, and the binding: a copy of the sheets' relevant cells that is
+ * encrypted into the proof. `compareTables` later checks the sheets against that copy. See `binding.ts`.
  */
-export function annotateTables(
-  tables: readonly PaymentTable[],
+export function annotateSheets(
+  sheets: readonly PaymentSheet[],
   { valued, others, proof, sealer, currency, rates }: Valuation,
-): { readonly added: ReadonlyMap<Table, AddedCells>; readonly binding: Binding } {
+): { readonly added: ReadonlyMap<Grid, AddedCells>; readonly binding: Binding } {
   const headers = listAddedHeaders(currency, proof.timeZone, rates)
   const priceIndexes = new Map(proof.moments.map((moment, index) => [getPriceRequestKey(moment), index]))
-  const added = new Map<Table, AddedCells>()
-  const boundTables: BoundTable[] = []
-  const unvaluedTables: BoundUnvaluedRows[] = []
+  const added = new Map<Grid, AddedCells>()
+  const boundSheets: BoundSheet[] = []
+  const unvaluedSheets: BoundUnvaluedRows[] = []
 
-  for (const table of tables) {
-    const unvaluedRows = others.filter((row) => row.table === table)
-    const addedCells = createUnvaluedCells(table, unvaluedRows, headers)
-    const columns = listBoundColumns(table)
+  for (const sheet of sheets) {
+    const unvaluedRows = others.filter((row) => row.sheet === sheet)
+    const addedCells = createUnvaluedCells(sheet, unvaluedRows, headers)
+    const columns = listBoundColumns(sheet)
     const boundRows: BoundPayment[] = []
 
-    // A payment's proof code contains the payment's index among the payments of all tables.
+    // A payment's proof code contains the payment's index among the payments of all sheets.
     for (const [index, valuedPayment] of valued.entries()) {
-      if (valuedPayment.table !== table) continue
+      if (valuedPayment.sheet !== sheet) continue
       const { payment, priceRequest } = valuedPayment
       const cells = createValuedCells(valuedPayment)
       addedCells.set(payment.row, [{ text: sealer.createCode(index) }, ...cells])
@@ -66,16 +66,16 @@ export function annotateTables(
       // price, so they are not stored.
       const priceIndex = priceIndexes.get(getPriceRequestKey(priceRequest)) ?? -1
       const storedCells = priceIndex === -1 ? cells : cells.slice(PROVEN_COLUMN_COUNT)
-      const inputCells = formatBoundCells(table.table.rows[payment.row] ?? [], columns)
+      const inputCells = formatBoundCells(sheet.grid.rows[payment.row] ?? [], columns)
       boundRows.push([priceIndex, payment.amount, inputCells, storedCells.map(formatAddedCell)])
     }
 
-    added.set(table.table, addedCells)
+    added.set(sheet.grid, addedCells)
     const inputColumns = columns.map(({ name, index }) => ({ name, place: index }))
-    boundTables.push({ read: inputColumns, added: headers, rows: boundRows, hasLedger: true })
-    unvaluedTables.push(listUnvaluedRows(table, columns, unvaluedRows))
+    boundSheets.push({ read: inputColumns, added: headers, rows: boundRows, hasLedger: true })
+    unvaluedSheets.push(listUnvaluedRows(sheet, columns, unvaluedRows))
   }
-  return { added, binding: { payments: boundTables, ledger: unvaluedTables } }
+  return { added, binding: { payments: boundSheets, ledger: unvaluedSheets } }
 }
 
 /** Returns the headers for the cells of {@link createValuedCells}. */
@@ -86,7 +86,7 @@ function listAddedHeaders(currency: string, timeZone: string, rates: OfficialRat
 }
 
 function createValuedCells({
-  table,
+  sheet,
   payment,
   priceRequest,
   price,
@@ -96,7 +96,7 @@ function createValuedCells({
 }: ValuedPayment): readonly AddedCell[] {
   // A day's mean price has no time of day.
   const isDayMean = priceRequest.rule === 'mean'
-  const time = isDayMean ? payment.day : formatLocalDateTime(getPriceTimeMs(price), table.timeZone)
+  const time = isDayMean ? payment.day : formatLocalDateTime(getPriceTimeMs(price), sheet.timeZone)
   const cells = [{ decimal: price.price }, { decimal: value }, { time }, { text: formatPriceId(price) }]
   if (converted === undefined || rate === undefined) return cells
   return [...cells, { decimal: converted }, { decimal: rate.rate }, { time: rate.day }, { text: rate.source }]
@@ -118,9 +118,9 @@ function formatAddedCell(cell: AddedCell): string {
   return 'time' in cell ? cell.time : cell.text
 }
 
-/** Returns the added cells for a table's header row and for its rows without a value, which only show why they have none. */
+/** Returns the added cells for a sheet's header row and for its rows without a value, which only show why they have none. */
 function createUnvaluedCells(
-  { headerRow }: PaymentTable,
+  { headerRow }: PaymentSheet,
   unvaluedRows: readonly UnvaluedRow[],
   addedHeaders: readonly string[],
 ): Map<number, readonly AddedCell[]> {
@@ -135,7 +135,7 @@ function createUnvaluedCells(
 }
 
 /** Returns every column that the mapping reads, starting with the time column. */
-function listBoundColumns({ time, clock, zone, amounts, mapping, columns }: PaymentTable): readonly Column[] {
+function listBoundColumns({ time, clock, zone, amounts, mapping, columns }: PaymentSheet): readonly Column[] {
   const amountColumns = amounts.flatMap(({ column, asset }) => [column, asset])
   const typeColumns = mapping.types.map(({ column }) =>
     column === undefined ? undefined : requireColumn(columns, column),
@@ -149,20 +149,20 @@ function formatBoundCells(cells: readonly Cell[], columns: readonly Column[]): r
 }
 
 /**
- * Creates a table's entry in the proof's `ledger` field, which lists only the rows that have an amount but got no value. The
- * selection of rows must match that of `compareSheet` in `compare-tables.ts`.
+ * Creates a sheet's entry in the proof's `ledger` field, which lists only the rows that have an amount but got no value. The
+ * selection of rows must match that of `compareSheet` in `compare-sheets.ts`.
  */
 function listUnvaluedRows(
-  table: PaymentTable,
+  sheet: PaymentSheet,
   columns: readonly Column[],
   unvaluedRows: readonly UnvaluedRow[],
 ): BoundUnvaluedRows {
-  const { mapping, amounts, time, headerRow } = table
+  const { mapping, amounts, time, headerRow } = sheet
   const reasonsByRow = new Map(unvaluedRows.map(({ row, reason }) => [row, reason]))
-  const valuedRows = new Set(table.payments.map(({ row }) => row).filter((row) => !reasonsByRow.has(row)))
+  const valuedRows = new Set(sheet.payments.map(({ row }) => row).filter((row) => !reasonsByRow.has(row)))
 
   const rows: BoundUnvaluedRows['rows'][number][] = []
-  for (const [row, cells] of table.table.rows.entries()) {
+  for (const [row, cells] of sheet.grid.rows.entries()) {
     const isData = row > headerRow || isDate(cells[time.index])
     if (!isData || valuedRows.has(row)) continue
     const hasAmount = amounts.some(({ column }) => isFilled(cells[column.index]))
@@ -170,7 +170,7 @@ function listUnvaluedRows(
   }
 
   // An override's `content` is a copy of its whole row. It is left out of the proof, because it can include people's names, which
-  // the user may want to remove from the table before sharing it.
+  // the user may want to remove from the sheet before sharing it.
   const overrides = mapping.rows.map((override) => ({ ...override, content: undefined }))
   return {
     mapping: { ...mapping, rows: overrides },

@@ -4,11 +4,11 @@ import { type Price, parsePrice } from '../../../protocol/price.ts'
 import type { PriceList } from '../../../protocol/proofs/price-list.ts'
 import { isDate } from '../cells/dates.ts'
 import { computeValue, formatGrouped, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
-import { type NamedBytes, openTableFile } from '../files/table-file.ts'
-import { type Cell, type Table, TableError, formatCell, isFilled } from '../files/table.ts'
+import { type NamedBytes, openSpreadsheet } from '../files/open-spreadsheet.ts'
+import { type Cell, type Grid, SpreadsheetError, formatCell, isFilled } from '../files/grid.ts'
 import type { Mapping } from '../mapping/mapping.ts'
 import {
-  type BoundTable,
+  type BoundSheet,
   type BoundUnvaluedRows,
   CODE_HEADER,
   MEAN_PRICE_ID,
@@ -27,23 +27,23 @@ export interface ComparedRow {
   readonly text: string
 }
 
-export interface ComparedTables {
-  /** Every payment, and every other row that differs from the proof. It is empty if the tables belong to another proof. */
+export interface SheetComparison {
+  /** Every payment, and every other row that differs from the proof. It is empty if the sheets belong to another proof. */
   readonly rows: readonly ComparedRow[]
-  /** Whether the tables match the proof completely. */
+  /** Whether the sheets match the proof completely. */
   readonly isRight: boolean
   /** A summary for display. */
   readonly sentence: string
-  /** The mappings with which the tables were read. Proofs from before release 1.0 have none. */
+  /** The mappings with which the sheets were read. Proofs from before release 1.0 have none. */
   readonly mappings?: readonly Mapping[] | undefined
 }
 
 /** A payment as the proof describes it. */
 interface ProvenPayment {
-  readonly table: BoundTable
-  /** The cells that were read from the original table, followed by the cells that were added to it. */
+  readonly boundSheet: BoundSheet
+  /** The cells that were read from the original sheet, followed by the cells that were added to it. */
   readonly expectedCells: readonly string[]
-  /** The payment's time, as it was written in the original table. */
+  /** The payment's time, as it was written in the original sheet. */
   readonly time: string
   readonly value: string | undefined
   readonly isProven: boolean
@@ -55,13 +55,13 @@ interface ValuedSheet {
   readonly fileName: string
   /** Identifies the sheet in messages. */
   readonly name: string
-  readonly rows: Table['rows']
+  readonly rows: Grid['rows']
   readonly codeColumn: number
   /** The index of the header row, or -1 if there is none. */
   readonly headerRow: number
 }
 
-/** A row of the user's table that has an amount but no value. */
+/** A row of the user's sheet that has an amount but no value. */
 interface UnvaluedRow {
   /** Identifies the row in messages, by its file and row number. */
   readonly place: string
@@ -73,30 +73,30 @@ interface UnvaluedRow {
 /** The decrypted content of a proof, and what has been found in the sheets so far. */
 interface Comparison {
   readonly key: string
-  readonly tables: readonly BoundTable[]
-  /** The rows without a value that the proof lists for each table. It is undefined if the proof has no such list. */
+  readonly boundSheets: readonly BoundSheet[]
+  /** The rows without a value that the proof lists for each sheet. It is undefined if the proof has no such list. */
   readonly unvaluedLists: readonly BoundUnvaluedRows[] | undefined
   readonly payments: readonly ProvenPayment[]
   /** The payments that have not been found in any sheet yet. */
   readonly missing: Set<ProvenPayment>
   /**
    * The rows that have an amount but no value. They are grouped by their set of columns ({@link getLayoutKey}) rather than by
-   * table, because users may merge or split tables with the same columns.
+   * sheet, because users may merge or split sheets with the same columns.
    */
   readonly unvaluedRowsByLayout: Map<string, UnvaluedRow[]>
 }
 
 /**
- * Checks that the output tables of `gossip-price value` still match their proof, and reports every row that was changed, removed
- * or added. This works even after a spreadsheet has sorted the tables or saved them in another format. `binding.ts` explains how
- * the proof codes in a table link it to its proof.
+ * Checks that the output sheets of `gossip-price value` still match their proof, and reports every row that was changed, removed
+ * or added. This works even after a spreadsheet program has sorted the sheets or saved them in another format. `binding.ts`
+ * explains how the proof codes in a sheet link it to its proof.
  *
  * @param proof - the proof's prices, which must already be verified
- * @throws {TableError} if a file is not a table, or if the proof is too old to be bound to one
+ * @throws {SpreadsheetError} if a file is not a spreadsheet, or if the proof is too old to be bound to one
  */
-export async function compareTables(files: readonly NamedBytes[], proof: PriceList): Promise<ComparedTables> {
+export async function compareSheets(files: readonly NamedBytes[], proof: PriceList): Promise<SheetComparison> {
   if (proof.payments === undefined) {
-    throw new TableError('this proof is too old to be compared with its table. Ask for a new one')
+    throw new SpreadsheetError('this proof is too old to be compared with its table. Ask for a new one')
   }
 
   const sheets = (await Promise.all(files.map(findValuedSheets))).flat()
@@ -112,12 +112,12 @@ export async function compareTables(files: readonly NamedBytes[], proof: PriceLi
     return createUnrelatedResult('The table belongs to another proof. Choose the proof that was made with it.')
   }
 
-  const tables = unseal('payments', proof.payments, key) ?? []
+  const boundSheets = unseal('payments', proof.payments, key) ?? []
   const unvaluedLists = unseal('ledger', proof.ledger, key)
-  const payments = tables.flatMap((table) => listProvenPayments(table, proof))
+  const payments = boundSheets.flatMap((boundSheet) => listProvenPayments(boundSheet, proof))
   const comparison = {
     key,
-    tables,
+    boundSheets,
     unvaluedLists,
     payments,
     missing: new Set(payments),
@@ -137,14 +137,14 @@ export async function compareTables(files: readonly NamedBytes[], proof: PriceLi
   }
 }
 
-function createUnrelatedResult(message: string): ComparedTables {
+function createUnrelatedResult(message: string): SheetComparison {
   return { rows: [], isRight: false, sentence: message }
 }
 
 async function findValuedSheets(file: NamedBytes): Promise<readonly ValuedSheet[]> {
-  const { tables } = await openTableFile(file, { isValued: true })
+  const { grids } = await openSpreadsheet(file, { isValued: true })
   const sheets: ValuedSheet[] = []
-  for (const { sheet, rows } of tables) {
+  for (const { sheet, rows } of grids) {
     const codeColumn = rows.find((cells) => cells.some(isCodeOrItsHeader))?.findIndex(isCodeOrItsHeader)
     if (codeColumn === undefined) continue
 
@@ -171,12 +171,12 @@ function listKeys(sheets: readonly ValuedSheet[]): readonly string[] {
   return [...keys]
 }
 
-/** Reconstructs a table's valued rows. If a payment's price is proven, its value is recomputed from that price. */
-function listProvenPayments(table: BoundTable, { pair, prices }: PriceList): readonly ProvenPayment[] {
+/** Reconstructs a sheet's valued rows. If a payment's price is proven, its value is recomputed from that price. */
+function listProvenPayments(boundSheet: BoundSheet, { pair, prices }: PriceList): readonly ProvenPayment[] {
   const [base = '', currency = ''] = pair.split('-')
   const places = getDecimalPlaces(currency)
 
-  return table.rows.map(([priceIndex, amount, inputCells, storedCells]) => {
+  return boundSheet.rows.map(([priceIndex, amount, inputCells, storedCells]) => {
     const [writtenTime = ''] = inputCells
     const listedPrice = prices[priceIndex]
     const [time = writtenTime, price, ...priceTimeAndId] = listedPrice?.texts ?? []
@@ -192,32 +192,40 @@ function listProvenPayments(table: BoundTable, { pair, prices }: PriceList): rea
     const [, value] = addedCells
     let description = `${amount} ${base} at ${time}, worth ${formatGrouped(value ?? '')} ${currency}`
     if (!isProven) description += ', whose price is not proven'
-    return { table, expectedCells: [...inputCells, ...addedCells], time: writtenTime, value, isProven, description }
+    return {
+      boundSheet,
+      expectedCells: [...inputCells, ...addedCells],
+      time: writtenTime,
+      value,
+      isProven,
+      description,
+    }
   })
 }
 
-function getLayoutKey({ read }: BoundTable): string {
+function getLayoutKey({ read }: BoundSheet): string {
   return JSON.stringify(read)
 }
 
 /** Compares a sheet's valued rows with the proof. It updates `missing`, and collects the other rows in `unvaluedRowsByLayout`. */
 function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly ComparedRow[] {
-  const { key, tables, unvaluedLists, payments, missing, unvaluedRowsByLayout } = comparison
+  const { key, boundSheets, unvaluedLists, payments, missing, unvaluedRowsByLayout } = comparison
   const { rows, codeColumn, headerRow } = sheet
   const header = rows[headerRow]?.map(formatCell) ?? []
   const paymentsByRow = rows.map((cells) => {
     const code = parseProofCode(cells[codeColumn])
     return code?.key === key ? payments[code.index] : undefined
   })
-  const table = paymentsByRow.find((payment) => payment !== undefined)?.table ?? findTableByHeader(header, tables)
-  if (table === undefined) return []
+  const boundSheet =
+    paymentsByRow.find((payment) => payment !== undefined)?.boundSheet ?? findSheetByHeader(header, boundSheets)
+  if (boundSheet === undefined) return []
 
-  const columns = locateColumns(table, header, codeColumn)
-  const inputColumnCount = table.read.length
-  const amountPositions = unvaluedLists?.[tables.indexOf(table)]?.amountColumns ?? []
+  const columns = locateColumns(boundSheet, header, codeColumn)
+  const inputColumnCount = boundSheet.read.length
+  const amountPositions = unvaluedLists?.[boundSheets.indexOf(boundSheet)]?.amountColumns ?? []
   // Users often add a row with the totals, which is not reported as long as it is correct.
   const totalValue = sumDecimals(paymentsByRow.flatMap((payment) => payment?.value ?? []))
-  const totalAmount = sumDecimals(table.rows.map(([, amount]) => amount))
+  const totalAmount = sumDecimals(boundSheet.rows.map(([, amount]) => amount))
 
   const results: ComparedRow[] = []
   for (const [index, rowCells] of rows.entries()) {
@@ -243,7 +251,7 @@ function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly Comp
     const isData = index > headerRow || isDate(time)
     if (isData && amounts.length > 0 && !claimsValue) {
       const isTotal = !isDated && (isTotalValue || amounts.every((amount) => isSameCell(amount, totalAmount)))
-      const unvaluedRows = getOrInsert(unvaluedRowsByLayout, getLayoutKey(table), () => [])
+      const unvaluedRows = getOrInsert(unvaluedRowsByLayout, getLayoutKey(boundSheet), () => [])
       unvaluedRows.push({ place, cells: cells.slice(0, inputColumnCount), isTotal })
       continue
     }
@@ -258,22 +266,22 @@ function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly Comp
   return results
 }
 
-/** A table without any payment has no proof codes, so it has to be recognized by its columns. */
-function findTableByHeader(header: readonly string[], tables: readonly BoundTable[]): BoundTable | undefined {
-  const matching = tables.filter(({ read }) => read.every(({ name, place }) => header[place] === name))
-  return matching.find(({ rows }) => rows.length === 0) ?? matching[0] ?? tables[0]
+/** A sheet without any payment has no proof codes, so it has to be recognized by its columns. */
+function findSheetByHeader(header: readonly string[], boundSheets: readonly BoundSheet[]): BoundSheet | undefined {
+  const matching = boundSheets.filter(({ read }) => read.every(({ name, place }) => header[place] === name))
+  return matching.find(({ rows }) => rows.length === 0) ?? matching[0] ?? boundSheets[0]
 }
 
 /** Returns the current position (`place`) of each input and added column. The user may have moved or inserted columns. */
-function locateColumns(table: BoundTable, header: readonly string[], codeColumn: number): BoundTable['read'] {
-  function locate(name: string, originalIndex: number, searchFrom: number): BoundTable['read'][number] {
+function locateColumns(boundSheet: BoundSheet, header: readonly string[], codeColumn: number): BoundSheet['read'] {
+  function locate(name: string, originalIndex: number, searchFrom: number): BoundSheet['read'][number] {
     const foundIndex = header.indexOf(name, searchFrom)
     const hasMoved = header[originalIndex] !== name && foundIndex !== -1
     return { name, place: hasMoved ? foundIndex : originalIndex }
   }
 
-  const inputColumns = table.read.map(({ name, place }) => locate(name, place, 0))
-  const addedColumns = table.added.map((name, index) => locate(name, codeColumn + 1 + index, codeColumn))
+  const inputColumns = boundSheet.read.map(({ name, place }) => locate(name, place, 0))
+  const addedColumns = boundSheet.added.map((name, index) => locate(name, codeColumn + 1 + index, codeColumn))
   return [...inputColumns, ...addedColumns]
 }
 
@@ -287,7 +295,7 @@ function describeAddedRow(copiedPayment: ProvenPayment | undefined, value: Cell 
 function describeDifferences(
   cells: readonly Cell[],
   expectedCells: readonly string[],
-  columns: BoundTable['read'],
+  columns: BoundSheet['read'],
 ): string {
   const differences: string[] = []
   for (const [index, expected] of expectedCells.entries()) {
@@ -301,21 +309,23 @@ function describeDifferences(
 }
 
 /** Compares the rows that have an amount but no value with the list of such rows in the proof's `ledger` field. */
-function compareUnvaluedRows({ tables, unvaluedLists, unvaluedRowsByLayout }: Comparison): readonly ComparedRow[] {
+function compareUnvaluedRows({ boundSheets, unvaluedLists, unvaluedRowsByLayout }: Comparison): readonly ComparedRow[] {
   if (unvaluedLists === undefined) {
-    if (!tables.some(({ hasLedger }) => hasLedger)) return []
+    if (!boundSheets.some(({ hasLedger }) => hasLedger)) return []
     return [
       { state: 'missing', place: 'the proof', text: 'its list of the rows without a value was removed or changed' },
     ]
   }
 
-  const tableIndexesByLayout = Map.groupBy(tables.keys(), (index) => getLayoutKey(tables[index] as BoundTable))
+  const sheetIndexesByLayout = Map.groupBy(boundSheets.keys(), (index) =>
+    getLayoutKey(boundSheets[index] as BoundSheet),
+  )
   const results: ComparedRow[] = []
-  for (const [layout, tableIndexes] of tableIndexesByLayout) {
-    const [firstIndex = 0] = tableIndexes
-    const columns = tables[firstIndex]?.read ?? []
+  for (const [layout, sheetIndexes] of sheetIndexesByLayout) {
+    const [firstIndex = 0] = sheetIndexes
+    const columns = boundSheets[firstIndex]?.read ?? []
     const amountPositions = unvaluedLists[firstIndex]?.amountColumns ?? []
-    const boundRows = tableIndexes.flatMap((index) => unvaluedLists[index]?.rows ?? [])
+    const boundRows = sheetIndexes.flatMap((index) => unvaluedLists[index]?.rows ?? [])
     const { changed, added, missing } = matchUnvaluedRows(
       unvaluedRowsByLayout.get(layout) ?? [],
       boundRows,
