@@ -31,7 +31,7 @@ export function getScheduledLeader({ electors }: Electorate, nowMs: number): Add
 /**
  * Returns the highest attempt number that members accept from a leader outside its turn.
  *
- * The limit is the same on all nodes, so a dishonest leader can't lure one node to a number that the others refuse. It keeps
+ * The limit is the same on all nodes, so a dishonest leader can't lure one node to a number that the others reject. It keeps
  * rising, so a dishonest leader can't use up all allowed numbers.
  */
 export function getNumberLimit({ parent }: Electorate, nowMs: number): number {

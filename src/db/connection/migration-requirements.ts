@@ -7,7 +7,7 @@ import { describeDatabase } from './database-target.ts'
 
 /** The oldest major version that the manual lists, and that we test. */
 const OLDEST_SUPPORTED_VERSION = 15
-/** Version 14 is not supported, but it works, so it isn't refused. */
+/** Version 14 is not supported, but it works, so it isn't rejected. */
 const OLDEST_WORKING_VERSION = 14
 
 const READ_MAJOR_VERSION = `SELECT current_setting('server_version_num')::integer / 10000 AS version`

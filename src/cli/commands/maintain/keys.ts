@@ -227,7 +227,7 @@ async function readKey(source: KeySource): Promise<SigningKey> {
   return key
 }
 
-/** Reads a private key from a pipe or file. It refuses a terminal, which would display the key as it is typed. */
+/** Reads a private key from a pipe or file. It rejects a terminal, which would display the key as it is typed. */
 async function readKeyFromStdin(): Promise<PrivateKey> {
   if (process.stdin.isTTY) {
     throw new CommandError('pipe the private key in (gossip-price keys import < FILE), or specify a keystore')
