@@ -52,7 +52,7 @@ export interface Gossipsub extends GossipSub {
 
 /** Private properties of gossipsub, which its type declarations don't expose. */
 interface GossipsubInternals {
-  readonly streamsInbound: ReadonlyMap<string, { readonly source: AsyncIterable<unknown>; readonly rawStream: Stream }>
+  readonly streamsInbound: ReadonlyMap<string, { readonly source: AsyncIterable<unknown> }>
   pipePeerReadStream(peerId: PeerId, source: AsyncIterable<unknown>): Promise<void>
   forwardMessage(
     id: string,
@@ -81,7 +81,11 @@ export function createGossipsub(
   const create = gossipsub({ ...createLibraryOptions(options), msgIdToStrFn: toCacheKey })
 
   return (components) => {
-    const pubsub = create(components) as unknown as Gossipsub & GossipsubInternals
+    // Gossipsub's handler passes each new stream's RPCs to `pipePeerReadStream` synchronously, but not the stream itself.
+    let incomingStream: Stream | undefined
+    const observedComponents = observeIncomingStreams(components, (stream) => (incomingStream = stream))
+
+    const pubsub = create(observedComponents) as unknown as Gossipsub & GossipsubInternals
     const forwardMessage = pubsub.forwardMessage.bind(pubsub)
     const pipePeerReadStream = pubsub.pipePeerReadStream.bind(pubsub)
     const skippedPeers = new WeakMap<Uint8Array, readonly string[]>()
@@ -90,8 +94,7 @@ export function createGossipsub(
 
     pubsub.pipePeerReadStream = (peerId, source) => {
       const id = String(peerId)
-      const stream = pubsub.streamsInbound.get(id)?.rawStream
-      const rpcs = stream === undefined ? source : throttle.read(id, stream, source)
+      const rpcs = incomingStream === undefined ? source : throttle.read(id, incomingStream, source)
       // Gossipsub drops a peer when one of its streams breaks. Hide the error if the peer has already replaced that stream.
       const isReplaced = (): boolean => pubsub.streamsInbound.get(id)?.source !== source
       return pipePeerReadStream(peerId, ignoreErrors(rpcs, isReplaced))
@@ -111,6 +114,22 @@ export function createGossipsub(
     }
     return Object.assign(pubsub, { throttle })
   }
+}
+
+/** Returns components that call `onStream` just before a stream is passed to a handler that was registered through them. */
+function observeIncomingStreams(
+  { privateKey, peerId, peerStore, connectionManager, logger, registrar }: GossipsubComponents,
+  onStream: (stream: Stream) => void,
+): GossipsubComponents {
+  const handle: typeof registrar.handle = (protocol, handler, options) => {
+    const observedHandler: typeof handler = (stream, connection) => {
+      onStream(stream)
+      return handler(stream, connection)
+    }
+    return registrar.handle(protocol, observedHandler, options)
+  }
+  const observedRegistrar = Object.assign(Object.create(registrar) as typeof registrar, { handle })
+  return { privateKey, peerId, peerStore, connectionManager, logger, registrar: observedRegistrar }
 }
 
 function createLibraryOptions({
