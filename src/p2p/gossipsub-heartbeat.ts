@@ -40,7 +40,13 @@ export function runHeartbeats(
 
   function isSettled(): boolean {
     if (clock.now().monoMs - lastChangeMs < SETTLE_MS) return false
-    return pubsub.getTopics().every((topic) => pubsub.getMeshPeers(topic).length >= pubsub.getSubscribers(topic).length)
+    return pubsub.getTopics().every(isMeshComplete)
+  }
+
+  /** Comparing the sizes isn't enough, because a peer can join the mesh without subscribing. */
+  function isMeshComplete(topic: string): boolean {
+    const meshPeers = pubsub.getMeshPeers(topic)
+    return pubsub.getSubscribers(topic).every((peerId) => meshPeers.includes(String(peerId)))
   }
 
   async function runHeartbeat(): Promise<void> {

@@ -37,6 +37,11 @@ describe('runHeartbeats', () => {
     assert.equal(await countWakeups(MINUTE_MS), 30)
   })
 
+  it('keeps the normal pace while a peer that has not subscribed takes the place of a subscriber', async () => {
+    const { countWakeups } = await startHost({ meshPeers: ['intruder'] })
+    assert.equal(await countWakeups(MINUTE_MS), 30)
+  })
+
   it('slows down to the beat while the mesh is complete, and speeds up after every change', async () => {
     const { clock, host, pubsub, countWakeups } = await startHost({ meshPeers: ['peer'] })
     const changes = [
