@@ -1,5 +1,4 @@
-import { constants } from 'node:fs'
-import { access, statfs } from 'node:fs/promises'
+import { accessSync, constants, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { NodeDisk } from '../../db/disk/node-disk.ts'
 import { describeFullDisk, toNodeDiskError } from '../../db/disk/sqlite.ts'
@@ -16,7 +15,7 @@ export interface DiskWatch {
   getProblem(): string | undefined
   /** Checks the disk now, and then on every beat. Idempotent. */
   start(): void
-  /** Resolves when any running check has ended. Idempotent. */
+  /** Idempotent. */
   stop(): Promise<void>
 }
 
@@ -39,8 +38,7 @@ export function createDiskWatch(
 
   async function run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const problem = await findProblem().catch((error: unknown) => toNodeDiskError(error, file).message)
-      if (signal.aborted) return
+      const problem = findProblem()
       if (problem !== lastProblem) logChange(problem)
       lastProblem = problem
       await clock.sleep(getBeatDelayMs(clock), signal).catch(() => undefined)
@@ -52,20 +50,25 @@ export function createDiskWatch(
     else logger.error(`${problem}. This node cannot sign anything that it cannot save to disk`)
   }
 
-  async function findProblem(): Promise<string | undefined> {
-    const { blocks, bavail: availableBlocks, bsize: blockSize } = await statfs(file)
-    // Some file systems don't report their size.
-    const isSizeKnown = blocks > 0
-    if (isSizeKnown && availableBlocks * blockSize < MIN_FREE_BYTES) return describeFullDisk(file)
+  /** The calls are synchronous, like those of SQLite to the same disk. Waking a worker thread would cost more than the calls do. */
+  function findProblem(): string | undefined {
+    try {
+      const { blocks, bavail: availableBlocks, bsize: blockSize } = statfsSync(file)
+      // Some file systems don't report their size.
+      const isSizeKnown = blocks > 0
+      if (isSizeKnown && availableBlocks * blockSize < MIN_FREE_BYTES) return describeFullDisk(file)
 
-    await access(dirname(file), constants.W_OK)
+      accessSync(dirname(file), constants.W_OK)
 
-    const nowMs = clock.now().monoMs
-    if (nowMs >= nextTestWriteAtMs || lastProblem !== undefined) {
-      disk.checkWritable()
-      nextTestWriteAtMs = nowMs + TEST_WRITE_INTERVAL_MS
+      const nowMs = clock.now().monoMs
+      if (nowMs >= nextTestWriteAtMs || lastProblem !== undefined) {
+        disk.checkWritable()
+        nextTestWriteAtMs = nowMs + TEST_WRITE_INTERVAL_MS
+      }
+      return undefined
+    } catch (error) {
+      return toNodeDiskError(error, file).message
     }
-    return undefined
   }
 
   return {

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
+import { BEAT_INTERVAL_MS, getBeatDelayMs } from '../../../../src/lib/beat.ts'
 import { createDiskWatch } from '../../../../src/node/monitoring/node-disk-watch.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
-import { until } from '../../../helpers/until.ts'
 
-/** Starts a watch and waits for its first check; `checks` runs the given number of further checks. */
+/** Starts a watch on a beat; `checks` runs the given number of further checks. */
 async function startWatch(t: TestContext, disk: { tryToWrite(): void }) {
   const file = join(await temporaryDirectory(t), 'node.sqlite')
   await writeFile(file, '')
@@ -17,15 +17,9 @@ async function startWatch(t: TestContext, disk: { tryToWrite(): void }) {
   const logger = new RecordingLogger()
   const watch = createDiskWatch({ clock, logger }, { file, checkWritable: () => disk.tryToWrite() })
   defer(t, () => watch.stop())
-  const isDone = (): Promise<unknown> => until(() => clock.pending === 1, 'the check is done')
+  await clock.advance(getBeatDelayMs(clock))
   watch.start()
-  await isDone()
-  const checks = async (count: number): Promise<void> => {
-    for (let check = 0; check < count; check++) {
-      await clock.advance(15_000)
-      await isDone()
-    }
-  }
+  const checks = (count: number): Promise<void> => clock.advance(count * BEAT_INTERVAL_MS)
   return { watch, logger, checks }
 }
 
