@@ -88,8 +88,9 @@ export function watchForStop(
     check()
   }
 
-  // If npm is killed, its child processes keep running, so they have to notice that themselves.
-  const isStartedByNpm = process.env['npm_lifecycle_event'] !== undefined
+  // If npm is killed, its child processes keep running, so they have to notice that themselves. A node in a cluster inherits
+  // npm's variables too, but it doesn't have to poll, because its channel to the supervisor closes.
+  const isStartedByNpm = process.env['npm_lifecycle_event'] !== undefined && !process.connected
   if (isStartedByNpm) watchParent()
 
   for (const signal of STOP_SIGNALS) process.on(signal, () => requestStop(signal))

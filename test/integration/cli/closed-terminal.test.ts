@@ -46,3 +46,24 @@ it('a process without a terminal keeps running after SIGHUP and after npm exits,
   assert.match((await lines.next()).value ?? '', /^stopping: SIGTERM$/)
   assert.equal((await lines.next()).done, true)
 })
+
+it('a node in a cluster stops when its channel closes, without polling its parent', async () => {
+  const program = `
+    import { watchForStop } from '${new URL('../../../src/node/stop-signals.ts', import.meta.url).href}'
+    let timerCount = 0
+    const clock = { now: () => ({ monoMs: 0 }), after: () => timerCount++ }
+    const { reason } = watchForStop({ clock, logger: { info() {} } }, { deadlineMs: 0 })
+    process.send(timerCount)
+    await reason
+    process.exit(7)
+  `
+  const env = { ...process.env, npm_lifecycle_event: 'start' }
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
+    env,
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  })
+  const [timerCount] = await once(child, 'message')
+  child.disconnect()
+  const [exitCode] = await once(child, 'exit')
+  assert.deepEqual({ timerCount, exitCode }, { timerCount: 0, exitCode: 7 })
+})
