@@ -168,11 +168,11 @@ export function createAudit(
 ): (event: TableEvent) => void {
   const components = withChildLogger(context, 'audit')
   const { clock, counters, shutdown } = components
-  // The table writer connects anew at least once a minute, so it notices if the address leads to another server.
+  // The table writer reconnects regularly, so it notices if the address leads to another server.
   const reader = createRowReader(components, {
     url: url.reveal(),
     queryTimeoutMs: AUDIT_QUERY_TIMEOUT_MS,
-    followsOtherPools: true,
+    maxAgeMs: Infinity,
   })
   shutdown.add('audit connection', () => reader.close())
 
