@@ -2,11 +2,11 @@ import { type Err, isErr } from '../lib/result.ts'
 import { getVersionSettings } from '../protocol/members/network-version.ts'
 import { buildPinnedChain, describeDissent } from '../protocol/members/pinned-chain.ts'
 import { type SignedVersion, createRulesByRound } from '../protocol/members/version-chain.ts'
+import { verificationCurve } from '../protocol/recover-address.ts'
 import type { NodeProblem } from './client.d.ts'
 import { NodeError, toNodeError, toNodeProblem } from './price-error.ts'
 import { type NodeRequestContext, requestFromAllNodes, requestJson } from './request.ts'
 import type { Settings } from './settings.ts'
-import { curve } from './verify-statement.ts'
 
 /** The network versions that one node returned. They are not verified yet. */
 interface NodeVersions {
@@ -32,7 +32,7 @@ export async function refreshTrust(settings: Settings): Promise<Err<readonly Nod
 
   const results = await requestFromAllNodes(settings, (node, context) => fetchVersions(node, timeoutMs, context))
   const allVersions = results.flatMap(({ versions }) => versions)
-  const chain = buildPinnedChain(curve, allVersions, pin, trust.versions)
+  const chain = buildPinnedChain(verificationCurve, allVersions, pin, trust.versions)
   if (isErr(chain)) {
     const hasConflict = chain.rivals !== undefined
     if (!hasConflict) return { error: results.map(describeMissingChain) }

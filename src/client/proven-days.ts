@@ -28,6 +28,7 @@ import {
   matchesPricesRoot,
   verifyDay,
 } from '../protocol/days/verify-day.ts'
+import { verificationCurve } from '../protocol/recover-address.ts'
 import { type Round, getRoundAt } from '../protocol/statement.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
 import { type DayFiles, openDayFiles } from './day-files.ts'
@@ -36,7 +37,6 @@ import { type NewestDaysResult, fetchSignedDays } from './query-days.ts'
 import { isNotFound, withRetries } from './request.ts'
 import { toVerifiedPrice } from './round-prices.ts'
 import type { Period, Settings } from './settings.ts'
-import { curve } from './verify-statement.ts'
 
 /** A node or an archive that serves signed days. */
 interface DaySource {
@@ -345,7 +345,7 @@ export class ProvenDays {
 
     const hasEnoughSigners = (signers: Iterable<Address>): boolean =>
       validateDaySigners(record, signers, this.#rules) === undefined
-    const { signers } = parseSignedRecord(curve, signed, network, hasEnoughSigners)
+    const { signers } = parseSignedRecord(verificationCurve, signed, network, hasEnoughSigners)
     if (!hasEnoughSigners(signers)) return undefined
 
     const recordId = this.#addRecord(record)

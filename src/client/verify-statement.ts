@@ -1,10 +1,9 @@
 import { memoize } from '../lib/memoize.ts'
 import type { Err, Result } from '../lib/result.ts'
-import { createCachingCurve } from '../protocol/caching-curve.ts'
 import { collectValidSignatures } from '../protocol/members/version-json.ts'
 import { MAX_SIGNATURES } from '../protocol/network.ts'
 import { findPriceProblems, parseStatement } from '../protocol/price-rules.ts'
-import { recoverAddress } from '../protocol/recover-address.ts'
+import { verificationCurve } from '../protocol/recover-address.ts'
 import {
   type ListedSignature,
   type PriceStatement,
@@ -19,9 +18,6 @@ import type { Settings } from './settings.ts'
 
 /** How far a proposer's clock may be ahead of the local clock. */
 const MAX_CLOCK_SKEW_MS = 60_000
-
-/** Caches recovered signers, because all nodes return the same signatures, and return them again with each poll. */
-export const curve = /* @__PURE__ */ createCachingCurve({ recover: recoverAddress })
 
 /** A statement (a signed price) as a node lists it. Everything except its signatures has been verified. */
 export interface ListedStatement {
@@ -86,7 +82,7 @@ export const getQuorumSignatures: (listed: ListedStatement) => readonly ListedSi
 /** Returns one valid signature per trusted signer, sorted by address. Stops verifying after `limit` signers. */
 export function getValidSignatures({ id, signatures }: ListedStatement, limit = Infinity): readonly ListedSignature[] {
   const hasEnough = (signers: Iterable<unknown>): boolean => Array.from(signers).length >= limit
-  return listSignatures(collectValidSignatures(curve, id, signatures, hasEnough))
+  return listSignatures(collectValidSignatures(verificationCurve, id, signatures, hasEnough))
 }
 
 function parseRow({ network, disputed, provisional, proof }: PriceWithProofJson, settings: Settings): ListedStatement {

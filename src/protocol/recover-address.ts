@@ -1,5 +1,6 @@
 import * as noble from '@noble/secp256k1'
 import { type Address, publicKeyToAddress } from './address.ts'
+import { createCachingCurve } from './caching-curve.ts'
 import type { Signature } from './statement.ts'
 
 /**
@@ -19,3 +20,9 @@ export function recoverAddress(digest: Uint8Array, signature: Signature): Addres
     return undefined
   }
 }
+
+/**
+ * The curve for code that only verifies, and may run in a browser. It caches its results, because the same signatures come up
+ * repeatedly: in every node's response, in every poll, and in all proofs of the same day or member list.
+ */
+export const verificationCurve = /* @__PURE__ */ createCachingCurve({ recover: recoverAddress })

@@ -2,17 +2,13 @@ import * as v from 'valibot'
 import { CodedError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
-import { createCachingCurve } from '../../protocol/caching-curve.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import { parseAndVerifySignature } from '../../protocol/members/version-json.ts'
-import { recoverAddress } from '../../protocol/recover-address.ts'
+import { verificationCurve } from '../../protocol/recover-address.ts'
 
 // Requests to the HTTP API of the gossip-price nodes that the user specified with `--node`.
 
 const REQUEST_TIMEOUT_MS = 10_000
-
-/** Recovers the signer of a secp256k1 signature. The results are cached, because the nodes return the same signatures in every poll. */
-export const CURVE = createCachingCurve({ recover: recoverAddress })
 
 /** A node could not be reached, responded with an error status, or sent a malformed response. */
 export class NodeRequestError extends CodedError<'request-failed' | 'http-error' | 'malformed-response'> {
@@ -65,7 +61,7 @@ export async function fetchPriceSigners(nodeUrls: readonly string[], priceId: st
 
   const signers: Address[] = []
   for (const signature of proof.signatures) {
-    const verified = parseAndVerifySignature(CURVE, priceId as Hex, signature)
+    const verified = parseAndVerifySignature(verificationCurve, priceId as Hex, signature)
     if (!isErr(verified)) signers.push(verified.signer)
   }
   return signers

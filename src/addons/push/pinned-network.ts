@@ -5,9 +5,10 @@ import { type NetworkVersion, type VersionId, getVersionSettings } from '../../p
 import { buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
 import { type VersionChain, createRulesByRound } from '../../protocol/members/version-chain.ts'
 import type { NetworkSettings } from '../../protocol/network.ts'
+import { verificationCurve } from '../../protocol/recover-address.ts'
 import type { Round } from '../../protocol/statement.ts'
 import type { FeedConstants, FeedSigners } from './feed-contract.ts'
-import { CURVE, type fetchVersions } from './node-requests.ts'
+import type { fetchVersions } from './node-requests.ts'
 import { getWindowFloorMs } from './submission-window.ts'
 
 /** The network settings that matter for a feed. */
@@ -57,7 +58,7 @@ export class PinnedNetwork {
   async refresh(nodeUrls: readonly string[]): Promise<Err | undefined> {
     const versionsByNode = await this.#components.fetchVersions(nodeUrls)
     const allVersions = versionsByNode.flat()
-    const versionChain = buildPinnedChain(CURVE, allVersions, this.#pin, this.#versionChain)
+    const versionChain = buildPinnedChain(verificationCurve, allVersions, this.#pin, this.#versionChain)
     if (isErr(versionChain)) {
       const noVersionsCause = 'no node responded, or their network is statically configured'
       const cause = allVersions.length === 0 ? noVersionsCause : versionChain.error

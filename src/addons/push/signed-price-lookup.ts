@@ -2,10 +2,11 @@ import * as v from 'valibot'
 import type { Address } from '../../protocol/address.ts'
 import { collectValidSignatures } from '../../protocol/members/version-json.ts'
 import { type RulesByRound, findPriceProblems, parseStatement } from '../../protocol/price-rules.ts'
+import { verificationCurve } from '../../protocol/recover-address.ts'
 import type { PriceStatement } from '../../protocol/statement.ts'
 import { computeStatementId, messageToStatementFields } from '../../protocol/typed-data.ts'
 import type { FeedConstants, FeedPrice } from './feed-contract.ts'
-import { CURVE, NodeRequestError, type requestNode } from './node-requests.ts'
+import { NodeRequestError, type requestNode } from './node-requests.ts'
 
 /**
  * What one node knows about a price in a feed contract.
@@ -122,7 +123,12 @@ function includesValidRow(rows: readonly ListedRow[], { getRules }: PriceLookup)
       const trusted = Array.from(signers).filter((signer) => rules.signers?.allows(signer, statement.round))
       return findPriceProblems(statement, trusted, rules).length === 0
     }
-    const validSignatures = collectValidSignatures(CURVE, computeStatementId(statement), signatures, isQuorum)
+    const validSignatures = collectValidSignatures(
+      verificationCurve,
+      computeStatementId(statement),
+      signatures,
+      isQuorum,
+    )
     return isQuorum(validSignatures.keys())
   })
 }

@@ -12,7 +12,7 @@ import {
   validateSignedVersion,
 } from '../../protocol/members/version-chain.ts'
 import { parseSignedVersion } from '../../protocol/members/version-json.ts'
-import { recoverAddress } from '../../protocol/recover-address.ts'
+import { verificationCurve } from '../../protocol/recover-address.ts'
 import type { SignerSet } from '../../protocol/signer-set.ts'
 
 /**
@@ -34,7 +34,7 @@ export function verifyMemberList(json: unknown, network: string): MemberList {
   const memberList: VersionChain[] = []
   const chainsByLastId = new Map<VersionId, VersionChain>([[NO_VERSION, []]])
   for (const item of json) {
-    const signed = parseSignedVersion({ recover: recoverAddress }, item)
+    const signed = parseSignedVersion(verificationCurve, item)
     if (isErr(signed)) throw new InvalidDataError(`its member list is invalid: ${signed.error}`)
 
     const ancestors = chainsByLastId.get(signed.version.parent)

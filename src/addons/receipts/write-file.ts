@@ -9,7 +9,7 @@ import { collectValidSignatures } from '../../protocol/members/version-json.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import type { ClosesProof } from '../../protocol/proofs/verify-daily-closes.ts'
 import type { MomentsProof } from '../../protocol/proofs/verify-moments.ts'
-import { recoverAddress } from '../../protocol/recover-address.ts'
+import { verificationCurve } from '../../protocol/recover-address.ts'
 import { type Attestation, type PriceStatement, listSignatures } from '../../protocol/statement.ts'
 import { type BlockId, createEmptyBlocks, insertBlocks, serializeBlocks } from './data-blocks.ts'
 import { type FileInfo, INVALID_SIGNATURE_CODE, type PriceProof, verifyFileData } from './file-data.ts'
@@ -86,7 +86,7 @@ function isCausedByInvalidSignature(error: unknown): boolean {
 
 function dropInvalidSignatures({ record, signatures }: SignedRecord, network: string): SignedRecord {
   const recordId = computeRecordId({ ...record, network })
-  const validSignatures = collectValidSignatures({ recover: recoverAddress }, recordId, signatures)
+  const validSignatures = collectValidSignatures(verificationCurve, recordId, signatures)
   return { record, signatures: listSignatures(validSignatures) }
 }
 

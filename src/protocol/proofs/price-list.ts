@@ -25,7 +25,7 @@ import type { ProvenPrice } from '../days/verify-day.ts'
 import { NetworkNameSchema, PairSchema, getJsonFields } from '../json-schemas.ts'
 import { type RulesByRound, parseStatement } from '../price-rules.ts'
 import { parsePrice } from '../price.ts'
-import { recoverAddress } from '../recover-address.ts'
+import { verificationCurve } from '../recover-address.ts'
 import type { PriceStatement } from '../statement.ts'
 import { computeStatementId } from '../typed-data.ts'
 import {
@@ -119,7 +119,7 @@ export function createRecordVerifier(listProof: ListProof): (dayProof: ListedDay
   if (!v.is(ListProofSchema, listProof)) throw new InvalidDataError('it is incomplete')
 
   const { network, signed, stamps } = listProof
-  const signedRecords = signed.map((json) => parseSignedRecord({ recover: recoverAddress }, json, network))
+  const signedRecords = signed.map((json) => parseSignedRecord(verificationCurve, json, network))
   const timestampsByDay = indexTimestampsByDay(stamps)
 
   return (dayProof) => {

@@ -21,7 +21,7 @@ import {
   findPriceProblems,
   parseStatement,
 } from '../price-rules.ts'
-import { recoverAddress } from '../recover-address.ts'
+import { verificationCurve } from '../recover-address.ts'
 import { createSignerSet } from '../signer-set.ts'
 import { type PriceStatement, type Round, inferIntervalSeconds } from '../statement.ts'
 import type { UndatedRecord } from '../timestamps/verify-timestamps.ts'
@@ -93,7 +93,7 @@ export function verifySignedPrice(unverified: UnverifiedPrice): SignedPrice {
   const id = computeStatementId(statement)
   if (id !== unverified.id) throw new InvalidDataError('its price, time or other data is not what was signed')
 
-  const signatures = collectValidSignatures({ recover: recoverAddress }, id, unverified.signatures)
+  const signatures = collectValidSignatures(verificationCurve, id, unverified.signatures)
   const record = verifyRecordEvidence({ id, statement }, unverified.signedDay)
   if (signatures.size === 0 && record === undefined) throw new InvalidDataError('none of its signatures is valid')
 
@@ -112,7 +112,7 @@ function verifyRecordEvidence(price: ProvenPrice, rawDayProof: unknown): RecordE
 
   const { network } = price.statement
   const fields = getJsonFields(dayProof)
-  const signedRecord = parseSignedRecord({ recover: recoverAddress }, fields['signed'], network)
+  const signedRecord = parseSignedRecord(verificationCurve, fields['signed'], network)
   const role = verifyPriceInclusion(signedRecord.record, price, dayProof)
   const record = parseDayRecord(fields['record'], network)
   return {

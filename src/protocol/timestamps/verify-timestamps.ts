@@ -27,7 +27,7 @@ import {
   hashRecordLeaf,
 } from '../days/day-record.ts'
 import { fromBase64 } from '../hex.ts'
-import { recoverAddress } from '../recover-address.ts'
+import { verificationCurve } from '../recover-address.ts'
 import type { Curve } from '../signature.ts'
 import { UnverifiedTimestampError } from './timestamp-error.ts'
 import { type Timestamp, type TimestampTrust, verifyTimestampResponse } from './timestamp.ts'
@@ -188,7 +188,7 @@ function verifySignaturesOnce(
 async function verifySignatures(
   { text, token }: DayTimestamp,
   network: string,
-  { curve = { recover: recoverAddress }, ...trust }: TimestampVerifierOptions,
+  { curve = verificationCurve, ...trust }: TimestampVerifierOptions,
 ): Promise<VerifiedSignatures> {
   if (typeof text !== 'string' || typeof token !== 'string') throw new InvalidDataError('it is malformed')
 

@@ -12,7 +12,7 @@ import type { VersionId } from '../../../protocol/members/network-version.ts'
 import { buildPinnedChain } from '../../../protocol/members/pinned-chain.ts'
 import { type SignedVersion, type VersionChain, createRulesByRound } from '../../../protocol/members/version-chain.ts'
 import type { PriceRules } from '../../../protocol/price-rules.ts'
-import { recoverAddress } from '../../../protocol/recover-address.ts'
+import { verificationCurve } from '../../../protocol/recover-address.ts'
 import { type SignerEntry, createSignerSet, parseSignerEntry } from '../../../protocol/signer-set.ts'
 import type { CheckOptions, Trust } from '../check-file.ts'
 
@@ -99,7 +99,7 @@ function trustFingerprint(fingerprint: string, fileVersions: readonly unknown[],
 
 /** Finds the chain of signed network versions that contains the version with this fingerprint. */
 function findChain(versions: readonly unknown[], fingerprint: string): VersionChain | undefined {
-  const chain = buildPinnedChain({ recover: recoverAddress }, versions, fingerprint as VersionId)
+  const chain = buildPinnedChain(verificationCurve, versions, fingerprint as VersionId)
   return isErr(chain) ? undefined : chain
 }
 
