@@ -1,6 +1,5 @@
 import type { Address } from '../../src/protocol/address.ts'
 import { equalBytes, toHex } from '../../src/protocol/hex.ts'
-import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import type { Secp256k1 } from '../../src/protocol/signature.ts'
 
 /** The cache is simply emptied at this size, because signatures from old rounds are not needed again. */
@@ -38,7 +37,7 @@ export function createMemoizedCurve(curve: Secp256k1): Secp256k1 {
 
     getAddress(privateKey) {
       const key = toHex(privateKey)
-      if (!addressesByKey.has(key)) addressesByKey.set(key, nobleSecp256k1.getAddress(privateKey))
+      if (!addressesByKey.has(key)) addressesByKey.set(key, curve.getAddress(privateKey))
       return addressesByKey.get(key)
     },
   }

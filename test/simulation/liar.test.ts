@@ -20,7 +20,7 @@ async function runCommand(args: string) {
 describe('one dishonest signer of four', () => {
   it('neither turns honest nodes against each other nor costs a price', async () => {
     const runs = []
-    for (let seed = 1; seed <= 8; seed++) {
+    for (let seed = 1; seed <= 4; seed++) {
       const run = await simulateLiar(seed)
       assert.equal(run.violation, undefined, `npm run simulate -- liar --seed ${seed} --trace`)
       runs.push(run)

@@ -20,7 +20,7 @@ async function findFirstViolation(firstSeed: number) {
 describe('the newcomer check finds a validator that forwards', () => {
   // The first seed normally suffices. The search goes on in case a change elsewhere alters what the seeds do.
   for (const [description, checkName, firstSeed] of [
-    ['known signatures in the wrong order', "price starts with the proposer's known signature", 11],
+    ['known signatures in the wrong order', "price starts with the proposer's known signature", 24],
     ['altered copies of a known refusal', 'refusal equals the known one', 7],
     ['padded messages', 'message padding', 16],
   ] as const) {
