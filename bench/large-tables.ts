@@ -9,7 +9,7 @@ import { noopMetrics } from '../src/lib/measurements.ts'
 import { DAY_MS, findDayStartingAt } from '../src/lib/time.ts'
 import type { UtcDay } from '../src/protocol/history.ts'
 import type * as RowReader from '../src/db/verify/row-reader.ts'
-import { textOf } from '../test/helpers/documents.ts'
+import { readRepositoryFile } from '../test/helpers/documents.ts'
 import { INTERVAL_MS, testSigner } from '../test/helpers/protocol/statements.ts'
 import type { Version } from './node-process.ts'
 import { type Measurement, computeMedian } from './report.ts'
@@ -169,6 +169,6 @@ function getDateDaysAgo(days: number): string | undefined {
 
 /** Reads the queries in sql/queries.sql. Each is named after the first words of the comment above it. */
 function readDocumentedQueries(): readonly { readonly name: string; readonly sql: string }[] {
-  const matches = textOf('sql/queries.sql').matchAll(/^-- (?<name>[^,:\n]*).*\n(?<sql>[^;\n][^;]*);/gm)
+  const matches = readRepositoryFile('sql/queries.sql').matchAll(/^-- (?<name>[^,:\n]*).*\n(?<sql>[^;\n][^;]*);/gm)
   return Array.from(matches, ({ groups }) => ({ name: groups?.['name'] ?? '', sql: groups?.['sql'] ?? '' }))
 }

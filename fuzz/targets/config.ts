@@ -2,7 +2,7 @@ import { type ConfigProblem, formatProblem } from '../../src/config/problem.ts'
 import { formatConfig } from '../../src/cli/commands/maintain/config.ts'
 import { type Environment, VARIABLE_NAMES } from '../../src/config/variables.ts'
 import { REDACTED } from '../../src/lib/secret-value.ts'
-import { filesOf, loadConfig } from '../../test/helpers/cli/config-files.ts'
+import { createFileReader, loadConfig } from '../../test/helpers/cli/config-files.ts'
 import { ADDRESS, PEER_ID } from './addresses.ts'
 import { type Target, encodeUtf8, assertRule, decodeUtf8 } from '../target.ts'
 
@@ -67,7 +67,7 @@ export const config: Target = {
   seeds: () => SEEDS.map(encodeEnvironment),
   createDecoder: () => (input) => {
     const { env, files } = decodeEnvironment(input)
-    const loaded = loadConfig(env, filesOf(files))
+    const loaded = loadConfig(env, createFileReader(files))
     const printed = formatConfig(env).join('\n')
     const secretKeys = findSecretKeys([...Object.values(env), ...Object.values(files)], Object.keys(env))
     for (const key of secretKeys) assertRule(!printed.includes(key), 'no key is printed')

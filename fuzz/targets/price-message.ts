@@ -17,7 +17,7 @@ import {
 import { isErr } from '../../src/lib/result.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Attestation, getRoundAt } from '../../src/protocol/statement.ts'
-import { ENGINE_SETTINGS, engineSettings } from '../../test/helpers/core/test-engine.ts'
+import { ENGINE_SETTINGS, createEngineSettings } from '../../test/helpers/core/test-engine.ts'
 import { UNRECOVERABLE, createKeyedHashCurve } from '../../test/helpers/core/keys/keyed-hash-curve.ts'
 import { ManualClock } from '../../test/helpers/manual-clock.ts'
 import { silentTopic } from '../../test/helpers/core/silent-topic.ts'
@@ -158,7 +158,7 @@ function checkAccepted(attestation: Attestation, engine: Engine): void {
 }
 
 function createReceiver(): (input: Uint8Array) => Promise<string> {
-  const engine = new Engine(engineSettings())
+  const engine = new Engine(createEngineSettings())
   const clock = new ManualClock({ wallMs: OBSERVED_AT + 10_000 })
 
   // The inbox catches and logs errors, including violated rules. They are rethrown below, so that the fuzzer sees them.

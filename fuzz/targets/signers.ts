@@ -7,7 +7,7 @@ import {
   parseSignerEntry,
 } from '../../src/protocol/signer-set.ts'
 import type { Round } from '../../src/protocol/statement.ts'
-import { filesOf } from '../../test/helpers/cli/config-files.ts'
+import { createFileReader } from '../../test/helpers/cli/config-files.ts'
 import { type Target, encodeUtf8, assertRule, decodeUtf8 } from '../target.ts'
 
 const ALICE = '0x1d443Bd1e3cd585b0908270c5e6397eE811Ef489'
@@ -51,7 +51,7 @@ export const signers: Target = {
 
     // An empty variable is treated as unset and never reaches the parser, so an empty input is replaced with an invalid value.
     const variableValue = text.trim() || '-'
-    const fromVariable = parseSigners(variableValue, filesOf({}))
+    const fromVariable = parseSigners(variableValue, createFileReader({}))
     const fromFile = parseSigners('@file', { read: () => ({ text }) })
     if ('value' in fromVariable) checkSignerSet(fromVariable.value)
     if ('value' in fromFile) checkSignerSet(fromFile.value)

@@ -3,7 +3,7 @@ import { type TestContext, after, before, describe, it } from 'node:test'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { listLargeFiles, loadAssets } from '../../src/api/web/assets.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, overflowOf } from '../helpers/browser/dashboard-browser.ts'
+import { PHONE, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { startPathProxy } from '../helpers/api/path-proxy.ts'
 import { type TestApi, startApi } from '../helpers/api/test-api.ts'
@@ -60,7 +60,7 @@ describe('the API reference', { skip: WITHOUT_BROWSER }, () => {
     const priceAt = await execute(page.locator('#operations-Prices-pricesAt'))
     assert.equal(priceAt.status, '200')
     assert.ok(priceAt.url.startsWith(`${url}v1/prices/at?pair=ETH-USD&time=`), priceAt.url)
-    assert.equal(await overflowOf(page), 0)
+    assert.equal(await measureOverflow(page), 0)
 
     await page.evaluate("location.hash = 'rounds'")
     const rounds = await execute(page.locator('#operations-Prices-rounds'))
@@ -74,7 +74,7 @@ describe('the API reference', { skip: WITHOUT_BROWSER }, () => {
     const stream = page.locator('#operations-Events-stream')
     await stream.getByRole('cell', { name: 'SignatureEvent' }).waitFor()
     assert.equal(await stream.getByRole('button', { name: 'Execute' }).count(), 0)
-    assert.equal(await overflowOf(page), 0)
+    assert.equal(await measureOverflow(page), 0)
   })
 
   it("works while the database is down, and shows the node's error", async (t) => {

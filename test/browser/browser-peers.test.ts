@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
 import { answers } from '../helpers/core/sources/coinbase-mock.ts'
-import { PHONE, accessibilityProblems, overflowOf, watchDashboard } from '../helpers/browser/dashboard-browser.ts'
+import { PHONE, accessibilityProblems, measureOverflow, watchDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { NodeNetwork } from '../helpers/cluster/running-node.ts'
@@ -30,20 +30,20 @@ const AS_OVER_HTTP = `
 `
 
 /** The date is removed, because the page starts to include it at midnight. */
-async function timesOf(page: Page): Promise<readonly string[]> {
+async function readRoundTimes(page: Page): Promise<readonly string[]> {
   const times = await page.locator('#rounds tbody th:not([colspan])').allTextContents()
   return times.map((time) => time.replace(/^.*, /, ''))
 }
 
 async function showSameRounds(one: Page, other: Page): Promise<boolean> {
-  const times = await timesOf(one)
-  return times.length > 1 && isDeepStrictEqual(times, await timesOf(other))
+  const times = await readRoundTimes(one)
+  return times.length > 1 && isDeepStrictEqual(times, await readRoundTimes(other))
 }
 
 /** Waits for a price that is newer than all prices that the page currently shows. */
 async function nextPrice(page: Page): Promise<void> {
-  const [newest] = await timesOf(page)
-  await until(async () => ((await timesOf(page))[0] ?? newest) !== newest, 'the page shows a newer price')
+  const [newest] = await readRoundTimes(page)
+  await until(async () => ((await readRoundTimes(page))[0] ?? newest) !== newest, 'the page shows a newer price')
 }
 
 describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
@@ -91,7 +91,7 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
       await first.locator('#trust[data-from=node]').waitFor()
       await first.goto(`${node1.httpUrl}/peer#${pin}`)
       for (const page of [first, second]) await page.locator('#trust[data-from=link]').waitFor()
-      assert.deepEqual([await accessibilityProblems(first), await overflowOf(first)], [[], 0])
+      assert.deepEqual([await accessibilityProblems(first), await measureOverflow(first)], [[], 0])
       await second.close()
     })
 
@@ -105,7 +105,7 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
     await t.test('do not trust a node whose network does not match the fingerprint in the link', async () => {
       const page = await openPeer(t, `${node1.httpUrl}/peer#0x${'12'.repeat(32)}`)
       await page.locator('#problem', { hasText: '0x1212' }).waitFor()
-      assert.deepEqual(await timesOf(page), [])
+      assert.deepEqual(await readRoundTimes(page), [])
       await page.close()
     })
 
@@ -121,10 +121,10 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
 
     await t.test('open the page when no node is reachable', async () => {
       await Promise.all([node2.stop(), bootstrap.stop()])
-      const times = await timesOf(first)
+      const times = await readRoundTimes(first)
       await first.reload()
       await first.locator('#newest[data-state=lost]').waitFor()
-      assert.deepEqual(await timesOf(first), times)
+      assert.deepEqual(await readRoundTimes(first), times)
       assert.deepEqual(await accessibilityProblems(first), [])
     })
   })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, accessibilityProblems, overflowOf, openDashboard } from '../helpers/browser/dashboard-browser.ts'
+import { PHONE, accessibilityProblems, measureOverflow, openDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { SampleNetwork } from '../helpers/browser/sample-network.ts'
 import { INTERVAL_MS } from '../helpers/protocol/statements.ts'
 
@@ -63,7 +63,7 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     const share = (1.02 - (44 * INTERVAL_MS) / (24 * 3_600_000)) / 1.04
     await chart.tap({ position: { x: width * share, y: 60 } })
     await chart.getByText(world.failure).waitFor()
-    assert.equal(await overflowOf(page), 0)
+    assert.equal(await measureOverflow(page), 0)
   })
 
   it('can be browsed by day, which updates the chart, the table, the spreadsheet link and the URL', async (t) => {

@@ -8,7 +8,7 @@ import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createReceipt } from '../../src/addons/receipts/write-file.ts'
 import { getVerdict } from '../helpers/addons/receipts/check-files.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, accessibilityProblems, overflowOf, takeScreenshot } from '../helpers/browser/dashboard-browser.ts'
+import { PHONE, accessibilityProblems, measureOverflow, takeScreenshot } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { type SampleFileName, getSampleFile } from '../helpers/addons/receipts/price-files.ts'
 import { proveByDay } from '../helpers/protocol/signed-days.ts'
@@ -66,7 +66,7 @@ describe('a proof file in a browser', { skip: WITHOUT_BROWSER }, () => {
       await page.locator('summary').click()
       assert.equal(await page.locator('.details').isVisible(), true)
       assert.equal(await getVerdict(await page.content()), 'valid', name)
-      assert.deepEqual([await accessibilityProblems(page), await overflowOf(page)], [[], 0], name)
+      assert.deepEqual([await accessibilityProblems(page), await measureOverflow(page)], [[], 0], name)
       await takeScreenshot(page, `file-${name}`)
     }
   })

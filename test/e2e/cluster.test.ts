@@ -31,14 +31,14 @@ async function portBase(): Promise<string> {
 const FLAGS = ['--nodes', `${NODES}`, '--interval', '5', '--quiet-period', '1']
 
 /** The database URL that the cluster prints. */
-async function databaseOf(cluster: Command, directory: string): Promise<string> {
+async function waitForDatabaseUrl(cluster: Command, directory: string): Promise<string> {
   await cluster.printed(PSQL)
   const [found] = await connectionFile.find([join(directory, DEFAULT_CLUSTER_DIR)])
   return found?.url ?? assert.fail('the cluster names its database in a file')
 }
 
 /** The signer address of each node, by node name. */
-async function signersOf(cluster: Command, introductions = NODES): Promise<ReadonlyMap<string, string>> {
+async function waitForSigners(cluster: Command, introductions = NODES): Promise<ReadonlyMap<string, string>> {
   const lines = await cluster.printed(/^(node\d) .*\bsigning as (0x\w{40})/, introductions)
   return new Map(lines.map(([, name = '', signer = '']) => [name, signer]))
 }
@@ -54,8 +54,8 @@ describe('gossip-price cluster', OPTIONS, () => {
       directory,
       env,
     })
-    const signers = await signersOf(cluster)
-    const url = await databaseOf(cluster, directory)
+    const signers = await waitForSigners(cluster)
+    const url = await waitForDatabaseUrl(cluster, directory)
     await cluster.printed(COMMITTED)
     await until(async () => (await tableRows(url)).length >= NODES, 'every signer has a row')
     const rows = await tableRows(url)
@@ -95,7 +95,7 @@ describe('gossip-price cluster', OPTIONS, () => {
       for (const { pid } of nodes.slice(2)) process.kill(pid, 'SIGKILL')
       const killed = await cluster.printed(/\b(\w+) exited \(SIGKILL\)/, nodes.length - 2)
       const signing = killed.filter(([, name]) => name !== 'bootstrap')
-      assert.deepEqual(await signersOf(cluster, NODES + signing.length), signers)
+      assert.deepEqual(await waitForSigners(cluster, NODES + signing.length), signers)
     })
 
     await t.test('leaves no processes behind after SIGKILL', async () => {

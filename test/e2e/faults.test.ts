@@ -16,9 +16,9 @@ describe('four node processes with a shared Postgres', { timeout: 900_000 }, () 
     const services = [postgres.url, coinbase.url].map((url) => Number(new URL(url).port))
     const skip = await withoutNamespaces(t)
     const { hosts } = skip === false ? await openNetwork(t, { hosts: NODES, services }) : {}
-    const databaseOf = (): string => postgres.url
+    const getDatabaseUrl = (): string => postgres.url
     const places = hosts === undefined ? {} : { places: hosts }
-    const cluster = await createProcessCluster(t, { nodes: NODES, interval: 2, databaseOf, coinbase, ...places })
+    const cluster = await createProcessCluster(t, { nodes: NODES, interval: 2, getDatabaseUrl, coinbase, ...places })
     await cluster.start()
     await t.test('one node is partitioned from the network', { skip }, () =>
       disconnectNode({ cluster, hosts: hosts ?? [], number: 0 }, { rounds: 1 }),

@@ -26,17 +26,17 @@ async function startOrganisations(t: TestContext) {
   defer(t, () => coinbase.close())
   const root = await temporaryDirectory(t)
   const env = { GP_DATABASEURL: database.url, GP_PRICEURL: coinbase.url, GP_HTTPADDR: '' }
-  const directoryOf = (name: string) => join(root, name)
-  const optionsOf = (name: string) => ({ directory: root, env: { ...env, GP_DATADIR: directoryOf(name) } })
+  const getDataDirectory = (name: string) => join(root, name)
+  const getCliOptions = (name: string) => ({ directory: root, env: { ...env, GP_DATADIR: getDataDirectory(name) } })
   return {
     database,
-    directoryOf,
+    getDataDirectory,
     start: (name: string, args: readonly string[], more: Readonly<Record<string, string>>) => {
-      const { directory, env: own } = optionsOf(name)
+      const { directory, env: own } = getCliOptions(name)
       return startCommand(t, args, { directory, env: { ...own, ...more } })
     },
     run: async (name: string, ...args: readonly string[]) => {
-      const { exitCode, stdout, stderr } = await runCli(args, optionsOf(name))
+      const { exitCode, stdout, stderr } = await runCli(args, getCliOptions(name))
       assert.equal(exitCode, 0, stderr)
       return stdout
     },
@@ -45,7 +45,7 @@ async function startOrganisations(t: TestContext) {
 
 describe('gossip-price network create and join', { timeout: 240_000 }, () => {
   it('set up a private network that signs prices, and whose nodes restart without variables or from a key backup', async (t) => {
-    const { database, directoryOf, start, run } = await startOrganisations(t)
+    const { database, getDataDirectory, start, run } = await startOrganisations(t)
     const port = await freePorts(1)
     const founder = { GP_CONNECTIONADDR: `/ip4/127.0.0.1/tcp/${port}`, GP_HTTPADDR: '127.0.0.1:0' }
     const lagos = start('lagos', ['network', 'create', 'acme', '--name', 'lagos'], { ...founder, ...NETWORK })
@@ -54,8 +54,8 @@ describe('gossip-price network create and join', { timeout: 240_000 }, () => {
     const invitation = (await run('lagos', 'network', 'invite')).trim()
     assert.equal(lagos.lines.join().includes(invitation), false)
     const health = await runCli(['health'], {
-      directory: directoryOf('lagos'),
-      env: { GP_DATADIR: directoryOf('lagos') },
+      directory: getDataDirectory('lagos'),
+      env: { GP_DATADIR: getDataDirectory('lagos') },
     })
     assert.deepEqual([health.exitCode, health.stderr], [1, ''])
     assert.match(health.stdout, /^waiting for a signed version of the network acme/)
@@ -79,20 +79,20 @@ describe('gossip-price network create and join', { timeout: 240_000 }, () => {
     // The machine of oslo fails, and only the backup of its key is left.
     oslo.send('SIGKILL')
     await oslo.ended
-    await mkdir(directoryOf('bergen'))
+    await mkdir(getDataDirectory('bergen'))
     for (const file of ['signing-key.json', 'signing-key.password']) {
-      await copyFile(join(directoryOf('oslo'), file), join(directoryOf('bergen'), file))
+      await copyFile(join(getDataDirectory('oslo'), file), join(getDataDirectory('bergen'), file))
     }
     const alone = start('bergen', ['node'], other)
     assert.equal(await alone.ended, 78)
     assert.match(alone.lines.join('\n'), /GP_JOIN is unset: .* acme: .*gossip-price join INVITATION/)
     const rows = await database.query('SELECT id FROM prices')
-    const file = join(directoryOf('bergen'), 'invitation')
+    const file = join(getDataDirectory('bergen'), 'invitation')
     await writeFile(file, await run('lagos', 'network', 'invite'))
     const bergen = start('bergen', ['join', `@${file}`], other)
     await bergen.printed(/committed ETH-USD/)
     assert.ok((await database.query('SELECT id FROM prices')).length > rows.length)
     assert.deepEqual(await database.query('SELECT * FROM equivocations'), [])
-    await assert.rejects(readdir(join(directoryOf('lagos'), 'evidence')), { code: 'ENOENT' })
+    await assert.rejects(readdir(join(getDataDirectory('lagos'), 'evidence')), { code: 'ENOENT' })
   })
 })

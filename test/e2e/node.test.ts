@@ -89,12 +89,12 @@ describe('gossip-price node', OPTIONS, () => {
     defer(t, () => coinbase.close())
     const { url } = await createTestDatabase(t)
     const base = await freePorts(2)
-    const addressOf = (number: number): string => `/ip4/127.0.0.1/tcp/${base + number}`
+    const getAddress = (number: number): string => `/ip4/127.0.0.1/tcp/${base + number}`
     const start = (number: number, env: Readonly<Record<string, string>>) =>
       startCommand(t, ['node', '--data-dir', `${number}`], {
         directory,
         env: {
-          GP_CONNECTIONADDR: addressOf(number),
+          GP_CONNECTIONADDR: getAddress(number),
           GP_DATADIR: 'overridden-by-the-flag',
           GP_HTTPADDR: '',
           GP_PRICEURL: coinbase.url,
@@ -110,7 +110,7 @@ describe('gossip-price node', OPTIONS, () => {
       })
     await mkdir(join(directory, '0/postgres'), { recursive: true, mode: 0o700 })
     await prepareData(join(directory, '0/postgres'))
-    const node = start(0, { GP_BOOTSTRAPADDR: addressOf(1) })
+    const node = start(0, { GP_BOOTSTRAPADDR: getAddress(1) })
     await node.printed(/bootstrap address \S+ cannot be reached/)
     const peer = start(1, { GP_DATABASEURL: url, PGSSLMODE: 'disable' })
     await Promise.all([node, peer].map((each) => each.printed(/joined the network/)))
@@ -149,7 +149,7 @@ describe('gossip-price node', OPTIONS, () => {
     })
 
     await t.test('writes its pending rows after a restart', async () => {
-      const again = start(0, { GP_BOOTSTRAPADDR: addressOf(1) })
+      const again = start(0, { GP_BOOTSTRAPADDR: getAddress(1) })
       await again.printed(/joined the network/)
       const [found] = await connectionFile.find([join(directory, '0')])
       const embedded = found?.url ?? assert.fail('its database is unknown')

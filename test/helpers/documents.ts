@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 export const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 
 /** The text of a file, whose path is relative to the root of the repository. */
-export function textOf(path: string): string {
+export function readRepositoryFile(path: string): string {
   return readFileSync(`${ROOT}${path}`, 'utf8')
 }
 
@@ -18,7 +18,7 @@ export function documents(): string[] {
 }
 
 /** The link targets of a document within this repository. Links in code are ignored. */
-export function linksOf(text: string): string[] {
+export function findLinks(text: string): string[] {
   const prose = text.replaceAll(/```[\s\S]*?```/g, '').replaceAll(/`[^`\n]*`/g, '')
   const links = [...prose.matchAll(/\]\(([^)\s]+)\)|<(?:img|source) [^>]*src(?:set)?="([^"]+)"/g)].map(
     ([, link, image]) => link ?? image ?? '',
@@ -45,7 +45,7 @@ export class Document {
 
   constructor(path: string) {
     this.#path = path
-    this.text = textOf(path)
+    this.text = readRepositoryFile(path)
   }
 
   /** The cells of the first table after `mark`, by row, without the header. */

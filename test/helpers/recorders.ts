@@ -47,12 +47,12 @@ export class RecordingCounters implements Counters {
   readonly #counts = new Map<string, Count>()
 
   add(name: CounterName, labels: Labels = {}, amount = 1): void {
-    const key = keyOf(name, labels)
+    const key = getCounterKey(name, labels)
     this.#counts.set(key, { name, labels, value: this.count(name, labels) + amount })
   }
 
   count(name: CounterName, labels: Labels = {}): number {
-    return this.#counts.get(keyOf(name, labels))?.value ?? 0
+    return this.#counts.get(getCounterKey(name, labels))?.value ?? 0
   }
 
   all(): readonly Count[] {
@@ -60,7 +60,7 @@ export class RecordingCounters implements Counters {
   }
 }
 
-function keyOf(name: CounterName, labels: Labels): string {
+function getCounterKey(name: CounterName, labels: Labels): string {
   const sorted = Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return `${name}${JSON.stringify(sorted)}`
 }

@@ -25,7 +25,7 @@ describe('a browser peer in a private network with members', { skip: WITHOUT_BRO
     defer(t, () => coinbase.close())
     const port = await freePorts(2)
     const httpAddress = `127.0.0.1:${port + 1}`
-    const envOf = (name: string): Readonly<Record<string, string>> => ({
+    const getNodeEnv = (name: string): Readonly<Record<string, string>> => ({
       GP_DATABASEURL: database.url,
       GP_PRICEURL: coinbase.url,
       GP_CONNECTIONADDR: '/ip4/127.0.0.1/tcp/0',
@@ -33,7 +33,7 @@ describe('a browser peer in a private network with members', { skip: WITHOUT_BRO
       GP_DATADIR: join(directory, name),
     })
     const run = async (name: string, ...args: readonly string[]): Promise<string> => {
-      const { exitCode, stdout, stderr } = await runProcess(args, { directory, env: envOf(name) })
+      const { exitCode, stdout, stderr } = await runProcess(args, { directory, env: getNodeEnv(name) })
       assert.equal(exitCode, 0, stderr)
       return stdout
     }
@@ -44,7 +44,7 @@ describe('a browser peer in a private network with members', { skip: WITHOUT_BRO
       }, `${name} asks to join`)
 
     const founder = {
-      ...envOf('lagos'),
+      ...getNodeEnv('lagos'),
       GP_CONNECTIONADDR: `/ip4/127.0.0.1/tcp/${port}`,
       GP_HTTPADDR: httpAddress,
       GP_MINIMUMSIGNERCOUNT: '2',
@@ -56,7 +56,7 @@ describe('a browser peer in a private network with members', { skip: WITHOUT_BRO
     await lagos.printed(/the invitation is secret/)
     const invitation = (await run('lagos', 'network', 'invite')).trim()
     const joins = ['join', invitation, '--name']
-    const oslo = startCommand(t, [...joins, 'oslo'], { directory, env: envOf('oslo') })
+    const oslo = startCommand(t, [...joins, 'oslo'], { directory, env: getNodeEnv('oslo') })
     await asksToJoin('oslo')
     await run('lagos', 'members', 'add', 'oslo')
     await oslo.printed(/committed ETH-USD/)
@@ -75,7 +75,7 @@ describe('a browser peer in a private network with members', { skip: WITHOUT_BRO
     }
     await page.getByText('✓ Signed by 2 of 2').waitFor()
 
-    startCommand(t, [...joins, 'rome'], { directory, env: envOf('rome') })
+    startCommand(t, [...joins, 'rome'], { directory, env: getNodeEnv('rome') })
     await asksToJoin('rome')
     await Promise.all([run('lagos', 'members', 'add', 'rome'), run('oslo', 'members', 'add', 'rome')])
     await page.getByText('✓ Signed by 3 of 3').waitFor()

@@ -12,10 +12,10 @@ import {
   checkTabStops,
   layoutShifts,
   openDashboard,
-  overflowOf,
+  measureOverflow,
   takeScreenshot,
 } from '../helpers/browser/dashboard-browser.ts'
-import { textOf } from '../helpers/documents.ts'
+import { readRepositoryFile } from '../helpers/documents.ts'
 import { type Member, SampleNetwork } from '../helpers/browser/sample-network.ts'
 
 const HOSTILE = '<img src=x onerror="document.title=\'taken\'"><script>document.title="taken"</script>'
@@ -172,7 +172,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       const { page } = await open(t, new SampleNetwork({ price, rounds: 20 }))
       for (const width of [320, 390, 1_024, 1_440]) {
         await page.setViewportSize({ width, height: 800 })
-        assert.equal(await overflowOf(page), 0, `${width} px`)
+        assert.equal(await measureOverflow(page), 0, `${width} px`)
         const cut = await page.evaluate<string[]>(`[...document.querySelectorAll('#amount, td.number, #rounds td')]
           .filter((cell) => cell.scrollWidth > cell.clientWidth + 1 && cell.clientWidth > 0)
           .map((cell) => cell.textContent)`)
@@ -240,7 +240,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       .waitFor()
     for (const name of ['invoice.js', 'receipt.sh', 'feed.test.js']) {
       const code = await dialog.locator(`pre[aria-label$="${name}"]`).textContent()
-      assert.equal(code, textOf(`examples/${name}`).trim())
+      assert.equal(code, readRepositoryFile(`examples/${name}`).trim())
     }
     assert.match((await dialog.getByLabel('SQL', { exact: true }).textContent()) ?? '', /^SELECT [^]*ETH-USD/)
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
@@ -543,7 +543,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       await page.goto(new URL(hash, page.url()).href)
       for (const width of [360, 390, 768, 1_024, 1_280, 1_600]) {
         await page.setViewportSize({ width, height: 800 })
-        assert.equal(await overflowOf(page), 0, `${hash} at ${width} px`)
+        assert.equal(await measureOverflow(page), 0, `${hash} at ${width} px`)
       }
     }
   })

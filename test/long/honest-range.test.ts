@@ -36,8 +36,8 @@ describe('four nodes, one with a clock 9 s ahead and a source 0.9% too low', { t
       nodes: 4,
       interval: 20,
       late: 1,
-      databaseOf: () => database.url,
-      envOf: (number) => ({
+      getDatabaseUrl: () => database.url,
+      getNodeEnv: (number) => ({
         ...(number === 0 && { GP_HTTPADDR: `127.0.0.1:${port}` }),
         ...(number === SKEWED_NODE && { GP_PRICEURL: lowSource.url, NODE_OPTIONS: CLOCK_AHEAD }),
       }),

@@ -12,8 +12,8 @@ const ROUNDS = 25
 describe('a node that joins late with an empty embedded Postgres', { timeout: 1_800_000 }, () => {
   it('receives the whole history from nodes that share a Postgres', async (t) => {
     const { url } = await createTestDatabase(t)
-    const databaseOf = (number: number): string | undefined => (number === NODES - 1 ? undefined : url)
-    const cluster = await createProcessCluster(t, { nodes: NODES, interval: 4, databaseOf, late: 1 })
+    const getDatabaseUrl = (number: number): string | undefined => (number === NODES - 1 ? undefined : url)
+    const cluster = await createProcessCluster(t, { nodes: NODES, interval: 4, getDatabaseUrl, late: 1 })
     const node = cluster.nodes.at(-1)
     assert.ok(node !== undefined)
     await cluster.start()

@@ -150,13 +150,13 @@ describe('a network that mixes this version with an earlier release', { timeout:
     await step(t, 'this version opens the data directory and embedded Postgres of the release', async () => {
       const before = await oldFounder.membership()
       const rows = await oldFounder.query<{ id: string }>('SELECT id FROM prices')
-      const peerIdOf = async () => (await oldFounder.process.printed(/listening on .*\/p2p\/(\w+)/))[0]?.[1]
-      const peerId = await peerIdOf()
+      const waitForPeerId = async () => (await oldFounder.process.printed(/listening on .*\/p2p\/(\w+)/))[0]?.[1]
+      const peerId = await waitForPeerId()
       // Without peers, the node cannot copy anything that the upgrade has lost.
       for (const machine of lastMembers) await machine.stop()
       oldFounder.program = THIS_VERSION
       await oldFounder.start(['node']).printed(/signing as/)
-      assert.equal(await peerIdOf(), peerId)
+      assert.equal(await waitForPeerId(), peerId)
       const after = await oldFounder.membership()
       assert.deepEqual([after.own, after.version, after.members], [before.own, before.version, before.members])
       const kept = await oldFounder.query('SELECT id FROM prices WHERE id = ANY ($1)', [rows.map(({ id }) => id)])

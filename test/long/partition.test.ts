@@ -26,7 +26,7 @@ async function cutOffAndHeal(
   const cluster = await createProcessCluster(t, {
     nodes: NODES,
     interval: INTERVAL,
-    databaseOf: (number) => databases[number % databases.length],
+    getDatabaseUrl: (number) => databases[number % databases.length],
     places: hosts,
     coinbase,
   })

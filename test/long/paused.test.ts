@@ -11,7 +11,7 @@ const ROUNDS = 25
 describe('a node that is suspended for longer than every timeout, then resumed', { timeout: 1_800_000 }, () => {
   it('participates again, loses no statement and signs no slot twice', async (t) => {
     const { url } = await createTestDatabase(t)
-    const cluster = await createProcessCluster(t, { nodes: 4, interval: 4, databaseOf: () => url })
+    const cluster = await createProcessCluster(t, { nodes: 4, interval: 4, getDatabaseUrl: () => url })
     const [node] = cluster.nodes
     assert.ok(node !== undefined)
     await cluster.start()

@@ -9,7 +9,7 @@ const ROUNDS = 3
 describe('a Postgres that is stopped, killed and restarted under load', { timeout: 1_800_000 }, () => {
   it('stores every statement that has a quorum exactly once, even if all nodes are killed during the outage', async (t) => {
     const postgres = await startOwnPostgres(t)
-    const cluster = await createProcessCluster(t, { nodes: 5, interval: 4, databaseOf: () => postgres.url })
+    const cluster = await createProcessCluster(t, { nodes: 5, interval: 4, getDatabaseUrl: () => postgres.url })
     await cluster.start()
     for (const how of POSTGRES_ENDS) {
       await stopPostgres({ cluster, postgres }, { rounds: ROUNDS, how })

@@ -8,7 +8,7 @@ describe('five nodes without faults, with a shared Postgres', { timeout: 1_800_0
   it('need at most 1.2 writes per row, and one query per node', async (t) => {
     const postgres = await startOwnPostgres(t)
     const counter = await countStatements(postgres)
-    const cluster = await createProcessCluster(t, { nodes: 5, interval: 4, databaseOf: () => postgres.url })
+    const cluster = await createProcessCluster(t, { nodes: 5, interval: 4, getDatabaseUrl: () => postgres.url })
     await cluster.start()
     await checkStatementCount({ cluster, counter, t }, { rounds: 30 })
     await checkCluster(cluster)

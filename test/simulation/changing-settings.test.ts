@@ -69,7 +69,7 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
     const machines = keys.map((key, index) => {
       const database = new SimulatedDatabase(() => undefined)
       const options = { index, key, database, aheadMs: 0, rate: 1, syncsWrites: true, losesSigningHistory: false }
-      return new Machine({ world, observer: observerOf(errors) }, options)
+      return new Machine({ world, observer: createObserver(errors) }, options)
     })
     const [a, , c] = machines
     assert.ok(a !== undefined && c !== undefined)
@@ -83,7 +83,7 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
     at(CHANGE * ROUND_MS + 1_000, () => a.start())
     await scheduler.run((ROUNDS - 0.5) * ROUND_MS * 1_000)
 
-    const nameOf = (signer: string): string => NAMES[keys.findIndex(({ address }) => address === signer)] ?? signer
+    const getName = (signer: string): string => NAMES[keys.findIndex(({ address }) => address === signer)] ?? signer
     const expected = [
       ...['a', 'b', 'c'].map((proposer) => `0 ETH-USD coinbase ${proposer}: abc`),
       ...['a', 'b'].map((proposer) => `1 ETH-USD coinbase ${proposer}: ab`),
@@ -96,8 +96,8 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
     for (const { name, database } of machines) {
       const rows = Array.from(database.rows.values(), ({ attestation: { statement, signatures } }) => {
         const { round, pair, source, proposer } = statement
-        const signers = Array.from(signatures.keys(), nameOf).toSorted().join('')
-        return `${round - FIRST_ROUND} ${pair} ${source} ${nameOf(proposer)}: ${signers}`
+        const signers = Array.from(signatures.keys(), getName).toSorted().join('')
+        return `${round - FIRST_ROUND} ${pair} ${source} ${getName(proposer)}: ${signers}`
       })
       assert.deepEqual(rows.toSorted(), expected, name)
     }
@@ -115,7 +115,7 @@ function signed(version: NetworkVersion): SignedVersion {
 
 const ignore = (): void => undefined
 
-function observerOf(errors: unknown[]): ProcessObserver {
+function createObserver(errors: unknown[]): ProcessObserver {
   return {
     onEvent: ignore,
     onPublish: ignore,

@@ -27,7 +27,7 @@ export class Contract {
 
   constructor(document: unknown) {
     this.#document = document as OpenApi
-    this.#ajv = validatorOf(JSON.stringify((document as { components: object }).components))
+    this.#ajv = getValidator(JSON.stringify((document as { components: object }).components))
   }
 
   get paths(): readonly string[] {
@@ -74,7 +74,7 @@ const DOCUMENT = 'openapi.json'
 /** By the schemas of the document: servers have the same ones, and to compile them takes longer than most requests. */
 const validators = new Map<string, Ajv2020>()
 
-function validatorOf(components: string): Ajv2020 {
+function getValidator(components: string): Ajv2020 {
   const known = validators.get(components)
   if (known !== undefined) return known
   const ajv = new Ajv2020({ strict: true, strictTypes: false, allErrors: true, allowUnionTypes: true })

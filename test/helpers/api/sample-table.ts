@@ -23,7 +23,7 @@ export class SampleTable extends FakeTable {
   }
 
   /** What the record of its day says of a price. */
-  proofOf({ id, statement }: Attestation): PriceDayProof | undefined {
+  buildDayProof({ id, statement }: Attestation): PriceDayProof | undefined {
     const day = this.storedDays.find(({ rounds }) => rounds.some(({ ids }) => ids.includes(id)))
     if (day === undefined) return undefined
     const rounds = day.rounds.filter(({ pair }) => pair === statement.pair)
@@ -54,9 +54,9 @@ export class SampleTable extends FakeTable {
   ): ReturnType<PriceReader['listDailyPrices']> {
     this.ask(query)
     const { pair = '', timezone: timeZone, from = '', to = '9999' } = query
-    const dayOf = ({ round }: CommittedRound): string =>
+    const getLocalDate = ({ round }: CommittedRound): string =>
       new Date(round * INTERVAL_MS).toLocaleDateString('sv', { timeZone })
-    const days = [...Map.groupBy(this.roundsWith(pair), dayOf)].map(([day, rounds], age) => {
+    const days = [...Map.groupBy(this.roundsWith(pair), getLocalDate)].map(([day, rounds], age) => {
       const prices = rounds.map(({ median }) => median)
       const ascending = prices.toSorted((a, b) => Number(a) - Number(b))
       const low = ascending[0] ?? null
@@ -80,7 +80,7 @@ export class SampleTable extends FakeTable {
 
   override async findDayProof(attestation: Attestation): ReturnType<PriceReader['findDayProof']> {
     this.ask(attestation)
-    return this.proofOf(attestation)
+    return this.buildDayProof(attestation)
   }
 }
 

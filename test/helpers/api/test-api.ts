@@ -121,7 +121,7 @@ const NETWORK: ApiJson<'Network'> = {
   signers: [alice, bob, carol, dave].map(({ address }) => address),
   version: null,
   names: {},
-  health: healthOf([]),
+  health: createHealth([]),
   outage: null,
   nextPrice: { round: round(OBSERVED_AT / INTERVAL_MS + 1), time: formatApiTime(OBSERVED_AT + INTERVAL_MS + 30_000) },
   clockOffsetMs: 4,
@@ -197,7 +197,7 @@ export class FakeNode implements NodeView {
   }
 
   describe(): ApiJson<'Network'> {
-    return { ...NETWORK, health: healthOf(this.sentences, this.problems), ...this.described }
+    return { ...NETWORK, health: createHealth(this.sentences, this.problems), ...this.described }
   }
 
   getPendingStatements(): readonly ApiJson<'Statement'>[] {
@@ -445,11 +445,11 @@ export class FakeTable implements PriceReader {
 
 /** The event of a node that is not ready for these reasons; ready without any. */
 export function healthEvent(...sentences: readonly string[]): NodeEvent {
-  return { kind: 'health', data: healthOf(sentences) }
+  return { kind: 'health', data: createHealth(sentences) }
 }
 
 /** @param sentences - why the node is not ready */
-export function healthOf(
+export function createHealth(
   sentences: readonly string[],
   problems: ApiJson<'Health'>['problems'] = [],
 ): ApiJson<'Health'> {

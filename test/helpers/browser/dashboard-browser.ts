@@ -181,7 +181,7 @@ export async function allChecked(page: Page): Promise<void> {
 }
 
 /** By how many pixels the page is wider than its viewport. */
-export async function overflowOf(page: Page): Promise<number> {
+export async function measureOverflow(page: Page): Promise<number> {
   return page.evaluate('document.documentElement.scrollWidth - document.documentElement.clientWidth')
 }
 

@@ -181,7 +181,7 @@ export class SampleNetwork extends FakeNode {
   }
 
   proved(row: CommittedRow): ApiJson<'ProvedPrice'> {
-    return toProvedPriceJson(row, this.table.proofOf(row.attestation))
+    return toProvedPriceJson(row, this.table.buildDayProof(row.attestation))
   }
 
   override getPendingStatements(): readonly Pending[] {
@@ -224,25 +224,25 @@ export class SampleNetwork extends FakeNode {
 
   /** One more signature; the quiet period begins anew. */
   sign({ id }: Pick<Pending, 'id'>, { address: signer }: Member): Pending {
-    const before = this.#pendingOf(id)
+    const before = this.#getPending(id)
     const { pair, round, observedTime: time } = before
     const signers = [...before.signers, { signer, time }]
     const missing = before.missing.filter((each) => each !== signer)
     this.pending.set(id, { ...before, signers, missing })
     this.tell({ kind: 'signature', data: { id, pair, round, signer, time } })
     const quorum = { phase: 'quorum', quietEndsInMs: 30_000, closesInMs: 60_000 } as const
-    return signers.length < this.minimum ? this.#pendingOf(id) : this.show({ ...this.#pendingOf(id), ...quorum })
+    return signers.length < this.minimum ? this.#getPending(id) : this.show({ ...this.#getPending(id), ...quorum })
   }
 
   refuse({ id }: Pick<Pending, 'id'>, { address: signer }: Member): void {
-    const before = this.#pendingOf(id)
+    const before = this.#getPending(id)
     const refusal = { signer, reason: 'deviation', sentence: `${this.#called(signer)} saw 3,076.02.` } as const
     this.pending.set(id, { ...before, refusals: [...before.refusals, refusal] })
     this.tell({ kind: 'refusal', data: { id, ...refusal } })
   }
 
   commit({ id }: Pick<Pending, 'id'>): ApiJson<'Price'> {
-    const { signers } = this.#pendingOf(id)
+    const { signers } = this.#getPending(id)
     const proposed = this.#proposed.get(id)
     if (proposed === undefined) throw new Error(`nobody proposed ${id}`)
     this.pending.delete(id)
@@ -332,7 +332,7 @@ export class SampleNetwork extends FakeNode {
     )
   }
 
-  #pendingOf(id: string): Pending {
+  #getPending(id: string): Pending {
     const found = this.pending.get(id)
     if (found === undefined) throw new Error(`no statement ${id}`)
     return found
@@ -346,7 +346,7 @@ export class SampleNetwork extends FakeNode {
   }
 
   #write(signed: PriceStatement, signers: readonly Member[]): ApiJson<'Price'> {
-    const row = rowOf(signed, signers)
+    const row = createRow(signed, signers)
     this.table.rows = [row, ...this.table.rows]
     this.tell({ kind: 'written' })
     return toPriceJson(row)
@@ -366,7 +366,7 @@ export class SampleNetwork extends FakeNode {
           const factor = 1 + (((age * 7 + at * 13) % 11) - 5) / 40_000
           const text = (Number(base) * factor).toFixed(base.split('.')[1]?.length)
           const signers = this.members.filter((_, index) => index === at || (index + age) % 6 !== 0)
-          rows.push(rowOf(this.#statement(proposer, { pair, observedAt, price: text }), signers))
+          rows.push(createRow(this.#statement(proposer, { pair, observedAt, price: text }), signers))
         }
       }
     }
@@ -391,7 +391,7 @@ export class SampleNetwork extends FakeNode {
   }
 }
 
-function rowOf(signed: PriceStatement, signers: readonly TestSigner[]): CommittedRow {
+function createRow(signed: PriceStatement, signers: readonly TestSigner[]): CommittedRow {
   let signatures: Attestation['signatures'] | undefined
   const attestation = {
     id: digest(signed),

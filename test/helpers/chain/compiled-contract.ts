@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
 import type { CompiledContract } from '../../../scripts/compile-contracts.ts'
-import { textOf } from '../documents.ts'
+import { readRepositoryFile } from '../documents.ts'
 
 /** A contract as programs import it. */
 export function compiledContract(name: 'GossipPriceFeed' | 'ChainlinkAdapter'): CompiledContract {
-  return JSON.parse(textOf(`contracts/${name}.json`)) as CompiledContract
+  return JSON.parse(readRepositoryFile(`contracts/${name}.json`)) as CompiledContract
 }
 
 /**

@@ -52,7 +52,7 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
       const world = await PushWorld.start(t, { ...setting, baseFee: feesFrom(gwei, first) }, server)
       const other = world.addServer(server)
       const prices = fallingPrices()
-      world.priceOf = (round) => prices[first + round] as Price
+      world.getPrice = (round) => prices[first + round] as Price
       const feed = await deployFeed(world.chain.dev, undefined, { windowMs: DEFAULT_WINDOW_MS })
       const sender = await world.addPusher(feed, { heartbeatMs: HOUR_MS, servers: [world.server, other] })
       disturb(world.server, other)
@@ -74,7 +74,7 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
       const ages = payments.slice(1).map(({ blockMs }, index) => blockMs - (payments[index]?.observedAt ?? 0))
       assert.ok(Math.max(...ages) <= HOUR_MS + 2 * world.chain.setting.blockMs, `${Math.max(...ages)} ms`)
       const delays = Array.from({ length: rounds }, (_, round) => {
-        const price = world.priceOf(round)
+        const price = world.getPrice(round)
         const knownMs = OBSERVED_AT + round * INTERVAL_MS + writtenAfterMs(round)
         const isNear = ({ stored }: Payment): boolean => {
           const difference = price - (stored?.price ?? 0n)

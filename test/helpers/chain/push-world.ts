@@ -112,9 +112,9 @@ export class PushWorld {
   readonly clock: ManualClock
   readonly server: RpcServer
   /** The price of a round, counted from the first one. */
-  priceOf: (round: number) => Price = (round) => (3_000n * ETHER + BigInt(round)) as Price
+  getPrice: (round: number) => Price = (round) => (3_000n * ETHER + BigInt(round)) as Price
   /** Who signs the price of a round, counted from the first one. */
-  signersOf: (round: number) => readonly TestSigner[] = () => [alice, bob, carol]
+  getSigners: (round: number) => readonly TestSigner[] = () => [alice, bob, carol]
   /** The signed versions that nodes have. */
   versions: readonly SignedVersion[] = []
   /** Those of a second node, if it has others; none while it does not respond. */
@@ -238,8 +238,8 @@ export class PushWorld {
   /** The proposal that the network signs in a round, counted from the first one. */
   getProposal(round: number): Attestation {
     return getOrInsert(this.#signed, round, () => {
-      const proposed = statement({ observedAt: OBSERVED_AT + round * INTERVAL_MS, price: this.priceOf(round) })
-      return attest(proposed, ...this.signersOf(round))
+      const proposed = statement({ observedAt: OBSERVED_AT + round * INTERVAL_MS, price: this.getPrice(round) })
+      return attest(proposed, ...this.getSigners(round))
     })
   }
 

@@ -79,7 +79,7 @@ export function startCommand(
   })
   const known: Descendant[] = []
   const descendants = async (): Promise<readonly Descendant[]> => {
-    const found = await descendantsOf(child.pid ?? 0)
+    const found = await findDescendants(child.pid ?? 0)
     known.push(...found)
     return found
   }
@@ -152,7 +152,7 @@ function killIfThere({ pid }: Descendant): void {
   }
 }
 
-async function descendantsOf(ancestor: number): Promise<readonly Descendant[]> {
+async function findDescendants(ancestor: number): Promise<readonly Descendant[]> {
   const children = Map.groupBy(await processTable(), ({ parent }) => parent)
   const found: Descendant[] = []
   for (let generation = [ancestor]; generation.length > 0;) {

@@ -17,7 +17,7 @@ export function loadConfig(
 }
 
 /** Files in memory, by path. */
-export function filesOf(texts: Readonly<Record<string, string | undefined>> = {}): FileReader {
+export function createFileReader(texts: Readonly<Record<string, string | undefined>> = {}): FileReader {
   return {
     read(path) {
       const text = Object.hasOwn(texts, path) ? texts[path] : undefined

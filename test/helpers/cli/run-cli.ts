@@ -36,7 +36,7 @@ export function spawnCli(
 ): ChildProcessWithoutNullStreams {
   return spawn(process.execPath, [...nodeArguments, main, ...args], {
     cwd: directory,
-    env: environmentOf({ directory, env }),
+    env: createEnvironment({ directory, env }),
     stdio: ['pipe', 'pipe', 'pipe'],
   })
 }
@@ -92,7 +92,7 @@ async function runHere(args: readonly string[], { stdin = '', ...options }: CliO
   const before = { env: { ...process.env }, directory: process.cwd(), exitCode: process.exitCode }
   const listeners = new Map(process.eventNames().map((name) => [name, process.rawListeners(name)]))
   for (const [name, value] of Object.entries(lent)) Object.defineProperty(process, name, { value, configurable: true })
-  replaceEnvironment(environmentOf(options))
+  replaceEnvironment(createEnvironment(options))
   process.chdir(options.directory)
   process.exitCode = undefined
   try {
@@ -115,7 +115,7 @@ function exitCodeNow(): number {
   return Number(process.exitCode ?? 0)
 }
 
-function environmentOf({ directory, env = {} }: Pick<CliOptions, 'directory' | 'env'>): NodeJS.ProcessEnv {
+function createEnvironment({ directory, env = {} }: Pick<CliOptions, 'directory' | 'env'>): NodeJS.ProcessEnv {
   return { PATH: process.env['PATH'], HOME: directory, ...env }
 }
 

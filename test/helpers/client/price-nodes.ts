@@ -122,7 +122,7 @@ export function serve(t: TestContext, { prices, provisional, isFirstRelease }: S
 /** The URL of a server that has been closed, so that connections are refused. */
 export async function stoppedServer(): Promise<string> {
   const server = createServer()
-  const url = await urlOf(server)
+  const url = await listenOnFreePort(server)
   await new Promise((resolve) => server.close(resolve))
   return url
 }
@@ -132,10 +132,10 @@ async function listen(t: TestContext, server: Server): Promise<string> {
     server.close()
     server.closeAllConnections()
   })
-  return urlOf(server)
+  return listenOnFreePort(server)
 }
 
-async function urlOf(server: Server): Promise<string> {
+async function listenOnFreePort(server: Server): Promise<string> {
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`

@@ -76,14 +76,14 @@ export function simulateNodes(
         : Response.json(editDays(daysJson(days, rows, searchParams)))
     if (isFirstRelease && searchParams.has('proof')) return new Response(null, { status: 400 })
     const single = rows.find(({ id }) => pathname.endsWith(id))
-    if (single !== undefined) return Response.json(jsonOf(single))
+    if (single !== undefined) return Response.json(toPriceJson(single))
     const end = Date.parse(searchParams.get('to') ?? '9999-01-01')
     const before = rows.filter(({ statement }) => statement.observedAt < end)
     const start = Number(searchParams.get('cursor') ?? 0)
     const next = start + Math.min(limit, largestPage)
     const page = before
       .slice(start, next)
-      .map(isFirstRelease ? ({ id, statement: { round } }) => ({ id, round }) : jsonOf)
+      .map(isFirstRelease ? ({ id, statement: { round } }) => ({ id, round }) : toPriceJson)
     return Response.json({ prices: page, next: next < before.length ? String(next) : null })
   })
   return async (promise) => {
@@ -110,6 +110,6 @@ function daysJson(days: readonly StoredDay[], rows: readonly Attestation[], quer
   return { ...listSignedDays(page, { all: days, rows }), next }
 }
 
-function jsonOf(attestation: Attestation): unknown {
+function toPriceJson(attestation: Attestation): unknown {
   return toProvedPriceJson({ attestation, excluded: false, lastSignedAtMs: 0, createdAtMs: 0 })
 }

@@ -79,7 +79,7 @@ async function checkRows(rows: readonly TableRow[]): Promise<void> {
 /** Checks over all tables that each slot has one statement, and that no signer signed two. */
 function checkSlots(rows: readonly TableRow[]): void {
   const slots = Map.groupBy(rows, ({ pair, round, proposer }) => `${pair} ${round} ${proposer}`)
-  for (const [slot, of] of slots) {
-    assert.equal(new Set(of.map(({ id }) => id)).size, 1, `one statement of the slot ${slot}`)
+  for (const [slot, slotRows] of slots) {
+    assert.equal(new Set(slotRows.map(({ id }) => id)).size, 1, `one statement of the slot ${slot}`)
   }
 }

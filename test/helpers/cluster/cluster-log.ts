@@ -44,7 +44,7 @@ export class ClusterLog {
 
   /** Number of rounds with a committed row. */
   rounds(): number {
-    return this.#roundsOf(this.committed)
+    return this.#countRounds(this.committed)
   }
 
   /** Records of `node` whose message matches, starting at index `from` of all records. */
@@ -82,10 +82,10 @@ export class ClusterLog {
 
   /** Resolves when the signature sets of this many further rounds are closed, and those of all statements at quorum. */
   async moreRoundsClose(count: number): Promise<void> {
-    const known = this.#roundsOf(this.closed)
+    const known = this.#countRounds(this.closed)
     const allAreClosed = (): boolean => [...this.atQuorum].every((id) => this.closed.has(id))
     await this.until(
-      () => this.#roundsOf(this.closed) >= known + count && allAreClosed(),
+      () => this.#countRounds(this.closed) >= known + count && allAreClosed(),
       `sets of ${count} more rounds are closed`,
     )
   }
@@ -111,7 +111,7 @@ export class ClusterLog {
     return [...signed].filter(([, ids]) => ids.size > 1).map(([key, ids]) => `${key}: ${[...ids].join(', ')}`)
   }
 
-  #roundsOf(ids: ReadonlySet<string>): number {
+  #countRounds(ids: ReadonlySet<string>): number {
     return new Set([...ids].flatMap((id) => this.#places.get(id)?.round ?? [])).size
   }
 

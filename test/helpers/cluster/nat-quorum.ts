@@ -29,7 +29,7 @@ export async function reachQuorumBehindNat(t: TestContext, { family, env = {} }:
   const cluster = await createProcessCluster(t, {
     nodes: places.length,
     interval: 4,
-    databaseOf: () => database.url,
+    getDatabaseUrl: () => database.url,
     places,
     coinbase,
     env: { ...env, GP_BOOTSTRAPADDR: publicHost.listen },

@@ -26,7 +26,7 @@ export interface ClusterPlan {
   /** Seconds. */
   readonly interval: number
   /** The database of a node by its index; undefined if it has its own Postgres. */
-  readonly databaseOf: (number: number) => string | undefined
+  readonly getDatabaseUrl: (number: number) => string | undefined
   /** By default all nodes use the loopback address. */
   readonly places?: readonly NodePlace[]
   /** The price source; by default the cluster starts one. */
@@ -34,7 +34,7 @@ export interface ClusterPlan {
   /** Further variables of all nodes. */
   readonly env?: Readonly<Record<string, string>>
   /** Further variables of one node, by its index. They take precedence over all others. */
-  readonly envOf?: (number: number) => Readonly<Record<string, string>>
+  readonly getNodeEnv?: (number: number) => Readonly<Record<string, string>>
   /** The number of nodes that are started later. @default 0 */
   readonly late?: number
 }
@@ -80,7 +80,7 @@ export async function createProcessCluster(t: TestContext, plan: ClusterPlan): P
     const place = places[number]
     if (place === undefined) throw new Error('a node without a place')
     const others = places.filter((each) => each !== place).map(({ listen }) => listen)
-    const databaseUrl = plan.databaseOf(number)
+    const databaseUrl = plan.getDatabaseUrl(number)
     return new ClusterNode(
       { t, log },
       {
@@ -97,7 +97,7 @@ export async function createProcessCluster(t: TestContext, plan: ClusterPlan): P
           GP_DATABASEURL: databaseUrl === undefined ? '' : onHost(databaseUrl, place.servicesHost),
           GP_PRICEURL: onHost(coinbase.url, place.servicesHost),
           ...plan.env,
-          ...plan.envOf?.(number),
+          ...plan.getNodeEnv?.(number),
         },
       },
     )

@@ -150,7 +150,7 @@ export class NodeNetwork {
   }
 
   /** Waits for a fatal error of a node, which then does not fail the test. */
-  async failureOf(node: ObservedNode): Promise<Error> {
+  async waitForFatalError(node: ObservedNode): Promise<Error> {
     const error = await this.until(() => node.fatal[0] ?? false, `${node.name} has failed`)
     this.expectErrors(node)
     return error

@@ -74,9 +74,9 @@ export function createCoSigningNetwork({
   const counts = { signatures: 0, refusals: 0, prices: 0 }
   const look =
     near?.(clock) ??
-    (async (of, { observedAtMs }) => {
+    (async (requestedPair, { observedAtMs }) => {
       await clock.sleep(FEED_MS)
-      return { pair: of, price: signed.price, observedAtMs }
+      return { pair: requestedPair, price: signed.price, observedAtMs }
     })
 
   const nodes: CoSigningNode[] = []
@@ -99,9 +99,9 @@ export function createCoSigningNetwork({
       own: key,
       clock,
       logger,
-      near(of, about) {
+      near(requestedPair, about) {
         counts.prices += 1
-        return look(of, about)
+        return look(requestedPair, about)
       },
       onPublished(attestation, attempt) {
         if (attempt === 0) counts.signatures += 1

@@ -31,7 +31,7 @@ export class PendingRowsInMemory implements PendingRowStore {
   }
 
   /** The number of signatures of a pending row; undefined if there is none. */
-  signaturesOf(id: StatementId): number | undefined {
+  countSignatures(id: StatementId): number | undefined {
     return this.reasons.has(id) ? undefined : this.#rows.get(id)?.attestation.signatures.size
   }
 

@@ -94,7 +94,7 @@ export function createDriver(
     pendingRows.flush()
     const attestation = pool.get(id)?.toAttestation()
     sent.push(attestation)
-    onDisk.push(store.signaturesOf(id))
+    onDisk.push(store.countSignatures(id))
     onPublished?.(attestation, attempt)
   }
   const driver = new EngineDriver(
@@ -143,7 +143,7 @@ export function createDriver(
         findRow: (id) => (inTable.has(id) ? 'committed' : undefined),
         enqueue: (row) => {
           rows.push(row)
-          onDisk.push(store.signaturesOf(row.attestation.id))
+          onDisk.push(store.countSignatures(row.attestation.id))
         },
       },
       evidence: {

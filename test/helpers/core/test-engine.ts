@@ -25,7 +25,7 @@ export const ENGINE_SETTINGS: FixedSettings = {
 }
 
 /** The settings of an engine. @param changes - of {@link ENGINE_SETTINGS} */
-export function engineSettings(changes: Partial<FixedSettings> = {}): EngineSettings {
+export function createEngineSettings(changes: Partial<FixedSettings> = {}): EngineSettings {
   const settings = { ...ENGINE_SETTINGS, ...changes }
   return { ...settings, at: () => settings }
 }
@@ -34,7 +34,7 @@ export function engineSettings(changes: Partial<FixedSettings> = {}): EngineSett
 export const attestFake = attestBy(createKeyedHashCurve())
 
 /** A refusal as a validator returns it, with an invalid signature, which the engine does not check. */
-export function refusalOf(
+export function createSignedRefusal(
   id: StatementId,
   {
     signer,
@@ -57,7 +57,7 @@ export class TestEngine {
   #cancelWake: (() => void) | undefined
 
   constructor(settings: Partial<FixedSettings> = {}) {
-    this.engine = new Engine(engineSettings(settings))
+    this.engine = new Engine(createEngineSettings(settings))
     this.#startMs = this.clock.now().monoMs
   }
 
@@ -127,7 +127,7 @@ export class TestEngine {
 
   /** Handles a refusal of a signer. */
   refuse(id: StatementId, signer: TestSigner, reason: RefusalReason = 'feed-down'): EngineEffect[] {
-    return this.handle({ kind: 'refused', refusal: refusalOf(id, { signer, reason }) })
+    return this.handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer, reason }) })
   }
 
   /** The statements that were passed to the co-sign policy. */

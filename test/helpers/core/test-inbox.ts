@@ -15,7 +15,7 @@ import {
 } from '../../../src/core/gossip/price-message.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
-import { type FixedSettings, ENGINE_SETTINGS, engineSettings } from './test-engine.ts'
+import { type FixedSettings, ENGINE_SETTINGS, createEngineSettings } from './test-engine.ts'
 import { type KeyedHashCurve, createKeyedHashCurve } from './keys/keyed-hash-curve.ts'
 import type { ManualClock } from '../manual-clock.ts'
 import type { RecordingCounters, RecordingLogger } from '../recorders.ts'
@@ -69,7 +69,7 @@ export function createTestInbox(
   const { scores, clock, counters, logger } = work
   work.signerPeers.add(SIGNER_PEER)
   const curve = createKeyedHashCurve()
-  const engine = new Engine(engineSettings(settings))
+  const engine = new Engine(createEngineSettings(settings))
   const deliveries: Delivery[] = []
   const allowed = ALLOWED.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
   const validator = createPriceValidator(

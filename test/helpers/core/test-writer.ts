@@ -16,7 +16,8 @@ import { PendingRowsInMemory } from './pending-rows-in-memory.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { INTERVAL_MS } from '../protocol/statements.ts'
 
-export const idsOf = (of: readonly PriceRow[]): StatementId[] => of.map(({ attestation }) => attestation.id)
+export const getRowIds = (priceRows: readonly PriceRow[]): StatementId[] =>
+  priceRows.map(({ attestation }) => attestation.id)
 
 /** A table with scripted results, which records its calls. */
 export class ScriptedTable implements PriceTable {
@@ -40,11 +41,11 @@ export class ScriptedTable implements PriceTable {
   }
 
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
-    this.writes.push(idsOf(rows))
+    this.writes.push(getRowIds(rows))
     await this.gate
     if (this.fault !== undefined) throw this.fault
     return new Map(
-      idsOf(rows).map((id) => {
+      getRowIds(rows).map((id) => {
         const outcome = this.outcomes.get(id) ?? { kind: this.committed.has(id) ? 'present' : 'written' }
         if (outcome.kind === 'written' || outcome.kind === 'present') this.committed.add(id)
         if (outcome.kind === 'slot-taken') this.disputed.add(id)

@@ -3,7 +3,7 @@ import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { INTERVAL_MS, testSigners } from '../protocol/statements.ts'
 
 /** The settings of a network with this many signers, 0 for an open one, and pairs. */
-export function networkOf(
+export function createNetworkSettings(
   overrides: Partial<Omit<NetworkSettings, 'signers' | 'pairs'>> & {
     readonly signers: number
     readonly pairs?: number | readonly string[]

@@ -22,10 +22,10 @@ const UNKNOWN = 1_000
  * @param value - as returned by `Type.toObject` of protobufjs with `longs: String`
  */
 export function encodeUnusually(type: protobuf.Type, value: Readonly<Record<string, unknown>>, draw: Draw): Uint8Array {
-  return joined(shuffled(chunksOf(type, value, draw), draw))
+  return joined(shuffled(encodeChunks(type, value, draw), draw))
 }
 
-function chunksOf(type: protobuf.Type, value: Readonly<Record<string, unknown>>, draw: Draw): readonly Chunk[] {
+function encodeChunks(type: protobuf.Type, value: Readonly<Record<string, unknown>>, draw: Draw): readonly Chunk[] {
   const chunks = type.fieldsArray.flatMap((field) => {
     field.resolve()
     const own = value[field.name]
@@ -41,7 +41,7 @@ function chunksOfField(field: protobuf.Field, value: unknown, draw: Draw): reado
   const chunk = (...parts: readonly Uint8Array[]): Chunk => ({ field: field.id, bytes: Buffer.concat(parts) })
   const { resolvedType } = field
   if (resolvedType !== null && 'fieldsArray' in resolvedType) {
-    const inside = shuffled(chunksOf(resolvedType, value as Record<string, unknown>, draw), draw)
+    const inside = shuffled(encodeChunks(resolvedType, value as Record<string, unknown>, draw), draw)
     const cut = field.repeated ? 0 : draw(inside.length + 1)
     const parts = cut === 0 ? [inside] : [inside.slice(0, cut), inside.slice(cut)]
     return parts.map((part) => chunk(delimited(field.id, joined(part), draw)))
@@ -53,10 +53,10 @@ function chunksOfField(field: protobuf.Field, value: unknown, draw: Draw): reado
     return [...replaced, chunk(delimited(field.id, bytes, draw))]
   }
   const replaced = draw(4) > 0 ? [] : [chunk(key(field.id, VARINT, draw), varint(7n, draw))]
-  return [...replaced, chunk(key(field.id, VARINT, draw), varint(numberOf(field.type, value, draw), draw))]
+  return [...replaced, chunk(key(field.id, VARINT, draw), varint(toVarintValue(field.type, value, draw), draw))]
 }
 
-function numberOf(type: string, value: unknown, draw: Draw): bigint {
+function toVarintValue(type: string, value: unknown, draw: Draw): bigint {
   if (type === 'bool') return value === true ? ([1n, 2n, 128n, 2n ** 63n][draw(4)] ?? 1n) : 0n
   const number = BigInt(value as string | number)
   if (type === 'sint64') return number < 0n ? -2n * number - 1n : 2n * number

@@ -38,7 +38,7 @@ export async function startTestServer(): Promise<TestServer> {
   process.env[NEW_DATA] = newData
   const postgres = await startEmbeddedPostgres(components(), { directory, database: TEMPLATE })
   await migrate(components(), { url: postgres.url })
-  const url = urlOf(postgres.url, 'postgres')
+  const url = replaceDatabaseName(postgres.url, 'postgres')
   // The data is short-lived, and need not survive a crash. Without fsync, copying files is the fastest way to copy the template.
   for (const setting of ['fsync', 'full_page_writes', 'synchronous_commit', 'autovacuum']) {
     await query(url, `ALTER SYSTEM SET ${setting} = off`)
@@ -81,7 +81,7 @@ async function removeAbandoned(): Promise<void> {
 }
 
 /** The URL of another database on the same server. */
-export function urlOf(url: string, database: string): string {
+export function replaceDatabaseName(url: string, database: string): string {
   const other = new URL(url)
   other.pathname = `/${database}`
   return other.href

@@ -9,7 +9,15 @@ import { Client } from 'pg'
 import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../../src/db/embedded/embedded-postgres.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
 import { defer } from '../defer.ts'
-import { SERVER_URL, TEMPLATE, type TestServer, prepareData, query, startTestServer, urlOf } from './postgres-server.ts'
+import {
+  SERVER_URL,
+  TEMPLATE,
+  type TestServer,
+  prepareData,
+  query,
+  startTestServer,
+  replaceDatabaseName,
+} from './postgres-server.ts'
 import { RecordingLogger } from '../recorders.ts'
 import { until } from '../until.ts'
 
@@ -85,7 +93,7 @@ export async function createTestDatabase(
   const collation = language === undefined ? '' : `LOCALE_PROVIDER icu ICU_LOCALE '${language}'`
   const charset = encoding === undefined ? '' : `ENCODING '${encoding}' LOCALE_PROVIDER libc LOCALE 'C'`
   await queryServer(`CREATE DATABASE ${name} TEMPLATE ${template} STRATEGY FILE_COPY ${collation} ${charset}`)
-  const url = urlOf(await serverUrl(), name)
+  const url = replaceDatabaseName(await serverUrl(), name)
   defer(t, async () => {
     try {
       await until(async () => {

@@ -50,7 +50,7 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
       assert.equal(await rootIn(history, ALL), EMPTY)
       assert.deepEqual(await history.readDays(ALL), [])
       assert.deepEqual(await history.readLeaves(FIRST_DAY, ALL, { limit: 10 }), [])
-      assert.deepEqual(await history.readAttestations([idOf(priceRow())]), [])
+      assert.deepEqual(await history.readAttestations([getRowId(priceRow())]), [])
     })
 
     it('changes with every row, and does not depend on their order', async (t) => {
@@ -83,7 +83,7 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
         const leaves = await one.history.readLeaves(FIRST_DAY, ALL, { limit: 10 })
         assert.deepEqual(
           leaves,
-          rows.map((row) => ({ id: idOf(row), disputed: true })).toSorted((a, b) => (a.id < b.id ? -1 : 1)),
+          rows.map((row) => ({ id: getRowId(row), disputed: true })).toSorted((a, b) => (a.id < b.id ? -1 : 1)),
         )
       }
     })
@@ -94,7 +94,9 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
       assert.ok(first !== undefined && second !== undefined)
       await table.write([first])
       const before = await rootIn(history, ALL)
-      assert.deepEqual(await history.readLeaves(FIRST_DAY, ALL, { limit: 10 }), [{ id: idOf(first), disputed: false }])
+      assert.deepEqual(await history.readLeaves(FIRST_DAY, ALL, { limit: 10 }), [
+        { id: getRowId(first), disputed: false },
+      ])
       await table.write([second])
       assert.notEqual(await rootIn(history, ALL), before)
     })
@@ -120,7 +122,7 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
       const rows = times.map((observedAt) => priceRow({ observedAt }))
       await table.write(rows)
       const range = { fromDay: FIRST_DAY, untilMs: OBSERVED_AT + INTERVAL_MS }
-      const inside = rows.slice(1, 3).map(idOf).toSorted()
+      const inside = rows.slice(1, 3).map(getRowId).toSorted()
       const leaves = await history.readLeaves(FIRST_DAY, range, { limit: 10 })
       assert.deepEqual(
         leaves.map(({ id }) => id),
@@ -159,14 +161,14 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
         found.push(...page.map(({ id }) => id))
         if (page.length < 3) break
       }
-      assert.deepEqual(found, rows.map(idOf).toSorted())
+      assert.deepEqual(found, rows.map(getRowId).toSorted())
     })
 
     it('returns statements with their signatures, including disputed ones, and omits unknown ones', async (t) => {
       const { table, history } = await create(t)
       const rows = [...rowsOfOneSlot(3), ...manyRows(2).slice(1)]
       await table.write(rows)
-      const ids = [...rows.map(idOf), idOf(priceRow({ pair: 'BTC-USD' }))]
+      const ids = [...rows.map(getRowId), getRowId(priceRow({ pair: 'BTC-USD' }))]
       const found = await history.readAttestations(ids)
       assert.deepEqual(
         found.toSorted((a, b) => (a.id < b.id ? -1 : 1)),
@@ -177,7 +179,7 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
   })
 }
 
-export function idOf({ attestation }: PriceRow): StatementId {
+export function getRowId({ attestation }: PriceRow): StatementId {
   return attestation.id
 }
 

@@ -19,7 +19,10 @@ export interface TableOptions {
 }
 
 /** The table of a test database, closed after the test. */
-export function tableOf(database: Pick<TestDatabase, 'url' | 'defer'>, options: TableOptions = {}): PostgresPriceTable {
+export function openPriceTable(
+  database: Pick<TestDatabase, 'url' | 'defer'>,
+  options: TableOptions = {},
+): PostgresPriceTable {
   const {
     url = database.url,
     network = 'test-network',
@@ -38,7 +41,7 @@ export function tableOf(database: Pick<TestDatabase, 'url' | 'defer'>, options: 
 }
 
 /** Reads the prices of `test-network` in a test database; closed after the test. */
-export function readerOf(database: Pick<TestDatabase, 'url' | 'defer'>): PostgresPriceReader {
+export function openPriceReader(database: Pick<TestDatabase, 'url' | 'defer'>): PostgresPriceReader {
   const reader = createPostgresPriceReader(
     { logger: new RecordingLogger(), counters: new RecordingCounters() },
     { url: database.url, network: 'test-network' },
@@ -48,7 +51,7 @@ export function readerOf(database: Pick<TestDatabase, 'url' | 'defer'>): Postgre
 }
 
 /** The write outcomes of `rows`, in the same order. */
-export function kindsOf(
+export function getOutcomeKinds(
   outcomes: ReadonlyMap<StatementId, WriteResult>,
   rows: readonly PriceRow[],
 ): (WriteResult['kind'] | undefined)[] {

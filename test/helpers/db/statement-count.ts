@@ -3,7 +3,7 @@ import { availableParallelism, loadavg } from 'node:os'
 import type { TestContext } from 'node:test'
 import { Client } from 'pg'
 import type { OwnPostgres } from './postgres.ts'
-import { query, urlOf } from './postgres-server.ts'
+import { query, replaceDatabaseName } from './postgres-server.ts'
 import type { ProcessCluster } from '../cluster/process-cluster.ts'
 
 /** The statements that a server has run since the last mark. */
@@ -27,7 +27,7 @@ const UNCOUNTED = '-c pg_stat_statements.track=none'
 
 /** Enables statement counting on a server, which is restarted and must not be in use. */
 export async function countStatements(postgres: OwnPostgres): Promise<StatementCounter> {
-  const maintenance = urlOf(postgres.url, 'postgres')
+  const maintenance = replaceDatabaseName(postgres.url, 'postgres')
   await query(maintenance, `ALTER SYSTEM SET shared_preload_libraries = 'pg_stat_statements'`)
   await postgres.stop()
   await postgres.start()
@@ -50,7 +50,7 @@ export async function countStatements(postgres: OwnPostgres): Promise<StatementC
       )
       const rows = (await rowsIn(postgres.url)) - rowsBefore
       const calls = (kind: 'write' | 'read'): number =>
-        found.filter(({ text }) => kindOf(text) === kind).reduce((sum, each) => sum + each.calls, 0)
+        found.filter(({ text }) => classifyStatement(text) === kind).reduce((sum, each) => sum + each.calls, 0)
       return { rows, writes: calls('write'), reads: calls('read'), statements: found }
     },
   }
@@ -93,7 +93,7 @@ export async function checkStatementCount(
 }
 
 /** Unknown statements count as reads. */
-function kindOf(text: string): 'write' | 'read' | 'other' {
+function classifyStatement(text: string): 'write' | 'read' | 'other' {
   // Each new connection identifies its server. That depends on the elapsed time, not on the number of rows.
   if (/^SELECT concat_ws\(.*pg_postmaster_start_time/.test(text)) return 'other'
   if (/\b(INSERT|UPDATE|DELETE|MERGE|CREATE|ALTER)\b/i.test(text)) return 'write'

@@ -19,7 +19,7 @@ import { type Attestation, type StatementId, getSlotKey } from '../../../src/pro
 import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { alice, attestBy, bob, carol, dave, price, statement } from '../protocol/statements.ts'
-import { networkOf } from '../core/traffic.ts'
+import { createNetworkSettings } from '../core/traffic.ts'
 
 // Run as a separate process by a test that kills it: alice's node with a real disk, and with the test as its table. It
 // prints the stored rows (`owes` at the start, `kept`, `left`), sent messages (`sent`) and writes (`write`), which the
@@ -52,7 +52,7 @@ const logger = new RecordingLogger()
 const counters = new RecordingCounters()
 const pairs = Array.from({ length: PAIRS }, (_, index) => `P${index}-USD`)
 const settings = createFixedSettings(
-  networkOf({ network: 'test-network', signers: 4, pairs, quietPeriodMs: 20, minimumSigners: 3 }),
+  createNetworkSettings({ network: 'test-network', signers: 4, pairs, quietPeriodMs: 20, minimumSigners: 3 }),
 )
 
 const disk = new NodeDisk({ clock, logger }, { directory })

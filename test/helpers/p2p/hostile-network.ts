@@ -25,7 +25,7 @@ export interface HostileNetworkOptions {
   /** Allowed signers without an honest node. */
   readonly insiders: readonly TestSigner[]
   /** Additional GP_* variables of single nodes, by name: node1 … node4. */
-  readonly envOf?: Readonly<Record<string, Environment>>
+  readonly envByNode?: Readonly<Record<string, Environment>>
 }
 
 export interface HonestNode extends ObservedNode {
@@ -53,7 +53,7 @@ const NAMES = ['node1', 'node2', 'node3', 'node4'] as const
 
 export async function openHostileNetwork(
   t: TestContext,
-  { intervalMs, envOf = {}, insiders }: HostileNetworkOptions,
+  { intervalMs, envByNode = {}, insiders }: HostileNetworkOptions,
 ): Promise<HostileNetwork> {
   const database = await createTestDatabase(t)
   // Created before the network, so that it is removed after the nodes have stopped.
@@ -70,7 +70,7 @@ export async function openHostileNetwork(
   await network.bootstrap(own)
   const nodes = await Promise.all(
     honest.map(async ({ name, signer, dataDir }): Promise<HonestNode> => {
-      const node = await network.node(name, { ...own, GP_DATADIR: dataDir, ...envOf[name] })
+      const node = await network.node(name, { ...own, GP_DATADIR: dataDir, ...envByNode[name] })
       return Object.assign(node, { signer, dataDir })
     }),
   )

@@ -18,7 +18,7 @@ import {
 import type { Address } from '../../../src/protocol/address.ts'
 import { fromHex, toHex } from '../../../src/protocol/hex.ts'
 import { MAX_REPORTED_PEERS } from '../../../src/protocol/status.ts'
-import { attestFake, refusalOf } from '../core/test-engine.ts'
+import { attestFake, createSignedRefusal } from '../core/test-engine.ts'
 import { UNLISTED_SIGNER } from '../core/test-inbox.ts'
 import { UNRECOVERABLE } from '../core/keys/keyed-hash-curve.ts'
 import {
@@ -297,7 +297,7 @@ const REFUSALS: readonly NoticeCase[] = (
       async before(node) {
         await holdStatement(node)
         for (const signer of testSigners(26).slice(10)) {
-          const refused = refusalOf(REFUSED.id, { signer, reason: 'disk' })
+          const refused = createSignedRefusal(REFUSED.id, { signer, reason: 'disk' })
           node.engine.handle({ kind: 'refused', refusal: refused }, node.clock.now())
         }
       },

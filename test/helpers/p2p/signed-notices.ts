@@ -105,9 +105,9 @@ export function refusal(overrides: Partial<Refusal> = {}): Refusal {
 
 const name = fc.stringMatching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/)
 const pair = fc.stringMatching(/^[A-Z0-9]{1,16}-[A-Z0-9]{1,16}$/)
-const hexOf = (bytes: number): fc.Arbitrary<Hex> =>
+const arbitraryHex = (bytes: number): fc.Arbitrary<Hex> =>
   fc.uint8Array({ minLength: bytes, maxLength: bytes }).map((value) => toHex(value))
-const anyId = hexOf(32) as fc.Arbitrary<StatementId>
+const anyId = arbitraryHex(32) as fc.Arbitrary<StatementId>
 const anyPrice = fc.bigInt({ min: 1n, max: PRICE_LIMIT - 1n }) as fc.Arbitrary<Price>
 
 /** Arbitrary settings, including some that no configuration allows. */
@@ -125,7 +125,7 @@ export const anyStatusSettings: fc.Arbitrary<StatusSettings> = fc
         maximumSigners: fc.integer({ min: minimumSigners, max: 64 }),
         maxDeviation: fc.bigInt({ min: 0n, max: DEVIATION_SCALE }),
         signerCount: fc.constant(signerCount),
-        signersHash: signerCount === 0 ? fc.constant(OPEN_SIGNERS_HASH) : hexOf(32),
+        signersHash: signerCount === 0 ? fc.constant(OPEN_SIGNERS_HASH) : arbitraryHex(32),
       },
       { noNullPrototype: true },
     ),
@@ -142,7 +142,7 @@ export const anyReport: fc.Arbitrary<NodeReport> = fc.record(
       .uniqueArray(
         fc
           .record(
-            { signer: hexOf(20) as fc.Arbitrary<Address>, statements: anyCount, signatures: anyCount },
+            { signer: arbitraryHex(20) as fc.Arbitrary<Address>, statements: anyCount, signatures: anyCount },
             { noNullPrototype: true },
           )
           .filter(({ statements, signatures }) => statements + signatures > 0),
@@ -155,7 +155,7 @@ export const anyReport: fc.Arbitrary<NodeReport> = fc.record(
       { nil: undefined },
     ),
     historyRoot: fc.option(
-      hexOf(32).filter((root) => /[1-9a-f]/.test(root.slice(2))),
+      arbitraryHex(32).filter((root) => /[1-9a-f]/.test(root.slice(2))),
       { nil: undefined },
     ),
   },
@@ -165,7 +165,7 @@ export const anyReport: fc.Arbitrary<NodeReport> = fc.record(
 export const anyStatus: fc.Arbitrary<NodeStatus> = fc.record(
   {
     peerId: fc.stringMatching(/^[A-Za-z0-9]{1,128}$/),
-    instance: hexOf(16),
+    instance: arbitraryHex(16),
     sequence: fc.maxSafeNat(),
     sentAt: fc.maxSafeNat(),
     agent: fc.stringMatching(/^[ -~]{1,64}$/),

@@ -444,11 +444,11 @@ describe('paginated lists', () => {
     table.rows = Array.from({ length: 1_100 }, (_, age) => {
       return { ...row, attestation: { ...attestation, statement: { ...signed, observedAt: signed.observedAt - age } } }
     })
-    const linesOf = async (query: string): Promise<number> =>
+    const countCsvLines = async (query: string): Promise<number> =>
       (await ask(`/v1/prices?format=csv&${query}`)).body.trimEnd().split('\r\n').length
-    assert.equal(await linesOf('from=2024-01-01'), 1_101)
-    assert.equal(await linesOf('from=2024-01-01&limit=7'), 8)
-    assert.equal(await linesOf('to=2030-01-01'), 101)
+    assert.equal(await countCsvLines('from=2024-01-01'), 1_101)
+    assert.equal(await countCsvLines('from=2024-01-01&limit=7'), 8)
+    assert.equal(await countCsvLines('to=2030-01-01'), 101)
   })
 
   it('return CSV on request, with the next page in the Link header', async (t) => {
@@ -473,14 +473,14 @@ describe('paginated lists', () => {
 
   it('contain the rounds that start in the requested time range', async (t) => {
     const { ask, table } = await startApi(t)
-    const roundsOf = async (query: string): Promise<unknown> => {
+    const fetchRounds = async (query: string): Promise<unknown> => {
       const answer = await ask(`/v1/rounds?${query}`)
       const { rounds, next } = answer.json() as { rounds: { round: number }[]; next: unknown }
       return [rounds.map(({ round }) => round), next !== null]
     }
     // The table has rounds 7 and 6, of ten minutes.
-    assert.deepEqual(await roundsOf('from=1970-01-01T01:00:00Z'), [[7, 6], true])
-    assert.deepEqual(await roundsOf('from=1970-01-01T01:00:01Z'), [[7], false])
+    assert.deepEqual(await fetchRounds('from=1970-01-01T01:00:00Z'), [[7, 6], true])
+    assert.deepEqual(await fetchRounds('from=1970-01-01T01:00:01Z'), [[7], false])
     await ask('/v1/rounds?to=1970-01-01T01:10:00.001Z')
     assert.deepEqual((table.asked.at(-1) as { after: unknown }).after, { round: 7, pair: '' })
     const { next } = (await ask('/v1/rounds')).json() as { next: string }

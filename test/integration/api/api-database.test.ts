@@ -10,7 +10,7 @@ import { Contract } from '../../helpers/api/api-contract.ts'
 import { defer } from '../../helpers/defer.ts'
 import { createTestDatabase, startOwnPostgres } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { tableOf } from '../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
 import { prove } from '../../helpers/protocol/row-proof.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../helpers/protocol/statements.ts'
@@ -34,7 +34,7 @@ async function startOnDatabase(t: TestContext): Promise<
   }
 > {
   const database = await createTestDatabase(t)
-  const table = tableOf(database)
+  const table = openPriceTable(database)
   await table.write(ROWS)
   const metrics = createMetrics({ logger: new RecordingLogger() })
   const reader = createPostgresPriceReader(
@@ -99,11 +99,11 @@ describe('the API with a Postgres database', () => {
       ),
     )
     await table.write(waves[0] ?? [])
-    const idsOf = async (): Promise<string[]> => {
+    const fetchIds = async (): Promise<string[]> => {
       const { prices } = (await ask('/v1/prices?limit=500')).json() as { prices: { id: string }[] }
       return prices.map(({ id }) => id)
     }
-    const existing = await idsOf()
+    const existing = await fetchIds()
     const seen: string[] = []
     let next: string | null = null
     let pages = 0
@@ -120,7 +120,7 @@ describe('the API with a Postgres database', () => {
       existing.filter((id) => !seen.includes(id)),
       [],
     )
-    const order = await idsOf()
+    const order = await fetchIds()
     assert.equal(order.length, ROWS.length + 48)
     assert.deepEqual(
       seen.toSorted((a, b) => order.indexOf(a) - order.indexOf(b)),

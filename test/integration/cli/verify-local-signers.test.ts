@@ -8,7 +8,7 @@ import type { SignedVersion } from '../../../src/protocol/members/version-chain.
 import { defer } from '../../helpers/defer.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { tableOf } from '../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
 import { runCli } from '../../helpers/cli/run-cli.ts'
 import { signDay } from '../../helpers/protocol/signed-days.ts'
@@ -29,7 +29,7 @@ const STATIC_NETWORK = testMembership({
 /** A database with one good row, and the control socket of a node that writes to it, where `npm start` would put it. */
 async function startLocalNode(t: TestContext, control: TestControl | undefined) {
   const database = await createTestDatabase(t)
-  const table = tableOf(database)
+  const table = openPriceTable(database)
   await table.write([priceRow()])
   const directory = await temporaryDirectory(t)
   const dataDir = join(directory, '.gossip-price/node1')
@@ -83,7 +83,7 @@ describe('gossip-price verify without trust flags', () => {
 
   it('reports that rows from other networks were not compared', async (t) => {
     const { database, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
-    await tableOf(database, { network: 'other' }).write([priceRow({ network: 'other' })])
+    await openPriceTable(database, { network: 'other' }).write([priceRow({ network: 'other' })])
     assert.match((await verify()).stdout, /not checked for 1 row from networks other than test-network/)
     assert.match((await verify('--network', 'other')).stdout, /signer set was not checked/)
   })

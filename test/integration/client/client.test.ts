@@ -45,7 +45,7 @@ interface Vectors {
 
 const vectors = JSON.parse(await readFile(new URL('../../vectors/clients.json', import.meta.url), 'utf8')) as Vectors
 
-function rowsOf(names: readonly string[] = []): readonly ServedPrice[] {
+function getVectorRows(names: readonly string[] = []): readonly ServedPrice[] {
   return names.map((name) => vectors.rows[name] ?? assert.fail(`no row ${name}`))
 }
 
@@ -54,8 +54,8 @@ describe('latestPrice, against the test cases shared with the other clients', ()
     it(`${code ?? 'returns a price'}: ${name}`, async (t) => {
       const urls = await Promise.all(
         nodes.map((names, index) => {
-          const unwritten = rowsOf(provisional?.[index]).map((row) => Object.assign({ provisional: true }, row))
-          return serve(t, { prices: rowsOf(names), provisional: unwritten, isFirstRelease })
+          const unwritten = getVectorRows(provisional?.[index]).map((row) => Object.assign({ provisional: true }, row))
+          return serve(t, { prices: getVectorRows(names), provisional: unwritten, isFirstRelease })
         }),
       )
       const found = latestPrice('ETH-USD', { ...vectors.options, nodes: urls, provisional: provisional !== undefined })

@@ -9,7 +9,7 @@ import { TEST_CHAIN } from '../../helpers/agreements/members/version-chains.ts'
 const { dailyPrices, latestPrice, priceAt, watchPrices } = client
 const options = { ...OPTIONS, nodes: ['http://node.example'] }
 
-function errorOf(node: string): Promise<string> {
+function getErrorMessage(node: string): Promise<string> {
   return latestPrice('ETH-USD', { ...options, nodes: [node] }).then(
     () => assert.fail(),
     ({ message }: Error) => message,
@@ -70,12 +70,12 @@ describe('client requests', () => {
   it('explain the failure when an https page blocks an http node', async (t) => {
     t.mock.method(globalThis, 'fetch', () => Promise.reject(new TypeError('Failed to fetch')))
     const refused = /Failed to fetch\. Browsers block requests from https:\/\/ pages to http:\/\/ URLs/
-    assert.doesNotMatch(await errorOf('http://node.example'), refused)
+    assert.doesNotMatch(await getErrorMessage('http://node.example'), refused)
     Object.assign(globalThis, { origin: 'https://shop.example' })
     t.after(() => Reflect.deleteProperty(globalThis, 'origin'))
-    assert.match(await errorOf('http://node.example'), refused)
+    assert.match(await getErrorMessage('http://node.example'), refused)
     for (const node of ['https://node.example', 'http://localhost:8080', 'http://127.0.0.1:8080']) {
-      assert.doesNotMatch(await errorOf(node), refused)
+      assert.doesNotMatch(await getErrorMessage(node), refused)
     }
   })
 })

@@ -20,7 +20,7 @@ import { compiledContract, metadataHash } from '../../helpers/chain/compiled-con
 import { Document } from '../../helpers/documents.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { tableOf } from '../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { ROUND_CASES } from '../../helpers/protocol/round-cases.ts'
 import { runCli } from '../../helpers/cli/run-cli.ts'
 import {
@@ -66,7 +66,10 @@ async function deploy({ signers = sorted(SIGNERS), minimum = 3, interval = INTER
 }
 
 /** The arguments of `submit` and `verify`, encoded by viem. */
-function argumentsOf({ price: value, observedAt, proposer }: PriceStatement, signatures: readonly Hex[]): unknown[] {
+function toContractArguments(
+  { price: value, observedAt, proposer }: PriceStatement,
+  signatures: readonly Hex[],
+): unknown[] {
   return [value, BigInt(observedAt), proposer, signatures.map((signature) => compact(signature))]
 }
 
@@ -98,7 +101,7 @@ describe('GossipPriceFeed', () => {
   it('stores the price that gossip-price prove --calldata prints, and serves it through the Chainlink interface', async (t) => {
     const database = await createTestDatabase(t)
     const row = priceRow()
-    await tableOf(database).write([row])
+    await openPriceTable(database).write([row])
     const args = ['prove', 'latest', '--calldata', '--database', database.url]
     const { stdout, stderr } = await runCli(args, { directory: await temporaryDirectory(t) })
     assert.equal(stderr, '')
@@ -168,16 +171,20 @@ describe('GossipPriceFeed', () => {
       'another round': signedAs({ round: (valid.round + 1) as PriceStatement['round'] }),
     }
     for (const [kind, signatures] of Object.entries(invalid)) {
-      await assert.rejects(feed.send(dave, 'submit', ...argumentsOf(valid, signatures)), /TooFewSigners\([1-3]\)/, kind)
+      await assert.rejects(
+        feed.send(dave, 'submit', ...toContractArguments(valid, signatures)),
+        /TooFewSigners\([1-3]\)/,
+        kind,
+      )
     }
-    await feed.send(dave, 'submit', ...argumentsOf(valid, [first, second, third]))
+    await feed.send(dave, 'submit', ...toContractArguments(valid, [first, second, third]))
   })
 
   it('accepts only signatures for the round that contains the observation time', async () => {
     for (const { name, observedAt, round, interval, isValid } of ROUND_CASES) {
       const { feed } = await deploy({ interval })
       const signed = statement({ observedAt, round: round as PriceStatement['round'] })
-      const proof = argumentsOf(signed, sign(signed, alice, bob, carol))
+      const proof = toContractArguments(signed, sign(signed, alice, bob, carol))
       if (isValid) assert.equal(await feed.read('verify', ...proof), attest(signed).id, name)
       else await assert.rejects(feed.read('verify', ...proof), /TooFewSigners/, name)
     }
@@ -194,7 +201,7 @@ describe('GossipPriceFeed', () => {
     ).toLowerCase()
     const { feed } = await deploy({ signers: [signer as Address], minimum: 1 })
     const submitted = (vs: bigint) => {
-      const [value, observedAt, proposer] = argumentsOf(signed, [])
+      const [value, observedAt, proposer] = toContractArguments(signed, [])
       return feed.read('verify', value, observedAt, proposer, [{ r, vs: numberToHex(vs, { size: 32 }) }])
     }
     await assert.rejects(submitted(high), /TooFewSigners/)
@@ -217,7 +224,7 @@ describe('GossipPriceFeed', () => {
     await assert.rejects(at(now + 60_000), new RegExp(`NotNewer\\(${round}, ${round}\\)`))
     await assert.rejects(at(now - INTERVAL_MS), /NotNewer/)
     const past = statement({ observedAt: now - INTERVAL_MS * 1_000 })
-    const proof = argumentsOf(past, sign(past, ...quorum))
+    const proof = toContractArguments(past, sign(past, ...quorum))
     assert.equal(await feed.read('verify', ...proof), attest(past).id)
 
     chain.time += INTERVAL_MS / 1000

@@ -15,7 +15,7 @@ import type { Price } from '../../../src/protocol/price.ts'
 import type { PriceStatement, StatementId } from '../../../src/protocol/statement.ts'
 import { proveDay, provePrice, proveRounds, createProvingDay } from '../../../src/db/read/day-proofs.ts'
 import { encodePastPrice } from '../../../src/protocol/proofs/price-calldata.ts'
-import { textOf } from '../../helpers/documents.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 import { signDay } from '../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, alice, attest, price, round, statement, testSigners } from '../../helpers/protocol/statements.ts'
 import { TestChain, type TestContract } from '../../helpers/chain/test-chain.ts'
@@ -48,7 +48,7 @@ const {
   minimum: usualMinimum,
   signatures: ofRecord,
   proof,
-} = JSON.parse(textOf('test/vectors/signed-days.json')) as Vectors
+} = JSON.parse(readRepositoryFile('test/vectors/signed-days.json')) as Vectors
 
 /** The contract in examples/, which settles with the price of the round of this time. */
 async function deploySettlement(
@@ -58,14 +58,14 @@ async function deploySettlement(
   minimum = usualMinimum,
 ): Promise<TestContract> {
   // With arguments instead of constants it is compiled once, which takes seconds.
-  const example = textOf('examples/Settlement.sol')
+  const example = readRepositoryFile('examples/Settlement.sol')
     .replace('constant MINIMUM = 3', 'immutable MINIMUM; bytes32 private immutable DOMAIN')
     .replace('address[] memory signers_)', 'address[] memory signers_, uint256 minimum, string memory network)')
     .replace('GossipPrice.checkSigners', '(MINIMUM, DOMAIN) = (minimum, GossipPrice.domainOf(network)); $&')
     .replace('= GossipPrice.domainOf("gossip-price")', '= DOMAIN')
   const { Settlement = assert.fail('the file has the contract') } = await compileSources({
     'Settlement.sol': example,
-    'gossip-price/contracts/GossipPrice.sol': textOf('contracts/GossipPrice.sol'),
+    'gossip-price/contracts/GossipPrice.sol': readRepositoryFile('contracts/GossipPrice.sol'),
   })
   const chain = await TestChain.start(Date.UTC(2026, 0, 1) / 1000)
   const settled = Math.floor(Number(observedAt) / INTERVAL_MS)
@@ -139,7 +139,7 @@ describe('GossipPrice.pastPrice', () => {
     )
     await settlement.send(alice, 'settle', data)
     const gas = Number(await settlement.send(alice, 'settle', data))
-    const [, documented = ''] = /year-old price costs ([\d,]+) gas/.exec(textOf('docs/contracts.md')) ?? []
+    const [, documented = ''] = /year-old price costs ([\d,]+) gas/.exec(readRepositoryFile('docs/contracts.md')) ?? []
     assert.ok(Math.abs(gas / Number(documented.replaceAll(',', '')) - 1) < 0.02, `${gas}`)
   })
 })

@@ -14,7 +14,7 @@ import {
 } from 'viem'
 import { privateKeyToAddress, sign } from 'viem/accounts'
 import { compileSources } from '../../../scripts/compile-contracts.ts'
-import { textOf } from '../../helpers/documents.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 
 const CHEAT_ADDRESS = createAddressFromString('0x7109709ecfa91a80626ff3989d68f67f5b1dd12d')
 const abi = parseAbi([
@@ -42,8 +42,14 @@ async function cheat(data: Hex, header: { timestamp: bigint }): Promise<Hex> {
 describe('TestPrices', () => {
   it('gives a feed the prices that the Foundry example expects', async () => {
     const names = ['AggregatorV3Interface', 'GossipPrice', 'GossipPriceFeed', 'SignerList', 'TestPrices']
-    const sources = names.map((name) => [`gossip-price/contracts/${name}.sol`, textOf(`contracts/${name}.sol`)])
-    const contracts = await compileSources({ ...Object.fromEntries(sources), test: textOf('examples/Shop.t.sol') })
+    const sources = names.map((name) => [
+      `gossip-price/contracts/${name}.sol`,
+      readRepositoryFile(`contracts/${name}.sol`),
+    ])
+    const contracts = await compileSources({
+      ...Object.fromEntries(sources),
+      test: readRepositoryFile('examples/Shop.t.sol'),
+    })
     const test = contracts['ShopTest'] ?? assert.fail('the example has no test')
 
     // Tests of Foundry begin at this time.

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { startCommand } from '../../helpers/cli/child-process.ts'
-import { textOf } from '../../helpers/documents.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { tableOf } from '../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { runCli } from '../../helpers/cli/run-cli.ts'
 import { INTERVAL_MS, OBSERVED_AT } from '../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
@@ -17,7 +17,7 @@ async function createReader(
   database: TestDatabase,
 ): Promise<{ url: string; role: string; run: () => Promise<unknown> }> {
   const { role, url } = await database.createRole()
-  const text = textOf(FILE).replaceAll('prices_reader', role)
+  const text = readRepositoryFile(FILE).replaceAll('prices_reader', role)
   return { role, url, run: () => database.query(text) }
 }
 
@@ -25,7 +25,7 @@ describe('sql/prices-reader.sql', () => {
   it('allows its role to read all tables and views, and to run all read-only commands', async (t) => {
     const database = await createTestDatabase(t)
     const row = priceRow()
-    await tableOf(database).write([row])
+    await openPriceTable(database).write([row])
     const { url, run } = await createReader(database)
     await run()
     for (const relation of [
@@ -54,7 +54,7 @@ describe('sql/prices-reader.sql', () => {
     const follow = startCommand(t, ['prices', '--follow', '--json'], { directory, env: { GP_DATABASEURL: url } })
     await follow.printed(new RegExp(row.attestation.id))
     const next = priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS })
-    await tableOf(database).write([next])
+    await openPriceTable(database).write([next])
     await follow.printed(new RegExp(next.attestation.id))
   })
 
@@ -81,7 +81,7 @@ describe('sql/prices-reader.sql', () => {
 
   it('prevents its role from changing anything, even in a read-write transaction', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database).write([priceRow()])
     const { url, run } = await createReader(database)
     await run()
     await assert.rejects(query(url, 'CREATE TEMPORARY TABLE mine ()'), { code: '25006' })

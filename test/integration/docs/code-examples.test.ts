@@ -10,14 +10,14 @@ import { promisify } from 'node:util'
 import { migrate } from '../../../src/db/connection/migrations.ts'
 import { startApi } from '../../helpers/api/test-api.ts'
 import { defer } from '../../helpers/defer.ts'
-import { textOf } from '../../helpers/documents.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 import { openStream } from '../../helpers/api/event-reader.ts'
 import { startSilentServer } from '../../helpers/db/silent-server.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
 import { startSwitchableProxy } from '../../helpers/db/switchable-proxy.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { kindsOf, tableOf } from '../../helpers/db/price-tables.ts'
+import { getOutcomeKinds, openPriceTable } from '../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
 import { runCli } from '../../helpers/cli/run-cli.ts'
 import { INTERVAL_MS, alice, bob, price } from '../../helpers/protocol/statements.ts'
@@ -26,8 +26,8 @@ import { until } from '../../helpers/until.ts'
 
 /** Runs a copy of examples/follow.js with shorter timeouts, and returns the lines that it prints. */
 async function startListener(t: TestContext, program: string, url: string): Promise<AsyncIterator<string>> {
-  assert.notEqual(program, textOf('examples/follow.js'))
-  const script = await scriptOf(t, program)
+  assert.notEqual(program, readRepositoryFile('examples/follow.js'))
+  const script = await writeScript(t, program)
   const env = { ...process.env, GP_DATABASEURL: url }
   const child = spawn(process.execPath, [script], { env, stdio: ['ignore', 'pipe', 'ignore'] })
   defer(t, async () => {
@@ -43,7 +43,7 @@ async function waitForListener(database: TestDatabase): Promise<void> {
 }
 
 /** Writes a program to a script next to the tests, so that its imports resolve. */
-async function scriptOf(t: TestContext, program: string): Promise<string> {
+async function writeScript(t: TestContext, program: string): Promise<string> {
   const script = fileURLToPath(new URL(`docs-code-${process.pid}-${Date.now()}.tmp.mjs`, import.meta.url))
   await writeFile(script, program)
   defer(t, () => rm(script, { force: true }))
@@ -59,13 +59,13 @@ describe('the example programs for rows', () => {
   it('verify a row and its proof, and detect invalid rows', async (t) => {
     const database = await createTestDatabase(t)
     const row = priceRow()
-    await tableOf(database).write([row])
-    const rowScript = await scriptOf(t, textOf('examples/verify-row.js'))
+    await openPriceTable(database).write([row])
+    const rowScript = await writeScript(t, readRepositoryFile('examples/verify-row.js'))
     const verified = (await run(rowScript, database)).trim().split('\n')
     assert.equal(verified.length, 4)
     assert.ok(verified.every((line) => /is what was signed$|signed it$/.test(line)))
 
-    const proofScript = await scriptOf(t, textOf('examples/verify-proof.js'))
+    const proofScript = await writeScript(t, readRepositoryFile('examples/verify-proof.js'))
     const cwd = await temporaryDirectory(t)
     const { stdout: proof } = await runCli(['prove', row.attestation.id, '--database', database.url], {
       directory: cwd,
@@ -83,25 +83,25 @@ describe('the example programs for rows', () => {
   it('keep following the table when a connection fails silently', async (t) => {
     const database = await createTestDatabase(t)
     const server = await startSilentServer(t, database.url)
-    const program = textOf('examples/follow.js').replace('30_000', '300').replace('10_000', '1_000')
+    const program = readRepositoryFile('examples/follow.js').replace('30_000', '300').replace('10_000', '1_000')
     const lines = await startListener(t, program, server.url)
     await waitForListener(database)
     await database.query(`SELECT pg_notify('price_committed', '{"network":"x","ids":[],"probe":"y"}')`)
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database).write([priceRow()])
     assert.match(String((await lines.next()).value), /^ETH-USD 3021\.455000000000000000 \d+$/)
     server.hang()
-    await tableOf(database).write([priceRow({ pair: 'BTC-USD' })])
+    await openPriceTable(database).write([priceRow({ pair: 'BTC-USD' })])
     assert.match(String((await lines.next()).value), /^BTC-USD 3021\.455000000000000000 \d+$/)
   })
 
   it('keep following the table when its address moves to another server', async (t) => {
     const [blue, green] = [await createTestDatabase(t), await createTestDatabase(t)]
     const proxy = await startSwitchableProxy(t, blue.url)
-    const program = textOf('examples/follow.js').replace('30_000', '50').replace('60_000', '500')
+    const program = readRepositoryFile('examples/follow.js').replace('30_000', '50').replace('60_000', '500')
     const lines = await startListener(t, program, proxy.url)
     await waitForListener(blue)
     proxy.switchTo(green.url)
-    await tableOf(green).write([priceRow()])
+    await openPriceTable(green).write([priceRow()])
     assert.match(String((await lines.next()).value), /^ETH-USD /)
   })
 })
@@ -112,14 +112,14 @@ describe('the files in sql/', () => {
     const network = 'gossip-price'
     // A round that is final.
     const startMs = (Math.floor(Date.now() / INTERVAL_MS) - 3) * INTERVAL_MS
-    await tableOf(database, { network }).write([
+    await openPriceTable(database, { network }).write([
       priceRow({ network, price: price('1'), observedAt: startMs - INTERVAL_MS }),
       priceRow({ network, price: price('2'), observedAt: startMs - INTERVAL_MS }, [alice, bob]),
       priceRow({ network, price: price('3'), observedAt: startMs + 1 }),
       priceRow({ network, price: price('5'), observedAt: startMs, proposer: bob.address }),
     ])
     const answers: Record<string, unknown>[][] = []
-    for (const text of textOf('sql/queries.sql').split(';').slice(0, -1)) {
+    for (const text of readRepositoryFile('sql/queries.sql').split(';').slice(0, -1)) {
       answers.push(await database.query(text))
     }
     const [current, moment, days, final, chart, hours, disputed] = answers
@@ -137,14 +137,14 @@ describe('the files in sql/', () => {
     const database = await createTestDatabase(t)
     const network = 'gossip-price'
     const row = priceRow({ network, price: price('3021.456') })
-    await tableOf(database, { network }).write([row, priceRow({ network, pair: 'BTC-USD' })])
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database, { network }).write([row, priceRow({ network, pair: 'BTC-USD' })])
+    await openPriceTable(database).write([priceRow()])
     await database.query(`
       CREATE VIEW rate AS
       SELECT id, round(price, 2)::text AS price, first_signer, sign_data::text AS sign_data,
         lastsigned_time AT TIME ZONE 'UTC' AS lastsigned_time, created_time AT TIME ZONE 'UTC' AS created_time
       FROM prices`)
-    await database.query(textOf('sql/rate.sql'))
+    await database.query(readRepositoryFile('sql/rate.sql'))
     const [rate, ...others] = await database.query('SELECT id, price, first_signer FROM rate')
     assert.deepEqual([rate, others], [{ id: row.attestation.id, price: '3021.46', first_signer: alice.address }, []])
   })
@@ -159,7 +159,7 @@ describe('the files in sql/', () => {
     database.defer(() => database.query(`ALTER DATABASE ${name} OWNER TO CURRENT_USER`))
     /** Runs SQL that creates a role, under a name that only this test uses, because roles belong to the whole server. */
     const create = async (role: string): Promise<string> => {
-      const text = textOf(`sql/${role.replace('_', '-')}.sql`)
+      const text = readRepositoryFile(`sql/${role.replace('_', '-')}.sql`)
       const own = `${role}_${name}`
       database.defer(() => database.query(`DROP OWNED BY ${own}; DROP ROLE ${own}`))
       await query(administrator.url, text.replaceAll(role, own))
@@ -174,8 +174,8 @@ describe('the files in sql/', () => {
 
     const writer = await create('prices_writer')
     const rows = [priceRow({ price: price('1') }), priceRow({ price: price('2') })]
-    const outcomes = await tableOf(database, { url: writer }).write(rows)
-    assert.deepEqual(new Set(kindsOf(outcomes, rows)), new Set(['slot-taken', 'written']))
+    const outcomes = await openPriceTable(database, { url: writer }).write(rows)
+    assert.deepEqual(new Set(getOutcomeKinds(outcomes, rows)), new Set(['slot-taken', 'written']))
     await assert.rejects(query(writer, 'DELETE FROM prices'), { code: '42501' })
     const signsDays = await query(writer, "SELECT has_table_privilege('signed_days', 'INSERT') AS may")
     assert.deepEqual(signsDays, [{ may: true }])
@@ -189,7 +189,9 @@ describe('the example requests in docs/api.md', () => {
     const { server, ask } = await startApi(t, {
       components: { metrics: { contentType: 'text/plain', text: async () => '' } },
     })
-    const paths = [...textOf('docs/api.md').matchAll(/^(?:curl .*?| {4})http:\/\/127\.0\.0\.1:8080(\S*?)'?(?: |$)/gm)]
+    const paths = [
+      ...readRepositoryFile('docs/api.md').matchAll(/^(?:curl .*?| {4})http:\/\/127\.0\.0\.1:8080(\S*?)'?(?: |$)/gm),
+    ]
     assert.notEqual(paths.length, 0)
     for (const [, path = ''] of paths) {
       const { status } = path === '/v1/stream' ? await openStream(t, server) : await ask(path)

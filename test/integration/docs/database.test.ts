@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { Document, quoted, unquoted } from '../../helpers/documents.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { tableOf } from '../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { INTERVAL_MS } from '../../helpers/protocol/statements.ts'
 
 const manual = new Document('docs/database.md')
@@ -69,7 +69,7 @@ describe('the introductory queries in the manual', () => {
     const database = await createTestDatabase(t)
     const network = 'gossip-price-10s-simulated'
     const observedAt = Date.UTC(2025, 0, 1) + INTERVAL_MS
-    await tableOf(database, { network }).write([priceRow({ network, observedAt })])
+    await openPriceTable(database, { network }).write([priceRow({ network, observedAt })])
 
     const introduction = manual.text.slice(0, manual.text.indexOf('### Grafana'))
     const databaseQueries = introduction.match(/^SELECT [^;]*/gm) ?? []

@@ -5,7 +5,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { renderMetricsPage } from '../../../scripts/metrics-page.ts'
 import { MEASURED_TOPICS, startMeasuredHost } from '../../helpers/node/monitoring/all-metrics.ts'
 import { defer } from '../../helpers/defer.ts'
-import { textOf } from '../../helpers/documents.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 import { startRawPeer } from '../../helpers/p2p/raw-peer.ts'
 import { until } from '../../helpers/until.ts'
 
@@ -14,7 +14,7 @@ describe('docs/metrics.md', () => {
   const skip = process.platform === 'linux' ? false : 'the page is that of Linux'
 
   it('lists every metric of a node (update it with npm run docs:metrics)', { skip }, async () => {
-    assert.equal(textOf('docs/metrics.md'), await renderMetricsPage())
+    assert.equal(readRepositoryFile('docs/metrics.md'), await renderMetricsPage())
   })
 })
 
@@ -26,7 +26,7 @@ async function start(t: TestContext): ReturnType<typeof startMeasuredHost> {
 }
 
 /** Returns every libp2p and gossipsub series without its value. */
-async function seriesOf({ metrics }: Awaited<ReturnType<typeof start>>): Promise<readonly string[]> {
+async function listSeries({ metrics }: Awaited<ReturnType<typeof start>>): Promise<readonly string[]> {
   const lines = (await metrics.text()).split('\n')
   return lines.filter((line) => /^(?:libp2p|goss?ip)/.test(line)).map((line) => line.slice(0, line.lastIndexOf(' ')))
 }
@@ -65,9 +65,9 @@ describe('metrics of libp2p and gossipsub', () => {
     }
     // A peer that stays for some heartbeats joins the mesh, which has its own series.
     for (let number = 0; number < 3; number++) await visit(number, { beats: 3 })
-    const before = new Set(await seriesOf(measured))
+    const before = new Set(await listSeries(measured))
     for (let number = 3; number < 13; number++) await visit(number)
-    const after = await seriesOf(measured)
+    const after = await listSeries(measured)
     const peerIds = /12D3Koo|made-up/
     assert.deepEqual(
       after.filter((each) => peerIds.test(each)),

@@ -13,10 +13,10 @@ import {
   formatDay,
   getFirstRoundOfDay,
 } from '../../../src/protocol/days/day-record.ts'
-import { ROOT, textOf } from '../../helpers/documents.ts'
+import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { tableOf } from '../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { type CliResult, runProcess } from '../../helpers/cli/run-cli.ts'
 import { NodeNetwork } from '../../helpers/cluster/running-node.ts'
 import { signDay } from '../../helpers/protocol/signed-days.ts'
@@ -30,15 +30,17 @@ const RULES = { network, intervalMs: INTERVAL_MS }
 const SIGNERS = [alice, bob, carol].map(({ address }) => address)
 const TODAY = Math.floor(Date.now() / DAY_MS)
 const [FIRST_DAY, UNSIGNED_DAY] = [TODAY - 94, TODAY - 93]
-const [, SECTION = ''] = textOf('docs/database.md').split('## Remove old rows\n')
+const [, SECTION = ''] = readRepositoryFile('docs/database.md').split('## Remove old rows\n')
 
 /** Writes one price for each day before today, and signs all days but one. The first day also has a disputed slot. */
 async function createHistory(t: TestContext): Promise<TestDatabase> {
   const database = await createTestDatabase(t)
-  const table = tableOf(database)
+  const table = openPriceTable(database)
   const disputed = { observedAt: FIRST_DAY * DAY_MS, proposer: bob.address }
   await table.write([priceRow(disputed), priceRow({ ...disputed, price: price('1') })])
-  await tableOf(database, { network: 'other' }).write([priceRow({ network: 'other', observedAt: FIRST_DAY * DAY_MS })])
+  await openPriceTable(database, { network: 'other' }).write([
+    priceRow({ network: 'other', observedAt: FIRST_DAY * DAY_MS }),
+  ])
   const history: StoredDay[] = []
   for (let day = FIRST_DAY; day < TODAY; day++) {
     const row = priceRow({ observedAt: day * DAY_MS })
@@ -132,7 +134,7 @@ describe('removing old rows', { skip, timeout: 480_000 }, () => {
     peerDatabase.defer(() => peer.stop())
     const onlyAtPeer = priceRow({ observedAt: (TODAY - 80) * DAY_MS, proposer: carol.address })
     const deleted = priceRow({ observedAt: (firstKeptDay - 1) * DAY_MS })
-    await tableOf(peerDatabase).write([onlyAtPeer, deleted])
+    await openPriceTable(peerDatabase).write([onlyAtPeer, deleted])
     const peer = await nodes.node('peer', {
       GP_DATABASEURL: peerDatabase.url,
       GP_HISTORY: 'all',

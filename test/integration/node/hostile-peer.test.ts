@@ -76,7 +76,7 @@ async function sendMalformedRequests(connection: Connection): Promise<void> {
 }
 
 /** The equivocation proofs that a node stored. */
-async function evidenceOf({ dataDir }: HonestNode): Promise<Equivocation[]> {
+async function readEvidence({ dataDir }: HonestNode): Promise<Equivocation[]> {
   const directory = getEvidenceDirectory(dataDir)
   const names = await listEvidenceFiles(directory)
   return Promise.all(names.map(async (name) => parseEvidence(await readFile(join(directory, name), 'utf8'))))
@@ -94,7 +94,7 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
     const hostile = await openHostileNetwork(t, {
       intervalMs: roundThatLasts() * 1_000,
       insiders,
-      envOf: { node1: { GP_HTTPADDR: '127.0.0.1:0' }, node4: { GP_QUIETPERIOD: '2' } },
+      envByNode: { node1: { GP_HTTPADDR: '127.0.0.1:0' }, node4: { GP_QUIETPERIOD: '2' } },
     })
     const { network, nodes, databaseUrl, rawPeer } = hostile
     const [node1, , , node4] = nodes
@@ -116,7 +116,7 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
         const rows = await tableRows(databaseUrl)
         return statements.every(({ id }) => rows.some((row) => row.id === id)) && rows
       }, 'valid statements are committed')
-    const idsOf = async (table: string): Promise<readonly string[]> =>
+    const readIds = async (table: string): Promise<readonly string[]> =>
       (await query<{ id: string }>(databaseUrl, `SELECT id FROM ${table} ORDER BY id`)).map(({ id }) => id)
     const isBannedFor = (reason: string) => (): boolean => bannedPeers(node1, reason) === 1
 
@@ -194,16 +194,16 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
         )
         for (const one of disputed) await listener.publish(message([one]))
         const [first] = await network.until(async () => {
-          const ids = await idsOf('equivocations')
+          const ids = await readIds('equivocations')
           return ids.length > 0 && ids
         }, 'an equivocation is stored')
-        const inTable = await idsOf('prices')
+        const inTable = await readIds('prices')
         assert.deepEqual(
           disputed.map(({ id }) => id === first || inTable.includes(id)),
           [true, true],
         )
         assert.deepEqual(
-          await idsOf('undisputed_prices'),
+          await readIds('undisputed_prices'),
           inTable.filter((id) => !disputed.some((one) => one.id === id)),
         )
         assert.ok(contested.every(({ id }) => !inTable.includes(id)))
@@ -211,7 +211,7 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
         const dishonestSigners = [dave, erin, alice, bob].map(({ address }) => address).toSorted()
         for (const node of nodes) {
           const evidence = await network.until(async () => {
-            const proofs = await evidenceOf(node)
+            const proofs = await readEvidence(node)
             return proofs.length >= dishonestSigners.length && proofs
           }, `${node.name} has proof`)
           for (const proof of evidence) assert.equal(validateEquivocation(nobleSecp256k1, proof), undefined)

@@ -14,20 +14,20 @@ import type { Round } from '../../../src/protocol/statement.ts'
 import { createMetrics } from '../../../src/node/monitoring/metrics.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { tableOf } from '../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
 import { INTERVAL_MS } from '../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { until } from '../../helpers/until.ts'
 
 const NOW = Math.floor(Date.now() / INTERVAL_MS)
-const rowOf = (roundsAgo: number, changes: { readonly price?: Price } = {}): PriceRow => {
+const createPastRow = (roundsAgo: number, changes: { readonly price?: Price } = {}): PriceRow => {
   const round = (NOW - roundsAgo) as Round
   return priceRow({ round, observedAt: round * INTERVAL_MS, ...changes })
 }
 /** Of ten days; the last one is disputed. */
-const ROWS = [1, 2, 200, 201, 700, 1_500].map((roundsAgo) => rowOf(roundsAgo))
-const SECOND = rowOf(1_500, { price: 7n as Price })
+const ROWS = [1, 2, 200, 201, 700, 1_500].map((roundsAgo) => createPastRow(roundsAgo))
+const SECOND = createPastRow(1_500, { price: 7n as Price })
 
 /** The parts of a node that write to its table and audit it, with an empty disk. */
 async function startNode(t: TestContext, database: TestDatabase) {
@@ -42,7 +42,7 @@ async function startNode(t: TestContext, database: TestDatabase) {
   shutdown.add('rows', () => pendingRows.stop())
   const writer = new TableWriter({
     ...components,
-    table: tableOf(database),
+    table: openPriceTable(database),
     settings: { network: 'test-network', intervalMs: INTERVAL_MS },
     writtenRows: pendingRows,
     onSettled: (row, outcome) => pendingRows.settle(row, outcome),
@@ -77,8 +77,8 @@ const LOSSES: Readonly<Record<string, string>> = {
 describe('rows from the last two weeks that a database has lost', { timeout: 300_000 }, () => {
   it('are restored regardless of how they were lost, even by a node that has not seen their signatures', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(ROWS)
-    await tableOf(database).write([SECOND])
+    await openPriceTable(database).write(ROWS)
+    await openPriceTable(database).write([SECOND])
     const { disk, writer } = await startNode(t, database)
     const all = [...ROWS, SECOND]
     const time = { network: 'test-network', fromMs: 0, untilMs: Number.MAX_SAFE_INTEGER }

@@ -71,7 +71,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     assert.deepEqual(network.coinbase.requests.map(({ base }) => base).toSorted(), ['BTC', 'ETH'])
 
     const other = await network.node('other', { GP_FETCHPRICEINTERVAL: '60' })
-    const { message } = await network.failureOf(other)
+    const { message } = await network.waitForFatalError(other)
     assert.match(message, / \d+ s, .* 60 s\. Set GP_FETCHPRICEINTERVAL to \d+,/)
   })
 

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { INSERTED_FALSE_ROWS, rowsToFalsify } from '../../helpers/db/verify/invalid-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { tableOf } from '../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { type ObservedNode, NodeNetwork } from '../../helpers/cluster/running-node.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol } from '../../helpers/protocol/statements.ts'
 
@@ -33,7 +33,7 @@ async function insertFalseRows(
 describe('the table audit of a running node', { timeout: 300_000 }, () => {
   it('reports each manipulated row with the reason, but no row that was valid when it was signed', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([...ROWS, SIGNED_BY_TWO])
+    await openPriceTable(database).write([...ROWS, SIGNED_BY_TWO])
     const env = {
       GP_FETCHPRICEINTERVAL: `${INTERVAL_MS / 1_000}`,
       GP_SIGNERS: [alice, bob, carol].map(({ address }) => address).join(','),
@@ -53,7 +53,7 @@ describe('the table audit of a running node', { timeout: 300_000 }, () => {
     const inserted = await insertFalseRows(database)
     const round = Math.floor(Date.now() / INTERVAL_MS) + 4
     const late = priceRow({ observedAt: round * INTERVAL_MS }, [alice, bob])
-    await tableOf(database).write([late])
+    await openPriceTable(database).write([late])
     const found = () => node.logger.lines.filter(({ message }) => message.startsWith('FALSE ROW'))
     await network.until(() => found().length > inserted.size, 'the false rows are found')
     assert.deepEqual(

@@ -12,7 +12,7 @@ interface Internals {
   readonly idontwants: ReadonlyMap<string, ReadonlyMap<string, number>>
 }
 
-function internalsOf({ host }: TestNode): Internals {
+function getInternals({ host }: TestNode): Internals {
   return host.services.pubsub as unknown as Internals
 }
 
@@ -79,18 +79,18 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
     await a.publish('news')
     await until(() => senders.length === 1, 'the first copy is received')
     await b.publish('news')
-    await until(() => internalsOf(middle).getScore(b.peerId) < 0, 'the score falls')
-    assert.ok(internalsOf(middle).getScore(a.peerId) >= 0)
+    await until(() => getInternals(middle).getScore(b.peerId) < 0, 'the score falls')
+    assert.ok(getInternals(middle).getScore(a.peerId) >= 0)
   })
 
   // This is what happens if someone first sends a valid message on the wrong topic.
   it('is validated again after a rejection, without a penalty for the next sender', async () => {
     const { middle, a, b, far } = await star(reject('malformed'), accept)
     await a.publish('news')
-    await until(() => internalsOf(middle).getScore(a.peerId) < 0, 'the first copy is rejected')
+    await until(() => getInternals(middle).getScore(a.peerId) < 0, 'the first copy is rejected')
     await b.publish('news')
     await until(() => far.received.includes('news'), 'it is forwarded')
-    assert.ok(internalsOf(middle).getScore(b.peerId) >= 0)
+    assert.ok(getInternals(middle).getScore(b.peerId) >= 0)
   })
 
   it('triggers no IDONTWANT before it is validated, so other peers still send their copies', async () => {
@@ -108,6 +108,6 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
     await waitForDelivery(middle, b)
     result.resolve(accept)
     await until(() => b.received.length === 1, 'it is forwarded')
-    assert.equal(internalsOf(b).idontwants.get(middle.peerId)?.size ?? 0, 0)
+    assert.equal(getInternals(b).idontwants.get(middle.peerId)?.size ?? 0, 0)
   })
 })

@@ -3,7 +3,7 @@ import { cp, lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, posix } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { VERSION } from '../../../src/version.ts'
-import { ROOT, linksOf, textOf } from '../../helpers/documents.ts'
+import { ROOT, findLinks, readRepositoryFile } from '../../helpers/documents.ts'
 import { runOrFail, runProgram } from '../../helpers/cli/npm.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
@@ -20,7 +20,7 @@ async function offlineNpm(t: TestContext): Promise<Record<string, string>> {
 /** A checkout with the real install scripts, in which the build has only local dependencies. */
 async function createCheckout(t: TestContext, env: Record<string, string>): Promise<string> {
   const directory = await temporaryDirectory(t)
-  const { name, type, bin, scripts } = JSON.parse(textOf('package.json'))
+  const { name, type, bin, scripts } = JSON.parse(readRepositoryFile('package.json'))
   const files = {
     'package.json': JSON.stringify({
       name,
@@ -45,7 +45,9 @@ async function createCheckout(t: TestContext, env: Record<string, string>): Prom
       import 'minifier/index.js'
       mkdirSync('dist', { recursive: true })
       writeFileSync('dist/main.js', program)`,
-    ...Object.fromEntries([...INSTALL_SCRIPTS, 'src/lib/commit.ts', '.npmrc'].map((path) => [path, textOf(path)])),
+    ...Object.fromEntries(
+      [...INSTALL_SCRIPTS, 'src/lib/commit.ts', '.npmrc'].map((path) => [path, readRepositoryFile(path)]),
+    ),
   }
   for (const [path, content] of Object.entries(files)) {
     await mkdir(dirname(join(directory, path)), { recursive: true })
@@ -73,7 +75,7 @@ describe('the npm package', () => {
     assert.ok(pages.includes('README.md') && pages.includes('docs/cli.md'))
 
     const deadLinks = pages.flatMap((page) =>
-      linksOf(textOf(page))
+      findLinks(readRepositoryFile(page))
         .map((link) => link.replace(/\/?(?:#.*)?$/, ''))
         .filter((path) => path !== '')
         .map((path) => posix.join(posix.dirname(page), decodeURIComponent(path)))
@@ -85,7 +87,7 @@ describe('the npm package', () => {
 
   it('runs no install scripts except those of its native packages, and has no telemetry', () => {
     const packages = Object.entries<{ dev?: true; hasInstallScript?: true }>(
-      JSON.parse(textOf('package-lock.json')).packages,
+      JSON.parse(readRepositoryFile('package-lock.json')).packages,
     )
     const withScripts = packages.filter(([, { hasInstallScript }]) => hasInstallScript)
     const unexpected = withScripts.filter(
@@ -95,7 +97,7 @@ describe('the npm package', () => {
   })
 
   it('bundles a dependency, which a global install from git relies on', () => {
-    assert.notDeepEqual(JSON.parse(textOf('package.json')).bundleDependencies ?? [], [])
+    assert.notDeepEqual(JSON.parse(readRepositoryFile('package.json')).bundleDependencies ?? [], [])
   })
 })
 

@@ -4,7 +4,7 @@ import { selectMedianStatement } from '../../../src/protocol/median-statement.ts
 import type { PriceStatement, StatementId } from '../../../src/protocol/statement.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { readerOf, tableOf } from '../../helpers/db/price-tables.ts'
+import { openPriceReader, openPriceTable } from '../../helpers/db/price-tables.ts'
 import { INTERVAL_MS, OBSERVED_AT, digest, price, statement, testSigners } from '../../helpers/protocol/statements.ts'
 
 const SIGNERS = testSigners(5)
@@ -60,8 +60,8 @@ const CASES: readonly Case[] = [
 
 it('the price of a round is its median statement, for SQL views and the price reader', async (t) => {
   const database = await createTestDatabase(t)
-  const table = tableOf(database)
-  const reader = readerOf(database)
+  const table = openPriceTable(database)
+  const reader = openPriceReader(database)
 
   const expected: { name: string; pair: string; round: number; id: StatementId }[] = []
   for (const [index, { name, rows, disputed = [], median }] of CASES.entries()) {
@@ -115,13 +115,13 @@ it("the price of a round does not depend on the database's collation", async (t)
   assert.equal(median, rows[1]?.attestation.id)
 
   const database = await createTestDatabase(t, { language: 'da' })
-  await tableOf(database).write(rows)
+  await openPriceTable(database).write(rows)
   const sorted = await database.query<{ id: StatementId }>('SELECT id FROM prices ORDER BY id')
   assert.equal(sorted[2]?.id, median)
   for (const view of ['current_price', 'price_rounds']) {
     assert.deepEqual(await database.query(`SELECT id FROM ${view}`), [{ id: median }], view)
   }
-  const reader = readerOf(database)
+  const reader = openPriceReader(database)
   const { rounds } = await reader.listRounds({ limit: 1 })
   const [latest] = await reader.getLatestRounds({})
   assert.deepEqual([rounds[0]?.price.attestation.id, latest?.price.attestation.id], [median, median])

@@ -9,7 +9,7 @@ import { VARIABLE_NAMES } from '../../../src/config/variables.ts'
 import * as fc from '../../helpers/fast-check.ts'
 
 /** All output about an environment that a user can see. */
-function shownOf(env: Environment): string {
+function collectVisibleOutput(env: Environment): string {
   const loaded = loadConfig(env)
   const result =
     'problems' in loaded ? loaded.problems.map(formatProblem).join('\n') : JSON.stringify(plain(loaded.config))
@@ -31,7 +31,7 @@ describe('secrets do not appear in errors, configuration dumps or logs', () => {
       fc.property(password, fc.constantFrom('postgres', 'postgresql', 'mysql'), (secret, scheme) => {
         const encoded = encodeURIComponent(secret)
         for (const url of [`${scheme}://user:${encoded}@host/db`, `${scheme}://host/db?password=${encoded}`]) {
-          const shown = shownOf({ GP_DATABASEURL: url })
+          const shown = collectVisibleOutput({ GP_DATABASEURL: url })
           assert.ok(!shown.includes(secret) && !shown.includes(encoded), shown)
         }
       }),
@@ -41,7 +41,7 @@ describe('secrets do not appear in errors, configuration dumps or logs', () => {
   it('the password of a malformed database URL', () => {
     fc.assert(
       fc.property(password, (secret) => {
-        const shown = shownOf({
+        const shown = collectVisibleOutput({
           GP_DATABASEURL: `postgres://user:${secret}@host/db`,
           GP_DATABASE_URL: `postgres://:${secret}@`,
         })
@@ -68,7 +68,7 @@ describe('secrets do not appear in errors, configuration dumps or logs', () => {
             'GP_PRIVKEY',
             'GP_X',
           ]) {
-            const shown = shownOf({ [name]: secret, GP_PAIRS: '!' })
+            const shown = collectVisibleOutput({ [name]: secret, GP_PAIRS: '!' })
             assert.ok(!shown.includes(secret.trim()), shown)
           }
         },

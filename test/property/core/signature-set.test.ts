@@ -40,7 +40,7 @@ const delivery = fc
     return fc.shuffledSubarray(all, { minLength: all.length, maxLength: all.length })
   })
 
-const rowOf = ({ id, signatures }: Attestation) => ({ id, signatures: sorted(signatures) })
+const toComparableRow = ({ id, signatures }: Attestation) => ({ id, signatures: sorted(signatures) })
 const byId = (a: { readonly id: string }, b: { readonly id: string }) => (a.id < b.id ? -1 : 1)
 const sorted = (signatures: SignatureSet | undefined) =>
   [...(signatures ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -60,8 +60,8 @@ describe('for any order, duplication and grouping of the same signatures', () =>
         for (const attestation of groups.flat()) node.receive(attestation)
         allStored(node)
         await node.until(QUIET_MS)
-        const rows = node.commits().map(({ row: { attestation } }) => rowOf(attestation))
-        const expected = allAttestations.slice(0, 2).map(rowOf)
+        const rows = node.commits().map(({ row: { attestation } }) => toComparableRow(attestation))
+        const expected = allAttestations.slice(0, 2).map(toComparableRow)
         assert.deepEqual(rows.toSorted(byId), expected.toSorted(byId))
       }),
       { numRuns: 100 },

@@ -11,15 +11,16 @@ import {
 import * as fc from '../../helpers/fast-check.ts'
 
 const DIGITS = '0123456789'
-const characters = (of: string) => fc.constantFrom(...Array.from(of))
+const characters = (alphabet: string) => fc.constantFrom(...Array.from(alphabet))
 const digits = (minLength: number, maxLength: number) =>
   fc.array(characters(DIGITS), { minLength, maxLength }).map((each) => each.join(''))
 
 /** Integer digits, and at most 18 decimals. */
 const decimal = fc.record({ whole: digits(1, 22), places: digits(0, PRICE_DECIMALS) })
-const textOf = ({ whole, places }: { whole: string; places: string }) => (places === '' ? whole : `${whole}.${places}`)
+const formatDecimal = ({ whole, places }: { whole: string; places: string }) =>
+  places === '' ? whole : `${whole}.${places}`
 /** The expected integer: the digits padded to 18 decimals, without arithmetic. */
-const integerOf = ({ whole, places }: { whole: string; places: string }) =>
+const toExpectedInteger = ({ whole, places }: { whole: string; places: string }) =>
   BigInt(whole + places + '0'.repeat(PRICE_DECIMALS - places.length))
 
 const price = fc.bigInt({ min: 1n, max: PRICE_LIMIT - 1n })
@@ -36,8 +37,8 @@ describe('parsing and formatting prices', () => {
   it('decimal text with up to 18 decimals is parsed exactly, or rejected because of its size', () => {
     fc.assert(
       fc.property(decimal, (parts) => {
-        const expected = integerOf(parts)
-        const parsed = parsePrice(textOf(parts))
+        const expected = toExpectedInteger(parts)
+        const parsed = parsePrice(formatDecimal(parts))
         if (expected === 0n) assert.equal(parsed, 'zero')
         else if (expected >= PRICE_LIMIT) assert.equal(parsed, 'too-large')
         else assert.equal(parsed, expected)
@@ -58,7 +59,7 @@ describe('parsing and formatting prices', () => {
 
   it('canonical text is unchanged by parsing and formatting', () => {
     const canonical = decimal.map(({ whole, places }) =>
-      textOf({ whole: whole.replace(/^0+(?=.)/, ''), places: places.replace(/0+$/, '') }),
+      formatDecimal({ whole: whole.replace(/^0+(?=.)/, ''), places: places.replace(/0+$/, '') }),
     )
     fc.assert(
       fc.property(canonical, (text) => {
@@ -83,8 +84,8 @@ describe('parsing and formatting prices', () => {
     fc.assert(
       fc.property(decimal, rest, (parts, beyond) => {
         const places = beyond === '' ? parts.places : parts.places.padEnd(PRICE_DECIMALS, '0')
-        const text = textOf({ whole: parts.whole, places: places + beyond })
-        assert.equal(parseTruncatedPrice(text), parsePrice(textOf(parts)))
+        const text = formatDecimal({ whole: parts.whole, places: places + beyond })
+        assert.equal(parseTruncatedPrice(text), parsePrice(formatDecimal(parts)))
       }),
       { numRuns: 500 },
     )

@@ -31,7 +31,7 @@ function optionsFor(...names: readonly string[]): PriceOptions {
 }
 
 /** Each price is the number of its round, from 1. */
-function numbersOf(found: readonly VerifiedPrice[]): readonly number[] {
+function getRoundNumbers(found: readonly VerifiedPrice[]): readonly number[] {
   return found.map((each) => Number(each.price))
 }
 
@@ -50,7 +50,10 @@ describe('prices', () => {
     const settle = simulateNodes(t, { slow: { rows, delayMs: 6_000 } }, NOW)
     const parts: number[] = []
     const options = { ...optionsFor('slow'), onProgress: (part: number) => parts.push(part) }
-    assert.deepEqual(numbersOf(await settle(prices('ETH-USD', START_TEXT, undefined, options))), numbers(1, ROUNDS))
+    assert.deepEqual(
+      getRoundNumbers(await settle(prices('ETH-USD', START_TEXT, undefined, options))),
+      numbers(1, ROUNDS),
+    )
     assert.deepEqual(
       parts,
       parts.toSorted((a, b) => a - b),
@@ -62,7 +65,7 @@ describe('prices', () => {
     const busy = { rows, isFirstRelease: true, refuses: (request: number) => request < 2 || request % 10 === 0 }
     const settle = simulateNodes(t, { busy }, NOW)
     const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('busy')))
-    assert.deepEqual(numbersOf(found), numbers(1, ROUNDS))
+    assert.deepEqual(getRoundNumbers(found), numbers(1, ROUNDS))
   })
 
   it('reports the reason if a node stays rate-limited for too long', async (t) => {
@@ -82,7 +85,7 @@ describe('prices', () => {
   it('resumes after a failed request', async (t) => {
     const settle = simulateNodes(t, { restarted: { rows, fails: (request) => [2, 3, 4, 6].includes(request) } }, NOW)
     const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('restarted')))
-    assert.deepEqual(numbersOf(found), numbers(1, ROUNDS))
+    assert.deepEqual(getRoundNumbers(found), numbers(1, ROUNDS))
   })
 
   it('rejects a period whose end no node has reached, and returns results that serialize to JSON', async (t) => {
@@ -126,7 +129,7 @@ describe('prices', () => {
   it('reads from a node that runs release 0.1', async (t) => {
     const settle = simulateNodes(t, { old: { rows, isFirstRelease: true, fails: (request) => request === 115 } }, NOW)
     const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('old')))
-    assert.deepEqual(numbersOf(found), numbers(1, ROUNDS))
+    assert.deepEqual(getRoundNumbers(found), numbers(1, ROUNDS))
   })
 
   it('reports the missing period when no node returns it', async (t) => {
@@ -167,7 +170,7 @@ describe('prices', () => {
     }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor(...Object.keys(nodes))))
-    assert.deepEqual(numbersOf(found), numbers(1, ROUNDS))
+    assert.deepEqual(getRoundNumbers(found), numbers(1, ROUNDS))
     assert.deepEqual(
       found[0]?.problems.map(({ node, code }) => [node, code]),
       [
@@ -191,7 +194,7 @@ describe('prices', () => {
       new Date(START + 62 * INTERVAL_MS),
       optionsFor('node'),
     )
-    assert.deepEqual(numbersOf(await settle(later)), [61, 62])
+    assert.deepEqual(getRoundNumbers(await settle(later)), [61, 62])
   })
 
   it('omits invalid statements, whichever nodes list them', async (t) => {
@@ -203,7 +206,7 @@ describe('prices', () => {
     const found = await settle(
       prices('ETH-USD', new Date(START + 100 * INTERVAL_MS), undefined, optionsFor('forging', 'honest')),
     )
-    assert.deepEqual(numbersOf(found), numbers(101, 120))
+    assert.deepEqual(getRoundNumbers(found), numbers(101, 120))
     await assert.rejects(
       settle(prices('ETH-USD', new Date(START + 100 * INTERVAL_MS), undefined, optionsFor('forging'))),
       {
@@ -223,7 +226,7 @@ describe('watchPrices', () => {
       }
     }
     await settle(watch())
-    assert.deepEqual(numbersOf(found), numbers(11, ROUNDS))
+    assert.deepEqual(getRoundNumbers(found), numbers(11, ROUNDS))
   })
 
   it("doesn't poll repeatedly while there is no round after afterRound", async (t) => {
@@ -251,7 +254,11 @@ describe('priceAt', () => {
     const options = optionsFor('node')
     assert.equal((await settle(priceAt('ETH-USD', at(1), options))).price, '1')
     // The price of the second round was observed at minute 31.
-    assert.deepEqual(numbersOf(await settle(priceAt('ETH-USD', [at(31), at(30), at(3_599)], options))), [2, 1, ROUNDS])
+    assert.deepEqual(getRoundNumbers(await settle(priceAt('ETH-USD', [at(31), at(30), at(3_599)], options))), [
+      2,
+      1,
+      ROUNDS,
+    ])
   })
 
   it('reports the gap instead of returning an older price', async (t) => {

@@ -44,13 +44,13 @@ async function read(
   return run(pricesWithProof('ETH-USD', moments, { ...trust, ...options } as PriceOptions))
 }
 
-const namesOf = (days: readonly PricesOfDay[]): readonly string[] =>
+const getDates = (days: readonly PricesOfDay[]): readonly string[] =>
   days.map(({ start }) => start.toISOString().slice(0, 10))
 
 describe('pricesWithProof', () => {
   it('returns each required day once, including the day of the price before midnight', async (t) => {
     const days = await read(t, ['2025-04-03T12:00Z', new Date('2025-04-01T00:10Z'), '2025-04-03T13:00Z'])
-    assert.deepEqual(namesOf(days), ['2025-03-31', '2025-04-01', '2025-04-03'])
+    assert.deepEqual(getDates(days), ['2025-03-31', '2025-04-01', '2025-04-03'])
     assert.deepEqual(
       days.map(({ prices, error }) => [prices.length, error]),
       days.map(() => [144, undefined]),
@@ -59,7 +59,7 @@ describe('pricesWithProof', () => {
 
   it('returns the UTC days that contain the rounds of a day in another time zone', async (t) => {
     const days = await read(t, ['2025-04-03'], { timeZone: 'Asia/Tokyo' })
-    assert.deepEqual(namesOf(days), ['2025-04-02', '2025-04-03'])
+    assert.deepEqual(getDates(days), ['2025-04-02', '2025-04-03'])
   })
 
   it('returns a proof that others can verify', async (t) => {

@@ -38,7 +38,7 @@ const ALL = rows.map((_, index) => index + 1)
 
 /** The eleven days that have ended. The last one contains the first three. */
 function signDays(
-  signersOf: (day: number) => readonly TestSigner[],
+  getSigners: (day: number) => readonly TestSigner[],
   missingRound?: number,
   unsignedDay?: number,
 ): readonly StoredDay[] {
@@ -48,7 +48,7 @@ function signDays(
       return { pair: 'ETH-USD', round, ids: round === missingRound ? [] : [id] }
     })
     const history = days.filter(({ record }) => record.day <= START / DAY_MS + day - 8)
-    const signed = signDay((START / DAY_MS + day) as DayNumber, rounds, { history, signers: signersOf(day) })
+    const signed = signDay((START / DAY_MS + day) as DayNumber, rounds, { history, signers: getSigners(day) })
     if (day !== unsignedDay) days.push(signed)
   }
   return days
@@ -63,7 +63,7 @@ function optionsFor(nodes: Readonly<Record<string, SimulatedNode>>, options: Par
   return { nodes: urls, signers: [alice.address], minimum: 1, network: 'test-network', ...options } as PriceOptions
 }
 
-function numbersOf(found: readonly VerifiedPrice[]): readonly number[] {
+function getRoundNumbers(found: readonly VerifiedPrice[]): readonly number[] {
   return found.map((each) => Number(each.price))
 }
 
@@ -96,7 +96,7 @@ describe('prices from signed days', () => {
     const parts: number[] = []
     const options = optionsFor({ honest }, { onProgress: (part) => parts.push(part) })
     const found = await settle(prices('ETH-USD', after(0), undefined, options))
-    assert.deepEqual(numbersOf(found), ALL)
+    assert.deepEqual(getRoundNumbers(found), ALL)
     assert.deepEqual([found[0]?.dayRecord, found[0]?.signatures], [days[0]?.id, []])
     assert.deepEqual([found.at(-1)?.dayRecord, found.at(-1)?.signatures.length], [undefined, 1])
     assert.deepEqual(
@@ -121,7 +121,7 @@ describe('prices from signed days', () => {
       const told: NodeProblem[] = []
       const options = optionsFor(nodes, { onProblem: (problem) => told.push(problem) })
       const found = await settle(prices('ETH-USD', after(0), after(3), options))
-      assert.deepEqual(numbersOf(found), ALL.slice(0, 3 * ROUNDS_OF_DAY))
+      assert.deepEqual(getRoundNumbers(found), ALL.slice(0, 3 * ROUNDS_OF_DAY))
       assert.deepEqual(
         told.map(({ node, code }) => [node, code]),
         [['http://false/', 'invalid']],
@@ -136,7 +136,7 @@ describe('prices from signed days', () => {
     const nodes = { part: withEdited((day) => ({ ...day, rounds: day.rounds.slice(-1), pairPath: path })), honest }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(1), after(2), optionsFor(nodes)))
-    assert.deepEqual(numbersOf(found), ALL.slice(ROUNDS_OF_DAY, 2 * ROUNDS_OF_DAY))
+    assert.deepEqual(getRoundNumbers(found), ALL.slice(ROUNDS_OF_DAY, 2 * ROUNDS_OF_DAY))
   })
 
   it('are rejected if the only node withholds all or part of a signed day', async (t) => {
@@ -167,7 +167,7 @@ describe('prices from signed days', () => {
     const nodes = { concealing, old: { rows: honest.rows }, honest }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(1), after(11), optionsFor(nodes)))
-    assert.deepEqual(numbersOf(found), ALL.slice(ROUNDS_OF_DAY, 11 * ROUNDS_OF_DAY))
+    assert.deepEqual(getRoundNumbers(found), ALL.slice(ROUNDS_OF_DAY, 11 * ROUNDS_OF_DAY))
     assert.deepEqual(found[0]?.problems, [])
   })
 
@@ -175,11 +175,11 @@ describe('prices from signed days', () => {
     const nodes = { concealing, slow: { ...honest, delayMs: 5_000 } }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(1), after(3), optionsFor(nodes)))
-    assert.deepEqual(numbersOf(found), ALL.slice(ROUNDS_OF_DAY, 3 * ROUNDS_OF_DAY))
+    assert.deepEqual(getRoundNumbers(found), ALL.slice(ROUNDS_OF_DAY, 3 * ROUNDS_OF_DAY))
     const moments = [after(1.5), after(1.75), after(2.5), after(8.5)]
     const single = await settle(priceAt('ETH-USD', moments, optionsFor(nodes)))
     assert.deepEqual(
-      numbersOf(single),
+      getRoundNumbers(single),
       [1.5, 1.75, 2.5, 8.5].map((day) => day * ROUNDS_OF_DAY),
     )
   })
@@ -189,7 +189,7 @@ describe('prices from signed days', () => {
     const busy = { ...honest, daysFail: (request: number) => request === 0, fails: () => ++others > 5 }
     const settle = simulateNodes(t, { busy }, NOW)
     const found = await settle(prices('ETH-USD', after(0), undefined, optionsFor({ busy })))
-    assert.deepEqual(numbersOf(found), ALL)
+    assert.deepEqual(getRoundNumbers(found), ALL)
     assert.equal(others, 2)
   })
 
@@ -199,7 +199,7 @@ describe('prices from signed days', () => {
     const nodes = { stopped, restarted }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(0), after(11), optionsFor(nodes)))
-    assert.deepEqual(numbersOf(found), ALL.slice(0, 11 * ROUNDS_OF_DAY))
+    assert.deepEqual(getRoundNumbers(found), ALL.slice(0, 11 * ROUNDS_OF_DAY))
     assert.deepEqual(
       found[0]?.problems.map(({ node, code }) => [node, code]),
       [['http://stopped/', 'unreachable']],
@@ -210,7 +210,7 @@ describe('prices from signed days', () => {
     const nodes = { slow: { ...honest, daysFail: (request: number, limit: number) => request > 0 && limit > 1 } }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(0), after(11), optionsFor(nodes)))
-    assert.deepEqual(numbersOf(found), ALL.slice(0, 11 * ROUNDS_OF_DAY))
+    assert.deepEqual(getRoundNumbers(found), ALL.slice(0, 11 * ROUNDS_OF_DAY))
     assert.deepEqual(found[0]?.problems, [])
   })
 
@@ -218,7 +218,7 @@ describe('prices from signed days', () => {
     const nodes = { node: { ...honest, days: signDays((day) => [day === 10 ? alice : bob]) } }
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', after(0), after(3), optionsFor(nodes)))
-    assert.deepEqual(numbersOf(found), ALL.slice(0, 3 * ROUNDS_OF_DAY))
+    assert.deepEqual(getRoundNumbers(found), ALL.slice(0, 3 * ROUNDS_OF_DAY))
     await assert.rejects(settle(prices('ETH-USD', after(3), after(4), optionsFor(nodes))), {
       code: 'invalid',
       message: /ETH-USD from 2025-04-01\S+ to 2025-04-02.* signature/,
@@ -287,7 +287,7 @@ describe('priceAt on signed days', () => {
     const moments = Array.from({ length: 200 }, (_, index) => after(1.5 + index / 100))
     const found = await settle(priceAt('ETH-USD', [...moments, after(8.5), after(11.2)], optionsFor({ node })))
     assert.equal(found.length, 202)
-    assert.equal(numbersOf(found)[0], 1.5 * ROUNDS_OF_DAY)
+    assert.equal(getRoundNumbers(found)[0], 1.5 * ROUNDS_OF_DAY)
     assert.deepEqual(
       requests.flat().toSorted((a, b) => a - b),
       [1, 2, 3, 8],

@@ -7,7 +7,7 @@ import { toHex } from '../../../src/protocol/hex.ts'
 import { formatInvitation } from '../../../src/protocol/members/invitation.ts'
 import type { Round } from '../../../src/protocol/statement.ts'
 import { cpuTimeMs } from '../../helpers/cpu-time.ts'
-import { filesOf, loadConfig } from '../../helpers/cli/config-files.ts'
+import { createFileReader, loadConfig } from '../../helpers/cli/config-files.ts'
 import { alice } from '../../helpers/protocol/statements.ts'
 
 const PEER = '12D3KooWKnDdG3iXw9eTFijk3EWSunZcFi54Zka4wmtqtt6rPxc8'
@@ -26,18 +26,18 @@ function swarmKey(): string {
   return `/key/swarm/psk/1.0.0/\n/base16/\n${'ab'.repeat(32)}\n`
 }
 
-function configOf(env: Environment, files: Readonly<Record<string, string>> = FILES): Config {
-  return requireConfig(env, filesOf(files))
+function loadValidConfig(env: Environment, files: Readonly<Record<string, string>> = FILES): Config {
+  return requireConfig(env, createFileReader(files))
 }
 
-function problemsOf(env: Environment, files: Readonly<Record<string, string>> = FILES): readonly string[] {
-  const loaded = loadConfig(env, filesOf(files))
+function listProblems(env: Environment, files: Readonly<Record<string, string>> = FILES): readonly string[] {
+  const loaded = loadConfig(env, createFileReader(files))
   return 'problems' in loaded ? loaded.problems.map(formatProblem) : []
 }
 
 describe('the configuration of an empty environment', () => {
   it('has the documented defaults', () => {
-    const { settings, ...config } = configOf({})
+    const { settings, ...config } = loadValidConfig({})
     const { signers, ...numbers } = settings
     assert.deepEqual(numbers, {
       network: 'gossip-price',
@@ -77,21 +77,21 @@ describe('the configuration of an empty environment', () => {
 
   it('is the same when every variable except GP_HTTPADDR is empty', () => {
     const empty = Object.fromEntries(VARIABLE_NAMES.map((name) => [name, ' ']))
-    assert.deepEqual(comparable(configOf({ ...empty, GP_HTTPADDR: undefined })), comparable(configOf({})))
+    assert.deepEqual(comparable(loadValidConfig({ ...empty, GP_HTTPADDR: undefined })), comparable(loadValidConfig({})))
   })
 
   it('disables HTTP when GP_HTTPADDR is set to an empty value', () => {
-    assert.deepEqual(configOf({ GP_HTTPADDR: '' }).httpAddress, { kind: 'off' })
+    assert.deepEqual(loadValidConfig({ GP_HTTPADDR: '' }).httpAddress, { kind: 'off' })
   })
 
   it('ignores variables of other programs', () => {
-    assert.deepEqual(problemsOf({ POSTGRES_PASSWORD: 'x', COMPOSE_PROFILES: 'simulate', GPU: '1' }), [])
+    assert.deepEqual(listProblems({ POSTGRES_PASSWORD: 'x', COMPOSE_PROFILES: 'simulate', GPU: '1' }), [])
   })
 
   for (const variable of Object.values(VARIABLES)) {
     it(`has the documented default of ${variable.name}`, () => {
       const text = typeof variable.default === 'string' ? variable.default : undefined
-      assert.deepEqual(comparable(configOf({ [variable.name]: text })), comparable(configOf({})))
+      assert.deepEqual(comparable(loadValidConfig({ [variable.name]: text })), comparable(loadValidConfig({})))
     })
   }
 })
@@ -111,34 +111,34 @@ describe('a valid value', () => {
     no: false,
   })) {
     it(`GP_BOOTSTRAP=${text} is ${expected}`, () => {
-      assert.equal(configOf({ GP_BOOTSTRAP: text }).bootstrap, expected)
+      assert.equal(loadValidConfig({ GP_BOOTSTRAP: text }).bootstrap, expected)
     })
   }
 
   it('a quiet period may have decimals', () => {
-    assert.equal(configOf({ GP_QUIETPERIOD: '0.5' }).settings.quietPeriodMs, 500)
-    assert.equal(configOf({ GP_QUIETPERIOD: '1.005' }).settings.quietPeriodMs, 1005)
+    assert.equal(loadValidConfig({ GP_QUIETPERIOD: '0.5' }).settings.quietPeriodMs, 500)
+    assert.equal(loadValidConfig({ GP_QUIETPERIOD: '1.005' }).settings.quietPeriodMs, 1005)
   })
 
   it('a deviation is parsed exactly, without floating-point errors', () => {
-    assert.equal(configOf({ GP_MAXDEVIATION: '0.1' }).settings.maxDeviation, 1_000_000n)
-    assert.equal(configOf({ GP_MAXDEVIATION: '0.0000001' }).settings.maxDeviation, 1n)
-    assert.equal(configOf({ GP_MAXDEVIATION: '100' }).settings.maxDeviation, 1_000_000_000n)
-    assert.equal(configOf({ GP_MAXDEVIATION: '0' }).settings.maxDeviation, 0n)
+    assert.equal(loadValidConfig({ GP_MAXDEVIATION: '0.1' }).settings.maxDeviation, 1_000_000n)
+    assert.equal(loadValidConfig({ GP_MAXDEVIATION: '0.0000001' }).settings.maxDeviation, 1n)
+    assert.equal(loadValidConfig({ GP_MAXDEVIATION: '100' }).settings.maxDeviation, 1_000_000_000n)
+    assert.equal(loadValidConfig({ GP_MAXDEVIATION: '0' }).settings.maxDeviation, 0n)
   })
 
   it('lists may have spaces around their commas', () => {
-    assert.deepEqual(configOf({ GP_PAIRS: 'ETH-USD, BTC-USD' }).settings.pairs, ['ETH-USD', 'BTC-USD'])
+    assert.deepEqual(loadValidConfig({ GP_PAIRS: 'ETH-USD, BTC-USD' }).settings.pairs, ['ETH-USD', 'BTC-USD'])
   })
 
   it('addresses to dial may contain a host name or an IP address, and may omit the peer id', () => {
     const GP_BOOTSTRAPADDR = `/dns4/bootstrap/tcp/8000,/ip6/::1/tcp/1/p2p/${PEER}`
-    assert.deepEqual(configOf({ GP_BOOTSTRAPADDR }).dialAddresses, GP_BOOTSTRAPADDR.split(','))
+    assert.deepEqual(loadValidConfig({ GP_BOOTSTRAPADDR }).dialAddresses, GP_BOOTSTRAPADDR.split(','))
   })
 
   it('a database URL may specify a socket directory instead of a host, and is kept unchanged', () => {
     const GP_DATABASEURL = 'postgresql:///prices?host=/var/run/postgresql'
-    assert.equal(configOf({ GP_DATABASEURL }).databaseUrl?.reveal(), GP_DATABASEURL)
+    assert.equal(loadValidConfig({ GP_DATABASEURL }).databaseUrl?.reveal(), GP_DATABASEURL)
   })
 
   for (const [text, host, port] of [
@@ -148,7 +148,7 @@ describe('a valid value', () => {
     [':9000', '::', 9000],
   ] as const) {
     it(`GP_HTTPADDR=${text} sets exactly this host and port`, () => {
-      assert.deepEqual(configOf({ GP_HTTPADDR: text }).httpAddress, { kind: 'exact', host, port })
+      assert.deepEqual(loadValidConfig({ GP_HTTPADDR: text }).httpAddress, { kind: 'exact', host, port })
     })
   }
 
@@ -158,20 +158,20 @@ describe('a valid value', () => {
     ['7', 604_800_000],
   ] as const) {
     it(`GP_HISTORY=${text} is ${expected} ms`, () => {
-      assert.equal(configOf({ GP_HISTORY: text }).historyMs, expected)
+      assert.equal(loadValidConfig({ GP_HISTORY: text }).historyMs, expected)
     })
   }
 
   it('a private key may omit the 0x prefix', () => {
     for (const GP_PRIVATEKEY of [KEY, KEY.slice(2)]) {
-      const { keySource } = configOf({ GP_PRIVATEKEY })
+      const { keySource } = loadValidConfig({ GP_PRIVATEKEY })
       assert.ok(keySource.kind === 'private-key')
       assert.equal(toHex(keySource.privateKey.reveal()), KEY)
     }
   })
 
   it('a key file is set together with its password file', () => {
-    assert.deepEqual(configOf({ GP_KEYFILE: 'key.json', GP_KEYPASSWORDFILE: 'key.password' }).keySource, {
+    assert.deepEqual(loadValidConfig({ GP_KEYFILE: 'key.json', GP_KEYPASSWORDFILE: 'key.password' }).keySource, {
       kind: 'key-file',
       file: 'key.json',
       passwordFile: 'key.password',
@@ -186,19 +186,22 @@ describe('a valid value', () => {
     ['in base64', `/key/swarm/psk/1.0.0/\n/base64/\n${Buffer.alloc(32, 0xab).toString('base64')}\n`],
   ] as const) {
     it(`a network key may be read from a file: ${title}`, () => {
-      const { networkKey } = configOf({ GP_NETWORKKEY: '@key' }, { key: text })
+      const { networkKey } = loadValidConfig({ GP_NETWORKKEY: '@key' }, { key: text })
       assert.equal(networkKey && toHex(networkKey.reveal()), `0x${'ab'.repeat(32)}`)
     })
   }
 
   it('a network key may be set in the variable itself', () => {
-    const { networkKey } = configOf({ GP_NETWORKKEY: 'ab'.repeat(32) })
+    const { networkKey } = loadValidConfig({ GP_NETWORKKEY: 'ab'.repeat(32) })
     assert.equal(networkKey && toHex(networkKey.reveal()), `0x${'ab'.repeat(32)}`)
   })
 
   it('signers may be read from a file with comments, and be limited to rounds', () => {
     const text = `# the first two\n${A}, ${B}@5-7 # removed\r\n\n`
-    const { signers } = configOf({ GP_SIGNERS: '@signers', GP_MINIMUMSIGNERCOUNT: '2' }, { signers: text }).settings
+    const { signers } = loadValidConfig(
+      { GP_SIGNERS: '@signers', GP_MINIMUMSIGNERCOUNT: '2' },
+      { signers: text },
+    ).settings
     assert.deepEqual(
       [4, 5, 7, 8].map((round) => signers.getSizeAt(round as Round)),
       [1, 2, 2, 1],
@@ -222,7 +225,7 @@ describe('a valid value', () => {
 
   it('signers may be separated by semicolons and spaces', () => {
     for (const GP_SIGNERS of [`${A};${B}`, `${A} ${B}`, `"${A}", "${B}"`]) {
-      const { signers } = configOf({ GP_SIGNERS, GP_MINIMUMSIGNERCOUNT: '2' }).settings
+      const { signers } = loadValidConfig({ GP_SIGNERS, GP_MINIMUMSIGNERCOUNT: '2' }).settings
       assert.deepEqual(signers.getSignersAt(1 as Round), [A, B])
     }
   })
@@ -241,7 +244,7 @@ describe('a valid value', () => {
         env[`${service}_PORT_8000_${protocol}_ADDR`] = 'fd00::7'
       }
     }
-    assert.deepEqual(problemsOf(env), [])
+    assert.deepEqual(listProblems(env), [])
     for (const name of Object.keys(env))
       assert.ok(!VARIABLE_NAMES.includes(name), `${name} is a variable of gossip-price`)
   })
@@ -249,25 +252,25 @@ describe('a valid value', () => {
   it('a path may contain $ in the name of an existing directory', () => {
     const files = { '/srv/$one': '' }
     for (const GP_DATADIR of ['/srv/$one', '/srv/$one/node1', '/srv/node #1']) {
-      assert.equal(configOf({ GP_DATADIR }, files).dataDir, GP_DATADIR)
+      assert.equal(loadValidConfig({ GP_DATADIR }, files).dataDir, GP_DATADIR)
     }
-    assert.equal(problemsOf({ GP_DATADIR: '/srv/$one/$two' }, files).length, 1)
+    assert.equal(listProblems({ GP_DATADIR: '/srv/$one/$two' }, files).length, 1)
   })
 
   it('simulated prices are accepted in a network whose name ends in -simulated', () => {
     const env = { GP_SOURCE: 'simulated', GP_NETWORK: 'x-simulated', GP_PRICEURL: 'http://127.0.0.1:1/' }
-    assert.equal(configOf(env).settings.source, 'simulated')
+    assert.equal(loadValidConfig(env).settings.source, 'simulated')
   })
 
   it('several exchanges are signed as one source, in any order', () => {
-    const { settings, sources } = configOf({ GP_SOURCE: 'kraken, coinbase,gemini' })
+    const { settings, sources } = loadValidConfig({ GP_SOURCE: 'kraken, coinbase,gemini' })
     assert.equal(settings.source, 'coinbase.gemini.kraken')
     assert.deepEqual(sources, ['kraken', 'coinbase', 'gemini'])
   })
 
   it('any source name is allowed with GP_PRICEURL', () => {
     const env = { GP_SOURCE: 'my.own-label', GP_PRICEURL: 'http://127.0.0.1:1/' }
-    assert.equal(configOf(env).settings.source, 'my.own-label')
+    assert.equal(loadValidConfig(env).settings.source, 'my.own-label')
   })
 
   it('an invitation to a simulated network overrides the network name', () => {
@@ -277,13 +280,13 @@ describe('a valid value', () => {
       addresses: [],
       networkKey: undefined,
     })
-    assert.deepEqual(problemsOf({ GP_SOURCE: 'simulated', GP_PRICEURL: 'http://127.0.0.1:1/', GP_JOIN: join }), [])
+    assert.deepEqual(listProblems({ GP_SOURCE: 'simulated', GP_PRICEURL: 'http://127.0.0.1:1/', GP_JOIN: join }), [])
   })
 
   it('a bootstrap node of a simulated network needs no price source', () => {
-    assert.deepEqual(problemsOf({ GP_BOOTSTRAP: 'true', GP_NETWORK: 'x-simulated' }), [])
-    assert.deepEqual(problemsOf({ GP_BOOTSTRAP: 'true', GP_NETWORK: 'x-simulated', GP_SOURCE: 'simulated' }), [])
-    assert.equal(configOf({ GP_BOOTSTRAP: 'true', GP_NETWORK: 'x-simulated' }).settings.source, 'simulated')
+    assert.deepEqual(listProblems({ GP_BOOTSTRAP: 'true', GP_NETWORK: 'x-simulated' }), [])
+    assert.deepEqual(listProblems({ GP_BOOTSTRAP: 'true', GP_NETWORK: 'x-simulated', GP_SOURCE: 'simulated' }), [])
+    assert.equal(loadValidConfig({ GP_BOOTSTRAP: 'true', GP_NETWORK: 'x-simulated' }).settings.source, 'simulated')
   })
 })
 
@@ -395,7 +398,7 @@ describe('the problem reported for an invalid value', () => {
   for (const [env, { limit, ...differing } = {}] of [...invalid, ...OTHER_PROBLEMS]) {
     const members = Object.entries(env)
     it(members.map(([name, value]) => `${name}=${value}`).join(' '), () => {
-      const loaded = loadConfig(env, filesOf(FILES))
+      const loaded = loadConfig(env, createFileReader(FILES))
       const [problem, ...more] = 'problems' in loaded ? loaded.problems : []
       assert.deepEqual(more, [])
       const { variable, value, suggestion, expected } = problem ?? assert.fail('it is accepted')
@@ -409,8 +412,8 @@ describe('the problem reported for an invalid value', () => {
   }
 
   it('is one line with the variable, its value and the suggestion', () => {
-    assert.match(problemsOf({ GP_LOGLEVEL: 'inof' })[0] ?? '', /^GP_LOGLEVEL="inof": [^\n]+ info\?$/)
-    assert.match(problemsOf({ GP_KEYFILE: 'key.json' })[0] ?? '', /^GP_KEYPASSWORDFILE is unset: [^\n]+$/)
+    assert.match(listProblems({ GP_LOGLEVEL: 'inof' })[0] ?? '', /^GP_LOGLEVEL="inof": [^\n]+ info\?$/)
+    assert.match(listProblems({ GP_KEYFILE: 'key.json' })[0] ?? '', /^GP_KEYPASSWORDFILE is unset: [^\n]+$/)
   })
 
   it('suggests only valid values', () => {
@@ -425,7 +428,7 @@ describe('the problem reported for an invalid value', () => {
     ]
     let count = 0
     for (const env of cases) {
-      const loaded = loadConfig(env, filesOf(FILES))
+      const loaded = loadConfig(env, createFileReader(FILES))
       for (const { variable, value = '', suggestion } of 'problems' in loaded ? loaded.problems : []) {
         if (suggestion === undefined) continue
         count++
@@ -436,7 +439,7 @@ describe('the problem reported for an invalid value', () => {
           ? { [variable]: text.includes(value) ? text.replace(value, suggestion) : suggestion }
           : {}
         const { [variable]: _, ...others } = env
-        const again = problemsOf({ ...others, ...corrected, ...(isKnown ? {} : { [suggestion]: text }) })
+        const again = listProblems({ ...others, ...corrected, ...(isKnown ? {} : { [suggestion]: text }) })
         assert.deepEqual(
           again.filter((line) => line.startsWith(`${isKnown ? variable : suggestion}=`) && !line.includes('at most')),
           [],
@@ -449,28 +452,28 @@ describe('the problem reported for an invalid value', () => {
 
   it('is reported for more than 64 pairs, the most that a status can contain', () => {
     const pairs = Array.from({ length: 65 }, (_, index) => `P${index}-USD`)
-    assert.equal(configOf({ GP_PAIRS: pairs.slice(0, 64).join() }).settings.pairs.length, 64)
-    const [problem = '', ...more] = problemsOf({ GP_PAIRS: pairs.join() })
+    assert.equal(loadValidConfig({ GP_PAIRS: pairs.slice(0, 64).join() }).settings.pairs.length, 64)
+    const [problem = '', ...more] = listProblems({ GP_PAIRS: pairs.join() })
     assert.match(problem, /: expected at most 64 pairs$/)
     assert.deepEqual(more, [])
   })
 
   it('is reported for an overlong address or peer id without parsing it, which would take half a minute', () => {
     const long = `12D3KooW${'x'.repeat(200_000)}`
-    assert.match(problemsOf({ GP_ALLOWPEERS: long })[0] ?? '', /: expected a peer id/)
-    const [problem = ''] = problemsOf({ GP_BOOTSTRAPADDR: `/ip4/192.0.2.7/tcp/8000/p2p/${long}` })
+    assert.match(listProblems({ GP_ALLOWPEERS: long })[0] ?? '', /: expected a peer id/)
+    const [problem = ''] = listProblems({ GP_BOOTSTRAPADDR: `/ip4/192.0.2.7/tcp/8000/p2p/${long}` })
     assert.match(problem, /\(longer than 1000 characters\)$/)
   })
 
   it('does not include a private key in its suggestion when the key is set in the wrong variable', () => {
     const GP_NETWORK = KEY.slice(2)
-    const [problem = ''] = problemsOf({ GP_NETWORK, GP_SOURCE: 'simulated', GP_PRICEURL: 'http://h' })
+    const [problem = ''] = listProblems({ GP_NETWORK, GP_SOURCE: 'simulated', GP_PRICEURL: 'http://h' })
     assert.match(problem, /^GP_NETWORK="\[redacted\]": .* -simulated/)
     assert.ok(!problem.includes(GP_NETWORK))
   })
 
   it('contains no line breaks or escape sequences from the value', () => {
-    const [problem] = problemsOf({ GP_CONNECTIONADDR: '/ip4/1.2.3\n\u001b[31m/tcp/1', GP_BOOTSTRAP: 'true' })
+    const [problem] = listProblems({ GP_CONNECTIONADDR: '/ip4/1.2.3\n\u001b[31m/tcp/1', GP_BOOTSTRAP: 'true' })
     assert.ok(problem)
     assert.doesNotMatch(problem, /\p{Cc}/u)
   })
@@ -514,7 +517,7 @@ describe('configuration problems', () => {
   }
 
   it('are reported all at once', () => {
-    const named = problemsOf(env).map((line) => /^GP_[A-Z]+/.exec(line)?.[0])
+    const named = listProblems(env).map((line) => /^GP_[A-Z]+/.exec(line)?.[0])
     assert.deepEqual(named, [
       'GP_BOOTSTRAP',
       'GP_PAIRS',
@@ -527,17 +530,17 @@ describe('configuration problems', () => {
 
   it('make up the message of the ConfigError', () => {
     assert.throws(
-      () => configOf(env),
-      (error) => error instanceof ConfigError && error.message === problemsOf(env).join('\n'),
+      () => loadValidConfig(env),
+      (error) => error instanceof ConfigError && error.message === listProblems(env).join('\n'),
     )
   })
 
   it('are also reported for variables that a bootstrap node does not need', () => {
-    assert.equal(problemsOf({ GP_BOOTSTRAP: 'true', GP_DATABASEURL: 'x', GP_SIGNERS: 'y' }).length, 2)
+    assert.equal(listProblems({ GP_BOOTSTRAP: 'true', GP_DATABASEURL: 'x', GP_SIGNERS: 'y' }).length, 2)
   })
 
   it('are reported by line number for a file of signers, without showing its contents', () => {
-    const problems = problemsOf({ GP_SIGNERS: '@list', GP_MINIMUMSIGNERCOUNT: '1' }, { list: `${A}\nhunter2 # ?\n` })
+    const problems = listProblems({ GP_SIGNERS: '@list', GP_MINIMUMSIGNERCOUNT: '1' }, { list: `${A}\nhunter2 # ?\n` })
     assert.match(problems.join('\n'), /^GP_SIGNERS="@list line 2": expected an address: .*$/)
   })
 
@@ -549,7 +552,7 @@ describe('configuration problems', () => {
     }
     const startMs = cpuTimeMs()
     for (const [name, lines] of Object.entries(lists)) {
-      const files = filesOf({ list: lines.join('\n') })
+      const files = createFileReader({ list: lines.join('\n') })
       const loaded = loadConfig({ GP_SIGNERS: '@list', GP_MINIMUMSIGNERCOUNT: '1' }, files)
       assert.equal('problems' in loaded ? loaded.problems.length : 0, name === 'repeated' ? 49_999 : 0)
     }
@@ -560,7 +563,7 @@ describe('configuration problems', () => {
   it('are limited to ten per variable, followed by the total', () => {
     const list = Array.from({ length: 500 }, (_, index) => `nobody${index}`).join('\n')
     assert.throws(
-      () => configOf({ GP_SIGNERS: '@list', GP_PAIRS: 'x' }, { list }),
+      () => loadValidConfig({ GP_SIGNERS: '@list', GP_PAIRS: 'x' }, { list }),
       (error) => {
         assert.ok(error instanceof ConfigError)
         const lines = error.message.split('\n')

@@ -3,13 +3,13 @@ import { describe, it } from 'node:test'
 import { parseEnv } from 'node:util'
 import { type EnvFile, parseEnvFile } from '../../../src/config/environment.ts'
 import { formatProblem } from '../../../src/config/problem.ts'
-import { textOf } from '../../helpers/documents.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 
 function read(text: string, set: readonly string[] = []): EnvFile {
   return parseEnvFile(text, (name) => set.includes(name))
 }
 
-const problemsOf = (text: string, set?: readonly string[]): readonly string[] =>
+const listProblems = (text: string, set?: readonly string[]): readonly string[] =>
   read(text, set).problems.map(formatProblem)
 
 describe('an invalid line in .env', () => {
@@ -34,24 +34,24 @@ describe('an invalid line in .env', () => {
     'GP_SIGNERS 0xaa',
   ]) {
     it(`is an error with its line number: ${JSON.stringify(line)}`, () => {
-      const [problem = '', ...others] = problemsOf(`# ours\nGP_PAIRS=ETH-USD\n${line}\n`)
+      const [problem = '', ...others] = listProblems(`# ours\nGP_PAIRS=ETH-USD\n${line}\n`)
       assert.match(problem, /\b3 \D*\.env\b.* GP_SIGNERS=VALUE\b/i)
       assert.deepEqual(others, [])
     })
   }
 
   it('is an error for Postgres variables', () => {
-    assert.match(problemsOf('set PGPASSWORD=geheim').join(), /\b1 \D*\.env\b.* PGPASSWORD=VALUE\b[^=]*$/)
+    assert.match(listProblems('set PGPASSWORD=geheim').join(), /\b1 \D*\.env\b.* PGPASSWORD=VALUE\b[^=]*$/)
   })
 
   it('is an error when an unclosed quote on an earlier line makes it part of another value', () => {
-    const [problem = '', ...others] = problemsOf('POSTGRES_PASSWORD="a\nGP_SIGNERS=0xaa\nOTHER=b"\nGP_PAIRS=ETH-USD')
+    const [problem = '', ...others] = listProblems('POSTGRES_PASSWORD="a\nGP_SIGNERS=0xaa\nOTHER=b"\nGP_PAIRS=ETH-USD')
     assert.match(problem, /\b2 \D*\.env\b.*GP_SIGNERS/)
     assert.deepEqual(others, [])
   })
 
   it('is an error when its value is not valid UTF-8', () => {
-    assert.match(problemsOf('GP_DATADIR=/z\uFFFDrich').join(), /\b1 \D*\.env\b.*GP_DATADIR .*UTF-8/)
+    assert.match(listProblems('GP_DATADIR=/z\uFFFDrich').join(), /\b1 \D*\.env\b.*GP_DATADIR .*UTF-8/)
   })
 
   it('is ignored when it is a comment, a variable of another program or already set in the environment', () => {
@@ -64,14 +64,14 @@ describe('an invalid line in .env', () => {
       'gpg_key=1',
       'pgport=5439',
     ]
-    assert.deepEqual(problemsOf([...others, 'NAME=Z\uFFFDrich', 'GP_SIGNERS', 'GPU: 1'].join('\n')), [])
-    assert.deepEqual(problemsOf('gp_signers=0xaa', ['GP_SIGNERS']), [])
+    assert.deepEqual(listProblems([...others, 'NAME=Z\uFFFDrich', 'GP_SIGNERS', 'GPU: 1'].join('\n')), [])
+    assert.deepEqual(listProblems('gp_signers=0xaa', ['GP_SIGNERS']), [])
   })
 })
 
 describe('the example in docs/configuration.md', () => {
   it('is parsed identically by Node and docker compose', () => {
-    const [, example = ''] = /```sh\n([^`]*a\$b[^`]*)```/.exec(textOf('docs/configuration.md')) ?? []
+    const [, example = ''] = /```sh\n([^`]*a\$b[^`]*)```/.exec(readRepositoryFile('docs/configuration.md')) ?? []
     const { env, problems, warnings } = read(example)
     assert.equal(env['GP_DATABASEURL'], 'postgres://prices:a$b@db.example.com/prices')
     assert.deepEqual([Object.keys(env).length, problems, warnings], [3, [], []])

@@ -5,7 +5,7 @@ import { parseSettings } from '../../../src/client/settings.ts'
 import { requireConfig } from '../../../src/config/config.ts'
 import { normalizeValues } from '../../../src/config/environment.ts'
 import { stripInvisible } from '../../../src/lib/text.ts'
-import { filesOf } from '../../helpers/cli/config-files.ts'
+import { createFileReader } from '../../helpers/cli/config-files.ts'
 
 const CHARACTERS = {
   'zero-width space': '\u200b',
@@ -36,7 +36,7 @@ describe('an invisible character in pasted text', () => {
       const pasted = Object.entries(VALUES).map(([variable, value]) => [variable, around(value, character)] as const)
       const env = normalizeValues(Object.fromEntries(pasted), assert.fail)
       assert.deepEqual(env, VALUES)
-      const files = filesOf({ 'signers.txt': `# ours\n${around(ADDRESS, character)}\n` })
+      const files = createFileReader({ 'signers.txt': `# ours\n${around(ADDRESS, character)}\n` })
       const { settings } = requireConfig({ GP_SIGNERS: '@signers.txt', GP_MINIMUMSIGNERCOUNT: '1' }, files)
       assert.deepEqual(
         settings.signers.entries.map(({ address }) => address),

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { BATCH_PAUSE_MS } from '../../../src/core/consensus/statement-batcher.ts'
 import { REFUSAL_REASONS, type SignedRefusal } from '../../../src/protocol/refusal.ts'
 import { attest, networkSettings, createDriver, observe } from '../../helpers/core/test-driver.ts'
-import { ENGINE_SETTINGS, refusalOf } from '../../helpers/core/test-engine.ts'
+import { ENGINE_SETTINGS, createSignedRefusal } from '../../helpers/core/test-engine.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -254,8 +254,8 @@ describe('the warning for an expired statement', () => {
 
   it('contains the signers that refused and their reasons', async () => {
     const warning = await expire([
-      refusalOf(received.id, { signer: carol, reason: 'deviation', ownPrice: price('2968') }),
-      refusalOf(received.id, { signer: dave, reason: 'feed-down' }),
+      createSignedRefusal(received.id, { signer: carol, reason: 'deviation', ownPrice: price('2968') }),
+      createSignedRefusal(received.id, { signer: dave, reason: 'feed-down' }),
     ])
     const [first, second] = [carol, dave].map(({ address }) => address.slice(0, 10))
     assert.match(warning, new RegExp(`; .* 2968 \\(.*1\\.801%\\): ${first}; [^;]*: ${second}; `))
@@ -263,13 +263,13 @@ describe('the warning for an expired statement', () => {
 
   it('lists four signers that refused, and counts the others', async () => {
     const many = Array.from({ length: 7 }, (_, index) => testSigner(index + 10))
-    const warning = await expire(many.map((signer) => refusalOf(received.id, { signer, reason: 'disk' })))
+    const warning = await expire(many.map((signer) => createSignedRefusal(received.id, { signer, reason: 'disk' })))
     assert.match(warning, /: (?:0x[0-9a-f]{8},? ){4}and 3 more; /)
   })
 
   for (const reason of REFUSAL_REASONS) {
     it(`describes the refusal reason ${reason}`, async () => {
-      const warning = await expire([refusalOf(received.id, { signer: carol, reason })])
+      const warning = await expire([createSignedRefusal(received.id, { signer: carol, reason })])
       assert.match(warning, /; [a-z ,]{10,}: 0x[0-9a-f]{8}; /)
     })
   }
@@ -284,7 +284,7 @@ describe('a statement with the maximum number of refusals', () => {
     for (let number = 10; number < 10 + ENGINE_SETTINGS.maximumSigners; number++) {
       driver.handle({
         kind: 'refused',
-        refusal: refusalOf(received.id, { signer: testSigner(number), reason: 'disk' }),
+        refusal: createSignedRefusal(received.id, { signer: testSigner(number), reason: 'disk' }),
       })
     }
     await clock.advance(BATCH_PAUSE_MS)

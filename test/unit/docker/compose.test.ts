@@ -21,12 +21,12 @@ interface Service {
   readonly depends_on?: Readonly<Record<string, { readonly condition: string; readonly required?: boolean }>>
 }
 
-const textOf = (path: string): string => readFileSync(`${ROOT}${path}`, 'utf8')
-const { services } = parse(textOf('docker-compose.yaml'), { merge: true }) as {
+const readRepositoryFile = (path: string): string => readFileSync(`${ROOT}${path}`, 'utf8')
+const { services } = parse(readRepositoryFile('docker-compose.yaml'), { merge: true }) as {
   readonly services: Readonly<Record<string, Service>>
 }
-const serviceOf = (name: string): Service => services[name] ?? assert.fail(`there is no service ${name}`)
-const ownImage = Object.keys(services).filter((name) => serviceOf(name).image.startsWith('gossip-price'))
+const getService = (name: string): Service => services[name] ?? assert.fail(`there is no service ${name}`)
+const ownImage = Object.keys(services).filter((name) => getService(name).image.startsWith('gossip-price'))
 const SIGNERS = ['node1', 'node2', 'node3', 'node4']
 
 /** Variables that must differ between nodes, or whose value the health checks depend on. */
@@ -44,7 +44,7 @@ const NOT_FOR_ALL = new Set([
 
 /** The services that always run before this one. */
 function requiredBy(name: string): readonly string[] {
-  const dependencies = Object.entries(serviceOf(name).depends_on ?? {})
+  const dependencies = Object.entries(getService(name).depends_on ?? {})
   const required = dependencies.filter(([, { required: isRequired }]) => isRequired !== false).map(([other]) => other)
   return [...required, ...required.flatMap(requiredBy)]
 }
@@ -53,7 +53,7 @@ describe('docker-compose.yaml', () => {
   it('forwards or sets every variable for the signing nodes', () => {
     const expected = VARIABLE_NAMES.filter((name) => !NOT_FOR_ALL.has(name) && name !== 'GP_BOOTSTRAP')
     for (const node of SIGNERS) {
-      const { environment = {} } = serviceOf(node)
+      const { environment = {} } = getService(node)
       assert.deepEqual(
         expected.filter((name) => !(name in environment)),
         [],
@@ -63,14 +63,14 @@ describe('docker-compose.yaml', () => {
   })
 
   it('passes the generated signer set to the bootstrap node', () => {
-    const { environment, volumes, depends_on: dependsOn } = serviceOf('bootstrap')
+    const { environment, volumes, depends_on: dependsOn } = getService('bootstrap')
     assert.equal(environment?.['GP_SIGNERS'], '${GP_SIGNERS:-@/signers/signers.txt}')
     assert.ok(volumes?.includes('signers:/signers:ro'))
     assert.equal(dependsOn?.['keys']?.condition, 'service_completed_successfully')
   })
 
   it('passes the round length to the service that writes the signer set', () => {
-    assert.equal(serviceOf('keys').environment?.['GP_FETCHPRICEINTERVAL'], null)
+    assert.equal(getService('keys').environment?.['GP_FETCHPRICEINTERVAL'], null)
   })
 
   it('uses no unknown variable', () => {
@@ -80,27 +80,27 @@ describe('docker-compose.yaml', () => {
   })
 
   it('builds the image in one service, which the other services use without pulling', () => {
-    const builders = Object.keys(services).filter((name) => serviceOf(name).build !== undefined)
+    const builders = Object.keys(services).filter((name) => getService(name).build !== undefined)
     assert.deepEqual(builders, ['keys'])
     for (const name of ownImage) {
-      const { image, pull_policy: pullPolicy } = serviceOf(name)
-      assert.deepEqual([image, pullPolicy], [serviceOf('keys').image, 'never'], name)
+      const { image, pull_policy: pullPolicy } = getService(name)
+      assert.deepEqual([image, pullPolicy], [getService('keys').image, 'never'], name)
       // The services that run before `keys` cannot depend on it.
       if (name !== 'keys' && name !== 'simulate') assert.ok(requiredBy(name).includes('keys'), name)
     }
   })
 
   it('keeps the bundled Postgres password out of the URL, and does not use it for a database set by GP_DATABASEURL', () => {
-    const clients = ownImage.filter((name) => 'GP_DATABASEURL' in (serviceOf(name).environment ?? {}))
+    const clients = ownImage.filter((name) => 'GP_DATABASEURL' in (getService(name).environment ?? {}))
     assert.deepEqual(clients, ['migrate', ...SIGNERS])
     for (const name of clients) {
-      const { environment, env_file: files } = serviceOf(name)
+      const { environment, env_file: files } = getService(name)
       const url = '${GP_DATABASEURL:-postgres://postgres@postgres:5432/prices}'
       assert.equal(environment?.['GP_DATABASEURL'], url, name)
       assert.deepEqual(files, ['docker/${GP_DATABASEURL:+other-}database.env'], name)
     }
-    assert.match(textOf('docker/database.env'), /^PGPASSWORD=\$\{POSTGRES_PASSWORD:-prices\}$/m)
-    assert.doesNotMatch(textOf('docker/other-database.env'), /POSTGRES_PASSWORD/)
+    assert.match(readRepositoryFile('docker/database.env'), /^PGPASSWORD=\$\{POSTGRES_PASSWORD:-prices\}$/m)
+    assert.doesNotMatch(readRepositoryFile('docker/other-database.env'), /POSTGRES_PASSWORD/)
   })
 
   it('does not pass COMPOSE_PROFILES to services, since --profile does not set it', () => {
@@ -109,7 +109,7 @@ describe('docker-compose.yaml', () => {
 
   it('reports the simulated price server as healthy while simulation is off', async (t) => {
     const volume = await temporaryDirectory(t)
-    const command = String(serviceOf('simulated-prices').healthcheck?.test)
+    const command = String(getService('simulated-prices').healthcheck?.test)
     // The server is not running, so its health check is replaced by a failing one.
     const check = command.replace('/signers', volume).replace('/app/health.sh', 'false')
     assert.equal(spawnSync('/bin/sh', ['-c', check]).status, 0)

@@ -6,7 +6,7 @@ import { describe, it } from 'node:test'
 import type { GaugeReading, Labels } from '../../../src/lib/measurements.ts'
 import { METRICS } from '../../../src/lib/metric-definitions.ts'
 import { createMetrics } from '../../../src/node/monitoring/metrics.ts'
-import { ROOT, textOf } from '../../helpers/documents.ts'
+import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
 
@@ -20,22 +20,24 @@ interface Dashboard {
   }[]
 }
 
-const dashboard = JSON.parse(textOf('docker/grafana/dashboards/gossip-price.json')) as Dashboard
+const dashboard = JSON.parse(readRepositoryFile('docker/grafana/dashboards/gossip-price.json')) as Dashboard
 const expressionsShown = dashboard.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr))
-const rules = textOf('docker/alerts.yml')
+const rules = readRepositoryFile('docker/alerts.yml')
   .split(/^ +- alert: /m)
   .slice(1)
-  .map((text) => ({ name: text.split('\n')[0] ?? '', text, expression: expressionOf(text) }))
-const known = new Set([...textOf('docs/metrics.md').matchAll(/^\| `([a-z0-9_]+)`/gm)].map(([, name]) => name))
+  .map((text) => ({ name: text.split('\n')[0] ?? '', text, expression: parseExpression(text) }))
+const known = new Set(
+  [...readRepositoryFile('docs/metrics.md').matchAll(/^\| `([a-z0-9_]+)`/gm)].map(([, name]) => name),
+)
 
 /** Returns the expression of an alert rule, which is on one line or folded. */
-function expressionOf(rule: string): string {
+function parseExpression(rule: string): string {
   const [, folded, line] = /^ +expr: (?:>-\n((?: {10}.*\n)+)|(.*)\n)/m.exec(rule) ?? []
   return folded ?? line ?? assert.fail(`no expression in ${rule}`)
 }
 
 /** Returns the metric names in an expression, without the suffixes that Prometheus adds to histograms. */
-function metricsOf(expression: string): string[] {
+function findMetricNames(expression: string): string[] {
   const names = expression.match(/\b(?:gp|libp2p|gossipsub|nodejs|process)_[a-z0-9_]+/g) ?? []
   return names.map((name) => (known.has(name) ? name : name.replace(/_(?:bucket|sum|count)$/, '')))
 }
@@ -59,7 +61,7 @@ describe('alert rules', () => {
   })
 
   it('each have a test in which they fire and one in which they do not', () => {
-    const tested = textOf('docker/alerts.test.yml')
+    const tested = readRepositoryFile('docker/alerts.test.yml')
     for (const { name } of rules) {
       assert.match(
         tested,
@@ -112,7 +114,7 @@ describe("this project's metrics", () => {
 
 describe('monitoring configuration', () => {
   it('uses only documented metrics', () => {
-    const names = [...rules.map(({ expression }) => expression), ...expressionsShown].flatMap(metricsOf)
+    const names = [...rules.map(({ expression }) => expression), ...expressionsShown].flatMap(findMetricNames)
     assert.ok(names.length > 30)
     for (const name of names) assert.ok(known.has(name), name)
   })
@@ -136,15 +138,17 @@ describe('monitoring configuration', () => {
   })
 
   it('scrapes all nodes in docker-compose.yaml at their API port', () => {
-    const compose = textOf('docker-compose.yaml')
+    const compose = readRepositoryFile('docker-compose.yaml')
     const nodes = [...compose.matchAll(/^ {2}(bootstrap|node\d+):$/gm)].map(([, name]) => `${name}:8080`)
-    const targets = [...textOf('docker/prometheus.yml').matchAll(/'([a-z0-9]+:\d+)'/g)].map(([, target = '']) => target)
+    const targets = [...readRepositoryFile('docker/prometheus.yml').matchAll(/'([a-z0-9]+:\d+)'/g)].map(
+      ([, target = '']) => target,
+    )
     // Remove duplicates, as services and volumes have the same names.
     assert.deepEqual(targets.toSorted(), [...new Set(nodes)].toSorted())
   })
 
   it('uses the provisioned data source in all panels', () => {
-    assert.match(textOf('docker/grafana/provisioning/datasources/prometheus.yml'), /uid: prometheus$/m)
+    assert.match(readRepositoryFile('docker/grafana/provisioning/datasources/prometheus.yml'), /uid: prometheus$/m)
     for (const { targets = [] } of dashboard.panels) {
       for (const { datasource } of targets) assert.equal(datasource.uid, 'prometheus')
     }

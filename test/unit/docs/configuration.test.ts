@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { renderConfigurationPage } from '../../../scripts/configuration-page.ts'
 import { VARIABLE_NAMES } from '../../../src/config/variables.ts'
-import { textOf } from '../../helpers/documents.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 
 describe('docs/configuration.md', () => {
-  const page = textOf('docs/configuration.md')
+  const page = readRepositoryFile('docs/configuration.md')
 
   it('is up to date (run `npm run docs:configuration`)', () => {
     assert.equal(page, renderConfigurationPage())

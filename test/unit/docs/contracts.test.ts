@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { compiledContract } from '../../helpers/chain/compiled-contract.ts'
-import { textOf } from '../../helpers/documents.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 
-const MANUAL = textOf('docs/contracts.md')
+const MANUAL = readRepositoryFile('docs/contracts.md')
 
 function listFunctions(contract: Parameters<typeof compiledContract>[0]) {
   return compiledContract(contract).abi.flatMap((entry) => (entry.type === 'function' ? [entry.name] : []))
@@ -26,7 +26,7 @@ describe('docs/contracts.md', () => {
 
     assert.match(MANUAL, /^gossip-price\/=node_modules\/gossip-price\/$/m)
     for (const [, name, path = ''] of MANUAL.matchAll(/^import \{(\w+)\} from "gossip-price\/(.*)";$/gm)) {
-      assert.match(textOf(path), new RegExp(`^(?:contract|library) ${name}\\b`, 'm'))
+      assert.match(readRepositoryFile(path), new RegExp(`^(?:contract|library) ${name}\\b`, 'm'))
     }
   })
 })

@@ -11,7 +11,7 @@ import { fillTemplate } from '../../../src/core/sources/exchange-response.ts'
 import { EXCHANGES } from '../../../src/core/sources/exchanges.ts'
 import { fromHex } from '../../../src/protocol/hex.ts'
 import { getRefusalDataToSign, computeStatementId, getStatusDataToSign } from '../../../src/protocol/typed-data.ts'
-import { Document, textOf, unquoted } from '../../helpers/documents.ts'
+import { Document, readRepositoryFile, unquoted } from '../../helpers/documents.ts'
 
 interface MessageVector {
   readonly kind: 'price' | 'status' | 'refusal'
@@ -24,7 +24,7 @@ interface MessageVector {
   readonly messageId: Hex
 }
 
-const vectors = JSON.parse(textOf('test/vectors/messages.json')) as {
+const vectors = JSON.parse(readRepositoryFile('test/vectors/messages.json')) as {
   readonly domain: { readonly name: string; readonly version: string; readonly salt: Hex }
   readonly types: TypedData
   readonly signerSet: { readonly text: string; readonly hash: Hex }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { existsSync, globSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { ROOT, listAnchors, listHeadings, textOf } from '../../helpers/documents.ts'
+import { ROOT, listAnchors, listHeadings, readRepositoryFile } from '../../helpers/documents.ts'
 
 const CODE_FILES = [
   '{src,scripts,docker,sql,migrations,examples,contracts,simulation,bench,fuzz}/**/*',
@@ -24,7 +24,7 @@ function unwrap(code: string): string {
 it('every reference from the code to the manual names an existing page and heading', () => {
   const files = globSync(CODE_FILES, { cwd: ROOT }).filter((file) => statSync(join(ROOT, file)).isFile())
   const references = files.flatMap((file) =>
-    Array.from(unwrap(textOf(file)).matchAll(REFERENCE), ([text, heading, page = '', anchor]) => ({
+    Array.from(unwrap(readRepositoryFile(file)).matchAll(REFERENCE), ([text, heading, page = '', anchor]) => ({
       file,
       text,
       heading,
@@ -36,8 +36,8 @@ it('every reference from the code to the manual names an existing page and headi
 
   const broken = references.filter(({ page, heading, anchor }) => {
     if (!existsSync(join(ROOT, page))) return true
-    const isHeadingMissing = heading !== undefined && !listHeadings(textOf(page)).includes(heading)
-    const isAnchorMissing = anchor !== undefined && !listAnchors(textOf(page)).has(anchor)
+    const isHeadingMissing = heading !== undefined && !listHeadings(readRepositoryFile(page)).includes(heading)
+    const isAnchorMissing = anchor !== undefined && !listAnchors(readRepositoryFile(page)).has(anchor)
     return isHeadingMissing || isAnchorMissing
   })
   assert.deepEqual(

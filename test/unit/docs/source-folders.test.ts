@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { existsSync, globSync, readdirSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { describe, it } from 'node:test'
-import { ROOT, textOf } from '../../helpers/documents.ts'
+import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
 
 const IMPORT = /(?:^(?:import|export)\b(?<clause>[^'"]*?)|\bimport\(\s*)'(?<specifier>\.[^']+)'/gm
 
@@ -28,16 +28,19 @@ const files = globSync('**/*.ts', { cwd: join(ROOT, 'src') })
 const imports = files.flatMap(listImports)
 
 function listImports(file: string): readonly Import[] {
-  return Array.from(textOf(`src/${file}`).matchAll(IMPORT), ({ groups: { clause = '', specifier = '' } = {} }) => ({
-    file,
-    target: posix.join(posix.dirname(file), specifier),
-    isTypeOnly: clause.startsWith(' type '),
-  }))
+  return Array.from(
+    readRepositoryFile(`src/${file}`).matchAll(IMPORT),
+    ({ groups: { clause = '', specifier = '' } = {} }) => ({
+      file,
+      target: posix.join(posix.dirname(file), specifier),
+      isTypeOnly: clause.startsWith(' type '),
+    }),
+  )
 }
 
 /** Returns the paths in the first column of the table that follows the marker in docs/architecture.md. */
 function readDocumentedPaths(marker: string): readonly string[] {
-  const [, text = ''] = textOf('docs/architecture.md').split(`<!-- ${marker} -->`)
+  const [, text = ''] = readRepositoryFile('docs/architecture.md').split(`<!-- ${marker} -->`)
   const [table = ''] = text.split('\n\n')
   return Array.from(table.matchAll(/^\| `([\w./-]+)` \|/gm), ([, path = '']) => path)
 }

@@ -12,7 +12,7 @@ const TEXT = 'GP_NETWORK=zürich\n0xaa\n'
 const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le')
 const bigEndian = (text: string): Buffer => utf16(text).swap16()
 
-function reasonOf(bytes: Uint8Array): string {
+function getErrorReason(bytes: Uint8Array): string {
   try {
     decodeText(bytes, 'list.txt')
   } catch (error) {
@@ -46,7 +46,7 @@ describe('text decoding', () => {
     ['UTF-16 with an incomplete character', utf16(`\uFEFF${TEXT}`).subarray(0, -1), 'UTF-16LE'],
   ] as const) {
     it(`rejects ${title}, and reports the encoding`, () => {
-      assert.equal(/ (UTF-16(?:LE)?|Windows-\d+)\b/.exec(reasonOf(bytes))?.[1], encoding)
+      assert.equal(/ (UTF-16(?:LE)?|Windows-\d+)\b/.exec(getErrorReason(bytes))?.[1], encoding)
     })
   }
 

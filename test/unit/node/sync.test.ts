@@ -17,7 +17,7 @@ import { SETTINGS, answerIn, createTestSync } from '../../helpers/p2p/test-sync.
 const DAYS = encodeSyncRequest({ kind: 'days', range: { fromDay: 0 as UtcDay, untilMs: 1 } }, SETTINGS)
 
 /** Creates a node with one peer and returns how it responds to a history request and whether it sends one. */
-async function nodeOf({ open, historyMs }: { readonly open: boolean; readonly historyMs: number }) {
+async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; readonly historyMs: number }) {
   const { engine, clock, counters, logger, scores, inbox, streams, table } = createTestSync()
   const settings = open ? { ...SETTINGS, signers: createSignerSet([]) } : SETTINGS
   const serving: RequestHandler[] = []
@@ -57,7 +57,7 @@ async function nodeOf({ open, historyMs }: { readonly open: boolean; readonly hi
 
 describe('history sync of a node', () => {
   it('serves and requests history by default', async () => {
-    assert.deepEqual(await nodeOf({ open: false, historyMs: Infinity }), {
+    assert.deepEqual(await startNodeWithPeer({ open: false, historyMs: Infinity }), {
       answered: 'days',
       asksForHistory: true,
       logLines: 0,
@@ -65,7 +65,7 @@ describe('history sync of a node', () => {
   })
 
   it('neither serves nor requests history if it is disabled', async () => {
-    assert.deepEqual(await nodeOf({ open: false, historyMs: 0 }), {
+    assert.deepEqual(await startNodeWithPeer({ open: false, historyMs: 0 }), {
       answered: 'refused',
       asksForHistory: false,
       logLines: 0,
@@ -74,7 +74,7 @@ describe('history sync of a node', () => {
 
   it('neither serves nor requests history in an open network, and logs this if GP_HISTORY is set', async () => {
     const disabled = { answered: 'refused', asksForHistory: false, logLines: 0 }
-    assert.deepEqual(await nodeOf({ open: true, historyMs: Infinity }), disabled)
-    assert.deepEqual(await nodeOf({ open: true, historyMs: 86_400_000 }), { ...disabled, logLines: 1 })
+    assert.deepEqual(await startNodeWithPeer({ open: true, historyMs: Infinity }), disabled)
+    assert.deepEqual(await startNodeWithPeer({ open: true, historyMs: 86_400_000 }), { ...disabled, logLines: 1 })
   })
 })

@@ -33,7 +33,7 @@ function createScores(t: TestContext, getScore: (peerId: string) => number = () 
   return {
     score,
     join,
-    of: (peer = 'peer') => score.score(peer),
+    getScore: (peer = 'peer') => score.score(peer),
     reject: (reason = RejectReason.Reject) => score.rejectMessage('peer', `${messages++}`, TOPIC, reason),
     deliver(topic: string = TOPIC) {
       const id = `${messages++}`
@@ -61,7 +61,7 @@ describe('gossipsub peer score', () => {
     for (let i = 0; i < 100; i++) scores.reject(RejectReason.Ignore)
     const found = Array.from({ length: 5 }, () => {
       scores.reject()
-      return scores.of()
+      return scores.getScore()
     })
     const [one = 0, two = 0, , four = 0, five = 0] = found
     assert.ok(one < 0 && one > gossipThreshold && two < gossipThreshold, found.join())
@@ -73,9 +73,9 @@ describe('gossipsub peer score', () => {
     for (const topic of TOPICS) for (let i = 0; i < 50; i++) scores.deliver(topic)
     scores.reject()
     scores.advance(220)
-    assert.ok(scores.of() < 0)
+    assert.ok(scores.getScore() < 0)
     scores.advance(20)
-    assert.ok(scores.of() >= 0)
+    assert.ok(scores.getScore() >= 0)
   })
 
   it('is higher for peers that deliver messages, and never negative for a peer that sends none', (t) => {
@@ -83,9 +83,9 @@ describe('gossipsub peer score', () => {
     scores.join('silent')
     scores.deliver()
     scores.advance(10)
-    assert.ok(scores.of() > scores.of('silent'))
+    assert.ok(scores.getScore() > scores.getScore('silent'))
     scores.advance(3_600)
-    assert.ok(scores.of('silent') >= 0)
+    assert.ok(scores.getScore('silent') >= 0)
   })
 
   it('is not reduced for peers that share an IP address', (t) => {
@@ -94,25 +94,25 @@ describe('gossipsub peer score', () => {
       scores.join(`${peer}`)
       scores.score.addIP(`${peer}`, '127.0.0.1')
     }
-    assert.ok(scores.of('0') >= 0)
+    assert.ok(scores.getScore('0') >= 0)
   })
 
   it('is below the graylist threshold during a ban, and recovers when the ban ends', (t) => {
     let banned = -1_000
     const scores = createScores(t, () => banned)
     scores.deliver()
-    assert.ok(scores.of() < graylistThreshold)
+    assert.ok(scores.getScore() < graylistThreshold)
     banned = 0
-    assert.ok(scores.of() >= 0)
+    assert.ok(scores.getScore() >= 0)
   })
 
   it('is kept for twelve minutes after the peer disconnects', (t) => {
     const scores = createScores(t)
     scores.reject()
-    const before = scores.of()
+    const before = scores.getScore()
     scores.score.removePeer('peer')
     scores.advance(700)
-    assert.equal(scores.of(), before)
+    assert.equal(scores.getScore(), before)
     scores.advance(21)
     assert.equal(scores.score.peerStats.has('peer'), false)
   })

@@ -31,7 +31,7 @@ const [SELF, BOOT, A, B, C] = [
 ]
 
 /** The default listen address of a peer. */
-const addressOf = (peerId: string): string => `/dns4/${peerId.toLowerCase()}/tcp/1`
+const getAddress = (peerId: string): string => `/dns4/${peerId.toLowerCase()}/tcp/1`
 
 /** A mock libp2p node; `online` maps each reachable address to the peer ID that listens there. */
 class FakeHost extends EventTarget {
@@ -49,7 +49,7 @@ class FakeHost extends EventTarget {
   readonly #discovered = new Set<string>()
   readonly peerStore = {
     has: async (id: PeerId) => this.#discovered.has(id.toString()),
-    get: async (id: PeerId) => ({ addresses: [{ multiaddr: addressOf(id.toString()) }] }),
+    get: async (id: PeerId) => ({ addresses: [{ multiaddr: getAddress(id.toString()) }] }),
   }
   readonly services = {
     connectedPeers: { getIdentifyResult: (peerId: string) => ({ agentVersion: this.agents.get(peerId) }) },
@@ -205,8 +205,8 @@ describe('PeerManager: bootstrap addresses', () => {
   it('stops dialing a host name that only leads to itself once it has a peer, and does not report it as unreachable', async (t) => {
     t.mock.method(dns, 'lookup', async () => [{ address: '10.0.0.1', family: 4 }])
     const host = new FakeHost()
-    host.online.set(addressOf(SELF), SELF).set(BOOTSTRAP.replace('8000', '1'), SELF)
-    const { clock, logger, manager } = startManager(t, { host, bootstrapAddresses: [addressOf(SELF)] })
+    host.online.set(getAddress(SELF), SELF).set(BOOTSTRAP.replace('8000', '1'), SELF)
+    const { clock, logger, manager } = startManager(t, { host, bootstrapAddresses: [getAddress(SELF)] })
     await clock.advance(5_000)
     assert.ok(host.dials.length > 1, 'a load balancer may lead to another node next time')
 
@@ -218,7 +218,7 @@ describe('PeerManager: bootstrap addresses', () => {
   })
 
   it('dials an address shared by a bootstrap node and a saved peer once, then the saved peer separately if that fails', async (t) => {
-    const savedPeers = savedInMemory({ peerId: BOOT, addresses: [BOOTSTRAP, addressOf(BOOT)] })
+    const savedPeers = savedInMemory({ peerId: BOOT, addresses: [BOOTSTRAP, getAddress(BOOT)] })
     const { host, clock, counters } = startManager(t, { savedPeers })
     assert.deepEqual(host.dials, [BOOTSTRAP])
     await clock.advance(1_000)
@@ -230,8 +230,8 @@ describe('PeerManager: bootstrap addresses', () => {
 describe('PeerManager: other peers', () => {
   it('dials saved peers while the bootstrap node is down', async (t) => {
     const host = new FakeHost()
-    host.online.set(addressOf(A), A)
-    const { clock } = startManager(t, { host, savedPeers: savedInMemory({ peerId: A, addresses: [addressOf(A)] }) })
+    host.online.set(getAddress(A), A)
+    const { clock } = startManager(t, { host, savedPeers: savedInMemory({ peerId: A, addresses: [getAddress(A)] }) })
     await clock.settle()
     assert.deepEqual(host.connected, [A])
   })
@@ -239,7 +239,7 @@ describe('PeerManager: other peers', () => {
   it('dials peers found by a DHT search until the target number is connected', async (t) => {
     const host = new FakeHost()
     host.online.set(BOOTSTRAP, BOOT)
-    for (const id of [A, B, C]) host.online.set(addressOf(id), id)
+    for (const id of [A, B, C]) host.online.set(getAddress(id), id)
     host.onSearch = () => host.discover(A, B, C)
     const { clock } = startManager(t, { host, targetPeers: 2 })
     await clock.advance(2_000)
@@ -253,7 +253,7 @@ describe('PeerManager: other peers', () => {
     const { host, clock } = startManager(t, { targetPeers: 1 })
     host.agents.set(A, BROWSER_AGENT)
     host.connect(A)
-    host.online.set(addressOf(B), B)
+    host.online.set(getAddress(B), B)
     host.discover(B)
     await clock.advance(1_000)
     assert.deepEqual(host.connected, [A, B].toSorted())
@@ -263,7 +263,7 @@ describe('PeerManager: other peers', () => {
     const { host, clock } = startManager(t, { bootstrapAddresses: [], targetPeers: 1 })
     host.connect(A)
     host.discover(B)
-    host.online.set(addressOf(B), B)
+    host.online.set(getAddress(B), B)
     await clock.advance(60_000)
     assert.deepEqual(host.connected, [A])
     host.disconnect(A)
@@ -275,20 +275,20 @@ describe('PeerManager: other peers', () => {
     const { host, clock } = startManager(t, { bootstrapAddresses: [], isAllowed: (peerId) => peerId !== A })
     host.discover(A, B)
     await clock.advance(250)
-    assert.deepEqual(host.dials, [addressOf(B)])
+    assert.deepEqual(host.dials, [getAddress(B)])
   })
 
   it('dials previously connected peers first', async (t) => {
-    const savedPeers = savedInMemory({ peerId: B, addresses: [addressOf(B)] })
+    const savedPeers = savedInMemory({ peerId: B, addresses: [getAddress(B)] })
     const host = new FakeHost()
     const { clock } = startManager(t, { host, savedPeers, bootstrapAddresses: [], targetPeers: 1 })
     host.discover(A)
     await clock.advance(250)
-    assert.deepEqual(host.dials, [B, A].map(addressOf))
+    assert.deepEqual(host.dials, [B, A].map(getAddress))
   })
 
   it('deletes a saved peer after repeated dial failures, but only while another peer is connected', async (t) => {
-    const savedPeers = savedInMemory({ peerId: A, addresses: [addressOf(A)] })
+    const savedPeers = savedInMemory({ peerId: A, addresses: [getAddress(A)] })
     const { host, clock } = startManager(t, { savedPeers, bootstrapAddresses: [] })
     await clock.advance(3 * MAX_DIAL_FAILURES * 60_000)
     assert.equal(savedPeers.load().length, 1)
@@ -382,7 +382,7 @@ describe('PeerManager', () => {
 describe('PeerManager: signers', () => {
   it('dials a signer although it has enough connections, and no other peer', async (t) => {
     const { host, clock } = startManager(t, { targetPeers: 1, requiredPeers: [B] })
-    for (const id of [B, C]) host.online.set(addressOf(id), id)
+    for (const id of [B, C]) host.online.set(getAddress(id), id)
     host.connect(A)
     host.discover(C, B)
     await clock.advance(60_000)
@@ -391,7 +391,7 @@ describe('PeerManager: signers', () => {
 
   it('searches for the address of a signer by its peer id, and stops once it is connected', async (t) => {
     const host = new FakeHost()
-    host.online.set(addressOf(B), B)
+    host.online.set(getAddress(B), B)
     host.connect(A)
     host.onSearch = () => host.discover(B)
     const { clock } = startManager(t, { host, targetPeers: 1, requiredPeers: [B] })
@@ -417,7 +417,7 @@ describe('PeerManager: signers', () => {
     host.connect(A)
     host.discover(B)
     await clock.advance(2 * MAX_DIAL_FAILURES * 60_000)
-    host.online.set(addressOf(B), B)
+    host.online.set(getAddress(B), B)
     await clock.advance(61_000)
     assert.deepEqual(host.connected, [A, B].toSorted())
   })
@@ -450,7 +450,7 @@ describe('PeerManager: pacing', () => {
 
   it('connects to all peers even if the node is always busy and its bootstrap node is down', async (t) => {
     const { host, clock } = startManager(t, { isBusy: () => true })
-    for (const id of [A, B, C]) host.online.set(addressOf(id), id)
+    for (const id of [A, B, C]) host.online.set(getAddress(id), id)
     host.discover(A, B, C)
     await clock.advance(10_000)
     assert.deepEqual(host.connected, [A, B, C].toSorted())
@@ -460,7 +460,7 @@ describe('PeerManager: pacing', () => {
 describe('PeerManager: with nobody left to dial', () => {
   it('wakes up only on the shared beat, and still redials a lost peer promptly', async (t) => {
     const host = new FakeHost()
-    host.online.set(BOOTSTRAP, BOOT).set(addressOf(A), A)
+    host.online.set(BOOTSTRAP, BOOT).set(getAddress(A), A)
     const getGoal = t.mock.fn(() => ({ targetPeers: 1, requiredPeers: [A] }))
     const { clock } = startManager(t, { host, getGoal })
     host.discover(A)

@@ -5,19 +5,19 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { COMMIT_FILE, readCommit } from '../../../src/lib/commit.ts'
 import { AGENT_VERSION, VERSION } from '../../../src/version.ts'
-import { ROOT, textOf } from '../../helpers/documents.ts'
+import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
 import { runCli } from '../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 describe('the version', () => {
   it('is the same in the lock file and in both clients', () => {
-    const lock = JSON.parse(textOf('package-lock.json'))
+    const lock = JSON.parse(readRepositoryFile('package-lock.json'))
     const versions = [
       lock.version,
       lock.packages[''].version,
-      JSON.parse(textOf('dist/client/package.json')).version,
-      /^version = "(.*)"$/m.exec(textOf('clients/python/pyproject.toml'))?.[1],
-      /"gossip-price-client\/(.*?)"/.exec(textOf('clients/python/gossip_price/_request.py'))?.[1],
+      JSON.parse(readRepositoryFile('dist/client/package.json')).version,
+      /^version = "(.*)"$/m.exec(readRepositoryFile('clients/python/pyproject.toml'))?.[1],
+      /"gossip-price-client\/(.*?)"/.exec(readRepositoryFile('clients/python/gossip_price/_request.py'))?.[1],
     ]
     assert.deepEqual(new Set(versions), new Set([VERSION]))
   })

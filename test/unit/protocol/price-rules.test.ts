@@ -24,26 +24,26 @@ const rules: PriceRules = {
   minimumSigners: 2,
 }
 
-function codesOf(changes: Partial<typeof valid>, signers = [alice, bob], used = rules): readonly string[] {
+function findProblemCodes(changes: Partial<typeof valid>, signers = [alice, bob], used = rules): readonly string[] {
   const addresses = signers.map(({ address }) => address)
   return findPriceProblems({ ...valid, ...changes }, addresses, used).map(({ code }) => code)
 }
 
 describe('findPriceProblems', () => {
   it('returns no problems for a valid price, and checks only the given rules', () => {
-    assert.deepEqual(codesOf({}), [])
-    assert.deepEqual(codesOf({ round: round(1), source: 'kraken' }, [alice], {}), [])
+    assert.deepEqual(findProblemCodes({}), [])
+    assert.deepEqual(findProblemCodes({ round: round(1), source: 'kraken' }, [alice], {}), [])
   })
 
   it('returns a problem for each broken rule', () => {
     const next = round(valid.round + 1)
-    assert.deepEqual(codesOf({ pair: 'ETH-EUR' }), ['other-feed'])
-    assert.deepEqual(codesOf({ source: 'kraken' }), ['other-feed'])
-    assert.deepEqual(codesOf({ observedAt: valid.observedAt + INTERVAL_MS }), ['wrong-round'])
-    assert.deepEqual(codesOf({}, [alice, bob, dave]), ['signer-not-allowed'])
-    assert.deepEqual(codesOf({}, [alice, alice]), ['below-threshold'])
-    assert.deepEqual(codesOf({}, [bob, carol]), ['proposer-missing'])
-    const isLeft = codesOf({ round: next, observedAt: next * INTERVAL_MS })
+    assert.deepEqual(findProblemCodes({ pair: 'ETH-EUR' }), ['other-feed'])
+    assert.deepEqual(findProblemCodes({ source: 'kraken' }), ['other-feed'])
+    assert.deepEqual(findProblemCodes({ observedAt: valid.observedAt + INTERVAL_MS }), ['wrong-round'])
+    assert.deepEqual(findProblemCodes({}, [alice, bob, dave]), ['signer-not-allowed'])
+    assert.deepEqual(findProblemCodes({}, [alice, alice]), ['below-threshold'])
+    assert.deepEqual(findProblemCodes({}, [bob, carol]), ['proposer-missing'])
+    const isLeft = findProblemCodes({ round: next, observedAt: next * INTERVAL_MS })
     assert.deepEqual(isLeft, ['signer-not-allowed', 'signer-not-allowed', 'below-threshold'])
   })
 
@@ -53,11 +53,11 @@ describe('findPriceProblems', () => {
       { firstRound: valid.round },
     )
     const change = { source: 'kraken', minimum: 2, firstRound: valid.round + 1 }
-    const rulesOf = createRulesByRound([first, nextVersion(first, change, [alice, bob, carol])])
+    const getRulesAt = createRulesByRound([first, nextVersion(first, change, [alice, bob, carol])])
     const codesIn = (age: number, source: string): readonly string[] => {
       const observedAt = valid.observedAt - age * INTERVAL_MS
       const changes = { observedAt, round: round(valid.round - age), source }
-      return codesOf(changes, [alice, bob], rulesOf(changes.round))
+      return findProblemCodes(changes, [alice, bob], getRulesAt(changes.round))
     }
     assert.deepEqual(codesIn(-1, 'kraken'), [])
     assert.deepEqual(codesIn(-1, 'coinbase'), ['other-feed'])
@@ -71,8 +71,11 @@ describe('matching a round to its time, with the same vectors as the clients and
   for (const { name, observedAt, round: number, interval, isValid, fitsWholeSeconds } of ROUND_CASES) {
     it(name, () => {
       const changes = { observedAt, round: round(number) }
-      assert.deepEqual(codesOf(changes, [alice], { intervalMs: 1_000 * interval }), isValid ? [] : ['wrong-round'])
-      assert.deepEqual(codesOf(changes, [alice], {}), fitsWholeSeconds ? [] : ['wrong-round'])
+      assert.deepEqual(
+        findProblemCodes(changes, [alice], { intervalMs: 1_000 * interval }),
+        isValid ? [] : ['wrong-round'],
+      )
+      assert.deepEqual(findProblemCodes(changes, [alice], {}), fitsWholeSeconds ? [] : ['wrong-round'])
     })
   }
 })

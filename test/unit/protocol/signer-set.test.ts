@@ -12,13 +12,13 @@ import {
 import type { Round } from '../../../src/protocol/statement.ts'
 
 const CHECKSUMMED = '0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed'
-const [A, B, C] = ['aa', 'bb', 'cc'].map((end) => addressOf(`0x${'00'.repeat(19)}${end}`)) as [
+const [A, B, C] = ['aa', 'bb', 'cc'].map((end) => requireAddress(`0x${'00'.repeat(19)}${end}`)) as [
   Address,
   Address,
   Address,
 ]
 
-function addressOf(text: string): Address {
+function requireAddress(text: string): Address {
   const address = parseAddress(text)
   assert.ok(address)
   return address
@@ -100,7 +100,7 @@ describe('parseSignerEntry', () => {
   }
 
   it('converts a checksummed address to lower case', () => {
-    assert.deepEqual(parseSignerEntry(CHECKSUMMED), entry(addressOf(CHECKSUMMED.toLowerCase())))
+    assert.deepEqual(parseSignerEntry(CHECKSUMMED), entry(requireAddress(CHECKSUMMED.toLowerCase())))
   })
 
   it('rejects an address with an invalid checksum', () => {

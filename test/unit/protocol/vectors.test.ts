@@ -31,13 +31,13 @@ const vectors = JSON.parse(
   readFileSync(new URL('../../vectors/price-statements.json', import.meta.url), 'utf8'),
 ) as Vectors
 
-function addressOf(text: string) {
+function requireAddress(text: string) {
   const address = parseAddress(text)
   assert.ok(address, text)
   return address
 }
 
-function statementOf(vector: StatementVector): PriceStatement {
+function toStatement(vector: StatementVector): PriceStatement {
   const price = parsePrice(vector.price)
   assert.ok(!isPriceParseError(price))
   return {
@@ -47,13 +47,13 @@ function statementOf(vector: StatementVector): PriceStatement {
     round: Number(vector.round) as Round,
     observedAt: Number(vector.observedAt),
     source: vector.source,
-    proposer: addressOf(vector.proposer),
+    proposer: requireAddress(vector.proposer),
   }
 }
 
 describe('test vectors created by an independent library', () => {
   for (const vector of vectors.statements) {
-    const statement = statementOf(vector)
+    const statement = toStatement(vector)
 
     describe(`${vector.network} ${vector.pair} ${vector.price}`, () => {
       it('parses the price to the same integer and formats it to the same text', () => {
@@ -89,7 +89,7 @@ describe('test vectors created by an independent library', () => {
 
   for (const { address } of vectors.keys) {
     it(`formats ${address} with its EIP-55 checksum`, () => {
-      assert.equal(toChecksumAddress(addressOf(address.toLowerCase())), address)
+      assert.equal(toChecksumAddress(requireAddress(address.toLowerCase())), address)
     })
   }
 })

@@ -72,20 +72,20 @@ export class AttackedDrivers {
     return Math.floor(this.clock.now().wallMs / ROUND_MS)
   }
 
-  driverOf(member: TestSigner): NetworkAgreementDriver {
+  getDriver(member: TestSigner): NetworkAgreementDriver {
     return this.#drivers.get(member) ?? assert.fail('dave has no node')
   }
 
-  diskOf(member: TestSigner): SavedNetwork {
+  getDisk(member: TestSigner): SavedNetwork {
     return this.#disks.get(member) ?? assert.fail('dave has no node')
   }
 
-  warningsOf(member: TestSigner): readonly string[] {
+  getWarnings(member: TestSigner): readonly string[] {
     return this.#loggers.get(member)?.at('warn') ?? []
   }
 
   async restart(member: TestSigner): Promise<void> {
-    await this.driverOf(member).stop()
+    await this.getDriver(member).stop()
     this.#start(member)
   }
 
@@ -93,7 +93,7 @@ export class AttackedDrivers {
   async isolate(...members: readonly TestSigner[]): Promise<void> {
     this.#isolated = members
     for (const member of HONEST) {
-      for (const peer of this.#peersOf(member)) this.#peerListeners.get(member)?.(peer.address)
+      for (const peer of this.#getPeers(member)) this.#peerListeners.get(member)?.(peer.address)
     }
     await this.clock.settle()
   }
@@ -101,7 +101,7 @@ export class AttackedDrivers {
   /** The operators approve a change, one after the other. */
   async approve(change: NetworkChange, ...members: readonly TestSigner[]): Promise<void> {
     for (const member of members) {
-      await this.driverOf(member).approve(change)
+      await this.getDriver(member).approve(change)
       await this.clock.advance(200)
     }
   }
@@ -113,14 +113,14 @@ export class AttackedDrivers {
    */
   async send(to: TestSigner, { versions = [], ...parts }: Attack = {}): Promise<Pending> {
     const pending = { changes: [], approvals: [], proposed: [], ...parts }
-    const newest = this.driverOf(to).chain.at(-1)?.id ?? null
+    const newest = this.getDriver(to).chain.at(-1)?.id ?? null
     const request = encodeMembersMessage({ network, sender: dave.address, newest, versions, pending, requests: [] })
     const response = await this.#handlers.get(to)?.(request, `dave-${this.#davesRequests++}`)
     return this.#decode(to, response ?? assert.fail('there is no response'))
   }
 
   #decode(from: TestSigner, bytes: Uint8Array): Pending {
-    const { chain } = this.driverOf(from)
+    const { chain } = this.getDriver(from)
     const next = new NextVersion({ root: ROOT }, chain)
     const context = { network, root: ROOT, chain, next, pins: [], budget: UNLIMITED_BUDGET }
     return decodeMembersMessage(this.#curve, bytes, context).pending
@@ -132,12 +132,12 @@ export class AttackedDrivers {
     const save = async (saved: SavedNetwork): Promise<void> => void this.#disks.set(member, structuredClone(saved))
     const driver = new NetworkAgreementDriver(
       { clock: this.clock, random: this.#random, logger, curve, key, save },
-      this.diskOf(member),
+      this.getDisk(member),
     )
     this.#loggers.set(member, logger)
     this.#drivers.set(member, driver)
     driver.connect({
-      streams: this.#streamsOf(member),
+      streams: this.#createStreams(member),
       addresses: [],
       getOnlineSigners: () => new Map(),
       dialer: {
@@ -148,15 +148,15 @@ export class AttackedDrivers {
     })
   }
 
-  #peersOf(member: TestSigner): readonly TestSigner[] {
+  #getPeers(member: TestSigner): readonly TestSigner[] {
     if (this.#isolated.includes(member)) return []
     return HONEST.filter((other) => other !== member && !this.#isolated.includes(other))
   }
 
-  #streamsOf(member: TestSigner): RequestStreams {
+  #createStreams(member: TestSigner): RequestStreams {
     let reaction: Promise<void> | undefined
     return {
-      peers: () => [dave, ...this.#peersOf(member)].map(({ address }) => address),
+      peers: () => [dave, ...this.#getPeers(member)].map(({ address }) => address),
       onPeer: (listener) => {
         this.#peerListeners.set(member, listener)
         return () => this.#peerListeners.delete(member)
@@ -164,7 +164,7 @@ export class AttackedDrivers {
       request: async (peerId, request) => {
         if (peerId === dave.address) reaction = this.onBroadcast?.(member, this.#decode(member, request))
         await reaction
-        const peer = this.#peersOf(member).find(({ address }) => address === peerId)
+        const peer = this.#getPeers(member).find(({ address }) => address === peerId)
         const response = peer && (await this.#handlers.get(peer)?.(request, member.address))
         if (response === undefined) throw new Error('there is no response')
         return response

@@ -30,14 +30,14 @@ export function createKeyedHashCurve(): KeyedHashCurve {
   let recoveries = 0
   const addresses = new Map<string, Address | undefined>()
 
-  function addressOf(privateKey: Uint8Array): Address | undefined {
+  function getAddress(privateKey: Uint8Array): Address | undefined {
     const key = Buffer.from(privateKey).toString('hex')
     if (!addresses.has(key)) addresses.set(key, testCurve.getAddress(privateKey))
     return addresses.get(key)
   }
 
   function sign(digest: Uint8Array, key: { readonly privateKey: Uint8Array; readonly variant: number }): Signature {
-    const signer = addressOf(key.privateKey)
+    const signer = getAddress(key.privateKey)
     if (signer === undefined) throw new RangeError('no private key')
     const signed = { variant: key.variant, address: fromHex(signer) }
     return compose({ ...signed, hash: bind(digest, signed) })
@@ -59,7 +59,7 @@ export function createKeyedHashCurve(): KeyedHashCurve {
       const genuine = Buffer.compare(again, signature) === 0
       return bytesToAddress(genuine ? address : sha256(digest, signature).subarray(0, 20))
     },
-    getAddress: addressOf,
+    getAddress,
   }
 }
 

@@ -10,10 +10,10 @@ import {
   LARGEST,
   ORDER,
   bytes32,
-  partsOf,
-  signatureOf,
+  splitSignature,
+  joinSignature,
   signatureOfInfinity,
-  twinOf,
+  negateS,
 } from './secp256k1-numbers.ts'
 
 interface Vectors {
@@ -78,13 +78,13 @@ function describeSigning(curve: Secp256k1): void {
       const signature = curve.sign(bytes32(digest), KEY)
       const expected = await signWithViem({ hash: toHex(bytes32(digest)), privateKey: toHex(KEY), to: 'hex' })
       assert.equal(toHex(signature), expected)
-      assert.deepEqual(answerOf(curve, bytes32(digest), signature), { signer: curve.getAddress(KEY) })
+      assert.deepEqual(recoverFromDigest(curve, bytes32(digest), signature), { signer: curve.getAddress(KEY) })
     })
   }
 
   for (const { name, key, address } of EXTREME_KEYS) {
     it(`signs with the key ${name}`, () => {
-      assert.deepEqual(answerOf(curve, DIGEST, curve.sign(DIGEST, bytes32(key))), { signer: address })
+      assert.deepEqual(recoverFromDigest(curve, DIGEST, curve.sign(DIGEST, bytes32(key))), { signer: address })
     })
   }
 
@@ -98,7 +98,7 @@ function describeSigning(curve: Secp256k1): void {
     const seen = new Set<number>()
     for (let digest = 1n; digest <= 20n; digest++) {
       const signature = curve.sign(bytes32(digest), KEY)
-      const { s, v } = partsOf(signature)
+      const { s, v } = splitSignature(signature)
       assert.equal(signature.length, 65)
       assert.equal(signature.buffer.byteLength, 65)
       assert.ok(s <= ORDER / 2n)
@@ -110,12 +110,14 @@ function describeSigning(curve: Secp256k1): void {
 
 function describeRecovery(curve: Secp256k1): void {
   const valid = curve.sign(DIGEST, KEY)
-  const { r, s, v } = partsOf(valid)
+  const { r, s, v } = splitSignature(valid)
 
   it('recovers the signers of an independent library', () => {
     for (const { digest, signatures } of vectors.statements) {
       for (const { signer, signature } of signatures) {
-        assert.deepEqual(answerOf(curve, fromHex(digest), fromHex(signature)), { signer: signer.toLowerCase() })
+        assert.deepEqual(recoverFromDigest(curve, fromHex(digest), fromHex(signature)), {
+          signer: signer.toLowerCase(),
+        })
       }
     }
   })
@@ -130,62 +132,64 @@ function describeRecovery(curve: Secp256k1): void {
   })
 
   const outOfRange = [
-    { name: 'r 0', signature: signatureOf({ r: 0n, s, v }) },
-    { name: 's 0', signature: signatureOf({ r, s: 0n, v }) },
-    { name: 'r n', signature: signatureOf({ r: ORDER, s, v }) },
-    { name: 's n', signature: signatureOf({ r, s: ORDER, v }) },
-    { name: 'r n + 1, which must not be reduced to 1', signature: signatureOf({ r: ORDER + 1n, s, v }) },
-    { name: 'r and s 2^256 − 1', signature: signatureOf({ r: LARGEST, s: LARGEST, v }) },
+    { name: 'r 0', signature: joinSignature({ r: 0n, s, v }) },
+    { name: 's 0', signature: joinSignature({ r, s: 0n, v }) },
+    { name: 'r n', signature: joinSignature({ r: ORDER, s, v }) },
+    { name: 's n', signature: joinSignature({ r, s: ORDER, v }) },
+    { name: 'r n + 1, which must not be reduced to 1', signature: joinSignature({ r: ORDER + 1n, s, v }) },
+    { name: 'r and s 2^256 − 1', signature: joinSignature({ r: LARGEST, s: LARGEST, v }) },
   ]
   for (const { name, signature } of outOfRange) {
     it(`recovers no signer from ${name}`, () => {
-      assert.deepEqual(answerOf(curve, DIGEST, signature), { error: 'signature-range' })
+      assert.deepEqual(recoverFromDigest(curve, DIGEST, signature), { error: 'signature-range' })
       assert.equal(curve.recover(DIGEST, signature), undefined)
     })
   }
 
   it('rejects high s, although a signer could be recovered', () => {
-    assert.deepEqual(answerOf(curve, DIGEST, twinOf(valid)), { error: 'high-s' })
-    assert.equal(curve.recover(DIGEST, twinOf(valid)), curve.getAddress(KEY))
+    assert.deepEqual(recoverFromDigest(curve, DIGEST, negateS(valid)), { error: 'high-s' })
+    assert.equal(curve.recover(DIGEST, negateS(valid)), curve.getAddress(KEY))
   })
 
   for (const wrong of [0, 1, 26, 29, 30, 31, 255]) {
     it(`v ${wrong} is refused`, () => {
-      assert.deepEqual(answerOf(curve, DIGEST, signatureOf({ r, s, v: wrong })), { error: 'signature-v' })
-      assert.equal(curve.recover(DIGEST, signatureOf({ r, s, v: wrong })), undefined)
+      assert.deepEqual(recoverFromDigest(curve, DIGEST, joinSignature({ r, s, v: wrong })), { error: 'signature-v' })
+      assert.equal(curve.recover(DIGEST, joinSignature({ r, s, v: wrong })), undefined)
     })
   }
 
   it('rejects an r above the group order, which v 29 or 30 would mean', () => {
-    const smallest = [...Array(16).keys()].map((index) => signatureOf({ r: BigInt(index + 1), s, v: 29 }))
+    const smallest = [...Array(16).keys()].map((index) => joinSignature({ r: BigInt(index + 1), s, v: 29 }))
     assert.ok(smallest.some((signature) => curve.recover(DIGEST, signature) !== undefined))
     for (const signature of smallest) {
-      assert.deepEqual(answerOf(curve, DIGEST, signature), { error: 'signature-v' })
+      assert.deepEqual(recoverFromDigest(curve, DIGEST, signature), { error: 'signature-v' })
     }
   })
 
   it('recovers another signer or none with the other v', () => {
-    const answer = answerOf(curve, DIGEST, signatureOf({ r, s, v: 55 - v }))
+    const answer = recoverFromDigest(curve, DIGEST, joinSignature({ r, s, v: 55 - v }))
     assert.notDeepEqual(answer, { signer: curve.getAddress(KEY) })
   })
 
   it('recovers no signer if the public key is the point at infinity', () => {
     for (const k of [1n, 2n, 3n, 0xc0ffeen, ORDER - 2n]) {
       const signature = signatureOfInfinity(DIGEST, k)
-      assert.deepEqual(answerOf(curve, DIGEST, signature), { error: 'unrecoverable' }, `nonce ${k}`)
+      assert.deepEqual(recoverFromDigest(curve, DIGEST, signature), { error: 'unrecoverable' }, `nonce ${k}`)
     }
   })
 
   for (const wrong of [27, 28]) {
     it(`recovers no signer if r is not the x of a point, v ${wrong}`, () => {
-      assert.deepEqual(answerOf(curve, DIGEST, signatureOf({ r: 5n, s, v: wrong })), { error: 'unrecoverable' })
+      assert.deepEqual(recoverFromDigest(curve, DIGEST, joinSignature({ r: 5n, s, v: wrong })), {
+        error: 'unrecoverable',
+      })
     })
   }
 
   it('accepts the smallest and the largest s, also for the digest 0', () => {
     for (const digest of [bytes32(0n), DIGEST]) {
       for (const end of [1n, ORDER / 2n]) {
-        const answer = answerOf(curve, digest, signatureOf({ r: GENERATOR_X, s: end, v: 27 }))
+        const answer = recoverFromDigest(curve, digest, joinSignature({ r: GENERATOR_X, s: end, v: 27 }))
         assert.ok('signer' in answer, JSON.stringify(answer))
       }
     }
@@ -195,7 +199,7 @@ function describeRecovery(curve: Secp256k1): void {
     it(`rejects a signature of ${length} bytes`, () => {
       const signature = new Uint8Array(length)
       signature.set(valid.subarray(0, length))
-      assert.deepEqual(answerOf(curve, DIGEST, signature), { error: 'signature-length' })
+      assert.deepEqual(recoverFromDigest(curve, DIGEST, signature), { error: 'signature-length' })
     })
   }
 }
@@ -219,6 +223,10 @@ function describeAddresses(curve: Secp256k1): void {
   }
 }
 
-function answerOf(curve: Secp256k1, digest: Uint8Array, signature: Signature): ReturnType<typeof recoverSigner> {
+function recoverFromDigest(
+  curve: Secp256k1,
+  digest: Uint8Array,
+  signature: Signature,
+): ReturnType<typeof recoverSigner> {
   return recoverSigner(curve, { id: toHex(digest), signature })
 }

@@ -15,24 +15,24 @@ export function bytes32(value: bigint): Uint8Array {
   return fromHex(`0x${value.toString(16).padStart(64, '0')}`)
 }
 
-export function integerOf(bytes: Uint8Array): bigint {
+export function toBigInt(bytes: Uint8Array): bigint {
   return BigInt(toHex(bytes))
 }
 
-export function signatureOf(parts: { readonly r: bigint; readonly s: bigint; readonly v: number }): Signature {
+export function joinSignature(parts: { readonly r: bigint; readonly s: bigint; readonly v: number }): Signature {
   return Uint8Array.of(...bytes32(parts.r), ...bytes32(parts.s), parts.v)
 }
 
 /** r, s and v of 65 bytes. */
-export function partsOf(signature: Signature): { r: bigint; s: bigint; v: number } {
-  const [r, s] = [integerOf(signature.subarray(0, 32)), integerOf(signature.subarray(32, 64))]
+export function splitSignature(signature: Signature): { r: bigint; s: bigint; v: number } {
+  const [r, s] = [toBigInt(signature.subarray(0, 32)), toBigInt(signature.subarray(32, 64))]
   return { r, s, v: signature[64] ?? 0 }
 }
 
 /** (r, n − s, v′): the equivalent signature with the other s. */
-export function twinOf(signature: Signature): Signature {
-  const { r, s, v } = partsOf(signature)
-  return signatureOf({ r, s: ORDER - s, v: 55 - v })
+export function negateS(signature: Signature): Signature {
+  const { r, s, v } = splitSignature(signature)
+  return joinSignature({ r, s: ORDER - s, v: 55 - v })
 }
 
 /**
@@ -41,10 +41,10 @@ export function twinOf(signature: Signature): Signature {
  */
 export function signatureOfInfinity(digest: Uint8Array, k: bigint): Signature {
   const point = getPublicKey(bytes32(k), false)
-  const s = (integerOf(digest) * inverse(k)) % ORDER
+  const s = (toBigInt(digest) * inverse(k)) % ORDER
   const isOdd = ((point[64] ?? 0) & 1) === 1
-  const signature = signatureOf({ r: integerOf(point.subarray(1, 33)), s, v: isOdd ? 28 : 27 })
-  return s > ORDER / 2n ? twinOf(signature) : signature
+  const signature = joinSignature({ r: toBigInt(point.subarray(1, 33)), s, v: isOdd ? 28 : 27 })
+  return s > ORDER / 2n ? negateS(signature) : signature
 }
 
 /** The modular inverse by Fermat’s little theorem: k^(n − 2) mod n. */

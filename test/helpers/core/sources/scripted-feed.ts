@@ -41,7 +41,7 @@ export class ScriptedFeed implements PriceSource {
   }
 }
 
-export function observationOf(pair: string, price: string, observedAtMs: number): Observation {
+export function createObservation(pair: string, price: string, observedAtMs: number): Observation {
   const parsed = parsePrice(price)
   if (isPriceParseError(parsed)) throw new Error(`${price}: ${parsed}`)
   return { pair, price: parsed, observedAtMs }
@@ -55,7 +55,7 @@ export function priced(options: { readonly price?: string; readonly without?: re
     return {
       observations: pairs
         .filter((pair) => !without.includes(pair))
-        .map((pair) => observationOf(pair, options.price ?? '3021.455', wallMs)),
+        .map((pair) => createObservation(pair, options.price ?? '3021.455', wallMs)),
       failures: without.map((pair) => ({ pair, reason: `the source has no ${pair}` })),
     }
   }

@@ -40,7 +40,7 @@ export function rawRow(
 }
 
 /** The distinct fault codes of a row. */
-export function codesOf(row: RawRow, expected?: PriceRulesLookup): RowProblemCode[] {
+export function findProblemCodes(row: RawRow, expected?: PriceRulesLookup): RowProblemCode[] {
   return [...new Set(findRowProblems(row, { curve, expected }).map(({ code }) => code))]
 }
 

@@ -63,7 +63,7 @@ export function sampleDays({
 }: SampleOptions): SampleDays {
   const days: StoredDay[] = []
   const statements = new Map<StatementId, PriceStatement>()
-  const contentOf = (pair: string, round: Round): RoundContent => {
+  const createRoundContent = (pair: string, round: Round): RoundContent => {
     const ids = (unpriced.includes(pair) ? [] : proposers).map(({ address: proposer }, index) => {
       const price = (BigInt(round) * 10n ** 12n + BigInt(index)) as Price
       const made = statement({ pair, price, observedAt: round * INTERVAL_MS + index, proposer })
@@ -78,7 +78,7 @@ export function sampleDays({
     const [from, before] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     const contents = pairs.flatMap((pair) =>
-      rounds.filter((round) => hasPair(pair, round)).map((round) => contentOf(pair, round)),
+      rounds.filter((round) => hasPair(pair, round)).map((round) => createRoundContent(pair, round)),
     )
     const history = days.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
     days.push(

@@ -8,7 +8,7 @@ import { requestNode } from '../../../../src/addons/push/node-requests.ts'
 import { lookUpPrice } from '../../../../src/addons/push/signed-price-lookup.ts'
 import { parseReportedSigners } from '../../../../src/protocol/signer-set.ts'
 import { compiledContract } from '../../../helpers/chain/compiled-contract.ts'
-import { textOf } from '../../../helpers/documents.ts'
+import { readRepositoryFile } from '../../../helpers/documents.ts'
 import { THIEF, forgePrice, sendAsOwner } from '../../../helpers/chain/forge-price.ts'
 import { SIGNERS, proposal, serve, stoppedServer } from '../../../helpers/client/price-nodes.ts'
 import { PushWorld, type TestPusher, deployFeed, setSigners } from '../../../helpers/chain/push-world.ts'
@@ -35,7 +35,7 @@ const VERSION = firstVersion([alice, bob, carol, dave].map((signer) => [signer, 
 /** This release emits no `AnswerUpdated`. */
 const RELEASE_0_4 = {
   ...compiledContract('GossipPriceFeed'),
-  bytecode: textOf('test/helpers/chain/feed-of-release-0.4.hex').trim() as Hex,
+  bytecode: readRepositoryFile('test/helpers/chain/feed-of-release-0.4.hex').trim() as Hex,
 }
 
 /** A feed that has the price of round 0, at a time when round 1 has been written. */
@@ -84,7 +84,7 @@ describe('the audit of gossip-price push', () => {
       assert.match(sender.alarms.join(), new RegExp(`set the feed's signers to ${THIEF.address}`))
 
       await world.run(INTERVAL_MS - 2 * MINUTE_MS)
-      assert.equal((await world.stored(feed))?.price, world.priceOf(2))
+      assert.equal((await world.stored(feed))?.price, world.getPrice(2))
       assert.equal(sender.errors.length, 1)
       assert.match(sender.pusher.status.problems.join(), new RegExp(`--acknowledge ${FIRST_ROUND + 1}$`))
       assert.match(await createPushRegistry(sender.feeds).metrics(), /^gp_push_unsigned_prices\{.*\} 1$/m)
@@ -112,7 +112,7 @@ describe('the audit of gossip-price push', () => {
     await forge(1)
     await submit(world.getProposal(2))
     await world.run(3 * MINUTE_MS)
-    assert.equal((await world.stored(feed))?.price, world.priceOf(2))
+    assert.equal((await world.stored(feed))?.price, world.getPrice(2))
     assert.deepEqual([sender, backup].map(getUnsigned), [[1], [1]])
     assert.match(sender.errors.join(), /in transaction 0x/)
     assert.deepEqual([world.paidBy(sender), world.paidBy(backup)], [1, 0])
@@ -161,7 +161,7 @@ describe('the audit of gossip-price push', () => {
 
   it('reports a real price with a timestamp that makes it look fresher', async (t) => {
     const { world, sender, forge } = await prepare(t)
-    await forge(1.1, { value: world.priceOf(1) })
+    await forge(1.1, { value: world.getPrice(1) })
     await world.run(2 * MINUTE_MS)
     assert.deepEqual(getUnsigned(sender), [1])
   })
@@ -235,7 +235,7 @@ describe('the audit of gossip-price push', () => {
   it('without --pin, does not mistake the prices of former signers for forgeries after a restart', async (t) => {
     const { world, feed, sender, start } = await prepare(t)
     const successors = [alice, testSigner(5), testSigner(6)]
-    world.signersOf = () => successors
+    world.getSigners = () => successors
     sender.stop()
     await setSigners(world.chain, feed, { signers: successors, minimum: 3 })
     await world.run(INTERVAL_MS)

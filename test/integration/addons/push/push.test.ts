@@ -15,7 +15,7 @@ import { fetchPriceSigners } from '../../../../src/addons/push/node-requests.ts'
 import { startCommand } from '../../../helpers/cli/child-process.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { startDevChain } from '../../../helpers/chain/dev-chain.ts'
-import { textOf } from '../../../helpers/documents.ts'
+import { readRepositoryFile } from '../../../helpers/documents.ts'
 import { forgePrice } from '../../../helpers/chain/forge-price.ts'
 import { SIGNERS, nodeWith, proposal, stoppedServer } from '../../../helpers/client/price-nodes.ts'
 import {
@@ -49,7 +49,7 @@ describe('gossip-price push', () => {
   it('sends a price only if it deviates enough', async (t) => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
-    world.priceOf = (round) => (([3_000n, 3_014n, 3_015n, 3_000n][round] ?? 3_000n) * ETHER) as Price
+    world.getPrice = (round) => (([3_000n, 3_014n, 3_015n, 3_000n][round] ?? 3_000n) * ETHER) as Price
     const sender = await world.addPusher(feed, { heartbeatMs: 2 * HOUR_MS })
     const prices: (bigint | undefined)[] = []
     for (let round = 0; round < 4; round++) {
@@ -68,7 +68,7 @@ describe('gossip-price push', () => {
     const fees = { gwei: 10 }
     const world = await PushWorld.start(t, { baseFee: () => fees.gwei })
     const feed = await deployFeed(world.chain.dev)
-    world.priceOf = (round) => (round === 0 ? 3_001n * ETHER : 2_900n * ETHER) as Price
+    world.getPrice = (round) => (round === 0 ? 3_001n * ETHER : 2_900n * ETHER) as Price
     await world.run(INTERVAL_MS - 30 * SECOND_MS)
     const sender = await world.addPusher(feed, { maxFee: ETHER / 400n, heartbeatMs: 2 * HOUR_MS })
     world.chain.isRunning = false
@@ -117,7 +117,7 @@ describe('gossip-price push', () => {
     await world.run(2 * INTERVAL_MS + 2 * MINUTE_MS)
     assert.deepEqual([world.paidBy(sender), sender.alarms], [1, []])
     await world.run(INTERVAL_MS)
-    assert.equal((await world.stored(feed))?.price, world.priceOf(3))
+    assert.equal((await world.stored(feed))?.price, world.getPrice(3))
     assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [2, []])
   })
 
@@ -198,11 +198,11 @@ describe('gossip-price push', () => {
   })
 })
 
-function listOf(signers: readonly TestSigner[], minimum: number): FeedSigners {
+function toFeedSigners(signers: readonly TestSigner[], minimum: number): FeedSigners {
   return { signers: signers.map(({ address }) => address).toSorted(), minimum }
 }
 
-async function signersOf({ chain }: PushWorld, feed: Address): Promise<FeedSigners> {
+async function readFeedSigners({ chain }: PushWorld, feed: Address): Promise<FeedSigners> {
   const { signers, minimum } = await new FeedContract(chain.dev, feed).readSigners('latest')
   return { signers, minimum }
 }
@@ -226,7 +226,7 @@ describe('gossip-price push --pin', () => {
       const owner = testSigner(20)
       const feed = await deployFeed(world.chain.dev, owner)
       world.versions = [first]
-      world.signersOf = (round) => (round < 3 ? [alice, carol, dave] : after)
+      world.getSigners = (round) => (round < 3 ? [alice, carol, dave] : after)
       const sender = await world.addPusher(feed, { key: owner, heartbeatMs, pin: first.id })
       await world.run(INTERVAL_MS)
       world.versions = [first, second]
@@ -235,7 +235,7 @@ describe('gossip-price push --pin', () => {
         await world.run(12 * SECOND_MS)
         // As a contract does that reads the feed in each block.
         const { price = 0n, round = 0, timeMs = 0 } = (await world.stored(feed)) ?? {}
-        assert.equal(price, world.priceOf(round - firstRound))
+        assert.equal(price, world.getPrice(round - firstRound))
         ages.push(world.clock.now().wallMs - timeMs)
       }
       assert.ok(Math.max(...ages) <= heartbeatMs, `${Math.max(...ages)} ms with ${heartbeatMs}`)
@@ -245,7 +245,7 @@ describe('gossip-price push --pin', () => {
       )
       const { reverted, displaced, refused } = sender.pusher.status.transactions
       assert.deepEqual([reverted, displaced, refused, sender.alarms], [0, 0, 0, []])
-      assert.deepEqual(await signersOf(world, feed), listOf(after, 4))
+      assert.deepEqual(await readFeedSigners(world, feed), toFeedSigners(after, 4))
     }
   })
 
@@ -253,7 +253,7 @@ describe('gossip-price push --pin', () => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     world.versions = [first, second]
-    world.signersOf = () => [alice, bob, carol, eve, frank]
+    world.getSigners = () => [alice, bob, carol, eve, frank]
     const { pusher, alarms } = await world.addPusher(feed, { pin: first.id })
     await world.run(3 * INTERVAL_MS - 32 * SECOND_MS)
     assert.deepEqual([pusher.status.warnings.length, pusher.state.signersOutdatedMs], [0, 0])
@@ -279,12 +279,12 @@ describe('gossip-price push --pin', () => {
       const start = () => world.addPusher(feed, { key: owner, pin: first.id })
       const running = isRunning ? await start() : undefined
       await world.run(MINUTE_MS)
-      const data = encodeSetSigners(listOf([alice, bob, carol], 3))
+      const data = encodeSetSigners(toFeedSigners([alice, bob, carol], 3))
       await world.chain.dev.call('eth_sendTransaction', { from: owner.address, to: feed, data, gas: '0xf4240' })
       await world.run(MINUTE_MS)
       const { alarms } = running ?? (await start())
       await world.run(6 * MINUTE_MS)
-      assert.deepEqual(await signersOf(world, feed), listOf(before, 3))
+      assert.deepEqual(await readFeedSigners(world, feed), toFeedSigners(before, 3))
       assert.match(alarms.join(), new RegExp(`restoring signers .*: ${dave.address}\\. .*stop push --pin`))
     })
   }
@@ -307,11 +307,11 @@ describe('gossip-price push --pin', () => {
     world.otherVersions = []
     const { pusher } = await world.addPusher(feed, { key: owner, pin: earlier.id })
     await world.run(2 * MINUTE_MS)
-    assert.deepEqual(await signersOf(world, feed), listOf(before, 3))
+    assert.deepEqual(await readFeedSigners(world, feed), toFeedSigners(before, 3))
     assert.match(pusher.status.warnings.join(), /check each --node/)
     world.otherVersions = [earlier]
     await world.run(2 * MINUTE_MS)
-    assert.deepEqual(await signersOf(world, feed), listOf([alice, bob, carol, eve], 3))
+    assert.deepEqual(await readFeedSigners(world, feed), toFeedSigners([alice, bob, carol, eve], 3))
     assert.deepEqual([pusher.status.warnings, pusher.status.problems], [[], []])
   })
 
@@ -321,7 +321,7 @@ describe('gossip-price push --pin', () => {
     const owner = testSigner(20)
     const feed = await deployFeed(world.chain.dev, owner)
     world.versions = [first, second]
-    world.signersOf = () => [alice, bob, carol, eve, frank]
+    world.getSigners = () => [alice, bob, carol, eve, frank]
     // Enough for a price.
     const { pusher } = await world.addPusher(feed, { key: owner, pin: first.id, maxFee: ETHER / 1_000n })
     await world.run(6 * INTERVAL_MS)
@@ -330,7 +330,7 @@ describe('gossip-price push --pin', () => {
     assert.match(pusher.status.warnings.join(), /former members/)
     fees.gwei = 1
     await world.run(2 * MINUTE_MS)
-    assert.deepEqual(await signersOf(world, feed), listOf(after, 4))
+    assert.deepEqual(await readFeedSigners(world, feed), toFeedSigners(after, 4))
     assert.deepEqual([pusher.status.warnings, pusher.status.problems], [[], []])
     assert.equal(pusher.status.acceptedPrices, pusher.status.transactions.taken - 1)
   })
@@ -338,8 +338,8 @@ describe('gossip-price push --pin', () => {
   it("requires a majority of the signers even if the network's quorum is lower, unless no price can have that many signatures", async (t) => {
     const six = [...before, eve, frank]
     for (const [maximum, expected] of [
-      [16, listOf(six, 4)],
-      [3, listOf(before, 3)],
+      [16, toFeedSigners(six, 4)],
+      [3, toFeedSigners(before, 3)],
     ] as const) {
       const world = await PushWorld.start(t)
       const owner = testSigner(20)
@@ -349,10 +349,10 @@ describe('gossip-price push --pin', () => {
         { minimum: 3, maximum },
       )
       world.versions = [version]
-      world.signersOf = () => six.slice(0, maximum)
+      world.getSigners = () => six.slice(0, maximum)
       const { pusher } = await world.addPusher(feed, { key: owner, pin: version.id })
       await world.run(2 * MINUTE_MS)
-      assert.deepEqual(await signersOf(world, feed), expected)
+      assert.deepEqual(await readFeedSigners(world, feed), expected)
       assert.deepEqual([pusher.status.acceptedPrices, pusher.status.problems], [1, []])
       assert.match(pusher.status.warnings.join(), /requires signatures from a majority, which is 4 of the 6/)
     }
@@ -391,7 +391,7 @@ describe('gossip-price push, when it recovers from an obstacle,', () => {
     const sender = await world.addPusher(feed)
     await world.run(MINUTE_MS)
     // The network has the new signer from the third round on.
-    world.signersOf = (round) => (round < 2 ? [alice, bob, carol] : [bob, carol, testSigner(9)])
+    world.getSigners = (round) => (round < 2 ? [alice, bob, carol] : [bob, carol, testSigner(9)])
     await setSigners(world.chain, feed, { signers: [bob, carol, dave, testSigner(9)], minimum: 3 })
     await world.run(HOUR_MS / 2)
     assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [2, []])
@@ -402,7 +402,7 @@ describe('gossip-price push, when it recovers from an obstacle,', () => {
     const world = await PushWorld.start(t)
     const feed = await deployFeed(world.chain.dev)
     const signers = [alice, bob, carol, dave].toSorted((a, b) => (a.address < b.address ? -1 : 1))
-    world.signersOf = () => signers
+    world.getSigners = () => signers
     const sender = await world.addPusher(feed)
     // The signers were read a moment ago, and the heartbeat is about to end.
     await world.run(HEARTBEAT_MS - 2 * MINUTE_MS)
@@ -431,7 +431,7 @@ describe('gossip-price push, when it recovers from an obstacle,', () => {
       const world = await PushWorld.start(t, { chainId })
       const feed = await deployFeed(world.chain.dev)
       // Each price differs enough from the one before.
-      world.priceOf = (round) => (BigInt(3_000 + 100 * round) * ETHER) as Price
+      world.getPrice = (round) => (BigInt(3_000 + 100 * round) * ETHER) as Price
       const sender = await world.addPusher(feed)
       world.chain.isRunning = false
       await world.run(INTERVAL_MS + MINUTE_MS)
@@ -458,7 +458,7 @@ describe('gossip-price push, when it recovers from an obstacle,', () => {
     await world.chain.removeBlocks(3)
     assert.equal(await world.stored(feed), undefined)
     await world.run(2 * MINUTE_MS)
-    assert.equal((await world.stored(feed))?.price, world.priceOf(0))
+    assert.equal((await world.stored(feed))?.price, world.getPrice(0))
     assert.match(sender.alarms.join(), /chain reorg removed a price/)
     world.assertNothingPaidTwice()
   })
@@ -604,7 +604,7 @@ async function prepareCommand(t: TestContext) {
   const password = new SecretValue('of the test')
   await writeFile(join(directory, 'key.json'), await encryptKeystore(privateKey, { password, cost: 'light' }))
   await writeFile(join(directory, 'password'), password.reveal())
-  const [, method = '', amount] = /cast rpc (\w+) ADDRESS (0x\w+)/.exec(textOf('docs/contracts.md')) ?? []
+  const [, method = '', amount] = /cast rpc (\w+) ADDRESS (0x\w+)/.exec(readRepositoryFile('docs/contracts.md')) ?? []
   await chain.call(method, address, amount)
   return { directory, chain, node, address, observedAt, key: ['--key-file', 'key.json', '--password-file', 'password'] }
 }

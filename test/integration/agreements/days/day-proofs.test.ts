@@ -27,7 +27,7 @@ import { computeStatementId } from '../../../../src/protocol/typed-data.ts'
 import { encodePastPrice } from '../../../../src/protocol/proofs/price-calldata.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { readCountedRecord, readRole, signDay } from '../../../helpers/protocol/signed-days.ts'
@@ -50,10 +50,10 @@ const ROWS = DAYS.map((day): readonly [PriceRow, PriceRow, PriceRow] => {
     priceRow({ observedAt, pair: 'BTC-USD', price: price('90000.5') }),
   ]
 })
-const idsOf = (index: number) => (ROWS[index] ?? []).map(({ attestation }) => attestation.id)
+const getDayIds = (index: number) => (ROWS[index] ?? []).map(({ attestation }) => attestation.id)
 
 /** Each round of a day, with and without a price. */
-function roundsOf(day: DayNumber): readonly RoundContent[] {
+function createDayRounds(day: DayNumber): readonly RoundContent[] {
   const [first, end] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
   const rows = (ROWS[day - FIRST] ?? []).map(({ attestation }) => attestation)
   return ['BTC-USD', 'ETH-USD'].flatMap((pair) =>
@@ -71,12 +71,12 @@ async function start(
   signedDays = DAYS,
 ): Promise<TestApi & { readonly database: TestDatabase; readonly log: RecordingLogger }> {
   const database = await createTestDatabase(t)
-  const table = tableOf(database)
+  const table = openPriceTable(database)
   await table.write(ROWS.flat())
   const records: StoredDay[] = []
   for (const day of signedDays) {
     const history = records.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
-    const signed = signDay(day, roundsOf(day), { history })
+    const signed = signDay(day, createDayRounds(day), { history })
     records.push(signed)
     await table.saveDay(signed, {
       from: getFirstRoundOfDay(day, SETTINGS),
@@ -190,7 +190,7 @@ describe('a price of a signed day', () => {
 
   it("has no day proof if the role can't read the records, or if the schema is from an older release", async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(ROWS.flat())
+    await openPriceTable(database).write(ROWS.flat())
     const { role, url } = await database.createRole()
     await database.query(`GRANT SELECT ON prices, equivocations, networks, undisputed_prices TO ${role}`)
     const prices = createPostgresPriceReader(
@@ -204,7 +204,7 @@ describe('a price of a signed day', () => {
     const query = { pair: 'ETH-USD', from: 0 as Round, before: Infinity, limit: 100 }
     assert.deepEqual(await prices.listSignedRounds(query), { days: [], signed: [], next: undefined })
     await database.query('DROP TABLE signed_days CASCADE')
-    assert.equal(await readerOf(database).findDayProof(attestation), undefined)
+    assert.equal(await openPriceReader(database).findDayProof(attestation), undefined)
   })
 })
 
@@ -259,8 +259,8 @@ describe('the rounds of signed days', () => {
     const { ask, node, database } = await start(t, DAYS.slice(0, 1))
     const day = (FIRST + 1) as DayNumber
     const [from, before] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
-    const signed = signDay(day, [...roundsOf(day), { pair: 'ETH-USDD', round: from, ids: [] }])
-    await tableOf(database).saveDay(signed, { from, before })
+    const signed = signDay(day, [...createDayRounds(day), { pair: 'ETH-USDD', round: from, ids: [] }])
+    await openPriceTable(database).saveDay(signed, { from, before })
     const pairsNow = async (): Promise<readonly string[]> =>
       ((await ask('/v1/days/index.json')).json() as DayIndex).pairs
     assert.deepEqual(await pairsNow(), ['BTC-USD', 'ETH-USD'])
@@ -294,7 +294,7 @@ describe('the rounds of signed days', () => {
     const { ask, database, log } = await start(t)
     await manipulate(
       database,
-      `DELETE FROM prices WHERE id = '${idsOf(1)[0]}'; UPDATE prices SET price = price + 1 WHERE id = '${idsOf(2)[0]}';
+      `DELETE FROM prices WHERE id = '${getDayIds(1)[0]}'; UPDATE prices SET price = price + 1 WHERE id = '${getDayIds(2)[0]}';
       UPDATE signed_days SET rounds = rounds - 0 WHERE day = ${DAYS[3]}`,
     )
     for (let count = 0; count < 2; count++) {
@@ -304,10 +304,10 @@ describe('the rounds of signed days', () => {
         [0, 1],
       ])
     }
-    const { proof } = (await ask(`/v1/prices/${idsOf(3)[0]}`)).json() as ProofResponse
+    const { proof } = (await ask(`/v1/prices/${getDayIds(3)[0]}`)).json() as ProofResponse
     assert.equal(proof.signedDay, undefined)
     const options = { directory: await temporaryDirectory(t), env: { GP_DATABASEURL: database.url } }
-    const { stdout, stderr } = await runCli(['prove', idsOf(3)[0] ?? ''], options)
+    const { stdout, stderr } = await runCli(['prove', getDayIds(3)[0] ?? ''], options)
     assert.equal(JSON.parse(stdout).signedDay, undefined)
     assert.match(stderr, /2025-01-04, .* gossip-price verify/)
     assert.equal(log.at('warn').length, 3)
@@ -319,9 +319,9 @@ describe('the rounds of signed days', () => {
     await manipulate(
       database,
       `ALTER TABLE prices DROP CONSTRAINT price_range;
-      UPDATE prices SET price = 'NaN' WHERE id = '${idsOf(1)[0]}';
-      UPDATE prices SET price = -price WHERE id = '${idsOf(2)[0]}';
-      UPDATE signed_days SET rounds = replace(rounds::text, '${idsOf(3)[0]}', upper('${idsOf(3)[0]}'))::jsonb`,
+      UPDATE prices SET price = 'NaN' WHERE id = '${getDayIds(1)[0]}';
+      UPDATE prices SET price = -price WHERE id = '${getDayIds(2)[0]}';
+      UPDATE signed_days SET rounds = replace(rounds::text, '${getDayIds(3)[0]}', upper('${getDayIds(3)[0]}'))::jsonb`,
     )
     const [page = assert.fail()] = await readPages(ask, 'pair=ETH-USD&to=2025-01-06')
     assert.deepEqual(verifyPage('ETH-USD', page), [

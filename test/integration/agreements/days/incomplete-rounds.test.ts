@@ -6,7 +6,7 @@ import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, round } from '../../../helpers/protocol/statements.ts'
@@ -18,7 +18,7 @@ const DAY = (OBSERVED_AT / 86_400_000) as DayNumber
 const DAY_AFTER = (DAY + 1) as DayNumber
 
 it('reports rounds whose signed prices are missing from the table, until they are written', async (t) => {
-  const table = tableOf(await createTestDatabase(t))
+  const table = openPriceTable(await createTestDatabase(t))
   const [first, second, other, third] = [
     priceRow(),
     priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS }),

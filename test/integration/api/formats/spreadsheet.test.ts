@@ -10,7 +10,7 @@ import { createSpreadsheet } from '../../../../src/api/formats/spreadsheet.ts'
 import type { PriceReader } from '../../../../src/db/read/price-reader.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { OBSERVED_AT, price } from '../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -19,7 +19,7 @@ import { until } from '../../../helpers/until.ts'
 
 type Rows = readonly (readonly unknown[])[]
 
-async function rowsOf(file: Uint8Array): Promise<Rows> {
+async function readRows(file: Uint8Array): Promise<Rows> {
   return (await readXlsx(file)).sheets[0]?.rows ?? assert.fail('no sheet')
 }
 
@@ -72,7 +72,7 @@ describe('a spreadsheet', () => {
     const days = { day: '2025-03-30', close: null }
     const columns = [...Object.keys(row), ...Object.keys(days)]
     const file = createSpreadsheet({ columns, rows: [{ ...row, ...days }], timezone: 'Asia/Tokyo' })
-    assert.deepEqual(await rowsOf(await buffer(file)), [
+    assert.deepEqual(await readRows(await buffer(file)), [
       ['time (UTC)', 'pair', 'price', 'round', 'final', 'day (Asia/Tokyo)', 'close'],
       [new Date(row.time), '=1+1', 1e-18, 7, true, new Date(days.day), null],
     ])
@@ -81,7 +81,7 @@ describe('a spreadsheet', () => {
   it('contains the whole range instead of one page when requested over HTTP', async (t) => {
     const { url } = await serve(t, 3)
     const { status, file } = await download(url)
-    assert.deepEqual([status, (await rowsOf(file)).length], [200, 1 + 3 * PAGE])
+    assert.deepEqual([status, (await readRows(file)).length], [200, 1 + 3 * PAGE])
     assert.equal((await download(`${url}&limit=3`)).status, 400)
   })
 
@@ -114,12 +114,12 @@ describe('a spreadsheet', () => {
 
   it('is written by gossip-price prices --xlsx to a new file', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([priceRow({ price: price('3021.455') })])
+    await openPriceTable(database).write([priceRow({ price: price('3021.455') })])
     const directory = await temporaryDirectory(t)
     const write = (...args: readonly string[]) =>
       runCli(['prices', '--database', database.url, '--xlsx', ...args], { directory })
     assert.deepEqual(await write(), { exitCode: 0, stdout: 'prices.xlsx\n', stderr: '' })
-    const [, row] = await rowsOf(await readFile(join(directory, 'prices.xlsx')))
+    const [, row] = await readRows(await readFile(join(directory, 'prices.xlsx')))
     assert.deepEqual(row?.slice(0, 3), [new Date(OBSERVED_AT), 'ETH-USD', 3021.455])
     const again = await write()
     assert.deepEqual([again.exitCode, again.stdout], [1, ''])

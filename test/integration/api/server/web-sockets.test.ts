@@ -10,7 +10,7 @@ import { askAt, startApi } from '../../../helpers/api/test-api.ts'
 const PUBLIC = 'prices.example.com'
 
 /** The status of a request for a WebSocket: 101 when it was passed on. */
-function statusOf(url: string, headers: Readonly<Record<string, string>>): Promise<number | undefined> {
+function requestUpgradeStatus(url: string, headers: Readonly<Record<string, string>>): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
     const asked = request(url, { headers: { connection: 'upgrade', upgrade: 'websocket', ...headers }, agent: false })
     asked.on('upgrade', ({ statusCode }) => resolve(statusCode))
@@ -33,19 +33,19 @@ describe("WebSockets on the HTTP API's port", () => {
     const { host } = new URL(url)
     const other = 'https://other.example.com'
     const results = [
-      await statusOf(url, {}),
-      await statusOf(url, { origin: 'http://localhost:9000' }),
-      await statusOf(url, { host: PUBLIC, origin: other }),
-      await statusOf(url, { host, origin: other }),
-      await statusOf(url, { host, origin: 'null' }),
-      await statusOf(url, { host: 'rebound.example.com' }),
+      await requestUpgradeStatus(url, {}),
+      await requestUpgradeStatus(url, { origin: 'http://localhost:9000' }),
+      await requestUpgradeStatus(url, { host: PUBLIC, origin: other }),
+      await requestUpgradeStatus(url, { host, origin: other }),
+      await requestUpgradeStatus(url, { host, origin: 'null' }),
+      await requestUpgradeStatus(url, { host: 'rebound.example.com' }),
     ]
     assert.deepEqual(results, [101, 101, 101, 403, 403, 403])
   })
 
   it('are forwarded from any origin if the server listens on a non-loopback address', async (t) => {
     const url = (await startPassing(t, '0.0.0.0')).replace('0.0.0.0', '127.0.0.1')
-    assert.equal(await statusOf(url, { origin: 'https://other.example.com' }), 101)
+    assert.equal(await requestUpgradeStatus(url, { origin: 'https://other.example.com' }), 101)
   })
 
   it('do not crash the node when a refused client resets its connection', async (t) => {
@@ -68,7 +68,7 @@ describe("WebSockets on the HTTP API's port", () => {
       () => true,
     )
     await once(server, 'listening')
-    assert.equal(await statusOf(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {}), 403)
+    assert.equal(await requestUpgradeStatus(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {}), 403)
   })
 
   it('do not affect clients that offer an upgrade to HTTP/2', async (t) => {

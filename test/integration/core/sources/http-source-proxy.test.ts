@@ -27,7 +27,7 @@ function useProxies(t: TestContext, variables: Readonly<Record<string, string>>)
 /** A host name that never resolves: any response comes from the proxy. */
 const SECURE = 'https://prices.invalid/'
 
-async function failureOf(url = SECURE, clock = new ManualClock()): Promise<string> {
+async function fetchFailureMessage(url = SECURE, clock = new ManualClock()): Promise<string> {
   const { signal } = new AbortController()
   const outcome = await createCoinbaseFeed({ clock }, { url })
     .fetch(['ETH-USD'], signal)
@@ -87,7 +87,7 @@ describe('the HTTP source with a proxy from the environment', () => {
   ] as const) {
     it(`reports an unreachable proxy in ${variable}, without its password`, async (t) => {
       useProxies(t, { [variable]: `http://user:hunter2@127.0.0.1:${closedPort}` })
-      const message = await failureOf(url)
+      const message = await fetchFailureMessage(url)
       const proxyText = `127\\.0\\.0\\.1:${closedPort} from ${variable} failed `
       const advice = `: .*correct ${variable}, .* prices\\.invalid to NO_PROXY$`
       assert.match(message, new RegExp(`^The connection to the proxy ${proxyText}\\(ECONNREFUSED\\)${advice}`))
@@ -99,7 +99,7 @@ describe('the HTTP source with a proxy from the environment', () => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
     tunnelAnswer = 'HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n'
     assert.match(
-      await failureOf(),
+      await fetchFailureMessage(),
       /^Authentication is required by the proxy 127\.0\.0\.1:\d+ from HTTPS_PROXY .*:PASSWORD@/,
     )
   })
@@ -108,7 +108,7 @@ describe('the HTTP source with a proxy from the environment', () => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
     tunnelAnswer = 'HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n'
     assert.match(
-      await failureOf(),
+      await fetchFailureMessage(),
       /^coinbase \(prices\.invalid .* 127\.0\.0\.1:\d+ from HTTPS_PROXY\) .* 503: .* proxy/,
     )
   })
@@ -117,7 +117,7 @@ describe('the HTTP source with a proxy from the environment', () => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
     tunnelAnswer = ''
     const clock = new ManualClock()
-    const failure = failureOf(SECURE, clock)
+    const failure = fetchFailureMessage(SECURE, clock)
     const { closed } = await tunnelled.promise
     await clock.advance(5_000)
     assert.match(await failure, / 127\.0\.0\.1:\d+ from HTTPS_PROXY\) timed out after 5 s/)
@@ -127,7 +127,7 @@ describe('the HTTP source with a proxy from the environment', () => {
   for (const value of ['127.0.0.1:1', 'socks5://user:hunter2@127.0.0.1:1', 'hunter2 is no URL', 'http://']) {
     it(`reports the expected format when the value is ${value}`, async (t) => {
       useProxies(t, { HTTPS_PROXY: value })
-      const message = await failureOf()
+      const message = await fetchFailureMessage()
       assert.match(message, /HTTPS_PROXY must be .*http:\/\/HOST:PORT$/)
       assert.ok(!message.includes('hunter2'), message)
     })
@@ -135,6 +135,6 @@ describe('the HTTP source with a proxy from the environment', () => {
 
   it('does not mention a proxy that is disabled by NO_PROXY', async (t) => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${closedPort}`, NO_PROXY: 'prices.invalid' })
-    assert.match(await failureOf(), /^Cannot resolve prices\.invalid /)
+    assert.match(await fetchFailureMessage(), /^Cannot resolve prices\.invalid /)
   })
 })

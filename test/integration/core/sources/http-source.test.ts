@@ -22,7 +22,7 @@ import { until } from '../../../helpers/until.ts'
 
 const never = new AbortController().signal
 
-async function failureOf(fetching: Promise<unknown>): Promise<SourceError> {
+async function expectSourceError(fetching: Promise<unknown>): Promise<SourceError> {
   const outcome = await fetching.then(
     () => assert.fail('a FeedError was expected'),
     (error: unknown) => error,
@@ -177,7 +177,7 @@ describe('the Coinbase source', () => {
   for (const [title, answer, code, message = /./] of failures) {
     it(`reports ${title} as an error with its reason, and returns no price`, async () => {
       coinbase.always(answer)
-      const failure = await failureOf(fetchUsd())
+      const failure = await expectSourceError(fetchUsd())
       assert.equal(failure.code, code)
       assert.match(failure.message, message)
       assert.equal(failure.retryAfterMs, undefined)
@@ -222,7 +222,7 @@ describe('the Coinbase source', () => {
   describe('timeouts and aborts', () => {
     it('times out after 5 s without a response, and closes the connection', async () => {
       coinbase.next(answers.hang())
-      const failing = failureOf(fetchUsd())
+      const failing = expectSourceError(fetchUsd())
       await coinbase.requested(1)
       await clock.advance(4_999)
       assert.equal(counters.count('gp_feed_requests_total', { base: 'ETH', outcome: 'timeout' }), 0)
@@ -234,7 +234,7 @@ describe('the Coinbase source', () => {
     it('times out after 5 s while a response is incomplete, and closes the connection', async () => {
       const dripping = Promise.withResolvers<void>()
       coinbase.next(answers.drip((bytes) => bytes > 5 && dripping.resolve()))
-      const failing = failureOf(fetchUsd())
+      const failing = expectSourceError(fetchUsd())
       await dripping.promise
       await clock.advance(5_000)
       assert.equal((await failing).code, 'timeout')
@@ -269,17 +269,17 @@ describe('the Coinbase source', () => {
     it('reports a 429 without Retry-After as rate-limited, and backs off', async () => {
       const feed = createFeed()
       coinbase.next(answers.tooManyRequests())
-      const failure = await failureOf(feed.fetch(['ETH-USD'], never))
+      const failure = await expectSourceError(feed.fetch(['ETH-USD'], never))
       assert.deepEqual([failure.code, failure.retryAfterMs], ['rate-limited', 10_000])
       assert.match(failure.message, /HTTP 429/)
-      await failureOf(feed.fetch(['BTC-USD'], never))
+      await expectSourceError(feed.fetch(['BTC-USD'], never))
       assert.equal(coinbase.requests.length, 1)
     })
 
     it('recognizes a rate limit by its message, whatever the status', async () => {
       for (const status of [200, 400]) {
         coinbase.next(answers.status(status, 'Request rejected due to exceeded rate limit'))
-        const failure = await failureOf(fetchUsd())
+        const failure = await expectSourceError(fetchUsd())
         assert.deepEqual([failure.code, failure.retryAfterMs], ['rate-limited', 10_000])
       }
     })
@@ -289,16 +289,16 @@ describe('the Coinbase source', () => {
         answers.tooManyRequests('30'),
         answers.tooManyRequests('Wed, 01 Jan 2025 00:01:30 GMT', 'Wed, 01 Jan 2025 00:00:00 GMT'),
       )
-      assert.equal((await failureOf(fetchUsd())).retryAfterMs, 30_000)
-      assert.equal((await failureOf(fetchUsd())).retryAfterMs, 90_000)
+      assert.equal((await expectSourceError(fetchUsd())).retryAfterMs, 30_000)
+      assert.equal((await expectSourceError(fetchUsd())).retryAfterMs, 90_000)
     })
 
     it('sends no request until the retry delay has passed', async () => {
       const feed = createFeed()
       coinbase.next(answers.tooManyRequests('30'))
-      await failureOf(feed.fetch(['ETH-USD'], never))
+      await expectSourceError(feed.fetch(['ETH-USD'], never))
       await clock.advance(29_000)
-      const failure = await failureOf(feed.fetch(['BTC-USD'], never))
+      const failure = await expectSourceError(feed.fetch(['BTC-USD'], never))
       assert.equal(failure.code, 'rate-limited')
       assert.equal(failure.retryAfterMs, 1_000)
       assert.equal(coinbase.requests.length, 1)
@@ -312,7 +312,7 @@ describe('the Coinbase source', () => {
     it('reports the address that refused the connection, and what to do', async () => {
       const { url } = coinbase
       await coinbase.close()
-      const failure = await failureOf(createFeed(url).fetch(['ETH-USD'], never))
+      const failure = await expectSourceError(createFeed(url).fetch(['ETH-USD'], never))
       assert.equal(failure.code, 'unreachable')
       assert.match(failure.message, / 127\.0\.0\.1:\d+ \(ECONNREFUSED\): .*correct GP_PRICEURL/)
     })
@@ -323,7 +323,7 @@ describe('the Coinbase source', () => {
       const other = await startCoinbaseMock()
       try {
         other.next(answers.redirect(`http://${closedHost}/`))
-        const failure = await failureOf(createFeed(other.url).fetch(['ETH-USD'], never))
+        const failure = await expectSourceError(createFeed(other.url).fetch(['ETH-USD'], never))
         const { host } = new URL(other.url)
         assert.match(failure.message, new RegExp(` ${closedHost} \\(ECONNREFUSED, .* ${host}\\)`))
       } finally {
@@ -332,7 +332,7 @@ describe('the Coinbase source', () => {
     })
 
     it('reports a host name that does not resolve, and what to do', async () => {
-      const failure = await failureOf(createFeed('http://prices.invalid/').fetch(['ETH-USD'], never))
+      const failure = await expectSourceError(createFeed('http://prices.invalid/').fetch(['ETH-USD'], never))
       assert.equal(failure.code, 'unreachable')
       assert.match(failure.message, / prices\.invalid .*\(E[A-Z_]+\): .* DNS/)
     })
@@ -342,7 +342,7 @@ describe('the Coinbase source', () => {
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
       const address = server.address()
       assert.ok(typeof address === 'object' && address !== null)
-      const failure = await failureOf(createFeed(`http://127.0.0.1:${address.port}`).fetch(['ETH-USD'], never))
+      const failure = await expectSourceError(createFeed(`http://127.0.0.1:${address.port}`).fetch(['ETH-USD'], never))
       assert.equal(failure.code, 'unreachable')
       await new Promise((resolve) => server.close(resolve))
     })
@@ -361,7 +361,7 @@ describe('the Coinbase source', () => {
     it("does not include the URL's credentials in errors", async () => {
       coinbase.always(answers.status(401))
       const url = coinbase.url.replace('http://', 'http://user:hunter2@')
-      const failure = await failureOf(createFeed(url).fetch(['ETH-USD'], never))
+      const failure = await expectSourceError(createFeed(url).fetch(['ETH-USD'], never))
       assert.ok(!failure.message.includes('hunter2'))
     })
   })

@@ -11,8 +11,8 @@ interface RatesBody {
   readonly data: { readonly currency: string; readonly rates: Readonly<Record<string, string>> }
 }
 
-const rates = async (of: HttpServer, base: string) => {
-  const response = await fetch(`${of.url}/v2/exchange-rates?currency=${base}`)
+const rates = async (priceServer: HttpServer, base: string) => {
+  const response = await fetch(`${priceServer.url}/v2/exchange-rates?currency=${base}`)
   return ((await response.json()) as RatesBody).data.rates
 }
 

@@ -10,7 +10,7 @@ import { defer } from '../../../helpers/defer.ts'
 import { freePorts } from '../../../helpers/ports.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -19,9 +19,9 @@ import { TestControl } from '../../../helpers/agreements/members/test-membership
 const logger = new RecordingLogger()
 
 /** A database with a row, and the parts of its URL. */
-async function partsOf(t: TestContext) {
+async function createDatabaseWithUrlParts(t: TestContext) {
   const database = await createTestDatabase(t)
-  await tableOf(database).write([priceRow()])
+  await openPriceTable(database).write([priceRow()])
   const { username: user, password, port, pathname } = new URL(database.url)
   return { database, user, password, port, name: pathname.slice(1), directory: await temporaryDirectory(t) }
 }
@@ -35,7 +35,7 @@ async function databaseNameAt(url: string): Promise<string | undefined> {
 
 describe('a connection string', () => {
   it('connects through a Unix domain socket, in URL and in keyword form', async (t) => {
-    const { user, password, port, name, directory } = await partsOf(t)
+    const { user, password, port, name, directory } = await createDatabaseWithUrlParts(t)
     const server = createServer((socket) => {
       const upstream = connect(Number(port), '127.0.0.1')
       socket.pipe(upstream).pipe(socket)
@@ -51,7 +51,7 @@ describe('a connection string', () => {
   })
 
   it('connects to the first reachable host that satisfies target_session_attrs', async (t) => {
-    const { database, user, password, port, name } = await partsOf(t)
+    const { database, user, password, port, name } = await createDatabaseWithUrlParts(t)
     const url = `postgres://${user}:${password}@127.0.0.1:${await freePorts(1)},127.0.0.1:${port}/${name}`
     assert.equal(await databaseNameAt(url), name)
     assert.equal(await databaseNameAt(`${url}?target_session_attrs=read-write&connect_timeout=-1`), name)
@@ -65,7 +65,7 @@ describe('a connection string', () => {
   })
 
   it('is completed from PG* variables, which do not override it', async (t) => {
-    const { database, user, password, port, name, directory } = await partsOf(t)
+    const { database, user, password, port, name, directory } = await createDatabaseWithUrlParts(t)
     const right = { PGHOST: '127.0.0.1', PGPORT: port, PGUSER: user, PGPASSWORD: password, PGDATABASE: name }
     const wrong = { PGHOST: 'nowhere.invalid', PGPORT: '1', PGUSER: 'x', PGPASSWORD: 'x', PGDATABASE: 'x' }
     const passfile = join(directory, 'passwords')
@@ -91,8 +91,8 @@ describe('a connection string', () => {
 })
 
 it('commands use the database and network of the local node, without a password in a file', async (t) => {
-  const { database, directory } = await partsOf(t)
-  await tableOf(database, { network: 'other' }).write([priceRow({ network: 'other' })])
+  const { database, directory } = await createDatabaseWithUrlParts(t)
+  await openPriceTable(database, { network: 'other' }).write([priceRow({ network: 'other' })])
   const prices = async (...args: string[]): Promise<readonly string[]> => {
     const { stdout, stderr } = await runCli(['prices', '--json', ...args], { directory })
     assert.equal(stderr, '')
@@ -112,7 +112,7 @@ it('commands use the database and network of the local node, without a password 
   const proof = await runCli(['prove', 'latest'], { directory })
   assert.equal(JSON.parse(proof.stdout).network, 'other', proof.stderr)
   const elsewhere = await createTestDatabase(t)
-  await tableOf(elsewhere).write([priceRow()])
+  await openPriceTable(elsewhere).write([priceRow()])
   const other = await runCli(['prices', '--json'], { directory, env: { GP_DATABASEURL: elsewhere.url } })
   assert.equal(JSON.parse(other.stdout).network, 'test-network', 'the node has nothing to do with that database')
   for (const command of ['members', 'evidence']) assert.equal((await runCli([command], { directory })).exitCode, 0)
@@ -121,7 +121,7 @@ it('commands use the database and network of the local node, without a password 
 })
 
 it('the error for a wrong password says where the password came from without showing it', async (t) => {
-  const { user, port, name, directory } = await partsOf(t)
+  const { user, port, name, directory } = await createDatabaseWithUrlParts(t)
   const ask = async (url: string, env = {}): Promise<string> =>
     (await runCli(['prices', '--database', url], { directory, env })).stderr
   const server = `127.0.0.1:${port}/${name}`
@@ -138,7 +138,7 @@ it('the error for a wrong password says where the password came from without sho
 })
 
 it('PGPASSWORD is used verbatim, also from .env', async (t) => {
-  const { database, port, name, directory } = await partsOf(t)
+  const { database, port, name, directory } = await createDatabaseWithUrlParts(t)
   const password = 'ab%41cd/ ? # + % @'
   const { role } = await database.createRole()
   await database.query(`GRANT SELECT ON prices TO ${role}; ALTER ROLE ${role} PASSWORD '${password}'`)
@@ -154,20 +154,20 @@ it('PGPASSWORD is used verbatim, also from .env', async (t) => {
 })
 
 it('all commands work with a search_path that does not include public', async (t) => {
-  const { database, name, directory } = await partsOf(t)
+  const { database, name, directory } = await createDatabaseWithUrlParts(t)
   await database.query(`CREATE SCHEMA elsewhere; ALTER DATABASE ${name} SET search_path = elsewhere`)
   const run = (...args: string[]) => runCli([...args, '--database', database.url], { directory })
   assert.equal((await run('prices', '--json')).stdout.split('\n').length, 2)
   assert.doesNotMatch((await run('migrate')).stdout, /applied/)
   assert.equal((await run('verify')).exitCode, 0)
   assert.equal((await run('prove', priceRow().attestation.id)).exitCode, 0)
-  await tableOf(database).write([priceRow({ pair: 'BTC-USD' })])
+  await openPriceTable(database).write([priceRow({ pair: 'BTC-USD' })])
   const empty = await createTestDatabase(t, { migrated: false })
   await empty.query(
     `CREATE SCHEMA elsewhere; ALTER DATABASE ${new URL(empty.url).pathname.slice(1)} SET search_path = elsewhere`,
   )
   assert.match((await runCli(['migrate', '--database', empty.url], { directory })).stdout, /^applied 0001_prices/)
-  await tableOf(empty).write([priceRow()])
+  await openPriceTable(empty).write([priceRow()])
 })
 
 it('a connection that is aborted during the TLS handshake is not retried without TLS', async (t) => {

@@ -12,7 +12,7 @@ interface IndexState {
   readonly valid: boolean
 }
 
-function indexesOf(database: TestDatabase): Promise<IndexState[]> {
+function listIndexes(database: TestDatabase): Promise<IndexState[]> {
   return database.query(`
     SELECT indexrelid::regclass::text AS name, indexrelid AS oid, indisvalid AS valid
     FROM pg_index WHERE indrelid = 'prices'::regclass
@@ -27,11 +27,11 @@ async function damage(database: TestDatabase): Promise<void> {
 
 it('concurrent processes build each missing or unfinished index only once', async (t) => {
   const database = await createTestDatabase(t)
-  const before = await indexesOf(database)
+  const before = await listIndexes(database)
   await damage(database)
   const logger = new RecordingLogger()
   await Promise.all([1, 2, 3].map(() => buildIndexes({ logger }, { url: database.url })))
-  const after = await indexesOf(database)
+  const after = await listIndexes(database)
   assert.deepEqual(
     after.map(({ name, valid }) => [name, valid]),
     before.map(({ name }) => [name, true]),
@@ -47,10 +47,10 @@ it('concurrent processes build each missing or unfinished index only once', asyn
 it('a role that does not own the tables builds no indexes', async (t) => {
   const database = await createTestDatabase(t)
   await damage(database)
-  const before = await indexesOf(database)
+  const before = await listIndexes(database)
   const { url } = await database.createRole()
   await buildIndexes({ logger: new RecordingLogger() }, { url })
-  assert.deepEqual(await indexesOf(database), before)
+  assert.deepEqual(await listIndexes(database), before)
 })
 
 it(
@@ -64,7 +64,7 @@ it(
   END $$`)
     const url = await startPooler(t, database.url, { mode: 'transaction' })
     await buildIndexes({ logger: new RecordingLogger() }, { url })
-    assert.ok((await indexesOf(database)).every(({ valid }) => valid))
+    assert.ok((await listIndexes(database)).every(({ valid }) => valid))
     // At the same time, so that each gets another connection of the pooler.
     const timeouts = await Promise.all(
       [1, 2, 3].map(() => query(url, `SELECT current_setting('statement_timeout') AS timeout, pg_sleep(0.1)::text`)),

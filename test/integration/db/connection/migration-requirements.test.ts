@@ -4,7 +4,7 @@ import { Client } from 'pg'
 import { migrate } from '../../../../src/db/connection/migrations.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { kindsOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { getOutcomeKinds, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { until } from '../../../helpers/until.ts'
 
@@ -69,9 +69,9 @@ describe('a schema other than public', () => {
     const database = await createTestDatabase(t, { migrated: false })
     await database.query('CREATE SCHEMA oracle')
     const logger = new RecordingLogger()
-    const table = tableOf(database, { url: `${database.url}?options=-csearch_path%3Doracle`, logger })
+    const table = openPriceTable(database, { url: `${database.url}?options=-csearch_path%3Doracle`, logger })
     const row = priceRow()
-    assert.deepEqual(kindsOf(await table.write([row]), [row]), ['written'])
+    assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['written'])
     assert.equal((await database.query('SELECT FROM public.prices')).length, 1)
     assert.equal(logger.at('warn').length, 1)
     assert.match(logger.at('warn').join(), /\boracle\b.*\bpublic\b/)
@@ -91,7 +91,7 @@ describe('a schema other than public', () => {
 describe('a migration during maintenance', () => {
   it('waits longer than deadlock_timeout for the lock of VACUUM, without blocking writes', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     await table.write([])
     await forgetMigration(database)
     const vacuum = new Client(database.url)
@@ -108,7 +108,7 @@ describe('a migration during maintenance', () => {
     try {
       await until(async () => (await database.query(findLongWait)).length > 0, 'the migration has outwaited 1 second')
       const row = priceRow()
-      assert.deepEqual(kindsOf(await table.write([row]), [row]), ['written'])
+      assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['written'])
     } finally {
       await vacuum.query('ROLLBACK')
     }

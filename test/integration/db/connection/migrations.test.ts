@@ -11,7 +11,7 @@ import { promisify } from 'node:util'
 import { runner } from 'node-pg-migrate'
 import { Client } from 'pg'
 import { migrate } from '../../../../src/db/connection/migrations.ts'
-import { textOf } from '../../../helpers/documents.ts'
+import { readRepositoryFile } from '../../../helpers/documents.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { until } from '../../../helpers/until.ts'
@@ -162,7 +162,7 @@ it('dropped tables are reported with recovery instructions', async (t) => {
 
 it('the instructions for logical replication publish all tables except those that nodes fill on each server', async (t) => {
   const database = await createTestDatabase(t)
-  await database.query(/^CREATE PUBLICATION [^;]*/m.exec(textOf('docs/database.md'))?.[0] ?? '')
+  await database.query(/^CREATE PUBLICATION [^;]*/m.exec(readRepositoryFile('docs/database.md'))?.[0] ?? '')
   const others = await database.query(`
     SELECT tablename FROM pg_tables WHERE schemaname = 'public' EXCEPT SELECT tablename FROM pg_publication_tables ORDER BY 1`)
   assert.deepEqual(

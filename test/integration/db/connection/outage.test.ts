@@ -6,7 +6,7 @@ import { defer } from '../../../helpers/defer.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { kindsOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { getOutcomeKinds, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { INTERVAL_MS, round } from '../../../helpers/protocol/statements.ts'
 import { until } from '../../../helpers/until.ts'
@@ -76,7 +76,7 @@ describe('writing to an unavailable database', () => {
 
   it('fails instead of reconnecting after the table has been closed', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     await table.write([priceRow()])
     await table.close()
     await table.close()
@@ -91,7 +91,7 @@ it('reconnects when the server becomes read-only, since another server may now b
   await database.query(`ALTER DATABASE ${name} SET default_transaction_read_only = on`)
   await assert.rejects(table.write([priceRow()]), /is read-only\. .*GP_DATABASEURL/)
   await database.query(`SET transaction_read_only = off; ALTER DATABASE ${name} RESET ALL`)
-  assert.deepEqual(kindsOf(await table.write([priceRow()]), [priceRow()]), ['written'])
+  assert.deepEqual(getOutcomeKinds(await table.write([priceRow()]), [priceRow()]), ['written'])
 })
 
 describe('a server that stops and restarts', () => {
@@ -103,7 +103,7 @@ describe('a server that stops and restarts', () => {
     await server.stop()
     await assert.rejects(table.write(rows), { name: 'TableUnavailableError', code: 'unreachable' })
     await server.start()
-    assert.deepEqual(kindsOf(await table.write(rows), rows), ['present', 'written'])
+    assert.deepEqual(getOutcomeKinds(await table.write(rows), rows), ['present', 'written'])
   })
 
   it('does not crash the process when it stops during a query', async (t) => {

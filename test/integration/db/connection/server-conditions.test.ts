@@ -12,7 +12,7 @@ import { defer } from '../../../helpers/defer.ts'
 import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { TIMEOUT_MS, until } from '../../../helpers/until.ts'
 
@@ -27,7 +27,7 @@ describe('a database with row-level security', () => {
     await open()
     await database.query('ALTER TABLE prices ENABLE ROW LEVEL SECURITY')
     await assert.rejects(open(), { code: 'no-permission', message: /^Row-level security .* prices/ })
-    await assert.rejects(tableOf({ ...database, url }).write([]), { code: 'no-permission' })
+    await assert.rejects(openPriceTable({ ...database, url }).write([]), { code: 'no-permission' })
     await database.query(`CREATE POLICY everything ON prices FOR SELECT TO ${role} USING (true)`)
     await open()
   })
@@ -51,7 +51,7 @@ describe('several servers in a connection string', () => {
     const { user, password = '', database } = resolveDatabaseTarget(one.url)
     await query(other.url, `ALTER ROLE ${user} PASSWORD '${password}'`)
     const [first, second] = [one, other].map(({ url }) => new URL(url).port)
-    const errorsOf = async (...ports: readonly (string | undefined)[]): Promise<readonly string[]> => {
+    const collectErrors = async (...ports: readonly (string | undefined)[]): Promise<readonly string[]> => {
       const recorder = new RecordingLogger()
       const hosts = ports.map((port) => `127.0.0.1:${port}`).join()
       const url = `postgres://${user}:${password}@${hosts}/${database}?target_session_attrs=read-write`
@@ -59,12 +59,12 @@ describe('several servers in a connection string', () => {
       return recorder.at('error')
     }
     // As two poolers of one server.
-    assert.deepEqual(await errorsOf(first, first), [])
-    const [message = ''] = await errorsOf(first, second)
+    assert.deepEqual(await collectErrors(first, first), [])
+    const [message = ''] = await collectErrors(first, second)
     assert.match(message, /both accept writes/)
     assert.ok([first, second].every((port) => message.includes(`127.0.0.1:${port}`)))
     await other.stop()
-    assert.deepEqual(await errorsOf(second, first), [])
+    assert.deepEqual(await collectErrors(second, first), [])
   })
 })
 
@@ -72,7 +72,7 @@ describe('a database that waiting for a synchronous standby', () => {
   // Postgres itself does not end a commit that waits.
   it('is reported as the cause before any timeout expires', async (t) => {
     const postgres = await startOwnPostgres(t)
-    const table = tableOf({ url: postgres.url, defer: (release) => defer(t, release) })
+    const table = openPriceTable({ url: postgres.url, defer: (release) => defer(t, release) })
     await table.write([priceRow()])
     await query(postgres.url, `ALTER SYSTEM SET synchronous_standby_names = '*'`)
     await query(postgres.url, 'SELECT pg_reload_conf()')
@@ -83,7 +83,7 @@ describe('a database that waiting for a synchronous standby', () => {
 
 describe('the clock of a database', () => {
   it("is compared with the node's clock", async (t) => {
-    const table = tableOf(await createTestDatabase(t))
+    const table = openPriceTable(await createTestDatabase(t))
     /** The difference that is reported, in minutes; positive when the database is ahead. */
     const differenceTo = async (wallMs: number): Promise<number | undefined> => {
       const recorder = new RecordingLogger()
@@ -142,9 +142,9 @@ describe('a database that was moved to another server', () => {
 
   it('returns daily prices for time zones that are given by their former names', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database).write([priceRow()])
     const daysIn = (timezone: string) =>
-      readerOf(database).listDailyPrices({ timezone, from: '2025-01-01', to: '2025-01-02' })
+      openPriceReader(database).listDailyPrices({ timezone, from: '2025-01-01', to: '2025-01-02' })
     assert.ok((await daysIn('Asia/Calcutta')).length > 0)
     assert.deepEqual(await daysIn('Asia/Calcutta'), await daysIn('Asia/Kolkata'))
   })

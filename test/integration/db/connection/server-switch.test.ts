@@ -7,7 +7,7 @@ import { MAX_PROBE_AGE_MS } from '../../../../src/db/write/prepared-database.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { kindsOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { getOutcomeKinds, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { startSwitchableProxy } from '../../../helpers/db/switchable-proxy.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -41,7 +41,7 @@ async function createSplitTable(t: TestContext, greenStatements: readonly string
     proxy.switchTo(greenStatements.includes(statement) ? green.url : blue.url)
     clock.compute(MAX_CONNECTION_AGE_MS)
   })
-  return { blue, green, table: tableOf(green, { url: proxy.url, clock, counters }) }
+  return { blue, green, table: openPriceTable(green, { url: proxy.url, clock, counters }) }
 }
 
 describe('when the address moves to another server and the old one stays up', () => {
@@ -85,7 +85,7 @@ describe('when the address moves to another server and the old one stays up', ()
     const { green, proxy, clock } = await createBlueAndGreen(t)
     const logger = new RecordingLogger()
     const quietPeriod = { signer: alice.address, durationMs: 1_000 }
-    const table = tableOf(green, { url: proxy.url, clock, logger, quietPeriod })
+    const table = openPriceTable(green, { url: proxy.url, clock, logger, quietPeriod })
     const onLost = t.mock.fn()
     table.watch(onLost)
     const row = priceRow()
@@ -99,7 +99,7 @@ describe('when the address moves to another server and the old one stays up', ()
     await clock.advance(MAX_PROBE_AGE_MS)
     assert.equal((await table.readContents(ALL_ROUNDS)).committed.size, 0)
     assert.deepEqual([logger.at('warn').length, onLost.mock.callCount()], [1, 1])
-    assert.deepEqual(kindsOf(await table.write([row]), [row]), ['written'])
+    assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['written'])
     assert.equal((await green.query('SELECT FROM signer_quiet_periods')).length, 1)
   })
 
@@ -119,7 +119,7 @@ describe('when the address moves to another server and the old one stays up', ()
 
   it('a reconciliation starts even if the address has moved back before the next poll', async (t) => {
     const { blue, green, proxy, clock } = await createBlueAndGreen(t)
-    const table = tableOf(green, { url: proxy.url, clock })
+    const table = openPriceTable(green, { url: proxy.url, clock })
     const failovers = new FailoverDetector()
     failovers.update(await table.readContents(ALL_ROUNDS))
 
@@ -134,7 +134,7 @@ describe('when the address moves to another server and the old one stays up', ()
   it('a command that scans the table stays on its server', async (t) => {
     const { blue, green, proxy } = await createBlueAndGreen(t)
     const row = priceRow()
-    await tableOf(blue).write([row])
+    await openPriceTable(blue).write([row])
     await withRowReader(proxy.url, async (reader) => {
       await reader.countBlocks()
       proxy.switchTo(green.url)
@@ -148,16 +148,16 @@ describe('when the statements of one write reach different servers', () => {
   it('a row that only one of them has is not given up', async (t) => {
     const { blue, table } = await createSplitTable(t, ['find_holders'])
     const row = priceRow()
-    await tableOf(blue).write([row])
-    assert.deepEqual(kindsOf(await table.write([row]), [row]), ['deferred'])
+    await openPriceTable(blue).write([row])
+    assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['deferred'])
   })
 
   it('a row is not stored as an equivocation on a server where its slot is free', async (t) => {
     const { blue, green, table } = await createSplitTable(t, ['insert_equivocations'])
-    await tableOf(blue).write([priceRow({ price: price('1') })])
-    await tableOf(green).write([])
+    await openPriceTable(blue).write([priceRow({ price: price('1') })])
+    await openPriceTable(green).write([])
     const row = priceRow({ price: price('2') })
-    assert.deepEqual(kindsOf(await table.write([row]), [row]), ['deferred'])
+    assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['deferred'])
     assert.deepEqual(await green.query('SELECT FROM equivocations'), [])
   })
 })

@@ -113,15 +113,15 @@ it('renewed certificates and a rotated password are used for the next connection
 it('default files that cannot be read are ignored, and a certificate without its key is reported', async (t) => {
   const { url, certificate } = await startTlsPostgres(t)
   const home = await temporaryDirectory(t)
-  const pricesOf = (parameters: string): ReturnType<typeof runCli> =>
+  const runPrices = (parameters: string): ReturnType<typeof runCli> =>
     runCli(['prices', '--database', `${url}?${parameters}`], { directory: home })
   // A file instead of the directory, since root can read what others cannot.
   await writeFile(join(home, '.postgresql'), '')
-  const withoutFiles = await pricesOf('sslmode=require')
+  const withoutFiles = await runPrices('sslmode=require')
   await rm(join(home, '.postgresql'))
   await mkdir(join(home, '.postgresql', 'postgresql.key'), { recursive: true })
   await copyFile(certificate, join(home, '.postgresql', 'postgresql.crt'))
-  const withoutKey = await pricesOf('sslmode=require')
+  const withoutKey = await runPrices('sslmode=require')
   for (const { stderr } of [withoutFiles, withoutKey]) assert.match(stderr, /tables in .* are missing/)
   assert.match(withoutKey.stderr, /certificate in ~\/\.postgresql: cannot read .*postgresql\.key/)
   assert.doesNotMatch(withoutFiles.stderr, /certificate/)

@@ -31,7 +31,7 @@ import { systemClock } from '../../../../src/lib/clock.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { prepareData, query } from '../../../helpers/db/postgres-server.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { processesNaming } from '../../../helpers/cli/processes.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { price } from '../../../helpers/protocol/statements.ts'
@@ -230,7 +230,7 @@ describe('the embedded Postgres', () => {
     const directory = await preparedDirectory(t)
     const first = await start(t, directory)
     const [row, other] = [priceRow(), priceRow({ price: price('77') })]
-    const table = tableOf({ url: first.url, defer: (release) => defer(t, release) })
+    const table = openPriceTable({ url: first.url, defer: (release) => defer(t, release) })
     await table.write([row, other])
     await table.close()
     await query(first.url, `INSERT INTO day_stamps VALUES ('test-network', 7, '{}', 'token', now())`)
@@ -315,7 +315,7 @@ describe('the embedded Postgres', () => {
   it('starts when the process id in a stale postmaster.pid now belongs to another program or Postgres', async (t) => {
     const [directory, elsewhere] = [await preparedDirectory(t), await preparedDirectory(t)]
     const other = await start(t, elsewhere)
-    const server = await pidOf(elsewhere)
+    const server = await readServerPid(elsewhere)
     const [{ helper }] = (await query(
       other.url,
       "SELECT pid AS helper FROM pg_stat_activity WHERE backend_type = 'checkpointer'",
@@ -327,14 +327,14 @@ describe('the embedded Postgres', () => {
       assert.ok(await isUp(postgres.url))
       await postgres.stop()
     }
-    assert.equal(await pidOf(elsewhere), server)
+    assert.equal(await readServerPid(elsewhere), server)
     assert.ok(await isUp(other.url))
   })
 
   it('is started only once by concurrent processes, even with a stale postmaster.pid', async (t) => {
     const [directory, elsewhere] = [await preparedDirectory(t), await preparedDirectory(t)]
     const other = await start(t, elsewhere)
-    await leavePidFile(directory, await pidOf(elsewhere), other.port)
+    await leavePidFile(directory, await readServerPid(elsewhere), other.port)
     const [first, second] = await Promise.all([startOwner(t, directory), startOwner(t, directory)])
     assert.equal(first.url, second.url)
     const leftOvers = (await readdir(join(directory, 'data'))).filter((name) => name.startsWith('postmaster.pid.'))
@@ -348,13 +348,13 @@ async function leavePidFile(directory: string, pid: number, port = 1): Promise<v
   await writeFile(join(data, 'postmaster.pid'), `${pid}\n${data}\n0\n${port}\n\n\n\nready\n`)
 }
 
-async function pidOf(directory: string): Promise<number> {
+async function readServerPid(directory: string): Promise<number> {
   return Number.parseInt(await readFile(join(directory, 'data', 'postmaster.pid'), 'utf8'), 10)
 }
 
 /** The id of the user that runs the server of the directory. */
-async function uidOf(directory: string): Promise<number> {
-  return (await stat(`/proc/${await pidOf(directory)}`)).uid
+async function readServerUid(directory: string): Promise<number> {
+  return (await stat(`/proc/${await readServerPid(directory)}`)).uid
 }
 
 describe('the system user of an embedded Postgres that is started by root', { skip: onlyForRoot }, () => {
@@ -364,7 +364,7 @@ describe('the system user of an embedded Postgres that is started by root', { sk
       await chmod(directory, mode)
       const postgres = await start(t, directory)
       assert.ok(await isUp(postgres.url))
-      const user = await uidOf(directory)
+      const user = await readServerUid(directory)
       assert.equal((await stat(join(directory, 'data'))).uid, user)
       if (mode === 0o700) assert.equal(user, NOBODY)
       else assert.notEqual(user, 0)
@@ -405,7 +405,7 @@ describe('the system user of an embedded Postgres that is started by root', { sk
     const directory = await preparedDirectory(t, 0o700)
     await promisify(execFile)('chown', ['-R', `${NOBODY}:${NOBODY}`, directory])
     await start(t, directory)
-    assert.equal(await uidOf(directory), NOBODY)
+    assert.equal(await readServerUid(directory), NOBODY)
   })
 })
 

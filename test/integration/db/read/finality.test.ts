@@ -9,7 +9,7 @@ import { ASSUMED_QUIET_PERIOD_MS, WRITE_MARGIN_MS } from '../../../../src/protoc
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { kindsOf, readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { getOutcomeKinds, openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { NodeNetwork } from '../../../helpers/cluster/running-node.ts'
 import { alice, bob, carol, round } from '../../../helpers/protocol/statements.ts'
@@ -26,9 +26,9 @@ async function openRound(t: TestContext, agoMs: number) {
   const database = await createTestDatabase(t)
   const intervalMs = Math.floor((Date.now() - agoMs) / (ROUND + 2))
   const observedAt = ROUND * intervalMs
-  const table = tableOf(database, { intervalMs })
+  const table = openPriceTable(database, { intervalMs })
   await table.write([priceRow({ round: ROUND, observedAt })])
-  const reader = readerOf(database)
+  const reader = openPriceReader(database)
 
   /** What the API and the commands report. */
   const readFromReader = async (): Promise<unknown[]> => [
@@ -42,7 +42,7 @@ async function openRound(t: TestContext, agoMs: number) {
     table,
     readFromReader,
     register: async (signer: Address, durationMs: number): Promise<void> => {
-      await tableOf(database, { intervalMs, quietPeriod: { signer, durationMs } }).write([])
+      await openPriceTable(database, { intervalMs, quietPeriod: { signer, durationMs } }).write([])
     },
     /** Asserts that all views and the reader agree on `expected`. */
     assertFinal: async (expected: boolean): Promise<void> => {
@@ -173,7 +173,9 @@ describe('registering the quiet period', () => {
       `GRANT SELECT, INSERT ON prices TO ${role}; GRANT SELECT, INSERT, UPDATE ON networks TO ${role}`,
     )
     const [logger, rows] = [new RecordingLogger(), [priceRow()]]
-    assert.deepEqual(kindsOf(await tableOf(database, { url, logger, quietPeriod }).write(rows), rows), ['written'])
+    assert.deepEqual(getOutcomeKinds(await openPriceTable(database, { url, logger, quietPeriod }).write(rows), rows), [
+      'written',
+    ])
     assert.match(logger.at('warn').join(), /GP_QUIETPERIOD .* signer_quiet_periods/)
   })
 
@@ -193,7 +195,7 @@ describe('registering the quiet period', () => {
       GRANT SELECT ON current_price, price_rounds, daily_prices TO ${reader.role}`)
     await migrate({ logger: new RecordingLogger() }, { url: database.url })
 
-    await tableOf(database, { url: writer.url, quietPeriod }).write([priceRow()])
+    await openPriceTable(database, { url: writer.url, quietPeriod }).write([priceRow()])
     assert.deepEqual(await database.query('SELECT seconds FROM signer_quiet_periods'), [{ seconds: '45' }])
     for (const view of ['current_price', 'price_rounds', 'daily_prices'].flatMap((name) => [name, `${name}_scaled`])) {
       assert.notDeepEqual(await query(reader.url, `SELECT final FROM ${view}`), [], view)

@@ -6,7 +6,7 @@ import type { PriceStatement, Round } from '../../../../src/protocol/statement.t
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { type CliResult, runCli } from '../../../helpers/cli/run-cli.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, alice, bob, carol, price } from '../../../helpers/protocol/statements.ts'
@@ -26,12 +26,12 @@ function rowAt(time: string, text: string, overrides: Partial<PriceStatement> = 
 }
 
 async function readerWith(t: TestContext, rows: readonly ReturnType<typeof priceRow>[]): Promise<PriceReader> {
-  return readerOf(await databaseWith(t, rows))
+  return openPriceReader(await databaseWith(t, rows))
 }
 
 async function databaseWith(t: TestContext, rows: readonly ReturnType<typeof priceRow>[]): Promise<TestDatabase> {
   const database = await createTestDatabase(t)
-  await tableOf(database).write(rows)
+  await openPriceTable(database).write(rows)
   return database
 }
 
@@ -158,7 +158,7 @@ describe('daily prices', () => {
       rowAt('2025-03-02T05:00:00Z', '6', { pair: 'BTC-USD' }),
     ]
     const database = await databaseWith(t, rows)
-    const reader = readerOf(database)
+    const reader = openPriceReader(database)
     const days = await reader.listDailyPrices({ pair: 'ETH-USD', timezone: 'UTC', to: '2025-03-04' })
     const common = { pair: 'ETH-USD', final: true, signed: false }
     const [closing, , , , , only] = rows.map(({ attestation }) => attestation.id)
@@ -214,7 +214,7 @@ describe('daily prices', () => {
       const { pair, round } = attestation.statement
       const day = getDayOfRound(round, SETTINGS)
       const rounds = { from: getFirstRoundOfDay(day, SETTINGS), before: getFirstRoundOfDay(day + 1, SETTINGS) }
-      await tableOf(database).saveDay(signDay(day, [{ pair, round, ids: [attestation.id] }]), rounds)
+      await openPriceTable(database).saveDay(signDay(day, [{ pair, round, ids: [attestation.id] }]), rounds)
     }
     const { role, url } = await database.createRole()
     await database.query(
@@ -227,7 +227,7 @@ describe('daily prices', () => {
     assert.deepEqual(await signedIn('daily_prices'), ['2025-03-01', '2025-03-02', '2025-03-04'])
     // It has the end of a day, and the beginning of the next one.
     assert.deepEqual(await signedIn(`daily_prices('Asia/Tokyo')`), ['2025-03-02'])
-    const days = await readerOf({ ...database, url }).listDailyPrices({ timezone: 'UTC', to: '2025-03-05' })
+    const days = await openPriceReader({ ...database, url }).listDailyPrices({ timezone: 'UTC', to: '2025-03-05' })
     assert.deepEqual(
       days.map(({ signed }) => signed),
       [true, false, true, true],

@@ -15,7 +15,7 @@ import { startSilentServer } from '../../../helpers/db/silent-server.ts'
 import { WITHOUT_POOLER, startPooler } from '../../../helpers/db/pgbouncer.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { type ProvableRow, prove } from '../../../helpers/protocol/row-proof.ts'
 import { OBSERVED_AT } from '../../../helpers/protocol/statements.ts'
@@ -57,7 +57,7 @@ async function followerOn(database: TestDatabase, { url = database.url, network,
 describe('following the prices table', () => {
   it('reports the newest existing rows, oldest first, and then every new row once', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     await table.write(ROWS.slice(0, 3))
     const { follower, reported, untilReported, newest } = await followerOn(database)
     await follower.start(newest(2))
@@ -71,13 +71,13 @@ describe('following the prices table', () => {
 
   it('reports the rows written while the connection was lost, without repeating earlier ones', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(ROWS.slice(0, 2))
+    await openPriceTable(database).write(ROWS.slice(0, 2))
     const { follower, reported, untilReported, newest } = await followerOn(database)
     await follower.start(newest(1))
     await database.endOthers()
-    await tableOf(database).write(ROWS.slice(2, 3))
+    await openPriceTable(database).write(ROWS.slice(2, 3))
     await untilReported(2)
-    await tableOf(database).write(ROWS.slice(3, 4))
+    await openPriceTable(database).write(ROWS.slice(3, 4))
     await untilReported(3)
     assert.deepEqual(reported, IDS.slice(1, 4))
   })
@@ -87,21 +87,21 @@ describe('following the prices table', () => {
     const { follower, reported, untilReported } = await followerOn(database)
     await follower.start()
     await database.query(`ALTER TABLE prices ALTER COLUMN created_time SET DEFAULT 'infinity'`)
-    await tableOf(database).write(ROWS.slice(0, 1))
+    await openPriceTable(database).write(ROWS.slice(0, 1))
     await untilReported(1)
     await database.query('ALTER TABLE prices ALTER COLUMN created_time SET DEFAULT now()')
-    await tableOf(database).write(ROWS.slice(1, 2))
+    await openPriceTable(database).write(ROWS.slice(1, 2))
     await untilReported(2)
     assert.deepEqual(reported, IDS.slice(0, 2))
   })
 
   it('reports a row that is committed between reading the existing rows and the first poll', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(ROWS.slice(0, 1))
+    await openPriceTable(database).write(ROWS.slice(0, 1))
     const { follower, reported, untilReported, newest } = await followerOn(database)
     async function* existing(): AsyncGenerator<Attestation> {
       yield* newest(1)
-      await tableOf(database).write(ROWS.slice(1, 2))
+      await openPriceTable(database).write(ROWS.slice(1, 2))
     }
     await follower.start(existing())
     await untilReported(2)
@@ -126,9 +126,9 @@ describe('following the prices table', () => {
     const all = await followerOn(database)
     await Promise.all([one.follower.start(), all.follower.start()])
     const foreign = priceRow({ network: 'another' })
-    await tableOf(database, { network: 'another' }).write([foreign])
+    await openPriceTable(database, { network: 'another' }).write([foreign])
     await all.untilReported(1)
-    await tableOf(database).write(ROWS.slice(0, 1))
+    await openPriceTable(database).write(ROWS.slice(0, 1))
     await Promise.all([one.untilReported(1), all.untilReported(2)])
     assert.deepEqual(one.reported, IDS.slice(0, 1))
     assert.deepEqual(all.reported, [foreign.attestation.id, ...IDS.slice(0, 1)])
@@ -145,7 +145,7 @@ describe('following the prices table', () => {
       CREATE FUNCTION invalidate() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.sign_data = '7'; RETURN NEW; END $$;
       CREATE TRIGGER invalidate BEFORE INSERT ON prices FOR EACH ROW WHEN (NEW.id = '${bad.attestation.id}')
         EXECUTE FUNCTION invalidate()`)
-    await tableOf(database).write(ROWS.slice(0, 2))
+    await openPriceTable(database).write(ROWS.slice(0, 2))
     await untilReported(1)
     assert.deepEqual(reported, IDS.slice(1, 2))
     assert.match(logger.at('warn').join('\n'), /^skipping the invalid row 0x[0-9a-f]{64} .*: run gossip-price verify /)
@@ -153,11 +153,11 @@ describe('following the prices table', () => {
 
   it('reads through a pooler in transaction mode', { skip: WITHOUT_POOLER }, async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(ROWS.slice(0, 1))
+    await openPriceTable(database).write(ROWS.slice(0, 1))
     const url = await startPooler(t, database.url, { mode: 'transaction' })
     const { follower, reported, logger, untilReported, newest } = await followerOn(database, { url })
     await follower.start(newest(1))
-    await tableOf(database).write(ROWS.slice(1))
+    await openPriceTable(database).write(ROWS.slice(1))
     await untilReported(ROWS.length)
     assert.deepEqual(reported.toSorted(), IDS.toSorted())
     assert.deepEqual(logger.lines, [])
@@ -172,10 +172,10 @@ describe('following the prices table', () => {
     const prices = new PostgresPriceReader({ logger, pool, network: 'test-network', canReadAllTables: true })
     const { follower, reported, untilReported } = await followerOn(database, { prices, logger })
     await follower.start()
-    await tableOf(database).write(ROWS.slice(0, 1))
+    await openPriceTable(database).write(ROWS.slice(0, 1))
     await untilReported(1)
     server.hang()
-    await tableOf(database).write(ROWS.slice(1, 2))
+    await openPriceTable(database).write(ROWS.slice(1, 2))
     await untilReported(2)
     assert.deepEqual(reported, IDS.slice(0, 2))
     assert.match(logger.at('warn')[0] ?? '', /^cannot read new prices/)
@@ -190,10 +190,10 @@ async function commandOn(t: TestContext, database: TestDatabase, ...args: string
 describe('gossip-price prices --follow', () => {
   it('prints rows under a single header as they are committed, and exits with 0 on Ctrl-C', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(ROWS.slice(0, 2))
+    await openPriceTable(database).write(ROWS.slice(0, 2))
     const command = await commandOn(t, database, '--limit', '1')
     await command.printed(/3021\.455/)
-    await tableOf(database).write(ROWS.slice(2, 4))
+    await openPriceTable(database).write(ROWS.slice(2, 4))
     await command.printed(/3021\.455/, 3)
     command.send('SIGINT')
     assert.equal(await command.ended, 0)
@@ -205,7 +205,7 @@ describe('gossip-price prices --follow', () => {
 
   it('exits without an error when its standard output is closed', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(ROWS.slice(0, 1))
+    await openPriceTable(database).write(ROWS.slice(0, 1))
     const main = fileURLToPath(new URL('../../../../dist/main.js', import.meta.url))
     const args = [main, 'prices', '--follow', '--json', '--database', database.url]
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
@@ -215,7 +215,7 @@ describe('gossip-price prices --follow', () => {
     await once(child.stdout, 'data')
     child.stdout.destroy()
     const exit = once(child, 'exit')
-    await tableOf(database).write(ROWS.slice(1, 2))
+    await openPriceTable(database).write(ROWS.slice(1, 2))
     assert.deepEqual([await exit, errorOutput], [[0, null], ''])
   })
 
@@ -223,7 +223,7 @@ describe('gossip-price prices --follow', () => {
     const database = await createTestDatabase(t)
     const command = await commandOn(t, database, '--json')
     await command.printed(/^no prices yet: waiting for the first$/)
-    await tableOf(database).write(ROWS.slice(0, 1))
+    await openPriceTable(database).write(ROWS.slice(0, 1))
     const [line] = await command.printed(/^\{.*$/)
     await prove(JSON.parse(line?.[0] ?? '') as ProvableRow)
     command.send('SIGTERM')

@@ -12,13 +12,13 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import {
   describePriceHistory,
-  idOf,
+  getRowId,
   manyRows,
   rowsOfOneSlot,
   rootIn,
 } from '../../../helpers/db/price-history-contract.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { INTERVAL_MS, OBSERVED_AT, price } from '../../../helpers/protocol/statements.ts'
 
@@ -36,7 +36,7 @@ interface HistoryOnDatabase {
   readonly statements: () => readonly string[]
 }
 
-function historyOf(
+function openHistory(
   database: Pick<TestDatabase, 'url' | 'defer'>,
   options: Partial<NetworkDatabaseOptions> & { readonly clock?: ManualClock } = {},
 ): HistoryOnDatabase {
@@ -51,7 +51,7 @@ function historyOf(
     { url: database.url, network: 'test-network', intervalMs: INTERVAL_MS, ...rest },
   )
   database.defer(() => history.close())
-  const table = tableOf(database, rest)
+  const table = openPriceTable(database, rest)
   return {
     history,
     table: {
@@ -74,11 +74,11 @@ function historyOf(
   }
 }
 
-describePriceHistory('in Postgres', async (t, options) => historyOf(await createTestDatabase(t), options))
+describePriceHistory('in Postgres', async (t, options) => openHistory(await createTestDatabase(t), options))
 
 describe('the price history in Postgres', { timeout: 300_000 }, () => {
   it('is read on first use, once for concurrent callers', async (t) => {
-    const { history, table, statements } = historyOf(await createTestDatabase(t), { clock: new ManualClock() })
+    const { history, table, statements } = openHistory(await createTestDatabase(t), { clock: new ManualClock() })
     await table.write(manyRows(3))
     assert.deepEqual([history.getCachedDays(ALL), statements()], [undefined, []])
     const roots = await Promise.all(Array.from({ length: 5 }, () => rootIn(history, ALL)))
@@ -89,36 +89,36 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
 
   it('includes a row that was committed during the first read but missed by it', async (t) => {
     const database = await createTestDatabase(t)
-    const { history, statements } = historyOf(database, { clock: new ManualClock() })
+    const { history, statements } = openHistory(database, { clock: new ManualClock() })
     const rows = manyRows(1)
     const reading = history.readDays(ALL)
     await nextTurn()
     assert.deepEqual(statements(), ['root_days'])
     history.handle({ kind: 'committed', rows: rows.map(knownRow) })
     assert.deepEqual(await reading, [])
-    await tableOf(database).write(rows)
-    assert.equal(await rootIn(history, ALL), await rootIn(historyOf(database).history, ALL))
+    await openPriceTable(database).write(rows)
+    assert.equal(await rootIn(history, ALL), await rootIn(openHistory(database).history, ALL))
   })
 
   it('needs no query for new rows from any writer', async (t) => {
     const database = await createTestDatabase(t)
     const clock = new ManualClock()
-    const { history, table, statements } = historyOf(database, { clock })
+    const { history, table, statements } = openHistory(database, { clock })
     await history.readDays(ALL)
     statements()
     const [own, others] = [manyRows(5).slice(0, 2), manyRows(5).slice(2)]
     await table.write(own)
-    await tableOf(database).write(others)
+    await openPriceTable(database).write(others)
     history.handle({ kind: 'committed', rows: others.map(knownRow) })
     for (const untilMs of [OBSERVED_AT + INTERVAL_MS + 1, ALL.untilMs]) {
       const range = { ...ALL, untilMs }
-      assert.deepEqual(history.getCachedDays(range), await historyOf(database).history.readDays(range))
+      assert.deepEqual(history.getCachedDays(range), await openHistory(database).history.readDays(range))
     }
     assert.deepEqual(statements(), [])
   })
 
   it('reads an old day again after this node wrote to it', async (t) => {
-    const { history, table, statements } = historyOf(await createTestDatabase(t), { clock: new ManualClock() })
+    const { history, table, statements } = openHistory(await createTestDatabase(t), { clock: new ManualClock() })
     await history.readDays(ALL)
     await table.write([priceRow({ observedAt: OBSERVED_AT - 5 * DAY_MS })])
     statements()
@@ -129,7 +129,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
 
   it('is read again after an unknown row or dispute, and after a switch to another server', async (t) => {
     const database = await createTestDatabase(t)
-    const { history } = historyOf(database, { clock: new ManualClock() })
+    const { history } = openHistory(database, { clock: new ManualClock() })
     const rows = rowsOfOneSlot(2)
     const events = [
       () => history.handle({ kind: 'committed', rows: rows.slice(0, 1).map(unknownRow) }),
@@ -138,7 +138,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     ]
     for (const [index, announce] of events.entries()) {
       const before = await rootIn(history, ALL)
-      await tableOf(database).write([rows[index] ?? priceRow({ observedAt: OBSERVED_AT - 300 * DAY_MS })])
+      await openPriceTable(database).write([rows[index] ?? priceRow({ observedAt: OBSERVED_AT - 300 * DAY_MS })])
       assert.equal(await rootIn(history, ALL), before)
       announce()
       assert.notEqual(await rootIn(history, ALL), before)
@@ -147,15 +147,15 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
 
   it('rereads only the most recent days when other nodes have written unknown rows', async (t) => {
     const database = await createTestDatabase(t)
-    const { history, statements } = historyOf(database, { clock: new ManualClock() })
+    const { history, statements } = openHistory(database, { clock: new ManualClock() })
     const old = [0, 1, 300, 2_000].map((days) => priceRow({ observedAt: OBSERVED_AT - days * DAY_MS }))
-    await tableOf(database).write(old.slice(2))
+    await openPriceTable(database).write(old.slice(2))
     await history.readDays(ALL)
     statements()
-    await tableOf(database).write(old.slice(0, 2))
+    await openPriceTable(database).write(old.slice(0, 2))
     history.handle({ kind: 'committed', rows: old.slice(0, 2).map(unknownRow) })
     assert.equal(history.getCachedDays(ALL), undefined)
-    assert.deepEqual(await history.readDays(ALL), await historyOf(database).history.readDays(ALL))
+    assert.deepEqual(await history.readDays(ALL), await openHistory(database).history.readDays(ALL))
     // Reading everything takes a statement for each year.
     assert.deepEqual(statements(), ['root_days'])
   })
@@ -163,9 +163,9 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
   it('is cached for six hours', async (t) => {
     const database = await createTestDatabase(t)
     const clock = new ManualClock()
-    const { history } = historyOf(database, { clock })
+    const { history } = openHistory(database, { clock })
     await history.readDays(ALL)
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database).write([priceRow()])
     await clock.advance(6 * 3_600_000 - 1)
     assert.deepEqual(history.getCachedDays(ALL), [])
     await clock.advance(1)
@@ -176,8 +176,8 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
   it('matches the table during concurrent reads and writes', async (t) => {
     const database = await createTestDatabase(t)
     const clock = new ManualClock({ wallMs: OBSERVED_AT })
-    const { history, table } = historyOf(database, { clock })
-    const other = tableOf(database)
+    const { history, table } = openHistory(database, { clock })
+    const other = openPriceTable(database)
     const reads: Promise<unknown>[] = []
     for (let step = 0; step < 60; step++) {
       // Days before and after those whose leaves are cached, and sometimes two statements of one slot.
@@ -187,55 +187,55 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
       const isOwn = step % 2 === 0
       const written = isOwn ? table.write([row]) : other.write([row])
       if (step % 3 === 0) reads.push(history.readDays(ALL))
-      const kind = (await written).get(idOf(row))?.kind
+      const kind = (await written).get(getRowId(row))?.kind
       const known = daysAgo === 0 ? unknownRow(row) : knownRow(row)
       if (!isOwn) history.handle({ kind: kind === 'slot-taken' ? 'disputed' : 'committed', rows: [known] })
       if (step % 10 === 9)
-        assert.deepEqual(await history.readDays(ALL), await historyOf(database).history.readDays(ALL), `${step}`)
+        assert.deepEqual(await history.readDays(ALL), await openHistory(database).history.readDays(ALL), `${step}`)
     }
     await Promise.all(reads)
   })
 
   it('contains only the rows of its network', async (t) => {
     const database = await createTestDatabase(t)
-    const { history, table } = historyOf(database)
+    const { history, table } = openHistory(database)
     await table.write(manyRows(2))
     const before = await rootIn(history, ALL)
     const other = priceRow({ network: 'another', observedAt: OBSERVED_AT + 1 })
-    const elsewhere = historyOf(database, { network: 'another' })
-    await tableOf(database, { network: 'another' }).write([other])
-    assert.equal(await rootIn(historyOf(database).history, ALL), before)
-    assert.deepEqual(await history.readAttestations([idOf(other)]), [])
+    const elsewhere = openHistory(database, { network: 'another' })
+    await openPriceTable(database, { network: 'another' }).write([other])
+    assert.equal(await rootIn(openHistory(database).history, ALL), before)
+    assert.deepEqual(await history.readAttestations([getRowId(other)]), [])
     assert.equal((await elsewhere.history.readDays(ALL))[0]?.leaves, 1)
   })
 
   it('counts an id that is in both tables once, as disputed', async (t) => {
     const database = await createTestDatabase(t)
-    const { history, table } = historyOf(database)
+    const { history, table } = openHistory(database)
     const [row] = rowsOfOneSlot(1)
     assert.ok(row)
     await table.write([row])
     await database.query('INSERT INTO equivocations SELECT * FROM prices')
-    assert.deepEqual(await history.readLeaves(TODAY, ALL, { limit: 10 }), [{ id: idOf(row), disputed: true }])
+    assert.deepEqual(await history.readLeaves(TODAY, ALL, { limit: 10 }), [{ id: getRowId(row), disputed: true }])
     assert.equal((await history.readDays(ALL))[0]?.leaves, 1)
-    assert.equal((await history.readAttestations([idOf(row)])).length, 1)
+    assert.equal((await history.readAttestations([getRowId(row)])).length, 1)
   })
 
   it('is read one year at a time, skipping years without rows', async (t) => {
     const database = await createTestDatabase(t)
     const clock = new ManualClock()
-    const { table } = historyOf(database, { clock })
+    const { table } = openHistory(database, { clock })
     const old = [0, 1, 364, 365, 366, 1_200].map((days) =>
       priceRow({ observedAt: OBSERVED_AT + 5_000 - days * DAY_MS }),
     )
     await table.write([...old, ...rowsOfOneSlot(2), priceRow({ observedAt: OBSERVED_AT + DAY_MS / 2 + 123 })])
-    await tableOf(database, { network: 'another' }).write([priceRow({ network: 'another' })])
+    await openPriceTable(database, { network: 'another' }).write([priceRow({ network: 'another' })])
     for (const [fromDay, reads] of [
       [0, 3],
       [TODAY - 366, 2],
       [TODAY - 30, 1],
     ] as const) {
-      const { history, statements } = historyOf(database, { clock })
+      const { history, statements } = openHistory(database, { clock })
       const days = await history.readDays({ fromDay: fromDay as UtcDay, untilMs: OBSERVED_AT + DAY_MS })
       assert.equal(statements().length, reads)
       const expected = [-1_200, -366, -365, -364, -1, 0].map((ago) => TODAY + ago).filter((day) => day >= fromDay)
@@ -245,7 +245,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
       )
       for (const ms of [0, 1, 5_000, 5_001, DAY_MS / 2 + 123, DAY_MS / 2 + 124]) {
         // The other history has only the hash of that day in memory, so the database computes the truncated day.
-        const later = historyOf(database, { clock: new ManualClock({ wallMs: OBSERVED_AT + 9 * DAY_MS }) })
+        const later = openHistory(database, { clock: new ManualClock({ wallMs: OBSERVED_AT + 9 * DAY_MS }) })
         const range = { fromDay: fromDay as UtcDay, untilMs: OBSERVED_AT + ms }
         assert.deepEqual(history.getCachedDays(range), await later.history.readDays(range), `${fromDay} ${ms}`)
       }
@@ -254,14 +254,14 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
 
   it('can be read when the table contains out-of-range timestamps', async (t) => {
     const database = await createTestDatabase(t)
-    const { history, table } = historyOf(database)
+    const { history, table } = openHistory(database)
     await database.query('ALTER TABLE prices DROP CONSTRAINT observed_time_exact')
     const times = ['-infinity', 'infinity', '294276-12-31 23:59:59.999999Z']
     const rows = manyRows(times.length + 1)
     await table.write(rows)
     await database.query('ALTER TABLE prices DISABLE TRIGGER prices_append_only')
     for (const [index, time] of times.entries()) {
-      const ids = rows.slice(index, index + 1).map(idOf)
+      const ids = rows.slice(index, index + 1).map(getRowId)
       await database.query('UPDATE prices SET observed_time = $2 WHERE id = ANY ($1::text[])', [ids, time])
     }
     assert.deepEqual(
@@ -272,18 +272,18 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
 
   it('has the same days regardless of the time zone of the database', async (t) => {
     const database = await createTestDatabase(t)
-    const { history, table } = historyOf(database)
+    const { history, table } = openHistory(database)
     await table.write([priceRow({ observedAt: OBSERVED_AT - 1 }), priceRow()])
     const days = await history.readDays(ALL)
     const [name] = await database.query<{ name: string }>('SELECT current_database() AS name')
     await database.query(`ALTER DATABASE ${name?.name} SET timezone = 'Pacific/Kiritimati'`)
-    assert.deepEqual(await historyOf(database).history.readDays(ALL), days)
+    assert.deepEqual(await openHistory(database).history.readDays(ALL), days)
     assert.equal(days.length, 2)
   })
 
   it('reports why it is unavailable while its tables are missing, and works once they exist', async (t) => {
     const database = await createTestDatabase(t, { migrated: false })
-    const { history, table } = historyOf(database)
+    const { history, table } = openHistory(database)
     await assert.rejects(rootIn(history, ALL), { name: 'TableUnavailableError', code: 'not-migrated' })
     await table.write([])
     assert.equal(await rootIn(history, ALL), computeHistoryRoot([]))
@@ -291,10 +291,10 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
 
   it('is read again after a write with an unknown outcome', async (t) => {
     const database = await createTestDatabase(t)
-    const { history } = historyOf(database)
+    const { history } = openHistory(database)
     const before = await rootIn(history, ALL)
     const rows = manyRows(1)
-    await tableOf(database).write(rows)
+    await openPriceTable(database).write(rows)
     history.handle({ kind: 'unanswered', rows })
     assert.notEqual(await rootIn(history, ALL), before)
   })

@@ -23,7 +23,7 @@ import { FALSE_ROW_CASES, addRow, rowsToFalsify, dropConstraints } from '../../.
 import { freePorts } from '../../../helpers/ports.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../../helpers/protocol/statements.ts'
 
@@ -41,18 +41,22 @@ async function startReader(t: TestContext, network = 'test-network'): Promise<Te
   const logger = new RecordingLogger()
   const reader = createPostgresPriceReader({ logger, counters }, { url: database.url, network })
   database.defer(() => reader.close())
-  const table = tableOf(database)
+  const table = openPriceTable(database)
   return { database, reader, counters, logger, write: async (...rows) => void (await table.write(rows)) }
 }
 
-const idOf = (row: PriceRow): StatementId => row.attestation.id
-const idsOf = (rows: readonly { attestation: { id: StatementId } }[]): StatementId[] =>
+const getRowId = (row: PriceRow): StatementId => row.attestation.id
+const getRowIds = (rows: readonly { attestation: { id: StatementId } }[]): StatementId[] =>
   rows.map((row) => row.attestation.id)
 const at = (row: PriceRow | undefined): number => row?.attestation.statement.observedAt ?? 0
 const SIGNERS = [alice, bob, carol]
 
 /** The rows of the round `age` rounds ago: one for each of `prices`, each of another proposer. */
-function roundOf(age: number, prices: readonly string[], overrides: Parameters<typeof priceRow>[0] = {}): PriceRow[] {
+function createRoundRows(
+  age: number,
+  prices: readonly string[],
+  overrides: Parameters<typeof priceRow>[0] = {},
+): PriceRow[] {
   return prices.map((text, index) =>
     priceRow({
       observedAt: OBSERVED_AT - age * INTERVAL_MS + index,
@@ -68,7 +72,7 @@ async function allPages(reader: PriceReader, limit: number): Promise<StatementId
   let after: PricePosition | undefined
   for (;;) {
     const { prices, next } = await reader.listPrices({ limit, after })
-    ids.push(...idsOf(prices))
+    ids.push(...getRowIds(prices))
     if (next === undefined) return ids
     // Encoded and decoded as by the HTTP API.
     after = decodePriceCursor(encodePriceCursor(next))
@@ -87,7 +91,7 @@ describe('reading prices', () => {
     assert.equal(found?.lastSignedAtMs, row.lastSignedAtMs)
     assert.ok(Math.abs((found?.createdAtMs ?? 0) - Date.now()) < 60_000)
     assert.equal(found?.excluded, false)
-    assert.deepEqual(await reader.findPrice(idOf(row)), found)
+    assert.deepEqual(await reader.findPrice(getRowId(row)), found)
     assert.equal(await reader.findPrice(`0x${'00'.repeat(32)}` as StatementId), undefined)
   })
 
@@ -95,17 +99,17 @@ describe('reading prices', () => {
     const { reader, write } = await startReader(t)
     const rows = Array.from({ length: 4 }, (_, age) => priceRow({ observedAt: OBSERVED_AT - age * INTERVAL_MS }))
     await write(...rows)
-    for (const id of rows.map(idOf)) assert.deepEqual(await reader.findIdsByPrefix(id.slice(0, 12)), [id])
-    assert.deepEqual(await reader.findIdsByPrefix('0x'), rows.map(idOf).toSorted().slice(0, 3))
+    for (const id of rows.map(getRowId)) assert.deepEqual(await reader.findIdsByPrefix(id.slice(0, 12)), [id])
+    assert.deepEqual(await reader.findIdsByPrefix('0x'), rows.map(getRowId).toSorted().slice(0, 3))
     assert.deepEqual(await reader.findIdsByPrefix(`0x${'0'.repeat(20)}`), [])
   })
 
   it('returns the newest observed first across pairs and sources, without gaps or duplicates between pages', async (t) => {
     const { reader, write } = await startReader(t)
     const rows = [
-      ...[0, 1, 2].flatMap((age) => roundOf(age, ['1', '2', '3'])),
-      ...[0, 2].flatMap((age) => roundOf(age, ['4', '5'], { pair: 'BTC-USD' })),
-      ...roundOf(1, ['6'], { pair: 'ETH-EUR', source: 'elsewhere' }),
+      ...[0, 1, 2].flatMap((age) => createRoundRows(age, ['1', '2', '3'])),
+      ...[0, 2].flatMap((age) => createRoundRows(age, ['4', '5'], { pair: 'BTC-USD' })),
+      ...createRoundRows(1, ['6'], { pair: 'ETH-EUR', source: 'elsewhere' }),
       // Several rows with the same timestamp are ordered by id.
       ...[alice, bob, carol].map(({ address }) => priceRow({ proposer: address, pair: 'XRP-USD' })),
     ]
@@ -113,29 +117,29 @@ describe('reading prices', () => {
     const expected = rows
       .toSorted((a, b) => {
         const difference = b.attestation.statement.observedAt - a.attestation.statement.observedAt
-        return difference === 0 ? (idOf(a) < idOf(b) ? -1 : 1) : difference
+        return difference === 0 ? (getRowId(a) < getRowId(b) ? -1 : 1) : difference
       })
-      .map(idOf)
+      .map(getRowId)
     for (const limit of [1, 2, 3, 100]) assert.deepEqual(await allPages(reader, limit), expected, `limit ${limit}`)
   })
 
   it('filters by pair, proposer and half-open time range', async (t) => {
     const { reader, write } = await startReader(t)
-    const [first, second, third] = [2, 1, 0].map((age) => roundOf(age, ['1', '2']))
-    const other = roundOf(1, ['7'], { pair: 'BTC-USD' })
+    const [first, second, third] = [2, 1, 0].map((age) => createRoundRows(age, ['1', '2']))
+    const other = createRoundRows(1, ['7'], { pair: 'BTC-USD' })
     assert.ok(first && second && third)
     await write(...first, ...second, ...third, ...other)
     const read = async (query: object): Promise<StatementId[]> =>
-      idsOf((await reader.listPrices({ limit: 10, ...query })).prices)
-    assert.deepEqual(await read({ pair: 'BTC-USD' }), other.map(idOf))
+      getRowIds((await reader.listPrices({ limit: 10, ...query })).prices)
+    assert.deepEqual(await read({ pair: 'BTC-USD' }), other.map(getRowId))
     assert.deepEqual(await read({ pair: 'NO-PAIR' }), [])
     assert.deepEqual(
       await read({ proposer: bob.address }),
-      [third, second, first].map((rows) => rows[1]).map((row) => row && idOf(row)),
+      [third, second, first].map((rows) => rows[1]).map((row) => row && getRowId(row)),
     )
     assert.deepEqual(
       await read({ pair: 'ETH-USD', fromMs: at(second[0]), toMs: at(third[0]) }),
-      second.toReversed().map(idOf),
+      second.toReversed().map(getRowId),
     )
   })
 
@@ -150,7 +154,7 @@ describe('reading prices', () => {
     )
     database.defer(() => other.close())
     assert.deepEqual(await other.listPrices({ limit: 10 }), { prices: [], next: undefined })
-    assert.equal(await other.findPrice(idOf(row)), undefined)
+    assert.equal(await other.findPrice(getRowId(row)), undefined)
     assert.deepEqual(await other.listRounds({ limit: 10 }), { rounds: [], next: undefined })
     assert.deepEqual(await other.getLatestRounds({}), [])
   })
@@ -161,12 +165,12 @@ describe('reading prices', () => {
     assert.ok(valid && broken && older)
     await write(valid, broken, older)
     await database.query('ALTER TABLE prices DISABLE TRIGGER ALL; ALTER TABLE prices DROP CONSTRAINT price_range')
-    await database.query(`UPDATE prices SET price = 'NaN' WHERE id = '${idOf(broken)}'`)
-    assert.deepEqual(await allPages(reader, 1), [idOf(valid), idOf(older)])
-    assert.equal(await reader.findPrice(idOf(broken)), undefined)
-    assert.deepEqual(idsOf(await reader.getPricesByIds([idOf(broken), idOf(older)])), [idOf(older)])
+    await database.query(`UPDATE prices SET price = 'NaN' WHERE id = '${getRowId(broken)}'`)
+    assert.deepEqual(await allPages(reader, 1), [getRowId(valid), getRowId(older)])
+    assert.equal(await reader.findPrice(getRowId(broken)), undefined)
+    assert.deepEqual(getRowIds(await reader.getPricesByIds([getRowId(broken), getRowId(older)])), [getRowId(older)])
     assert.equal(logger.at('warn').length, 1)
-    assert.match(logger.at('warn')[0] ?? '', new RegExp(`${idOf(broken)} .* gossip-price verify`))
+    assert.match(logger.at('warn')[0] ?? '', new RegExp(`${getRowId(broken)} .* gossip-price verify`))
   })
 
   it('clamps timestamps that are outside the range of valid dates', async (t) => {
@@ -181,13 +185,13 @@ describe('reading prices', () => {
 
   it('paginates past tampered rows that cannot be listed', async (t) => {
     const { database, reader } = await startReader(t)
-    await tableOf(database).write([])
+    await openPriceTable(database).write([])
     await dropConstraints(database)
     const rows = rowsToFalsify()
     for (const row of rows) await addRow(database, 'prices', row)
     for (const [index, { sql }] of FALSE_ROW_CASES.entries()) {
       const row = rows[index] ?? assert.fail()
-      await database.query(`UPDATE prices SET ${sql} WHERE id = $1`, [idOf(row)])
+      await database.query(`UPDATE prices SET ${sql} WHERE id = $1`, [getRowId(row)])
     }
     // Next to a valid row of the same millisecond, and with a larger id.
     const last = rows.at(-1) ?? assert.fail()
@@ -195,10 +199,10 @@ describe('reading prices', () => {
     await addRow(database, 'prices', neighbour)
     await database.query(
       `UPDATE prices SET id = '0x' || repeat('f', 64), observed_time = observed_time + interval '1 microsecond' WHERE id = $1`,
-      [idOf(neighbour)],
+      [getRowId(neighbour)],
     )
     const listed = await allPages(reader, 1)
-    assert.ok(listed.includes(idOf(last)))
+    assert.ok(listed.includes(getRowId(last)))
     assert.equal(new Set(listed).size, listed.length)
   })
 
@@ -211,18 +215,18 @@ describe('reading prices', () => {
     ]
     await write(valid, taken)
     await write(conflicting)
-    assert.equal((await reader.findPrice(idOf(taken)))?.excluded, true)
-    assert.equal((await reader.findPrice(idOf(valid)))?.excluded, false)
+    assert.equal((await reader.findPrice(getRowId(taken)))?.excluded, true)
+    assert.equal((await reader.findPrice(getRowId(valid)))?.excluded, false)
     const { prices } = await reader.listPrices({ limit: 10 })
     assert.deepEqual(
       new Map(prices.map((each) => [each.attestation.id, each.excluded])),
       new Map([
-        [idOf(taken), true],
-        [idOf(valid), false],
+        [getRowId(taken), true],
+        [getRowId(valid), false],
       ]),
     )
     const [latest] = await reader.getLatestRounds({})
-    assert.deepEqual(idsOf(latest?.prices ?? []), [idOf(valid)])
+    assert.deepEqual(getRowIds(latest?.prices ?? []), [getRowId(valid)])
   })
 })
 
@@ -230,10 +234,10 @@ describe('reading rounds', () => {
   it('returns the newest first with an exact median and the price of every proposer, page by page', async (t) => {
     const { reader, write } = await startReader(t)
     await write(
-      ...roundOf(0, ['3', '1', '2']),
-      ...roundOf(1, ['1', '1.000000000000000001']),
-      ...roundOf(1, ['5'], { pair: 'BTC-USD' }),
-      ...roundOf(3, ['3000.50']),
+      ...createRoundRows(0, ['3', '1', '2']),
+      ...createRoundRows(1, ['1', '1.000000000000000001']),
+      ...createRoundRows(1, ['5'], { pair: 'BTC-USD' }),
+      ...createRoundRows(3, ['3000.50']),
     )
     const { rounds, next } = await reader.listRounds({ limit: 10 })
     assert.equal(next, undefined)
@@ -272,8 +276,8 @@ describe('reading rounds', () => {
 
   it('skips rounds whose rows are all disputed, and continues with the next page', async (t) => {
     const { reader, write } = await startReader(t)
-    await write(...roundOf(0, ['1']), ...roundOf(1, ['1']), ...roundOf(2, ['1']))
-    await write(...roundOf(1, ['2']))
+    await write(...createRoundRows(0, ['1']), ...createRoundRows(1, ['1']), ...createRoundRows(2, ['1']))
+    await write(...createRoundRows(1, ['2']))
     const first = await reader.listRounds({ limit: 2 })
     assert.equal(first.rounds.length, 1)
     assert.ok(first.next !== undefined)
@@ -284,7 +288,7 @@ describe('reading rounds', () => {
 
   it('ignores rows of future rounds', async (t) => {
     const { reader, write } = await startReader(t)
-    await write(...roundOf(-1_000_000, ['9']), ...roundOf(0, ['3']))
+    await write(...createRoundRows(-1_000_000, ['9']), ...createRoundRows(0, ['3']))
     assert.deepEqual(
       (await reader.listRounds({ limit: 1 })).rounds.map(({ median }) => median),
       ['3'],
@@ -297,14 +301,14 @@ describe('reading rounds', () => {
 
   it('ignores invalid rows, and paginates past rounds that cannot be used as a cursor', async (t) => {
     const { database, reader, write } = await startReader(t)
-    const newest = roundOf(0, ['9'])
-    const [second = assert.fail(), ...third] = roundOf(1, ['5', '2', '3'])
-    const others = ['BTC-USD', 'DOT-USD'].flatMap((pair) => roundOf(2, ['1'], { pair }))
+    const newest = createRoundRows(0, ['9'])
+    const [second = assert.fail(), ...third] = createRoundRows(1, ['5', '2', '3'])
+    const others = ['BTC-USD', 'DOT-USD'].flatMap((pair) => createRoundRows(2, ['1'], { pair }))
     await write(...newest, second, ...third, ...others)
     await database.query(`ALTER TABLE prices DISABLE TRIGGER ALL;
       ALTER TABLE prices DROP CONSTRAINT price_range, DROP CONSTRAINT pair_format, DROP CONSTRAINT round_range`)
     for (const row of [...newest, second]) {
-      await database.query(`UPDATE prices SET price = 'NaN' WHERE id = $1`, [idOf(row)])
+      await database.query(`UPDATE prices SET price = 'NaN' WHERE id = $1`, [getRowId(row)])
     }
     await database.query(`UPDATE prices SET pair = 'no pair' WHERE pair = 'BTC-USD'`)
     await database.query(`UPDATE prices SET round = -1 WHERE pair = 'DOT-USD'`)
@@ -328,9 +332,14 @@ describe('reading rounds', () => {
 
   it('returns the latest round of each pair that has an undisputed row', async (t) => {
     const { reader, write } = await startReader(t)
-    const newest = roundOf(1, ['3', '2'])
-    await write(...roundOf(0, ['9']), ...newest, ...roundOf(2, ['1']), ...roundOf(5, ['7'], { pair: 'BTC-USD' }))
-    await write(...roundOf(0, ['8']))
+    const newest = createRoundRows(1, ['3', '2'])
+    await write(
+      ...createRoundRows(0, ['9']),
+      ...newest,
+      ...createRoundRows(2, ['1']),
+      ...createRoundRows(5, ['7'], { pair: 'BTC-USD' }),
+    )
+    await write(...createRoundRows(0, ['8']))
     const latest = await reader.getLatestRounds({})
     assert.deepEqual(
       latest.map(({ pair, median }) => [pair, median]),
@@ -339,7 +348,7 @@ describe('reading rounds', () => {
         ['ETH-USD', '2.5'],
       ],
     )
-    assert.deepEqual(idsOf(latest[1]?.prices ?? []), newest.toReversed().map(idOf))
+    assert.deepEqual(getRowIds(latest[1]?.prices ?? []), newest.toReversed().map(getRowId))
     assert.equal((await reader.getLatestRounds({ pair: 'BTC-USD' })).length, 1)
   })
 })
@@ -368,7 +377,7 @@ describe('queries of the price reader', () => {
     const row = priceRow()
     await write(row)
     await reader.listPrices({ limit: 10 })
-    await reader.findPrice(idOf(row))
+    await reader.findPrice(getRowId(row))
     await reader.listRounds({ limit: 10 })
     await reader.getLatestRounds({})
     for (const statement of ['read_prices', 'read_prices_of', 'read_rounds', 'read_prices_of_rounds', 'read_latest']) {

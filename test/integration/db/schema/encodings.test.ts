@@ -8,7 +8,7 @@ import { toSignedVersionJson } from '../../../../src/protocol/members/version-js
 import { PACKAGE_DIRECTORY } from '../../../../src/version.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { kindsOf, readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { getOutcomeKinds, openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../../helpers/protocol/statements.ts'
@@ -24,10 +24,10 @@ it('all SQL files are ASCII, which every database encoding can represent', () =>
 for (const encoding of ['LATIN1', 'SQL_ASCII']) {
   it(`a ${encoding} database can be migrated, and stores prices, days and members with any name`, async (t) => {
     const database = await createTestDatabase(t, { encoding })
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     const [row, conflictingRow] = [priceRow(), priceRow({ price: price('1') })]
-    assert.deepEqual(kindsOf(await table.write([row]), [row]), ['written'])
-    assert.deepEqual(kindsOf(await table.write([conflictingRow]), [conflictingRow]), ['slot-taken'])
+    assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['written'])
+    assert.deepEqual(getOutcomeKinds(await table.write([conflictingRow]), [conflictingRow]), ['slot-taken'])
 
     const day = (OBSERVED_AT / 86_400_000) as DayNumber
     const settings = { network: 'test-network', intervalMs: INTERVAL_MS }
@@ -43,7 +43,7 @@ for (const encoding of ['LATIN1', 'SQL_ASCII']) {
     ])
     await table.saveVersions([version])
     const expected = [toSignedVersionJson(version)]
-    assert.deepEqual(await readerOf(database).listVersions(), expected)
+    assert.deepEqual(await openPriceReader(database).listVersions(), expected)
     assert.deepEqual(await withRowReader(database.url, (reader) => reader.readVersions(version.id)), expected)
   })
 }

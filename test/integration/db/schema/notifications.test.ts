@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { Client } from 'pg'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { price, round } from '../../../helpers/protocol/statements.ts'
 import { until } from '../../../helpers/until.ts'
 
@@ -40,20 +40,20 @@ async function payloadsDuring(database: TestDatabase, task: () => Promise<unknow
   return payloads.slice(0, -1)
 }
 
-const idOf = ({ attestation }: ReturnType<typeof priceRow>): string => attestation.id
+const getRowId = ({ attestation }: ReturnType<typeof priceRow>): string => attestation.id
 
 describe('notifications of new rows', () => {
   it('list the new rows of one SQL statement together, and disputed rows separately', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     const rows = Array.from({ length: 5 }, (_, index) => priceRow({ round: round(index) }))
     const conflicting = priceRow({ round: round(0), price: price('1') })
     await table.write(rows.slice(0, 2))
     const payloads = await payloadsDuring(database, () => table.write([...rows, conflicting]))
     const [reported, disputed, ...more] = payloads.map(parse)
     assert.equal(reported?.network, 'test-network')
-    assert.deepEqual(reported.ids.toSorted(), rows.slice(2).map(idOf).toSorted())
-    assert.deepEqual(disputed, { network: 'test-network', ids: [], equivocations: [idOf(conflicting)] })
+    assert.deepEqual(reported.ids.toSorted(), rows.slice(2).map(getRowId).toSorted())
+    assert.deepEqual(disputed, { network: 'test-network', ids: [], equivocations: [getRowId(conflicting)] })
     assert.deepEqual(more, [])
     assert.deepEqual(await payloadsDuring(database, () => table.write([...rows, conflicting])), [])
   })

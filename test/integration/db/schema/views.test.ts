@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { PriceStatement } from '../../../../src/protocol/statement.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { INTERVAL_MS, OBSERVED_AT, price, round, testSigners } from '../../../helpers/protocol/statements.ts'
 
 const signers = testSigners(4)
@@ -18,7 +18,7 @@ async function writeRound(
     const proposer = signers[index] ?? assert.fail('more prices than signers')
     return priceRow({ price: price(text), proposer: proposer.address, ...overrides }, signers)
   })
-  await tableOf(database).write(rows)
+  await openPriceTable(database).write(rows)
 }
 
 describe('price_rounds', () => {
@@ -70,7 +70,7 @@ describe('latest_price', () => {
     await writeRound(database, ['1'])
     await writeRound(database, ['3'], { pair: 'BTC-USD' })
     await writeRound(database, ['5'], { source: 'elsewhere', round: round(2) })
-    await tableOf(database, { network: 'other' }).write([priceRow({ network: 'other', price: price('4') })])
+    await openPriceTable(database, { network: 'other' }).write([priceRow({ network: 'other', price: price('4') })])
     const rows = await database.query(`
       SELECT network, pair, source, price::float8 FROM latest_price ORDER BY network, pair, source`)
     assert.deepEqual(rows, [

@@ -18,7 +18,7 @@ import { type DayProblem, type RecordOptions, loadSignedRecords } from '../../..
 import { type DayVerificationOptions, verifyDays } from '../../../../src/db/verify/verify-days.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import {
@@ -45,13 +45,13 @@ const FIRST = getDayOfRound(priceRow().attestation.statement.round, SETTINGS)
 const DAYS = Array.from({ length: 12 }, (_, index) => (FIRST + index) as DayNumber)
 
 /** Alice's and Bob's price at noon of a day. */
-function rowsOf(day: DayNumber): readonly [PriceRow, PriceRow] {
+function createDayRows(day: DayNumber): readonly [PriceRow, PriceRow] {
   const observedAt = OBSERVED_AT + (day - FIRST + 0.5) * 86_400_000
   return [priceRow({ observedAt }), priceRow({ observedAt, proposer: bob.address, price: price('3022') })]
 }
 
 /** An empty round, and the one with these rows. */
-function roundsOf(rows: readonly PriceRow[]): readonly RoundContent[] {
+function toRoundContents(rows: readonly PriceRow[]): readonly RoundContent[] {
   const { round, pair } = (rows[0] as PriceRow).attestation.statement
   const empty = { pair, round: (round - 1) as Round, ids: [] }
   return [empty, { pair, round, ids: rows.map(({ attestation }) => attestation.id) }]
@@ -60,23 +60,24 @@ function roundsOf(rows: readonly PriceRow[]): readonly RoundContent[] {
 /** The records of {@link DAYS}, but for one. */
 function signDays({
   unsigned,
-  signersOf = () => SIGNERS,
+  getSigners = () => SIGNERS,
 }: {
   readonly unsigned?: DayNumber
-  readonly signersOf?: (day: DayNumber) => readonly TestSigner[]
+  readonly getSigners?: (day: DayNumber) => readonly TestSigner[]
 } = {}): readonly StoredDay[] {
   const records: StoredDay[] = []
   for (const day of DAYS) {
     const history = records.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
-    if (day !== unsigned) records.push(signDay(day, roundsOf(rowsOf(day)), { history, signers: signersOf(day) }))
+    if (day !== unsigned)
+      records.push(signDay(day, toRoundContents(createDayRows(day)), { history, signers: getSigners(day) }))
   }
   return records
 }
 
 async function databaseWith(t: TestContext, records: readonly StoredDay[]): Promise<TestDatabase> {
   const database = await createTestDatabase(t)
-  const table = tableOf(database)
-  await table.write(DAYS.flatMap(rowsOf))
+  const table = openPriceTable(database)
+  await table.write(DAYS.flatMap(createDayRows))
   for (const record of records) await save(table, record)
   return database
 }
@@ -118,7 +119,7 @@ async function verify(database: TestDatabase, options: Partial<DayVerificationOp
   }
 }
 
-const idsOf = (day: DayNumber) => rowsOf(day).map(({ attestation }) => attestation.id)
+const getDayIds = (day: DayNumber) => createDayRows(day).map(({ attestation }) => attestation.id)
 const at = (index: number) => (FIRST + index) as DayNumber
 
 /** From the day after the last one on, a quorum takes four. */
@@ -131,8 +132,8 @@ const FOURTH_SIGNER = {
 describe('verifying signed days', () => {
   it('finds no problem in an unmodified table, and counts late rows and unsigned days', async (t) => {
     const database = await databaseWith(t, signDays({ unsigned: at(5) }))
-    const late = priceRow({ ...rowsOf(at(2))[0].attestation.statement, proposer: carol.address })
-    await tableOf(database).write([late])
+    const late = priceRow({ ...createDayRows(at(2))[0].attestation.statement, proposer: carol.address })
+    await openPriceTable(database).write([late])
     const { networks, faults } = await verify(database)
     assert.deepEqual(faults, [])
     assert.deepEqual((await verify(database, { expected: { versions: TEST_CHAIN } })).found, [])
@@ -145,9 +146,9 @@ describe('verifying signed days', () => {
 
   it('reports the rounds whose rows were deleted, added, replaced, changed or hidden', async (t) => {
     const database = await databaseWith(t, signDays())
-    const added = priceRow({ ...rowsOf(at(1))[0].attestation.statement, proposer: carol.address })
-    const [[deleted], [changed], [hidden]] = [idsOf(at(3)), idsOf(at(4)), idsOf(at(6))]
-    await tableOf(database).write([added])
+    const added = priceRow({ ...createDayRows(at(1))[0].attestation.statement, proposer: carol.address })
+    const [[deleted], [changed], [hidden]] = [getDayIds(at(3)), getDayIds(at(4)), getDayIds(at(6))]
+    await openPriceTable(database).write([added])
     await manipulate(
       database,
       `DELETE FROM excluded_statements;
@@ -163,7 +164,7 @@ describe('verifying signed days', () => {
       ['changed-rows', 4, [changed]],
       ['excluded-rows', 6, [hidden]],
     ])
-    const { pair, round } = rowsOf(at(3))[0].attestation.statement
+    const { pair, round } = createDayRows(at(3))[0].attestation.statement
     assert.deepEqual(faults[1]?.content, { pair, round, ids: [deleted], startMs: round * INTERVAL_MS })
     const fromMs = round * INTERVAL_MS
     assert.deepEqual((await verify(database, { range: { fromMs, toMs: fromMs + 1 } })).found, [found[1]])
@@ -198,12 +199,12 @@ describe('verifying signed days', () => {
       ...SIGNERS.map(({ address }) => ({ address, fromRound: left, toRound: undefined })),
     ]
     const options = { expected: { signers, minimumSigners: 3 } }
-    const signersOf = (day: DayNumber) => (day < at(3) ? FORMER : SIGNERS)
-    const database = await databaseWith(t, signDays({ unsigned: at(2), signersOf }))
+    const getSigners = (day: DayNumber) => (day < at(3) ? FORMER : SIGNERS)
+    const database = await databaseWith(t, signDays({ unsigned: at(2), getSigners }))
     assert.deepEqual((await verify(database, options)).found, [])
 
     const forge = (day: DayNumber) =>
-      save(tableOf(database), signDay(day, roundsOf([rowsOf(day)[1]]), { signers: FORMER }))
+      save(openPriceTable(database), signDay(day, toRoundContents([createDayRows(day)[1]]), { signers: FORMER }))
     await forge(at(2))
     assert.deepEqual((await verify(database, options)).found, [['false-record', 2]])
     await manipulate(database, `DELETE FROM signed_days WHERE day IN (${at(1)}, ${at(2)})`)
@@ -214,13 +215,13 @@ describe('verifying signed days', () => {
   })
 
   it('accepts records by former signers only if a record by current signers contains them', async (t) => {
-    const signersOf = (day: DayNumber) => (day < at(3) ? FORMER : SIGNERS)
-    const database = await databaseWith(t, signDays({ signersOf }))
+    const getSigners = (day: DayNumber) => (day < at(3) ? FORMER : SIGNERS)
+    const database = await databaseWith(t, signDays({ getSigners }))
     assert.deepEqual((await verify(database)).found, [])
 
     // The newest ones are deleted, and retired keys sign one in their place.
     await manipulate(database, `DELETE FROM signed_days WHERE day > ${at(1)}`)
-    await save(tableOf(database), signDay(at(9), roundsOf(rowsOf(at(9))), { signers: FORMER }))
+    await save(openPriceTable(database), signDay(at(9), toRoundContents(createDayRows(at(9))), { signers: FORMER }))
     const { found, faults } = await verify(database)
     assert.deepEqual(
       found,
@@ -231,15 +232,16 @@ describe('verifying signed days', () => {
 
   it('accepts rows by former signers only if a signed day contains them', async (t) => {
     const [signed, unsigned] = [at(0), at(1)].map((day) => {
-      const { observedAt } = rowsOf(day)[0].attestation.statement
+      const { observedAt } = createDayRows(day)[0].attestation.statement
       return priceRow({ observedAt, proposer: FORMER[0]?.address ?? assert.fail() }, FORMER)
     }) as [PriceRow, PriceRow]
-    const first = signDay(at(0), roundsOf([signed]), { signers: FORMER })
+    const first = signDay(at(0), toRoundContents([signed]), { signers: FORMER })
     const database = await databaseWith(t, [])
     await manipulate(database, 'DELETE FROM prices')
-    const table = tableOf(database)
-    await table.write([signed, unsigned, ...rowsOf(at(8))])
-    for (const day of [first, signDay(at(8), roundsOf(rowsOf(at(8))), { history: [first] })]) await save(table, day)
+    const table = openPriceTable(database)
+    await table.write([signed, unsigned, ...createDayRows(at(8))])
+    for (const day of [first, signDay(at(8), toRoundContents(createDayRows(at(8))), { history: [first] })])
+      await save(table, day)
     const directory = await temporaryDirectory(t)
     const signers = SIGNERS.map(({ address }) => address).join()
     const args = ['verify', '--signers', signers, '--threshold', '3', '--json']
@@ -255,7 +257,7 @@ describe('verifying signed days', () => {
 
   it('summarizes the oldest days if they have no rows, and still lists each round that is missing later', async (t) => {
     const database = await databaseWith(t, signDays())
-    const deleted = [0, 1, 2, 5].flatMap((index) => idsOf(at(index)))
+    const deleted = [0, 1, 2, 5].flatMap((index) => getDayIds(at(index)))
     await manipulate(database, `DELETE FROM prices WHERE id IN ('${deleted.join("', '")}')`)
     const directory = await temporaryDirectory(t)
     const cli = (...args: string[]) => runCli(['verify', ...args], { directory, env: { GP_DATABASEURL: database.url } })

@@ -18,7 +18,7 @@ import {
 import { startSilentServer } from '../../../helpers/db/silent-server.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { OBSERVED_AT, alice, bob, carol, price } from '../../../helpers/protocol/statements.ts'
 import { until } from '../../../helpers/until.ts'
@@ -31,7 +31,7 @@ const EXPECTED = createPriceRulesLookup(DATA)
 /** Why a view or a table with others below it cannot be verified. */
 const HIDDEN = /prices in .* not a plain table/
 
-function readerOf(database: TestDatabase, { url = database.url }: { readonly url?: string } = {}): RowReader {
+function openRowReader(database: TestDatabase, { url = database.url }: { readonly url?: string } = {}): RowReader {
   const reader = createRowReader({ logger: new RecordingLogger() }, { url })
   database.defer(() => reader.close())
   return reader
@@ -55,8 +55,8 @@ async function databaseWith(
   rows = rowsToFalsify(),
 ): Promise<{ database: TestDatabase; reader: RowReader }> {
   const database = await createTestDatabase(t)
-  await tableOf(database).write(rows)
-  return { database, reader: readerOf(database) }
+  await openPriceTable(database).write(rows)
+  return { database, reader: openRowReader(database) }
 }
 
 describe('verifying the tables', () => {
@@ -220,15 +220,15 @@ describe('verifying the tables', () => {
     const { database } = await databaseWith(t, [priceRow()])
     const { role, url } = await database.createRole()
     await database.query(`GRANT SELECT ON prices, equivocations, networks TO ${role}`)
-    assert.equal((await verify(readerOf(database, { url }))).result.rows.prices, 1)
+    assert.equal((await verify(openRowReader(database, { url }))).result.rows.prices, 1)
     await database.query('ALTER TABLE prices ENABLE ROW LEVEL SECURITY')
-    await assert.rejects(verify(readerOf(database, { url })), /DISABLE ROW LEVEL SECURITY/)
+    await assert.rejects(verify(openRowReader(database, { url })), /DISABLE ROW LEVEL SECURITY/)
     await database.query('CREATE TABLE more () INHERITS (prices)')
-    await assert.rejects(verify(readerOf(database)), HIDDEN)
+    await assert.rejects(verify(openRowReader(database)), HIDDEN)
     await database.query(
       'DROP TABLE more; ALTER TABLE prices RENAME TO hidden; CREATE VIEW prices AS SELECT * FROM hidden',
     )
-    await assert.rejects(verify(readerOf(database)), HIDDEN)
+    await assert.rejects(verify(openRowReader(database)), HIDDEN)
   })
 
   it('returns the same results in the same order with several threads', async (t) => {
@@ -263,7 +263,7 @@ describe('verifying the tables', () => {
     const source: RowReader = {
       ...reader,
       async read(...asked) {
-        if (!written) await tableOf(database).write([...later, priceRow({ price: price('77') })])
+        if (!written) await openPriceTable(database).write([...later, priceRow({ price: price('77') })])
         written = true
         return reader.read(...asked)
       },
@@ -277,7 +277,7 @@ describe('verifying the tables', () => {
     for (const isAsked of [false, true]) {
       const { database } = await databaseWith(t, [priceRow()])
       const server = await startSilentServer(t, database.url)
-      const reader = readerOf(database, { url: server.url })
+      const reader = openRowReader(database, { url: server.url })
       await reader.countBlocks()
       server.hang()
       const asked = isAsked ? assert.rejects(reader.countBlocks()) : undefined

@@ -10,7 +10,7 @@ import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
 import { buildPinnedChain } from '../../../../src/protocol/members/pinned-chain.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
 import { firstVersion, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
@@ -25,7 +25,7 @@ const second = nextVersion(first, { quietPeriod: 10_000, firstRound: 10 }, found
 
 it('stores each version of a network once, and returns all of them with their signatures', async (t) => {
   const database = await createTestDatabase(t)
-  const table = tableOf(database)
+  const table = openPriceTable(database)
   await table.saveVersions([first])
   await table.saveVersions([first, second])
   await table.saveVersions([first, second])
@@ -56,21 +56,21 @@ it('a role that may write prices can write versions without another grant', asyn
   await database.query(
     `${migration}; GRANT SELECT, INSERT ON prices TO ${role}; GRANT SELECT, INSERT, UPDATE ON networks TO ${role}`,
   )
-  await assert.rejects(tableOf(database, { url }).saveVersions([first]), { code: 'not-migrated' })
-  await tableOf(database).saveVersions([])
-  await tableOf(database, { url }).saveVersions([first])
+  await assert.rejects(openPriceTable(database, { url }).saveVersions([first]), { code: 'not-migrated' })
+  await openPriceTable(database).saveVersions([])
+  await openPriceTable(database, { url }).saveVersions([first])
   assert.equal((await query(url, 'SELECT FROM network_versions')).length, 1)
   await assert.rejects(database.query('DELETE FROM network_versions'), /append-only/)
 })
 
 it('completes versions that were stored with too few signatures, using only the privileges of prices_writer', async (t) => {
   const database = await createTestDatabase(t)
-  await tableOf(database).saveVersions([signVersion(first.version, [bob]), signVersion(second.version, [carol])])
+  await openPriceTable(database).saveVersions([signVersion(first.version, [bob]), signVersion(second.version, [carol])])
 
   const { role, url } = await database.createRole()
   const grants = await readFile(new URL('../../../../sql/prices-writer.sql', import.meta.url), 'utf8')
   await database.query(grants.replaceAll('prices_writer', role))
-  await tableOf(database, { url }).saveVersions([first, signVersion(second.version, [alice, bob])])
+  await openPriceTable(database, { url }).saveVersions([first, signVersion(second.version, [alice, bob])])
 
   assert.deepEqual(
     await database.query('SELECT document AS version, signatures FROM network_versions ORDER BY number'),
@@ -82,7 +82,7 @@ it('completes versions that were stored with too few signatures, using only the 
 
 it('never changes a version that has enough signatures', async (t) => {
   const database = await createTestDatabase(t)
-  const table = tableOf(database)
+  const table = openPriceTable(database)
   const parent = firstVersion([...founders, dave].map((member) => [member, '']))
   const child = nextVersion(parent, { quietPeriod: 10_000, firstRound: 10 }, founders)
   await table.saveVersions([parent, child])
@@ -109,7 +109,7 @@ it('never changes a first version that a majority has signed, as in a network th
   const database = await createTestDatabase(t)
   const { version } = firstVersion([...founders, dave].map((member) => [member, '']))
   const converted = signVersion(version, founders)
-  await tableOf(database).saveVersions([converted])
+  await openPriceTable(database).saveVersions([converted])
 
   await database.query(`
     INSERT INTO network_versions
@@ -120,7 +120,7 @@ it('never changes a first version that a majority has signed, as in a network th
 
 it('never changes a first version because of an invented parent that demands more signatures', async (t) => {
   const database = await createTestDatabase(t)
-  await tableOf(database).saveVersions([first])
+  await openPriceTable(database).saveVersions([first])
 
   const demands = JSON.stringify({ members: [{ signer: dave.address, toRound: 0 }] })
   await database.query(`

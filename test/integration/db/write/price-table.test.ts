@@ -11,48 +11,48 @@ import * as fc from '../../../helpers/fast-check.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
-import { textOf as readDocument } from '../../../helpers/documents.ts'
+import { readRepositoryFile as readDocument } from '../../../helpers/documents.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { kindsOf, readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { getOutcomeKinds, openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingCounters } from '../../../helpers/recorders.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, price, round } from '../../../helpers/protocol/statements.ts'
 
-const idsOf = (rows: readonly PriceRow[]): StatementId[] => rows.map(({ attestation }) => attestation.id)
+const getRowIds = (rows: readonly PriceRow[]): StatementId[] => rows.map(({ attestation }) => attestation.id)
 
 /** Returns `count` rows, each for a different slot. */
 const manyRows = (count: number): PriceRow[] =>
   Array.from({ length: count }, (_, index) => priceRow({ round: round(index), proposer: alice.address }))
 
 /** What the name of a server has in common with those of its physical copies. */
-const databaseOf = (name: string): string => name.slice(0, 18)
+const getDatabaseIdentity = (name: string): string => name.slice(0, 18)
 
 describe('reading the statement ids in a range of rounds', () => {
   const ALL = { from: round(0), before: round(10) }
 
   it('migrates the database first, as a write does, because pending rows may exist before the tables do', async (t) => {
     const database = await createTestDatabase(t, { migrated: false })
-    assert.deepEqual((await tableOf(database).readContents(ALL)).committed, new Set())
+    assert.deepEqual((await openPriceTable(database).readContents(ALL)).committed, new Set())
   })
 
   it("returns the network's ids, with disputed ones listed separately", async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     const rows = manyRows(5)
     const second = priceRow({ round: round(2), proposer: alice.address, price: price('1') })
     await table.write([...rows, second])
-    await tableOf(database, { network: 'other' }).write([priceRow({ network: 'other', round: round(2) })])
+    await openPriceTable(database, { network: 'other' }).write([priceRow({ network: 'other', round: round(2) })])
     const { committed, disputed } = await table.readContents({ from: round(1), before: round(4) })
     const found = new Set([...committed, ...disputed])
-    assert.deepEqual(found, new Set(idsOf([...rows.slice(1, 4), second])))
+    assert.deepEqual(found, new Set(getRowIds([...rows.slice(1, 4), second])))
     assert.equal(disputed.size, 1)
   })
 
   it('returns a server identifier that changes after a restart or when a table is restored', async (t) => {
     const postgres = await startOwnPostgres(t)
-    const table = tableOf({ url: postgres.url, defer: (close) => defer(t, close) })
+    const table = openPriceTable({ url: postgres.url, defer: (close) => defer(t, close) })
     const first = await table.readContents(ALL)
     assert.match(first.server, /^0x[0-9a-f]{32}$/)
-    const other = tableOf({ url: postgres.url, defer: (close) => defer(t, close) })
+    const other = openPriceTable({ url: postgres.url, defer: (close) => defer(t, close) })
     assert.equal((await other.readContents(ALL)).server, first.server)
     await query(
       postgres.url,
@@ -67,16 +67,16 @@ describe('reading the statement ids in a range of rounds', () => {
     const { server } = await table.readContents(ALL)
     assert.notEqual(server, restored.server)
     // A standby that was promoted has it in common with its former primary server.
-    assert.equal(databaseOf(server), databaseOf(first.server))
+    assert.equal(getDatabaseIdentity(server), getDatabaseIdentity(first.server))
     const own = await startOwnPostgres(t, { isCopy: false })
-    const another = await tableOf({ url: own.url, defer: (close) => defer(t, close) }).readContents(ALL)
-    assert.notEqual(databaseOf(another.server), databaseOf(server))
+    const another = await openPriceTable({ url: own.url, defer: (close) => defer(t, close) }).readContents(ALL)
+    assert.notEqual(getDatabaseIdentity(another.server), getDatabaseIdentity(server))
   })
 
   it('fails when the table has a different round length', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(manyRows(1))
-    const other = tableOf(database, { intervalMs: INTERVAL_MS / 2 })
+    await openPriceTable(database).write(manyRows(1))
+    const other = openPriceTable(database, { intervalMs: INTERVAL_MS / 2 })
     await assert.rejects(other.readContents(ALL), { code: 'other-interval' })
   })
 })
@@ -84,31 +84,31 @@ describe('reading the statement ids in a range of rounds', () => {
 describe('writing rows', () => {
   it('returns "written" for a new row, and "present" for an existing one', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     const [first, second] = [priceRow(), priceRow({ pair: 'BTC-USD' })]
-    assert.deepEqual(kindsOf(await table.write([first]), [first]), ['written'])
-    assert.deepEqual(kindsOf(await table.write([first, second]), [first, second]), ['present', 'written'])
+    assert.deepEqual(getOutcomeKinds(await table.write([first]), [first]), ['written'])
+    assert.deepEqual(getOutcomeKinds(await table.write([first, second]), [first, second]), ['present', 'written'])
     assert.equal((await database.query('SELECT FROM prices')).length, 2)
   })
 
   it('keeps the existing row when the same statement is written with other signatures', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     const [first, second] = [priceRow({}, [alice, bob, carol]), priceRow({}, [alice, bob, carol, dave])]
     await table.write([first])
-    assert.deepEqual(kindsOf(await table.write([second]), [second]), ['present'])
+    assert.deepEqual(getOutcomeKinds(await table.write([second]), [second]), ['present'])
     assert.deepEqual(await database.query('SELECT signer_count FROM prices'), [{ signer_count: 3 }])
   })
 
   it('returns "slot-taken" for a second statement for a slot, and stores it in equivocations', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     const [first, second] = [priceRow({ price: price('1') }), priceRow({ price: price('2') })]
     await table.write([first])
     for (const attempt of ['first attempt', 'second attempt']) {
-      assert.deepEqual(kindsOf(await table.write([second]), [second]), ['slot-taken'], attempt)
+      assert.deepEqual(getOutcomeKinds(await table.write([second]), [second]), ['slot-taken'], attempt)
     }
-    assert.deepEqual(kindsOf(await table.write([first]), [first]), ['present'])
+    assert.deepEqual(getOutcomeKinds(await table.write([first]), [first]), ['present'])
     assert.deepEqual(await database.query('SELECT id FROM prices'), [{ id: first.attestation.id }])
     const kept = await database.query('SELECT id, price::float8, signer_count, sign_data FROM equivocations')
     assert.equal(kept.length, 1)
@@ -122,15 +122,15 @@ describe('writing rows', () => {
   it('accepts only one of two statements for a slot in one batch', async (t) => {
     const database = await createTestDatabase(t)
     const rows = [priceRow({ price: price('1') }), priceRow({ price: price('2') })]
-    const outcomes = await tableOf(database).write(rows)
-    assert.deepEqual(new Set(kindsOf(outcomes, rows)), new Set(['slot-taken', 'written']))
+    const outcomes = await openPriceTable(database).write(rows)
+    assert.deepEqual(new Set(getOutcomeKinds(outcomes, rows)), new Set(['slot-taken', 'written']))
     assert.equal((await database.query('SELECT FROM equivocations')).length, 1)
   })
 
   it('returns one outcome for a duplicate row in a batch', async (t) => {
     const database = await createTestDatabase(t)
     const row = priceRow()
-    assert.deepEqual([...(await tableOf(database).write([row, row])).values()], [{ kind: 'written' }])
+    assert.deepEqual([...(await openPriceTable(database).write([row, row])).values()], [{ kind: 'written' }])
   })
 
   it('reports the rows that the database rejects, and writes all others', async (t) => {
@@ -145,7 +145,7 @@ describe('writing rows', () => {
     invalidate(4, { pair: 'lower-case' })
     invalidate(5, { round: (2 ** 64) as Round })
     invalidate(8, { source: 'nul\0' })
-    const outcomes = await tableOf(database).write(rows)
+    const outcomes = await openPriceTable(database).write(rows)
     // Only the first two violate a constraint. The last two fail earlier, when their values are parsed.
     const kinds = [
       'rejected',
@@ -158,7 +158,7 @@ describe('writing rows', () => {
       'written',
       'deferred',
     ]
-    assert.deepEqual(kindsOf(outcomes, rows), kinds)
+    assert.deepEqual(getOutcomeKinds(outcomes, rows), kinds)
     const reasons = [...outcomes.values()].map((outcome) => ('reason' in outcome ? outcome.reason : ''))
     assert.match(reasons.join('\n'), /SQLSTATE 23514: .*price_range/)
     assert.match(reasons.join('\n'), /SQLSTATE 22003/)
@@ -169,7 +169,7 @@ describe('writing rows', () => {
     const database = await createTestDatabase(t)
     const counters = new RecordingCounters()
     const row = priceRow({ network: 'elsewhere' })
-    const outcome = (await tableOf(database, { counters }).write([row])).get(row.attestation.id)
+    const outcome = (await openPriceTable(database, { counters }).write([row])).get(row.attestation.id)
     assert.ok(outcome?.kind === 'rejected')
     assert.match(outcome.reason, / elsewhere, not test-network$/)
     assert.equal(counters.count('gp_sql_statements_total', { statement: 'insert_prices' }), 0)
@@ -177,7 +177,7 @@ describe('writing rows', () => {
 
   it('defers a row whose id is used by an invalid row, until that row is deleted as the manual describes', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     const row = priceRow()
     const { id, statement } = row.attestation
     await table.write([{ ...row, attestation: { ...row.attestation, statement: { ...statement, pair: 'BTC-USD' } } }])
@@ -187,14 +187,14 @@ describe('writing rows', () => {
 
     const [deleteRow = ''] = /^BEGIN;\nALTER TABLE prices[^`]*/m.exec(readDocument('docs/database.md')) ?? []
     await database.query(deleteRow.replace('0x…', id))
-    assert.deepEqual(kindsOf(await table.write([row]), [row]), ['written'])
+    assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['written'])
   })
 
   it('writes a row again if the database loses it during the write', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     const row = priceRow()
-    assert.deepEqual(kindsOf(await table.write([row]), [row]), ['written'])
+    assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['written'])
     await database.query('CREATE SEQUENCE inserts')
     await database.query(`
       CREATE FUNCTION lose_first() RETURNS trigger LANGUAGE plpgsql SET session_replication_role = replica AS $$
@@ -203,13 +203,13 @@ describe('writing rows', () => {
         RETURN NULL;
       END $$`)
     await database.query('CREATE TRIGGER lose AFTER INSERT ON prices FOR EACH STATEMENT EXECUTE FUNCTION lose_first()')
-    assert.deepEqual(kindsOf(await table.write([row]), [row]), ['written'])
+    assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['written'])
   })
 
   it('needs one SQL statement for a batch of new rows', async (t) => {
     const database = await createTestDatabase(t)
     const counters = new RecordingCounters()
-    const table = tableOf(database, { counters })
+    const table = openPriceTable(database, { counters })
     await table.write(manyRows(50))
     assert.equal(counters.count('gp_sql_statements_total', { statement: 'insert_prices' }), 1)
     assert.equal(counters.count('gp_sql_statements_total', { statement: 'find_holders' }), 0)
@@ -218,18 +218,18 @@ describe('writing rows', () => {
   it('migrates an empty database first', async (t) => {
     const database = await createTestDatabase(t, { migrated: false })
     const row = priceRow()
-    assert.deepEqual(kindsOf(await tableOf(database).write([row]), [row]), ['written'])
+    assert.deepEqual(getOutcomeKinds(await openPriceTable(database).write([row]), [row]), ['written'])
   })
 
   it('needs only the privileges that the "permission denied" error lists', async (t) => {
     const database = await createTestDatabase(t)
     const { role, url } = await database.createRole()
-    const table = tableOf(database, { url })
+    const table = openPriceTable(database, { url })
     const rows = [priceRow({ price: price('1') }), priceRow({ price: price('2') })]
     await assert.rejects(table.write(rows), { name: 'TableUnavailableError', code: 'no-permission' })
     await database.query(`GRANT SELECT, INSERT ON prices, equivocations TO ${role}`)
     await database.query(`GRANT SELECT, INSERT, UPDATE ON networks TO ${role}`)
-    assert.deepEqual(new Set(kindsOf(await table.write(rows), rows)), new Set(['slot-taken', 'written']))
+    assert.deepEqual(new Set(getOutcomeKinds(await table.write(rows), rows)), new Set(['slot-taken', 'written']))
   })
 })
 
@@ -237,7 +237,7 @@ describe('concurrent writers', () => {
   it('insert every row exactly once, and only one writer reports it as written', async (t) => {
     const database = await createTestDatabase(t)
     const rows = manyRows(120)
-    const writers = Array.from({ length: 8 }, () => tableOf(database))
+    const writers = Array.from({ length: 8 }, () => openPriceTable(database))
     const written: StatementId[] = []
     await Promise.all(
       writers.map(async (table, writer) => {
@@ -255,7 +255,7 @@ describe('concurrent writers', () => {
         }
       }),
     )
-    assert.deepEqual(written.toSorted(), idsOf(rows).toSorted())
+    assert.deepEqual(written.toSorted(), getRowIds(rows).toSorted())
     assert.equal((await database.query('SELECT FROM prices')).length, rows.length)
   })
 
@@ -265,7 +265,7 @@ describe('concurrent writers', () => {
       Array.from({ length: 10 }, (__, slot) => priceRow({ round: round(slot), price: price(`${index + 1}`) })),
     )
     const outcomes = await Promise.all(
-      conflicting.map((rows, index) => tableOf(database).write(index % 2 === 0 ? rows : rows.toReversed())),
+      conflicting.map((rows, index) => openPriceTable(database).write(index % 2 === 0 ? rows : rows.toReversed())),
     )
     const kinds = outcomes.flatMap((outcome) => [...outcome.values()].map(({ kind }) => kind))
     assert.equal(kinds.filter((kind) => kind === 'written').length, 10)
@@ -276,14 +276,14 @@ describe('concurrent writers', () => {
 })
 
 /** Signatures as hexadecimal text, for a comparison that ignores their order and buffer type. */
-const textOf = ({ signatures }: Attestation): object =>
+const formatSignatures = ({ signatures }: Attestation): object =>
   Object.fromEntries(Array.from(signatures, ([signer, signature]) => [signer, toHex(signature)]))
 
 describe('reading rows that were written', () => {
   it('returns exactly the written values for any price and time', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
-    const reader = readerOf(database)
+    const table = openPriceTable(database)
+    const reader = openPriceReader(database)
     const anyPrice = fc.bigInt({ min: 1n, max: 10n ** 36n - 1n }).map((value) => value as Price)
     const anyTime = fc.integer({ min: 0, max: Date.UTC(2200, 0, 1) })
     let next = 0
@@ -295,7 +295,7 @@ describe('reading rows that were written', () => {
       const stored = await reader.findPrice(attestation.id)
       assert.deepEqual(stored?.attestation.statement, attestation.statement)
       assert.equal(stored.lastSignedAtMs, lastSignedAtMs)
-      assert.deepEqual(textOf(stored.attestation), textOf(attestation))
+      assert.deepEqual(formatSignatures(stored.attestation), formatSignatures(attestation))
     })
     await fc.assert(property, { numRuns: 50 })
   })
@@ -306,7 +306,7 @@ describe('the round length of a network', () => {
 
   it('is registered by the first write', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database).write([priceRow()])
     assert.deepEqual(await database.query('SELECT network, interval_seconds::float8 FROM networks'), [
       { network: 'test-network', interval_seconds: 600 },
     ])
@@ -314,9 +314,9 @@ describe('the round length of a network', () => {
 
   it("must match the node's, otherwise the error says which setting to change", async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database).write([priceRow()])
     const row = priceRow({ pair: 'BTC-USD' })
-    await assert.rejects(tableOf(database, { intervalMs: MINUTE_MS }).write([row]), {
+    await assert.rejects(openPriceTable(database, { intervalMs: MINUTE_MS }).write([row]), {
       code: 'other-interval',
       message: /test-network .* 600 s, .* 60 s\. Set GP_FETCHPRICEINTERVAL to 600/,
     })
@@ -325,27 +325,27 @@ describe('the round length of a network', () => {
 
   it('is independent of other networks', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database).write([priceRow()])
     const row = priceRow({ network: 'other' })
-    const outcomes = await tableOf(database, { network: 'other', intervalMs: MINUTE_MS }).write([row])
-    assert.deepEqual(kindsOf(outcomes, [row]), ['written'])
+    const outcomes = await openPriceTable(database, { network: 'other', intervalMs: MINUTE_MS }).write([row])
+    assert.deepEqual(getOutcomeKinds(outcomes, [row]), ['written'])
   })
 
   it('can be changed by another node while the network has no prices', async (t) => {
     const database = await createTestDatabase(t)
-    const [tenMinutes, oneMinute] = [tableOf(database), tableOf(database, { intervalMs: MINUTE_MS })]
+    const [tenMinutes, oneMinute] = [openPriceTable(database), openPriceTable(database, { intervalMs: MINUTE_MS })]
     const invalid = priceRow({ source: 'not a name' })
     for (const table of [tenMinutes, oneMinute]) {
-      assert.deepEqual(kindsOf(await table.write([invalid]), [invalid]), ['rejected'])
+      assert.deepEqual(getOutcomeKinds(await table.write([invalid]), [invalid]), ['rejected'])
     }
     const row = priceRow()
-    assert.deepEqual(kindsOf(await tenMinutes.write([row]), [row]), ['written'])
+    assert.deepEqual(getOutcomeKinds(await tenMinutes.write([row]), [row]), ['written'])
     await assert.rejects(oneMinute.write([row]), { code: 'other-interval' })
   })
 
   it('cannot be changed during a write', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database).write([priceRow()])
     const client = new Client(database.url)
     await client.connect()
     defer(t, () => client.end())
@@ -360,7 +360,7 @@ describe('the round length of a network', () => {
     const database = await createTestDatabase(t)
     const answers = await Promise.allSettled(
       Array.from({ length: 8 }, (_, index) =>
-        tableOf(database, { intervalMs: index % 2 === 0 ? INTERVAL_MS : MINUTE_MS }).write([
+        openPriceTable(database, { intervalMs: index % 2 === 0 ? INTERVAL_MS : MINUTE_MS }).write([
           priceRow({ pair: `P${index}-USD` }),
         ]),
       ),
@@ -377,7 +377,7 @@ describe('the round length of a network', () => {
 
 it('a statement is stored with its signers in ascending order', async (t) => {
   const database = await createTestDatabase(t)
-  await tableOf(database).write([priceRow({}, [dave, carol, bob, alice])])
+  await openPriceTable(database).write([priceRow({}, [dave, carol, bob, alice])])
   const [row] = await database.query<{ signers: string[] }>(
     `SELECT ARRAY(SELECT jsonb_array_elements(sign_data) ->> 'signer') AS signers FROM prices`,
   )
@@ -385,7 +385,7 @@ it('a statement is stored with its signers in ascending order', async (t) => {
 })
 
 it('reads the exact prices of the undisputed rows of the given rounds', async (t) => {
-  const table = tableOf(await createTestDatabase(t))
+  const table = openPriceTable(await createTestDatabase(t))
   const undisputed = priceRow({ round: round(1), price: price('123456789012345678.000000000000000001') })
   const disputed = ['1', '2'].map((value) => priceRow({ round: round(2), price: price(value) }))
   await table.write([undisputed, ...disputed, priceRow({ round: round(3) })])

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { ROW_CONSTRAINTS } from '../../../../src/db/write/row-errors.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { kindsOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { getOutcomeKinds, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { roundThatLasts } from '../../../helpers/cluster/round-length.ts'
 import { NodeNetwork, type ObservedNode } from '../../../helpers/cluster/running-node.ts'
 import { price } from '../../../helpers/protocol/statements.ts'
@@ -68,32 +68,34 @@ describe('a row that the database rejects', () => {
   for (const [problem, { setup, reason, repair = DROP_TRIGGER }] of Object.entries(PROBLEMS)) {
     it(`is deferred, and the rest of its batch is written: ${problem}`, async (t) => {
       const database = await createTestDatabase(t)
-      const table = tableOf(database)
+      const table = openPriceTable(database)
       const rows = ['BTC-USD', 'ETH-USD', 'SOL-USD'].map((pair) => priceRow({ pair }))
       await database.query(setup)
       const results = await table.write(rows)
-      assert.deepEqual(kindsOf(results, rows), ['deferred', 'written', 'written'])
+      assert.deepEqual(getOutcomeKinds(results, rows), ['deferred', 'written', 'written'])
       assert.match([...results.values()].find((result) => result.kind === 'deferred')?.reason ?? '', reason)
       await database.query(repair)
-      assert.deepEqual(kindsOf(await table.write(rows), rows), ['written', 'present', 'present'])
+      assert.deepEqual(getOutcomeKinds(await table.write(rows), rows), ['written', 'present', 'present'])
     })
   }
 
   it('is deferred if it is an equivocation', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     await table.write([priceRow({ pair: 'BTC-USD' })])
     await database.query(createTrigger(`RAISE 'no'`, { table: 'equivocations' }))
     const rows = [priceRow({ pair: 'BTC-USD', price: price('1') }), priceRow()]
-    assert.deepEqual(kindsOf(await table.write(rows), rows), ['deferred', 'written'])
+    assert.deepEqual(getOutcomeKinds(await table.write(rows), rows), ['deferred', 'written'])
     await database.query(DROP_TRIGGER)
-    assert.deepEqual(kindsOf(await table.write(rows), rows), ['slot-taken', 'present'])
+    assert.deepEqual(getOutcomeKinds(await table.write(rows), rows), ['slot-taken', 'present'])
   })
 
   it('is treated as an outage if the server runs out of a resource inside a trigger', async (t) => {
     const database = await createTestDatabase(t)
     await database.query(createTrigger('RAISE disk_full'))
-    await assert.rejects(tableOf(database).write([priceRow({ pair: 'BTC-USD' })]), { message: /is out of disk space/ })
+    await assert.rejects(openPriceTable(database).write([priceRow({ pair: 'BTC-USD' })]), {
+      message: /is out of disk space/,
+    })
   })
 
   it('is rejected permanently for exactly the CHECK constraints that the migrations create', async (t) => {

@@ -5,7 +5,7 @@ import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import { type DayNumber, getFirstRoundOfDay } from '../../../../src/protocol/days/day-record.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import {
   INTERVAL_MS,
@@ -38,11 +38,11 @@ function sign(database: TestDatabase, ...rows: readonly PriceRow[]): Promise<voi
 async function signOther(database: TestDatabase, number: DayNumber, rows: readonly PriceRow[]): Promise<void> {
   const day = signDay(number, [{ pair: 'ETH-USD', round: ROUND, ids: rows.map(({ attestation }) => attestation.id) }])
   const rounds = { from: getFirstRoundOfDay(number, SETTINGS), before: getFirstRoundOfDay(number + 1, SETTINGS) }
-  await tableOf(database).saveDay(day, rounds)
+  await openPriceTable(database).saveDay(day, rounds)
 }
 
 /** The price of the round, and how many proposals count for it. */
-async function roundOf(database: TestDatabase): Promise<readonly unknown[]> {
+async function readRoundSummary(database: TestDatabase): Promise<readonly unknown[]> {
   const [row] = await database.query('SELECT price::text, rows::int FROM price_rounds')
   return row === undefined ? [] : Object.values(row)
 }
@@ -50,7 +50,7 @@ async function roundOf(database: TestDatabase): Promise<readonly unknown[]> {
 describe('a signed day', () => {
   it('is computed from its statements in price order, with the same result on all nodes', async (t) => {
     const database = await createTestDatabase(t)
-    const table = tableOf(database)
+    const table = openPriceTable(database)
     await table.write([CAROL, ALICE, BOB])
     const [found] = await table.readStatementsBetween(ROUND, round(OBSERVED_AT / INTERVAL_MS + 1))
     assert.deepEqual(
@@ -61,13 +61,13 @@ describe('a signed day', () => {
 
   it('keeps its prices when a statement or a dispute arrives later', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([ALICE, BOB, CAROL])
+    await openPriceTable(database).write([ALICE, BOB, CAROL])
     await sign(database, ALICE, BOB, CAROL)
     const late = priceRow({ price: price('4'), proposer: dave.address }, [alice, bob, carol, dave])
-    await tableOf(database).write([late])
-    await tableOf(database).write([SECOND])
-    assert.deepEqual(await roundOf(database), ['2', 3])
-    const reader = readerOf(database)
+    await openPriceTable(database).write([late])
+    await openPriceTable(database).write([SECOND])
+    assert.deepEqual(await readRoundSummary(database), ['2', 3])
+    const reader = openPriceReader(database)
     assert.equal((await reader.findPrice(late.attestation.id))?.excluded, true)
     assert.equal((await reader.findPrice(ALICE.attestation.id))?.excluded, false)
   })
@@ -75,14 +75,14 @@ describe('a signed day', () => {
   it('excludes statements that were already disputed, and includes those that the signers did not know to be disputed', async (t) => {
     const [known, unknown] = [await createTestDatabase(t), await createTestDatabase(t)]
     for (const database of [known, unknown]) {
-      await tableOf(database).write([ALICE, BOB, CAROL])
-      await tableOf(database).write([SECOND])
-      assert.deepEqual(await roundOf(database), ['2', 2])
+      await openPriceTable(database).write([ALICE, BOB, CAROL])
+      await openPriceTable(database).write([SECOND])
+      assert.deepEqual(await readRoundSummary(database), ['2', 2])
     }
     await sign(known, BOB, CAROL)
     await sign(unknown, ALICE, BOB, CAROL)
     assert.deepEqual(
-      [await roundOf(known), await roundOf(unknown)],
+      [await readRoundSummary(known), await readRoundSummary(unknown)],
       [
         ['2', 2],
         ['2', 3],
@@ -92,19 +92,19 @@ describe('a signed day', () => {
 
   it('keeps the signed statement when a slot has two, regardless of which was written first', async (t) => {
     const [before, after] = [await createTestDatabase(t), await createTestDatabase(t)]
-    await tableOf(before).write([SECOND, BOB])
-    await tableOf(before).write([ALICE, CAROL])
-    assert.deepEqual(await roundOf(before), ['2', 2])
+    await openPriceTable(before).write([SECOND, BOB])
+    await openPriceTable(before).write([ALICE, CAROL])
+    assert.deepEqual(await readRoundSummary(before), ['2', 2])
     await sign(before, ALICE, BOB, CAROL)
     await sign(after, ALICE, BOB, CAROL)
-    await tableOf(after).write([SECOND, BOB, CAROL])
-    assert.deepEqual(await roundOf(after), ['2', 2])
-    await tableOf(after).write([ALICE])
+    await openPriceTable(after).write([SECOND, BOB, CAROL])
+    assert.deepEqual(await readRoundSummary(after), ['2', 2])
+    await openPriceTable(after).write([ALICE])
     for (const database of [before, after]) {
-      assert.deepEqual(await roundOf(database), ['2', 3])
+      assert.deepEqual(await readRoundSummary(database), ['2', 3])
       assert.deepEqual(await database.query('SELECT id FROM equivocations'), [{ id: SECOND.attestation.id }])
       assert.deepEqual(await database.query('SELECT FROM excluded_statements'), [])
-      assert.equal((await readerOf(database).findPrice(ALICE.attestation.id))?.excluded, false)
+      assert.equal((await openPriceReader(database).findPrice(ALICE.attestation.id))?.excluded, false)
       await assert.rejects(database.query('DELETE FROM equivocations'), /append-only/)
     }
   })
@@ -118,9 +118,9 @@ describe('a signed day', () => {
 
   it('excludes a statement that is written while the day is being stored', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([BOB, CAROL])
+    await openPriceTable(database).write([BOB, CAROL])
     const other = await createTestDatabase(t)
-    await tableOf(other).write([ALICE])
+    await openPriceTable(other).write([ALICE])
     const [copied] = await other.query<{ row: unknown }>('SELECT to_jsonb(prices) AS row FROM prices')
     const writer = new Client(database.url)
     await writer.connect()
@@ -137,6 +137,6 @@ describe('a signed day', () => {
     } finally {
       await writer.end()
     }
-    assert.deepEqual(await roundOf(database), ['2', 2])
+    assert.deepEqual(await readRoundSummary(database), ['2', 2])
   })
 })

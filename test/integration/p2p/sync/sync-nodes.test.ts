@@ -8,7 +8,7 @@ import { freePorts } from '../../../helpers/ports.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { rowsOfOneSlot } from '../../../helpers/db/price-history-contract.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { requestWithRetry } from '../../../helpers/api/request-with-retry.ts'
 import { roundThatLasts } from '../../../helpers/cluster/round-length.ts'
 import { prove, tableRows } from '../../../helpers/protocol/row-proof.ts'
@@ -25,7 +25,7 @@ const SIGNERS = [alice, bob, carol].map(({ address }) => address)
 const EMPTY_ROOT = '0xe3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'
 
 async function write(database: TestDatabase, rows: readonly PriceRow[]): Promise<void> {
-  await tableOf(database).write(rows)
+  await openPriceTable(database).write(rows)
 }
 
 /** How often a comparison of histories with a peer had this outcome. */

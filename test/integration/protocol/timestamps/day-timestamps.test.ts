@@ -12,7 +12,7 @@ import type { Price } from '../../../../src/protocol/price.ts'
 import { type Round, listSignatures } from '../../../../src/protocol/statement.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { readerOf, tableOf } from '../../../helpers/db/price-tables.ts'
+import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
@@ -30,7 +30,7 @@ const COUNT = 14
 /** The authority has the clock of this machine, so the days end yesterday. */
 const FIRST = Math.floor(Date.now() / DAY_MS) - COUNT
 const SIGNERS = ['--signers', [alice, bob, carol].map(({ address }) => address).join()]
-const nameOf = (index: number): string => formatDayName((FIRST + index) as DayNumber, SETTINGS.network)
+const getDayName = (index: number): string => formatDayName((FIRST + index) as DayNumber, SETTINGS.network)
 
 interface PastOptions {
   /** The days whose record is stamped. @default the last eight */
@@ -45,7 +45,7 @@ interface PastOptions {
 async function startPast(t: TestContext, authority: TimeStampAuthority, options: PastOptions = {}) {
   const { stamped = [6, 7, 8, 9, 10, 11, 12, 13], changed = [], stampedSigners } = options
   const database = await createTestDatabase(t)
-  const table = tableOf(database)
+  const table = openPriceTable(database)
   const days: SignedDay[] = []
   const ids: string[] = []
   for (let index = 0; index < COUNT; index++) {
@@ -68,7 +68,7 @@ async function startPast(t: TestContext, authority: TimeStampAuthority, options:
     const stamp = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
     await table.saveTimestamp({ ...stamp, day, timeMs: Date.now() })
   }
-  const api = await startApi(t, { components: { prices: readerOf(database) } })
+  const api = await startApi(t, { components: { prices: openPriceReader(database) } })
   api.node.days = days
   const cwd = await temporaryDirectory(t)
   const run = (...args: string[]) => runCli(args, { directory: cwd, env: { GP_DATABASEURL: database.url } })
@@ -84,7 +84,7 @@ async function startPast(t: TestContext, authority: TimeStampAuthority, options:
 }
 
 const createTestAuthority = (t: TestContext) => createAuthority(t, { curve: 'P-256' })
-const linesOf = (text: string) =>
+const parseJsonLines = (text: string) =>
   text
     .trim()
     .split('\n')
@@ -127,7 +127,7 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
       [[alice, bob, dave], /2 trusted signers, .* may have left/],
     ] as const) {
       const { prove, verify } = await startPast(t, authority, { stamped: [13], stampedSigners })
-      const [{ valid, stamps }] = linesOf((await verify(await prove(13), '--json')).stdout)
+      const [{ valid, stamps }] = parseJsonLines((await verify(await prove(13), '--json')).stdout)
       assert.deepEqual([valid, stamps[0].stamp], [true, null])
       assert.match(stamps[0].fault, reason)
     }
@@ -152,11 +152,14 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
   it('are included in receipts, files of daily closes and proofs of payments', async (t) => {
     const { run, verify, ids, cwd, api } = await startPast(t, await createTestAuthority(t))
     const receipt = (await run('prove', ids[9] ?? '', '--html')).stdout.trim()
-    const closes = (await run('prices', '--html', '--from', nameOf(0), '--to', nameOf(COUNT))).stdout.trim()
-    await writeFile(join(cwd, 'paid.csv'), `Time,Amount\n${nameOf(5)}T23:55:00Z,1 ETH\n${nameOf(9)}T23:55:00Z,2 ETH\n`)
+    const closes = (await run('prices', '--html', '--from', getDayName(0), '--to', getDayName(COUNT))).stdout.trim()
+    await writeFile(
+      join(cwd, 'paid.csv'),
+      `Time,Amount\n${getDayName(5)}T23:55:00Z,1 ETH\n${getDayName(9)}T23:55:00Z,2 ETH\n`,
+    )
     const valued = await run('value', 'paid.csv', '--url', api.server.url, '--network', SETTINGS.network, ...SIGNERS)
     assert.equal(valued.exitCode, 0, valued.stderr)
-    const found = linesOf((await verify(receipt, closes, 'paid-proof.html', '--json')).stdout)
+    const found = parseJsonLines((await verify(receipt, closes, 'paid-proof.html', '--json')).stdout)
     assert.deepEqual(
       found.map(({ valid, stamps }) => [
         valid,
@@ -176,7 +179,7 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     assert.equal((await publish()).exitCode, 0)
     const directory = join(archive, 'v1/stamps')
     assert.equal((await readdir(directory)).length, 16)
-    const [text, token] = [join(directory, `${nameOf(9)}.json`), join(directory, `${nameOf(9)}.tsr`)]
+    const [text, token] = [join(directory, `${getDayName(9)}.json`), join(directory, `${getDayName(9)}.tsr`)]
     const openssl = ['ts', '-verify', '-data', text, '-in', token, '-CAfile', authority.rootFile]
     assert.match(spawnSync('openssl', openssl, { encoding: 'utf8' }).stdout, /Verification: OK/)
     const valid = await verify('archive')
@@ -187,7 +190,10 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     for (const damage of [() => writeFile(token, original.subarray(0, 500)), () => rm(text)]) {
       await damage()
       const { exitCode: code, stdout } = await verify('archive', '--json')
-      assert.deepEqual([code, linesOf(stdout).map(({ file }) => file)], [1, [`archive/v1/stamps/${nameOf(9)}.tsr`]])
+      assert.deepEqual(
+        [code, parseJsonLines(stdout).map(({ file }) => file)],
+        [1, [`archive/v1/stamps/${getDayName(9)}.tsr`]],
+      )
       assert.equal((await publish()).exitCode, 0)
       assert.deepEqual(await readFile(token), original)
     }
@@ -212,7 +218,7 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     await table.saveTimestamp({ ...foreign, day, timeMs: Date.now() })
     const published = await publish()
     assert.deepEqual([published.exitCode, /it belongs to another record/.test(published.stderr)], [1, true])
-    assert.deepEqual(await readdir(join(archive, 'v1/stamps')), [`${nameOf(12)}.json`, `${nameOf(12)}.tsr`])
+    assert.deepEqual(await readdir(join(archive, 'v1/stamps')), [`${getDayName(12)}.json`, `${getDayName(12)}.tsr`])
   })
 
   it('in a proof of payments are the earliest ones that any node has', async (t) => {
@@ -221,13 +227,13 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
       await startPast(t, authority, { stamped: [13] }),
       await startPast(t, authority, { stamped: [9] }),
     ]
-    await writeFile(join(late.cwd, 'paid.csv'), `Time,Amount\n${nameOf(1)}T23:55:00Z,1 ETH\n`)
+    await writeFile(join(late.cwd, 'paid.csv'), `Time,Amount\n${getDayName(1)}T23:55:00Z,1 ETH\n`)
     const urls = [late, early].map(({ api }) => api.server.url)
     const valued = await late.run('value', 'paid.csv', '--url', ...urls, '--network', SETTINGS.network, ...SIGNERS)
     assert.equal(valued.exitCode, 0, valued.stderr)
     const html = await readFile(join(late.cwd, 'paid-proof.html'), 'utf8')
     const has = async ({ database }: typeof late, index: number): Promise<boolean> =>
-      html.includes((await readerOf(database).timestamps.read((FIRST + index) as DayNumber))?.token ?? '-')
+      html.includes((await openPriceReader(database).timestamps.read((FIRST + index) as DayNumber))?.token ?? '-')
     assert.deepEqual([await has(late, 13), await has(early, 9)], [false, true])
   })
 
@@ -247,22 +253,22 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     const [, heading, ...records] = stdout.trim().split('\n')
     assert.deepEqual(
       [code, heading],
-      [1, `ANOTHER PAST: the signers of test-network have signed 2 records of ${nameOf(7)}`],
+      [1, `ANOTHER PAST: the signers of test-network have signed 2 records of ${getDayName(7)}`],
     )
     for (const [index, { days }] of [genuine, forged].entries()) {
       assert.match(records[index] ?? '', new RegExp(`${days[7]?.id} in .*${EXISTED.source}`))
     }
 
-    const daysOf = async (...args: string[]) => {
+    const findReportedDays = async (...args: string[]) => {
       const result = await forged.verify(...args, '--json')
       assert.equal(result.exitCode, 1)
-      return linesOf(result.stdout).flatMap((line) => (line.kind === 'another-past' ? line.records[0].day : []))
+      return parseJsonLines(result.stdout).flatMap((line) => (line.kind === 'another-past' ? line.records[0].day : []))
     }
-    assert.deepEqual(await daysOf(proof, await genuine.prove(7)), [nameOf(7)])
+    assert.deepEqual(await findReportedDays(proof, await genuine.prove(7)), [getDayName(7)])
     // Later records contain the changed one, and the index of an archive has those that its stamps contain.
-    const all = [2, 7, 10, 11, 12, 13].map(nameOf)
-    assert.deepEqual(await daysOf('archive', '--stamps', genuine.archive), all)
-    assert.deepEqual(await daysOf('--stamps', kept), all.slice(1))
+    const all = [2, 7, 10, 11, 12, 13].map(getDayName)
+    assert.deepEqual(await findReportedDays('archive', '--stamps', genuine.archive), all)
+    assert.deepEqual(await findReportedDays('--stamps', kept), all.slice(1))
 
     const unrelated = await forged.verify(await forged.prove(0), '--stamps', await temporaryDirectory(t))
     assert.deepEqual([unrelated.exitCode, /has no timestamps/.test(unrelated.stderr)], [2, true])
@@ -272,22 +278,22 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
 
   it('are stored byte for byte, never change, and are accessible to the roles of an earlier release', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database).write([priceRow()])
     await database.query(`DROP TABLE day_stamps;
       DELETE FROM gossip_price_migrations WHERE name >= '0011';
       DELETE FROM pgmigrations WHERE name >= '0011'`)
     const role = await database.createRole()
     await database.query(`GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO ${role.role}`)
-    assert.deepEqual(await readerOf(database).timestamps.listDays(), [])
+    assert.deepEqual(await openPriceReader(database).timestamps.listDays(), [])
     await migrate({ logger: new RecordingLogger() }, { url: database.url })
 
     const own = { ...database, url: role.url }
     const stamp = { text: '{"b": 1,  "a":2}', token: createHash('sha512').digest('base64') }
     const day = FIRST as DayNumber
-    await tableOf(own).saveTimestamp({ ...stamp, day, timeMs: 1_500 })
-    await tableOf(own).saveTimestamp({ text: '{}', token: '', day, timeMs: 2_000 })
-    assert.deepEqual(await readerOf(own).timestamps.read(day), stamp)
-    assert.deepEqual(await tableOf(own).readTimestampedDays(), [{ day, timeMs: 1_500 }])
+    await openPriceTable(own).saveTimestamp({ ...stamp, day, timeMs: 1_500 })
+    await openPriceTable(own).saveTimestamp({ text: '{}', token: '', day, timeMs: 2_000 })
+    assert.deepEqual(await openPriceReader(own).timestamps.read(day), stamp)
+    assert.deepEqual(await openPriceTable(own).readTimestampedDays(), [{ day, timeMs: 1_500 }])
     await assert.rejects(database.query('DELETE FROM day_stamps'), /append-only/)
   })
 })

@@ -9,7 +9,7 @@ assert.ok(proposer)
 const statements = ['3021.455', '3021.456'].map((text) => statement({ price: price(text) }))
 
 /** The statement of an attestation, one of two, and its co-signers in order. */
-const part = fc.record({ of: fc.constantFrom(0, 1), by: fc.shuffledSubarray(coSigners) })
+const part = fc.record({ statementIndex: fc.constantFrom(0, 1), by: fc.shuffledSubarray(coSigners) })
 const history = fc.record({
   parts: fc.array(part, { minLength: 1, maxLength: 8 }),
   maximumSigners: fc.integer({ min: 3, max: 8 }),
@@ -22,8 +22,8 @@ describe('equivocation detection', () => {
       fc.asyncProperty(history, async ({ parts, maximumSigners, waitMs }) => {
         const node = new TestEngine({ maximumSigners })
         const signed = statements.map(() => new Set<string>())
-        for (const [index, { of, by }] of parts.entries()) {
-          const [one, signers] = [statements[of], signed[of]]
+        for (const [index, { statementIndex, by }] of parts.entries()) {
+          const [one, signers] = [statements[statementIndex], signed[statementIndex]]
           assert.ok(one && signers)
           const attestation = attest(one, proposer, ...by)
           node.receive(attestation)

@@ -28,7 +28,7 @@ import type { Address } from '../../../../src/protocol/address.ts'
 import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
 import { MAX_PAIRS } from '../../../../src/protocol/network.ts'
 import { MAX_REPORTED_PEERS, MAX_REPORTED_SIGNERS } from '../../../../src/protocol/status.ts'
-import { otherTypeOf, schemaOf } from '../../../helpers/p2p/message-schemas.ts'
+import { loadReferenceType, readSchema } from '../../../helpers/p2p/message-schemas.ts'
 import { cpuTimeMs } from '../../../helpers/cpu-time.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 
@@ -407,7 +407,7 @@ function suite<T>(name: string, codec: Codec<T>): void {
   })
 
   describe(`another protobuf library with the schema of ${type}`, () => {
-    const otherType = otherTypeOf(type)
+    const otherType = loadReferenceType(type)
 
     it('decodes our messages', () => {
       fc.assert(
@@ -438,11 +438,11 @@ function suite<T>(name: string, codec: Codec<T>): void {
     })
 
     it('may use additional fields of every wire type, which are skipped', () => {
-      const later = schemaOf(type).replaceAll(
+      const later = readSchema(type).replaceAll(
         /^}$/gm,
         'uint64 a = 31; fixed64 b = 32; string c = 2047; fixed32 d = 33;\n}',
       )
-      const laterType = otherTypeOf(type, later)
+      const laterType = loadReferenceType(type, later)
       const more = { a: '18446744073709551615', b: 1, c: 'text', d: 4_294_967_295 }
       const data = laterType
         .encode(
@@ -461,12 +461,12 @@ function suite<T>(name: string, codec: Codec<T>): void {
 }
 
 /** A message in the representation of the other library: 64-bit integers as text, and its own class for bytes. */
-function toOtherLibrary(value: unknown, bytesOf: (value: Uint8Array) => Uint8Array): unknown {
+function toOtherLibrary(value: unknown, convertBytes: (value: Uint8Array) => Uint8Array): unknown {
   if (typeof value === 'bigint') return value.toString()
-  if (value instanceof Uint8Array) return bytesOf(value)
-  if (Array.isArray(value)) return value.map((one) => toOtherLibrary(one, bytesOf))
+  if (value instanceof Uint8Array) return convertBytes(value)
+  if (Array.isArray(value)) return value.map((one) => toOtherLibrary(one, convertBytes))
   if (typeof value !== 'object' || value === null) return value
-  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, toOtherLibrary(one, bytesOf)]))
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, toOtherLibrary(one, convertBytes)]))
 }
 
 /** The message and every nested message with additional fields. */

@@ -5,7 +5,7 @@ import { MAX_PRICE_MESSAGE_BYTES, PriceMessage } from '../../../../src/core/goss
 import type { MessageType } from '../../../../src/lib/protobuf.ts'
 import { RefusalMessage, encodeRefusalMessage } from '../../../../src/p2p/notices/refusal-message.ts'
 import { StatusMessage, encodeStatusMessage } from '../../../../src/p2p/notices/status-message.ts'
-import { otherTypeOf } from '../../../helpers/p2p/message-schemas.ts'
+import { loadReferenceType } from '../../../helpers/p2p/message-schemas.ts'
 import { cpuTimeMs } from '../../../helpers/cpu-time.ts'
 import { attestFake as attest } from '../../../helpers/core/test-engine.ts'
 import * as fc from '../../../helpers/fast-check.ts'
@@ -27,7 +27,7 @@ interface Case {
   readonly valid: Uint8Array
   readonly receive: (node: TestNotices, data: Uint8Array) => Promise<ValidationResult>
   /** The state of a node that results from the message. */
-  readonly stateOf: (node: TestNotices) => unknown
+  readonly getState: (node: TestNotices) => unknown
 }
 
 const CASES: Readonly<Record<string, Case>> = {
@@ -38,14 +38,14 @@ const CASES: Readonly<Record<string, Case>> = {
       attempt: 3,
     }),
     receive: ({ inbox }, data) => inbox.receive(data),
-    stateOf: ({ deliveries }) => deliveries,
+    getState: ({ deliveries }) => deliveries,
   },
   statuses: {
     type: 'StatusMessage',
     encoding: StatusMessage,
     valid: encodeStatusMessage(signStatus(alice)),
     receive: (node, data) => node.receiveStatus(data),
-    stateOf: ({ directory }) => directory.getNodes().filter(({ listed }) => listed),
+    getState: ({ directory }) => directory.getNodes().filter(({ listed }) => listed),
   },
   refusals: {
     type: 'RefusalMessage',
@@ -55,13 +55,13 @@ const CASES: Readonly<Record<string, Case>> = {
       { network: statement().network },
     ),
     receive: (node, data) => node.receiveRefusals(data),
-    stateOf: ({ refused }) => refused,
+    getState: ({ refused }) => refused,
   },
 }
 
 for (const [what, each] of Object.entries(CASES)) {
-  const { encoding, valid, receive, stateOf } = each
-  const type = otherTypeOf(each.type)
+  const { encoding, valid, receive, getState } = each
+  const type = loadReferenceType(each.type)
   const toFields = (data: Uint8Array): object => type.toObject(type.decode(Buffer.from(data)), { longs: String })
 
   describe(`${what} in a valid protobuf encoding that our nodes never produce`, () => {
@@ -80,7 +80,7 @@ for (const [what, each] of Object.entries(CASES)) {
           const node = createTestNotices()
           await node.receive(REFUSED)
           const result = await receive(node, data)
-          assert.deepEqual(stateOf(node), stateOf(plain))
+          assert.deepEqual(getState(node), getState(plain))
           assert.equal(node.scores.isBanned(SIGNER_PEER), false)
           if (result.kind === 'accept') return
           unusual += 1

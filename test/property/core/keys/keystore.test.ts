@@ -24,7 +24,7 @@ function open(keystore: unknown, secret: string): Promise<PrivateKey> {
 }
 
 /** The error of a failed attempt, which must have the expected class and contain no secrets. */
-async function errorOf(keystore: unknown, secret: string): Promise<KeyError> {
+async function expectKeyError(keystore: unknown, secret: string): Promise<KeyError> {
   const error: unknown = await open(keystore, secret).then(
     () => undefined,
     (reason: unknown) => reason,
@@ -56,7 +56,7 @@ describe('keystores', () => {
   it('reject a wrong password, without a password in the error', async () => {
     await fc.assert(
       fc.asyncProperty(key, password, fc.stringMatching(/^[A-Z]{20}$/), async (bytes, secret, other) => {
-        const error = await errorOf(await privToLegacyKeystore(bytes.slice(), secret, WEAK_PARAMETERS), other)
+        const error = await expectKeyError(await privToLegacyKeystore(bytes.slice(), secret, WEAK_PARAMETERS), other)
         assert.equal(error.code, 'wrong-password')
         assert.ok(!error.message.includes(other))
       }),
@@ -71,7 +71,7 @@ describe('keystores', () => {
       fc.asyncProperty(fc.constantFrom('ciphertext', 'mac', 'salt'), fc.nat({ max: 31 }), async (part, at) => {
         const kdfparams = { ...crypto.kdfparams, salt: flipped(crypto.kdfparams.salt, at) }
         const modified = part === 'salt' ? { ...crypto, kdfparams } : { ...crypto, [part]: flipped(crypto[part], at) }
-        assert.equal((await errorOf({ ...sealed, crypto: modified }, 'right')).code, 'wrong-password')
+        assert.equal((await expectKeyError({ ...sealed, crypto: modified }, 'right')).code, 'wrong-password')
       }),
       { numRuns: 25 },
     )
@@ -97,7 +97,7 @@ describe('keystores', () => {
     })
     await fc.assert(
       fc.asyncProperty(fc.oneof(nearlyValid, fc.jsonValue(), fc.string()), async (keystore) => {
-        const { code } = await errorOf(keystore, 'right')
+        const { code } = await expectKeyError(keystore, 'right')
         assert.ok(code === 'not-a-keystore' || code === 'damaged', code)
       }),
       { numRuns: 200 },
@@ -120,7 +120,7 @@ describe('keystores', () => {
       fc.asyncProperty(excessive, async (cost) => {
         const kdfparams = { ...crypto.kdfparams, ...cost }
         const startMs = cpuTimeMs()
-        const { code } = await errorOf({ ...sealed, crypto: { ...crypto, kdfparams } }, 'right')
+        const { code } = await expectKeyError({ ...sealed, crypto: { ...crypto, kdfparams } }, 'right')
         assert.equal(code, 'damaged')
         assert.ok(cpuTimeMs() - startMs < TIME_LIMIT_MS)
       }),

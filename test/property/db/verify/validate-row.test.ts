@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { PRICE_LIMIT, type Price } from '../../../../src/protocol/price.ts'
 import type { RawRow } from '../../../../src/db/verify/row-sql.ts'
 import * as fc from '../../../helpers/fast-check.ts'
-import { attestFast, codesOf, rawRow } from '../../../helpers/db/verify/raw-rows.ts'
+import { attestFast, findProblemCodes, rawRow } from '../../../helpers/db/verify/raw-rows.ts'
 import { INTERVAL_MS, statement, testSigners } from '../../../helpers/protocol/statements.ts'
 
 const SIGNERS = testSigners(16)
@@ -46,7 +46,7 @@ const byte = fc.integer({ min: 0x20, max: 0x7e }).map((code) => String.fromCharC
 describe('row validation', () => {
   it('accepts a row as it was signed', () => {
     fc.assert(
-      fc.property(validRow, (row) => assert.deepEqual(codesOf(row), [])),
+      fc.property(validRow, (row) => assert.deepEqual(findProblemCodes(row), [])),
       { numRuns: 30 },
     )
   })
@@ -60,7 +60,7 @@ describe('row validation', () => {
         const changed = `${text.slice(0, place)}${character}${text.slice(place + 1)}`
         // Another encoding of the same JSON is the same value, which the database prints in one way only.
         fc.pre(column !== 'signData' || !sameJson(text, changed))
-        assert.notDeepEqual(codesOf({ ...row, [column]: changed }), [])
+        assert.notDeepEqual(findProblemCodes({ ...row, [column]: changed }), [])
       }),
       { numRuns: 100 },
     )
@@ -69,9 +69,9 @@ describe('row validation', () => {
   it('rejects a row when any column is missing or taken from another row', () => {
     fc.assert(
       fc.property(validRow, validRow, fc.constantFrom(...COLUMNS), (row, other, column) => {
-        assert.notDeepEqual(codesOf({ ...row, [column]: null }), [])
+        assert.notDeepEqual(findProblemCodes({ ...row, [column]: null }), [])
         fc.pre(row[column] !== other[column])
-        assert.notDeepEqual(codesOf({ ...row, [column]: other[column] }), [])
+        assert.notDeepEqual(findProblemCodes({ ...row, [column]: other[column] }), [])
       }),
       { numRuns: 40 },
     )
@@ -85,7 +85,7 @@ describe('row validation', () => {
         const bytes = Buffer.from(entry.signature.slice(2), 'hex')
         bytes[bit >> 3] = (bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7))
         entry.signature = `0x${bytes.toString('hex')}`
-        assert.notDeepEqual(codesOf({ ...row, signData: JSON.stringify(list) }), [])
+        assert.notDeepEqual(findProblemCodes({ ...row, signData: JSON.stringify(list) }), [])
       }),
       { numRuns: 50 },
     )
@@ -96,7 +96,7 @@ describe('row validation', () => {
       fc.property(validRow, fc.integer({ min: 1, max: 604_800_000 }), (row, interval) => {
         const observed = Number(row.observedMs)
         const isSame = Math.floor(observed / interval) === Math.floor(observed / INTERVAL_MS)
-        assert.deepEqual(codesOf({ ...row, intervalMs: `${interval}` }), isSame ? [] : ['wrong-round'])
+        assert.deepEqual(findProblemCodes({ ...row, intervalMs: `${interval}` }), isSame ? [] : ['wrong-round'])
       }),
     )
   })
@@ -105,8 +105,9 @@ describe('row validation', () => {
     const any = fc.oneof(fc.string({ unit: fc.anyCharacter }), fc.json(), fc.constant(null), fc.stringMatching(NUMBER))
     fc.assert(
       fc.property(validRow, fc.record(Object.fromEntries(COLUMNS.map((column) => [column, any]))), (row, invalid) => {
-        assert.doesNotThrow(() => codesOf({ ...row, ...invalid }))
-        for (const column of COLUMNS) assert.doesNotThrow(() => codesOf({ ...row, [column]: invalid[column] ?? null }))
+        assert.doesNotThrow(() => findProblemCodes({ ...row, ...invalid }))
+        for (const column of COLUMNS)
+          assert.doesNotThrow(() => findProblemCodes({ ...row, [column]: invalid[column] ?? null }))
       }),
       { numRuns: 25 },
     )

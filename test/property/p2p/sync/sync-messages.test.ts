@@ -19,7 +19,7 @@ import type { Address } from '../../../../src/protocol/address.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import type { UtcDay, HistoryRange } from '../../../../src/protocol/history.ts'
 import type { StatementId } from '../../../../src/protocol/statement.ts'
-import { otherTypeOf } from '../../../helpers/p2p/message-schemas.ts'
+import { loadReferenceType } from '../../../helpers/p2p/message-schemas.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 import { encodeUnusually } from '../../../helpers/core/unusual-encodings.ts'
 import { seededRandom } from '../../../helpers/seeded-random.ts'
@@ -127,7 +127,7 @@ describe('sync messages', () => {
 
   for (const { name, type, bytes, decode } of codecs) {
     it(`are compatible with another implementation of the schema: ${name}`, () => {
-      const message = otherTypeOf(type)
+      const message = loadReferenceType(type)
       fc.assert(
         fc.property(bytes, (written) => {
           const reencoded = message.encode(message.decode(written)).finish()
@@ -137,7 +137,7 @@ describe('sync messages', () => {
     })
 
     it(`can be decoded from any valid protobuf encoding: ${name}`, () => {
-      const message = otherTypeOf(type)
+      const message = loadReferenceType(type)
       fc.assert(
         fc.property(bytes, fc.nat(), (written, seed) => {
           const random = seededRandom(seed)

@@ -42,7 +42,7 @@ const SETTINGS: NetworkSettings = {
 }
 
 /** Describes a network's settings in the way that a node reports them. */
-function networkOf(signers: readonly string[], changes: object = {}): PinnedNetwork['network'] {
+function describeNetwork(signers: readonly string[], changes: object = {}): PinnedNetwork['network'] {
   const { maxDeviation: _maxDeviation, signers: _signers, ...settings } = SETTINGS
   return {
     network: SETTINGS.network,
@@ -51,7 +51,7 @@ function networkOf(signers: readonly string[], changes: object = {}): PinnedNetw
   } as unknown as PinnedNetwork['network']
 }
 
-const known = networkOf(founders.map(({ address }) => address))
+const known = describeNetwork(founders.map(({ address }) => address))
 const pin = computeSettingsDigest(toStatusSettings(SETTINGS))
 
 describe('a browser peer', () => {
@@ -109,7 +109,7 @@ describe('a browser peer', () => {
 
   it('does not trust a node that reports different signers or a different quorum', () => {
     const signers = [alice, bob, dave].map(({ address }) => address)
-    for (const network of [networkOf(signers), networkOf(known.signers ?? [], { minimumSigners: 1 })]) {
+    for (const network of [describeNetwork(signers), describeNetwork(known.signers ?? [], { minimumSigners: 1 })]) {
       assert.throws(() => new TrustedNetwork({ pin, network, versions: [] }), /does not match the fingerprint/)
     }
   })

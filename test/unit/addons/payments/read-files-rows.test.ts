@@ -20,7 +20,7 @@ function open(contents: readonly (string | Uint8Array)[], answers: Answers = {})
 }
 
 /** What becomes of each line: the letter of its time and its amount, or its kind. */
-function linesOf(files: readonly PaymentFile[]): string {
+function summarizeLines(files: readonly PaymentFile[]): string {
   const lines = files.flatMap(({ sheets }) =>
     sheets.flatMap(({ payments, others }) => {
       const paid = payments.map(({ row, timeMs, amount }) => {
@@ -33,7 +33,7 @@ function linesOf(files: readonly PaymentFile[]): string {
   return lines.map(({ kind }) => kind).join(', ')
 }
 
-async function askedOf(contents: readonly (string | Uint8Array)[]): Promise<readonly string[]> {
+async function listQuestions(contents: readonly (string | Uint8Array)[]): Promise<readonly string[]> {
   const error = await open(contents).catch((thrown: unknown) => thrown)
   assert.ok(error instanceof QuestionError, 'nothing was asked')
   return error.questions.map(({ option }) => option)
@@ -75,7 +75,7 @@ describe('an unambiguous table', () => {
     ],
   }
   for (const [name, [text, lines]] of Object.entries(cases)) {
-    it(`is read with ${name}`, async () => assert.equal(linesOf(await open([text])), lines))
+    it(`is read with ${name}`, async () => assert.equal(summarizeLines(await open([text])), lines))
   }
 })
 
@@ -94,7 +94,7 @@ describe('an ambiguous row', () => {
   for (const [name, line] of Object.entries(lines)) {
     it(`is refused with ${name}`, async () => {
       const text = `Time,Text,Amount,Coin\n@A,Ada,0.85,ETH\n@B,Ben,-0.3,ETH\n${line}`
-      assert.equal(linesOf(await open([text])), `${BOTH}, refused`)
+      assert.equal(summarizeLines(await open([text])), `${BOTH}, refused`)
     })
   }
 })
@@ -137,14 +137,14 @@ describe('an ambiguous table', () => {
   }
   for (const [name, [text, answers, lines]] of Object.entries(cases)) {
     it(`causes a question with ${name}`, async () => {
-      assert.deepEqual(await askedOf([text]), Object.keys(answers))
-      assert.equal(linesOf(await open([text], answers)), lines)
+      assert.deepEqual(await listQuestions([text]), Object.keys(answers))
+      assert.equal(summarizeLines(await open([text], answers)), lines)
     })
   }
 
   it("causes a question if every row's time is noon", async () => {
     const lines = ['05', '06', '07'].map((day) => `2026-11-${day} 12:00,0.85`)
-    assert.deepEqual(await askedOf([['Date (UTC),ETH', ...lines].join('\n')]), ['rule'])
+    assert.deepEqual(await listQuestions([['Date (UTC),ETH', ...lines].join('\n')]), ['rule'])
   })
 
   it('is rejected if an answer lists a value that no row has', async () => {
@@ -159,30 +159,30 @@ describe('several tables', () => {
 
   it('apply an answer only to the tables that raised the question', async () => {
     const files = ['Time,Value\n@A,850000000000000000', 'Time,Amount\n@B,-0.3']
-    assert.equal(linesOf(await open(files, { unit: 'wei' })), BOTH)
+    assert.equal(summarizeLines(await open(files, { unit: 'wei' })), BOTH)
   })
 
   it('keep the built-in types of a known export', async () => {
     const kraken =
       'txid,refid,time,type,subtype,aclass,asset,amount,fee,balance\nL,R,@A,deposit,,,ETH,0.85,0,1\nL,R,@B,trade,,,ETH,-0.3,0,1'
     const own = 'Time,Type,ETH\n@A,deposit,2\n@B,promise,3'
-    assert.equal(linesOf(await open([kraken, own], { types: 'deposit' })), `${BOTH}, A 2, no-payment`)
+    assert.equal(summarizeLines(await open([kraken, own], { types: 'deposit' })), `${BOTH}, A 2, no-payment`)
   })
 
   it('are told apart by the names of their sheets', async () => {
     const rows = [heading, [TIMES['B'] ?? '', 0.3]]
     const sheets = [november, ...['Withdrawals', 'BTC', 'Summary'].map((name) => ({ name, rows }))]
     const bytes = await writeXlsx({ sheets })
-    assert.deepEqual(await askedOf([bytes]), ['sent'])
+    assert.deepEqual(await listQuestions([bytes]), ['sent'])
     const files = await open([bytes], { sent: 'withdrawals' })
-    assert.equal(linesOf(files), `${BOTH}, other-asset`)
+    assert.equal(summarizeLines(files), `${BOTH}, other-asset`)
     assert.equal(files.flatMap(describeFile).at(-1), 'file 0: not read: sheet "Summary"')
   })
 
   it('are rejected if a sheet with amounts cannot be read', async () => {
     const bytes = await writeXlsx({ sheets: [november, { name: 'December', rows: [heading, ['first Monday', 2]] }] })
     await assert.rejects(open([bytes]), { message: /"December".*--sheet "November"/ })
-    assert.equal(linesOf(await open([bytes], { sheet: 'November' })), 'A 0.85')
+    assert.equal(summarizeLines(await open([bytes], { sheet: 'November' })), 'A 0.85')
   })
 })
 
@@ -193,7 +193,7 @@ describe('workbook cells', () => {
       [new Date(TIMES['A'] ?? ''), 0.85],
       ['16/11/2026 09:30', -0.3],
     ]
-    assert.equal(linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows }] })])), BOTH)
+    assert.equal(summarizeLines(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows }] })])), BOTH)
   })
 
   it('are not payments if their amount is struck out', async () => {
@@ -208,7 +208,7 @@ describe('workbook cells', () => {
       [TIMES['B'] ?? '', 'Ben', 2],
     ]
     const bytes = await writeXlsx({ sheets: [{ name: 'Sales', rows, cells }] })
-    assert.equal(linesOf(await open([bytes])), 'A 0.85, no-payment')
+    assert.equal(summarizeLines(await open([bytes])), 'A 0.85, no-payment')
   })
 
   it('have no time of day at midnight, and no unit in the accounting format', async () => {
@@ -223,7 +223,7 @@ describe('workbook cells', () => {
       [midnight, 2],
     ]
     assert.equal(
-      linesOf(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows, cells }] })])),
+      summarizeLines(await open([await writeXlsx({ sheets: [{ name: 'Sales', rows, cells }] })])),
       'A 0.85, refused',
     )
   })

@@ -189,7 +189,7 @@ describe('a table of payments', () => {
 })
 
 /** What becomes of each line, as `row: amount` of payments, and `row kind` of others. */
-async function linesOf(content: string | Uint8Array, answers: Answers = {}): Promise<readonly string[]> {
+async function summarizeLines(content: string | Uint8Array, answers: Answers = {}): Promise<readonly string[]> {
   const { sheets } = await open(content, answers)
   return sheets.flatMap((list) =>
     list.payments
@@ -243,7 +243,7 @@ describe('each row of a table', () => {
   }
   for (const [name, [text, expected, answers]] of Object.entries(cases)) {
     it(`is accounted for with ${name}`, async () => {
-      assert.deepEqual(await linesOf(text, answers), expected)
+      assert.deepEqual(await summarizeLines(text, answers), expected)
     })
   }
 
@@ -272,7 +272,7 @@ describe('each row of a table', () => {
       rowDefs: new Map([[3, { hidden: true }]]),
     }
     const bytes = await writeXlsx({ sheets: [sheet] })
-    assert.deepEqual(await linesOf(bytes), [
+    assert.deepEqual(await summarizeLines(bytes), [
       '2: 1 11-03T14:05',
       '3: 2 11-03T14:05',
       '7: 7 11-03T14:05',
@@ -289,7 +289,7 @@ describe('each row of a table', () => {
       ['16/11/2026 09:30', 2],
     ]
     const bytes = await writeXlsx({ sheets: [{ name: 'Sales', rows }] })
-    assert.deepEqual(await linesOf(bytes, { timezone: 'UTC' }), ['2: 1 11-12T14:05', '3: 2 11-16T09:30'])
+    assert.deepEqual(await summarizeLines(bytes, { timezone: 'UTC' }), ['2: 1 11-12T14:05', '3: 2 11-16T09:30'])
   })
 
   it('is counted once across several sheets and files', async () => {
@@ -321,7 +321,7 @@ describe('questions about a table', () => {
       ],
     )
     const answers = { types: 'Gift', sent: 'none', dates: 'day-first', timezone: 'UTC' } as const
-    assert.deepEqual(await linesOf(text, answers), ['2: 1.5 02-01T10:00', '3: 2 02-03T10:00', '4 no-payment'])
+    assert.deepEqual(await summarizeLines(text, answers), ['2: 1.5 02-01T10:00', '3: 2 02-03T10:00', '4 no-payment'])
   })
 
   it('are asked if amounts look like money or are too large', async () => {
@@ -331,7 +331,7 @@ describe('questions about a table', () => {
     ] as const) {
       const text = `Time (UTC),Total\n2026-11-03 14:05,${number}\n`
       await assert.rejects(open(text), { name: 'QuestionError', message: new RegExp(`--unit ${unit}`) })
-      assert.equal((await linesOf(text, { unit })).length, 1)
+      assert.equal((await summarizeLines(text, { unit })).length, 1)
     }
   })
 })
@@ -345,7 +345,11 @@ describe('an export from a known program', () => {
   ]
 
   it('needs no answers if all of its headers are present', async () => {
-    assert.deepEqual(await linesOf([head, ...lines].join('\n')), ['2: 1.5 11-03T14:05', '3 no-payment', '4 no-payment'])
+    assert.deepEqual(await summarizeLines([head, ...lines].join('\n')), [
+      '2: 1.5 11-03T14:05',
+      '3 no-payment',
+      '4 no-payment',
+    ])
     await assert.rejects(open([`${head},note`, ...lines].join('\n')), { name: 'QuestionError' })
   })
 })

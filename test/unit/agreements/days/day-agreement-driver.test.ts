@@ -126,10 +126,10 @@ class DayNode implements DayTable, DaySigningHistory {
   async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
     this.#answer()
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
-    const idsOf = (round: Round) => Array.from({ length: this.statementsPerRound }, () => idOf(round))
+    const createIds = (round: Round) => Array.from({ length: this.statementsPerRound }, () => createStatementId(round))
     return rounds
       .filter((round) => !this.lacks.has(round) && round * this.#settings.intervalMs >= FIRST_DAY * DAY_MS)
-      .map((round) => ({ pair: 'ETH-USD', source: 'coinbase', round, ids: idsOf(round) }))
+      .map((round) => ({ pair: 'ETH-USD', source: 'coinbase', round, ids: createIds(round) }))
   }
 
   #answer(): void {
@@ -137,7 +137,7 @@ class DayNode implements DayTable, DaySigningHistory {
   }
 }
 
-function idOf(number: number): StatementId {
+function createStatementId(number: number): StatementId {
   return `0x${number.toString(16).padStart(64, '0')}` as StatementId
 }
 
@@ -161,7 +161,7 @@ function signedDay(
   day: number,
   signers: readonly TestSigner[],
   history: readonly UnsignedDay[] = [],
-  rounds = [{ pair: 'ETH-USD', round: 1 as Round, ids: [idOf(day)] }],
+  rounds = [{ pair: 'ETH-USD', round: 1 as Round, ids: [createStatementId(day)] }],
 ): StoredDay {
   const unsigned = createUnsignedDay(
     { network: 'test-network', day: day as DayNumber },
@@ -174,7 +174,7 @@ function signedDay(
   return { ...unsigned, rounds, signatures: new Map(signatures) }
 }
 
-function messageOf(content: object): Uint8Array {
+function encodeMessage(content: object): Uint8Array {
   const empty = { has: [], needs: [], complete: [], announcements: [], incomplete: [] }
   return new TextEncoder().encode(JSON.stringify({ network: 'test-network', ...empty, ...content }))
 }
@@ -193,7 +193,7 @@ function startNodes(
 }
 
 /** Days of the table, counted from the first one. */
-function daysOf({ stored }: DayNode): readonly number[] {
+function listStoredDays({ stored }: DayNode): readonly number[] {
   return [...stored.keys()].map((day) => day - FIRST_DAY).toSorted((a, b) => a - b)
 }
 
@@ -217,11 +217,11 @@ describe('DayAgreementDriver', () => {
     const [away] = nodes as [DayNode]
     away.isAway = true
     await runTo(clock, 2.5)
-    assert.deepEqual(nodes.map(daysOf), [[], [0, 1], [0, 1], [0, 1]])
+    assert.deepEqual(nodes.map(listStoredDays), [[], [0, 1], [0, 1], [0, 1]])
     assert.notDeepEqual(away.log.at('warn'), [])
     away.isAway = false
     await runTo(clock, 3.5)
-    assert.deepEqual(nodes.map(daysOf), [
+    assert.deepEqual(nodes.map(listStoredDays), [
       [0, 1, 2],
       [0, 1, 2],
       [0, 1, 2],
@@ -252,7 +252,7 @@ describe('DayAgreementDriver', () => {
     }
     await runTo(clock, 1.2 + 1 / 1440)
     assert.deepEqual(
-      nodes.map(daysOf),
+      nodes.map(listStoredDays),
       nodes.map(() => [0]),
     )
   })
@@ -267,7 +267,7 @@ describe('DayAgreementDriver', () => {
     await runTo(clock, 10.5)
     const all = Array.from({ length: 10 }, (_, day) => day)
     assert.deepEqual(
-      nodes.map(daysOf),
+      nodes.map(listStoredDays),
       nodes.map(() => all),
     )
   })
@@ -280,7 +280,8 @@ describe('DayAgreementDriver', () => {
     await runTo(clock, 30.5)
     for (const node of nodes) node.start()
     await runTo(clock, 31.5)
-    for (const node of nodes) assert.deepEqual(daysOf(node).slice(0, 2).concat(daysOf(node).slice(-1)), [0, 1, 30])
+    for (const node of nodes)
+      assert.deepEqual(listStoredDays(node).slice(0, 2).concat(listStoredDays(node).slice(-1)), [0, 1, 30])
   })
 
   it('waits until the tables agree, and signs the record of the majority', async (t) => {
@@ -288,13 +289,13 @@ describe('DayAgreementDriver', () => {
     const round = (FIRST_DAY * DAY_MS) / INTERVAL_MS + 50
     for (const node of nodes.slice(0, 2)) node.lacks.add(round)
     await runTo(clock, 1.5)
-    assert.deepEqual(nodes.map(daysOf), [[], [], [], []])
+    assert.deepEqual(nodes.map(listStoredDays), [[], [], [], []])
     const [{ reason } = assert.fail('the day is overdue')] = nodes[0]?.driver.getOverdueDays() ?? []
     assert.equal(SIGNERS.filter(({ address }) => reason.includes(address)).length, 2)
     assert.match(reason, /gossip-price resync/)
     for (const node of nodes) node.lacks.clear()
     await runTo(clock, 2.5)
-    assert.deepEqual(nodes.map(daysOf), [
+    assert.deepEqual(nodes.map(listStoredDays), [
       [0, 1],
       [0, 1],
       [0, 1],
@@ -309,9 +310,9 @@ describe('DayAgreementDriver', () => {
       const { address, privateKey } = SIGNERS[3] ?? assert.fail()
       const { digest } = getAnnouncementDataToSign('test-network', day, id)
       const signature = toHex(CURVE.sign(fromHex(digest), privateKey.reveal()))
-      await to.handler?.(messageOf({ announcements: [{ day, id, signer: address, signature }] }), 'peer')
+      await to.handler?.(encodeMessage({ announcements: [{ day, id, signer: address, signature }] }), 'peer')
     }
-    const recordOf = async (node: DayNode) => {
+    const computeRecord = async (node: DayNode) => {
       const statements = await node.readStatementsBetween(FIRST_ROUND, (FIRST_ROUND + DAY_MS / INTERVAL_MS) as Round)
       const ids = (round: number) => statements.find((statement) => statement.round === round)?.ids ?? []
       const rounds = Array.from({ length: DAY_MS / INTERVAL_MS }, (_, index) => (FIRST_ROUND + index) as Round)
@@ -324,7 +325,7 @@ describe('DayAgreementDriver', () => {
       const [first, second] = nodes as [DayNode, DayNode]
       for (const node of [first, second]) node.lacks.add(lateRound)
       await runTo(clock, 1.1)
-      const id = await recordOf(first)
+      const id = await computeRecord(first)
       await announce(first, id)
       await runTo(clock, 1.11)
       for (const node of nodes) assert.equal(node.stored.get(day)?.id, id)
@@ -336,7 +337,7 @@ describe('DayAgreementDriver', () => {
       for (const node of [first, second]) node.lacks.add(lateRound)
       third.lacks.add(lateRound + 1)
       await runTo(clock, 1.1)
-      const id = await recordOf(first)
+      const id = await computeRecord(first)
       for (const node of [first, second]) node.lacks.clear()
       await runTo(clock, 1.2)
       await announce(first, id)
@@ -352,11 +353,11 @@ describe('DayAgreementDriver', () => {
       second.lacks.clear()
       await runTo(clock, 1.2)
       // Each record has two honest announcements. Both get a third one at the same time, at different nodes.
-      await announce(first, await recordOf(first))
-      await announce(third, await recordOf(third))
-      await announce(second, await recordOf(third))
+      await announce(first, await computeRecord(first))
+      await announce(third, await computeRecord(third))
+      await announce(second, await computeRecord(third))
       await runTo(clock, 2.5)
-      assert.deepEqual(nodes.map(daysOf), [[1], [1], [1]], 'only the next day is signed')
+      assert.deepEqual(nodes.map(listStoredDays), [[1], [1], [1]], 'only the next day is signed')
       assert.equal(new Set(nodes.map(({ signed }) => signed.get(day)?.id)).size, 2)
       assert.match(third.driver.getOverdueDays()[0]?.reason ?? '', /signed different records/)
     })
@@ -364,14 +365,16 @@ describe('DayAgreementDriver', () => {
 
   it('completes a record that is too large for a message on nodes that were offline', async (t) => {
     const { nodes, clock } = startNodes(t, 3)
-    const statementsPerRound = Math.ceil(MAX_RECORDS_BYTES / (DAY_MS / INTERVAL_MS) / JSON.stringify(idOf(1)).length)
+    const statementsPerRound = Math.ceil(
+      MAX_RECORDS_BYTES / (DAY_MS / INTERVAL_MS) / JSON.stringify(createStatementId(1)).length,
+    )
     for (const node of nodes) node.statementsPerRound = statementsPerRound
     await runTo(clock, 1.1)
     const late = new DayNode(clock, SIGNERS[3] ?? assert.fail(), nodes)
     late.statementsPerRound = statementsPerRound
     nodes.push(late)
     await runTo(clock, 1.11)
-    assert.deepEqual(nodes.map(daysOf), [[0], [0], [0], [0]])
+    assert.deepEqual(nodes.map(listStoredDays), [[0], [0], [0], [0]])
   })
 
   it('does not keep the rounds of signed days in memory', async (t) => {
@@ -395,7 +398,7 @@ describe('DayAgreementDriver', () => {
       node.start()
     }
     await runTo(clock, 6.5)
-    assert.deepEqual(daysOf(nodes[0] as DayNode), [0, 1, 2, 3, 4, 5])
+    assert.deepEqual(listStoredDays(nodes[0] as DayNode), [0, 1, 2, 3, 4, 5])
   })
 
   it('loads the signed days as soon as the table is available after startup', async (t) => {
@@ -430,7 +433,7 @@ describe('DayAgreementDriver', () => {
     const { nodes, clock } = startNodes(t, 4, 9.5)
     const first = signedDay(FIRST_DAY - 2, RETIRED)
     const newest = signedDay(FIRST_DAY + 8, SIGNERS, [first])
-    const rounds = [{ pair: 'ETH-USD', round: 1 as Round, ids: [idOf(7)] }]
+    const rounds = [{ pair: 'ETH-USD', round: 1 as Round, ids: [createStatementId(7)] }]
     const forged = signedDay(FIRST_DAY - 2, RETIRED, [], rounds)
     for (const node of nodes) {
       await node.driver.stop()
@@ -501,7 +504,7 @@ describe('DayAgreementDriver', () => {
     for (const node of nodes) node.start()
     await runTo(clock, 14.5)
     assert.deepEqual(
-      nodes.map(daysOf),
+      nodes.map(listStoredDays),
       nodes.map(() => [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]),
     )
     const [newest] = nodes.map(({ driver }) =>
@@ -526,7 +529,7 @@ describe('DayAgreementDriver', () => {
     await pass(3_600, () => other.signed.size > 0)
     late.isAway = false
     await pass(10)
-    assert.deepEqual(nodes.map(daysOf), [[0], [0], [0], [0]])
+    assert.deepEqual(nodes.map(listStoredDays), [[0], [0], [0], [0]])
   })
 
   it('sends all past records to a new node', async (t) => {
@@ -559,14 +562,14 @@ describe('DayAgreementDriver', () => {
       [...restored.signed.keys()].map((day) => day - FIRST_DAY),
       [1, 2],
     )
-    assert.deepEqual(daysOf(restored), [1, 2])
+    assert.deepEqual(listStoredDays(restored), [1, 2])
   })
 
   it('signs the first day of a network whose keys were generated elsewhere', async (t) => {
     const { nodes, clock } = startNodes(t)
     for (const node of nodes) node.signingHistoryStartMs = (FIRST_DAY + 0.5) * DAY_MS + 10_000
     await runTo(clock, 1.1)
-    assert.deepEqual(nodes.map(daysOf), [[0], [0], [0], [0]])
+    assert.deepEqual(nodes.map(listStoredDays), [[0], [0], [0], [0]])
   })
 
   it('signs each day within half an hour, even after a restart at any minute around midnight', async (t) => {
@@ -578,7 +581,7 @@ describe('DayAgreementDriver', () => {
       for (const node of nodes) node.start()
       await runTo(clock, midnight + 30 / 1_440)
       assert.deepEqual(
-        nodes.map((node) => daysOf(node).at(-1)),
+        nodes.map((node) => listStoredDays(node).at(-1)),
         nodes.map(() => midnight - 1),
         `minute ${minute}`,
       )
@@ -593,7 +596,7 @@ describe('DayAgreementDriver', () => {
     // Now the first day can no longer be signed.
     await runTo(clock, 8.03)
     assert.deepEqual(
-      nodes.map(daysOf),
+      nodes.map(listStoredDays),
       nodes.map(() => [1, 2, 3, 4, 5, 6, 7]),
     )
   })
@@ -609,7 +612,7 @@ describe('DayAgreementDriver', () => {
     for (const signer of SIGNERS) nodes.push(new DayNode(clock, signer, nodes, settings))
     defer(t, () => Promise.all(nodes.map(({ driver }) => driver.stop())))
     await runTo(clock, 9.5)
-    const [days = []] = nodes.map(daysOf)
+    const [days = []] = nodes.map(listStoredDays)
     assert.ok(days.length >= 2, `${days.length} days`)
     assert.ok(days.every((day) => (day + FIRST_DAY) % 2 === 0))
     assert.deepEqual(
@@ -622,23 +625,23 @@ describe('DayAgreementDriver', () => {
     const { nodes, clock } = startNodes(t, 1)
     const [node] = nodes as [DayNode]
     await runTo(clock, 1.5)
-    const size = async (): Promise<number> => (await node.handler?.(messageOf({}), 'peer'))?.length ?? assert.fail()
+    const size = async (): Promise<number> => (await node.handler?.(encodeMessage({}), 'peer'))?.length ?? assert.fail()
     const before = await size()
     const [, member] = SIGNERS as [TestSigner, TestSigner]
     const [stranger] = RETIRED as [TestSigner]
-    const id = idOf(1) as string as DayRecordId
+    const id = createStatementId(1) as string as DayRecordId
     const announce = ({ address, privateKey }: TestSigner, day: number): object => {
       const { digest } = getAnnouncementDataToSign('test-network', day as DayNumber, id)
       return { day, id, signer: address, signature: toHex(CURVE.sign(fromHex(digest), privateKey.reveal())) }
     }
     const days = Array.from({ length: 100 }, (_, index) => FIRST_DAY + 1 + index)
     const announcements = [...days.map((day) => announce(member, day)), announce(stranger, FIRST_DAY)]
-    await node.handler?.(messageOf({ announcements }), 'peer')
+    await node.handler?.(encodeMessage({ announcements }), 'peer')
     assert.equal(await size(), before)
     // As many as the largest network can have.
     const one = announce(member, FIRST_DAY)
     const most = Array.from({ length: 64 * 32 * 7 }, () => one)
-    await node.handler?.(messageOf({ announcements: most }), 'peer')
+    await node.handler?.(encodeMessage({ announcements: most }), 'peer')
     assert.ok((await size()) > before)
   })
 
@@ -646,22 +649,22 @@ describe('DayAgreementDriver', () => {
     const { nodes, clock } = startNodes(t, 1)
     const [node] = nodes as [DayNode]
     const send = async (day: StoredDay): Promise<void> => {
-      await node.handler?.(messageOf({ complete: [toStoredDayJson(day)] }), 'peer')
+      await node.handler?.(encodeMessage({ complete: [toStoredDayJson(day)] }), 'peer')
       await clock.advance(1_000)
       await clock.settle()
     }
     await send(signedDay(FIRST_DAY - 100, RETIRED))
-    assert.deepEqual(daysOf(node), [])
+    assert.deepEqual(listStoredDays(node), [])
     // A day that can still be signed, in two parts.
     const recent = signedDay(FIRST_DAY - 2, RETIRED)
     for (const signer of RETIRED) {
       const part = toSignedDayJson(signedDay(FIRST_DAY - 2, [signer]))
-      await node.handler?.(messageOf({ incomplete: [part] }), 'peer')
+      await node.handler?.(encodeMessage({ incomplete: [part] }), 'peer')
     }
     await send(recent)
-    assert.deepEqual([daysOf(node), node.driver.getSignedDays()], [[], []])
+    assert.deepEqual([listStoredDays(node), node.driver.getSignedDays()], [[], []])
     await send(signedDay(FIRST_DAY - 1, SIGNERS.slice(1)))
-    assert.deepEqual(daysOf(node), [-1])
+    assert.deepEqual(listStoredDays(node), [-1])
   })
 
   it('keeps signing when the members change at midnight', async (t) => {
@@ -679,7 +682,7 @@ describe('DayAgreementDriver', () => {
     defer(t, () => Promise.all(nodes.map(({ driver }) => driver.stop())))
     await runTo(clock, 4.5)
     assert.deepEqual(
-      nodes.map(daysOf),
+      nodes.map(listStoredDays),
       nodes.map(() => [0, 1, 2, 3]),
     )
     // The signers of a day are those of the first round after it.
@@ -690,7 +693,7 @@ describe('DayAgreementDriver', () => {
   it('creates no records while too few signers participate', async (t) => {
     const { nodes, clock } = startNodes(t, 2)
     await runTo(clock, 3.5)
-    assert.deepEqual(nodes.map(daysOf), [[], []])
+    assert.deepEqual(nodes.map(listStoredDays), [[], []])
     const overdue = nodes[0]?.driver.getOverdueDays() ?? assert.fail()
     assert.deepEqual(
       overdue.map(({ day }) => day - FIRST_DAY),

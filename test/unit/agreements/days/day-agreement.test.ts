@@ -42,7 +42,7 @@ function complete(day: UnsignedDay, signers: readonly Address[] = SIGNERS): Sign
   return { ...day, signatures: new Map(signers.map((signer) => [signer, SIGNATURE])) }
 }
 
-function recordsOf(...days: readonly Pick<UnsignedDay, 'record'>[]): EarlierRecords {
+function toEarlierRecords(...days: readonly Pick<UnsignedDay, 'record'>[]): EarlierRecords {
   return new Map(days.map(({ record }) => [record.day, record]))
 }
 
@@ -225,7 +225,7 @@ describe('DayAgreement', () => {
     const agreement = createAgreement()
     assert.equal(agreement.restore(table), false)
     assert.equal(agreement.getAncestors(11 as DayNumber), undefined)
-    assert.equal(agreement.addSignatures(newest, recordsOf(first, second)), true)
+    assert.equal(agreement.addSignatures(newest, toEarlierRecords(first, second)), true)
     assert.equal(agreement.restore(table), true)
     assert.deepEqual(agreement.getCompleteDays(), [10, 2])
     assert.equal(agreement.getDecidedId(first.record.day), first.id)
@@ -256,7 +256,7 @@ describe('DayAgreement', () => {
     agreement.addSignatures(later)
     agreement.addSignatures(first)
     assert.deepEqual(agreement.getCompleteDays(), [8])
-    agreement.addSignatures(newest, recordsOf(first))
+    agreement.addSignatures(newest, toEarlierRecords(first))
     agreement.addSignatures(first)
     assert.deepEqual(agreement.getCompleteDays(), [8, 9, 1])
   })
@@ -289,7 +289,7 @@ describe('DayAgreement', () => {
     const signer = createAgreement([first])
     assert.equal(signer.restore([complete(second), newest]), true)
     const earlier = signer.getAncestorsForPeer([newest.record.day], [])
-    assert.equal(peer.addSignatures(newest, recordsOf(...earlier.map((record) => ({ record })))), true)
+    assert.equal(peer.addSignatures(newest, toEarlierRecords(...earlier.map((record) => ({ record })))), true)
     for (const agreement of [signer, peer]) {
       assert.deepEqual(
         agreement.getAncestors(11 as DayNumber)?.map(({ day }) => day),

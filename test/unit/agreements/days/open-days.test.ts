@@ -18,7 +18,7 @@ async function readStatementsBetween(round: Round) {
   return [{ pair: 'ETH-USD', source: 'coinbase', round, ids: [] }]
 }
 
-function idOf(round: Round, pair: string): StatementId {
+function createStatementId(round: Round, pair: string): StatementId {
   return toHex(keccak256(encodeUtf8(`${round} ${pair}`))) as StatementId
 }
 
@@ -64,7 +64,7 @@ it('the record of a day on which the pairs change matches the one that earlier r
     async readStatementsBetween(from: Round, before: Round) {
       const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
       return rounds.flatMap((round) =>
-        pairsAt(round).map((pair) => ({ pair, source: 'coinbase', round, ids: [idOf(round, pair)] })),
+        pairsAt(round).map((pair) => ({ pair, source: 'coinbase', round, ids: [createStatementId(round, pair)] })),
       )
     },
   }

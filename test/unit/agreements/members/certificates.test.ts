@@ -86,10 +86,10 @@ test('network.json keeps certificates, and a file of release 0.5 keeps its lock'
   t.after(() => rm(directory, { recursive: true }))
   const network = new AttackedDrivers()
   await network.approve(REMOVAL, alice, bob)
-  await network.send(alice, { approvals: [approveAsDave(network.diskOf(alice).decisions.approval ?? assert.fail())] })
-  const { decisions } = network.diskOf(alice)
+  await network.send(alice, { approvals: [approveAsDave(network.getDisk(alice).decisions.approval ?? assert.fail())] })
+  const { decisions } = network.getDisk(alice)
   assert.equal(decisions.certificates?.length, 1)
-  await writeNetwork(directory, network.diskOf(alice))
+  await writeNetwork(directory, network.getDisk(alice))
   assert.deepEqual((await readNetwork(testCurve, directory))?.decisions, decisions)
 
   const file = join(directory, 'network.json')

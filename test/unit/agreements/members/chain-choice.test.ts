@@ -37,11 +37,11 @@ test('former members can repeat their removal only during its first week, and by
 
 test('a late repeat requires signatures from more current members than can be dishonest', () => {
   const late = { repeatDay: 30, today: 30 }
-  const twoStayOf = (count: number): readonly TestSigner[] => signers.slice(2, 2 + count)
+  const pickRemainingSigners = (count: number): readonly TestSigner[] => signers.slice(2, 2 + count)
   assert.equal(acceptsRepeat(signers.slice(3, 6), late), false, 'one of three')
-  assert.equal(acceptsRepeat(twoStayOf(3), late), true)
-  assert.equal(acceptsRepeat(twoStayOf(6), late), true)
-  assert.equal(acceptsRepeat(twoStayOf(7), late), false, 'seven members tolerate two dishonest ones')
+  assert.equal(acceptsRepeat(pickRemainingSigners(3), late), true)
+  assert.equal(acceptsRepeat(pickRemainingSigners(6), late), true)
+  assert.equal(acceptsRepeat(pickRemainingSigners(7), late), false, 'seven members tolerate two dishonest ones')
 })
 
 test('a longer chain with the same changes wins at any age, and an older repeat is not an error', () => {

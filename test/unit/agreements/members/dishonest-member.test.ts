@@ -28,12 +28,12 @@ const CHANGE = { ...getVersionChange(FIRST.version), deviation: 1 }
 const OTHER = { ...getVersionChange(FIRST.version), deviation: 2 }
 const ROUNDS_LIMIT = 20
 
-function approvalOf(member: TestSigner, { approvals }: Pending): Approval | undefined {
+function findApproval(member: TestSigner, { approvals }: Pending): Approval | undefined {
   return approvals.find(({ signer }) => signer === member.address)?.approval
 }
 
 async function currentAttempt(network: AttackedDrivers, member: TestSigner): Promise<Approval> {
-  return approvalOf(member, await network.send(member)) ?? assert.fail('the member has approved nothing')
+  return findApproval(member, await network.send(member)) ?? assert.fail('the member has approved nothing')
 }
 
 function latestVersion({ proposed }: Pending): ProposedVersion | undefined {
@@ -44,7 +44,7 @@ function latestVersion({ proposed }: Pending): ProposedVersion | undefined {
 function collectHiddenVersions(network: AttackedDrivers): Map<string, SignedVersion> {
   const hidden = new Map<string, SignedVersion>()
   network.onBroadcast = async (from, pending) => {
-    const attempt = approvalOf(from, pending)
+    const attempt = findApproval(from, pending)
     if (attempt !== undefined) await network.send(from, { approvals: [approveAsDave(attempt)] })
     for (const proposed of pending.proposed) {
       if (proposed.signatures.size === 2) hidden.set(proposed.id, signAsDave(proposed))
@@ -64,7 +64,7 @@ async function hideVersion(network: AttackedDrivers, change: NetworkChange): Pro
 /** Dave approves every attempt, and signs every new version. */
 function cooperate(network: AttackedDrivers, lie: (attempt: Approval) => Partial<Approval> = () => ({})): void {
   network.onBroadcast = async (from, pending) => {
-    const attempt = approvalOf(from, pending)
+    const attempt = findApproval(from, pending)
     const approvals = attempt ? [approveAsDave(attempt, lie(attempt))] : []
     const proposed = pending.proposed.filter(
       ({ version }) => version.number === attempt?.number && version.firstRound > network.round,
@@ -107,7 +107,7 @@ async function assertTakesEffect(
   everySecond: () => Promise<unknown> = async () => undefined,
 ): Promise<void> {
   const isInEffect = (): boolean => {
-    const tips = HONEST.map((member) => network.driverOf(member).chain.at(-1) ?? assert.fail())
+    const tips = HONEST.map((member) => network.getDriver(member).chain.at(-1) ?? assert.fail())
     return tips.every(
       ({ id, version }) =>
         id === tips[0]?.id &&
@@ -144,9 +144,9 @@ describe('one dishonest member of four does not split the network', () => {
     cooperate(network)
     await network.clock.advance(12 * ROUND_MS)
     await network.send(carol, { versions: [hidden] })
-    assert.equal(network.driverOf(carol).chain.at(-1)?.id, hidden.id)
+    assert.equal(network.getDriver(carol).chain.at(-1)?.id, hidden.id)
     assert.ok(
-      (network.driverOf(alice).chain[1]?.version.number ?? 0) > hidden.version.number,
+      (network.getDriver(alice).chain[1]?.version.number ?? 0) > hidden.version.number,
       'the change was repeated',
     )
 
@@ -162,7 +162,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
   test('even if it responds to every attempt with a higher one', async () => {
     const network = new AttackedDrivers()
     network.onBroadcast = async (from, pending) => {
-      const attempt = approvalOf(from, pending)
+      const attempt = findApproval(from, pending)
       if (attempt === undefined || attempt.leader === dave.address) return
       const approvals = [approveAsDave(attempt, { number: attempt.number + 1, leader: dave.address })]
       for (const member of HONEST) await network.send(member, { changes: [REMOVAL], approvals })
@@ -205,7 +205,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
     await network.send(alice, { proposed: [createVersion(network.round + Math.round((6.9 * DAY_MS) / ROUND_MS))] })
     await network.isolate()
     await assertTakesEffect(network, REMOVAL)
-    assert.match(network.warningsOf(alice).join(), /does not sign it\. Check the clocks/)
+    assert.match(network.getWarnings(alice).join(), /does not sign it\. Check the clocks/)
   })
 
   test('even if it has collected repeats of the last change and reveals one per attempt', async () => {
@@ -214,7 +214,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
       nextVersion(FIRST, { ...CHANGE, number: number++, firstRound: START_ROUND - 100 }, [alice, bob, dave])
     const network = new AttackedDrivers([FIRST, nextRepeat()])
     network.onBroadcast = async (from, pending) => {
-      const attempt = approvalOf(from, pending)
+      const attempt = findApproval(from, pending)
       if (attempt === undefined || attempt.leader === from.address) return
       const versions = [nextRepeat()]
       for (const member of HONEST) await network.send(member, { versions })
@@ -237,9 +237,9 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
     }
     await flood(5_000)
     // He stops as soon as a member approves, so that no later message carries the approval along.
-    await network.driverOf(bob).approve(REMOVAL)
+    await network.getDriver(bob).approve(REMOVAL)
     await network.clock.advance(2_000)
-    const { pending } = await network.driverOf(carol).getMembership()
+    const { pending } = await network.getDriver(carol).getMembership()
     assert.deepEqual(pending.find(({ id }) => id === getChangeId(REMOVAL))?.approvedBy, [bob.address])
     await network.approve(REMOVAL, alice, carol)
     await assertTakesEffect(network, REMOVAL)
@@ -271,7 +271,7 @@ describe('when two nodes have signed different changes and the fourth member is 
       if (isReplaced) {
         for (const member of HONEST) await network.send(member, { versions: [repeat] })
         await network.clock.advance(12 * ROUND_MS)
-        for (const member of HONEST) assert.equal(network.driverOf(member).chain.at(-1)?.id, repeat.id)
+        for (const member of HONEST) assert.equal(network.getDriver(member).chain.at(-1)?.id, repeat.id)
       }
       if (restarts) for (const member of HONEST) await network.restart(member)
       await network.isolate()
@@ -285,7 +285,7 @@ describe('when two nodes have signed different changes and the fourth member is 
     await network.isolate()
     await network.approve(REMOVAL, ...HONEST)
     for (const member of HONEST) {
-      const { pending } = await network.driverOf(member).getMembership()
+      const { pending } = await network.getDriver(member).getMembership()
       const claims = pending
         .filter(({ claimedBy }) => claimedBy?.length)
         .map(({ id, comesFirst, claimedBy }) => [id, comesFirst, claimedBy])
@@ -299,7 +299,7 @@ test('a change does not come first just because a member claims to have signed i
   await network.approve(REMOVAL, alice)
   const lie = approveAsDave(await currentAttempt(network, alice), { signedNumber: 7, signedChange: getChangeId(OTHER) })
   await network.send(alice, { changes: [OTHER], approvals: [lie] })
-  const { pending } = await network.driverOf(alice).getMembership()
+  const { pending } = await network.getDriver(alice).getMembership()
   const claimed = pending.find(({ id }) => id === getChangeId(OTHER))
   assert.deepEqual([claimed?.comesFirst, claimed?.claimedBy], [false, [dave.address]])
   await network.approve(REMOVAL, bob, carol)

@@ -56,14 +56,14 @@ function read(
   return { ...decoded, verified }
 }
 
-function ownersOf(signers: readonly TestSigner[]) {
+function toUnnamedMembers(signers: readonly TestSigner[]) {
   return signers.map(({ address }) => ({ signer: address, name: '' }))
 }
 
 describe('decoding a members message', () => {
   it('verifies only the signatures of electors', () => {
     const everybody = [...strangers, ...members]
-    const second = nextVersion(first, { members: ownersOf([...members, dave]), firstRound: 10 }, everybody)
+    const second = nextVersion(first, { members: toUnnamedMembers([...members, dave]), firstRound: 10 }, everybody)
     const third = nextVersion(second, { minimum: 2, firstRound: 20 }, [...strangers, alice, bob, dave])
     const { versions, verified } = read({ versions: [second, third] })
     assert.deepEqual(
@@ -74,7 +74,7 @@ describe('decoding a members message', () => {
   })
 
   it('does not verify versions whose members were never approved', () => {
-    const invented = nextVersion(first, { members: ownersOf(strangers), firstRound: 10 }, strangers)
+    const invented = nextVersion(first, { members: toUnnamedMembers(strangers), firstRound: 10 }, strangers)
     const next = nextVersion(invented, { minimum: 2, firstRound: 20 }, strangers)
     const other = firstVersion(strangers.map((signer) => [signer, '']))
     const founder = { kind: 'founder', founder: alice.address } as const
@@ -91,7 +91,7 @@ describe('decoding a members message', () => {
   })
 
   it('gives a joining node all versions up to the pinned one, with their signatures', () => {
-    const second = nextVersion(first, { members: ownersOf([bob, carol, dave]), firstRound: 10 }, members)
+    const second = nextVersion(first, { members: toUnnamedMembers([bob, carol, dave]), firstRound: 10 }, members)
     const third = nextVersion(second, { minimum: 2, firstRound: 20 }, [bob, carol, dave])
     const versions = [first, second, third]
     for (const pin of versions) {
@@ -103,7 +103,7 @@ describe('decoding a members message', () => {
   })
 
   it('checks approvals against the versions in the same message', () => {
-    const second = nextVersion(first, { members: ownersOf([...members, dave]), firstRound: 10 }, members)
+    const second = nextVersion(first, { members: toUnnamedMembers([...members, dave]), firstRound: 10 }, members)
     const proposed = nextVersion(second, { minimum: 2, firstRound: 20 }, [dave])
     const change = getVersionChangeId(proposed.version)
     const approval = { network, parent: second.id, number: 3, leader: dave.address, change }

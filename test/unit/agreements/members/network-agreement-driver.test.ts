@@ -53,8 +53,8 @@ class Members {
   /** The changes that each node approved, by its index and the number of the attempt. */
   readonly approvals = new Map<string, ReadonlySet<Hex>>()
 
-  addressOf(index: number): Address {
-    return toPrivateKey(keyOf(index)).address
+  getAddress(index: number): Address {
+    return toPrivateKey(createKey(index)).address
   }
 
   /** Starts a node with what is on its disk. */
@@ -67,7 +67,7 @@ class Members {
       readonly onOtherNetwork?: () => void
     } = {},
   ): NetworkAgreementDriver {
-    const key = createLocalSigner(curve, toPrivateKey(keyOf(index)))
+    const key = createLocalSigner(curve, toPrivateKey(createKey(index)))
     this.disks[index] = saved
     const save = async (network: SavedNetwork): Promise<void> => {
       this.disks[index] = structuredClone(network)
@@ -112,7 +112,7 @@ class Members {
 
   /** @param options - `away`: a first member whose node disconnects before it is named */
   async createNetwork({ away }: { readonly away?: number } = {}): Promise<void> {
-    const founder = this.addressOf(0)
+    const founder = this.getAddress(0)
     const driver = this.start(0, createFounderNetwork(SETTINGS, { founder, name: 'oslo', networkKey: undefined }))
     const { invitation } = await driver.getMembership()
     const read = parseInvitation(invitation)
@@ -153,7 +153,7 @@ class Members {
   }
 }
 
-function keyOf(index: number): SecretValue<Uint8Array> {
+function createKey(index: number): SecretValue<Uint8Array> {
   return new SecretValue(new Uint8Array(32).fill(index + 1))
 }
 
@@ -176,7 +176,7 @@ describe('NetworkAgreementDriver', () => {
     const members = new Members()
     await members.createNetwork()
     await members.drivers[1]?.waitForVersion()
-    const otherMembers = [0, 2, 3].map((index) => members.addressOf(index))
+    const otherMembers = [0, 2, 3].map((index) => members.getAddress(index))
     assert.deepEqual(new Set((await members.membership(1)).online), new Set(otherMembers))
 
     await members.clock.advance(45_000)
@@ -199,7 +199,7 @@ describe('NetworkAgreementDriver', () => {
       if (isNewcomer) await members.approve({ ...current, members: [...current.members, ...requests] }, 0, 1, 2)
       await members.clock.advance(5 * SETTINGS.intervalMs)
 
-      const others = current.members.filter(({ signer }) => signer !== members.addressOf(index))
+      const others = current.members.filter(({ signer }) => signer !== members.getAddress(index))
       await members.approve({ ...current, members: others }, 0, 1, 2)
       await members.clock.advance(5 * SETTINGS.intervalMs)
       const after = await members.membership(0)
@@ -212,7 +212,7 @@ describe('NetworkAgreementDriver', () => {
     const members = new Members()
     await members.createNetwork()
     const { current } = await members.membership(0)
-    const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
+    const present = current.members.filter(({ signer }) => signer !== members.getAddress(3))
     await members.approve({ ...current, members: present }, 0, 1, 2)
     await members.clock.advance(5 * SETTINGS.intervalMs)
     const requestsAfter = async (isJoining: boolean): Promise<readonly string[]> => {
@@ -229,7 +229,7 @@ describe('NetworkAgreementDriver', () => {
     const members = new Members()
     await members.createNetwork()
     const { current } = await members.membership(0)
-    const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
+    const present = current.members.filter(({ signer }) => signer !== members.getAddress(3))
     members.disconnect(3)
     await members.approve({ ...current, members: present }, 0, 1, 2)
     await members.clock.advance(5 * SETTINGS.intervalMs)
@@ -242,9 +242,9 @@ describe('NetworkAgreementDriver', () => {
   })
 
   test('keeps an old change when former members sign it again to postpone it', async () => {
-    const signers = [0, 1, 2, 3].map((index) => toPrivateKey(keyOf(index)))
+    const signers = [0, 1, 2, 3].map((index) => toPrivateKey(createKey(index)))
     const first = firstVersion(signers.map((signer) => [signer, '']))
-    const present = [0, 4, 5].map((index) => ({ signer: toPrivateKey(keyOf(index)).address, name: '' }))
+    const present = [0, 4, 5].map((index) => ({ signer: toPrivateKey(createKey(index)).address, name: '' }))
     const versionFrom = (firstRound: number, number: number): SignedVersion =>
       nextVersion(first, { minimum: 2, members: present, firstRound, number }, signers)
     const changed = async (daysAgo: number): Promise<boolean> => {
@@ -269,9 +269,9 @@ describe('NetworkAgreementDriver', () => {
     await members.createNetwork({ away: 3 })
     const { current, version, pending } = await members.membership(0)
     assert.equal(version, undefined)
-    assert.deepEqual(new Set(pending[0]?.signedBy), new Set([0, 1, 2].map((index) => members.addressOf(index))))
+    assert.deepEqual(new Set(pending[0]?.signedBy), new Set([0, 1, 2].map((index) => members.getAddress(index))))
     assert.deepEqual((await members.drivers[1]?.getMembership())?.pending[0]?.signedBy?.length, 3)
-    const present = current.members.filter(({ signer }) => signer !== members.addressOf(3))
+    const present = current.members.filter(({ signer }) => signer !== members.getAddress(3))
     await members.approve({ ...current, members: present }, 0)
     const founded = (await members.membership(2)).version
     assert.ok(founded !== undefined)
@@ -315,7 +315,7 @@ describe('NetworkAgreementDriver', () => {
     await members.clock.advance(1_000)
     const requests = async () => (await members.membership(0)).requests.length
     assert.equal(await requests(), 1)
-    await members.drivers[0]?.dismiss([members.addressOf(4)])
+    await members.drivers[0]?.dismiss([members.getAddress(4)])
     members.start(0)
     await members.clock.advance(1_000)
     assert.equal(await requests(), 0)
@@ -357,7 +357,7 @@ describe('NetworkAgreementDriver', () => {
     if (isErr(invitation)) assert.fail(invitation.error)
     members.start(4, acceptInvitation(invitation, 'lagos'))
     await members.clock.advance(1_000)
-    const without3 = current.members.filter(({ signer }) => signer !== members.addressOf(3))
+    const without3 = current.members.filter(({ signer }) => signer !== members.getAddress(3))
     await members.approve({ ...current, members: without3 }, 0)
     const log = (index: number): string => members.loggers[index]?.at('info').join('\n') ?? ''
     assert.match(log(1), /0x\w+ "lagos" asks/)
@@ -403,7 +403,7 @@ describe('NetworkAgreementDriver', () => {
     assert.deepEqual((await joined.getMembership()).version, (await members.membership(0)).version)
     assert.deepEqual((await members.membership(2)).requests, [
       {
-        signer: members.addressOf(4),
+        signer: members.getAddress(4),
         name: 'lagos',
         requestedAt: (await members.membership(2)).requests[0]?.requestedAt,
       },
@@ -425,7 +425,7 @@ describe('NetworkAgreementDriver', () => {
     await members.approve(other, 2)
     const { pending } = await members.membership(1)
     assert.deepEqual(
-      pending.filter(({ approvedBy }) => approvedBy.includes(members.addressOf(2))).map(({ change }) => change),
+      pending.filter(({ approvedBy }) => approvedBy.includes(members.getAddress(2))).map(({ change }) => change),
       [other],
     )
     await members.approve(other, 0, 1)
@@ -461,7 +461,7 @@ describe('NetworkAgreementDriver', () => {
   test('takes over a statically configured network, including the round ranges of its signers', async () => {
     const members = new Members()
     const [first, ...others] = [0, 1, 2, 3].map((index) => ({
-      address: members.addressOf(index),
+      address: members.getAddress(index),
       fromRound: undefined,
       toRound: undefined,
     }))

@@ -26,10 +26,10 @@ const CHANGE = { ...getVersionChange(first.version), quietPeriod: 10_000 }
 const OTHER = { ...CHANGE, quietPeriod: 20_000 }
 const ROUND = 100 as Round
 const NOW_MS = ROUND * first.version.interval
-const of = { parent: first, change: CHANGE }
+const subject = { parent: first, change: CHANGE }
 
 /** What the node of bob knows and decides after the first version. */
-function agreementOf(decisions: Partial<LocalDecisions> = {}): NetworkAgreement {
+function createAgreement(decisions: Partial<LocalDecisions> = {}): NetworkAgreement {
   const root = { kind: 'version', id: first.id } as const
   return new NetworkAgreement({
     root,
@@ -40,8 +40,8 @@ function agreementOf(decisions: Partial<LocalDecisions> = {}): NetworkAgreement 
 }
 
 /** The start of the next turn of a member, which is still in {@link ROUND}. */
-function turnOf({ address }: TestSigner): number {
-  const { next } = agreementOf()
+function findTurnStartMs({ address }: TestSigner): number {
+  const { next } = createAgreement()
   const starts = [0, 1, 2, 3].map((turn) => NOW_MS + turn * TURN_MS)
   return starts.find((startMs) => getScheduledLeader(next, startMs) === address) ?? assert.fail()
 }
@@ -55,26 +55,26 @@ function signNext(agreement: NetworkAgreement, nowMs: number): Approval | undefi
 
 /** The version that alice has created of {@link CHANGE}, in an attempt that three members approved. */
 function proposal(number = 5) {
-  const approvals = [alice, bob, carol].map((signer) => approvalBy(signer, { ...of, number }))
+  const approvals = [alice, bob, carol].map((signer) => approvalBy(signer, { ...subject, number }))
   return { ...nextVersion(first, { ...CHANGE, firstRound: ROUND + 3, number }, [alice]), approvals }
 }
 
 test('the newest approval of each member counts, if its change is known and possible', () => {
-  const agreement = agreementOf()
+  const agreement = createAgreement()
   const takes = (signed: SignedApproval, changes = [CHANGE]): boolean =>
     agreement.receivePending({ changes, approvals: [signed], proposed: [] })
   const impossible = { ...CHANGE, minimum: 5 }
-  assert.equal(takes(approvalBy(alice, of), []), false, 'nobody has sent the change')
+  assert.equal(takes(approvalBy(alice, subject), []), false, 'nobody has sent the change')
   assert.equal(takes(approvalBy(alice, { parent: first, change: impossible }), [impossible]), false)
-  assert.equal(takes(approvalBy(testSigner(9), of)), false)
-  assert.equal(takes(approvalBy(alice, { ...of, parent: proposal() })), false, 'it is for another place')
+  assert.equal(takes(approvalBy(testSigner(9), subject)), false)
+  assert.equal(takes(approvalBy(alice, { ...subject, parent: proposal() })), false, 'it is for another place')
   for (const [number, isTaken] of [
     [5, true],
     [5, false],
     [4, false],
     [6, true],
   ] as const) {
-    assert.equal(takes(approvalBy(alice, { ...of, number })), isTaken, `${number}`)
+    assert.equal(takes(approvalBy(alice, { ...subject, number })), isTaken, `${number}`)
   }
   assert.deepEqual(
     agreement.pending.approvals.map(({ approval }) => approval.number),
@@ -86,7 +86,7 @@ test('the newest approval of each member counts, if its change is known and poss
 
 test('a node signs the version of a change that its operator approved, unless it has promised or signed something newer', () => {
   const version = proposal()
-  const { approval } = approvalBy(bob, { ...of, number: 6, leader: carol.address })
+  const { approval } = approvalBy(bob, { ...subject, number: 6, leader: carol.address })
   const newer = nextVersion(first, { ...CHANGE, firstRound: ROUND + 3, number: 6 }, [])
   const cases: Readonly<Record<string, readonly [decisions: Partial<LocalDecisions>, round: number, signs: boolean]>> =
     {
@@ -100,7 +100,7 @@ test('a node signs the version of a change that its operator approved, unless it
       'it begins too soon': [{ change: CHANGE }, ROUND + 2, false],
     }
   for (const [name, [decisions, round, signs]] of Object.entries(cases)) {
-    const agreement = agreementOf(decisions)
+    const agreement = createAgreement(decisions)
     agreement.receivePending({ changes: [CHANGE], approvals: [], proposed: [version] })
     const task = agreement.getNextTask(round * first.version.interval)
     assert.equal(task?.kind === 'version', signs, name)
@@ -113,24 +113,24 @@ test('a node signs the version of a change that its operator approved, unless it
 
 test('a node joins the newest attempt for its change, and leads its own if there is none', () => {
   const attemptAfter = (...approvals: readonly SignedApproval[]): readonly unknown[] => {
-    const agreement = agreementOf({ change: CHANGE })
+    const agreement = createAgreement({ change: CHANGE })
     agreement.receivePending({ changes: [CHANGE, OTHER], approvals, proposed: [] })
-    const task = agreement.getNextTask(turnOf(dave))
+    const task = agreement.getNextTask(findTurnStartMs(dave))
     assert.ok(task?.kind === 'approval')
     agreement.completeTask(task, new Uint8Array(65), NOW_MS)
-    assert.equal(agreement.getNextTask(turnOf(dave)), undefined, 'it has approved')
+    assert.equal(agreement.getNextTask(findTurnStartMs(dave)), undefined, 'it has approved')
     return [task.approval.leader, task.approval.number]
   }
-  const byCarol = approvalBy(carol, { ...of, leader: carol.address, number: 7 })
+  const byCarol = approvalBy(carol, { ...subject, leader: carol.address, number: 7 })
   assert.deepEqual(attemptAfter(), [bob.address, 2])
-  assert.deepEqual(attemptAfter(approvalBy(alice, of)), [alice.address, 5])
-  assert.deepEqual(attemptAfter(approvalBy(alice, of), byCarol), [carol.address, 7])
-  assert.deepEqual(attemptAfter(approvalBy(carol, of)), [bob.address, 2], 'its leader has not approved it')
+  assert.deepEqual(attemptAfter(approvalBy(alice, subject)), [alice.address, 5])
+  assert.deepEqual(attemptAfter(approvalBy(alice, subject), byCarol), [carol.address, 7])
+  assert.deepEqual(attemptAfter(approvalBy(carol, subject)), [bob.address, 2], 'its leader has not approved it')
   assert.deepEqual(attemptAfter(approvalBy(alice, { parent: first, change: OTHER })), [bob.address, 2])
-  const limit = getNumberLimit(agreementOf().next, turnOf(dave))
-  assert.deepEqual(attemptAfter(approvalBy(alice, { ...of, number: limit })), [alice.address, limit])
+  const limit = getNumberLimit(createAgreement().next, findTurnStartMs(dave))
+  assert.deepEqual(attemptAfter(approvalBy(alice, { ...subject, number: limit })), [alice.address, limit])
   assert.deepEqual(
-    attemptAfter(approvalBy(alice, { ...of, number: limit + 1 })),
+    attemptAfter(approvalBy(alice, { ...subject, number: limit + 1 })),
     [bob.address, 2],
     'it uses up numbers',
   )
@@ -138,13 +138,13 @@ test('a node joins the newest attempt for its change, and leads its own if there
 
 test('the member that leads an attempt creates the version once enough others have approved the same attempt', () => {
   const taskAfter = (...numbers: readonly number[]): SigningTask | undefined => {
-    const own = approvalBy(bob, { ...of, leader: bob.address })
-    const agreement = agreementOf({ change: CHANGE, approval: own.approval })
+    const own = approvalBy(bob, { ...subject, leader: bob.address })
+    const agreement = createAgreement({ change: CHANGE, approval: own.approval })
     const others = numbers.map((number, index) =>
-      approvalBy([alice, carol][index] ?? dave, { ...of, leader: bob.address, number }),
+      approvalBy([alice, carol][index] ?? dave, { ...subject, leader: bob.address, number }),
     )
     agreement.receivePending({ changes: [CHANGE], approvals: [own, ...others], proposed: [] })
-    return agreement.getNextTask(turnOf(dave))
+    return agreement.getNextTask(findTurnStartMs(dave))
   }
   const task = taskAfter(5, 5)
   assert.ok(task?.kind === 'version')
@@ -158,8 +158,8 @@ test('the member that leads an attempt creates the version once enough others ha
 })
 
 test('a new attempt begins when an approved attempt produced no version, or the member has signed a version since', () => {
-  const own = approvalBy(bob, { ...of, leader: bob.address })
-  const others = [alice, carol].map((signer) => approvalBy(signer, { ...of, leader: bob.address }))
+  const own = approvalBy(bob, { ...subject, leader: bob.address })
+  const others = [alice, carol].map((signer) => approvalBy(signer, { ...subject, leader: bob.address }))
   const { version: signed } = nextVersion(first, { ...CHANGE, firstRound: ROUND + 1, number: 5 }, [])
   const version = proposal()
   for (const [approvals, proposed, decisions, number] of [
@@ -168,58 +168,58 @@ test('a new attempt begins when an approved attempt produced no version, or the 
     [others.slice(1), [], { signed }, 6],
     [others, [version], { signed: version.version }, undefined],
   ] as const) {
-    const agreement = agreementOf({ change: CHANGE, approval: own.approval, ...decisions })
+    const agreement = createAgreement({ change: CHANGE, approval: own.approval, ...decisions })
     agreement.receivePending({ changes: [CHANGE], approvals: [own, ...approvals], proposed })
-    agreement.retry(turnOf(dave))
-    const task = agreement.getNextTask(turnOf(dave))
+    agreement.retry(findTurnStartMs(dave))
+    const task = agreement.getNextTask(findTurnStartMs(dave))
     assert.equal(task?.kind === 'approval' ? task.approval.number : undefined, number)
   }
 })
 
 test('a node follows each leader once, and then only in its turn', () => {
-  const agreement = agreementOf({ change: CHANGE })
+  const agreement = createAgreement({ change: CHANGE })
   const follows = (leader: TestSigner, number: number, nowMs: number): boolean => {
-    const approvals = [approvalBy(leader, { ...of, leader: leader.address, number })]
+    const approvals = [approvalBy(leader, { ...subject, leader: leader.address, number })]
     agreement.receivePending({ changes: [CHANGE], approvals, proposed: [] })
     return signNext(agreement, nowMs)?.number === number
   }
-  assert.equal(follows(alice, 5, turnOf(dave)), true)
-  assert.equal(follows(alice, 6, turnOf(dave)), false)
-  assert.equal(follows(alice, 7, turnOf(alice)), true)
-  assert.equal(follows(carol, 8, turnOf(alice)), false, 'it stays with the leader on turn')
-  assert.equal(follows(carol, 9, turnOf(dave)), true)
+  assert.equal(follows(alice, 5, findTurnStartMs(dave)), true)
+  assert.equal(follows(alice, 6, findTurnStartMs(dave)), false)
+  assert.equal(follows(alice, 7, findTurnStartMs(alice)), true)
+  assert.equal(follows(carol, 8, findTurnStartMs(alice)), false, 'it stays with the leader on turn')
+  assert.equal(follows(carol, 9, findTurnStartMs(dave)), true)
 })
 
 test('in its turn, a node outbids all attempts within the limit, and does not wait for their versions', () => {
-  const agreement = agreementOf({ change: CHANGE })
-  signNext(agreement, turnOf(dave))
+  const agreement = createAgreement({ change: CHANGE })
+  signNext(agreement, findTurnStartMs(dave))
   const approvals = [
-    approvalBy(alice, of),
-    approvalBy(carol, { ...of, number: 9 }),
-    approvalBy(dave, { ...of, number: 2 ** 40 }),
+    approvalBy(alice, subject),
+    approvalBy(carol, { ...subject, number: 9 }),
+    approvalBy(dave, { ...subject, number: 2 ** 40 }),
   ]
   agreement.receivePending({ changes: [CHANGE], approvals, proposed: [proposal()] })
-  signNext(agreement, turnOf(dave))
-  agreement.retry(turnOf(dave))
-  assert.equal(signNext(agreement, turnOf(dave)), undefined)
-  agreement.retry(turnOf(bob))
-  assert.equal(signNext(agreement, turnOf(bob))?.number, 10)
+  signNext(agreement, findTurnStartMs(dave))
+  agreement.retry(findTurnStartMs(dave))
+  assert.equal(signNext(agreement, findTurnStartMs(dave)), undefined)
+  agreement.retry(findTurnStartMs(bob))
+  assert.equal(signNext(agreement, findTurnStartMs(bob))?.number, 10)
 })
 
 test('a leader does not count the approvals of another leader with the same number', () => {
-  const own = approvalBy(bob, { ...of, leader: bob.address })
-  const agreement = agreementOf({ change: CHANGE, approval: own.approval })
+  const own = approvalBy(bob, { ...subject, leader: bob.address })
+  const agreement = createAgreement({ change: CHANGE, approval: own.approval })
   const approvals = [
     own,
-    approvalBy(alice, { ...of, leader: bob.address }),
-    approvalBy(dave, { ...of, leader: dave.address }),
+    approvalBy(alice, { ...subject, leader: bob.address }),
+    approvalBy(dave, { ...subject, leader: dave.address }),
   ]
   agreement.receivePending({ changes: [CHANGE], approvals, proposed: [] })
   assert.equal(agreement.getNextTask(NOW_MS), undefined)
 })
 
 test('a peer cannot replace the approvals of a known version', () => {
-  const agreement = agreementOf()
+  const agreement = createAgreement()
   const known = proposal()
   const stripped = { ...signVersion(known.version, [dave]), approvals: [] }
   for (const proposed of [known, stripped])
@@ -231,7 +231,7 @@ test('a peer cannot replace the approvals of a known version', () => {
 test('a node reports the change that it signed until a later attempt at another change is certified', () => {
   const signed = nextVersion(first, { ...OTHER, firstRound: ROUND, number: 4 }, []).version
   const reportAfter = (number: number): readonly unknown[] => {
-    const agreement = agreementOf({ change: CHANGE, signed })
+    const agreement = createAgreement({ change: CHANGE, signed })
     agreement.receivePending({
       changes: [],
       approvals: [],
@@ -245,9 +245,9 @@ test('a node reports the change that it signed until a later attempt at another 
 })
 
 test('a node is a witness for members of release 0.5 that stay locked, without becoming locked itself', () => {
-  const agreement = agreementOf({ change: CHANGE })
+  const agreement = createAgreement({ change: CHANGE })
   const locked = approvalBy(carol, {
-    ...of,
+    ...subject,
     number: 6,
     leader: carol.address,
     signedNumber: 3,
@@ -257,19 +257,19 @@ test('a node is a witness for members of release 0.5 that stay locked, without b
   agreement.receivePending({ changes: [CHANGE], approvals: [locked], proposed: [], certificates })
   const witness = signNext(agreement, NOW_MS)
   assert.deepEqual([witness?.signedNumber, witness?.signedChange], [5, getChangeId(CHANGE)])
-  assert.equal(agreementOf(agreement.decisions).lock.signedNumber, 0)
+  assert.equal(createAgreement(agreement.decisions).lock.signedNumber, 0)
 })
 
 test('a node stays locked even if it learns what it has signed only from its own approval', () => {
   const report = { signedNumber: 4, signedChange: getChangeId(OTHER) }
-  const returned = approvalBy(bob, { ...of, ...report })
-  assert.deepEqual(agreementOf({ approval: returned.approval }).lock, report, 'saved by release 0.5')
+  const returned = approvalBy(bob, { ...subject, ...report })
+  assert.deepEqual(createAgreement({ approval: returned.approval }).lock, report, 'saved by release 0.5')
 
-  const afterDiskLoss = agreementOf()
+  const afterDiskLoss = createAgreement()
   afterDiskLoss.receivePending({ changes: [CHANGE], approvals: [returned], proposed: [] })
   afterDiskLoss.approve(OTHER)
   assert.equal(signNext(afterDiskLoss, NOW_MS)?.number, 6)
-  assert.deepEqual(agreementOf(afterDiskLoss.decisions).lock, report)
+  assert.deepEqual(createAgreement(afterDiskLoss.decisions).lock, report)
 })
 
 test('a longer chain resets the decisions of the node, and an equally long chain does not', () => {
@@ -277,8 +277,8 @@ test('a longer chain resets the decisions of the node, and an equally long chain
     return nextVersion(first, { ...CHANGE, firstRound: ROUND, number }, [alice, bob, carol])
   })
   assert.ok(second && replacing)
-  const agreement = agreementOf({ change: CHANGE })
-  agreement.receivePending({ changes: [CHANGE], approvals: [approvalBy(alice, of)], proposed: [proposal()] })
+  const agreement = createAgreement({ change: CHANGE })
+  agreement.receivePending({ changes: [CHANGE], approvals: [approvalBy(alice, subject)], proposed: [proposal()] })
   assert.equal(agreement.receiveChain([first, second], NOW_MS), undefined)
   assert.deepEqual(agreement.pending, { changes: [], approvals: [], proposed: [], certificates: [] })
   assert.deepEqual([agreement.decisions, agreement.next.parentId], [NO_DECISIONS, second.id])
@@ -295,7 +295,7 @@ test('a longer chain resets the decisions of the node, and an equally long chain
 })
 
 test('only the sixteen proposed versions with the highest numbers are kept', () => {
-  const agreement = agreementOf()
+  const agreement = createAgreement()
   for (let number = 20; number > 2; number--) {
     agreement.receivePending({ changes: [CHANGE], approvals: [], proposed: [proposal(number)] })
   }

@@ -20,7 +20,7 @@ import type { DayProblem } from '../../../../src/db/verify/signed-records.ts'
 
 const KEY = new Uint8Array(32).fill(7)
 
-function rowOf(priceText: string, pair = 'ETH-USD'): CommittedRow {
+function createRow(priceText: string, pair = 'ETH-USD'): CommittedRow {
   const price = parsePrice(priceText)
   assert.ok(!isPriceParseError(price))
   const proposer = nobleSecp256k1.getAddress(KEY)
@@ -43,9 +43,9 @@ function rowOf(priceText: string, pair = 'ETH-USD'): CommittedRow {
 
 describe('price table', () => {
   it('has a header and one line per row, with aligned columns', () => {
-    const { proposer } = rowOf('1').attestation.statement
+    const { proposer } = createRow('1').attestation.statement
     const short = `${proposer.slice(0, 6)}…${proposer.slice(-4)}`
-    const rows = [rowOf('3021.455'), rowOf('0.000000000000000001', 'BTC-USDC')]
+    const rows = [createRow('3021.455'), createRow('0.000000000000000001', 'BTC-USDC')]
     const [first, second] = rows.map(({ attestation }) => attestation.id.slice(0, 10))
     assert.equal(
       createListFormatter(ROW_FORMAT, { width: Infinity })(rows),
@@ -61,23 +61,23 @@ describe('price table', () => {
 
 describe('price table on a narrow terminal', () => {
   it('omits columns instead of wrapping lines, and keeps the same columns for further rows', () => {
-    const lines = createListFormatter(ROW_FORMAT, { width: 80 })([rowOf('3021.455')]).split('\n')
+    const lines = createListFormatter(ROW_FORMAT, { width: 80 })([createRow('3021.455')]).split('\n')
     assert.deepEqual(lines[0]?.split(/ +/), ['observed', 'pair', 'price', 'round', 'proposer', 'signers'])
     assert.ok(lines.every((line) => line.length <= 80))
     const narrow = createListFormatter(ROW_FORMAT, { width: 52 })
-    assert.match(narrow([rowOf('3021.455')]), /^observed +pair +price +proposer\n/)
+    assert.match(narrow([createRow('3021.455')]), /^observed +pair +price +proposer\n/)
     assert.equal(
-      narrow([rowOf('3021.455')])
+      narrow([createRow('3021.455')])
         .split('\n')[0]
         ?.includes('…'),
       true,
     )
-    assert.equal(narrow([rowOf('3021.455')]).includes('2893000'), false)
+    assert.equal(narrow([createRow('3021.455')]).includes('2893000'), false)
   })
 })
 
 /** A round of one row. */
-function roundOf(row: CommittedRow): CommittedRound {
+function createRound(row: CommittedRow): CommittedRound {
   const { pair, round, proposer, price } = row.attestation.statement
   const median = formatPrice(price)
   return {
@@ -92,10 +92,10 @@ function roundOf(row: CommittedRow): CommittedRound {
 
 describe('round table', () => {
   it('shows time, price, proposals, finality and id on an 80-column terminal, and more on a wider one', () => {
-    const row = rowOf('3021.455')
+    const row = createRow('3021.455')
     const id = row.attestation.id.slice(0, 10)
     assert.equal(
-      createListFormatter(ROUND_FORMAT, { width: 80 })([roundOf(row)]),
+      createListFormatter(ROUND_FORMAT, { width: 80 })([createRound(row)]),
       [
         'time                  pair        price    round  proposals  final  id',
         `2025-01-02 03:04:05Z  ETH-USD  3021.455  2893000          1  yes    ${id}`,
@@ -103,7 +103,7 @@ describe('round table', () => {
       ].join('\n'),
     )
     assert.match(
-      createListFormatter(ROUND_FORMAT, { width: Infinity })([roundOf(row)]),
+      createListFormatter(ROUND_FORMAT, { width: Infinity })([createRound(row)]),
       / signers .* network\n.* gossip-price\n$/,
     )
   })
@@ -111,7 +111,7 @@ describe('round table', () => {
 
 describe('prices as CSV', () => {
   it('quote text that a spreadsheet would interpret as a formula or as several fields', () => {
-    const row = rowOf('3021.455', '=1,"2"')
+    const row = createRow('3021.455', '=1,"2"')
     const [heading = '', line = ''] = createListFormatter(ROW_FORMAT, { csv: true, width: 80 })([row]).split('\r\n')
     assert.match(heading, /^observedTime,pair,price,/)
     assert.match(line, /^2025-01-02T03:04:05\.678Z,"'=1,""2""",3021\.455,2893000,0x/)
@@ -120,7 +120,7 @@ describe('prices as CSV', () => {
 
 describe('price row as JSON', () => {
   it('contains all data needed to verify its signatures', () => {
-    const row = rowOf('3021.455')
+    const row = createRow('3021.455')
     const line = JSON.parse(createListFormatter(ROW_FORMAT, { json: true, width: 80 })([row]))
     const price = integerToPrice(BigInt(line.priceInteger))
     assert.ok(!isPriceParseError(price))
@@ -134,7 +134,7 @@ describe('price row as JSON', () => {
   })
 
   it('escapes control characters from the database, as do the price table and the list of invalid rows', () => {
-    const row = rowOf('3021.455')
+    const row = createRow('3021.455')
     const { statement } = row.attestation
     const unsafe = { ...row, attestation: { ...row.attestation, statement: { ...statement, pair: 'A\u009b2J\u202e' } } }
     assert.match(createListFormatter(ROW_FORMAT, { width: Infinity })([unsafe]), / A\\u\{9b\}2J\\u\{202e\} /)

@@ -12,7 +12,7 @@ import { defer } from '../../../helpers/defer.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
 /** Returns the error message of a command when the node responds with the given problem document. */
-async function errorMessageOf(t: TestContext, problem: object): Promise<string> {
+async function getErrorMessage(t: TestContext, problem: object): Promise<string> {
   const body = JSON.stringify(problem)
   const server = createServer((socket) => {
     socket.once('data', () => socket.end(`HTTP/1.1 400 Bad Request\r\ncontent-length: ${body.length}\r\n\r\n${body}`))
@@ -84,17 +84,17 @@ describe('a command whose request is rejected', () => {
   it('prints the error for each parameter once', async (t) => {
     const detail = 'The request has invalid parameters: round.'
     const errors = [{ parameter: 'round', detail: 'it must be <= 9999999999' }]
-    assert.equal(await errorMessageOf(t, { detail, errors }), `${detail} round: it must be <= 9999999999.`)
+    assert.equal(await getErrorMessage(t, { detail, errors }), `${detail} round: it must be <= 9999999999.`)
     const whole = 'The parameter cursor is invalid: it is no cursor.'
     assert.equal(
-      await errorMessageOf(t, { detail: whole, errors: [{ parameter: 'cursor', detail: 'it is no cursor' }] }),
+      await getErrorMessage(t, { detail: whole, errors: [{ parameter: 'cursor', detail: 'it is no cursor' }] }),
       whole,
     )
   })
 
   it('prints the detail of a malformed problem document', async (t) => {
     for (const errors of [undefined, 'none', [null, 1, {}, { detail: 1 }]]) {
-      assert.equal(await errorMessageOf(t, { detail: 'No.', errors }), 'No.')
+      assert.equal(await getErrorMessage(t, { detail: 'No.', errors }), 'No.')
     }
   })
 })

@@ -77,7 +77,7 @@ describe('layOutTextTable', () => {
   })
 })
 
-function barOf({ columns = 120, isTTY = true } = {}) {
+function createBar({ columns = 120, isTTY = true } = {}) {
   const written: string[] = []
   const clock = new ManualClock()
   const stream = { columns, isTTY, write: (text: string) => written.push(stripVTControlCharacters(text)) }
@@ -86,7 +86,7 @@ function barOf({ columns = 120, isTTY = true } = {}) {
 
 describe('a progress bar', () => {
   it('is updated at most ten times per second, and shows the remaining time', () => {
-    const { written, clock, bar } = barOf()
+    const { written, clock, bar } = createBar()
     for (let elapsedMs = 0; elapsedMs < 500; elapsedMs += 10) {
       bar.update(elapsedMs / 1_000, () => 'rows')
       clock.compute(10)
@@ -96,14 +96,14 @@ describe('a progress bar', () => {
   })
 
   it('always shows the last step', () => {
-    const { written, bar } = barOf()
+    const { written, bar } = createBar()
     bar.update(1, () => 'the rest')
     assert.match(written[0] ?? '', / 100% the rest$/)
   })
 
   it('fits the terminal width and omits the bar if there is no room', () => {
     for (const columns of [1, 20, 40]) {
-      const { written, clock, bar } = barOf({ columns })
+      const { written, clock, bar } = createBar({ columns })
       clock.compute(100)
       bar.update(0.5, () => 'x'.repeat(40))
       assert.equal(written[0]?.trimStart(), ` 50% ${'x'.repeat(40)}`.slice(0, columns - 1).trimStart())
@@ -111,7 +111,7 @@ describe('a progress bar', () => {
   })
 
   it('prints one line every ten seconds if the output is not a terminal', () => {
-    const { written, clock, bar } = barOf({ isTTY: false })
+    const { written, clock, bar } = createBar({ isTTY: false })
     for (let seconds = 0; seconds <= 20; seconds++) {
       bar.update(0.5, () => 'rows')
       clock.compute(1_000)

@@ -26,8 +26,8 @@ function createMonitor() {
 }
 
 /** Returns how far the other signers' clocks were ahead according to each log line, in milliseconds. */
-function offsetsOf(logger: RecordingLogger, of: 'info' | 'warn'): readonly unknown[] {
-  return logger.lines.filter(({ level }) => level === of).map(({ facts }) => facts?.['clockOffsetMs'])
+function getLoggedOffsets(logger: RecordingLogger, wantedLevel: 'info' | 'warn'): readonly unknown[] {
+  return logger.lines.filter(({ level }) => level === wantedLevel).map(({ facts }) => facts?.['clockOffsetMs'])
 }
 
 describe('an inaccurate clock', () => {
@@ -43,7 +43,7 @@ describe('an inaccurate clock', () => {
   it('causes another warning when the offset changes considerably', () => {
     const { setOffset, logger } = createMonitor()
     for (const ms of [1_500, 2_499, 2_500, 3_749, 3_750, 3_600_000, -1_000]) setOffset(ms)
-    assert.deepEqual(offsetsOf(logger, 'warn'), [-1_500, -2_500, -3_750, -3_600_000, 1_000])
+    assert.deepEqual(getLoggedOffsets(logger, 'warn'), [-1_500, -2_500, -3_750, -3_600_000, 1_000])
     const shown = logger.at('warn').map((line) => / \d\S+ (?:s|min) /.exec(line)?.[0].trim())
     assert.deepEqual(shown, ['1.5 s', '2.5 s', '3.8 s', '60 min', '1.0 s'])
   })
@@ -51,7 +51,7 @@ describe('an inaccurate clock', () => {
   it('is reported as correct again, once, when the offset falls below half a second', () => {
     const { setOffset, logger } = createMonitor()
     for (const ms of [-3_200, -600, -499, 0, -700]) setOffset(ms)
-    assert.deepEqual(offsetsOf(logger, 'info'), [499])
+    assert.deepEqual(getLoggedOffsets(logger, 'info'), [499])
     setOffset(-3_200)
     assert.equal(logger.at('warn').length, 2)
   })
@@ -102,6 +102,6 @@ describe('a price observed with an inaccurate clock', () => {
   it('causes a warning once others would no longer sign it, even if the offset has hardly changed', () => {
     const { setOffset, logger } = createMonitor()
     for (const ms of [9_900, 10_100, 9_900, 10_100]) setOffset(ms)
-    assert.deepEqual(offsetsOf(logger, 'warn'), [-9_900, -10_100])
+    assert.deepEqual(getLoggedOffsets(logger, 'warn'), [-9_900, -10_100])
   })
 })

@@ -19,20 +19,20 @@ const id = digest(statement({ proposer }))
 const among = { among: signers, maximumSigners: MAXIMUM }
 
 /** The sort key defined in docs/protocol.md, computed with another library, in hexadecimal. */
-function sortKey(signer: Address, of = id): string {
+function sortKey(signer: Address, statementId = id): string {
   return createHash('sha256')
-    .update(Buffer.from(`${of.slice(2)}${signer.slice(2)}`, 'hex'))
+    .update(Buffer.from(`${statementId.slice(2)}${signer.slice(2)}`, 'hex'))
     .digest('hex')
 }
 
 const inTurn = others.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
-const turnOf = (own: Address): number => computeCoSignTurn({ id, proposer, localSigner: own }, among)
-const delayOf = (own: Address): number => computeCoSignDelayMs({ id, proposer, localSigner: own }, among)
+const getTurn = (own: Address): number => computeCoSignTurn({ id, proposer, localSigner: own }, among)
+const getDelayMs = (own: Address): number => computeCoSignDelayMs({ id, proposer, localSigner: own }, among)
 
 describe('the turn to co-sign', () => {
   it('is 0 for as many signers as fit in the set besides the proposer, ordered by sha256(id ‖ signer), and then increases by one', () => {
     assert.deepEqual(
-      inTurn.map(turnOf),
+      inTurn.map(getTurn),
       inTurn.map((_, index) => Math.max(0, index - (MAXIMUM - 2))),
     )
   })
@@ -46,13 +46,14 @@ describe('the turn to co-sign', () => {
 
   it('does not depend on the order in which signers are listed', () => {
     const reversed = { ...among, among: signers.toReversed() }
-    for (const own of others) assert.equal(computeCoSignTurn({ id, proposer, localSigner: own }, reversed), turnOf(own))
+    for (const own of others)
+      assert.equal(computeCoSignTurn({ id, proposer, localSigner: own }, reversed), getTurn(own))
   })
 
   it('is computed for an unknown signer as if it were a known one', () => {
     for (const own of inTurn) {
       const unknown = { ...among, among: signers.filter((signer) => signer !== own) }
-      assert.equal(computeCoSignTurn({ id, proposer, localSigner: own }, unknown), turnOf(own))
+      assert.equal(computeCoSignTurn({ id, proposer, localSigner: own }, unknown), getTurn(own))
     }
   })
 
@@ -69,8 +70,8 @@ describe('the turn to co-sign', () => {
 
 describe('the co-sign delay', () => {
   it('is 0 for the first signers, then starts at the minimum delay and grows in ever smaller steps', () => {
-    assert.equal(delayOf(inTurn[MAXIMUM - 2] ?? proposer), 0)
-    const delays = inTurn.slice(MAXIMUM - 1).map(delayOf)
+    assert.equal(getDelayMs(inTurn[MAXIMUM - 2] ?? proposer), 0)
+    const delays = inTurn.slice(MAXIMUM - 1).map(getDelayMs)
     assert.equal(delays[0], CO_SIGN_WAIT_MS)
     assert.equal(delays[MAXIMUM], CO_SIGN_WAIT_MS + CO_SIGN_DOUBLING_MS)
     assert.equal(delays[3 * MAXIMUM], CO_SIGN_WAIT_MS + 2 * CO_SIGN_DOUBLING_MS)
@@ -80,7 +81,7 @@ describe('the co-sign delay', () => {
   })
 
   it('lets a quorum of later signers sign within two seconds when all earlier ones are offline', () => {
-    assert.ok(delayOf(inTurn[MAXIMUM + 1] ?? proposer) < 2_000)
+    assert.ok(getDelayMs(inTurn[MAXIMUM + 1] ?? proposer) < 2_000)
   })
 
   it('is at most a third of the co-sign window, however many signers there are', () => {

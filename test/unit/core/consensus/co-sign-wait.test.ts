@@ -22,14 +22,14 @@ const { id } = attest(proposed, proposer)
 const entries = addresses.map((address) => ({ address, fromRound: undefined, toRound: undefined }))
 const closed = createSignerSet(entries)
 
-function delayOf({ address }: TestSigner, of = id): number {
+function getDelayMs({ address }: TestSigner, statementId = id): number {
   return computeCoSignDelayMs(
-    { id: of, proposer: proposer.address, localSigner: address },
+    { id: statementId, proposer: proposer.address, localSigner: address },
     { among: addresses, maximumSigners: ENGINE_SETTINGS.maximumSigners },
   )
 }
 
-const inTurn = others.toSorted((a, b) => delayOf(a) - delayOf(b))
+const inTurn = others.toSorted((a, b) => getDelayMs(a) - getDelayMs(b))
 const atOnce = inTurn.slice(0, ENGINE_SETTINGS.maximumSigners - 1)
 const [first = assert.fail(), second = assert.fail()] = inTurn.slice(ENGINE_SETTINGS.maximumSigners - 1)
 const last = inTurn.at(-1) ?? assert.fail()
@@ -43,13 +43,13 @@ function consider(
   {
     near = (pair) => Promise.resolve(observation(pair)),
     arrivesAfterMs = 0,
-    of = proposed,
+    proposal = proposed,
     engine = new TestEngine(),
     ...options
   }: {
     readonly near?: LocalObservations['getNearest']
     readonly arrivesAfterMs?: number
-    readonly of?: PriceStatement
+    readonly proposal?: PriceStatement
     readonly engine?: TestEngine
   } & Partial<Pick<CoSignOptions, 'signal' | 'settings'>> = {},
 ) {
@@ -61,10 +61,10 @@ function consider(
     { key: createLocalSigner(curve, own), intervalMs: ENGINE_SETTINGS.intervalMs },
   )
   clock.jumpWall(arrivesAfterMs)
-  const received = attest(of, proposer)
+  const received = attest(proposal, proposer)
   engine.receive(received)
   // A second proposal of the same price puts the statement within the honest range.
-  engine.receive(attest({ ...of, proposer: own.address }, own))
+  engine.receive(attest({ ...proposal, proposer: own.address }, own))
   const startMs = clock.now().monoMs
   const requests: number[] = []
   const answers: { readonly atMs: number; readonly answer: CoSignResult | { readonly thrown: unknown } }[] = []
@@ -81,7 +81,7 @@ function consider(
   const settings = { ...ENGINE_SETTINGS, maxDeviation: 10n ** 7n, signers: closed }
   coSign(
     { signer, observations, clock, pool: engine.engine.pool, changes: new ProposalChanges(clock) },
-    { id: received.id, statement: of, settings, ...options },
+    { id: received.id, statement: proposal, settings, ...options },
   ).then(note, (thrown: unknown) => note({ thrown }))
   return { engine, clock, history, requests, answers }
 }
@@ -107,13 +107,13 @@ describe('a signer', () => {
   it('requests a price and signs only after its delay', async () => {
     for (const own of [first, second, last]) {
       const node = consider(own)
-      await node.clock.advance(delayOf(own) - 1)
+      await node.clock.advance(getDelayMs(own) - 1)
       assert.deepEqual([node.requests, node.answers], [[], []])
       await node.clock.advance(1)
-      assert.deepEqual(node.requests, [delayOf(own)])
+      assert.deepEqual(node.requests, [getDelayMs(own)])
       assert.deepEqual(
         node.answers.map(({ atMs, answer }) => [atMs, wasSigned(answer)]),
-        [[delayOf(own), true]],
+        [[getDelayMs(own), true]],
       )
     }
   })
@@ -121,16 +121,16 @@ describe('a signer', () => {
   it('stores its signature together with those received during its delay', async () => {
     const node = consider(first)
     node.engine.receive(attest(proposed, proposer, ...atOnce.slice(1)))
-    await node.clock.advance(delayOf(first))
+    await node.clock.advance(getDelayMs(first))
     assert.equal(node.history.writes.flat()[0]?.signatures.size, ENGINE_SETTINGS.maximumSigners)
   })
 
   it('neither signs, refuses nor requests a price when the set is full after its delay', async () => {
     const node = consider(first)
-    await node.clock.advance(delayOf(first) - 1)
+    await node.clock.advance(getDelayMs(first) - 1)
     node.engine.receive(full())
     await node.clock.advance(1)
-    assert.deepEqual(node.answers, [{ atMs: delayOf(first), answer: { notNeeded: true } }])
+    assert.deepEqual(node.answers, [{ atMs: getDelayMs(first), answer: { notNeeded: true } }])
     assert.deepEqual([node.requests, node.history.writes], [[], []])
   })
 
@@ -155,7 +155,7 @@ describe('a signer', () => {
   it('signs a statement that reached quorum long ago, as long as its set accepts another signature', async () => {
     const node = consider(last)
     node.engine.receive(attest(proposed, proposer, ...atOnce.slice(1)))
-    await node.clock.advance(delayOf(last))
+    await node.clock.advance(getDelayMs(last))
     assert.deepEqual(
       node.answers.map(({ answer }) => wasSigned(answer)),
       [true],
@@ -165,7 +165,7 @@ describe('a signer', () => {
   it('does not sign in a slot that became contested during its delay', async () => {
     const node = consider(first)
     node.engine.receive(attest(statement({ proposer: proposer.address, price: price('3021.456') }), proposer))
-    await node.clock.advance(delayOf(first))
+    await node.clock.advance(getDelayMs(first))
     assert.deepEqual(
       node.answers.map(({ answer }) => 'objection' in answer && answer.objection.code),
       ['slot-contested'],
@@ -176,7 +176,7 @@ describe('a signer', () => {
   it('measures its delay with the monotonic clock', async () => {
     const node = consider(first)
     node.clock.jumpWall(-5_000)
-    await node.clock.advance(delayOf(first) - 1)
+    await node.clock.advance(getDelayMs(first) - 1)
     assert.equal(node.answers.length, 0)
     await node.clock.advance(1)
     assert.equal(node.answers.length, 1)
@@ -210,21 +210,21 @@ describe("a signer's delay", () => {
   it('is at most half of the time that is left in the collect window if rounds are short', async () => {
     const intervalMs = 1_000
     const engine = new TestEngine({ intervalMs })
-    const of = { ...proposed, round: Math.floor(OBSERVED_AT / intervalMs) as PriceStatement['round'] }
+    const proposal = { ...proposed, round: Math.floor(OBSERVED_AT / intervalMs) as PriceStatement['round'] }
     const settings = { ...ENGINE_SETTINGS, intervalMs, maxDeviation: 10n ** 7n, signers: closed }
-    const ofSigner = attest(of, proposer).id
-    const slow = others.toSorted((a, b) => delayOf(a, ofSigner) - delayOf(b, ofSigner)).at(-1) ?? assert.fail()
-    const node = consider(slow, { engine, of, settings })
+    const ofSigner = attest(proposal, proposer).id
+    const slow = others.toSorted((a, b) => getDelayMs(a, ofSigner) - getDelayMs(b, ofSigner)).at(-1) ?? assert.fail()
+    const node = consider(slow, { engine, proposal, settings })
     await node.clock.advance(1_000)
     assert.deepEqual(node.requests, [1_000])
   })
 
   it('is not shortened for a statement that is too old to be signed, which is then refused', async () => {
     const node = consider(first, { arrivesAfterMs: 61_000 })
-    await node.clock.advance(delayOf(first))
+    await node.clock.advance(getDelayMs(first))
     assert.deepEqual(
       node.answers.map(({ atMs, answer }) => [atMs, 'objection' in answer && answer.objection.code]),
-      [[delayOf(first), 'outside-window']],
+      [[getDelayMs(first), 'outside-window']],
     )
   })
 
@@ -235,10 +235,10 @@ describe("a signer's delay", () => {
         return observation(pair)
       },
     })
-    await node.clock.advance(delayOf(first) + CO_SIGN_WAIT_MS + 1)
+    await node.clock.advance(getDelayMs(first) + CO_SIGN_WAIT_MS + 1)
     assert.equal(node.answers.length, 0)
     node.engine.receive(full())
-    await node.clock.advance(delayOf(first))
+    await node.clock.advance(getDelayMs(first))
     assert.deepEqual(
       node.answers.map(({ answer }) => answer),
       [{ notNeeded: true }],
@@ -249,7 +249,7 @@ describe("a signer's delay", () => {
     const RECOVERED_MS = 56_000
     const node = consider(last, {
       near: async (pair) => {
-        await node.clock.sleep(RECOVERED_MS - delayOf(last))
+        await node.clock.sleep(RECOVERED_MS - getDelayMs(last))
         return observation(pair)
       },
     })
@@ -269,7 +269,7 @@ describe("a signer's delay", () => {
           return observation(pair)
         },
       })
-      await node.clock.advance(delayOf(first) + FEED_MS)
+      await node.clock.advance(getDelayMs(first) + FEED_MS)
       assert.deepEqual(
         node.answers.map(({ answer }) => wasSigned(answer)),
         [!isFull],
@@ -281,11 +281,11 @@ describe("a signer's delay", () => {
     const TIMEOUT_MS = 59_900
     const node = consider(first, {
       near: async () => {
-        await node.clock.sleep(TIMEOUT_MS - delayOf(first))
+        await node.clock.sleep(TIMEOUT_MS - getDelayMs(first))
         return { reason: 'down' }
       },
     })
-    await node.clock.advance(TIMEOUT_MS + delayOf(first) - 1)
+    await node.clock.advance(TIMEOUT_MS + getDelayMs(first) - 1)
     assert.equal(node.answers.length, 0)
     await node.clock.advance(1)
     assert.deepEqual(
@@ -304,7 +304,7 @@ describe('a signer without a local price', () => {
       const requests: number[] = []
       const node = consider(atOnce[0] ?? assert.fail(), {
         settings: { ...ENGINE_SETTINGS, intervalMs, maxDeviation: 10n ** 7n, signers: closed },
-        of: statement({ proposer: proposer.address, round: getRoundAt(OBSERVED_AT, intervalMs) }),
+        proposal: statement({ proposer: proposer.address, round: getRoundAt(OBSERVED_AT, intervalMs) }),
         near: (_pair, { untilMs }) => {
           requests.push(untilMs - OBSERVED_AT)
           return Promise.resolve({ reason: 'down' })
@@ -354,7 +354,7 @@ describe('in an open network', () => {
     engine.receive(attest(before, proposer, ...others.slice(0, 20)))
     engine.receive(attest(statement({ pair: 'BTC-USD', proposer: proposer.address }), proposer, ...others.slice(20)))
     const node = consider(last, { settings, engine })
-    await node.clock.advance(delayOf(last) - 1)
+    await node.clock.advance(getDelayMs(last) - 1)
     assert.equal(node.answers.length, 0)
     await node.clock.advance(1)
     assert.equal(node.answers.length, 1)

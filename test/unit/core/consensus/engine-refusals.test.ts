@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { TestEngine, attestFake as attest, refusalOf } from '../../../helpers/core/test-engine.ts'
+import { TestEngine, attestFake as attest, createSignedRefusal } from '../../../helpers/core/test-engine.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, statement } from '../../../helpers/protocol/statements.ts'
 
 const QUIET_MS = 30_000
@@ -17,7 +17,7 @@ function holding(...signers: Parameters<typeof attest> extends [unknown, ...infe
 describe('a refusal', () => {
   it('is stored with its statement, and reported once', () => {
     const node = holding()
-    const refusal = refusalOf(id, { signer: bob, reason: 'feed-down' })
+    const refusal = createSignedRefusal(id, { signer: bob, reason: 'feed-down' })
     assert.deepEqual(node.handle({ kind: 'refused', refusal }), [{ kind: 'refused', id, refusal }])
     assert.deepEqual(node.handle({ kind: 'refused', refusal }), [])
     assert.deepEqual(node.engine.pool.get(id)?.refusals, new Map([[bob.address, refusal]]))

@@ -217,37 +217,37 @@ describe('a wall clock', () => {
   })
 })
 
-function nextDelayOf(node: TestEngine): number | undefined {
+function getNextDelayMs(node: TestEngine): number | undefined {
   return node.engine.getNextTickDelayMs(node.clock.now())
 }
 
 describe('nextDelayMs', () => {
   it('is undefined when there are no statements', () => {
-    assert.equal(nextDelayOf(new TestEngine()), undefined)
+    assert.equal(getNextDelayMs(new TestEngine()), undefined)
   })
 
   it('is the time until the end of the collect window for a received statement without quorum', async () => {
     const node = new TestEngine()
     node.receive(attest(proposed, alice))
-    assert.equal(nextDelayOf(node), COLLECT_END_MS)
+    assert.equal(getNextDelayMs(node), COLLECT_END_MS)
     await node.until(1_234)
-    assert.equal(nextDelayOf(node), COLLECT_END_MS - 1_234)
+    assert.equal(getNextDelayMs(node), COLLECT_END_MS - 1_234)
     node.clock.jumpWall(1_000)
-    assert.equal(nextDelayOf(node), COLLECT_END_MS - 2_234)
+    assert.equal(getNextDelayMs(node), COLLECT_END_MS - 2_234)
   })
 
   it('is the time until the next repeat, then until the commit, and then until the end of the collect window', async () => {
     const node = new TestEngine()
     node.sign(attest(proposed), alice)
-    assert.equal(nextDelayOf(node), 5_000)
+    assert.equal(getNextDelayMs(node), 5_000)
     await node.until(5_000)
-    assert.equal(nextDelayOf(node), 10_000)
+    assert.equal(getNextDelayMs(node), 10_000)
     await node.until(15_000)
     node.receive(attest(proposed, bob, carol))
-    assert.equal(nextDelayOf(node), QUIET_MS)
+    assert.equal(getNextDelayMs(node), QUIET_MS)
     await node.until(15_000 + QUIET_MS)
     node.settle(id)
-    assert.equal(nextDelayOf(node), COLLECT_END_MS - 45_000)
+    assert.equal(getNextDelayMs(node), COLLECT_END_MS - 45_000)
   })
 
   it('is the time until closing when that is before the commit', async () => {
@@ -256,14 +256,14 @@ describe('nextDelayMs', () => {
     await node.until(QUIET_MS - 1)
     node.receive(attest(proposed, alice, dave))
     await node.until(QUIET_MS)
-    assert.equal(nextDelayOf(node), QUIET_MS - 1)
+    assert.equal(getNextDelayMs(node), QUIET_MS - 1)
   })
 
   it('is 0 when an action is overdue', () => {
     const node = new TestEngine()
     node.receive(attest(proposed, alice))
     node.clock.jumpWall(2 * COLLECT_END_MS)
-    assert.equal(nextDelayOf(node), 0)
+    assert.equal(getNextDelayMs(node), 0)
   })
 
   it('wakes the engine at most three times for a statement', async () => {

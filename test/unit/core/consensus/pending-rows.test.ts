@@ -11,7 +11,7 @@ import { alice, bob, carol, dave, round } from '../../../helpers/protocol/statem
 const rows = Array.from({ length: 3 }, (_, index) => priceRow({ round: round(index) }))
 const [first = assert.fail(), second = assert.fail(), third = assert.fail()] = rows
 const extended = priceRow({ round: round(0) }, [alice, bob, carol, dave])
-const idOf = ({ attestation }: PriceRow) => attestation.id
+const getRowId = ({ attestation }: PriceRow) => attestation.id
 const MINUTE_MS = 60_000
 
 function createKeeper() {
@@ -40,7 +40,7 @@ describe('pending rows', () => {
     const none = { keep: [], release: [], reject: new Map() }
     assert.deepEqual(store.writes, [
       { ...none, keep: [extended, second], release: [third] },
-      { ...none, keep: [first], reject: new Map([[idOf(first), 'price_range']]) },
+      { ...none, keep: [first], reject: new Map([[getRowId(first), 'price_range']]) },
       { ...none, keep: [second] },
     ])
     assert.equal(clock.pending, 0)
@@ -123,7 +123,7 @@ describe('a row with a write outcome', () => {
     const damaged = { ...first, attestation: { ...first.attestation, ...others } }
     store.findLost = () => [damaged, second]
     const time = { network: 'test-network', fromMs: 0, untilMs: 1 }
-    assert.deepEqual(keeper.findLost(time, new Set()).map(idOf), [id])
+    assert.deepEqual(keeper.findLost(time, new Set()).map(getRowId), [id])
   })
 
   it('is kept with the reason and counted when it was rejected', async () => {
@@ -132,7 +132,7 @@ describe('a row with a write outcome', () => {
     keeper.settle(first, { kind: 'rejected', reason: 'price_range' })
     await clock.advance(0)
     assert.deepEqual(store.loadWaiting(), [])
-    assert.deepEqual([...store.reasons], [[idOf(first), 'price_range']])
+    assert.deepEqual([...store.reasons], [[getRowId(first), 'price_range']])
     assert.equal(counters.count('gp_outbox_parked_total'), 1)
   })
 })

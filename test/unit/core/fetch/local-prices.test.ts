@@ -11,7 +11,7 @@ import {
   failing,
   hanging,
   held,
-  observationOf,
+  createObservation,
   priced,
 } from '../../../helpers/core/sources/scripted-feed.ts'
 
@@ -22,8 +22,8 @@ const MINUTE_MS = 60_000
 const never = new AbortController().signal
 
 /** Returns the observed price, or undefined if the result is a failure. */
-const priceOf = (result: Result): string | undefined => ('price' in result ? formatPrice(result.price) : undefined)
-const reasonOf = (result: Result): string => ('reason' in result ? result.reason : assert.fail(inspect(result)))
+const getPrice = (result: Result): string | undefined => ('price' in result ? formatPrice(result.price) : undefined)
+const getReason = (result: Result): string => ('reason' in result ? result.reason : assert.fail(inspect(result)))
 
 const SETTINGS = { intervalMs: 600_000, at: () => ({ pairs: ['ETH-USD', 'ETH-EUR', 'BTC-USD'], source: 'coinbase' }) }
 
@@ -59,53 +59,53 @@ describe('LocalPrices', () => {
 
   describe('stored observations', () => {
     it('returns the observation closest in time, earlier or later', async () => {
-      await add(observationOf('ETH-USD', '1', NOW_MS - 50_000))
-      await add(observationOf('ETH-USD', '2', NOW_MS - 20_000))
-      await add(observationOf('ETH-USD', '3', NOW_MS))
-      assert.equal(priceOf(await kept(NOW_MS - 40_000)), '1')
-      assert.equal(priceOf(await kept(NOW_MS - 30_000)), '2')
-      assert.equal(priceOf(await kept(NOW_MS - 9_000)), '3')
+      await add(createObservation('ETH-USD', '1', NOW_MS - 50_000))
+      await add(createObservation('ETH-USD', '2', NOW_MS - 20_000))
+      await add(createObservation('ETH-USD', '3', NOW_MS))
+      assert.equal(getPrice(await kept(NOW_MS - 40_000)), '1')
+      assert.equal(getPrice(await kept(NOW_MS - 30_000)), '2')
+      assert.equal(getPrice(await kept(NOW_MS - 9_000)), '3')
     })
 
     it('returns an observation at the limit of the window, but not beyond it', async () => {
-      await add(observationOf('ETH-USD', '1', NOW_MS))
-      assert.equal(priceOf(await kept(NOW_MS + MINUTE_MS)), '1')
-      assert.equal(priceOf(await kept(NOW_MS + MINUTE_MS + 1)), undefined)
-      assert.equal(priceOf(await kept(NOW_MS - MINUTE_MS - 1)), undefined)
+      await add(createObservation('ETH-USD', '1', NOW_MS))
+      assert.equal(getPrice(await kept(NOW_MS + MINUTE_MS)), '1')
+      assert.equal(getPrice(await kept(NOW_MS + MINUTE_MS + 1)), undefined)
+      assert.equal(getPrice(await kept(NOW_MS - MINUTE_MS - 1)), undefined)
     })
 
     it('stores observations separately for each pair', async () => {
-      await add(observationOf('ETH-EUR', '1', NOW_MS))
-      assert.equal(priceOf(await kept(NOW_MS)), undefined)
+      await add(createObservation('ETH-EUR', '1', NOW_MS))
+      assert.equal(getPrice(await kept(NOW_MS)), undefined)
     })
 
     it('deletes observations older than three minutes', async () => {
-      await add(observationOf('ETH-USD', '1', NOW_MS))
+      await add(createObservation('ETH-USD', '1', NOW_MS))
       await clock.advance(3 * MINUTE_MS)
-      await add(observationOf('ETH-USD', '2', clock.now().wallMs))
-      assert.equal(priceOf(await kept(NOW_MS)), '1')
+      await add(createObservation('ETH-USD', '2', clock.now().wallMs))
+      assert.equal(getPrice(await kept(NOW_MS)), '1')
       await clock.advance(1)
-      await add(observationOf('ETH-USD', '3', clock.now().wallMs))
-      assert.equal(priceOf(await kept(NOW_MS)), undefined)
+      await add(createObservation('ETH-USD', '3', clock.now().wallMs))
+      assert.equal(getPrice(await kept(NOW_MS)), undefined)
     })
 
     it('stores at most 128 observations of a pair', async () => {
-      for (let i = 0; i < 200; i++) await add(observationOf('ETH-USD', '1', NOW_MS + i))
-      assert.equal(priceOf(await kept(NOW_MS + 71, 0)), undefined)
-      assert.equal(priceOf(await kept(NOW_MS + 72, 0)), '1')
+      for (let i = 0; i < 200; i++) await add(createObservation('ETH-USD', '1', NOW_MS + i))
+      assert.equal(getPrice(await kept(NOW_MS + 71, 0)), undefined)
+      assert.equal(getPrice(await kept(NOW_MS + 72, 0)), '1')
     })
   })
 
   describe('requests to the price feed', () => {
     it('sends no request if a stored observation matches', async () => {
-      await add(observationOf('ETH-USD', '3000', NOW_MS - 59_000))
-      assert.equal(priceOf(await near()), '3000')
+      await add(createObservation('ETH-USD', '3000', NOW_MS - 59_000))
+      assert.equal(getPrice(await near()), '3000')
       assert.equal(feed.calls.length, 1)
     })
 
     it('requests a missing price immediately and stores it', async () => {
-      assert.equal(priceOf(await near()), '3021.455')
-      assert.equal(priceOf(await near()), '3021.455')
+      assert.equal(getPrice(await near()), '3021.455')
+      assert.equal(getPrice(await near()), '3021.455')
       assert.deepEqual(askedAt(), [0])
     })
 
@@ -117,7 +117,7 @@ describe('LocalPrices', () => {
       const other = near('BTC-USD')
       await clock.settle()
       slow.release()
-      assert.deepEqual((await Promise.all([...waiting, other])).map(priceOf), Array(5).fill('3021.455'))
+      assert.deepEqual((await Promise.all([...waiting, other])).map(getPrice), Array(5).fill('3021.455'))
       assert.deepEqual(
         feed.calls.map(({ pairs }) => pairs),
         [['ETH-USD', 'ETH-EUR'], ['BTC-USD']],
@@ -134,7 +134,7 @@ describe('LocalPrices', () => {
       await clock.advance(500)
       assert.deepEqual(askedAt(), [0])
       await askForRound()
-      assert.equal(priceOf(await waiting), '3021.455')
+      assert.equal(getPrice(await waiting), '3021.455')
       assert.deepEqual(askedAt(), [0, 500])
     })
 
@@ -143,9 +143,9 @@ describe('LocalPrices', () => {
       feed.next(slow.step)
       const [leaving, other] = [near('ETH-USD', NOW_MS - MINUTE_MS + 1_000), near()]
       await clock.advance(1_000)
-      assert.equal(priceOf(await leaving), undefined)
+      assert.equal(getPrice(await leaving), undefined)
       slow.release()
-      assert.equal(priceOf(await other), '3021.455')
+      assert.equal(getPrice(await other), '3021.455')
       assert.deepEqual(askedAt(), [0])
     })
 
@@ -156,16 +156,16 @@ describe('LocalPrices', () => {
         untilMs: NOW_MS + 1_000,
       })
       await clock.advance(1_000)
-      assert.equal(priceOf(await waiting), undefined)
+      assert.equal(getPrice(await waiting), undefined)
     })
 
     it('rejects a pair that is not configured without a request', async () => {
-      assert.equal(priceOf(await near('ETH-GBP')), undefined)
+      assert.equal(getPrice(await near('ETH-GBP')), undefined)
       assert.deepEqual(feed.calls, [])
     })
 
     it('sends no request if there is no time left', async () => {
-      assert.equal(priceOf(await near('ETH-USD', NOW_MS - MINUTE_MS)), undefined)
+      assert.equal(getPrice(await near('ETH-USD', NOW_MS - MINUTE_MS)), undefined)
       assert.deepEqual(feed.calls, [])
     })
   })
@@ -175,7 +175,7 @@ describe('LocalPrices', () => {
       feed.next(failing(), failing())
       const waiting = near()
       await clock.advance(10_000)
-      assert.equal(priceOf(await waiting), '3021.455')
+      assert.equal(getPrice(await waiting), '3021.455')
       assert.deepEqual(askedAt(), [0, 2_000, 6_000])
     })
 
@@ -183,9 +183,9 @@ describe('LocalPrices', () => {
       feed.next(priced({ without: ['ETH-USD'] }))
       const [usd, eur] = [near('ETH-USD'), near('ETH-EUR')]
       await clock.settle()
-      assert.equal(priceOf(await eur), '3021.455')
+      assert.equal(getPrice(await eur), '3021.455')
       await clock.advance(2_000)
-      assert.equal(priceOf(await usd), '3021.455')
+      assert.equal(getPrice(await usd), '3021.455')
     })
 
     it('returns the last failure reason at the end of the window and stops retrying', async () => {
@@ -197,7 +197,7 @@ describe('LocalPrices', () => {
       await clock.settle()
       assert.equal(answered, false)
       await clock.advance(1)
-      assert.match(reasonOf(await waiting), /timeout/)
+      assert.match(getReason(await waiting), /timeout/)
       const attempts = feed.calls.length
       assert.ok(attempts >= 6, `${attempts} attempts`)
       await clock.advance(10 * MINUTE_MS)
@@ -209,7 +209,7 @@ describe('LocalPrices', () => {
       feed.always = priced({ without: ['ETH-USD'] })
       const waiting = near()
       await clock.advance(MINUTE_MS)
-      assert.match(reasonOf(await waiting), /ETH-USD$/)
+      assert.match(getReason(await waiting), /ETH-USD$/)
     })
 
     it('does not return the failure reason of an earlier request', async () => {
@@ -220,7 +220,7 @@ describe('LocalPrices', () => {
       feed.always = hanging()
       const second = near('ETH-USD', NOW_MS + MINUTE_MS)
       await clock.advance(MINUTE_MS)
-      assert.doesNotMatch(reasonOf(await second), /timeout/)
+      assert.doesNotMatch(getReason(await second), /timeout/)
       await prices.stop()
     })
 
@@ -228,7 +228,7 @@ describe('LocalPrices', () => {
       feed.always = hanging()
       const waiting = near()
       await clock.advance(MINUTE_MS)
-      assert.equal(priceOf(await waiting), undefined)
+      assert.equal(getPrice(await waiting), undefined)
       await prices.stop()
     })
 
@@ -238,7 +238,7 @@ describe('LocalPrices', () => {
       await clock.advance(29_500)
       assert.ok((askedAt().at(-1) ?? 0) < 25_000)
       feed.always = priced()
-      assert.equal(priceOf(await near()), '3021.455')
+      assert.equal(getPrice(await near()), '3021.455')
       assert.equal(askedAt().at(-1), 29_500)
     })
 
@@ -246,7 +246,7 @@ describe('LocalPrices', () => {
       feed.next(() => Promise.reject(new TypeError('a bug')))
       const waiting = near()
       await clock.advance(2_000)
-      assert.equal(priceOf(await waiting), '3021.455')
+      assert.equal(getPrice(await waiting), '3021.455')
       assert.equal(logger.at('error').length, 1)
     })
   })
@@ -258,7 +258,7 @@ describe('LocalPrices', () => {
       await clock.advance(44_999)
       assert.deepEqual(askedAt(), [0])
       await clock.advance(1)
-      assert.equal(priceOf(await waiting), '3021.455')
+      assert.equal(getPrice(await waiting), '3021.455')
       assert.deepEqual(askedAt(), [0, 45_000])
     })
 
@@ -266,12 +266,12 @@ describe('LocalPrices', () => {
       feed.next(failing('rate-limited', 90_000))
       const first = near()
       await clock.advance(MINUTE_MS)
-      assert.match(reasonOf(await first), /rate-limited/)
+      assert.match(getReason(await first), /rate-limited/)
       const second = near('ETH-USD', NOW_MS + MINUTE_MS)
       await clock.advance(29_999)
       assert.deepEqual(askedAt(), [0])
       await clock.advance(1)
-      assert.equal(priceOf(await second), '3021.455')
+      assert.equal(getPrice(await second), '3021.455')
     })
 
     it('requests a base currency at most once every two seconds', async () => {
@@ -300,7 +300,7 @@ describe('LocalPrices', () => {
       await clock.settle()
       await prices.stop()
       await prices.stop()
-      assert.equal(priceOf(await waiting), undefined)
+      assert.equal(getPrice(await waiting), undefined)
       assert.equal(feed.calls[0]?.signal.aborted, true)
       assert.equal(clock.pending, 0)
     })
@@ -310,13 +310,13 @@ describe('LocalPrices', () => {
       const waiting = near()
       await clock.settle()
       await prices.stop()
-      assert.equal(priceOf(await waiting), undefined)
+      assert.equal(getPrice(await waiting), undefined)
       assert.equal(clock.pending, 0)
     })
 
     it('sends no requests afterwards', async () => {
       await prices.stop()
-      assert.equal(priceOf(await near()), undefined)
+      assert.equal(getPrice(await near()), undefined)
       assert.deepEqual(feed.calls, [])
     })
 

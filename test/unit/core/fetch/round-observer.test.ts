@@ -11,7 +11,7 @@ import {
   failing,
   hanging,
   held,
-  observationOf,
+  createObservation,
   priced,
 } from '../../../helpers/core/sources/scripted-feed.ts'
 
@@ -337,7 +337,7 @@ describe('RoundObserver', () => {
       await clock.settle()
       assert.deepEqual(
         proposed.map(({ observation }) => observation.price),
-        [observationOf('ETH-USD', '3021.455', 0).price],
+        [createObservation('ETH-USD', '3021.455', 0).price],
       )
       await observer.stop()
     })

@@ -429,7 +429,7 @@ function shuffled(attestation: Attestation): Uint8Array[] {
 
 const CODES = [...IGNORE_CODES, ...REJECT_CODES]
 
-const kindOf = (code: IgnoreCode | RejectCode): 'ignore' | 'reject' =>
+const classifyCode = (code: IgnoreCode | RejectCode): 'ignore' | 'reject' =>
   REJECT_CODES.some((each) => each === code) ? 'reject' : 'ignore'
 
 /** Returns a validation result without its severity. */
@@ -446,7 +446,7 @@ describe('validation result codes', () => {
 
   for (const code of CODES) {
     describe(code, () => {
-      const kind = kindOf(code)
+      const kind = classifyCode(code)
 
       for (const { name, bytes, before, options, from, recoveries = 0, delivers = false } of CASES[code] ?? []) {
         it(`returns ${kind} on the prices topic: ${name}`, async () => {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { getTrafficLimits } from '../../../../src/core/gossip/traffic-limits.ts'
-import { networkOf } from '../../../helpers/core/traffic.ts'
+import { createNetworkSettings } from '../../../helpers/core/traffic.ts'
 
 describe('getTrafficLimits', () => {
   it('allows the traffic of two rounds at once and twice the traffic of each round', () => {
-    const { messages, wastedSignatures } = getTrafficLimits(networkOf({ signers: 4 }))
+    const { messages, wastedSignatures } = getTrafficLimits(createNetworkSettings({ signers: 4 }))
     // Prices, statuses and refusals of a round of ten minutes.
     const most = 4 * (4 + 3 * 2) + 5 * (1 + 600 / 7.5) + 2 * 4 * 3
     assert.deepEqual(messages, { capacity: 2 * most + 128, refillPerSecond: (2 * most) / 600 + 4 })
@@ -15,7 +15,7 @@ describe('getTrafficLimits', () => {
 
   it('increases with the maximum number of signers until all signers are counted', () => {
     const [few = 0, more = 0, half, all] = [4, 16, 20, 40].map(
-      (maximumSigners) => getTrafficLimits(networkOf({ signers: 40, maximumSigners })).messages.capacity,
+      (maximumSigners) => getTrafficLimits(createNetworkSettings({ signers: 40, maximumSigners })).messages.capacity,
     )
     assert.ok(few < more)
     assert.equal(half, all)
@@ -23,8 +23,8 @@ describe('getTrafficLimits', () => {
 
   it('uses the limits of 64 signers for an open network', () => {
     assert.deepEqual(
-      getTrafficLimits(networkOf({ signers: 0 })).messages,
-      getTrafficLimits(networkOf({ signers: 64 })).messages,
+      getTrafficLimits(createNetworkSettings({ signers: 0 })).messages,
+      getTrafficLimits(createNetworkSettings({ signers: 64 })).messages,
     )
   })
 })

@@ -12,7 +12,7 @@ import {
 } from '../../../../src/core/keys/native-secp256k1.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
-import { bytes32, signatureOf } from '../../../helpers/core/keys/secp256k1-numbers.ts'
+import { bytes32, joinSignature } from '../../../helpers/core/keys/secp256k1-numbers.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
 const run = promisify(execFile)
@@ -172,7 +172,7 @@ describe('createNativeSecp256k1', () => {
   it('throws an internal error of the library instead of reporting an unrecoverable signature', () => {
     const failing = fails('out of memory')
     const curve = createNativeSecp256k1({ ...mockLibrary, ecdsaRecover: failing, publicKeyCreate: failing })
-    assert.throws(() => curve.recover(digest, signatureOf({ r: 1n, s: 1n, v: 27 })), /out of memory/)
+    assert.throws(() => curve.recover(digest, joinSignature({ r: 1n, s: 1n, v: 27 })), /out of memory/)
     assert.throws(() => curve.getAddress(key), /out of memory/)
   })
 

@@ -12,9 +12,9 @@ import {
   LARGEST,
   ORDER,
   bytes32,
-  partsOf,
-  signatureOf,
-  twinOf,
+  splitSignature,
+  joinSignature,
+  negateS,
 } from '../../../helpers/core/keys/secp256k1-numbers.ts'
 
 const { curve: native, fallback: fault } = loadSecp256k1()
@@ -40,12 +40,12 @@ const lowNumber = number.map((value) => value % (ORDER / 2n))
 const key = fc.bigInt({ min: 1n, max: ORDER - 1n })
 
 type Modification = (signature: Signature) => Signature
-const changed = (change: Partial<ReturnType<typeof partsOf>>): Modification => {
-  return (signature) => signatureOf({ ...partsOf(signature), ...change })
+const changed = (change: Partial<ReturnType<typeof splitSignature>>): Modification => {
+  return (signature) => joinSignature({ ...splitSignature(signature), ...change })
 }
 const modification: fc.Arbitrary<Modification> = fc.oneof(
   fc.constant<Modification>((signature) => signature),
-  fc.constant<Modification>(twinOf),
+  fc.constant<Modification>(negateS),
   fc.nat({ max: 65 * 8 - 1 }).map(
     (bit): Modification =>
       (signature) =>
@@ -75,7 +75,7 @@ function resized(signature: Signature, length: number): Signature {
 }
 
 /** The results of recovery with all validity checks and of the bare curve operation, which must agree without them. */
-function answersOf(curve: Secp256k1, digest: Uint8Array, signature: Signature) {
+function recoverBothWays(curve: Secp256k1, digest: Uint8Array, signature: Signature) {
   const checked = recoverSigner(curve, { id: toHex(digest), signature })
   return { checked, bare: curve.recover(digest, signature) }
 }
@@ -86,8 +86,8 @@ describe('libsecp256k1 and @noble/secp256k1', { skip: fault?.reason ?? false }, 
     fc.assert(
       fc.property(number, key, modification, (digest, privateKey, modify) => {
         const signature = modify(native.sign(bytes32(digest), bytes32(privateKey)))
-        const answers = answersOf(native, bytes32(digest), signature)
-        assert.deepEqual(answers, answersOf(nobleSecp256k1, bytes32(digest), signature), toHex(signature))
+        const answers = recoverBothWays(native, bytes32(digest), signature)
+        assert.deepEqual(answers, recoverBothWays(nobleSecp256k1, bytes32(digest), signature), toHex(signature))
         seen.add(isErr(answers.checked) ? answers.checked.error : 'signer')
       }),
       { numRuns: 100 },

@@ -21,7 +21,7 @@ const REQUEST = {
 }
 
 /** Returns the only fault reported for a USD rate, given as JSON. */
-function faultOf(rateAsJson: string): string {
+function getRateFailure(rateAsJson: string): string {
   const { observations, failures: faults } = parseExchangeResponse(
     `{"data":{"currency":"ETH","rates":{"USD":${rateAsJson}}}}`,
     REQUEST,
@@ -32,7 +32,7 @@ function faultOf(rateAsJson: string): string {
   return faults[0].reason
 }
 
-function errorOf(body: string): SourceError {
+function expectSourceError(body: string): SourceError {
   try {
     parseExchangeResponse(body, REQUEST)
   } catch (error) {
@@ -100,10 +100,11 @@ describe('reading exchange rates', () => {
   const wrong = ['', 'NaN', '-1', '0', '0.000', '1e999', ' 3021', '1000000000000000000', '0.0000000000000000009']
   for (const text of [...wrong, '1'.repeat(40), `3021.${'1'.repeat(70)}`]) {
     const rate = JSON.stringify(text)
-    it(`rejects a rate of ${rate}, and quotes it`, () => assert.ok(faultOf(rate).includes(` ${rate.slice(0, 60)}`)))
+    it(`rejects a rate of ${rate}, and quotes it`, () =>
+      assert.ok(getRateFailure(rate).includes(` ${rate.slice(0, 60)}`)))
   }
   for (const rate of ['3021.455', 'null', '["3021.455"]']) {
-    it(`rejects a rate of ${rate}, which is not a string`, () => assert.doesNotMatch(faultOf(rate), /3021/))
+    it(`rejects a rate of ${rate}, which is not a string`, () => assert.doesNotMatch(getRateFailure(rate), /3021/))
   }
 
   it('reports a quote as missing when only the object prototype has a property of that name', () => {
@@ -115,31 +116,31 @@ describe('reading exchange rates', () => {
   })
 
   it('shortens an invalid rate in the message and escapes line breaks', () => {
-    const reason = faultOf(JSON.stringify(`\n${'x'.repeat(1_000)}`))
+    const reason = getRateFailure(JSON.stringify(`\n${'x'.repeat(1_000)}`))
     assert.ok(reason.length < 200)
     assert.ok(!reason.includes('\n'))
   })
 
   it('truncates invalid text to 60 characters followed by an ellipsis', () => {
     const [whole, longer] = ['x'.repeat(60), 'x'.repeat(61)]
-    assert.ok(faultOf(JSON.stringify(whole)).includes(`"${whole}"`))
-    assert.ok(faultOf(JSON.stringify(longer)).includes(`"${whole}…"`))
-    assert.ok(errorOf(longer).message.endsWith(`"${whole}…"`))
-    assert.ok(errorOf(`{"data":{"currency":"${longer}","rates":{}}}`).message.endsWith(`"${whole}…"`))
+    assert.ok(getRateFailure(JSON.stringify(whole)).includes(`"${whole}"`))
+    assert.ok(getRateFailure(JSON.stringify(longer)).includes(`"${whole}…"`))
+    assert.ok(expectSourceError(longer).message.endsWith(`"${whole}…"`))
+    assert.ok(expectSourceError(`{"data":{"currency":"${longer}","rates":{}}}`).message.endsWith(`"${whole}…"`))
   })
 
   it('escapes control characters in all error messages', () => {
     const text = '\u001b\u007f\u0085\u009b\u009f\u2028\u2029'
     const shown = '\\u001b\\u007f\\u0085\\u009b\\u009f\\u2028\\u2029'
-    assert.ok(faultOf(JSON.stringify(text)).includes(`"${shown}"`))
-    assert.ok(errorOf(text).message.endsWith(`"${shown}"`))
+    assert.ok(getRateFailure(JSON.stringify(text)).includes(`"${shown}"`))
+    assert.ok(expectSourceError(text).message.endsWith(`"${shown}"`))
     const currency = JSON.stringify({ data: { currency: text, rates: {} } })
-    assert.ok(errorOf(currency).message.endsWith(`"${shown}"`), errorOf(currency).message)
+    assert.ok(expectSourceError(currency).message.endsWith(`"${shown}"`), expectSourceError(currency).message)
     assert.ok(findErrorMessage(JSON.stringify({ errors: [{ message: text }] }))?.includes(shown))
   })
 
   it('reports HTML in the error message', () => {
-    const error = errorOf('<!DOCTYPE html><title>Just a moment...</title>')
+    const error = expectSourceError('<!DOCTYPE html><title>Just a moment...</title>')
     assert.equal(error.code, 'not-json')
     assert.match(error.message, / HTML .*GP_PRICEURL/)
   })
@@ -161,7 +162,8 @@ describe('reading exchange rates', () => {
   })
 
   for (const body of ['', '{"data":', 'Service Unavailable', '{"data":{"rates":{"USD":NaN}}}']) {
-    it(`reports a body of ${JSON.stringify(body)} as not JSON`, () => assert.equal(errorOf(body).code, 'not-json'))
+    it(`reports a body of ${JSON.stringify(body)} as not JSON`, () =>
+      assert.equal(expectSourceError(body).code, 'not-json'))
   }
 
   for (const body of [
@@ -174,12 +176,12 @@ describe('reading exchange rates', () => {
     '{"data":{"rates":[]}}',
     '{"rates":{}}',
   ]) {
-    it(`reports ${body} as an unexpected shape`, () => assert.equal(errorOf(body).code, 'unexpected-shape'))
+    it(`reports ${body} as an unexpected shape`, () => assert.equal(expectSourceError(body).code, 'unexpected-shape'))
   }
 
   for (const currency of ['"BTC"', '"eth"', 'null', '7']) {
     it(`rejects a response for currency ${currency} when ETH was requested`, () => {
-      const error = errorOf(`{"data":{"currency":${currency},"rates":{"USD":"3021.455"}}}`)
+      const error = expectSourceError(`{"data":{"currency":${currency},"rates":{"USD":"3021.455"}}}`)
       assert.equal(error.code, 'unexpected-shape')
       assert.match(error.message, / expected ETH, got "[^"\\]*"$/)
     })
@@ -298,7 +300,7 @@ describe('exchange responses', () => {
   })
 })
 
-function urlOf(sources: readonly string[], priceUrl: string | undefined, name: string): string {
+function getExchangeUrl(sources: readonly string[], priceUrl: string | undefined, name: string): string {
   const options = { sources, priceUrl: priceUrl === undefined ? undefined : new URL(priceUrl) }
   const exchange = resolveExchanges(options).get(name)
   assert.ok(exchange)
@@ -317,6 +319,6 @@ describe('the URL of an exchange', () => {
     [SEVERAL, 'http://h/proxy', 'gemini', 'http://h/proxy/gemini/v1/trades/BTCUSD?limit_trades=1'],
   ] as const) {
     it(`for ${name} in GP_SOURCE=${sources.join(',')} is ${expected}${priceUrl ? ` at ${priceUrl}` : ''}`, () =>
-      assert.equal(urlOf(sources, priceUrl, name), expected))
+      assert.equal(getExchangeUrl(sources, priceUrl, name), expected))
   }
 })

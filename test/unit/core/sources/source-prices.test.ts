@@ -17,7 +17,7 @@ describe('the prices of several exchanges', () => {
   })
 
   /** One exchange for each price; those without one cannot be reached. */
-  const sourcesOf = (...prices: readonly (string | undefined)[]) => {
+  const createSources = (...prices: readonly (string | undefined)[]) => {
     const feeds = new Map(NAMES.slice(0, prices.length).map((name) => [name, new ScriptedFeed(clock)]))
     const sources = combineSources({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 10_000_000n })
     const give = (next: typeof prices): void => {
@@ -29,7 +29,7 @@ describe('the prices of several exchanges', () => {
     give(prices)
     return { sources, give }
   }
-  const priceOf = async ({ sources }: ReturnType<typeof sourcesOf>) => {
+  const fetchPrice = async ({ sources }: ReturnType<typeof createSources>) => {
     const { observations, failures: faults } = await sources.fetch(['ETH-USD'], never)
     assert.equal(observations.length + faults.length, 1)
     return observations[0] === undefined ? faults[0]?.reason : formatPrice(observations[0].price)
@@ -49,29 +49,29 @@ describe('the prices of several exchanges', () => {
   ]
   for (const [title, prices, expected] of cases) {
     it(`are combined to ${title}`, async () => {
-      const price = await priceOf(sourcesOf(...prices))
+      const price = await fetchPrice(createSources(...prices))
       if (typeof expected === 'string') assert.equal(price, expected)
       else assert.match(price ?? '', expected)
     })
   }
 
   it('log when an exchange is excluded and when it is used again, but not in every round', async () => {
-    const network = sourcesOf('3000', '3000', undefined)
-    await priceOf(network)
-    await priceOf(network)
+    const network = createSources('3000', '3000', undefined)
+    await fetchPrice(network)
+    await fetchPrice(network)
     assert.match(logger.at('warn').join('\n'), /^.*ETH-USD: the source is unreachable$/)
     network.give(['3000', '3000', '3000'])
-    await priceOf(network)
-    await priceOf(network)
+    await fetchPrice(network)
+    await fetchPrice(network)
     assert.match(logger.at('info').join('\n'), /^Including bitstamp .*ETH-USD again$/)
     assert.equal(logger.at('warn').length, 1)
   })
 
   it('show the latest price of each exchange, with its problem', async () => {
-    const network = sourcesOf('3000', undefined, '3900', '3001')
-    await priceOf(network)
+    const network = createSources('3000', undefined, '3900', '3001')
+    await fetchPrice(network)
     network.give([undefined, undefined, '3900', '3001'])
-    await priceOf(network)
+    await fetchPrice(network)
     assert.deepEqual(
       network.sources
         .getLatestPrices()

@@ -7,7 +7,7 @@ import { MAX_DEFERRED_ROWS } from '../../../../src/core/write/table-writer.ts'
 import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, round } from '../../../helpers/protocol/statements.ts'
-import { type TestWriter, createTestWriter, idsOf } from '../../../helpers/core/test-writer.ts'
+import { type TestWriter, createTestWriter, getRowIds } from '../../../helpers/core/test-writer.ts'
 
 const REASON = 'The partition is missing.'
 const CURRENT_ROUND = OBSERVED_AT / INTERVAL_MS
@@ -25,7 +25,7 @@ const createRows = (count: number): PriceRow[] =>
   }))
 
 function reject({ table }: TestWriter, rows: readonly PriceRow[]): void {
-  for (const id of idsOf(rows)) table.outcomes.set(id, { kind: 'deferred', reason: REASON })
+  for (const id of getRowIds(rows)) table.outcomes.set(id, { kind: 'deferred', reason: REASON })
 }
 
 /** Starts a writer whose table has just rejected `rows`. */
@@ -71,7 +71,7 @@ describe('a row that the table rejects for a fixable reason', () => {
     const { writer, table, clock } = await startRejecting(rows)
     table.writes.length = 0
     await clock.advance(3 * RETRY_INTERVAL_MS)
-    assert.deepEqual(table.writes.flat(), idsOf(rows.slice(0, 3 * SAMPLE_SIZE)))
+    assert.deepEqual(table.writes.flat(), getRowIds(rows.slice(0, 3 * SAMPLE_SIZE)))
     table.outcomes.clear()
     await clock.advance(RETRY_INTERVAL_MS)
     assert.deepEqual([table.committed.size, writer.countWaiting()], [500, 0])

@@ -9,14 +9,14 @@ import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { computeStatementId } from '../../../../src/protocol/typed-data.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, round } from '../../../helpers/protocol/statements.ts'
-import { type TestWriter, createTestWriter, idsOf } from '../../../helpers/core/test-writer.ts'
+import { type TestWriter, createTestWriter, getRowIds } from '../../../helpers/core/test-writer.ts'
 
 const NOW = OBSERVED_AT / INTERVAL_MS
-const rowOf = (roundsAgo: number): PriceRow => {
+const createPastRow = (roundsAgo: number): PriceRow => {
   return priceRow({ round: round(NOW - roundsAgo), observedAt: OBSERVED_AT - roundsAgo * INTERVAL_MS })
 }
-const recent = rowOf(1)
-const old = [rowOf(300), rowOf(1_900)]
+const recent = createPastRow(1)
+const old = [createPastRow(300), createPastRow(1_900)]
 
 /** Creates a node that remembers these rows from an earlier run, with a table that contains them. */
 function createNode(rows: readonly PriceRow[], options: Parameters<typeof createTestWriter>[0] = {}): TestWriter {
@@ -29,7 +29,7 @@ function createNode(rows: readonly PriceRow[], options: Parameters<typeof create
 }
 
 function lose({ table }: TestWriter, rows: readonly PriceRow[]): void {
-  for (const id of idsOf(rows)) table.committed.delete(id)
+  for (const id of getRowIds(rows)) table.committed.delete(id)
 }
 
 const sorted = (ids: readonly StatementId[]): readonly StatementId[] => ids.toSorted()
@@ -45,7 +45,7 @@ describe('rows that a database has lost', () => {
     lose(node, [recent, ...old])
     table.server = '0x02'
     await clock.advance(POLL_INTERVAL_MS + 1_000)
-    assert.deepEqual(sorted(table.writes.flat()), sorted(idsOf([recent, ...old])))
+    assert.deepEqual(sorted(table.writes.flat()), sorted(getRowIds([recent, ...old])))
     assert.equal(logger.at('warn').length, 1)
     assert.equal(logger.lines.find(({ level }) => level === 'warn')?.facts['rows'], 3)
     assert.equal(node.store.written.size, 3)
@@ -56,7 +56,7 @@ describe('rows that a database has lost', () => {
     lose(node, old)
     node.writer.start()
     await node.clock.advance(1_000)
-    assert.deepEqual(sorted(node.table.writes.flat()), sorted(idsOf(old)))
+    assert.deepEqual(sorted(node.table.writes.flat()), sorted(getRowIds(old)))
   })
 
   it('are written by the node that has the first turn', async () => {
@@ -65,7 +65,7 @@ describe('rows that a database has lost', () => {
     lose(node, old)
     node.writer.start()
     await clock.advance(200)
-    assert.deepEqual(table.writes, [idsOf(old.slice(0, 1))])
+    assert.deepEqual(table.writes, [getRowIds(old.slice(0, 1))])
     // Another node writes the other row.
     table.committed.add(old[1]?.attestation.id ?? assert.fail())
     await clock.advance(1_000)
@@ -114,7 +114,7 @@ describe('rows that a database has lost', () => {
       lose(node, old)
       Object.assign(table, { insertions, removals })
       await clock.advance(POLL_INTERVAL_MS + 1_000)
-      assert.equal(table.committed.has(idsOf(old)[0] ?? assert.fail()), isCompared)
+      assert.equal(table.committed.has(getRowIds(old)[0] ?? assert.fail()), isCompared)
     }
   })
 
@@ -127,11 +127,11 @@ describe('rows that a database has lost', () => {
     table.server = '0x02'
     table.loseConnection()
     await clock.advance(1_000)
-    assert.deepEqual(sorted(table.writes.flat()), sorted(idsOf(old)))
+    assert.deepEqual(sorted(table.writes.flat()), sorted(getRowIds(old)))
   })
 
   it('are written in several batches when there are thousands', async () => {
-    const { attestation } = rowOf(1_000)
+    const { attestation } = createPastRow(1_000)
     const many = Array.from({ length: 2_500 }, (_, index) => {
       const statement = { ...attestation.statement, price: BigInt(index + 1) as Price }
       return { attestation: { ...attestation, statement, id: computeStatementId(statement) }, lastSignedAtMs: 0 }
@@ -168,6 +168,6 @@ describe('statements that are missing from the table', () => {
     assert.equal(await writer.countMissing(rounds), 1)
     await clock.advance(1_000)
     assert.equal(await writer.countMissing(rounds), 0)
-    assert.deepEqual(table.writes, [idsOf(old.slice(0, 1))])
+    assert.deepEqual(table.writes, [getRowIds(old.slice(0, 1))])
   })
 })

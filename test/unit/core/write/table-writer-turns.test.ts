@@ -5,7 +5,7 @@ import type { KnownRow } from '../../../../src/core/events.ts'
 import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, round } from '../../../helpers/protocol/statements.ts'
-import { type TestWriter, createTestWriter, idsOf } from '../../../helpers/core/test-writer.ts'
+import { type TestWriter, createTestWriter, getRowIds } from '../../../helpers/core/test-writer.ts'
 
 const STAGGER_MS = 500
 const WRITE_DELAY_MS = 100
@@ -15,8 +15,8 @@ const rows = Array.from({ length: 6 }, (_, index) => priceRow({ round: round(NOW
 const [first = assert.fail(), second = assert.fail(), third = assert.fail()] = rows
 const unreachable = new TableUnavailableError('unreachable', 'The database is unreachable.')
 
-const known = (of: readonly PriceRow[]): KnownRow[] =>
-  of.map(({ attestation }) => ({ id: attestation.id, attestation }))
+const known = (priceRows: readonly PriceRow[]): KnownRow[] =>
+  priceRows.map(({ attestation }) => ({ id: attestation.id, attestation }))
 
 /** Starts a writer, and waits until its initial reconciliation has finished. */
 async function createWriter(): Promise<TestWriter> {
@@ -35,7 +35,7 @@ describe('a row that other nodes should write first', () => {
     await clock.advance(STAGGER_MS)
     assert.deepEqual([table.reads, table.writes], [[{ from: NOW - 2, before: NOW + 1 }], []])
     await clock.advance(WRITE_DELAY_MS)
-    assert.deepEqual(table.writes, [idsOf([second])])
+    assert.deepEqual(table.writes, [getRowIds([second])])
     assert.equal(table.reads.length, 2)
   })
 
@@ -48,7 +48,7 @@ describe('a row that other nodes should write first', () => {
       assert.deepEqual(table.writes, [])
     }
     await clock.advance(WRITE_DELAY_MS)
-    assert.deepEqual(table.writes, [idsOf([second])])
+    assert.deepEqual(table.writes, [getRowIds([second])])
   })
 
   it('is not written if it is already in the table, and neither are other rows that are already there', async () => {
@@ -64,7 +64,7 @@ describe('a row that other nodes should write first', () => {
     ])
     assert.equal(counters.count('gp_rows_total', { outcome: 'present' }), 1)
     await clock.advance(2 * STAGGER_MS)
-    assert.deepEqual(table.writes, [idsOf(rows.slice(3, 4))])
+    assert.deepEqual(table.writes, [getRowIds(rows.slice(3, 4))])
   })
 
   it('does not delay a row with an earlier turn', async () => {
@@ -73,9 +73,9 @@ describe('a row that other nodes should write first', () => {
     await clock.advance(200)
     writer.enqueue(first)
     await clock.advance(WRITE_DELAY_MS)
-    assert.deepEqual([table.reads, table.writes], [[], [idsOf([first])]])
+    assert.deepEqual([table.reads, table.writes], [[], [getRowIds([first])]])
     await clock.advance(2 * STAGGER_MS - 100)
-    assert.deepEqual(table.writes, [idsOf([first]), idsOf([third])])
+    assert.deepEqual(table.writes, [getRowIds([first]), getRowIds([third])])
   })
 
   it('is written in one batch with rows whose turn comes at the same time', async () => {
@@ -84,7 +84,7 @@ describe('a row that other nodes should write first', () => {
     await clock.advance(STAGGER_MS)
     writer.enqueue(second)
     await clock.advance(STAGGER_MS + WRITE_DELAY_MS)
-    assert.deepEqual(table.writes, [idsOf([third, second])])
+    assert.deepEqual(table.writes, [getRowIds([third, second])])
   })
 
   it('is not written again if its write got no response but the row is in the table', async () => {
@@ -115,12 +115,12 @@ describe('after an outage', () => {
     const readsBefore = reads.length
     while (reads.length === readsBefore) await clock.advance(1)
     await clock.advance(WRITE_DELAY_MS)
-    assert.deepEqual(writes, [idsOf([first])])
+    assert.deepEqual(writes, [getRowIds([first])])
     assert.equal(writer.getProblem(), undefined)
     await clock.advance(2 * STAGGER_MS - WRITE_DELAY_MS)
     assert.equal(writes.length, 1)
     await clock.advance(WRITE_DELAY_MS)
-    assert.deepEqual(writes.slice(1), [idsOf([third])])
+    assert.deepEqual(writes.slice(1), [getRowIds([third])])
     assert.deepEqual(outcomes[0], [second.attestation.id, { kind: 'present' }])
   })
 

@@ -9,7 +9,7 @@ import { DAY_MS } from '../../../../src/lib/time.ts'
 import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { INTERVAL_MS, round } from '../../../helpers/protocol/statements.ts'
-import { createTestWriter, idsOf } from '../../../helpers/core/test-writer.ts'
+import { createTestWriter, getRowIds } from '../../../helpers/core/test-writer.ts'
 
 const MINUTE_MS = 60_000
 
@@ -25,7 +25,7 @@ describe('a table writer', () => {
     for (const row of [first, second, first]) writer.enqueue(row)
     assert.equal(writer.countWaiting(), 2)
     await clock.advance(200)
-    assert.deepEqual(table.writes, [idsOf([first, second])])
+    assert.deepEqual(table.writes, [getRowIds([first, second])])
     assert.deepEqual(outcomes, [
       [first.attestation.id, { kind: 'written' }],
       [second.attestation.id, { kind: 'written' }],
@@ -42,7 +42,7 @@ describe('a table writer', () => {
     writer.start()
     for (const row of [first, second, third]) writer.enqueue(row)
     await clock.advance(1_000)
-    assert.deepEqual(table.writes.flat(), idsOf([first, second]))
+    assert.deepEqual(table.writes.flat(), getRowIds([first, second]))
     assert.equal(counters.count('gp_rows_total', { outcome: 'present' }), 2)
     assert.equal(counters.count('gp_commit_conflicts_total', { outcome: 'present' }), 1)
     assert.equal(counters.count('gp_commit_conflicts_total', { outcome: 'slot-taken' }), 1)
@@ -71,7 +71,7 @@ describe('a table writer', () => {
     for (const row of many) writer.enqueue(row)
     writer.start()
     await clock.advance(200)
-    assert.deepEqual(table.writes, [idsOf(many.slice(0, BATCH_SIZE)), idsOf(many.slice(BATCH_SIZE))])
+    assert.deepEqual(table.writes, [getRowIds(many.slice(0, BATCH_SIZE)), getRowIds(many.slice(BATCH_SIZE))])
   })
 
   it('writes rows even when rounds last for days', async () => {
@@ -81,7 +81,7 @@ describe('a table writer', () => {
     writer.start()
     writer.enqueue(first)
     await clock.advance(200)
-    assert.deepEqual([table.writes, logger.at('error')], [[idsOf([first])], []])
+    assert.deepEqual([table.writes, logger.at('error')], [[getRowIds([first])], []])
   })
 
   it('writes nothing before it is started', async () => {
@@ -92,7 +92,7 @@ describe('a table writer', () => {
     writer.start()
     writer.start()
     await clock.advance(200)
-    assert.deepEqual(table.writes, [idsOf([first])])
+    assert.deepEqual(table.writes, [getRowIds([first])])
   })
 
   it('checks the table at startup, so that a wrong password is reported before a row is due', async () => {
@@ -120,7 +120,7 @@ describe('a table writer', () => {
     assert.equal(writer.countWaiting(), 2)
     gate.resolve()
     await clock.advance(200)
-    assert.deepEqual(table.writes, [idsOf([first]), idsOf([second])])
+    assert.deepEqual(table.writes, [getRowIds([first]), getRowIds([second])])
   })
 
   it('reports a rejected row as an error and drops it', async () => {
@@ -180,7 +180,7 @@ describe('while the table is unavailable', () => {
     writer.enqueue(second)
     table.fault = undefined
     await clock.advance(15_000)
-    assert.deepEqual(table.writes.at(-1), idsOf([first, second]))
+    assert.deepEqual(table.writes.at(-1), getRowIds([first, second]))
     assert.equal(outcomes.length, 2)
   })
 

@@ -36,7 +36,7 @@ function falseRow(changes: Partial<RawRow> = {}): RawRow {
   return trueRow({ price: '1.000000000000000000', ...changes })
 }
 
-function auditOf(t: TestContext, source: RowsInMemory, options: TableAuditOptions = {}, isBusy = () => false) {
+function createAudit(t: TestContext, source: RowsInMemory, options: TableAuditOptions = {}, isBusy = () => false) {
   const clock = new ManualClock()
   const found: InvalidRow[] = []
   const logger = new RecordingLogger()
@@ -69,7 +69,7 @@ function rowsInBlocks(count: number, each: number): RowsInMemory {
 describe('TableAudit', () => {
   it('limits the number of rows verified per second', async (t) => {
     const source = rowsInBlocks(20, 10)
-    const { audit, clock } = auditOf(t, source, { rowsPerSecond: 10 })
+    const { audit, clock } = createAudit(t, source, { rowsPerSecond: 10 })
     audit.start()
     await clock.advance(10_000)
     assert.ok(
@@ -84,7 +84,7 @@ describe('TableAudit', () => {
 
   it('slows down while the node is busy, and catches up afterwards', async (t) => {
     let isBusy = true
-    const { audit, clock } = auditOf(t, rowsInBlocks(20, 10), {}, () => isBusy)
+    const { audit, clock } = createAudit(t, rowsInBlocks(20, 10), {}, () => isBusy)
     audit.start()
     await clock.advance(9_000)
     assert.equal(audit.validatedRowCount, 20)
@@ -105,7 +105,7 @@ describe('TableAudit', () => {
     for (const { row, pointsToSigners } of cases) {
       const source = new RowsInMemory()
       source.add(row)
-      const { audit, clock, logger } = auditOf(t, source, { expected })
+      const { audit, clock, logger } = createAudit(t, source, { expected })
       audit.start()
       await clock.advance(MINUTE_MS)
       const [message = ''] = logger.at('error')
@@ -122,7 +122,7 @@ describe('TableAudit', () => {
     const [oldest] = source.add(falseRow(), trueRow())
     for (let block = 0; block < 40; block++) source.add(trueRow())
     const [older, newest] = source.add(falseRow(), falseRow(), trueRow())
-    const { audit, clock, found, logger } = auditOf(t, source, { passIntervalMs: HOUR_MS })
+    const { audit, clock, found, logger } = createAudit(t, source, { passIntervalMs: HOUR_MS })
     audit.start()
     await clock.advance(3 * HOUR_MS)
     assert.equal(logger.at('error').length, 3)
@@ -135,7 +135,7 @@ describe('TableAudit', () => {
   })
 
   it('validates a large table within 16 hours', async (t) => {
-    const { audit, clock } = auditOf(t, rowsInBlocks(40, 2), { rowsPerSecond: 1 / 3_600 })
+    const { audit, clock } = createAudit(t, rowsInBlocks(40, 2), { rowsPerSecond: 1 / 3_600 })
     audit.start()
     await clock.advance(8 * HOUR_MS)
     assert.ok(
@@ -149,7 +149,7 @@ describe('TableAudit', () => {
   it('validates only changed rows in later passes, but all rows if the server or table has changed', async (t) => {
     const source = rowsInBlocks(3, 10)
     const [row] = source.add(trueRow())
-    const { audit, clock, found } = auditOf(t, source, { passIntervalMs: HOUR_MS })
+    const { audit, clock, found } = createAudit(t, source, { passIntervalMs: HOUR_MS })
     audit.start()
     await clock.advance(MINUTE_MS)
     assert.equal(audit.validatedRowCount, 31)
@@ -169,7 +169,7 @@ describe('TableAudit', () => {
     source.add(falseRow())
     const [row] = source.add(trueRow())
     for (let block = 0; block < 298; block++) source.add(trueRow())
-    const { audit, clock, found } = auditOf(t, source, { rowsPerSecond: 2 })
+    const { audit, clock, found } = createAudit(t, source, { rowsPerSecond: 2 })
     const places = (): string[] => found.map((each) => each.row.place)
     audit.start()
     await clock.advance(1_000)
@@ -188,7 +188,7 @@ describe('TableAudit', () => {
 
   it('verifies all added rows, even if they exceed the limit of one check', async (t) => {
     const source = rowsInBlocks(2, 10)
-    const { audit, clock, found } = auditOf(t, source)
+    const { audit, clock, found } = createAudit(t, source)
     audit.start()
     await clock.advance(10_000)
     source.add(falseRow())
@@ -199,7 +199,7 @@ describe('TableAudit', () => {
 
   it('does not read rows again if a check has verified all added rows', async (t) => {
     const source = rowsInBlocks(2, 10)
-    const { audit, clock } = auditOf(t, source)
+    const { audit, clock } = createAudit(t, source)
     audit.start()
     await clock.advance(10_000)
     source.asked.length = 0
@@ -217,7 +217,7 @@ describe('TableAudit', () => {
   it('finds invalid equivocations and conflicting rows in each pass', async (t) => {
     const source = new RowsInMemory()
     source.add(trueRow())
-    const { audit, clock, codes } = auditOf(t, source, { passIntervalMs: HOUR_MS })
+    const { audit, clock, codes } = createAudit(t, source, { passIntervalMs: HOUR_MS })
     audit.start()
     await clock.advance(MINUTE_MS)
     assert.deepEqual(codes(), [])
@@ -232,7 +232,7 @@ describe('TableAudit', () => {
   it('verifies rows against the configured network and quorum', async (t) => {
     const source = new RowsInMemory()
     source.add(trueRow())
-    const { audit, clock, codes } = auditOf(t, source, { expected: () => ({ minimumSigners: 4 }) })
+    const { audit, clock, codes } = createAudit(t, source, { expected: () => ({ minimumSigners: 4 }) })
     audit.start()
     await clock.advance(MINUTE_MS)
     assert.deepEqual(codes(), ['below-threshold'])
@@ -240,7 +240,7 @@ describe('TableAudit', () => {
 
   it('pauses while the database is unavailable and continues at the same position', async (t) => {
     const source = rowsInBlocks(64, 1)
-    const { audit, clock, found } = auditOf(t, source, { rowsPerSecond: 1 })
+    const { audit, clock, found } = createAudit(t, source, { rowsPerSecond: 1 })
     audit.start()
     await clock.advance(20_000)
     source.away = true
@@ -259,7 +259,7 @@ describe('TableAudit', () => {
 
   it('logs one warning for a database error that requires operator action', async (t) => {
     const source = rowsInBlocks(1, 1)
-    const { audit, clock, logger } = auditOf(t, source)
+    const { audit, clock, logger } = createAudit(t, source)
     source.away = true
     audit.start()
     await clock.advance(HOUR_MS)
@@ -271,7 +271,7 @@ describe('TableAudit', () => {
 
   it('restarts when the table has been replaced', async (t) => {
     const source = rowsInBlocks(5, 1)
-    const { audit, clock, found } = auditOf(t, source)
+    const { audit, clock, found } = createAudit(t, source)
     audit.start()
     await clock.advance(MINUTE_MS)
     source.clear()
@@ -284,7 +284,7 @@ describe('TableAudit', () => {
   it('logs at most 100 invalid rows individually, then one summary', async (t) => {
     const source = new RowsInMemory()
     for (let block = 0; block < 15; block++) source.add(...Array.from({ length: 10 }, () => falseRow()))
-    const { audit, clock, found, logger } = auditOf(t, source)
+    const { audit, clock, found, logger } = createAudit(t, source)
     audit.start()
     await clock.advance(MINUTE_MS)
     assert.equal(found.length, 150)
@@ -295,7 +295,7 @@ describe('TableAudit', () => {
   it('does not wait for a pending query on stop', async (t) => {
     const source = rowsInBlocks(1, 1)
     source.read = () => new Promise(() => undefined)
-    const { audit, clock, logger } = auditOf(t, source)
+    const { audit, clock, logger } = createAudit(t, source)
     audit.start()
     await clock.settle()
     await audit.stop()
@@ -304,7 +304,7 @@ describe('TableAudit', () => {
 
   it('sends no queries after stop, and can be stopped twice or before the start', async (t) => {
     const source = rowsInBlocks(3, 100)
-    const { audit, clock } = auditOf(t, source, { rowsPerSecond: 1 })
+    const { audit, clock } = createAudit(t, source, { rowsPerSecond: 1 })
     audit.start()
     audit.start()
     await clock.advance(10_000)
@@ -313,12 +313,12 @@ describe('TableAudit', () => {
     const asked = source.asked.length
     await clock.advance(HOUR_MS)
     assert.equal(source.asked.length, asked)
-    await auditOf(t, source).audit.stop()
+    await createAudit(t, source).audit.stop()
   })
 
   it('sends at most one query per minute to an idle database', async (t) => {
     const source = rowsInBlocks(2, 10)
-    const { audit, clock } = auditOf(t, source)
+    const { audit, clock } = createAudit(t, source)
     audit.start()
     await clock.advance(HOUR_MS)
     source.asked.length = 0

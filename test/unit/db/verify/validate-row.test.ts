@@ -8,7 +8,7 @@ import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
 import type { RawRow } from '../../../../src/db/verify/row-sql.ts'
 import { type RowProblemCode, rowToAttestation, findRowProblems } from '../../../../src/db/verify/validate-row.ts'
 import { createPriceRulesLookup } from '../../../../src/db/verify/trust-settings.ts'
-import { attestFast, codesOf, rawRow } from '../../../helpers/db/verify/raw-rows.ts'
+import { attestFast, findProblemCodes, rawRow } from '../../../helpers/db/verify/raw-rows.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -43,7 +43,7 @@ function withHighS(signature: Hex): Hex {
   return `0x${signature.slice(2, 66)}${(ORDER - s).toString(16).padStart(64, '0')}${v}`
 }
 
-function messagesOf(row: RawRow): string[] {
+function findProblemMessages(row: RawRow): string[] {
   return findRowProblems(row, { curve: nobleSecp256k1 }).map(({ message }) => message)
 }
 
@@ -57,7 +57,7 @@ describe('findRowProblems: valid rows', () => {
     ]) {
       const row = rawRow(attestation)
       for (const curve of [nobleSecp256k1, loadSecp256k1().curve]) assert.deepEqual(findRowProblems(row, { curve }), [])
-      const { price: value, round: of, observedAt, pair, source, proposer, network } = attestation.statement
+      const { price: value, round: statementRound, observedAt, pair, source, proposer, network } = attestation.statement
       const hash = hashTypedData({
         domain: { name: 'gossip-price', version: '1', salt: keccak256(stringToHex(network)) },
         types: {
@@ -71,7 +71,14 @@ describe('findRowProblems: valid rows', () => {
           ],
         },
         primaryType: 'Price',
-        message: { pair, price: value, round: BigInt(of), observedAt: BigInt(observedAt), source, proposer },
+        message: {
+          pair,
+          price: value,
+          round: BigInt(statementRound),
+          observedAt: BigInt(observedAt),
+          source,
+          proposer,
+        },
       })
       assert.equal(row.id, hash)
       for (const { signer, signature } of JSON.parse(row.signData ?? '') as Entry[]) {
@@ -194,7 +201,7 @@ describe('findRowProblems reports a problem if', () => {
   ]
   for (const [what, row, ...codes] of cases) {
     it(what, () => {
-      const found = codesOf(row)
+      const found = findProblemCodes(row)
       for (const code of codes) assert.ok(found.includes(code), `${code} is among ${found.join(', ')}`)
       if (codes.length === 1 && codes[0] === 'wrong-id') assert.deepEqual(found, codes)
     })
@@ -209,10 +216,10 @@ describe('findRowProblems reports a problem if', () => {
   })
 
   it('a signed column or the id was changed, and reports which one', () => {
-    const [columns, ...others] = messagesOf({ ...sound, price: '1.000000000000000000' })
+    const [columns, ...others] = findProblemMessages({ ...sound, price: '1.000000000000000000' })
     assert.match(columns ?? '', /: a signed column was changed$/)
     assert.deepEqual(others, [])
-    const [id, ...more] = messagesOf({ ...sound, id: `0x${'00'.repeat(32)}` })
+    const [id, ...more] = findProblemMessages({ ...sound, id: `0x${'00'.repeat(32)}` })
     assert.match(id ?? '', new RegExp(` digest is ${sound.id}, .*: the id was changed$`))
     assert.deepEqual(more, [])
   })
@@ -220,27 +227,32 @@ describe('findRowProblems reports a problem if', () => {
   it('a signer is not allowed or the quorum is not reached, but only if a signer set or quorum is given', () => {
     const row = rawRow(ofMallory)
     const signers = [alice, bob, carol].map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
-    assert.deepEqual(codesOf(row), [])
-    assert.deepEqual(codesOf(row, createPriceRulesLookup({ signers, minimumSigners: 2 })), [
+    assert.deepEqual(findProblemCodes(row), [])
+    assert.deepEqual(findProblemCodes(row, createPriceRulesLookup({ signers, minimumSigners: 2 })), [
       'signer-not-allowed',
       'below-threshold',
     ])
     const another = firstVersion([[alice, '']], { network: 'another' })
-    assert.deepEqual(codesOf(row, createPriceRulesLookup({ versions: [another] })), [])
-    assert.deepEqual(codesOf(sound, createPriceRulesLookup({ signers, minimumSigners: 3 })), [])
-    assert.deepEqual(codesOf(sound, createPriceRulesLookup({ signers, minimumSigners: 4 })), ['below-threshold'])
+    assert.deepEqual(findProblemCodes(row, createPriceRulesLookup({ versions: [another] })), [])
+    assert.deepEqual(findProblemCodes(sound, createPriceRulesLookup({ signers, minimumSigners: 3 })), [])
+    assert.deepEqual(findProblemCodes(sound, createPriceRulesLookup({ signers, minimumSigners: 4 })), [
+      'below-threshold',
+    ])
     const retired = [{ address: alice.address, fromRound: undefined, toRound: round(1) }]
-    assert.deepEqual(codesOf(sound, createPriceRulesLookup({ signers: retired })), [
+    assert.deepEqual(findProblemCodes(sound, createPriceRulesLookup({ signers: retired })), [
       'signer-not-allowed',
       'below-threshold',
     ])
     const twice = withEntries((list) => [a, ...list], { signerCount: '4' })
-    assert.deepEqual(codesOf(twice, createPriceRulesLookup({ minimumSigners: 4 })), ['signer-order', 'below-threshold'])
+    assert.deepEqual(findProblemCodes(twice, createPriceRulesLookup({ minimumSigners: 4 })), [
+      'signer-order',
+      'below-threshold',
+    ])
   })
 
   it("the table's interval differs from that of the network version", () => {
     const versions = [firstVersion([alice, bob, carol].map((signer) => [signer, '']))]
-    assert.deepEqual(codesOf({ ...sound, intervalMs: '600001' }, createPriceRulesLookup({ versions })), [
+    assert.deepEqual(findProblemCodes({ ...sound, intervalMs: '600001' }, createPriceRulesLookup({ versions })), [
       'unknown-network',
     ])
   })
@@ -253,7 +265,7 @@ describe('findRowProblems reports a problem if', () => {
       [round(ofRow + 1), []],
     ] as const) {
       const versions = [firstVersion(members, { firstRound, source: 'kraken' })]
-      assert.deepEqual(codesOf(sound, createPriceRulesLookup({ versions })), codes)
+      assert.deepEqual(findProblemCodes(sound, createPriceRulesLookup({ versions })), codes)
     }
   })
 })

@@ -5,7 +5,7 @@ import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { type Attestation, getRoundAt } from '../../../../src/protocol/statement.ts'
 import { createMetrics } from '../../../../src/node/monitoring/metrics.ts'
 import { attest, networkSettings, createDriver } from '../../../helpers/core/test-driver.ts'
-import { refusalOf } from '../../../helpers/core/test-engine.ts'
+import { createSignedRefusal } from '../../../helpers/core/test-engine.ts'
 import {
   OBSERVED_AT,
   type TestSigner,
@@ -123,7 +123,8 @@ describe('a round that has a price', () => {
       const node = await createPricedRound()
       const row = propose('3000', dave, alice, bob)
       await node.receive(row)
-      if (reason) node.driver.handle({ kind: 'refused', refusal: refusalOf(row.id, { signer: carol, reason }) })
+      if (reason)
+        node.driver.handle({ kind: 'refused', refusal: createSignedRefusal(row.id, { signer: carol, reason }) })
       node.commit(row)
       assert.deepEqual(node.getNamesCountedAsMissing(), [])
     })

@@ -21,7 +21,7 @@ interface Received {
 }
 
 /** Why alice's node cannot reach a quorum of three; the peer ID of each signer is its address. */
-function faultOf(
+function findProblem(
   received: readonly Received[],
   {
     connected,
@@ -55,19 +55,19 @@ function faultOf(
 describe('createReachCheck', () => {
   it('reports no problem if enough signers are connected directly or through other nodes', () => {
     const both = [{ signer: bob }, { signer: carol }]
-    assert.equal(faultOf(both, { connected: [bob.address, carol.address] }), undefined)
+    assert.equal(findProblem(both, { connected: [bob.address, carol.address] }), undefined)
     const byBob = [{ signer: bob, peers: [carol.address] }, { signer: carol }]
-    assert.equal(faultOf(byBob, { connected: [bob.address] }), undefined)
+    assert.equal(findProblem(byBob, { connected: [bob.address] }), undefined)
     const byCarol = [{ signer: bob }, { signer: carol, peers: [bob.address] }]
-    assert.equal(faultOf(byCarol, { connected: [bob.address] }), undefined)
+    assert.equal(findProblem(byCarol, { connected: [bob.address] }), undefined)
     const observer = { signer: testSigner(9), listed: false, peers: [bob.address, carol.address] }
-    assert.equal(faultOf([observer, ...both], { connected: [testSigner(9).address] }), undefined)
+    assert.equal(findProblem([observer, ...both], { connected: [testSigner(9).address] }), undefined)
   })
 
   it('reports signers seen only through a bootstrap node as known but not connected', () => {
     const received = [bob, carol, dave].map((signer) => ({ signer, peers: [BOOTSTRAP] }))
     assert.match(
-      faultOf(received, { connected: [BOOTSTRAP], topicPeers: 0 }) ?? '',
+      findProblem(received, { connected: [BOOTSTRAP], topicPeers: 0 }) ?? '',
       new RegExp(
         ` any other signer: ${brief(bob)}, ${brief(carol)} and ${brief(dave)} are known .*; .*GP_ANNOUNCEADDR`,
       ),
@@ -77,46 +77,53 @@ describe('createReachCheck', () => {
   it('lists the peers that are missing from GP_ALLOWPEERS', () => {
     const received = [bob, carol].map((signer) => ({ signer, peers: [BOOTSTRAP] }))
     const look = (allowedPeers: readonly string[]) =>
-      faultOf(received, { connected: [BOOTSTRAP], topicPeers: 0, allowedPeers })
+      findProblem(received, { connected: [BOOTSTRAP], topicPeers: 0, allowedPeers })
     assert.match(look([BOOTSTRAP, bob.address]) ?? '', new RegExp(`; GP_ALLOWPEERS on .* add ${carol.address}`))
     assert.match(look([BOOTSTRAP, bob.address, carol.address]) ?? '', /; open the port/)
   })
 
   it('reports no problem for a single node with a quorum of one', () => {
-    assert.equal(faultOf([], { connected: [], topicPeers: 0, settings: { ...SETTINGS, minimumSigners: 1 } }), undefined)
+    assert.equal(
+      findProblem([], { connected: [], topicPeers: 0, settings: { ...SETTINGS, minimumSigners: 1 } }),
+      undefined,
+    )
   })
 
   it('lists both the signers that are not connected and those that are offline', () => {
     const received = [{ signer: bob, peers: [BOOTSTRAP] }]
     const expected = `: ${brief(bob)} is known but not connected, and ${brief(carol)} and ${brief(dave)} are not online; open`
-    assert.ok(faultOf(received, { connected: [BOOTSTRAP], topicPeers: 0 })?.includes(expected))
+    assert.ok(findProblem(received, { connected: [BOOTSTRAP], topicPeers: 0 })?.includes(expected))
   })
 
   it('lists the unreachable signers if too few signers are reachable', () => {
     const received = [{ signer: bob }, { signer: carol, peers: [BOOTSTRAP] }]
     assert.match(
-      faultOf(received, { connected: [BOOTSTRAP, bob.address], topicPeers: 1 }) ?? '',
+      findProblem(received, { connected: [BOOTSTRAP, bob.address], topicPeers: 1 }) ?? '',
       new RegExp(` only 1 other signer: ${brief(carol)} is known but not connected; open`),
     )
     assert.match(
-      faultOf([{ signer: bob }], { connected: [bob.address], topicPeers: 1 }) ?? '',
+      findProblem([{ signer: bob }], { connected: [bob.address], topicPeers: 1 }) ?? '',
       new RegExp(` only 1 other signer: ${brief(carol)} and ${brief(dave)} are not online; check [^;]*$`),
     )
   })
 
   it('reports a problem if no status has been received', () => {
     const many = Array.from({ length: 9 }, (_, at) => testSigner(at + 10))
-    const fault = faultOf([], { connected: [BOOTSTRAP], topicPeers: 0, settings: networkSettings([alice, ...many]) })
+    const fault = findProblem([], {
+      connected: [BOOTSTRAP],
+      topicPeers: 0,
+      settings: networkSettings([alice, ...many]),
+    })
     assert.match(fault ?? '', / any other signer: 0x\w{8}, 0x\w{8}, 0x\w{8} and 6 more .* online; .*; if /)
-    const open = faultOf([], { connected: [BOOTSTRAP], settings: { ...SETTINGS, signers: createSignerSet([]) } })
+    const open = findProblem([], { connected: [BOOTSTRAP], settings: { ...SETTINGS, signers: createSignerSet([]) } })
     assert.match(open ?? '', / any other signer: check /)
   })
 
   it('reports a problem if there are no connections, or if no peer is subscribed to the topic', () => {
-    assert.match(faultOf([], { connected: [] }) ?? '', / not connected to any other node: .*GP_BOOTSTRAPADDR/)
+    assert.match(findProblem([], { connected: [] }) ?? '', / not connected to any other node: .*GP_BOOTSTRAPADDR/)
     const both = [{ signer: bob }, { signer: carol }]
     assert.match(
-      faultOf(both, { connected: [bob.address, carol.address], topicPeers: 0 }) ?? '',
+      findProblem(both, { connected: [bob.address, carol.address], topicPeers: 0 }) ?? '',
       / not exchanging messages .* 2 signers /,
     )
   })
@@ -125,7 +132,10 @@ describe('createReachCheck', () => {
     const settings = networkSettings([bob, carol, dave])
     const all = [bob, carol, dave].map((signer) => ({ signer }))
     const connected = [bob, carol, dave].map(({ address }) => address)
-    assert.equal(faultOf(all, { connected, settings }), undefined)
-    assert.match(faultOf(all.slice(1), { connected, settings }) ?? '', new RegExp(`: ${brief(bob)} is not online; `))
+    assert.equal(findProblem(all, { connected, settings }), undefined)
+    assert.match(
+      findProblem(all.slice(1), { connected, settings }) ?? '',
+      new RegExp(`: ${brief(bob)} is not online; `),
+    )
   })
 })

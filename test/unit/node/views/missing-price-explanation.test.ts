@@ -9,7 +9,11 @@ const names = new Map<string, string>(
   [alice, bob, carol].map(({ address }, at) => [address, ['alice', 'bob', 'carol'][at] ?? '']),
 )
 
-function failureOf(statements: readonly ApiJson<'Story'>[], localFailure?: string, isDatabaseDown = false): string {
+function describeFailure(
+  statements: readonly ApiJson<'Story'>[],
+  localFailure?: string,
+  isDatabaseDown = false,
+): string {
   return describeRoundFailure(statements, {
     localFailure,
     formatSigner: (signer) => names.get(signer) ?? signer,
@@ -29,25 +33,25 @@ describe('the explanation of why a pair has no price in a round', () => {
   it('lists the signers that are missing from the statement with the most signatures, and what they did', () => {
     const nearest = ended('expired', [bob, 'not-connected'], [carol, 'never-heard'])
     const other = ended('expired', [alice, 'silent'], [bob, 'silent'], [carol, 'silent'])
-    assert.equal(failureOf([other, nearest]), 'too few signatures; no response: bob and carol')
+    assert.equal(describeFailure([other, nearest]), 'too few signatures; no response: bob and carol')
     const refused = ended('expired', [bob, 'deviation'], [carol, 'feed-down'])
     assert.equal(
-      failureOf([refused]),
+      describeFailure([refused]),
       'too few signatures; observed another price: bob; had no price of its own: carol',
     )
   })
 
   it('blames the price source when nobody proposed a price', () => {
-    assert.equal(failureOf([]), 'no signer proposed a price')
+    assert.equal(describeFailure([]), 'no signer proposed a price')
     assert.equal(
-      failureOf([], 'coinbase answers with status 500'),
+      describeFailure([], 'coinbase answers with status 500'),
       'no signer proposed a price; this node reports: coinbase answers with status 500',
     )
   })
 
   it('does not blame missing signatures when there are enough', () => {
-    assert.match(failureOf([ended('expired', [bob, 'silent']), ended('quorum')]), /will be written soon/)
-    assert.match(failureOf([ended('closed')], undefined, true), /written when the database is available/)
-    assert.match(failureOf([ended('parked')]), /the database rejected the price/)
+    assert.match(describeFailure([ended('expired', [bob, 'silent']), ended('quorum')]), /will be written soon/)
+    assert.match(describeFailure([ended('closed')], undefined, true), /written when the database is available/)
+    assert.match(describeFailure([ended('parked')]), /the database rejected the price/)
   })
 })

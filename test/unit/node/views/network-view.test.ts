@@ -25,7 +25,7 @@ const PRICE: ReadinessProblem = { code: 'price', reason: 'no price has come' }
 const clockOff = (reason: string): ReadinessProblem => ({ code: 'clock', reason })
 const peers = (about: number): ReadinessProblem => ({ code: 'peers', about, reason: `connected to ${about}` })
 
-function eventOf(...faults: readonly ReadinessProblem[]): NodeEvent {
+function createHealthEvent(...faults: readonly ReadinessProblem[]): NodeEvent {
   const [codes, sentences] = [faults.map(({ code }) => code), faults.map(({ reason }) => toSentence(reason))]
   const ready = faults.length === 0
   return { kind: 'health', data: { ready, sentences, codes, healthy: ready, problems: [], notSigning: [] } }
@@ -41,15 +41,15 @@ describe('node readiness', () => {
   it('is published at startup and whenever it changes', async () => {
     const { clock, view, published } = createView()
     view.start()
-    assert.deepEqual(published, [eventOf()])
+    assert.deepEqual(published, [createHealthEvent()])
     await clock.advance(10 * CHECK_MS)
     assert.equal(published.length, 1)
     view.faults = () => [PRICE]
     await clock.advance(CHECK_MS)
-    assert.deepEqual(published[1], eventOf(PRICE))
+    assert.deepEqual(published[1], createHealthEvent(PRICE))
     view.faults = () => []
     await clock.advance(CHECK_MS)
-    assert.deepEqual(published.slice(2), [eventOf()])
+    assert.deepEqual(published.slice(2), [createHealthEvent()])
   })
 
   it('is not published again when only a measured value in the same problem changes', async () => {
@@ -64,7 +64,7 @@ describe('node readiness', () => {
     assert.equal(await eventsAfter(clockOff('12.1 s behind')), 1)
     assert.equal(await eventsAfter(clockOff('12.2 s behind')), 0)
     assert.equal(await eventsAfter(peers(1), clockOff('12.3 s behind')), 1)
-    assert.deepEqual(published.at(-1), eventOf(peers(1), clockOff('12.3 s behind')))
+    assert.deepEqual(published.at(-1), createHealthEvent(peers(1), clockOff('12.3 s behind')))
     assert.equal(await eventsAfter(peers(0), clockOff('12.3 s behind')), 1)
     assert.equal(await eventsAfter(peers(0)), 1)
     assert.equal(await eventsAfter(), 1)
@@ -192,7 +192,7 @@ describe('network view', () => {
     assert.deepEqual([view.checks, events.length], [6, 0])
     view.faults = () => [PRICE]
     await clock.advance(CHECK_MS)
-    assert.deepEqual(events, [eventOf(PRICE)])
+    assert.deepEqual(events, [createHealthEvent(PRICE)])
   })
 
   it('publishes a burst of 100 events about unknown peers, then one per second, and never limits other events', async () => {
@@ -200,7 +200,7 @@ describe('network view', () => {
     for (let i = 0; i < 1_000; i++) view.publish({ kind: 'peer', data: { peerId: `unknown ${i}`, up: true } })
     assert.equal(published.length, 100)
     view.publish({ kind: 'peer', data: { peerId: 'signer', up: true } })
-    view.publish(eventOf())
+    view.publish(createHealthEvent())
     assert.equal(published.length, 102)
     await clock.advance(3_000)
     for (let i = 0; i < 1_000; i++) view.publish({ kind: 'peer', data: { peerId: `unknown ${i}`, up: false } })
@@ -214,9 +214,9 @@ describe('network view', () => {
     })
     const later: NodeEvent[] = []
     const unsubscribe = view.subscribe((event) => later.push(event))
-    view.publish(eventOf())
+    view.publish(createHealthEvent())
     unsubscribe()
-    view.publish(eventOf({ code: 'table', reason: 'the table is unavailable' }))
+    view.publish(createHealthEvent({ code: 'table', reason: 'the table is unavailable' }))
     assert.deepEqual([published.length, later.length, view.logger.at('error').length], [2, 1, 2])
   })
 })

@@ -40,8 +40,8 @@ function createSeen(timing = SETTINGS) {
   }
   const shown = ({ address } = bob): ApiJson<'Node'> | undefined =>
     nodes.listRecent().find(({ signer }) => signer === address)
-  const stateOf = (signer = bob): string | undefined => shown(signer)?.state
-  return { clock, directory, connections, nodes, view, receive, shown, stateOf, own }
+  const getState = (signer = bob): string | undefined => shown(signer)?.state
+  return { clock, directory, connections, nodes, view, receive, shown, getState, own }
 }
 
 /** How often the view checks what changes without an event. */
@@ -49,17 +49,17 @@ const CHECK_MS = 5_000
 
 describe('SeenNodes', () => {
   it('marks a node as behind after a missed status, then as offline, and deletes it after a day', async () => {
-    const { clock, nodes, receive, shown, stateOf } = createSeen()
+    const { clock, nodes, receive, shown, getState } = createSeen()
     assert.equal(shown(), undefined)
     receive()
-    assert.equal(stateOf(), 'here')
+    assert.equal(getState(), 'here')
     await clock.advance(1.5 * STATUS_INTERVAL_MS + 1)
-    assert.equal(stateOf(), 'behind')
+    assert.equal(getState(), 'behind')
     assert.match(shown()?.behindBecause ?? '', / status .* 23 s ago, .* 15 s\.$/)
     await clock.advance(1.5 * STATUS_INTERVAL_MS)
-    assert.equal(stateOf(), 'gone')
+    assert.equal(getState(), 'gone')
     await clock.advance(24 * 3_600_000)
-    assert.equal(stateOf(), undefined)
+    assert.equal(getState(), undefined)
     const remembered = nodes.listAll().find(({ signer }) => signer === bob.address)
     assert.equal(remembered?.heardAgoMs, 24 * 3_600_000 + 3 * STATUS_INTERVAL_MS + 1)
   })
@@ -91,15 +91,15 @@ describe('SeenNodes', () => {
   })
 
   it('marks a node as offline when its connection has ended and its next status is overdue', async () => {
-    const { clock, nodes, receive, stateOf } = createSeen()
+    const { clock, nodes, receive, getState } = createSeen()
     receive()
     await clock.advance(1_000)
     nodes.recordConnection(bob.address, false)
-    assert.equal(stateOf(), 'here', 'it may still be connected to others')
+    assert.equal(getState(), 'here', 'it may still be connected to others')
     await clock.advance(1.5 * STATUS_INTERVAL_MS)
-    assert.equal(stateOf(), 'gone')
+    assert.equal(getState(), 'gone')
     receive()
-    assert.equal(stateOf(), 'here')
+    assert.equal(getState(), 'here')
   })
 
   it('keeps the disconnect time of a node when many unknown peers connect and disconnect', () => {
@@ -178,7 +178,7 @@ describe('SeenNodes: state of a node', () => {
   })
 
   it('is behind if its newest row is more than one round older than the newest row that half of the other nodes have', () => {
-    const { receive, shown, stateOf } = createSeen()
+    const { receive, shown, getState } = createSeen()
     receive(carol, reached(0))
     receive(dave, reached(0))
     assert.equal(receive(bob, reached(1))?.state, 'here', 'nodes receive rows at different times')
@@ -189,7 +189,7 @@ describe('SeenNodes: state of a node', () => {
     assert.equal(received?.state, 'behind')
     assert.match(received.behindBecause ?? '', / 2 /)
     assert.deepEqual(late.shown(), received)
-    assert.deepEqual([stateOf(carol), shown(carol)?.behindBecause], ['here', null])
+    assert.deepEqual([getState(carol), shown(carol)?.behindBecause], ['here', null])
   })
 
   it('is not behind when rounds are so short that the status interval explains the missing rows', () => {
@@ -203,23 +203,23 @@ describe('SeenNodes: state of a node', () => {
   })
 
   it('does not mark other nodes as behind because of rows that are rare, in the future or from unlisted signers', () => {
-    const { receive, stateOf } = createSeen()
+    const { receive, getState } = createSeen()
     for (const signer of [bob, carol]) receive(signer, reached(9))
     receive(dave, reached(0))
-    assert.deepEqual([bob, carol, dave].map(stateOf), ['here', 'here', 'here'])
+    assert.deepEqual([bob, carol, dave].map(getState), ['here', 'here', 'here'])
     const futureRows = createSeen()
     futureRows.receive(bob, reached(9))
     for (const signer of [carol, dave]) futureRows.receive(signer, reached(-2))
-    assert.equal(futureRows.stateOf(bob), 'here')
+    assert.equal(futureRows.getState(bob), 'here')
     const unlisted = createSeen()
     unlisted.receive(bob, reached(9))
     for (const signer of [carol, dave]) unlisted.receive(signer, reached(0), false)
-    assert.equal(unlisted.stateOf(bob), 'here', 'anyone can create keys')
+    assert.equal(unlisted.getState(bob), 'here', 'anyone can create keys')
     const withoutRows = createSeen()
     const longRunning = { ...FIRST_REPORT, uptimeMs: 9 * INTERVAL_MS }
     for (const signer of [bob, carol]) withoutRows.receive(signer, longRunning)
     withoutRows.receive(dave, reached(0))
-    assert.deepEqual([bob, carol].map(withoutRows.stateOf), ['here', 'here'], 'only one node reports a row')
+    assert.deepEqual([bob, carol].map(withoutRows.getState), ['here', 'here'], 'only one node reports a row')
   })
 
   it("is evaluated with this node's round length, not the reported one", () => {

@@ -17,7 +17,7 @@ import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { createSettingsByRound } from '../../../../src/protocol/members/version-chain.ts'
 import { createMetrics } from '../../../../src/node/monitoring/metrics.ts'
 import { attest, networkSettings } from '../../../helpers/core/test-driver.ts'
-import { refusalOf } from '../../../helpers/core/test-engine.ts'
+import { createSignedRefusal } from '../../../helpers/core/test-engine.ts'
 import { FakeNode, committed, idleWriter, seenNode } from '../../../helpers/api/test-api.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -141,7 +141,7 @@ describe('StatementExplainer and statement metrics', () => {
     const { clock, handle, receive, why } = createExplained()
     assert.equal(why().phase, 'unknown')
     receive(alice)
-    handle({ kind: 'refused', refusal: refusalOf(id, { signer: carol, reason: 'feed-down' }) })
+    handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: carol, reason: 'feed-down' }) })
     const { phase, missing, wouldPass } = why()
     assert.equal(phase, 'collecting')
     const reasons = new Map(missing.map(({ signer, reason }) => [signer, reason]))
@@ -160,7 +160,7 @@ describe('StatementExplainer and statement metrics', () => {
   it('returns the same explanation an hour later, regardless of later connections', async () => {
     const { clock, engine, handle, receive, why, set } = createExplained()
     receive(alice)
-    handle({ kind: 'refused', refusal: refusalOf(id, { signer: carol, reason: 'outside-window' }) })
+    handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: carol, reason: 'outside-window' }) })
     await clock.advance(2 * INTERVAL_MS)
     handle({ kind: 'tick' })
     const then = why()
@@ -198,7 +198,7 @@ describe('StatementExplainer and statement metrics', () => {
   it('does not attribute a late signature to a signer that refused, and only forwarded it', () => {
     const { handle, receive, lateSignatures } = createExplained()
     receive(alice, bob, carol)
-    handle({ kind: 'refused', refusal: refusalOf(id, { signer: dave, reason: 'deviation' }) })
+    handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: dave, reason: 'deviation' }) })
     lateSignatures.recordUnverified(id, dave.address)
     assert.equal(lateSignatures.getArrivalTimes(id).size, 0)
   })
@@ -209,7 +209,7 @@ describe('StatementExplainer and statement metrics', () => {
     handle({ kind: 'outcome', id, outcome: { kind: 'present' } })
     const reasonOfDave = () => why().missing.find(({ signer }) => signer === dave.address)?.reason
     assert.deepEqual([why().phase, reasonOfDave()], ['committed', 'silent'])
-    handle({ kind: 'refused', refusal: refusalOf(id, { signer: dave, reason: 'feed-down' }) })
+    handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: dave, reason: 'feed-down' }) })
     assert.equal(reasonOfDave(), 'feed-down')
   })
 
@@ -236,17 +236,18 @@ describe('StatementExplainer and statement metrics', () => {
 
   it('keeps the refusal of a signer when an unverified late signature is received from it', async () => {
     const { clock, handle, receive, lateSignatures, why } = createExplained()
-    const reasonOf = (of: TestSigner) => why().missing.find(({ signer }) => signer === of.address)?.reason
+    const getMissingReason = (member: TestSigner) =>
+      why().missing.find(({ signer }) => signer === member.address)?.reason
     receive(alice, bob, carol)
-    handle({ kind: 'refused', refusal: refusalOf(id, { signer: dave, reason: 'deviation' }) })
-    handle({ kind: 'refused', refusal: refusalOf(id, { signer: testSigner(5), reason: 'feed-down' }) })
+    handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: dave, reason: 'deviation' }) })
+    handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: testSigner(5), reason: 'feed-down' }) })
     await clock.advance(SETTINGS.quietPeriodMs)
     handle({ kind: 'tick' })
     lateSignatures.recordUnverified(id, dave.address)
-    assert.equal(reasonOf(dave), 'deviation')
+    assert.equal(getMissingReason(dave), 'deviation')
     handle({ kind: 'outcome', id, outcome: { kind: 'written' } })
     lateSignatures.recordUnverified(id, testSigner(5).address)
-    assert.equal(reasonOf(testSigner(5)), 'feed-down')
+    assert.equal(getMissingReason(testSigner(5)), 'feed-down')
   })
 
   it('reports a missing signer as not needed if the signature set is full', () => {
@@ -374,7 +375,7 @@ describe('StatementExplainer and statement metrics', () => {
     const { handle, receive, why } = createExplained()
     receive(alice)
     for (const signer of [bob, carol, dave]) {
-      handle({ kind: 'refused', refusal: refusalOf(id, { signer, reason: 'deviation' }) })
+      handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer, reason: 'deviation' }) })
     }
     assert.equal(why().wouldPass, '2 more signatures, but only 1 signer can still sign, so the statement will expire.')
   })
@@ -382,7 +383,7 @@ describe('StatementExplainer and statement metrics', () => {
   it('reports when the only missing signer has refused', () => {
     const { handle, receive, why } = createExplained(networkSettings([alice, bob, carol]))
     receive(alice, bob)
-    handle({ kind: 'refused', refusal: refusalOf(id, { signer: carol, reason: 'deviation' }) })
+    handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: carol, reason: 'deviation' }) })
     assert.equal(why().wouldPass, '1 more signature, but nobody can still sign, so the statement will expire.')
   })
 
@@ -498,7 +499,11 @@ describe('a proposal without a quorum in a round that has a price', () => {
   it('does not count against a signer that left it out while nodes of earlier releases signed it', async () => {
     const { handle, receive, why, countMissing } = await createLeftOut({ price: price('3000') })
     const { id: edge } = why()
-    const refusal = refusalOf(edge as typeof id, { signer: dave, reason: 'deviation', ownPrice: price('3021.455') })
+    const refusal = createSignedRefusal(edge as typeof id, {
+      signer: dave,
+      reason: 'deviation',
+      ownPrice: price('3021.455'),
+    })
     handle({ kind: 'refused', refusal })
     receive(alice, bob, carol, testSigner(5))
     handle({ kind: 'outcome', id: edge as typeof id, outcome: { kind: 'written' } })

@@ -23,12 +23,12 @@ const signed = signer.signRefusal(refusal())
 const { network } = refusal()
 const another = digest(statement({ price: price('3021.46') }))
 
-const valid = wireOf({})
-const slotSigned = wireOf({ reason: 'slot-signed', ownPrice: undefined, signedInstead: another })
-const feedDown = wireOf({ reason: 'feed-down', ownPrice: undefined })
+const valid = createWireRefusal({})
+const slotSigned = createWireRefusal({ reason: 'slot-signed', ownPrice: undefined, signedInstead: another })
+const feedDown = createWireRefusal({ reason: 'feed-down', ownPrice: undefined })
 
 /** The refusal in its wire format. */
-function wireOf(overrides: Parameters<typeof refusal>[0]): WireRefusal {
+function createWireRefusal(overrides: Parameters<typeof refusal>[0]): WireRefusal {
   const message = encodeRefusalMessage([{ ...signed, refusal: refusal(overrides) }], { network })
   return RefusalMessage.decode(message).refusals[0] ?? assert.fail('the message contains no refusal')
 }

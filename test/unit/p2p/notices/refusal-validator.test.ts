@@ -4,7 +4,7 @@ import { createRefusalValidator } from '../../../../src/p2p/notices/refusal-vali
 import { SignatureVerifier } from '../../../../src/core/gossip/signature-verifier.ts'
 import type { ValidationResult } from '../../../../src/core/gossip/validation-result.ts'
 import { RefusalMessage, encodeRefusalMessage } from '../../../../src/p2p/notices/refusal-message.ts'
-import { attestFake, refusalOf } from '../../../helpers/core/test-engine.ts'
+import { attestFake, createSignedRefusal } from '../../../helpers/core/test-engine.ts'
 import { SIGNER_PEER, UNLISTED_SIGNER, createTestInbox } from '../../../helpers/core/test-inbox.ts'
 import { REFUSED, createTestNotices, signRefusal, signRefusalAgain } from '../../../helpers/p2p/test-notices.ts'
 import { useUpTimeBudget } from '../../../helpers/core/test-scores.ts'
@@ -120,7 +120,7 @@ describe('RefusalValidator: messages with several refusals', () => {
     await node.receive(REFUSED)
     for (const signer of testSigners(24).slice(10)) {
       node.engine.handle(
-        { kind: 'refused', refusal: refusalOf(REFUSED.id, { signer, reason: 'disk' }) },
+        { kind: 'refused', refusal: createSignedRefusal(REFUSED.id, { signer, reason: 'disk' }) },
         node.clock.now(),
       )
     }

@@ -16,7 +16,7 @@ import type { Address } from '../../../../src/protocol/address.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import { DEVIATION_SCALE } from '../../../../src/protocol/network.ts'
 import * as fc from '../../../helpers/fast-check.ts'
-import { otherTypeOf } from '../../../helpers/p2p/message-schemas.ts'
+import { loadReferenceType } from '../../../helpers/p2p/message-schemas.ts'
 import {
   FIRST_REPORT,
   anyStatus,
@@ -36,7 +36,7 @@ const TOO_LARGE = Number.MAX_SAFE_INTEGER + 1
 const LONGEST_BYTES = 6_274
 const HASH = new Uint8Array(32).fill(7)
 
-function shapeOf(changes: Partial<WireStatus>) {
+function parseChangedStatus(changes: Partial<WireStatus>) {
   return parseStatus({ ...valid, ...changes })
 }
 
@@ -189,13 +189,13 @@ describe('parseStatus: valid reports', () => {
       lastCommittedAtMs: 0,
       historyRoot: toHex(new Uint8Array()),
     }
-    const shaped = shapeOf({ report: nothing })
+    const shaped = parseChangedStatus({ report: nothing })
     assert.ok('status' in shaped)
     assert.deepEqual(shaped.status.report, FIRST_REPORT)
   })
 
   it('distinguishes a clock offset of 0 from an unknown one', () => {
-    const shaped = shapeOf({ report: { ...valid.report, clockKnown: true, clockOffsetMs: 0 } })
+    const shaped = parseChangedStatus({ report: { ...valid.report, clockKnown: true, clockOffsetMs: 0 } })
     assert.equal('status' in shaped && shaped.status.report.clockOffsetMs, 0)
   })
 })
@@ -203,24 +203,26 @@ describe('parseStatus: valid reports', () => {
 describe('parseStatus: invalid statuses', () => {
   for (const [name, [changes, fault]] of Object.entries(faults)) {
     it(`returns ${fault} for ${name}`, () => {
-      assert.deepEqual(shapeOf(changes), { error: fault })
+      assert.deepEqual(parseChangedStatus(changes), { error: fault })
     })
   }
 
   for (const [name, changes] of Object.entries(faultyConstants)) {
     it(`returns bad-constants for ${name}`, () => {
-      assert.deepEqual(shapeOf({ constants: { ...valid.constants, ...changes } }), { error: 'bad-constants' })
+      assert.deepEqual(parseChangedStatus({ constants: { ...valid.constants, ...changes } }), {
+        error: 'bad-constants',
+      })
     })
   }
 
   for (const [name, [changes, fault]] of Object.entries(faultyReports)) {
     it(`returns ${fault} for ${name}`, () => {
-      assert.deepEqual(shapeOf({ report: { ...valid.report, ...changes } }), { error: fault })
+      assert.deepEqual(parseChangedStatus({ report: { ...valid.report, ...changes } }), { error: fault })
     })
   }
 
   it('treats the largest 64-bit numbers as too large, even after re-encoding them', () => {
-    const other = otherTypeOf('StatusMessage')
+    const other = loadReferenceType('StatusMessage')
     const fields = other.toObject(other.decode(encodeStatusMessage(signed)), { longs: String })
     for (const [changes, fault] of [
       [{ sequence: String(2n ** 64n - 1n) }, 'bad-sequence'],
@@ -247,7 +249,7 @@ describe('parseStatus: invalid statuses', () => {
     }
     const codes = order.map((_, validCount) => {
       const rest = order.slice(validCount).map((key) => [key, allInvalid[key]])
-      const shaped = shapeOf(Object.fromEntries(rest) as Partial<WireStatus>)
+      const shaped = parseChangedStatus(Object.fromEntries(rest) as Partial<WireStatus>)
       return isErr(shaped) ? shaped.error : undefined
     })
     assert.deepEqual(codes, [

@@ -70,16 +70,16 @@ describe('StatusReceiver', () => {
 
   it('accepts a status that is at most ten minutes old or ten minutes ahead', async () => {
     const node = createTestNotices()
-    const resultOf = async (signer: typeof alice, sentAt: number): Promise<unknown> => {
+    const receiveStatusFrom = async (signer: typeof alice, sentAt: number): Promise<unknown> => {
       const result = await node.receiveStatus(
         encodeStatusMessage(signStatus(signer, { sentAt, peerId: signer.address })),
       )
       return 'code' in result ? result.code : result.kind
     }
-    assert.equal(await resultOf(alice, OBSERVED_AT - 600_001), 'stale')
-    assert.equal(await resultOf(alice, OBSERVED_AT - 600_000), 'accept')
-    assert.equal(await resultOf(bob, OBSERVED_AT + 600_001), 'early')
-    assert.equal(await resultOf(bob, OBSERVED_AT + 600_000), 'accept')
+    assert.equal(await receiveStatusFrom(alice, OBSERVED_AT - 600_001), 'stale')
+    assert.equal(await receiveStatusFrom(alice, OBSERVED_AT - 600_000), 'accept')
+    assert.equal(await receiveStatusFrom(bob, OBSERVED_AT + 600_001), 'early')
+    assert.equal(await receiveStatusFrom(bob, OBSERVED_AT + 600_000), 'accept')
   })
 
   it('verifies the status of a signer that is not allowed only once', async () => {

@@ -5,8 +5,8 @@ import type { Hex } from '../../../../src/protocol/hex.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
-const nameOf = (database: string, server: string): Hex => `0x${database.repeat(16)}${server.repeat(16)}`
-const [OWN, COPY, SEPARATE] = [nameOf('a', '1'), nameOf('a', '2'), nameOf('b', '1')]
+const createServerName = (database: string, server: string): Hex => `0x${database.repeat(16)}${server.repeat(16)}`
+const [OWN, COPY, SEPARATE] = [createServerName('a', '1'), createServerName('a', '2'), createServerName('b', '1')]
 
 describe('watchDatabaseCopies', () => {
   let clock: ManualClock

@@ -25,7 +25,7 @@ function hold({ engine, clock }: TestSync, ...attestations: readonly Attestation
   for (const attestation of attestations) engine.handle({ kind: 'received', attestation, reemit: false }, clock.now())
 }
 
-function digestOf({ engine, clock }: TestSync): string {
+function computeDigest({ engine, clock }: TestSync): string {
   return computePendingDigest(getPendingEntries(engine.pool, clock.now()))
 }
 
@@ -42,7 +42,7 @@ describe('computePendingDigest', () => {
     const [a, b] = [createTestSync(), createTestSync()]
     hold(a, by(one, two, three), by(two))
     hold(b, by(two), by(one, three), by(one, two))
-    assert.equal(digestOf(a), digestOf(b))
+    assert.equal(computeDigest(a), computeDigest(b))
   })
 
   it('changes with another statement, another signer or a closed signature set', async () => {
@@ -54,7 +54,7 @@ describe('computePendingDigest', () => {
     hold(signed, by(one, two, three, four))
     await closed.clock.advance(30_000)
     closed.engine.handle({ kind: 'tick' }, closed.clock.now())
-    assert.equal(new Set(nodes.map(digestOf)).size, 4)
+    assert.equal(new Set(nodes.map(computeDigest)).size, 4)
   })
 
   it('is equal for closed signature sets with different signatures', async () => {
@@ -65,23 +65,23 @@ describe('computePendingDigest', () => {
       await node.clock.advance(30_000)
       node.engine.handle({ kind: 'tick' }, node.clock.now())
     }
-    assert.equal(digestOf(a), digestOf(b))
+    assert.equal(computeDigest(a), computeDigest(b))
   })
 
   it('excludes statements rejected by the table and rounds whose collect window has ended', () => {
     const node = createTestSync()
-    const empty = digestOf(node)
+    const empty = computeDigest(node)
     const rejected = by(one, two, three)
     hold(node, rejected)
-    assert.notEqual(digestOf(node), empty)
+    assert.notEqual(computeDigest(node), empty)
     node.engine.handle(
       { kind: 'outcome', id: rejected.id, outcome: { kind: 'rejected', reason: 'x' } },
       node.clock.now(),
     )
-    assert.equal(digestOf(node), empty)
+    assert.equal(computeDigest(node), empty)
     hold(node, by(two))
     node.clock.jumpWall(1_200_000)
-    assert.equal(digestOf(node), empty)
+    assert.equal(computeDigest(node), empty)
   })
 })
 
@@ -91,7 +91,7 @@ describe('syncPending', () => {
     hold(here, by(one), by(three, one))
     hold(there, by(one, two), by(two, three), by(three, one))
     assert.equal(await sync(), 2)
-    assert.equal(digestOf(here), digestOf(there))
+    assert.equal(computeDigest(here), computeDigest(there))
     assert.deepEqual([...(here.engine.pool.get(by(one).id)?.signatures.keys() ?? [])], [one.address, two.address])
   })
 

@@ -30,7 +30,7 @@ async function ask(
   return bytes && answerIn(bytes)
 }
 
-async function codeOf(answer: ReturnType<typeof ask>): Promise<string> {
+async function getResponseCode(answer: ReturnType<typeof ask>): Promise<string> {
   const given = await answer
   return given === undefined ? 'none' : given.kind === 'refused' ? given.code : 'answered'
 }
@@ -85,7 +85,7 @@ describe('SyncServer', () => {
       return answer && answerIn(answer)
     }
     assert.deepEqual(await refusal(Uint8Array.of(8, 2)), { kind: 'refused', code: 'version' })
-    assert.equal(await codeOf(ask(node, PENDING, { network: 'another' })), 'wrong-network')
+    assert.equal(await getResponseCode(ask(node, PENDING, { network: 'another' })), 'wrong-network')
     const unknown = Buffer.concat([encodeSyncRequest(PENDING, SETTINGS).subarray(0, -2), Uint8Array.of(0x7a, 0)])
     assert.deepEqual(await refusal(unknown), { kind: 'refused', code: 'unknown-question' })
     for (let time = 0; time < 50; time++) await refusal(Uint8Array.of(8, 2))
@@ -102,7 +102,7 @@ describe('SyncServer', () => {
       }
       assert.equal(asked, 5)
       assert.equal(node.counters.count('gp_sync_answers_total', { question: 'any', outcome: 'malformed' }), 5)
-      assert.equal(await codeOf(ask(node)), 'none')
+      assert.equal(await getResponseCode(ask(node)), 'none')
     }
   })
 })
@@ -115,19 +115,20 @@ const signerPeer = (node: TestSync, ...peers: readonly string[]): TestSync => {
 describe('SyncServer: rate limits', () => {
   it('refuses requests beyond the limit of a peer until the limit refills', async () => {
     const node = signerPeer(createTestSync(), 'peer')
-    for (let time = 0; time < PEER_REQUEST_RATE.capacity; time++) assert.equal(await codeOf(ask(node)), 'answered')
-    assert.equal(await codeOf(ask(node)), 'flood')
+    for (let time = 0; time < PEER_REQUEST_RATE.capacity; time++)
+      assert.equal(await getResponseCode(ask(node)), 'answered')
+    assert.equal(await getResponseCode(ask(node)), 'flood')
     await node.clock.advance(1_000)
     for (let time = 0; time < PEER_REQUEST_RATE.refillPerSecond; time++) {
-      assert.equal(await codeOf(ask(node)), 'answered')
+      assert.equal(await getResponseCode(ask(node)), 'answered')
     }
-    assert.equal(await codeOf(ask(node)), 'flood')
+    assert.equal(await getResponseCode(ask(node)), 'flood')
   })
 
   it('does not limit other signer peers', async () => {
     const node = signerPeer(createTestSync(), 'peer', 'other')
     for (let time = 0; time < 200; time++) await ask(node)
-    assert.equal(await codeOf(ask(node, PENDING, { peerId: 'other' })), 'answered')
+    assert.equal(await getResponseCode(ask(node, PENDING, { peerId: 'other' })), 'answered')
   })
 
   it('refuses requests after too many response bytes until the limit refills', async () => {
@@ -142,10 +143,10 @@ describe('SyncServer: rate limits', () => {
     const answers = 1 + Math.floor((PEER_REQUEST_RATE.capacity - 1) / cost)
     assert.ok(answers < PEER_REQUEST_RATE.capacity)
     for (let time = 1; time < answers - 1; time++) await node.respond(encodeSyncRequest(question, SETTINGS))
-    assert.equal(await codeOf(ask(node, question)), 'answered')
-    assert.equal(await codeOf(ask(node, question)), 'flood')
+    assert.equal(await getResponseCode(ask(node, question)), 'answered')
+    assert.equal(await getResponseCode(ask(node, question)), 'flood')
     await node.clock.advance((1_000 * (cost + 1)) / PEER_REQUEST_RATE.refillPerSecond)
-    assert.equal(await codeOf(ask(node, question)), 'answered')
+    assert.equal(await getResponseCode(ask(node, question)), 'answered')
   })
 
   it('bans a peer that continues to send refused requests', async () => {
@@ -155,19 +156,19 @@ describe('SyncServer: rate limits', () => {
     for (; !scores.isBanned('peer') && asked < 1_000; asked++) await ask(node)
     assert.equal(asked, PEER_REQUEST_RATE.capacity + 128 + 1)
     assert.equal(counters.count('gp_peers_expelled_total', { reason: 'flood' }), 1)
-    assert.equal(await codeOf(ask(node)), 'none')
+    assert.equal(await getResponseCode(ask(node)), 'none')
   })
 
   it('applies one shared limit to unknown peers, without banning them or affecting signer peers', async () => {
     const node = signerPeer(createTestSync(), 'known')
     for (let time = 0; time < UNKNOWN_PEERS_REQUEST_RATE.capacity; time++) {
-      assert.equal(await codeOf(ask(node, PENDING, { peerId: `unknown ${time}` })), 'answered')
+      assert.equal(await getResponseCode(ask(node, PENDING, { peerId: `unknown ${time}` })), 'answered')
     }
     for (let time = 0; time < 100; time++) {
-      assert.equal(await codeOf(ask(node, PENDING, { peerId: 'newcomer' })), 'overload')
+      assert.equal(await getResponseCode(ask(node, PENDING, { peerId: 'newcomer' })), 'overload')
     }
     assert.equal(node.scores.isBanned('newcomer'), false)
-    assert.equal(await codeOf(ask(node, PENDING, { peerId: 'known' })), 'answered')
+    assert.equal(await getResponseCode(ask(node, PENDING, { peerId: 'known' })), 'answered')
   })
 
   it('does not keep a peer waiting when the history is slow to read', async () => {
@@ -175,14 +176,14 @@ describe('SyncServer: rate limits', () => {
     const history = Object.assign(createTestSync().table, { readDays: () => days.promise })
     const node = createTestSync({ serving: { history } })
     const summary = ask(node, { kind: 'summary', range: RANGE, mark: undefined })
-    const page = codeOf(ask(node, DAYS))
+    const page = getResponseCode(ask(node, DAYS))
     await node.clock.advance(DATABASE_TIMEOUT_MS.summary)
     const answer = await summary
     assert.ok(answer?.kind === 'summary' && answer.range === undefined)
     await node.clock.advance(DATABASE_TIMEOUT_MS.other)
     assert.equal(await page, 'overload')
     days.resolve([])
-    assert.equal(await codeOf(ask(node, DAYS)), 'answered')
+    assert.equal(await getResponseCode(ask(node, DAYS)), 'answered')
     assert.equal(node.clock.pending, 0)
   })
 
@@ -190,11 +191,11 @@ describe('SyncServer: rate limits', () => {
     const waiting = Promise.withResolvers<readonly []>()
     const history = Object.assign(createTestSync().table, { readDays: () => waiting.promise })
     const node = createTestSync({ serving: { history } })
-    const answers = Array.from({ length: MAX_CONCURRENT_HISTORY_QUERIES + 1 }, () => codeOf(ask(node, DAYS)))
+    const answers = Array.from({ length: MAX_CONCURRENT_HISTORY_QUERIES + 1 }, () => getResponseCode(ask(node, DAYS)))
     assert.equal(await answers.at(-1), 'overload')
-    assert.equal(await codeOf(ask(node)), 'answered')
+    assert.equal(await getResponseCode(ask(node)), 'answered')
     waiting.resolve([])
     assert.equal(await answers[0], 'answered')
-    assert.equal(await codeOf(ask(node, DAYS)), 'answered')
+    assert.equal(await getResponseCode(ask(node, DAYS)), 'answered')
   })
 })

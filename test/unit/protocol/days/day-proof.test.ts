@@ -28,16 +28,20 @@ const ROUNDS: readonly RoundContent[] = [0, 1, 2, 3, 4].flatMap((number) => [
 ])
 const ROUND = ROUNDS[7] as RoundContent
 
-function dayOf(number: number, signers: readonly TestSigner[], history: readonly SignedDay[] = []): SignedDay {
+function createSignedDay(
+  number: number,
+  signers: readonly TestSigner[],
+  history: readonly SignedDay[] = [],
+): SignedDay {
   return signDay(number as DayNumber, number === 0 ? ROUNDS : ROUNDS.slice(0, 2), { signers, history })
 }
 
 /** A day that former signers signed, and one of today's signers that contains it and three others. */
-const old = dayOf(0, FORMER)
-const history = [old, dayOf(1, FORMER), dayOf(2, FORMER), dayOf(3, FORMER)]
-const newest = dayOf(11, PRESENT, history)
+const old = createSignedDay(0, FORMER)
+const history = [old, createSignedDay(1, FORMER), createSignedDay(2, FORMER), createSignedDay(3, FORMER)]
+const newest = createSignedDay(11, PRESENT, history)
 
-function proofOf(signed: SignedDay, change: Partial<PriceDayProof> = {}): PriceDayProof {
+function createProof(signed: SignedDay, change: Partial<PriceDayProof> = {}): PriceDayProof {
   const hashes = history.map(({ id }) => hashRecordLeaf(id))
   const ofPair = ROUNDS.filter(({ pair }) => pair === 'ETH-USD').map(hashRoundLeaf)
   return {
@@ -61,14 +65,14 @@ const PRESENT_LIST = PRESENT.map(({ address }) => address)
 
 describe('proving a price with the record of its day', () => {
   it('works without any signer from the time of the price', () => {
-    assert.equal(verify(proofOf(newest), PRESENT_LIST), 'price')
-    assert.equal(verify(proofOf(newest), PRESENT_LIST, IDS[2]), 'proposal')
+    assert.equal(verify(createProof(newest), PRESENT_LIST), 'price')
+    assert.equal(verify(createProof(newest), PRESENT_LIST, IDS[2]), 'proposal')
   })
 
   it("works if the day's own record is the signed one", () => {
     const signers = FORMER.map(({ address }) => address)
-    assert.equal(verify(proofOf(old), signers), 'price')
-    assert.throws(() => verify(proofOf(old), PRESENT_LIST), /signed by 0 trusted signers/)
+    assert.equal(verify(createProof(old), signers), 'price')
+    assert.throws(() => verify(createProof(old), PRESENT_LIST), /signed by 0 trusted signers/)
   })
 
   it('fails if only former signers signed the record, because they could have backdated it', () => {
@@ -76,12 +80,12 @@ describe('proving a price with the record of its day', () => {
       ...FORMER.map(({ address }) => `${address}@-1500`),
       ...PRESENT.map(({ address }) => `${address}@1501-`),
     ]
-    assert.equal(verify(proofOf(newest), list), 'price')
-    assert.throws(() => verify(proofOf(old), list), /only former signers/)
+    assert.equal(verify(createProof(newest), list), 'price')
+    assert.throws(() => verify(createProof(old), list), /only former signers/)
   })
 
   it('fails if any part of the proof is changed, missing or malformed', () => {
-    const proof = proofOf(newest)
+    const proof = createProof(newest)
     const path = proof.path.with(0, `0x${'ab'.repeat(32)}`)
     const changes: readonly Partial<Record<keyof PriceDayProof, unknown>>[] = [
       { ids: IDS.slice(1) },
@@ -98,7 +102,7 @@ describe('proving a price with the record of its day', () => {
       { record: null },
       { signed: null },
       { signed: { ...proof.signed, signatures: [] } },
-      { signed: { ...proof.signed, signatures: proofOf(old).signed.signatures } },
+      { signed: { ...proof.signed, signatures: createProof(old).signed.signatures } },
       { signed: { ...proof.signed, record: { ...newest.record, history: toHex(fromHex(old.id)) } } },
     ]
     for (const change of changes) {

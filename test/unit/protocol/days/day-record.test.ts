@@ -25,7 +25,7 @@ import { alice, bob, carol, dave, round, testCurve } from '../../../helpers/prot
 const NETWORK = 'test-network'
 const SETTINGS = { network: NETWORK, intervalMs: 600_000 }
 
-function idOf(number: number): StatementId {
+function createStatementId(number: number): StatementId {
   return `0x${number.toString(16).padStart(64, '0')}` as StatementId
 }
 
@@ -35,10 +35,14 @@ function day(number: number): DayNumber {
 
 /** Three rounds, one of them without a price. */
 const CONTENTS: readonly RoundContent[] = [
-  { pair: 'BTC-USD', round: round(144), ids: [idOf(1)] },
-  { pair: 'ETH-USD', round: round(144), ids: [idOf(2), idOf(3), idOf(4), idOf(5)] },
+  { pair: 'BTC-USD', round: round(144), ids: [createStatementId(1)] },
+  {
+    pair: 'ETH-USD',
+    round: round(144),
+    ids: [createStatementId(2), createStatementId(3), createStatementId(4), createStatementId(5)],
+  },
   { pair: 'BTC-USD', round: round(145), ids: [] },
-  { pair: 'ETH-USD', round: round(145), ids: [idOf(6), idOf(7)] },
+  { pair: 'ETH-USD', round: round(145), ids: [createStatementId(6), createStatementId(7)] },
 ]
 
 describe('the record of a day', () => {
@@ -57,7 +61,7 @@ describe('the record of a day', () => {
     assert.equal(record.history, StandardMerkleTree.of([[earlier.id]], ['bytes32']).root)
     assert.deepEqual(historyDays, [0])
     // The last price of each pair: of an even number, the lower one of the middle two.
-    assert.deepEqual(record.closes, [idOf(1), idOf(6)])
+    assert.deepEqual(record.closes, [createStatementId(1), createStatementId(6)])
     assert.equal(earlier.record.history, ZERO_HASH)
   })
 
@@ -95,7 +99,7 @@ describe('the record of a day', () => {
 const SIGNERS = [alice, bob, carol, dave].map(({ address }) => address)
 const SIGNATURE = new Uint8Array(65)
 
-function agreementOf(signed: DayAgreementOptions['signed'] = new Map()): DayAgreement {
+function createAgreement(signed: DayAgreementOptions['signed'] = new Map()): DayAgreement {
   const signers = { isSigner: (signer: string) => SIGNERS.includes(signer as never), requiredSignatures: 3 }
   return new DayAgreement({
     localSigner: alice.address,
@@ -137,7 +141,7 @@ function endorse(agreement: DayAgreement, { record }: UnsignedDay): void {
 
 describe('DayAgreement', () => {
   it('signs a record once the required number of signers have computed it', () => {
-    const agreement = agreementOf()
+    const agreement = createAgreement()
     const computed = created(5)
     assert.deepEqual(agreement.getNextTask([computed], CHOICE_MS), { kind: 'announce', day: computed })
     announce(agreement, computed, 0, 1)
@@ -149,7 +153,7 @@ describe('DayAgreement', () => {
 
   it('never signs two records for a day, and signs the same record again after a crash', () => {
     const [first, second] = [created(5, 1), created(5, 2)]
-    const agreement = agreementOf(new Map([[day(5), first]]))
+    const agreement = createAgreement(new Map([[day(5), first]]))
     announce(agreement, second, 0, 1, 2, 3)
     assert.deepEqual(agreement.getNextTask([second], CHOICE_MS), { kind: 'sign', day: first })
     agreement.addSignatures({ ...first, signatures: new Map([[alice.address, SIGNATURE]]) })
@@ -157,7 +161,7 @@ describe('DayAgreement', () => {
   })
 
   it('signs the record that it announced earlier, even if its table has gained rows since', () => {
-    const agreement = agreementOf()
+    const agreement = createAgreement()
     const [before, now] = [created(5, 1), created(5, 2)]
     assert.equal(agreement.getNextTask([before], CHOICE_MS)?.kind, 'announce')
     announce(agreement, before, 0)
@@ -169,7 +173,7 @@ describe('DayAgreement', () => {
   })
 
   it('adds a record to the history eight days later, and never adds one that was completed after that', () => {
-    const agreement = agreementOf()
+    const agreement = createAgreement()
     const historyDays = (number: number): unknown => agreement.getAncestors(day(number))?.map((record) => record.day)
     for (const number of [0, 1, 3]) agreement.addSignatures(signedBy(created(number), 3))
     assert.deepEqual(historyDays(9), [0, 1])
@@ -182,7 +186,7 @@ describe('DayAgreement', () => {
   })
 
   it('ignores the signers of other days, and endless repeats from dishonest signers', () => {
-    const agreement = agreementOf()
+    const agreement = createAgreement()
     const stranger = {
       day: day(5),
       id: ZERO_HASH as DayRecordId,

@@ -30,7 +30,7 @@ import { type Hex, toHex } from '../../../../src/protocol/hex.ts'
 import { createSignerSet, parseSignerEntry } from '../../../../src/protocol/signer-set.ts'
 import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { parseAndVerifySignatures } from '../../../../src/protocol/members/version-json.ts'
-import { textOf } from '../../../helpers/documents.ts'
+import { readRepositoryFile } from '../../../helpers/documents.ts'
 import { readCountedRecord, readRole } from '../../../helpers/protocol/signed-days.ts'
 import { round, testCurve } from '../../../helpers/protocol/statements.ts'
 
@@ -86,7 +86,7 @@ interface Vectors {
   }
 }
 
-const vectors = JSON.parse(textOf('test/vectors/signed-days.json')) as Vectors
+const vectors = JSON.parse(readRepositoryFile('test/vectors/signed-days.json')) as Vectors
 const { network, proof } = vectors
 const signers = createSignerSet(
   vectors.signers.map((text) => parseSignerEntry(text)).filter((entry) => 'address' in entry),
@@ -112,13 +112,13 @@ describe('test/vectors/signed-days.json', () => {
     assert.equal(toHex(hashRecordLeaf(first.id)), vectors.leaves.record)
   })
 
-  for (const [what, dataOf] of [
+  for (const [what, getDataToSign] of [
     ['announcement', getAnnouncementDataToSign],
     ['confirmation', getConfirmationDataToSign],
   ] as const) {
     it(`contains a signed ${what}`, () => {
       const { day, record, digest, ...signature } = vectors[what]
-      assert.equal(dataOf(network, day, record).digest, digest)
+      assert.equal(getDataToSign(network, day, record).digest, digest)
       assert.ok(parseAndVerifySignatures(testCurve, digest, [signature]) instanceof Map)
     })
   }

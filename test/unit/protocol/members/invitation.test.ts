@@ -16,7 +16,7 @@ const invitation: Invitation = {
 }
 const text = formatInvitation(invitation)
 
-const faultOf = (pasted: string): string => {
+const getParseError = (pasted: string): string => {
   const parsed = parseInvitation(pasted)
   return isErr(parsed) ? parsed.error : assert.fail('the invitation is accepted')
 }
@@ -59,15 +59,15 @@ describe('an invitation', () => {
     const replacement = text.charAt(at) === 'q' ? 'p' : 'q'
     const mistyped = `${text.slice(0, at)}${replacement}${text.slice(at + 1)}`
     const place = `"${replacement}" after "${text.slice(at - 4, at)}"`
-    assert.equal(faultOf(mistyped).split(':', 1)[0], `${place} is mistyped`)
+    assert.equal(getParseError(mistyped).split(':', 1)[0], `${place} is mistyped`)
     assert.match(
-      faultOf(`${text.slice(0, at)}o${text.slice(at + 1)}`),
+      getParseError(`${text.slice(0, at)}o${text.slice(at + 1)}`),
       /^"o" after .* invitations never contain this character$/,
     )
-    assert.match(faultOf(text.slice(0, -5)), /its end is missing/)
-    assert.match(faultOf('0x1d4486a2'), /begins with gp1/)
-    assert.match(faultOf(text.repeat(20).replaceAll('gp1', '')), /begins with gp1/)
-    assert.match(faultOf(`gp1${'q'.repeat(2_000)}`), /too long/)
+    assert.match(getParseError(text.slice(0, -5)), /its end is missing/)
+    assert.match(getParseError('0x1d4486a2'), /begins with gp1/)
+    assert.match(getParseError(text.repeat(20).replaceAll('gp1', '')), /begins with gp1/)
+    assert.match(getParseError(`gp1${'q'.repeat(2_000)}`), /too long/)
   })
 
   it('can be configured in a variable or a file, and its content is never shown', () => {

@@ -55,10 +55,14 @@ const BEFORE = createConfiguredVersion(SETTINGS)
 
 function sign(version: NetworkVersion, ...signers: readonly Address[]): SignedVersion {
   const id = getVersionId(version)
-  return { id, version, signatures: new Map(signers.map((signer) => [signer, curve.sign(fromHex(id), keyOf(signer))])) }
+  return {
+    id,
+    version,
+    signatures: new Map(signers.map((signer) => [signer, curve.sign(fromHex(id), getKey(signer))])),
+  }
 }
 
-function keyOf(signer: Address): Uint8Array {
+function getKey(signer: Address): Uint8Array {
   return KEYS[SIGNERS.indexOf(signer)] ?? assert.fail()
 }
 

@@ -85,7 +85,7 @@ function month(): { readonly proof: ClosesProof; readonly noon: readonly Attesta
   const last = signed.at(-1) ?? assert.fail()
   const ofLast = signed.filter(({ record }) => last.historyDays.includes(record.day)).map(({ id }) => id)
   const recent = signed.filter(({ id }) => !ofLast.includes(id))
-  const proofOf = (index: number): ListedDayProof => {
+  const createDayProof = (index: number): ListedDayProof => {
     const { id, record } = signed.find((each) => each.record.day === first + index) ?? assert.fail()
     const signedBy = recent.findIndex((each) => each.id === id)
     return signedBy >= 0
@@ -95,9 +95,14 @@ function month(): { readonly proof: ClosesProof; readonly noon: readonly Attesta
   const days = closes.map(({ statement: { pair, round, observedAt, source, proposer }, signatures }, index) => {
     const day = (first + index) as DayNumber
     const close = { price: '3021.455', round, observedAt, source, proposer }
-    if (index === without) return { day, close: null, proof: proofOf(index), others: [{ ...close, pair }] }
-    if (index !== unsigned) return { day, close, proof: proofOf(index) }
-    return { day, close, signatures: listSignatures(signatures), unsigned: [proofOf(15), proofOf(16)] as const }
+    if (index === without) return { day, close: null, proof: createDayProof(index), others: [{ ...close, pair }] }
+    if (index !== unsigned) return { day, close, proof: createDayProof(index) }
+    return {
+      day,
+      close,
+      signatures: listSignatures(signatures),
+      unsigned: [createDayProof(15), createDayProof(16)] as const,
+    }
   })
   const ofRecent = recent.map(({ record, signatures }) => ({ record, signatures: listSignatures(signatures) }))
   const noon = closes.map((_, index) => at(index, 12))
@@ -114,11 +119,11 @@ function readFile(json: string, shown: readonly string[]): PriceList | undefined
 }
 
 /** What an honest file shows. */
-function textsOf({ pair, network, about, prices: listed }: PriceList): readonly string[] {
+function listTexts({ pair, network, about, prices: listed }: PriceList): readonly string[] {
   return [pair, network, ...about, ...listed.flatMap(({ texts }) => texts)]
 }
 
-function resultOf(json: ClosesProof, index: number) {
+function getResult(json: ClosesProof, index: number) {
   return judge(json, [alice], 1).results[index]
 }
 
@@ -154,7 +159,7 @@ describe('the daily closes of a month', () => {
       for (const change of forged)
         assert.throws(() => verifyClosesProof(edit(index, change)), InvalidDataError, JSON.stringify(change))
       for (const isUnproven of [undefined, true]) {
-        assert.equal(resultOf(edit(index, { close: null, proof: undefined, isUnproven }), index), 'unproven')
+        assert.equal(getResult(edit(index, { close: null, proof: undefined, isUnproven }), index), 'unproven')
       }
     }
   })
@@ -166,19 +171,19 @@ describe('the daily closes of a month', () => {
     } = noon[25] as Attestation
     const close = { price: '3021.455', round, observedAt, source, proposer }
     const recent = { close, proof: undefined, signatures: listSignatures(signatures) }
-    assert.equal(resultOf(edit(25, recent), 25), 'unproven')
-    assert.equal(resultOf(edit(25, { close: null, proof: undefined }), 25), 'unproven')
+    assert.equal(getResult(edit(25, recent), 25), 'unproven')
+    assert.equal(getResult(edit(25, { close: null, proof: undefined }), 25), 'unproven')
     // The records of other days show it, too.
-    assert.equal(resultOf(edit(8, { unsigned: undefined }), 8), 'no-record')
+    assert.equal(getResult(edit(8, { unsigned: undefined }), 8), 'no-record')
     // Only its last round has no later prices.
     const atEnd = attest(statement({ observedAt: (whole.days[25]?.day ?? 0) * DAY_MS + DAY_MS - 1 }), alice)
     const last = { ...close, round: atEnd.statement.round, observedAt: atEnd.statement.observedAt }
     const isLast = { close: last, proof: undefined, signatures: listSignatures(atEnd.signatures) }
-    assert.equal(resultOf(edit(25, isLast), 25), 'signed')
+    assert.equal(getResult(edit(25, isLast), 25), 'signed')
     assert.match(judge(edit(25, isLast), [alice], 1).notes.join(), /: 2025-01-26$/)
     // Release 0.3 writes the days before a pair's first price like this, and adds a note that they are not proven.
     const withoutFirst = edit(0, { close: null, proof: undefined })
-    assert.equal(resultOf(withoutFirst, 0), 'unproven')
+    assert.equal(getResult(withoutFirst, 0), 'unproven')
     assert.match(judge(withoutFirst, [alice], 1).unproven ?? '', /: 2025-01-01$/)
     assert.match(judge(edit(25, recent), [alice], 1).unproven ?? '', /: 2025-01-26$/)
     assert.equal(judge(whole, [alice], 1).unproven, undefined)
@@ -236,7 +241,7 @@ describe('the daily closes in a file', () => {
       null,
       7,
     ]
-    const shown = textsOf(verifyClosesProof(proof))
+    const shown = listTexts(verifyClosesProof(proof))
     assert.deepEqual(shown.slice(0, 7), [
       'ETH-USD',
       'test-network',
@@ -261,7 +266,7 @@ describe('the daily closes in a file', () => {
     const close = { price: '3021.455', round, observedAt, source, proposer }
     const day = Math.floor(round / 60) as DayNumber
     const json = { network, pair, signed: [], days: [{ day, close, signatures: listSignatures(signatures) }] }
-    const shown = textsOf(verifyClosesProof(json))
+    const shown = listTexts(verifyClosesProof(json))
     // Rounds have ten minutes, and days ten hours.
     assert.deepEqual(shown.slice(2, 5), Array(3).fill('2024-12-31T18:00Z'))
     const rounds = `rounds ${day * 60} to ${day * 60 + 59}`

@@ -19,7 +19,7 @@ import {
 } from '../../../helpers/protocol/statements.ts'
 import { WITHOUT_OPENSSL, createAuthority } from '../../../helpers/protocol/timestamp-authority.ts'
 
-function rulesOf(...trusted: readonly TestSigner[]): DayRules {
+function createDayRules(...trusted: readonly TestSigner[]): DayRules {
   const signers = createSignerSet(trusted.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })))
   return { network: 'test-network', intervalMs: INTERVAL_MS, at: () => ({ signers, minimumSigners: 3 }) }
 }
@@ -44,9 +44,9 @@ describe('verifying timestamps', { skip: WITHOUT_OPENSSL }, () => {
     const counting = async (rules: DayRules): Promise<number> =>
       (await verifyRecordTimestamps(records, rules, reader)).filter(({ stamp }) => stamp !== undefined).length
 
-    assert.equal(await counting(rulesOf(alice, bob, carol)), 2)
-    assert.equal(await counting(rulesOf(alice, bob, dave)), 0)
+    assert.equal(await counting(createDayRules(alice, bob, carol)), 2)
+    assert.equal(await counting(createDayRules(alice, bob, dave)), 0)
     assert.deepEqual([recover.mock.callCount(), takeTurn.mock.callCount()], [6, 4])
-    assert.equal(await counting({ ...rulesOf(alice, bob, carol), network: 'another' }), 0)
+    assert.equal(await counting({ ...createDayRules(alice, bob, carol), network: 'another' }), 0)
   })
 })

@@ -10,7 +10,7 @@ import { type UtcDay, type HistoryRange, type PriceHistory } from '../../../../.
 import { type TestDatabase, createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { rootIn } from '../../../../helpers/db/price-history-contract.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
 import { RecordingCounters, RecordingLogger } from '../../../../helpers/recorders.ts'
 import { type CliResult, runCli, spawnCli } from '../../../../helpers/cli/run-cli.ts'
 import { NodeNetwork } from '../../../../helpers/cluster/running-node.ts'
@@ -20,7 +20,7 @@ import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 const ALL: HistoryRange = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT + 100 * DAY_MS }
 const SIGNERS = [alice, bob, carol, dave].map(({ address }) => address).join(',')
 
-function historyOf(database: TestDatabase): PriceHistory {
+function openHistory(database: TestDatabase): PriceHistory {
   const history = new PostgresPriceHistory(
     { clock: systemClock, counters: new RecordingCounters(), logger: new RecordingLogger() },
     { url: database.url, network: 'test-network', intervalMs: INTERVAL_MS },
@@ -39,7 +39,7 @@ function someHistory(): readonly PriceRow[] {
 }
 
 async function write(database: TestDatabase, rows: readonly PriceRow[]): Promise<void> {
-  await tableOf(database).write(rows)
+  await openPriceTable(database).write(rows)
 }
 
 /** A node with a history, and the resync command with an empty database. */
@@ -117,7 +117,7 @@ describe('gossip-price resync', { timeout: 300_000 }, () => {
       assert.match(errorOutput, /gossip-price: stopped after \d+ rows; .*again.*\n$/)
       const { exitCode: last, stderr } = await resync([], env)
       assert.equal(last, 0, stderr)
-      assert.equal(await rootIn(historyOf(empty), ALL), await rootIn(historyOf(full), ALL))
+      assert.equal(await rootIn(openHistory(empty), ALL), await rootIn(openHistory(full), ALL))
     })
   })
 })

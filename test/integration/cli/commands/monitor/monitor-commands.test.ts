@@ -13,7 +13,7 @@ import { promisify } from 'node:util'
 import { httpAddressFile } from '../../../../../src/cli/connect/local-nodes.ts'
 import { VERSION } from '../../../../../src/version.ts'
 import { freePorts } from '../../../../helpers/ports.ts'
-import { type TestApi, committed, healthOf, pending, startApi } from '../../../../helpers/api/test-api.ts'
+import { type TestApi, committed, createHealth, pending, startApi } from '../../../../helpers/api/test-api.ts'
 import { defer } from '../../../../helpers/defer.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
@@ -270,7 +270,7 @@ describe('gossip-price health', { timeout: 300_000 }, () => {
     }
     const { exitCode, stderr } = await checkServer(t, proxy)
     assert.deepEqual([exitCode, stderr.startsWith('Only readiness was checked')], [0, true])
-    const health = healthOf([], [{ code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' }])
+    const health = createHealth([], [{ code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' }])
     const withApi = await checkServer(t, { ...proxy, '/v1/network': [200, JSON.stringify({ health })] })
     assert.deepEqual(withApi, { exitCode: 1, stdout: 'ETH-USD is overdue.\n', stderr: '' })
   })

@@ -10,7 +10,7 @@ import { createClosesPage } from '../../../../../src/addons/receipts/write-file.
 import { edit, getVerdict } from '../../../../helpers/addons/receipts/check-files.ts'
 import { createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
 import { signDay } from '../../../../helpers/protocol/signed-days.ts'
 import {
@@ -37,7 +37,7 @@ function dayAt(date: string): DayNumber {
 }
 
 /** The last price of a day, and one before it. */
-function rowsOf(day: DayNumber, signers: readonly TestSigner[], pair = 'ETH-USD'): readonly PriceRow[] {
+function createDayRows(day: DayNumber, signers: readonly TestSigner[], pair = 'ETH-USD'): readonly PriceRow[] {
   const proposer = signers[0]?.address ?? alice.address
   return [12, 23].map((hour) => priceRow({ pair, proposer, observedAt: day * DAY_MS + hour * 3_600_000 }, signers))
 }
@@ -48,7 +48,7 @@ function rowsOf(day: DayNumber, signers: readonly TestSigner[], pair = 'ETH-USD'
  */
 async function start(t: TestContext) {
   const database = await createTestDatabase(t)
-  const table = tableOf(database)
+  const table = openPriceTable(database)
   const history: StoredDay[] = []
   for (const [date, signers] of [
     ['2024-01-01', FORMER],
@@ -59,8 +59,8 @@ async function start(t: TestContext) {
       DayNumber,
       DayNumber,
     ]
-    const signed = [rowsOf(first, signers), rowsOf(second, signers, 'BTC-USD')]
-    await table.write([...signed.flat(), ...rowsOf(third, signers)])
+    const signed = [createDayRows(first, signers), createDayRows(second, signers, 'BTC-USD')]
+    await table.write([...signed.flat(), ...createDayRows(third, signers)])
     for (const [index, day] of [first, second].entries()) {
       const rounds = (signed[index] ?? []).map(({ attestation: { id, statement } }) => {
         return { pair: statement.pair, round: statement.round, ids: [id] }
@@ -81,7 +81,7 @@ async function start(t: TestContext) {
 describe('an auditor with a list of the current signers', () => {
   it('verifies a year-old receipt whose signers have all left', async (t) => {
     const { cli } = await start(t)
-    const [row] = rowsOf(dayAt('2024-01-01'), FORMER)
+    const [row] = createDayRows(dayAt('2024-01-01'), FORMER)
     const receipt = (await cli('prove', row?.attestation.id ?? '', '--html')).stdout.trim()
     assert.equal(receipt, 'eth-usd-2024-01-01T12-00Z.html')
     const valid = await cli('verify', receipt, '--signers', PRESENT_LIST ?? '')
@@ -122,7 +122,7 @@ describe('an auditor with a list of the current signers', () => {
     const proof = / id="closes">([^<]*)</.exec(html)?.[1] ?? ''
     const { days, ...others } = JSON.parse(proof)
     // Another price of the day, with its own signatures.
-    const [noon] = rowsOf(dayAt('2025-01-01'), PRESENT)
+    const [noon] = createDayRows(dayAt('2025-01-01'), PRESENT)
     const { statement, signatures } = noon?.attestation ?? assert.fail()
     const close = { ...days[0].close, round: statement.round, observedAt: statement.observedAt }
     const changed = [{ day: days[0].day, close, signatures: listSignatures(signatures) }, ...days.slice(1)]

@@ -7,7 +7,7 @@ import { describe, it } from 'node:test'
 import type { PriceRow } from '../../../../../src/core/consensus/price-rows.ts'
 import { createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
 import { type ProvableRow, prove } from '../../../../helpers/protocol/row-proof.ts'
 import { runCli, spawnCli } from '../../../../helpers/cli/run-cli.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../../../helpers/protocol/statements.ts'
@@ -32,7 +32,7 @@ const ROWS = [priceRow(), ...OTHER_PAIRS.map((pair, index) => priceRow({ pair, o
 describe('gossip-price prices', () => {
   it('prints the newest rows of the database given by --database, GP_DATABASEURL or connection.json', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(ROWS)
+    await openPriceTable(database).write(ROWS)
     const directory = await temporaryDirectory(t)
     await writeFile(join(directory, 'connection.json'), JSON.stringify({ url: database.url }))
     const printed = await Promise.all([
@@ -61,28 +61,28 @@ describe('gossip-price prices', () => {
       }),
     ) as [PriceRow, PriceRow, PriceRow]
     const next = priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS })
-    await tableOf(database).write([high, low, middle, next])
+    await openPriceTable(database).write([high, low, middle, next])
     const directory = await temporaryDirectory(t)
-    const linesOf = async (...args: readonly string[]) => {
+    const readCsvLines = async (...args: readonly string[]) => {
       const { stdout } = await runCli(['prices', '--csv', '--database', database.url, ...args], { directory })
       return stdout.split('\r\n').slice(1, -1)
     }
     const other = priceRow({ network: 'other', observedAt: OBSERVED_AT + INTERVAL_MS / 2 })
-    await tableOf(database, { network: 'other' }).write([other])
-    const [first = '', ofOther = '', second = '', ...others] = await linesOf()
+    await openPriceTable(database, { network: 'other' }).write([other])
+    const [first = '', ofOther = '', second = '', ...others] = await readCsvLines()
     assert.match(first, /^2025-01-01T00:10:00\.000Z,ETH-USD,3021\.455,/)
     assert.match(second, new RegExp(`^2025-01-01T00:00:01\\.000Z,ETH-USD,2,\\d+,${middle.attestation.id},true,`))
     assert.ok(ofOther.endsWith(',other'), ofOther)
     assert.equal(others.length, 0)
-    assert.equal((await linesOf('--all')).length, 5)
-    assert.deepEqual(await linesOf('--to', '2025-01-01T00:05:00Z'), [second])
-    assert.deepEqual(await linesOf('--to', '2025-01-01T00:00:01Z'), [])
-    assert.deepEqual(await linesOf('--pair', 'btc-usd'), [])
+    assert.equal((await readCsvLines('--all')).length, 5)
+    assert.deepEqual(await readCsvLines('--to', '2025-01-01T00:05:00Z'), [second])
+    assert.deepEqual(await readCsvLines('--to', '2025-01-01T00:00:01Z'), [])
+    assert.deepEqual(await readCsvLines('--pair', 'btc-usd'), [])
   })
 
   it('reads long lists in pages, and exits when its output is closed', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([priceRow()])
+    await openPriceTable(database).write([priceRow()])
     await database.query(MORE_ROUNDS)
     const directory = await temporaryDirectory(t)
     const args = ['prices', '--database', database.url, '--from', '2025-01-01']
@@ -106,7 +106,7 @@ describe('gossip-price prices', () => {
 
   it('prints rows as JSON that can be verified independently', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(ROWS)
+    await openPriceTable(database).write(ROWS)
     const { stdout } = await runCli(['prices', '--json', '--database', database.url], {
       directory: await temporaryDirectory(t),
     })
@@ -120,7 +120,7 @@ describe('gossip-price prices', () => {
 
   it('prints rows of one network only, and reports when there are none', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write(ROWS)
+    await openPriceTable(database).write(ROWS)
     const directory = await temporaryDirectory(t)
     const ask = (network: string) =>
       runCli(['prices', '--json', '--database', database.url, '--network', network], { directory })
@@ -133,7 +133,7 @@ describe('gossip-price prices', () => {
 
   it('prints rows of a time range; a date given as --to is excluded', async (t) => {
     const database = await createTestDatabase(t)
-    await tableOf(database).write([...ROWS, priceRow({ observedAt: OBSERVED_AT + 86_400_000 })])
+    await openPriceTable(database).write([...ROWS, priceRow({ observedAt: OBSERVED_AT + 86_400_000 })])
     const directory = await temporaryDirectory(t)
     const ask = async (...args: readonly string[]) => {
       const { exitCode, stdout, stderr } = await runCli(['prices', '--json', '--database', database.url, ...args], {

@@ -15,7 +15,7 @@ import { FALSE_ROW_CASES, rowsToFalsify, dropConstraints } from '../../../../hel
 import { type TestDatabase, createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { VERSION, getSampleFile } from '../../../../helpers/addons/receipts/price-files.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
-import { readerOf, tableOf } from '../../../../helpers/db/price-tables.ts'
+import { openPriceReader, openPriceTable } from '../../../../helpers/db/price-tables.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
 import { proveByDay } from '../../../../helpers/protocol/signed-days.ts'
 import {
@@ -44,7 +44,7 @@ async function cliOn(t: TestContext, database: TestDatabase) {
 
 async function databaseWith(t: TestContext, rows = rowsToFalsify()) {
   const database = await createTestDatabase(t)
-  await tableOf(database).write(rows)
+  await openPriceTable(database).write(rows)
   return { database, ...(await cliOn(t, database)) }
 }
 
@@ -95,13 +95,13 @@ describe('gossip-price verify', () => {
     const missing = await cli('verify', '--pin', first.id)
     assert.deepEqual([missing.exitCode, /the pinned version is missing.* --url/.test(missing.stderr)], [2, true])
 
-    await tableOf(database).saveVersions([first, next])
+    await openPriceTable(database).saveVersions([first, next])
     for (const { id } of [first, next]) {
       const { exitCode, stdout, stderr } = await cli('verify', '--pin', id)
       assert.deepEqual([exitCode, stderr], [0, ''])
       assert.match(stdout, new RegExp(`^3 rows of prices .*\\n.*${next.id}`))
     }
-    await tableOf(database).write(falseRows)
+    await openPriceTable(database).write(falseRows)
     const { exitCode, stdout } = await cli('verify', '--pin', first.id, '--json')
     const found = stdout
       .trimEnd()
@@ -118,7 +118,7 @@ describe('gossip-price verify', () => {
 
     // Former members have signed another version in the place of the second one.
     const other = nextVersion(first, { ...change, minimum: 1 }, [alice, bob, carol])
-    await tableOf(database).saveVersions([first, other])
+    await openPriceTable(database).saveVersions([first, other])
     const refused = await cli('verify', '--pin', first.id)
     assert.deepEqual([refused.exitCode, refused.stdout], [2, ''])
     for (const text of [next.id, other.id, carol.address, 'Get the fingerprint of a newer version'])
@@ -367,7 +367,7 @@ describe('gossip-price verify FILE', () => {
 
   it('reads the network versions from the file, without a node or database', async (t) => {
     const { cli, directory, database } = await databaseWith(t, [priceRow()])
-    await tableOf(database).saveVersions(TEST_CHAIN)
+    await openPriceTable(database).saveVersions(TEST_CHAIN)
     const receipt = (await cli('prove', 'latest', '--html')).stdout.trim()
     const verify = (pin: string) => runCli(['verify', receipt, '--pin', pin], { directory })
     const { exitCode, stdout, stderr } = await verify(TEST_CHAIN[0]?.id ?? '')
@@ -384,7 +384,7 @@ describe('gossip-price verify FILE', () => {
       priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS }),
     ])
     const moments = [0, 1].flatMap((round) => ['--at', new Date(OBSERVED_AT + round * INTERVAL_MS).toISOString()])
-    const { server } = await startApi(t, { components: { prices: readerOf(database) } })
+    const { server } = await startApi(t, { components: { prices: openPriceReader(database) } })
     const answer = await (await fetch(`${server.url}/v1/prices/at?pair=ETH-USD&time=${moments[1]}`)).text()
     const { proof, ...rest } = JSON.parse(answer)
     // Release 0.3 returns the proof without the network's name.
@@ -494,20 +494,20 @@ describe('gossip-price prove', () => {
   it('accepts an id prefix, and accepts latest if there is only one network and pair', async (t) => {
     const [row, next] = [priceRow(), priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS })]
     const { database, cli } = await databaseWith(t, [row, next])
-    const idOf = async (...args: string[]) => {
+    const proveAndGetId = async (...args: string[]) => {
       const { exitCode, stdout, stderr } = await cli('prove', ...args)
       assert.deepEqual([exitCode, stderr], [0, ''], args.join(' '))
       return (JSON.parse(stdout) as Proof).id
     }
-    assert.equal(await idOf(row.attestation.id.slice(0, 10)), row.attestation.id)
-    assert.equal(await idOf('latest'), next.attestation.id)
+    assert.equal(await proveAndGetId(row.attestation.id.slice(0, 10)), row.attestation.id)
+    assert.equal(await proveAndGetId('latest'), next.attestation.id)
 
     const other = priceRow({ pair: 'BTC-USD' })
-    await tableOf(database).write([other])
+    await openPriceTable(database).write([other])
     const several = await cli('prove', 'latest')
     assert.deepEqual([several.exitCode, several.stdout], [1, ''])
     assert.match(several.stderr, /:\n {2}--network test-network --pair BTC-USD\n {2}.* --pair ETH-USD\n$/)
-    assert.equal(await idOf('latest', '--pair', 'BTC-USD'), other.attestation.id)
+    assert.equal(await proveAndGetId('latest', '--pair', 'BTC-USD'), other.attestation.id)
     const unknown = await cli('prove', '0x000000')
     assert.match(unknown.stderr, /^gossip-price: no row .* 0x000000: [^\n]+\n$/)
   })

@@ -30,12 +30,12 @@ const START = Date.UTC(2025, 2, 1, 12)
 /** Requests do not wait for their turn. */
 const HURRIED: Clock = { ...systemClock, sleep: () => Promise.resolve() }
 
-function readerOf({ url }: Provider): PoolReader {
+function createPoolReader({ url }: Provider): PoolReader {
   return new PoolReader(new ChainClient(new SecretValue(url), HURRIED, { name: 'the server', send: lightFetch }))
 }
 
 async function read(provider: Provider, starts: readonly number[]): Promise<readonly ComputedPrice['price'][]> {
-  const reader = readerOf(provider)
+  const reader = createPoolReader(provider)
   const found: ComputedPrice[] = []
   for await (const some of reader.computePrices(starts, await reader.getNewestBlock())) found.push(...some)
   return found.map(({ price }) => price)
@@ -113,7 +113,7 @@ describe('the Uniswap v3 pool', () => {
     const { chain, provider } = await startPrunedProvider(t)
     provider.withoutState = 'later-state'
     provider.states = 2
-    const reader = readerOf(provider)
+    const reader = createPoolReader(provider)
     const batches = reader.computePrices([START + DAY_MS, START], await reader.getNewestBlock())
     assert.equal((await batches.next()).value?.[0]?.price, chain.priceAt(START + DAY_MS))
     await assert.rejects(batches.next(), /returned a later state.*not an archive node/)
@@ -149,7 +149,7 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
     pairs: ['ETH-USDC'],
     intervalMs: ROUND,
   })
-  const pool = priceUrl === undefined ? readerOf(provider) : undefined
+  const pool = priceUrl === undefined ? createPoolReader(provider) : undefined
   const source = createNetworkSource({ clock, logger, counters }, { sources: [], priceUrl, pool, settings })
   const prices = new LocalPrices({ priceSource: source, clock, logger, random: () => 0 }, settings)
   const [observed, failures]: [Observation[], string[]] = [[], []]

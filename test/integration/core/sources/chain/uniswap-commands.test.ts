@@ -5,7 +5,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { type Price, formatPrice, computeMeanPrice } from '../../../../../src/protocol/price.ts'
 import { createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
-import { tableOf } from '../../../../helpers/db/price-tables.ts'
+import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
 import { type CliResult, runCli, runProcess } from '../../../../helpers/cli/run-cli.ts'
 import { INTERVAL_MS } from '../../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
@@ -29,7 +29,7 @@ async function prepare(t: TestContext, hours: readonly number[] = [], wrong: rea
     return priceRow({ source: 'uniswap-v3', pair: 'ETH-USDC', price, observedAt: START + hour * HOUR + 51_000 })
   })
   const database = hours.length === 0 ? undefined : await createTestDatabase(t)
-  if (database !== undefined) await tableOf(database).write(rows)
+  if (database !== undefined) await openPriceTable(database).write(rows)
   const run = async (...args: readonly string[]): Promise<CliResult> => {
     const env = { GP_HTTPADDR: '', GP_DATABASEURL: database?.url ?? '' }
     const result = await runCli(args.includes('--rpc') ? args : [...args, '--rpc', provider.url], { directory, env })
@@ -41,7 +41,7 @@ async function prepare(t: TestContext, hours: readonly number[] = [], wrong: rea
   return { chain, provider, database, directory, rows, run, priceAt }
 }
 
-function linesOf({ stdout }: CliResult, ...names: readonly string[]): readonly (readonly unknown[])[] {
+function parseJsonFields({ stdout }: CliResult, ...names: readonly string[]): readonly (readonly unknown[])[] {
   const objects = stdout
     .split('\n')
     .slice(0, -1)
@@ -79,25 +79,25 @@ describe('gossip-price prices --rpc', () => {
   it('computes and marks the times, rounds and days that the network is missing', async (t) => {
     const { rows, run, priceAt, directory } = await prepare(t, [48])
     const moments = await run('prices', '--json', '--at', '2025-03-01T04:09:59Z', '2025-03-03T00:05:00Z')
-    assert.deepEqual(linesOf(moments, 'price', 'origin', 'id'), [
+    assert.deepEqual(parseJsonFields(moments, 'price', 'origin', 'id'), [
       [priceAt(4), COMPUTED, undefined],
       [priceAt(48), 'network', rows[0]?.attestation.id],
     ])
     assert.deepEqual(
-      linesOf(moments, 'block').map(([block]) => typeof block),
+      parseJsonFields(moments, 'block').map(([block]) => typeof block),
       ['number', 'object'],
     )
     await writeFile(join(directory, 'computed.json'), moments.stdout.split('\n')[0] ?? '')
     assert.notEqual((await runCli(['verify', 'computed.json'], { directory })).exitCode, 0)
 
     const rounds = await run('prices', '--json', '--from', '2025-03-02T23:50:00Z', '--to', '2025-03-03T00:20:00Z')
-    assert.deepEqual(linesOf(rounds, 'price', 'origin'), [
+    assert.deepEqual(parseJsonFields(rounds, 'price', 'origin'), [
       [priceAt(48, 1), COMPUTED],
       [priceAt(48), 'network'],
       [priceAt(48, -1), COMPUTED],
     ])
     const days = ['prices', '--daily', '--from', '2025-03-01', '--to', '2025-03-04', '--timezone', 'Asia/Dubai']
-    assert.deepEqual(linesOf(await run(...days, '--json'), 'day', 'close', 'origin', 'signed'), [
+    assert.deepEqual(parseJsonFields(await run(...days, '--json'), 'day', 'close', 'origin', 'signed'), [
       ['2025-03-03', priceAt(48), 'network', false],
       ['2025-03-02', priceAt(44, -1), COMPUTED, false],
       ['2025-03-01', priceAt(20, -1), COMPUTED, false],
@@ -114,7 +114,7 @@ describe('gossip-price prices --rpc', () => {
     const { run, priceAt, provider, directory } = await prepare(t)
     await writeFile(join(directory, 'url.txt'), `${provider.url}\r\n`)
     const found = await run('prices', '--json', '--at', '2025-03-02T00:01Z', '2020-01-01T00:01Z', '--rpc', '@url.txt')
-    assert.deepEqual(linesOf(found, 'price', 'origin'), [
+    assert.deepEqual(parseJsonFields(found, 'price', 'origin'), [
       [priceAt(24), COMPUTED],
       [null, null],
     ])
@@ -137,7 +137,7 @@ describe('gossip-price prices --rpc', () => {
     )
     provider.quota = Infinity
     provider.requests.length = 0
-    assert.deepEqual(linesOf(await run(...command), 'price').flat(), [priceAt(72), priceAt(24)])
+    assert.deepEqual(parseJsonFields(await run(...command), 'price').flat(), [priceAt(72), priceAt(24)])
     // One call computes the remaining price, and two check that the server has the state of its block.
     assert.equal(provider.requests.filter((method) => method === 'eth_call').length, 3)
     assert.deepEqual(await readdir(join(directory, '.cache/gossip-price')), [])
@@ -169,7 +169,7 @@ describe('commands with a misbehaving RPC endpoint', () => {
     const { run, provider, priceAt } = await prepare(t)
     const errors = [{ code: -32_000, message: 'header for hash not found' }]
     provider.errorFor = (method) => (method === 'eth_call' ? errors.pop() : undefined)
-    assert.deepEqual(linesOf(await run(...PRICES), 'price'), [[priceAt(4)]])
+    assert.deepEqual(parseJsonFields(await run(...PRICES), 'price'), [[priceAt(4)]])
     assert.deepEqual(errors, [])
   })
 
@@ -198,7 +198,7 @@ describe('the round of a computed price', () => {
   it('is the one whose signed price would apply at that time', async (t) => {
     const { run, chain, database, directory } = await prepare(t, [48])
     const computed = await run('prices', '--json', '--at', ...times)
-    assert.deepEqual(linesOf(computed, 'time', 'origin'), [
+    assert.deepEqual(parseJsonFields(computed, 'time', 'origin'), [
       ['2025-03-01T23:40:52.000Z', COMPUTED],
       ['2025-03-01T23:40:52.000Z', COMPUTED],
       ['2025-03-01T23:50:52.000Z', COMPUTED],
@@ -213,11 +213,11 @@ describe('the round of a computed price', () => {
       const price = chain.priceAt(startMs)
       return priceRow({ source: 'uniswap-v3', pair: 'ETH-USDC', price, observedAt: startMs + 51_200 })
     })
-    await tableOf(database ?? assert.fail()).write(rows)
+    await openPriceTable(database ?? assert.fail()).write(rows)
     const signed = await run('prices', '--json', '--at', ...times)
-    assert.deepEqual(new Set(linesOf(signed, 'origin').flat()), new Set(['network']))
-    assert.deepEqual(linesOf(computed, 'round', 'price'), linesOf(signed, 'round', 'price'))
-    for (const [index, [price]] of linesOf(signed, 'price').entries()) {
+    assert.deepEqual(new Set(parseJsonFields(signed, 'origin').flat()), new Set(['network']))
+    assert.deepEqual(parseJsonFields(computed, 'round', 'price'), parseJsonFields(signed, 'round', 'price'))
+    for (const [index, [price]] of parseJsonFields(signed, 'price').entries()) {
       assert.ok(valued[index]?.includes(`,${String(price)},`), valued[index])
     }
   })
@@ -228,7 +228,7 @@ describe('the round of a computed price', () => {
     const expected = formatPrice(chain.priceAt(Date.parse('2025-03-01T23:52:00Z')))
     const prices = ['prices', '--json', '--at', '2025-03-01T23:53:00Z']
     const chosen = await run(...prices, '--interval', '60')
-    assert.deepEqual(linesOf(chosen, 'price'), [[expected]])
+    assert.deepEqual(parseJsonFields(chosen, 'price'), [[expected]])
     const valued = await run('value', 'a.csv', '--interval', '60')
     assert.ok((await readFile(join(directory, 'a-valued.csv'), 'utf8')).includes(`,${expected},`))
     assert.doesNotMatch(chosen.stderr + valued.stderr, /Assuming/)

@@ -47,7 +47,7 @@ async function value(t: TestContext, table = TABLE, rates?: string): Promise<Val
 }
 
 /** What is wrong with a table, by state. */
-async function faultsOf(bytes: string | Uint8Array, list: PriceList): Promise<readonly string[]> {
+async function listProblems(bytes: string | Uint8Array, list: PriceList): Promise<readonly string[]> {
   const file = { name: 'a.csv', bytes: Buffer.from(bytes) }
   const { rows, isRight } = await compareSheets([file], list)
   const wrong = rows.filter(({ state }) => state !== 'right')
@@ -59,7 +59,7 @@ describe('comparing a table with its proof', () => {
   it('succeeds after the rows are reordered, and after a spreadsheet has saved the table', async (t) => {
     const { text, list } = await value(t)
     const [heading = '', ...lines] = text.trimEnd().split('\n')
-    assert.deepEqual(await faultsOf([heading, ...lines.toReversed()].join('\n'), list), [])
+    assert.deepEqual(await listProblems([heading, ...lines.toReversed()].join('\n'), list), [])
     // Excel leaves out seconds, and writes numbers and dates in the way of its language.
     const german = lines.map((line) =>
       line
@@ -69,11 +69,11 @@ describe('comparing a table with its proof', () => {
         .map((cell) => (/^-?\d+\.\d+$/.test(cell) ? cell.replace('.', ',') : cell))
         .join(';'),
     )
-    assert.deepEqual(await faultsOf([heading.replaceAll(',', ';'), ...german].join('\r\n'), list), [])
+    assert.deepEqual(await listProblems([heading.replaceAll(',', ';'), ...german].join('\r\n'), list), [])
     const rows = [heading, ...lines].map((line) =>
       line.split(',').map((cell) => (/^-?\d+(?:\.\d+)?$/.test(cell) ? Number(cell) : cell)),
     )
-    assert.deepEqual(await faultsOf(await writeXlsx({ sheets: [{ name: 'Sheet', rows }] }), list), [])
+    assert.deepEqual(await listProblems(await writeXlsx({ sheets: [{ name: 'Sheet', rows }] }), list), [])
   })
 
   it('reports changed, removed and added rows', async (t) => {
@@ -81,7 +81,7 @@ describe('comparing a table with its proof', () => {
     const [heading = '', first = '', second = '', third = ''] = text.trimEnd().split('\n')
     const [, right = ''] = /,(29\d\d\.\d\d),/.exec(first) ?? []
     const changed = first.replace(right, String(Number(right) + 12))
-    const faults = await faultsOf([heading, changed, second, second, 'x,x,x,x,x,50,x,x'].join('\n'), list)
+    const faults = await listProblems([heading, changed, second, second, 'x,x,x,x,x,50,x,x'].join('\n'), list)
     assert.deepEqual(
       faults.map((fault) => fault.split(':')[0]),
       ['changed', 'added', 'added', 'missing'],
@@ -89,7 +89,7 @@ describe('comparing a table with its proof', () => {
     assert.match(faults[0] ?? '', new RegExp(`but should be ${right.replace('2', '2,')}$`))
     assert.match(faults[3] ?? '', / 7 ETH at 2025-04-05 10:05:00/)
     assert.match(
-      (await faultsOf([heading, first.replace(',1000,', ',1001,'), second, third].join('\n'), list))[0] ?? '',
+      (await listProblems([heading, first.replace(',1000,', ',1001,'), second, third].join('\n'), list))[0] ?? '',
       /"ETH" is 1001/,
     )
   })
@@ -121,7 +121,7 @@ describe('rows without a value', () => {
     const { text, list } = await value(t, table)
     const [header = '', paid = '', failed = '', other = ''] = text.trimEnd().split('\n')
     const compare = async (...rows: readonly string[]) =>
-      (await faultsOf([header, ...rows].join('\n'), list)).join('\n')
+      (await listProblems([header, ...rows].join('\n'), list)).join('\n')
     assert.equal(await compare(other, paid, failed), '')
     assert.equal(
       await compare(
@@ -153,7 +153,7 @@ describe('rows without a value', () => {
     const { text, list } = await value(t, table)
     assert.doesNotMatch(atob(list.ledger ?? assert.fail()), /7\.25|USDC|failed|Status/)
     for (const ledger of [undefined, list.payments])
-      assert.match((await faultsOf(text, { ...list, ledger })).join(), /^missing/)
+      assert.match((await listProblems(text, { ...list, ledger })).join(), /^missing/)
   })
 })
 
@@ -185,7 +185,7 @@ describe('values in another currency', () => {
     )
     const cells = lines[0]?.split(',') ?? []
     assert.equal(Number(cells.at(-4)), Math.round((100 * 1000 * Number(cells[4])) / 1.0788) / 100)
-    assert.deepEqual(await faultsOf(text, list), [])
+    assert.deepEqual(await listProblems(text, list), [])
   })
 
   it('are computed from the ZIP archive as it is downloaded', async () => {

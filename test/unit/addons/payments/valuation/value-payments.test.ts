@@ -60,7 +60,7 @@ async function value(
 }
 
 /** What is added to a row after the code of the proof, as text. */
-function rowOf({ added }: ValuedPayments, row: number): readonly string[] {
+function getAddedCells({ added }: ValuedPayments, row: number): readonly string[] {
   const [cells] = [...added.values()]
   return (cells?.get(row) ?? []).slice(1).map((cell) => Object.values(cell ?? { text: '' }).join(''))
 }
@@ -87,7 +87,12 @@ describe('valuing payments', () => {
         ...(archive && { archive }),
       })
       assert.deepEqual(asked, [Date.parse('2024-06-01T10:00Z')])
-      assert.deepEqual(rowOf(valued, 1), ['9', '18.00', '2024-06-01 10:00:52', 'computed, not signed: block 77'])
+      assert.deepEqual(getAddedCells(valued, 1), [
+        '9',
+        '18.00',
+        '2024-06-01 10:00:52',
+        'computed, not signed: block 77',
+      ])
       assert.deepEqual([valued.count, valued.proven, valued.computed, valued.oldestUnprovenMs], [2, 1, 1, undefined])
       assert.deepEqual(valued.proof?.moments, [{ at: Date.parse('2025-04-01T10:05Z') }])
     })
@@ -96,14 +101,14 @@ describe('valuing payments', () => {
   it('uses the last price before each payment, rounds each row, and sums the rounded values', async (t) => {
     const valued = await value(t, ['2025-04-01 10:05,1000', '2025-04-02 10:00:00.001,-1.5', '2025-04-02 10:00,1.5'])
     // The price of the round at 10:00 is of one millisecond later.
-    assert.deepEqual(rowOf(valued, 1).slice(0, 3), [
+    assert.deepEqual(getAddedCells(valued, 1).slice(0, 3), [
       `${priceAt('2025-04-01T10:00Z')}000000000001`,
       '2905.84',
       '2025-04-01 10:00:00',
     ])
-    assert.deepEqual(rowOf(valued, 2)[2], '2025-04-02 10:00:00')
-    assert.deepEqual(rowOf(valued, 3)[2], '2025-04-02 09:50:00')
-    const cents = [1, 2, 3].map((row) => Math.round(100 * Number(rowOf(valued, row)[1])))
+    assert.deepEqual(getAddedCells(valued, 2)[2], '2025-04-02 10:00:00')
+    assert.deepEqual(getAddedCells(valued, 3)[2], '2025-04-02 09:50:00')
+    const cents = [1, 2, 3].map((row) => Math.round(100 * Number(getAddedCells(valued, row)[1])))
     assert.equal(valued.total, (cents.reduce((a, b) => a + b) / 100).toFixed(2))
     assert.deepEqual([valued.count, valued.amount, valued.proven, valued.others.length], [3, '1000', 3, 0])
   })
@@ -121,7 +126,7 @@ describe('valuing payments', () => {
 
   it('reports that a payment made today can be proven later', async (t) => {
     const valued = await value(t, ['2025-04-10 00:15,2', '2025-04-01 10:05,1'])
-    assert.deepEqual([valued.count, valued.proven, rowOf(valued, 1)[1]], [2, 1, '14.00'])
+    assert.deepEqual([valued.count, valued.proven, getAddedCells(valued, 1)[1]], [2, 1, '14.00'])
     const {
       results,
       problem: fault,
@@ -132,12 +137,12 @@ describe('valuing payments', () => {
 
   it("can use a day's close or mean in a given time zone", async (t) => {
     const close = await value(t, ['2025-04-02,1000'], { rule: 'close', timeZone: 'Asia/Tokyo', archive: files })
-    assert.deepEqual(rowOf(close, 1)[2], '2025-04-02 23:50:00')
+    assert.deepEqual(getAddedCells(close, 1)[2], '2025-04-02 23:50:00')
     t.mock.reset()
     t.mock.timers.reset()
     const mean = await value(t, ['2025-04-02,1000'], { rule: 'mean', timeZone: 'Asia/Tokyo', archive: files })
     const first = Date.parse('2025-04-01T15:00Z') / INTERVAL_MS
-    assert.equal(Number(rowOf(mean, 1)[0]).toFixed(7), ((first + 71.5) / 1e6).toFixed(7))
+    assert.equal(Number(getAddedCells(mean, 1)[0]).toFixed(7), ((first + 71.5) / 1e6).toFixed(7))
     for (const { proof } of [close, mean]) {
       const { results } = evaluatePriceList(verifyMomentsProof(JSON.parse(JSON.stringify(proof))), trust(...SIGNERS))
       assert.deepEqual(results, ['proven'])
@@ -153,7 +158,7 @@ describe('valuing payments', () => {
     )
     // Its offsets are those of the prices.
     assert.ok((valued.proof?.offsets?.[0]?.from ?? 0) >= (FIRST - 1) * DAY_MS)
-    assert.match(rowOf(valued, 3)[3] ?? '', /ETH-USD end at/)
+    assert.match(getAddedCells(valued, 3)[3] ?? '', /ETH-USD end at/)
   })
 })
 

@@ -11,7 +11,7 @@ const [lagos = assert.fail(), oslo = assert.fail(), lima = assert.fail()] = ADDR
 const { current = assert.fail(), members } = testMembership()
 const INTERVAL_MS = 600_000
 
-function listingOf(changed: Partial<Membership>, width = Infinity): string {
+function formatListing(changed: Partial<Membership>, width = Infinity): string {
   const layout = { paint: pc.createColors(false), width }
   return formatMembership(testMembership({ interval: INTERVAL_MS, ...changed }), layout, 100 * INTERVAL_MS).join('\n')
 }
@@ -24,7 +24,7 @@ function listClaim(claim: Pick<PendingChange, 'comesFirst' | 'claimedBy'>): { te
     { id: getChangeId(signed), change: signed, approvedBy: [], ...claim },
     { id: getChangeId(removal), change: removal, approvedBy: [lagos, oslo, lima], comesFirst: false },
   ]
-  return { text: listingOf({ pending }), signedId: getChangeId(signed).slice(0, 10) }
+  return { text: formatListing({ pending }), signedId: getChangeId(signed).slice(0, 10) }
 }
 
 describe('the member list', () => {
@@ -51,14 +51,14 @@ describe('the member list', () => {
     const pending = [
       { id: getChangeId(current), change: current, approvedBy: [lagos], comesFirst: false, signedBy: [lagos, oslo] },
     ]
-    const text = listingOf({ state: 'founding', version: undefined, members: [], pending, online: [oslo, lima] })
+    const text = formatListing({ state: 'founding', version: undefined, members: [], pending, online: [oslo, lima] })
     assert.match(text, /oslo +● signed\n.*lima +○ .*, connected\n.*pune +○ .*, not connected/)
   })
 
   it('shows when a version takes effect, when members join and leave, and what applies until then', () => {
     const { version = assert.fail() } = testMembership()
     const [first = assert.fail(), second = assert.fail(), ...others] = members
-    const text = listingOf({
+    const text = formatListing({
       version: { ...version, firstRound: round(102) },
       before: { ...current, minimum: 2 },
       members: [{ ...first, toRound: round(101) }, { ...second, fromRound: round(102) }, ...others],
@@ -71,7 +71,7 @@ describe('the member list', () => {
   it('reports that a network can never change again, and what to do', () => {
     const { version = assert.fail() } = testMembership()
     const [first = assert.fail(), ...others] = members
-    const text = listingOf({
+    const text = formatListing({
       version: { ...version, firstRound: round(9e15) },
       isBlocked: true,
       members: [{ ...first, toRound: round(9e15 - 1) }, ...others],
@@ -82,7 +82,7 @@ describe('the member list', () => {
 
   it('suggests adding the connected nodes under distinct names, and dismissing the others', () => {
     const requests = ADDRESSES.slice(3).map((signer) => ({ signer, name: 'kyoto', requestedAt: 0 }))
-    const text = listingOf({ requests, online: ADDRESSES.slice(4) })
+    const text = formatListing({ requests, online: ADDRESSES.slice(4) })
     const [gone, one, another] = ADDRESSES.slice(3).map((address) => address.slice(0, 10))
     assert.match(text, new RegExp(`members add ${one} ${another} NAME\n.*members dismiss ${gone}\n`))
   })
@@ -92,7 +92,7 @@ describe('the member list', () => {
       const signer = `0x${at.toString(16).repeat(40)}` as (typeof ADDRESSES)[number]
       return { signer, name: `member ${at}`, requestedAt: 0 }
     })
-    const text = listingOf({ requests, online: requests.map(({ signer }) => signer) }, 80)
+    const text = formatListing({ requests, online: requests.map(({ signer }) => signer) }, 80)
     const ids = requests.map(({ signer }) => signer.slice(0, 10)).join(' ')
     assert.ok(text.includes(`gossip-price members add ${ids}\n`), text)
   })

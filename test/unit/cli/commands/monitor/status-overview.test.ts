@@ -7,7 +7,7 @@ import type { ApiJson } from '../../../../../src/api/schemas/api-schemas.ts'
 import { type Overview, formatOverview } from '../../../../../src/cli/commands/monitor/status-overview.ts'
 import { getRoundAt } from '../../../../../src/protocol/statement.ts'
 import { getDisplayWidth } from '../../../../../src/cli/output/text-width.ts'
-import { FakeNode, committed, healthOf, pending, seenNode } from '../../../../helpers/api/test-api.ts'
+import { FakeNode, committed, createHealth, pending, seenNode } from '../../../../helpers/api/test-api.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -139,7 +139,7 @@ describe('gossip-price status', () => {
   it('does not count a signer that is online but not signing', () => {
     const node = new FakeNode()
     const notSigning = [{ signer: dave.address, pairs: ['ETH-USD'], sentence: 'Dave is not signing.' }]
-    node.described = { nodes: reachedBy('indirect'), health: { ...healthOf([]), notSigning } }
+    node.described = { nodes: reachedBy('indirect'), health: { ...createHealth([]), notSigning } }
     assert.match(text(node), /● Ready: 3 of 4 signers signing, 1 online but not signing;/)
     assert.match(text(node), /\n {2}Dave is not signing\.\n/)
     assert.match(text(node), new RegExp(`${short(dave.address)} +◐ not signing`))

@@ -34,26 +34,26 @@ const running: ClusterState = { ...starting, cluster }
 const paint = pc.createColors(false)
 const options = { nodes: 4, dataDir: '.gossip-price' }
 
-const linesOf = (state: ClusterState): readonly string[] =>
+const formatLines = (state: ClusterState): readonly string[] =>
   formatClusterScreen(state, { options, logFile: '.gossip-price/cluster.log', paint, width: 80 })
 
 describe('the cluster screen', () => {
   it('shows the startup progress', () => {
-    assert.match(linesOf(starting).join('\n'), /✓ Postgres\n +nodes +3 of 4\n/)
+    assert.match(formatLines(starting).join('\n'), /✓ Postgres\n +nodes +3 of 4\n/)
   })
 
   it('shows the quiet period in effect', () => {
-    assert.match(linesOf(running).join('\n'), /^ +timing +a round every 600 s, quiet period 5 s$/m)
+    assert.match(formatLines(running).join('\n'), /^ +timing +a round every 600 s, quiet period 5 s$/m)
   })
 
   it('mentions short intervals only when rounds are long', () => {
     const short = { ...cluster, settings: { ...cluster.settings, intervalMs: 10_000 } }
-    assert.match(linesOf(running).join('\n'), /npm start -- --simulate --interval 10/)
-    assert.doesNotMatch(linesOf({ ...running, cluster: short }).join('\n'), /--interval 10/)
+    assert.match(formatLines(running).join('\n'), /npm start -- --simulate --interval 10/)
+    assert.doesNotMatch(formatLines({ ...running, cluster: short }).join('\n'), /--interval 10/)
   })
 
   it("leaves room for the network's state and prices on a terminal of 80 by 24", () => {
-    const lines = linesOf({ ...running, warning: 'a long warning '.repeat(20) })
+    const lines = formatLines({ ...running, warning: 'a long warning '.repeat(20) })
     assert.ok(lines.length <= 10, `${lines.length} lines`)
     for (const line of lines) assert.ok(line.length <= 80, line)
   })

@@ -18,7 +18,7 @@ const SECRETS = ['some-user', 'pass/word', 'path-key', 'query-key'] as const
 const CREDENTIALS = `Basic ${Buffer.from('some-user:pass/word').toString('base64')}`
 
 /** A client whose URL has a secret in each part. */
-async function clientOf(
+async function createClient(
   t: TestContext,
   respond: (request: IncomingMessage, response: ServerResponse) => void,
 ): Promise<{ readonly client: ChainClient; readonly host: string; readonly close: () => Promise<unknown> }> {
@@ -36,7 +36,7 @@ async function clientOf(
 
 describe('ChainClient', () => {
   it("sends the URL's user and password as a header, because fetch rejects them in the URL", async (t) => {
-    const { client } = await clientOf(t, ({ url, headers }, response) => {
+    const { client } = await createClient(t, ({ url, headers }, response) => {
       response.end(JSON.stringify({ jsonrpc: '2.0', id: 1, result: [url, headers.authorization] }))
     })
     assert.deepEqual(await client.call('eth_accounts'), ['/v3/path-key?token=query-key', CREDENTIALS])
@@ -48,7 +48,7 @@ describe('ChainClient', () => {
   }
   for (const [name, parse] of Object.entries(PARSERS)) {
     it(`picks up a rotated key from the file in ${name}, but ignores an invalid URL or a different server`, async (t) => {
-      const { host } = await clientOf(t, ({ url }, response) => {
+      const { host } = await createClient(t, ({ url }, response) => {
         response.end(JSON.stringify({ error: { code: 1, message: `${url?.length} characters in ${url}` } }))
       })
       const file = join(await temporaryDirectory(t), 'rpc')
@@ -73,7 +73,7 @@ describe('ChainClient', () => {
       assert.ok(error instanceof ChainError)
       messages.push(`${error.message} ${error.stack} ${JSON.stringify(error)}`)
     }
-    const { client, host, close } = await clientOf(t, ({ url, headers }, response) => {
+    const { client, host, close } = await createClient(t, ({ url, headers }, response) => {
       const message = `key ${url} of ${headers.authorization}, ${SECRETS.join()}, ${encodeURIComponent('pass/word')}`
       response.end(JSON.stringify({ jsonrpc: '2.0', id: 1, error: { code: 1, message } }))
     })
@@ -81,7 +81,7 @@ describe('ChainClient', () => {
     await close()
     await note(client)
     for (const status of [301, 401, 200]) {
-      const other = await clientOf(t, ({ url }, response) => {
+      const other = await createClient(t, ({ url }, response) => {
         response.writeHead(status, { location: '/elsewhere' }).end(url)
       })
       await note(other.client)

@@ -23,7 +23,7 @@ describe('the chart data', () => {
   const all = { fromMs: 0, toMs: 1e12 }
 
   it('lists prices in chronological order, with a gap where rounds are missing', () => {
-    const rounds = [roundOf(14, '3'), roundOf(11, '2'), roundOf(10, '1')]
+    const rounds = [createRound(14, '3'), createRound(11, '2'), createRound(10, '1')]
     assert.deepEqual(computeChartPoints(rounds), [
       { entry: rounds[2], timeMs: 6_000_000, halfWidthMs: 0 },
       { entry: rounds[1], timeMs: 6_600_000, halfWidthMs: 0 },
@@ -35,12 +35,12 @@ describe('the chart data', () => {
   it('ends with a gap when the newest rounds have no price', () => {
     // The gap extends from the last price to the end of round 12.
     const gap = { entry: { first: 11, last: 12 }, timeMs: 6_900_000, halfWidthMs: 900_000 }
-    assert.deepEqual(computeChartPoints([roundOf(10, '1')], 12)[1], gap)
-    assert.equal(computeChartPoints([roundOf(10, '1')], 10).length, 1)
+    assert.deepEqual(computeChartPoints([createRound(10, '1')], 12)[1], gap)
+    assert.equal(computeChartPoints([createRound(10, '1')], 10).length, 1)
   })
 
   it('finds the gap or the nearest price for any time', () => {
-    const points = computeChartPoints([roundOf(14, '3'), roundOf(11, '2'), roundOf(10, '1')])
+    const points = computeChartPoints([createRound(14, '3'), createRound(11, '2'), createRound(10, '1')])
     const found = [0, 6_200, 6_400, 6_601, 8_399, 8_400, 9_999].map((time) => findNearestPoint(points, time * 1_000))
     assert.deepEqual(
       found,
@@ -50,7 +50,7 @@ describe('the chart data', () => {
   })
 
   it('includes the nearest price on each side of a window', () => {
-    const rounds = [20, 15, 14, 13, 5, 4].map((round) => roundOf(round, '1'))
+    const rounds = [20, 15, 14, 13, 5, 4].map((round) => createRound(round, '1'))
     const shown = (from: number, to: number): readonly number[] => {
       const window = { fromMs: from * INTERVAL_MS, toMs: to * INTERVAL_MS }
       return selectRoundsAround(rounds, window).map(({ round }) => round)
@@ -67,13 +67,16 @@ describe('the chart data', () => {
       [1, 6_000],
       [99_999, 6_600],
     ] as const) {
-      const round = { ...roundOf(10, '1'), time: new Date(observed * 1_000).toISOString() }
+      const round = { ...createRound(10, '1'), time: new Date(observed * 1_000).toISOString() }
       assert.equal(computeChartPoints([round])[0]?.timeMs, shown * 1_000)
     }
   })
 
   it('contains the latest version of each round once, newest first', () => {
-    const merged = mergeRounds([roundOf(11, '2'), roundOf(10, '5')], [roundOf(10, '1'), roundOf(9, '1')])
+    const merged = mergeRounds(
+      [createRound(11, '2'), createRound(10, '5')],
+      [createRound(10, '1'), createRound(9, '1')],
+    )
     assert.deepEqual(
       merged.map(({ round, price }) => [round, price]),
       [
@@ -85,14 +88,14 @@ describe('the chart data', () => {
   })
 
   it('has a text summary with the first, last, lowest and highest price', () => {
-    const rounds = [roundOf(12, '3'), roundOf(11, '900'), roundOf(10, '200')]
+    const rounds = [createRound(12, '3'), createRound(11, '900'), createRound(10, '200')]
     assert.deepEqual(describeChart(computeExtent(rounds, all)).match(/\d+/g), ['3', '200', '3', '3', '900'])
     assert.match(describeChart(computeExtent(rounds, { fromMs: 0, toMs: 1 })), /^No prices/)
   })
 })
 
 describe("the chart's time range", () => {
-  const rounds = [roundOf(1_000, '1'), roundOf(900, '1')]
+  const rounds = [createRound(1_000, '1'), createRound(900, '1')]
   const nowMs = 1_000 * INTERVAL_MS + 5_000
 
   const shown = (
@@ -139,7 +142,10 @@ describe("the chart's time range", () => {
       [oldestMs, oldestMs],
     )
     assert.equal(findUnloadedBeforeMs({ ...state, hasOldestRound: true }), undefined, 'there are no others')
-    assert.equal(findUnloadedBeforeMs({ ...state, range: '24h', rounds: [...rounds, roundOf(800, '1')] }), undefined)
+    assert.equal(
+      findUnloadedBeforeMs({ ...state, range: '24h', rounds: [...rounds, createRound(800, '1')] }),
+      undefined,
+    )
     assert.equal(
       findUnloadedBeforeMs({ ...state, rounds: Array.from({ length: 10_000 }, () => rounds[0] as RoundJson) }),
       undefined,
@@ -190,7 +196,7 @@ describe("the chart's price labels", () => {
   })
 })
 
-function roundOf(round: number, price: string): RoundJson {
+function createRound(round: number, price: string): RoundJson {
   const startTime = new Date(round * INTERVAL_MS).toISOString()
   const endTime = new Date((round + 1) * INTERVAL_MS).toISOString()
   const statement = {

@@ -31,7 +31,7 @@ interface Graph {
 
 const sample = new SampleNetwork({ rounds: 0, nodes: 3 })
 
-function stateOf({ nodes: seen, links, bootstraps, selfPeerId = null, self = null }: Graph, nowMs = 0): PageState {
+function createState({ nodes: seen, links, bootstraps, selfPeerId = null, self = null }: Graph, nowMs = 0): PageState {
   const peer = sample.getPeers().peers[0] ?? assert.fail()
   return {
     ...EMPTY_STATE,
@@ -49,14 +49,14 @@ function stateOf({ nodes: seen, links, bootstraps, selfPeerId = null, self = nul
 }
 
 function networkLayout(graph: Graph): { nodes: ReturnType<typeof layOutNodes>; links: ReturnType<typeof layOutLinks> } {
-  const placed = layOutNodes(stateOf(graph))
-  return { nodes: placed, links: layOutLinks(stateOf(graph), placed) }
+  const placed = layOutNodes(createState(graph))
+  return { nodes: placed, links: layOutLinks(createState(graph), placed) }
 }
 
 const NONE: Bootstraps = new Map()
-const nodes = ['c', 'a', 'b'].map((signer) => nodeOf(signer))
+const nodes = ['c', 'a', 'b'].map((signer) => createNode(signer))
 
-function summaryOf(seen: readonly SeenNode[], signers: readonly string[], bootstrapCount = 0): string {
+function summarize(seen: readonly SeenNode[], signers: readonly string[], bootstrapCount = 0): string {
   const known = new Map(seen.map((node) => [node.signer, getNodeCondition(node)]))
   return summarizeNetwork(
     seen,
@@ -98,7 +98,7 @@ describe('the network diagram', () => {
   })
 
   it('marks the relayed connections of this node', () => {
-    const [a, b, c] = ['a', 'b', 'c'].map((signer) => nodeOf(signer)) as [SeenNode, SeenNode, SeenNode]
+    const [a, b, c] = ['a', 'b', 'c'].map((signer) => createNode(signer)) as [SeenNode, SeenNode, SeenNode]
     const links = [
       { from: 'peer-a', to: 'peer-b' },
       { from: 'peer-c', to: 'peer-a' },
@@ -153,7 +153,7 @@ describe('the network diagram', () => {
   })
 
   it('draws every node, even when a signer claims the peer id of another', () => {
-    const dishonest = { ...nodeOf('z'), peerId: 'peer-b' }
+    const dishonest = { ...createNode('z'), peerId: 'peer-b' }
     const links = [{ from: 'peer-b', to: 'peer-a' }]
     const reported = { nodes: [dishonest, ...nodes], links, bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' }
     const layout = networkLayout(reported)
@@ -166,7 +166,7 @@ describe('the network diagram', () => {
         ['z', false],
       ],
     )
-    const early = { ...nodeOf('0'), peerId: 'peer-b' }
+    const early = { ...createNode('0'), peerId: 'peer-b' }
     for (const { links: placed } of [layout, networkLayout({ ...reported, nodes: [early, ...nodes] })]) {
       assert.deepEqual(
         placed.map(({ from, to }) => [from.key, to.key]),
@@ -191,7 +191,7 @@ describe('the network diagram', () => {
   })
 
   it('keeps every node and label within the drawing area', () => {
-    const many = Array.from({ length: 40 }, (_, at) => nodeOf(String(at).padStart(2, '0')))
+    const many = Array.from({ length: 40 }, (_, at) => createNode(String(at).padStart(2, '0')))
     for (const { x, y } of networkLayout({ nodes: many, links: [], bootstraps: NONE, selfPeerId: null, self: null })
       .nodes)
       assert.ok([x, y].every((each) => Math.abs(each - DIAGRAM_SIZE / 2) < CIRCLE_RADIUS + 1))
@@ -202,38 +202,40 @@ describe('the network diagram', () => {
   })
 
   it('labels the node with a problem in a large network, and omits labels that would overlap it', () => {
-    const many = Array.from({ length: 30 }, (_, at) => nodeOf(String(at).padStart(2, '0'), at === 1 ? 'gone' : 'here'))
+    const many = Array.from({ length: 30 }, (_, at) =>
+      createNode(String(at).padStart(2, '0'), at === 1 ? 'gone' : 'here'),
+    )
     const graph = { nodes: many, links: [], bootstraps: NONE, selfPeerId: 'peer-00', self: '00' }
     const labelled = selectLabeledNodes(networkLayout(graph).nodes).map(({ node }) => node?.signer)
     assert.deepEqual(labelled, ['01'])
   })
 
   it('has a one-line summary', () => {
-    assert.equal(summaryOf([], []), 'No nodes yet')
-    assert.equal(summaryOf(nodes, ['a', 'b', 'c']), '3 of 3 signers online')
+    assert.equal(summarize([], []), 'No nodes yet')
+    assert.equal(summarize(nodes, ['a', 'b', 'c']), '3 of 3 signers online')
     assert.equal(
-      summaryOf([nodeOf('a'), nodeOf('b', 'gone'), nodeOf('c', 'behind')], ['a', 'b', 'c']),
+      summarize([createNode('a'), createNode('b', 'gone'), createNode('c', 'behind')], ['a', 'b', 'c']),
       '2 of 3 signers online, 1 of them lagging, 1 offline',
     )
   })
 
   it('does not count known but unconnected nodes as online', () => {
-    const unconnected = { ...nodeOf('b'), connection: 'none' as const }
+    const unconnected = { ...createNode('b'), connection: 'none' as const }
     const others = [
-      { ...nodeOf('c'), connection: 'indirect' as const },
-      { ...nodeOf('d', 'gone'), connection: 'none' as const },
+      { ...createNode('c'), connection: 'indirect' as const },
+      { ...createNode('d', 'gone'), connection: 'none' as const },
     ]
     assert.equal(
-      summaryOf([nodeOf('a'), unconnected, ...others], ['a', 'b', 'c', 'd']),
+      summarize([createNode('a'), unconnected, ...others], ['a', 'b', 'c', 'd']),
       '2 of 4 signers online, 1 not connected, 1 offline',
     )
   })
 
   it('counts signers that have not been seen yet, and counts observers and bootstrap nodes separately', () => {
-    assert.equal(summaryOf([nodeOf('a')], ['a', 'b', 'c', 'd']), '1 of 4 signers online, 3 not seen yet')
-    const observers = [nodeOf('b'), nodeOf('c', 'gone')]
+    assert.equal(summarize([createNode('a')], ['a', 'b', 'c', 'd']), '1 of 4 signers online, 3 not seen yet')
+    const observers = [createNode('b'), createNode('c', 'gone')]
     assert.equal(
-      summaryOf([nodeOf('a'), ...observers], ['a'], 1),
+      summarize([createNode('a'), ...observers], ['a'], 1),
       '1 of 1 signer online; 2 observers; 1 bootstrap node',
     )
   })
@@ -249,8 +251,10 @@ describe('the description of a node', () => {
     { from: first.peerId, to: sample.bootstrapPeer },
   ]
   const known: Graph = { nodes: seen, bootstraps: NONE, links }
-  const factsOf = (node: SeenNode): ReadonlyMap<string, string | null> =>
-    new Map(Object.entries(getNodeFacts({ node, receivedAtMs: 0 }, stateOf(known))).filter(([, text]) => text !== null))
+  const getFacts = (node: SeenNode): ReadonlyMap<string, string | null> =>
+    new Map(
+      Object.entries(getNodeFacts({ node, receivedAtMs: 0 }, createState(known))).filter(([, text]) => text !== null),
+    )
 
   it('lists each peer once, whichever side reports the connection', () => {
     assert.deepEqual(listConnectedPeers(first.peerId, links), [second.peerId, third.peerId, sample.bootstrapPeer])
@@ -259,18 +263,18 @@ describe('the description of a node', () => {
 
   it('is one sentence that names peers by their signers', () => {
     assert.match(
-      summarizePeer(first.peerId, stateOf(known)),
+      summarizePeer(first.peerId, createState(known)),
       /^0x\w{4}…\w{4}, online: connected to 0x\S+, 0x\S+ and peer …\w{6}\.$/,
     )
-    assert.match(summarizePeer(sample.bootstrapPeer, stateOf(known)), /^peer …\w{6}, no status: connected to 0x/)
+    assert.match(summarizePeer(sample.bootstrapPeer, createState(known)), /^peer …\w{6}, no status: connected to 0x/)
     const bootstraps: Bootstraps = new Map([[sample.bootstrapPeer, 'connected']])
     assert.match(
-      summarizePeer(sample.bootstrapPeer, stateOf({ ...known, bootstraps })),
+      summarizePeer(sample.bootstrapPeer, createState({ ...known, bootstraps })),
       /^bootstrap node …\w{6}: connected to 0x/,
     )
     const behind: SeenNode = { ...second, state: 'behind', behindBecause: 'its clock is off.' }
     assert.match(
-      summarizePeer(second.peerId, stateOf({ ...known, nodes: [behind], links: [] })),
+      summarizePeer(second.peerId, createState({ ...known, nodes: [behind], links: [] })),
       /, lagging \(its clock is off\): /,
     )
   })
@@ -286,36 +290,36 @@ describe('the description of a node', () => {
       lastCommittedTime: null,
       historyRoot: null,
     }
-    const cells = formatNodeCells({ node: minimal, receivedAtMs: 0 }, stateOf(known))
+    const cells = formatNodeCells({ node: minimal, receivedAtMs: 0 }, createState(known))
     assert.deepEqual(
       cells.slice(1),
       Array.from({ length: 6 }, () => '–'),
     )
     assert.deepEqual(
-      [...factsOf(minimal).keys()],
+      [...getFacts(minimal).keys()],
       ['Status', 'Connection', 'Signer', 'Peer id', 'Software', 'Last seen'],
     )
-    const facts = factsOf({ ...second, clockOffsetMs: -2_400, peers: [first.peerId] })
+    const facts = getFacts({ ...second, clockOffsetMs: -2_400, peers: [first.peerId] })
     assert.match(facts.get('Clock') ?? '', /^2\.4 s fast/)
     assert.match(facts.get('Peers') ?? '', /^0x\w{4}…\w{4}$/)
   })
 
   it('contains the time since its last status message', () => {
     const held = { node: first, receivedAtMs: 1_000 }
-    assert.equal(formatNodeCells(held, stateOf(known, 9_000))[0], '10 s ago')
-    assert.equal(formatNodeCells(held, stateOf({ ...known, self: first.signer }, 9_000))[0], '–')
+    assert.equal(formatNodeCells(held, createState(known, 9_000))[0], '10 s ago')
+    assert.equal(formatNodeCells(held, createState({ ...known, self: first.signer }, 9_000))[0], '–')
   })
 
   it('contains the connection time and software of a bootstrap node', () => {
     const [peer] = sample.getPeers().peers
     assert.ok(peer)
-    const facts = getBootstrapFacts({ peer, isConnected: true }, stateOf(known, Date.parse(peer.connectedSince)))
+    const facts = getBootstrapFacts({ peer, isConnected: true }, createState(known, Date.parse(peer.connectedSince)))
     assert.match(facts['Status'] ?? '', /^connected since \d\d:\d\d:\d\d UTC/)
     assert.equal(facts['Software'], 'gossip-price/0.1.0 bootstrap')
   })
 })
 
-function nodeOf(signer: string, state: SeenNode['state'] = 'here'): SeenNode {
+function createNode(signer: string, state: SeenNode['state'] = 'here'): SeenNode {
   return {
     signer,
     peerId: `peer-${signer}`,

@@ -31,27 +31,30 @@ const overdue: PageState = {
 }
 
 /** `day` is the day that the price belongs to. */
-function textOf(day: number, role?: PriceRole, of = state): string {
+function describeDay(day: number, role?: PriceRole, pageState = state): string {
   const result = { signers: [], role }
-  return describeFinality({ kind: 'checked', row: { ...row, round: getFirstRoundOfDay(day, settings) }, result }, of)
+  return describeFinality(
+    { kind: 'checked', row: { ...row, round: getFirstRoundOfDay(day, settings) }, result },
+    pageState,
+  )
 }
 
 describe('signed days on the dashboard', () => {
   it('show whether a price can still change', () => {
-    assert.match(textOf(yesterday, 'price'), /^(?!.*proposal).* nobody can /)
-    assert.match(textOf(yesterday, 'proposal'), / nobody can .* proposal/)
-    assert.match(textOf(yesterday + 1), / \d\d:00 UTC.* can still change/)
-    assert.match(textOf(yesterday - 1), /not signed/)
+    assert.match(describeDay(yesterday, 'price'), /^(?!.*proposal).* nobody can /)
+    assert.match(describeDay(yesterday, 'proposal'), / nobody can .* proposal/)
+    assert.match(describeDay(yesterday + 1), / \d\d:00 UTC.* can still change/)
+    assert.match(describeDay(yesterday - 1), /not signed/)
   })
 
   it("are not mentioned in networks that don't sign days", () => {
-    assert.equal(textOf(yesterday, undefined, { ...state, signedDays: [] }), '')
-    assert.equal(textOf(yesterday, 'price', { ...state, network: { ...network, signers: null } }), '')
+    assert.equal(describeDay(yesterday, undefined, { ...state, signedDays: [] }), '')
+    assert.equal(describeDay(yesterday, 'price', { ...state, network: { ...network, signers: null } }), '')
   })
 
   it('come with an explanation when the last day is not signed', () => {
     const day = Date.parse('2026-12-19') / 86_400_000
-    assert.match(textOf(day, undefined, overdue), /overdue: the databases differ$/)
+    assert.match(describeDay(day, undefined, overdue), /overdue: the databases differ$/)
   })
 })
 

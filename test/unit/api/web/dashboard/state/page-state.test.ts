@@ -49,7 +49,7 @@ import type { RowCheck } from '../../../../../../src/api/web/dashboard/verificat
 import { verifyRow } from '../../../../../../src/api/web/dashboard/verification/verify-row.ts'
 import type { Address } from '../../../../../../src/protocol/address.ts'
 import { type Member, SampleNetwork } from '../../../../../helpers/browser/sample-network.ts'
-import { healthOf } from '../../../../../helpers/api/test-api.ts'
+import { createHealth } from '../../../../../helpers/api/test-api.ts'
 import { INTERVAL_MS } from '../../../../../helpers/protocol/statements.ts'
 
 const QUIET_MS = 30_000
@@ -81,13 +81,13 @@ describe('the page state after an event', () => {
   it('replaces the list of rounds when more than a page of rounds was missed', () => {
     const own = new SampleNetwork({ rounds: 9 })
     const newest = own.newest
-    const roundOf = (age: number): RoundJson => own.round('ETH-USD', newest - age)
-    const state = withRounds(known(own), [roundOf(2), roundOf(8)])
-    const page = { rounds: [roundOf(0), roundOf(1)], next: 'cursor' }
+    const getRound = (age: number): RoundJson => own.round('ETH-USD', newest - age)
+    const state = withRounds(known(own), [getRound(2), getRound(8)])
+    const page = { rounds: [getRound(0), getRound(1)], next: 'cursor' }
     const anew = withNewestRounds(state, page)
     assert.deepEqual([anew.rounds, anew.hasOldestRound], [page.rounds, false])
     assert.equal(withNewestRounds(state, { ...page, next: null }).rounds.length, 4)
-    assert.equal(withNewestRounds(state, { ...page, rounds: [...page.rounds, roundOf(2)] }).rounds.length, 4)
+    assert.equal(withNewestRounds(state, { ...page, rounds: [...page.rounds, getRound(2)] }).rounds.length, 4)
   })
 
   it('keeps a limited number of previously connected bootstrap nodes', () => {
@@ -167,7 +167,7 @@ describe('a network without enough signers', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
   const [alice, bob, carol, dave] = own.members as [Member, Member, Member, Member]
   const nowMs = Date.now()
-  const health = { ...healthOf(['A quorum requires 3 signers.']), codes: ['signers'] }
+  const health = { ...createHealth(['A quorum requires 3 signers.']), codes: ['signers'] }
   own.described = { health }
 
   it('does not announce a next price, and lists the missing signers', () => {
@@ -226,16 +226,17 @@ describe('a network without enough signers', () => {
     assert.match(describeMissingQuorum(atTime(known(own), 0)), / starting: .* 3 signers/)
     own.states.set(dave.peerId, 'here')
     assert.deepEqual(getHeaderStatus(atTime(known(own), 0)), { text: '3 of 4 signers online', isHealthy: false })
-    own.described = { health: { ...healthOf(['The disk is full.']), codes: ['disk'] } }
+    own.described = { health: { ...createHealth(['The disk is full.']), codes: ['disk'] } }
     assert.equal(getHeaderStatus(atTime(known(own), 0)).text, 'This node needs attention')
   })
 })
 
-const problem = (code: string, ...pairs: string[]) => healthOf([], [{ code, pairs, sentence: 'Something is wrong.' }])
+const problem = (code: string, ...pairs: string[]) =>
+  createHealth([], [{ code, pairs, sentence: 'Something is wrong.' }])
 
 describe('the header of a node that is ready', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
-  const summaryWith = (health: ReturnType<typeof healthOf>) => {
+  const summaryWith = (health: ReturnType<typeof createHealth>) => {
     own.described = { health }
     return getHeaderStatus(atTime(known(own), Date.now()))
   }
@@ -251,7 +252,10 @@ describe('the header of a node that is ready', () => {
       isHealthy: false,
     })
     const notSigning = [{ signer: own.members[3]?.address ?? '', pairs: ['ETH-USD'], sentence: 'It is not signing.' }]
-    assert.deepEqual(summaryWith({ ...healthOf([]), notSigning }), { text: '3 of 4 signers signing', isHealthy: false })
+    assert.deepEqual(summaryWith({ ...createHealth([]), notSigning }), {
+      text: '3 of 4 signers signing',
+      isHealthy: false,
+    })
   })
 })
 
@@ -305,9 +309,9 @@ describe('a replaced signer', () => {
 
   it('counts in the rounds in which it was a signer', () => {
     const rounds = [0, 1, 2].map((age) => signedBy(own.round('ETH-USD', newest - age), old))
-    const historyOf = ({ address }: Member) => computeSignerActivity({ ...state, rounds, nowMs }, address)
-    assert.deepEqual(describeActivity(historyOf(old)).match(/\d+/g), ['2', '2', '0'])
-    assert.deepEqual(describeActivity(historyOf(successor)).match(/\d+/g), ['0', '1', '1'])
+    const getHistory = ({ address }: Member) => computeSignerActivity({ ...state, rounds, nowMs }, address)
+    assert.deepEqual(describeActivity(getHistory(old)).match(/\d+/g), ['2', '2', '0'])
+    assert.deepEqual(describeActivity(getHistory(successor)).match(/\d+/g), ['0', '1', '1'])
   })
 })
 
@@ -350,9 +354,9 @@ describe('the newest price', () => {
   })
 
   it('shows the lowest and highest proposals', () => {
-    assert.equal(spreadOf('3021.4', '999.2', '3022'), 'Proposals from 999.20 to 3,022.00')
-    assert.equal(spreadOf('3021.4', '3021.401'), 'All 2 proposals match')
-    assert.equal(spreadOf('3021.4'), 'Only one proposal')
+    assert.equal(describePrices('3021.4', '999.2', '3022'), 'Proposals from 999.20 to 3,022.00')
+    assert.equal(describePrices('3021.4', '3021.401'), 'All 2 proposals match')
+    assert.equal(describePrices('3021.4'), 'Only one proposal')
   })
 
   it('shows the number of valid signatures and the number of signers in its round', () => {
@@ -366,7 +370,7 @@ describe('the newest price', () => {
   })
 })
 
-function spreadOf(...prices: readonly string[]): string {
+function describePrices(...prices: readonly string[]): string {
   return describeSpread({ ...priced(0, '3021.4'), prices }, 2)
 }
 
@@ -397,8 +401,8 @@ function agesIn(rounds: readonly RoundJson[]): readonly number[] {
   return rounds.map(({ round }) => 3_000_000 - round)
 }
 
-function known(of: SampleNetwork): PageState {
-  return withNetwork({ ...EMPTY_STATE, isLoaded: true }, of.describe(), of.getPeers())
+function known(network: SampleNetwork): PageState {
+  return withNetwork({ ...EMPTY_STATE, isLoaded: true }, network.describe(), network.getPeers())
 }
 
 function atTime(state: PageState, nowMs: number): PageState {
@@ -412,7 +416,7 @@ function reported(state: PageState, event: LiveEvent): PageState {
 const unchanged = (age: number): RoundJson => priced(age, '3021.4')
 
 /** Returns the time window between two round ages, as {@link priced} counts them. */
-function windowOf(from: number, to: number): TimeWindow {
+function createWindow(from: number, to: number): TimeWindow {
   const [fromMs, toMs] = [from, to].map((age) => 1_800_000_000_000 - age * INTERVAL_MS) as [number, number]
   return { fromMs, toMs }
 }
@@ -423,18 +427,18 @@ describe('a page that is zoomed in on a past time window', () => {
   const nowMs = 1_800_000_000_000
 
   it('shows the prices that are already loaded, and reports whether more are needed', () => {
-    const zoomed = withZoom(state, windowOf(3, 1))
+    const zoomed = withZoom(state, createWindow(3, 1))
     assert.deepEqual([agesIn(getVisibleRounds(zoomed)), zoomed.zoom?.isLoaded], [[1, 2, 3, 4], true])
-    const past = withZoom(state, windowOf(20, 10))
+    const past = withZoom(state, createWindow(20, 10))
     assert.deepEqual([agesIn(getVisibleRounds(past)), past.zoom?.isLoaded], [[], false])
     const filled = withZoomedRounds(past, [11, 12, 30].map(unchanged), false)
     assert.deepEqual([agesIn(getVisibleRounds(filled)), filled.zoom?.isLoaded], [[11, 12, 30], true])
-    assert.equal(withZoom({ ...state, hasOldestRound: true }, windowOf(20, 10)).zoom?.isLoaded, true)
+    assert.equal(withZoom({ ...state, hasOldestRound: true }, createWindow(20, 10)).zoom?.isLoaded, true)
     assert.equal(getVisibleRounds(withZoom(filled, undefined)), state.rounds)
   })
 
   it('needs older prices until there are no more to load', () => {
-    const past = withZoom(state, windowOf(20, 10))
+    const past = withZoom(state, createWindow(20, 10))
     assert.equal(findUnloadedBeforeMs(atTime(past, nowMs)), past.zoom?.window.toMs)
     const rounds = [11, 12].map(unchanged)
     const partly = withOlderRounds(past, { rounds, next: 'cursor' })
@@ -449,14 +453,14 @@ describe('a page that is zoomed in on a past time window', () => {
   })
 
   it('adds new prices only if they fall within the window', () => {
-    const past = withZoomedRounds(withZoom(state, windowOf(20, 10)), [11, 12, 30].map(unchanged), false)
+    const past = withZoomedRounds(withZoom(state, createWindow(20, 10)), [11, 12, 30].map(unchanged), false)
     assert.deepEqual(agesIn(getVisibleRounds(withRounds(past, [unchanged(-1)]))), [11, 12, 30])
-    const current = withZoom(state, windowOf(2, -2))
+    const current = withZoom(state, createWindow(2, -2))
     assert.deepEqual(agesIn(getVisibleRounds(withRounds(current, [unchanged(-1)]))), [-1, 0, 1, 2, 3])
   })
 
   it('lists the prices and gaps of the window', () => {
-    const past = withZoomedRounds(withZoom(state, windowOf(20, 10)), [11, 12, 30].map(unchanged), false)
+    const past = withZoomedRounds(withZoom(state, createWindow(20, 10)), [11, 12, 30].map(unchanged), false)
     const [newer, older, ...gaps] = listTableEntries(atTime(past, nowMs))
     assert.deepEqual([newer, older], [unchanged(11), unchanged(12)])
     assert.deepEqual(gaps.at(-1), { first: 3_000_000 - 20, last: 3_000_000 - 13 })

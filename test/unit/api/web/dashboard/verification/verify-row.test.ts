@@ -14,7 +14,7 @@ import { type Price, formatPrice } from '../../../../../../src/protocol/price.ts
 import type { Round } from '../../../../../../src/protocol/statement.ts'
 
 import { toSignedVersionJson } from '../../../../../../src/protocol/members/version-json.ts'
-import { textOf } from '../../../../../helpers/documents.ts'
+import { readRepositoryFile } from '../../../../../helpers/documents.ts'
 import { SampleNetwork } from '../../../../../helpers/browser/sample-network.ts'
 import { INTERVAL_MS, alice, bob, carol } from '../../../../../helpers/protocol/statements.ts'
 import { firstVersion, nextVersion } from '../../../../../helpers/agreements/members/version-chains.ts'
@@ -161,7 +161,7 @@ describe('a row of a signed day', () => {
   })
 
   it('counts the same record signatures as all other verifiers', () => {
-    const { signers, minimum, interval: intervalMs, signatures, proof } = JSON.parse(textOf(VECTORS))
+    const { signers, minimum, interval: intervalMs, signatures, proof } = JSON.parse(readRepositoryFile(VECTORS))
     const [{ observedAt, ...signed }] = proof.prices
     const row = {
       ...signed,
