@@ -113,7 +113,7 @@ describe('gossip-price node', OPTIONS, () => {
     const node = start(0, { GP_BOOTSTRAPADDR: getAddress(1) })
     await node.printed(/bootstrap address \S+ cannot be reached/)
     const peer = start(1, { GP_DATABASEURL: url, PGSSLMODE: 'disable' })
-    await Promise.all([node, peer].map((each) => each.printed(/joined the network/)))
+    await Promise.all([node, peer].map((command) => command.printed(/joined the network/)))
     const proposers = (): string[] =>
       node.lines.flatMap((line) => /"msg":"committed ETH-USD \S+ by (0x\w+)/.exec(line)?.[1] ?? [])
     await until(() => new Set(proposers()).size === 2, 'rows of both are in its table')
@@ -157,10 +157,10 @@ describe('gossip-price node', OPTIONS, () => {
         const ids = new Set<string>((await tableRows(embedded)).map(({ id }) => id))
         return closed(node).every((id) => ids.has(id))
       }, 'all pending rows are committed')
-      for (const each of [again, peer]) {
-        const processes = await each.descendants()
-        each.send('SIGTERM')
-        assert.equal(await each.ended, 0)
+      for (const command of [again, peer]) {
+        const processes = await command.descendants()
+        command.send('SIGTERM')
+        assert.equal(await command.ended, 0)
         await waitForExit(processes)
       }
     })

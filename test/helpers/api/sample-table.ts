@@ -40,7 +40,9 @@ export class SampleTable extends FakeTable {
 
   override async getRounds(rounds: Parameters<PriceReader['getRounds']>[0]): ReturnType<PriceReader['getRounds']> {
     this.ask(rounds)
-    return rounds.flatMap(({ pair, round }) => this.roundsWith(pair).find((each) => each.round === round) ?? [])
+    return rounds.flatMap(
+      ({ pair, round }) => this.roundsWith(pair).find((candidate) => candidate.round === round) ?? [],
+    )
   }
 
   override async getPriceAt(query: Parameters<PriceReader['getPriceAt']>[0]): ReturnType<PriceReader['getPriceAt']> {

@@ -352,7 +352,9 @@ export class FakeTable implements PriceReader {
   async getRounds(rounds: Parameters<PriceReader['getRounds']>[0]): ReturnType<PriceReader['getRounds']> {
     this.ask(rounds)
     return rounds.flatMap(({ pair, round: number }) => {
-      const row = this.rows.find(({ attestation: { statement: each } }) => each.pair === pair && each.round === number)
+      const row = this.rows.find(
+        ({ attestation: { statement: rowStatement } }) => rowStatement.pair === pair && rowStatement.round === number,
+      )
       return row === undefined ? [] : [committedRound(row)]
     })
   }

@@ -34,7 +34,7 @@ export function closeBrowser(): void {
   closing = setTimeout(() => {
     const unused = browser
     browser = undefined
-    void unused?.then((each) => each.close())
+    void unused?.then((unusedBrowser) => unusedBrowser.close())
   }, KEPT_MS)
 }
 

@@ -227,7 +227,7 @@ export class SampleNetwork extends FakeNode {
     const before = this.#getPending(id)
     const { pair, round, observedTime: time } = before
     const signers = [...before.signers, { signer, time }]
-    const missing = before.missing.filter((each) => each !== signer)
+    const missing = before.missing.filter((missingSigner) => missingSigner !== signer)
     this.pending.set(id, { ...before, signers, missing })
     this.tell({ kind: 'signature', data: { id, pair, round, signer, time } })
     const quorum = { phase: 'quorum', quietEndsInMs: 30_000, closesInMs: 60_000 } as const

@@ -82,7 +82,7 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
         }
         const before = payments.findLast(({ blockMs }) => blockMs <= knownMs)
         if (before !== undefined && isNear(before)) return 0
-        return (payments.find((each) => each.blockMs > knownMs && isNear(each))?.blockMs ?? Infinity) - knownMs
+        return (payments.find((payment) => payment.blockMs > knownMs && isNear(payment))?.blockMs ?? Infinity) - knownMs
       })
       assert.ok(Math.max(...delays) <= MINUTE_MS, `outside the deviation for ${Math.max(...delays)} ms`)
       // All are of servers that are down, or behind for longer than a minute.

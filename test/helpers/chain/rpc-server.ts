@@ -127,8 +127,8 @@ export class RpcServer {
     this.requests.set(method, (this.requests.get(method) ?? 0) + 1)
     const atMs = this.#clock.now().monoMs
     const credits = method === 'eth_estimateGas' ? 300 : 80
-    this.#spent = this.#spent.filter((each) => each.atMs > atMs - 1_000)
-    const sum = this.#spent.reduce((total, each) => total + each.credits, credits)
+    this.#spent = this.#spent.filter((charge) => charge.atMs > atMs - 1_000)
+    const sum = this.#spent.reduce((total, charge) => total + charge.credits, credits)
     if (sum > this.behaviour.creditsPerSecond || atMs < this.#closedUntilMs) {
       this.refusals++
       if (atMs >= this.#closedUntilMs) this.#closedUntilMs = atMs + this.behaviour.retryAfter * 1_000

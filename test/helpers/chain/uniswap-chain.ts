@@ -68,7 +68,7 @@ export class UniswapChain {
       import.meta.resolve('@uniswap/v3-core/artifacts/contracts/UniswapV3Factory.sol/UniswapV3Factory.json'),
     )
     const address = await dev.deploy(JSON.parse(readFileSync(factory, 'utf8')) as CompiledContract, [], DEPLOYER)
-    for (const each of [USDC, WETH, TRADER]) await dev.call('anvil_setCode', each, ALWAYS_PAID)
+    for (const account of [USDC, WETH, TRADER]) await dev.call('anvil_setCode', account, ALWAYS_PAID)
     await dev.call('anvil_setBalance', TRADER, `0x${'f'.repeat(24)}`)
     await dev.call('anvil_impersonateAccount', TRADER)
     await chain.#transact(timeMs, [

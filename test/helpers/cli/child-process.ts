@@ -131,8 +131,8 @@ export async function waitForExit(processes: readonly Descendant[]): Promise<voi
 }
 
 async function stillThere(processes: readonly Descendant[]): Promise<readonly Descendant[]> {
-  const startedAt = new Map((await processTable()).map((each) => [each.pid, each.startedAt]))
-  return processes.filter((each) => startedAt.get(each.pid) === each.startedAt)
+  const startedAt = new Map((await processTable()).map((descendant) => [descendant.pid, descendant.startedAt]))
+  return processes.filter((descendant) => startedAt.get(descendant.pid) === descendant.startedAt)
 }
 
 /** After a failed test the processes may be in any state, so they are killed. */

@@ -79,7 +79,7 @@ export async function createProcessCluster(t: TestContext, plan: ClusterPlan): P
   const nodes = dataDirs.map((dataDir, number) => {
     const place = places[number]
     if (place === undefined) throw new Error('a node without a place')
-    const others = places.filter((each) => each !== place).map(({ listen }) => listen)
+    const others = places.filter((other) => other !== place).map(({ listen }) => listen)
     const databaseUrl = plan.getDatabaseUrl(number)
     return new ClusterNode(
       { t, log },

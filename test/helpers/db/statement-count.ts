@@ -50,7 +50,7 @@ export async function countStatements(postgres: OwnPostgres): Promise<StatementC
       )
       const rows = (await rowsIn(postgres.url)) - rowsBefore
       const calls = (kind: 'write' | 'read'): number =>
-        found.filter(({ text }) => classifyStatement(text) === kind).reduce((sum, each) => sum + each.calls, 0)
+        found.filter(({ text }) => classifyStatement(text) === kind).reduce((sum, entry) => sum + entry.calls, 0)
       return { rows, writes: calls('write'), reads: calls('read'), statements: found }
     },
   }

@@ -66,7 +66,7 @@ const reporting = (changes: Partial<WireReport>): Uint8Array =>
 const refusal = (changes: Partial<WireRefusal>): Uint8Array => {
   return RefusalMessage.encode({
     ...validRefusal,
-    refusals: validRefusal.refusals.map((each) => ({ ...each, ...changes })),
+    refusals: validRefusal.refusals.map((wireRefusal) => ({ ...wireRefusal, ...changes })),
   })
 }
 const refusals = (...signed: readonly ReturnType<typeof signRefusal>[]): Uint8Array =>
@@ -192,7 +192,7 @@ const STATUSES: readonly NoticeCase[] = (
       recoveries: 1,
     },
   ] satisfies Omit<NoticeCase, 'topic'>[]
-).map((each) => Object.assign(each, { topic: 'status' as const }))
+).map((testCase) => Object.assign(testCase, { topic: 'status' as const }))
 
 const REFUSALS: readonly NoticeCase[] = (
   [
@@ -320,7 +320,7 @@ const REFUSALS: readonly NoticeCase[] = (
       recoveries: 1,
     },
   ] satisfies Omit<NoticeCase, 'topic'>[]
-).map((each) => Object.assign(each, { topic: 'refusals' as const }))
+).map((testCase) => Object.assign(testCase, { topic: 'refusals' as const }))
 
 export const NOTICE_CASES = [...STATUSES, ...REFUSALS]
 

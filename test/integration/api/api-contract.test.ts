@@ -168,7 +168,7 @@ describe('the OpenAPI document', () => {
   it('describes the responses of a bootstrap node, which has no prices', async (t) => {
     const { ask, contract, node } = await startWithContract(t, { components: { prices: undefined } })
     node.described = { role: 'bootstrap', self: null, constants: null, signers: null, pin: null }
-    for (const [path, target] of SAMPLES.filter(([, each]) => each.startsWith('/v1/'))) {
+    for (const [path, target] of SAMPLES.filter(([, sampleTarget]) => sampleTarget.startsWith('/v1/'))) {
       const answer = await ask(target)
       contract.check(path, answer)
       const isOfTable = /^\/v1\/(?:prices|rounds|days|stamps)/.test(path)
@@ -180,8 +180,8 @@ describe('the OpenAPI document', () => {
   it('describes the 503 responses while the database is down, which do not reveal its host', async (t) => {
     const { ask, contract, table } = await startWithContract(t)
     table.isDown = true
-    for (const [path, target] of SAMPLES.filter(([each]) =>
-      /prices(?!\/provisional|\/signed-days)|rounds(?!\/\{)/.test(each),
+    for (const [path, target] of SAMPLES.filter(([sampleTarget]) =>
+      /prices(?!\/provisional|\/signed-days)|rounds(?!\/\{)/.test(sampleTarget),
     )) {
       const answer = await ask(target)
       contract.check(path, answer)
@@ -248,10 +248,10 @@ describe('the proof of a statement that has a quorum but no row yet', () => {
   it('is included in the lists of statements and of provisional prices', async (t) => {
     const { ask } = await startApi(t)
     const { prices } = (await ask('/v1/prices?proof=true')).json() as { prices: Record<string, unknown>[] }
-    const proof = prices.find((each) => each['id'] === id)?.['proof'] ?? assert.fail('it is committed later')
+    const proof = prices.find((candidate) => candidate['id'] === id)?.['proof'] ?? assert.fail('it is committed later')
     const { statements } = (await ask('/v1/statements')).json() as { statements: Record<string, unknown>[] }
     assert.deepEqual(
-      statements.map((each) => [each['provisional'], each['proof']]),
+      statements.map((listed) => [listed['provisional'], listed['proof']]),
       [
         [undefined, undefined],
         [true, proof],
@@ -329,7 +329,7 @@ describe('the "why" endpoints', () => {
 
   it("include the statement's row from the table", async (t) => {
     const { ask, table } = await startApi(t)
-    const why = async (each: string) => (await ask(`/v1/statements/${each}/why`)).json() as Explanation
+    const why = async (statementId: string) => (await ask(`/v1/statements/${statementId}/why`)).json() as Explanation
     const { id: written } = committed().attestation
     const { phase, price } = await why(written)
     assert.deepEqual([phase, price?.id], ['committed', written])

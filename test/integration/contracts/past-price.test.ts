@@ -77,7 +77,7 @@ describe('GossipPrice.pastPrice', () => {
 
   for (const { what, id = proof.prices[0]?.id, change, result } of proof.cases) {
     it(`${result === 'price' ? 'accepts' : 'rejects'} ${what}`, async () => {
-      const text = proof.prices.find((each) => each.id === id) ?? assert.fail(`no price ${id}`)
+      const text = proof.prices.find((candidate) => candidate.id === id) ?? assert.fail(`no price ${id}`)
       const [value, observedAt] = [BigInt(text.price) as Price, Number(text.observedAt)]
       const signed = statement({ ...text, price: value, observedAt, round: round(Number(text.round)) } as never)
       const settlement = await deploySettlement('vectors', observedAt, present)
@@ -112,7 +112,7 @@ describe('GossipPrice.pastPrice', () => {
     const day = getDayOfRound(middle.round, rules)
     const first = getFirstRoundOfDay(day, rules)
     const rounds = Array.from({ length: getFirstRoundOfDay(day + 1, rules) - first }, (_, index): RoundContent => {
-      const ids = first + index === middle.round ? prices.map((each) => attest(each).id) : []
+      const ids = first + index === middle.round ? prices.map((priceStatement) => attest(priceStatement).id) : []
       return { pair: 'ETH-USD', round: round(first + index), ids }
     })
     const year = Array.from({ length: 365 }, (_, index) => {

@@ -70,10 +70,10 @@ describe('metrics of libp2p and gossipsub', () => {
     const after = await listSeries(measured)
     const peerIds = /12D3Koo|made-up/
     assert.deepEqual(
-      after.filter((each) => peerIds.test(each)),
+      after.filter((series) => peerIds.test(series)),
       [],
     )
     // Later peers may cause events that the first ones did not, but ten peers must not add ten series.
-    assert.ok(after.length < before.size + 10, after.filter((each) => !before.has(each)).join('\n'))
+    assert.ok(after.length < before.size + 10, after.filter((series) => !before.has(series)).join('\n'))
   })
 })

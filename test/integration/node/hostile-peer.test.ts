@@ -189,8 +189,8 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
         await network.until(() => refusals().size === 2 * nodes.length, 'all nodes refuse both statements')
 
         // Three signers are a quorum, also if they are dishonest.
-        const disputed = [DEVIATING_PRICE, price('2501')].map((each) =>
-          attest(hostile.statement(erin, { price: each }), erin, alice, bob),
+        const disputed = [DEVIATING_PRICE, price('2501')].map((deviatingPrice) =>
+          attest(hostile.statement(erin, { price: deviatingPrice }), erin, alice, bob),
         )
         for (const one of disputed) await listener.publish(message([one]))
         const [first] = await network.until(async () => {

@@ -79,7 +79,10 @@ describe('relays', { timeout: 300_000 }, () => {
       assert.ok(first)
       for (const other of others) {
         const addresses = connectionsBetween(first, other)
-        assert.ok(addresses.length > 0 && addresses.every((each) => each.includes('/p2p-circuit')), addresses.join())
+        assert.ok(
+          addresses.length > 0 && addresses.every((address) => address.includes('/p2p-circuit')),
+          addresses.join(),
+        )
       }
     })
   }

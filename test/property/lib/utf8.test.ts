@@ -7,6 +7,6 @@ it('strings are encoded in UTF-8 exactly as by TextEncoder, including lone surro
   const ranges = [0x80, 0x900, 0x1_0000, 0x11_0000].map((end) => fc.nat(end - 1))
   const text = fc.array(fc.oneof(...ranges)).map((codes) => String.fromCodePoint(...codes))
   const encoder = new TextEncoder()
-  fc.assert(fc.property(text, (each) => Buffer.compare(encodeUtf8(each), encoder.encode(each)) === 0))
+  fc.assert(fc.property(text, (value) => Buffer.compare(encodeUtf8(value), encoder.encode(value)) === 0))
   assert.deepEqual(encodeUtf8('a\ud800'), encoder.encode('a\ud800'))
 })

@@ -13,7 +13,7 @@ import * as fc from '../../helpers/fast-check.ts'
 const DIGITS = '0123456789'
 const characters = (alphabet: string) => fc.constantFrom(...Array.from(alphabet))
 const digits = (minLength: number, maxLength: number) =>
-  fc.array(characters(DIGITS), { minLength, maxLength }).map((each) => each.join(''))
+  fc.array(characters(DIGITS), { minLength, maxLength }).map((parts) => parts.join(''))
 
 /** Integer digits, and at most 18 decimals. */
 const decimal = fc.record({ whole: digits(1, 22), places: digits(0, PRICE_DECIMALS) })
@@ -95,7 +95,7 @@ describe('parsing and formatting prices', () => {
   it('text that is not plain decimal is rejected', () => {
     const nearlyDecimal = fc
       .array(characters('0123456789.,-+eE xX_∞٣\n'), { maxLength: 24 })
-      .map((each) => each.join(''))
+      .map((parts) => parts.join(''))
     const named = fc.constantFrom(
       '',
       'NaN',

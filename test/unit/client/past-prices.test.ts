@@ -32,7 +32,7 @@ function optionsFor(...names: readonly string[]): PriceOptions {
 
 /** Each price is the number of its round, from 1. */
 function getRoundNumbers(found: readonly VerifiedPrice[]): readonly number[] {
-  return found.map((each) => Number(each.price))
+  return found.map((verified) => Number(verified.price))
 }
 
 function at(minutes: number): Date {
@@ -221,8 +221,8 @@ describe('watchPrices', () => {
     const settle = simulateNodes(t, { slow: { rows, delayMs: 4_000 } }, NOW)
     const found: VerifiedPrice[] = []
     const watch = async (): Promise<void> => {
-      for await (const each of watchPrices('ETH-USD', { ...optionsFor('slow'), afterRound: FIRST_ROUND + 9 })) {
-        if (found.push(each) === ROUNDS - 10) return
+      for await (const verified of watchPrices('ETH-USD', { ...optionsFor('slow'), afterRound: FIRST_ROUND + 9 })) {
+        if (found.push(verified) === ROUNDS - 10) return
       }
     }
     await settle(watch())
@@ -272,7 +272,7 @@ describe('priceAt', () => {
     const onMissing = ({ code }: PriceError, index: number): void => void missing.push([code, index])
     const moments = [time, new Date(START + ROUNDS * INTERVAL_MS - 1)]
     const partly = await settle(priceAt('ETH-USD', moments, { ...optionsFor('node'), onMissing }))
-    assert.deepEqual([partly.map((each) => each?.price), missing], [[undefined, '120'], [['too-old', 0]]])
+    assert.deepEqual([partly.map((verified) => verified?.price), missing], [[undefined, '120'], [['too-old', 0]]])
     const found = await settle(priceAt('ETH-USD', time, { ...optionsFor('node'), maxAgeMs: 180 * MINUTE_MS }))
     assert.equal(found.price, '99')
     await assert.rejects(settle(priceAt('ETH-USD', '2025-03-29', optionsFor('node'))), { code: 'no-price' })
@@ -289,7 +289,7 @@ describe('priceAt with a table column', () => {
     const column = [at(31), null, undefined, new Date('')]
     const found = await settle(priceAt('ETH-USD', column, { ...optionsFor('node'), onMissing }))
     assert.deepEqual(
-      found.map((each) => each?.price),
+      found.map((verified) => verified?.price),
       ['2', undefined, undefined, undefined],
     )
     assert.deepEqual(missing, [

@@ -64,7 +64,7 @@ function optionsFor(nodes: Readonly<Record<string, SimulatedNode>>, options: Par
 }
 
 function getRoundNumbers(found: readonly VerifiedPrice[]): readonly number[] {
-  return found.map((each) => Number(each.price))
+  return found.map((verified) => Number(verified.price))
 }
 
 /** A time so many days after the start. */

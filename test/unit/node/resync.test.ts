@@ -28,7 +28,7 @@ async function collect(stage: Stage, signal = new AbortController().signal) {
       clock,
       async sync(peerId) {
         const results = stage.results[peerId] ?? []
-        const time = asked.filter((each) => each === peerId).length
+        const time = asked.filter((other) => other === peerId).length
         asked.push(peerId)
         const given = results[Math.min(time, results.length - 1)]
         assert.ok(given)

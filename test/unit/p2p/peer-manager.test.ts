@@ -64,7 +64,7 @@ class FakeHost extends EventTarget {
   }
 
   async dial(target: Multiaddr | Multiaddr[], { signal }: { readonly signal: AbortSignal }) {
-    const [address = ''] = [target].flat().map((each) => stripPeerId(each.toString()))
+    const [address = ''] = [target].flat().map((dialed) => stripPeerId(dialed.toString()))
     this.dials.push(address)
     if (this.isHanging) await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()))
     signal.throwIfAborted()

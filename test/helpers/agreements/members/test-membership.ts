@@ -63,8 +63,8 @@ export class TestControl implements MembershipControl {
     this.approved.push(change)
     const { own, pending } = this.state
     const id = getChangeId(change)
-    const known = pending.find((each) => each.id === id) ?? { id, change, approvedBy: [], comesFirst: false }
-    const others = pending.filter((each) => each.id !== id)
+    const known = pending.find((candidate) => candidate.id === id) ?? { id, change, approvedBy: [], comesFirst: false }
+    const others = pending.filter((candidate) => candidate.id !== id)
     this.state = { ...this.state, pending: [...others, { ...known, approvedBy: [...known.approvedBy, own] }] }
   }
 

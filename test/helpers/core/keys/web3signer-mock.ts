@@ -72,7 +72,7 @@ export async function startWeb3signerMock(
     else if (method === 'eth_accounts') reply(response, { id, result: keys.map(({ address }) => address) })
     else {
       const [address, data] = params as readonly [string, TypedDataDefinition]
-      const key = method === 'eth_signTypedData' ? keys.find((each) => each.address === address) : undefined
+      const key = method === 'eth_signTypedData' ? keys.find((candidate) => candidate.address === address) : undefined
       const result = key && toHex(mock.change(testCurve.sign(fromHex(hashTypedData(data)), key.privateKey.reveal())))
       reply(response, result === undefined ? { id, error: NO_KEY } : { id, result })
     }

@@ -239,7 +239,7 @@ export function rowsToFalsify(count = FALSE_ROW_CASES.length): PriceRow[] {
 /** Inserts a row without the checks of a node. */
 export async function addRow(database: Pick<TestDatabase, 'query'>, table: RowTable, row: PriceRow): Promise<void> {
   const [id, value, firstSigner, signData, lastSigned, pair, round, source, observed] = toRowParameters([row]).map(
-    ([each]) => each,
+    ([testCase]) => testCase,
   )
   await database.query(
     `INSERT INTO ${table} (id, price, first_signer, sign_data, lastsigned_time, network, pair, round, source,

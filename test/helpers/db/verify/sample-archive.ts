@@ -98,8 +98,8 @@ export function archiveFiles({ days, statements }: SampleDays, versions = '[]'):
     [VERSIONS_PATH, versions],
   ])
   for (const { record, rounds } of days) {
-    for (const pair of new Set(rounds.map((each) => each.pair))) {
-      const own = rounds.filter((each) => each.pair === pair)
+    for (const pair of new Set(rounds.map((content) => content.pair))) {
+      const own = rounds.filter((content) => content.pair === pair)
       const listed = own.map(({ round, ids }) => {
         const median = statements.get(getMedianId(ids) as StatementId)
         if (median === undefined) return { round, ids, price: null }

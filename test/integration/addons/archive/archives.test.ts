@@ -223,7 +223,7 @@ const changing = sample(12, {
 })
 
 function without(archive: Files, ...left: readonly string[]): Files {
-  return new Map([...archive].filter(([path]) => !left.some((each) => path.startsWith(each))))
+  return new Map([...archive].filter(([path]) => !left.some((prefix) => path.startsWith(prefix))))
 }
 
 function withIndex(archive: Files, edit: (text: string) => string): Files {
@@ -313,7 +313,7 @@ describe('an archive on a web server', () => {
       [...complete].map(([path, text]) => [path, text.replace('"observedAt":"1', '"observedAt":"2')]),
     )
     const all = [ofOthers, changed, incomplete, older, complete]
-    const copies = await Promise.all(all.map((each) => serveFiles(t, each)))
+    const copies = await Promise.all(all.map((nodeFiles) => serveFiles(t, nodeFiles)))
     const [start, end, now] = [FIRST * DAY_MS, TODAY * DAY_MS, Date.now()].map((ms) => new Date(ms).toISOString())
     const nodes = [`http://127.0.0.1:${await freePorts(1)}`, ...copies.map(({ url }) => url)]
     const options = { nodes, pin: TEST_CHAIN[0]?.id ?? '' }
@@ -338,7 +338,9 @@ describe('an archive on a web server', () => {
     const lacking = withIndex(changing, (text) =>
       text.replace(new RegExp(`"${FIRST}":"0x\\w+",`), ''),
     ) as typeof changing
-    const falsified = await Promise.all([hidden, lacking].map(async (each) => (await serveFiles(t, each)).url))
+    const falsified = await Promise.all(
+      [hidden, lacking].map(async (nodeFiles) => (await serveFiles(t, nodeFiles)).url),
+    )
     const [start, end] = [FIRST - 30, TODAY].map((day) => new Date(day * DAY_MS).toISOString()) as [string, string]
     const program = `
 import json, sys
@@ -379,7 +381,7 @@ print(json.dumps({"found": ids, "told": [[problem.code, problem.message] for pro
     const nodes = [{ hasPair }, {}].map(
       (options) => new Map([...sample(4, { unsigned: [], pairs: PAIRS, ...options }), newest]),
     )
-    const urls = await Promise.all(nodes.map(async (each) => (await serveFiles(t, each)).url))
+    const urls = await Promise.all(nodes.map(async (nodeFiles) => (await serveFiles(t, nodeFiles)).url))
     const period = [FIRST, FIRST + 4].map((day) => new Date(day * DAY_MS).toISOString())
     const program = `
 import sys

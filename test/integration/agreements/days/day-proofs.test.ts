@@ -109,7 +109,7 @@ function verifyPage(
   pair: string,
   { days, signed }: Omit<SignedRoundsPage, 'next'>,
 ): readonly (readonly [number, number])[] {
-  const records = signed.map((each) => readCountedRecord(each, RULES))
+  const records = signed.map((signedDay) => readCountedRecord(signedDay, RULES))
   return days.map(({ signedBy, pairPath, rounds, ...proof }) => {
     const record = verifyRecordInclusion(records[signedBy] ?? assert.fail(), proof)
     const contents = rounds.map(({ round, ids }) => ({ pair, round, ids }))
@@ -132,7 +132,7 @@ function verifyPage(
         })
       assert.equal(id ?? undefined, getMedianId(ids))
     }
-    return [record.day - FIRST, rounds.filter((each) => each.price !== null).length]
+    return [record.day - FIRST, rounds.filter((listedRound) => listedRound.price !== null).length]
   })
 }
 
@@ -240,7 +240,7 @@ describe('the rounds of signed days', () => {
     const { signed, days, ...others } = index.json() as DayIndex
     assert.deepEqual(others, { network: 'test-network', intervalMs: INTERVAL_MS, pairs: ['BTC-USD', 'ETH-USD'] })
     assert.deepEqual(
-      signed.map((each) => readCountedRecord(each, RULES).day),
+      signed.map((signedDay) => readCountedRecord(signedDay, RULES).day),
       DAYS.slice(4).toReversed(),
     )
     assert.equal(days[FIRST], computeRecordId(record))

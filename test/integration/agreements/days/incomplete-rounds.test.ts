@@ -58,7 +58,7 @@ it('reports rounds whose signed prices are missing from the table, until they ar
   incomplete.compareSoon()
   await expectRounds(2)
   assert.deepEqual(
-    incomplete.getRounds().map((each) => each.round),
+    incomplete.getRounds().map((entry) => entry.round),
     [rounds[1]?.round, rounds[2]?.round],
   )
   const [from, to] = [1, 2].map((index) => new Date(OBSERVED_AT + index * INTERVAL_MS).toISOString().slice(0, 19))

@@ -56,7 +56,7 @@ describe('exchanges behind a base URL', () => {
     assert.equal(observations.length, 2)
     for (const { name, pair, price, problem } of sources.getLatestPrices()) {
       assert.equal(problem, undefined, name)
-      assert.equal(price, observations.find((each) => each.pair === pair)?.price, name)
+      assert.equal(price, observations.find((observation) => observation.pair === pair)?.price, name)
     }
   })
 

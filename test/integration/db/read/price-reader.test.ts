@@ -219,7 +219,7 @@ describe('reading prices', () => {
     assert.equal((await reader.findPrice(getRowId(valid)))?.excluded, false)
     const { prices } = await reader.listPrices({ limit: 10 })
     assert.deepEqual(
-      new Map(prices.map((each) => [each.attestation.id, each.excluded])),
+      new Map(prices.map((row) => [row.attestation.id, row.excluded])),
       new Map([
         [getRowId(taken), true],
         [getRowId(valid), false],

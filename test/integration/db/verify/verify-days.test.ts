@@ -106,7 +106,7 @@ async function verify(database: TestDatabase, options: Partial<DayVerificationOp
     const records = (await loadSignedRecords({ source, curve: CURVE, expected })) ?? assert.fail()
     const onFault = (fault: DayProblem): unknown => faults.push(fault)
     const networks = await Promise.all(
-      records.map((each) => verifyDays(each, { source, range, changedRows, onProblem: onFault })),
+      records.map((networkRecords) => verifyDays(networkRecords, { source, range, changedRows, onProblem: onFault })),
     )
     const found = faults.map(({ code, day, content }) => [
       code,

@@ -45,7 +45,7 @@ async function verify(source: RowReader, { expected, range }: { expected?: Price
     validate: async (rows) => falseRows(rows),
     concurrency: 2,
     range: range ?? {},
-    onInvalidRow: (each) => found.push(each),
+    onInvalidRow: (invalidRow) => found.push(invalidRow),
   })
   return { found, result }
 }
@@ -247,7 +247,7 @@ describe('verifying the tables', () => {
       validate: (page) => pool.validate(page),
       range: {},
       concurrency: 4,
-      onInvalidRow: (each) => found.push(each),
+      onInvalidRow: (invalidRow) => found.push(invalidRow),
       onProgress: (_, part) => progress.push(part),
     })
     assert.equal(found.length, 13)

@@ -65,7 +65,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
         asking.streams.request(asked.node.peerId, QUESTION, NO_ABORT),
       ),
     )
-    for (const each of answers) assert.ok(Buffer.from(each).equals(answer))
+    for (const received of answers) assert.ok(Buffer.from(received).equals(answer))
     const open = () =>
       [asking, asked].flatMap(({ node }) =>
         node.host
@@ -111,8 +111,8 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   it('are limited to a few concurrent streams per connection', async () => {
     const [asking, asked] = await pair(async () => QUESTION)
     const streams = await Promise.all(
-      Array.from({ length: 4 * MAX_STREAMS_PER_CONNECTION }, () => rawStream(asking, asked)).map((each) =>
-        each.catch(() => undefined),
+      Array.from({ length: 4 * MAX_STREAMS_PER_CONNECTION }, () => rawStream(asking, asked)).map((opening) =>
+        opening.catch(() => undefined),
       ),
     )
     await until(() => asked.clock.pending > 0, 'the timeouts are set')

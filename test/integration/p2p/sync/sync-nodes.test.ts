@@ -74,7 +74,7 @@ describe('synchronization between running nodes', { timeout: 480_000, concurrenc
       return (
         state === 'here' &&
         isDeepStrictEqual(
-          received?.map((each) => each.signer),
+          received?.map((entry) => entry.signer),
           others,
         ) &&
         others.every((other) => peers?.includes(peerIds.get(other) ?? '')) &&

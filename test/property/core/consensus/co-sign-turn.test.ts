@@ -8,7 +8,7 @@ import * as fc from '../../../helpers/fast-check.ts'
 import { round } from '../../../helpers/protocol/statements.ts'
 
 const hex = (bytes: number): fc.Arbitrary<string> =>
-  fc.uint8Array({ minLength: bytes, maxLength: bytes }).map((each) => `0x${Buffer.from(each).toString('hex')}`)
+  fc.uint8Array({ minLength: bytes, maxLength: bytes }).map((value) => `0x${Buffer.from(value).toString('hex')}`)
 
 describe('co-sign turns', () => {
   it('let as many signers as fit in the set sign immediately, and all others later, for any signer set and statement', () => {

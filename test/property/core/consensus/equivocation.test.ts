@@ -34,7 +34,7 @@ describe('equivocation detection', () => {
         const [first = new Set<string>(), second = new Set<string>()] = signed
         const found = node.equivocations()
         const both = [...first].filter((signer) => second.has(signer))
-        assert.deepEqual(found.map((each): string => each.signer).toSorted(), both.toSorted())
+        assert.deepEqual(found.map((proof): string => proof.signer).toSorted(), both.toSorted())
         const ids = statements.map(digest).toSorted()
         for (const { statements: proof } of found) {
           assert.deepEqual(

@@ -398,7 +398,7 @@ function suite<T>(name: string, codec: Codec<T>): void {
         [15 << 3, 0],
         [(2 << 3) | 2, 0],
         [(15 << 3) | 2, 0],
-      ].map((each) => Uint8Array.from(each))) {
+      ].map((fieldBytes) => Uint8Array.from(fieldBytes))) {
         const startedMs = cpuTimeMs()
         assert.ok(decodeIfValid(Buffer.alloc(limit, field)))
         assert.ok(cpuTimeMs() - startedMs < TIME_LIMIT_MS)

@@ -59,9 +59,9 @@ const CASES: Readonly<Record<string, Case>> = {
   },
 }
 
-for (const [what, each] of Object.entries(CASES)) {
-  const { encoding, valid, receive, getState } = each
-  const type = loadReferenceType(each.type)
+for (const [what, testCase] of Object.entries(CASES)) {
+  const { encoding, valid, receive, getState } = testCase
+  const type = loadReferenceType(testCase.type)
   const toFields = (data: Uint8Array): object => type.toObject(type.decode(Buffer.from(data)), { longs: String })
 
   describe(`${what} in a valid protobuf encoding that our nodes never produce`, () => {

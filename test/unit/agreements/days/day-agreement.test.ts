@@ -85,7 +85,7 @@ describe('DayAgreement', () => {
     const records = Array.from({ length: 33 }, (_, index) => dayWith(100, index))
     const [first, last] = [records[0] ?? assert.fail(), records[32] ?? assert.fail()]
     assert.equal(announce(agreement, first, STRANGER), false)
-    for (const each of records.slice(0, 32)) assert.equal(announce(agreement, each, BOB), true)
+    for (const record of records.slice(0, 32)) assert.equal(announce(agreement, record, BOB), true)
     assert.deepEqual([announce(agreement, first, BOB), announce(agreement, last, BOB)], [false, false])
     assert.equal(announce(agreement, last, CAROL), true)
     assert.equal(agreement.getPending(101 as DayNumber).announcements.length, 33)
@@ -97,19 +97,19 @@ describe('DayAgreement', () => {
   it('signs a record that enough signers have announced, choosing the lowest id if there are several', () => {
     const agreement = createAgreement()
     const records = [dayWith(100, 1), dayWith(100, 2)] as const
-    for (const each of records) {
-      assert.deepEqual(agreement.getNextTask([each], 0), { kind: 'announce', day: each })
-      announce(agreement, each, OWN, BOB)
-      assert.equal(agreement.getNextTask([each], 0), undefined)
+    for (const record of records) {
+      assert.deepEqual(agreement.getNextTask([record], 0), { kind: 'announce', day: record })
+      announce(agreement, record, OWN, BOB)
+      assert.equal(agreement.getNextTask([record], 0), undefined)
     }
-    for (const each of records) announce(agreement, each, CAROL)
+    for (const record of records) announce(agreement, record, CAROL)
     const [lowest] = records.toSorted((one, other) => (one.id < other.id ? -1 : 1))
     for (const { id, record } of records)
       agreement.addEndorsement({ day: record.day, id, signer: BOB, signature: SIGNATURE })
     endorse(agreement)
     assert.equal(agreement.getNextTask(records, CHOICE_MS - 1), undefined)
-    for (const each of records)
-      assert.deepEqual(agreement.getNextTask([each], CHOICE_MS), { kind: 'sign', day: lowest })
+    for (const record of records)
+      assert.deepEqual(agreement.getNextTask([record], CHOICE_MS), { kind: 'sign', day: lowest })
   })
 
   it('signs a record without waiting only if that record is permitted and no other can be completed', () => {

@@ -301,7 +301,7 @@ describe('NetworkAgreementDriver', () => {
     members.start(4, acceptInvitation(invitation, 'lagos'))
     await members.clock.advance(1_000)
     for (const index of [0, 1, 2, 3]) {
-      const names = (await members.membership(index)).requests.map((each) => each.name)
+      const names = (await members.membership(index)).requests.map((request) => request.name)
       assert.deepEqual([names.length, names.includes('lagos')], [64, true])
     }
   })

@@ -326,7 +326,9 @@ test('members refuse a version that begins so late that it would block later cha
   const taskFor = (firstRound: number): SigningTask | undefined => {
     const root = { kind: 'version', id: first.id } as const
     const agreement = new NetworkAgreement({ root, localSigner: bob.address, chain: [first], decisions: NO_DECISIONS })
-    const approvals = [alice, bob, carol, dave].map((each) => approvalBy(each, { parent: first, change, number: 2 }))
+    const approvals = [alice, bob, carol, dave].map((signer) =>
+      approvalBy(signer, { parent: first, change, number: 2 }),
+    )
     const proposed = { ...nextVersion(first, { ...change, firstRound }, [alice]), approvals }
     agreement.approve(change)
     assert.equal(agreement.receivePending({ changes: [change], approvals, proposed: [proposed] }), true)

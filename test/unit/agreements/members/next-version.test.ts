@@ -95,7 +95,9 @@ test('a change that may have been signed in an earlier attempt has to be repeate
     [[{}, { ...other, signedNumber: 4 }, { ...same, signedNumber: 3 }], false],
     [[{}, {}, { ...other, signedNumber: 3 }, { ...other, signedNumber: 4 }], false],
   ] as const) {
-    const approvals = signed.map((each, index) => approve([alice, bob, carol, dave][index] ?? assert.fail(), each))
+    const approvals = signed.map((approval, index) =>
+      approve([alice, bob, carol, dave][index] ?? assert.fail(), approval),
+    )
     assert.equal(afterFirst.hasEnoughApprovals(approvals), expected, JSON.stringify(signed))
   }
   const founding = new NextVersion({ root: { kind: 'founder', founder: alice.address } }, [])

@@ -53,9 +53,9 @@ describe('--help', () => {
       assert.ok(examples.length > 0, `${getPath(command).join(' ')} has examples`)
       for (const args of examples) {
         const program = await createProgram(args)
-        for (const each of withDescendants(program)) {
-          each.exitOverride()
-          if (each !== program) each.action(() => undefined)
+        for (const subcommand of withDescendants(program)) {
+          subcommand.exitOverride()
+          if (subcommand !== program) subcommand.action(() => undefined)
         }
         assert.doesNotThrow(() => program.parse([...args], { from: 'user' }), args.join(' '))
       }

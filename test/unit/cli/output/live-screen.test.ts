@@ -39,7 +39,7 @@ function terminal({ columns = 40, rows = 5 } = {}) {
   })
   const listeners = (): number =>
     [input, output, process].reduce(
-      (sum, each) => sum + each.eventNames().reduce((count, name) => count + each.listenerCount(name), 0),
+      (sum, emitter) => sum + emitter.eventNames().reduce((count, name) => count + emitter.listenerCount(name), 0),
       0,
     )
   return { screen, written, modes, input, output, process, listeners, clock, content, widths }

@@ -61,7 +61,7 @@ describe('the turn to co-sign', () => {
     const ids = Array.from({ length: 60 }, (_, index) => digest(statement({ price: price(`${index + 1}`) })))
     for (const own of others.slice(0, 5)) {
       const first = ids.filter(
-        (each) => computeCoSignTurn({ id: each, proposer, localSigner: own }, among) === 0,
+        (statementId) => computeCoSignTurn({ id: statementId, proposer, localSigner: own }, among) === 0,
       ).length
       assert.ok(first > 2 && first < 20, `${own} signs ${first} of ${ids.length} at once`)
     }

@@ -223,7 +223,7 @@ describe('a contested slot', () => {
   it('stores at most two signatures per signer', () => {
     const node = new TestEngine({ maximumSigners: 3 })
     const everything: Attestation[] = [proposed, rival, third].map((one) => attest(one, alice, bob, carol, dave, eve))
-    for (let i = 0; i < 3; i++) for (const each of everything) node.receive(each)
+    for (let i = 0; i < 3; i++) for (const attestation of everything) node.receive(attestation)
     const kept = everything.map(
       ({ id }) => (node.engine.pool.get(id)?.signatures.size ?? 0) + (node.engine.pool.get(id)?.setAside.size ?? 0),
     )

@@ -102,7 +102,7 @@ describe('a round with a limit of three signers', () => {
     await node.until(INTERVAL_MS)
     const next = statement({ observedAt: proposed.observedAt + INTERVAL_MS, proposer: carol.address })
     node.receive(attest(next, carol, alice))
-    const around = (each: typeof next): unknown => node.engine.pool.getRecentSigners(each.round)
+    const around = (neighbor: typeof next): unknown => node.engine.pool.getRecentSigners(neighbor.round)
     assert.deepEqual(around(next), [alice.address, bob.address, carol.address])
     assert.deepEqual(around(proposed), [alice.address, bob.address])
   })

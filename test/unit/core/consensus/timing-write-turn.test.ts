@@ -57,7 +57,7 @@ describe('computeWriteTurn', () => {
 
   it('gives every signer the first turn for a similar share of rows', () => {
     for (const { address } of signers) {
-      const first = rows.filter((each) => computeWriteTurn(each, address) === 0).length
+      const first = rows.filter((candidate) => computeWriteTurn(candidate, address) === 0).length
       assert.ok(first > 0 && first < ROWS / 4, `${address} is first ${first} times of ${ROWS}`)
     }
   })

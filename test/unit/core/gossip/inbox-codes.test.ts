@@ -430,7 +430,7 @@ function shuffled(attestation: Attestation): Uint8Array[] {
 const CODES = [...IGNORE_CODES, ...REJECT_CODES]
 
 const classifyCode = (code: IgnoreCode | RejectCode): 'ignore' | 'reject' =>
-  REJECT_CODES.some((each) => each === code) ? 'reject' : 'ignore'
+  REJECT_CODES.some((rejectCode) => rejectCode === code) ? 'reject' : 'ignore'
 
 /** Returns a validation result without its severity. */
 function plain(result: ValidationResult): unknown {
@@ -464,7 +464,7 @@ describe('validation result codes', () => {
       }
 
       for (const { topic, name, bytes, from, before, recoveries = 0 } of NOTICE_CASES.filter(
-        (each) => each.code === code,
+        (testCase) => testCase.code === code,
       )) {
         it(`returns ${kind} on the ${topic} topic: ${name}`, async () => {
           const node = createTestNotices()

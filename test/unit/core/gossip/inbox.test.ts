@@ -372,7 +372,7 @@ describe('a signature from a signer that is not allowed', () => {
     const wire = toWireAttestation(attest(eth, alice))
     const [first = new Uint8Array()] = wire.signatures
     const unknownSignature = (byte: number): Uint8Array =>
-      Uint8Array.from(first, (each, index) => (index === 40 ? byte : each))
+      Uint8Array.from(first, (original, index) => (index === 40 ? byte : original))
     for (const byte of [1, 2, 2, 2]) await node.receive({ ...wire, signatures: [first, unknownSignature(byte)] })
     assert.deepEqual(node.hungUp, [])
     await node.receive({ ...wire, signatures: [first, unknownSignature(3)] })

@@ -203,7 +203,7 @@ describe('key files', () => {
     const { privateKey } = generatePrivateKey()
     await writeKeyFiles(files, { privateKey, cost: 'light' }, logger)
     assert.deepEqual((await readdir(directory)).toSorted(), ['key.json', 'key.password'])
-    for (const each of Object.values(files)) assert.equal((await stat(each)).mode & 0o777, 0o600)
+    for (const path of Object.values(files)) assert.equal((await stat(path)).mode & 0o777, 0o600)
     assert.match(await readFile(files.passwordFile, 'utf8'), /^[0-9a-f]{48}\n$/)
     assert.deepEqual((await readKeyFiles(files, logger))?.privateKey.reveal(), privateKey.reveal())
   })

@@ -178,9 +178,9 @@ describe('createNativeSecp256k1', () => {
 
   it('reduces the digest modulo the group order before it calls the library', () => {
     const seen: Uint8Array[] = []
-    const ecdsaSign: Libsecp256k1['ecdsaSign'] = (each) => {
-      seen.push(each)
-      return signed(each, key)
+    const ecdsaSign: Libsecp256k1['ecdsaSign'] = (signedDigest) => {
+      seen.push(signedDigest)
+      return signed(signedDigest, key)
     }
     const curve = createNativeSecp256k1({ ...mockLibrary, ecdsaSign })
     curve.sign(new Uint8Array(32).fill(0xff), key)

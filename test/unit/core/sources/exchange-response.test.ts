@@ -70,7 +70,7 @@ describe('reading exchange rates', () => {
       const { observations, failures: faults } = parseExchangeResponse(body, { ...REQUEST, pairs: ['ETH-BRL'] })
       assert.deepEqual(faults, [])
       assert.deepEqual(
-        observations.map((each) => formatPrice(each.price)),
+        observations.map((observation) => formatPrice(observation.price)),
         [price],
       )
     })
@@ -218,7 +218,7 @@ describe('exchange responses', () => {
         faults.length === 0,
         `${faults[0]?.reason}: compare the example with its price, ${at}, and time, ${time}`,
       )
-      const [price = ''] = observations.map((each) => formatPrice(each.price))
+      const [price = ''] = observations.map((observation) => formatPrice(observation.price))
       assert.ok(price !== '' && JSON.stringify(exchange.example).includes(price), price)
     })
 

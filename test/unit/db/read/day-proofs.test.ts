@@ -31,7 +31,7 @@ function verdict(day: StoredDay, id: StatementId, by = day, history: readonly St
   const price = { id, statement: statement({ round: round(0) }) }
   const proving = createProvingDay(
     by,
-    history.map((each) => each.id),
+    history.map((earlier) => earlier.id),
   )
   const rounds = day.rounds.filter(({ pair }) => pair === 'ETH-USD')
   const proof = provePrice(price, proveRounds(rounds, computePairRoots(day.rounds), proveDay(day.record, proving)))

@@ -47,7 +47,7 @@ function createAudit(t: TestContext, source: RowsInMemory, options: TableAuditOp
       logger,
       curve,
       source,
-      onInvalidRow: (each) => found.push(each),
+      onInvalidRow: (invalidRow) => found.push(invalidRow),
       isBusy,
     },
     options,
@@ -60,9 +60,9 @@ function createAudit(t: TestContext, source: RowsInMemory, options: TableAuditOp
 }
 
 /** Creates `count` blocks with `each` rows per block. */
-function rowsInBlocks(count: number, each: number): RowsInMemory {
+function rowsInBlocks(count: number, rowsPerBlock: number): RowsInMemory {
   const source = new RowsInMemory()
-  for (let block = 0; block < count; block++) source.add(...Array.from({ length: each }, () => trueRow()))
+  for (let block = 0; block < count; block++) source.add(...Array.from({ length: rowsPerBlock }, () => trueRow()))
   return source
 }
 
@@ -170,7 +170,7 @@ describe('TableAudit', () => {
     const [row] = source.add(trueRow())
     for (let block = 0; block < 298; block++) source.add(trueRow())
     const { audit, clock, found } = createAudit(t, source, { rowsPerSecond: 2 })
-    const places = (): string[] => found.map((each) => each.row.place)
+    const places = (): string[] => found.map((invalidRow) => invalidRow.row.place)
     audit.start()
     await clock.advance(1_000)
     source.fill(falseRow({ place: '(299,2)' }))

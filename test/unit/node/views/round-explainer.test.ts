@@ -27,8 +27,8 @@ function createRounds(
   const rounds = new RoundExplainer({
     statements: {
       listIdsInRound: (round) => remembered.get(round) ?? [],
-      explain: (each, row) => ({
-        id: each,
+      explain: (statementId, row) => ({
+        id: statementId,
         statement: said,
         sentences: [],
         missing: [],
@@ -179,7 +179,7 @@ describe('RoundExplainer', () => {
     const other = committed(0, { attestation: attest(statement({ proposer: bob.address }), alice, bob) })
     const { statements, sentences } = explain(now(), [committed(), other])
     assert.deepEqual(
-      statements.map((each) => [each.id, each.phase]),
+      statements.map((story) => [story.id, story.phase]),
       [
         [id, 'committed'],
         [other.attestation.id, 'committed'],

@@ -222,7 +222,7 @@ describe('StatementExplainer and statement metrics', () => {
     handle({ kind: 'tick' })
     lateSignatures.recordUnverified(id, dave.address)
     assert.equal(
-      missingReasons().filter((each) => each === late('2025-01-01T00:00:30Z')).length,
+      missingReasons().filter((reason) => reason === late('2025-01-01T00:00:30Z')).length,
       1,
       missingReasons().join('\n'),
     )
@@ -339,14 +339,14 @@ describe('StatementExplainer and statement metrics', () => {
     set(bob, { state: 'gone', connection: 'none' })
     receive(alice)
     const { sentences, missing } = why()
-    assert.equal(sentences.filter((each) => each === sentence).length, 1)
-    const bySigner = new Map(missing.map((each) => [each.signer, each]))
+    assert.equal(sentences.filter((other) => other === sentence).length, 1)
+    const bySigner = new Map(missing.map((entry) => [entry.signer, entry]))
     const shown = [bob, carol].map(({ address }) => bySigner.get(address))
     assert.deepEqual(
-      shown.map((each) => each?.reason),
+      shown.map((entry) => entry?.reason),
       ['silent', 'never-heard'],
     )
-    for (const each of shown) assert.match(each?.sentence ?? '', /: it may be a connected peer /)
+    for (const entry of shown) assert.match(entry?.sentence ?? '', /: it may be a connected peer /)
     receive(alice, bob, carol, dave, testSigner(5))
     assert.ok(!why().sentences.includes(sentence), 'no signer is missing')
   })

@@ -18,7 +18,9 @@ const unknownReason = (...signed: readonly ReturnType<typeof signRefusal>[]): Ui
   const wire = RefusalMessage.decode(message(signRefusal(bob), ...signed))
   return RefusalMessage.encode({
     ...wire,
-    refusals: wire.refusals.map((each, index) => (index === 0 ? Object.assign(each, { reason: 'full-moon' }) : each)),
+    refusals: wire.refusals.map((wireRefusal, index) =>
+      index === 0 ? Object.assign(wireRefusal, { reason: 'full-moon' }) : wireRefusal,
+    ),
   })
 }
 

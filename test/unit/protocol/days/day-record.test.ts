@@ -49,8 +49,8 @@ describe('the record of a day', () => {
   it("has Merkle roots that contracts can verify with OpenZeppelin's library", () => {
     const earlier = createUnsignedDay({ network: NETWORK, day: day(0) }, CONTENTS, [])
     const { record, historyDays } = createUnsignedDay({ network: NETWORK, day: day(9) }, CONTENTS, [earlier.record])
-    const trees = ['BTC-USD', 'ETH-USD'].map((each) => {
-      const leaves = CONTENTS.filter(({ pair }) => pair === each).map(({ pair, round: number, ids }) => [
+    const trees = ['BTC-USD', 'ETH-USD'].map((pairName) => {
+      const leaves = CONTENTS.filter(({ pair }) => pair === pairName).map(({ pair, round: number, ids }) => [
         keccak256(toHex(pair)),
         BigInt(number),
         keccak256(`0x${ids.map((id) => id.slice(2)).join('')}`),
@@ -198,7 +198,7 @@ describe('DayAgreement', () => {
       const { id } = created(5, version)
       return agreement.addAnnouncement({ day: day(5), id, signer: bob.address, signature: SIGNATURE })
     })
-    assert.equal(taken.filter((each) => each).length, 32)
+    assert.equal(taken.filter((isTaken) => isTaken).length, 32)
   })
 
   it('includes the day and the record in an announcement', () => {

@@ -102,7 +102,9 @@ describe('test/vectors/signed-days.json', () => {
 
   it('contains the records that this implementation computes', () => {
     for (const [index, day] of days.entries()) {
-      const history = days.map((each) => each.record).filter((each) => day.historyDays.includes(each.day))
+      const history = days
+        .map((signedDay) => signedDay.record)
+        .filter((signedDay) => day.historyDays.includes(signedDay.day))
       const { id, record, historyDays } = createUnsignedDay(day.record, day.rounds, history)
       const { signatures, rounds } = day
       assert.deepEqual({ id, ...toStoredDayJson({ id, record, historyDays, signatures, rounds }) }, vectors.days[index])
@@ -142,7 +144,7 @@ describe('test/vectors/signed-days.json', () => {
 
   for (const { what, id = proof.prices[0]?.id, change, result } of proof.cases) {
     it(`contains ${what}: ${result}`, () => {
-      const price = proof.prices.find((each) => each.id === id) ?? assert.fail(`no price ${id}`)
+      const price = proof.prices.find((candidate) => candidate.id === id) ?? assert.fail(`no price ${id}`)
       const statement = { pair: price.pair, round: round(Number(price.round)) }
       const verify = () => readRole({ id: price.id, statement }, { ...proof.signedDay, ...change }, rules)
       if (result === 'invalid') assert.throws(verify, InvalidDataError)

@@ -51,7 +51,7 @@ describe('an invitation', () => {
       `gossip-price join ${text}.`,
       broken,
     ]
-    for (const each of pasted) assert.deepEqual(parseInvitation(each), invitation, each)
+    for (const variant of pasted) assert.deepEqual(parseInvitation(variant), invitation, variant)
   })
 
   it('is rejected with a specific reason when it is invalid', () => {

@@ -86,8 +86,8 @@ function month(): { readonly proof: ClosesProof; readonly noon: readonly Attesta
   const ofLast = signed.filter(({ record }) => last.historyDays.includes(record.day)).map(({ id }) => id)
   const recent = signed.filter(({ id }) => !ofLast.includes(id))
   const createDayProof = (index: number): ListedDayProof => {
-    const { id, record } = signed.find((each) => each.record.day === first + index) ?? assert.fail()
-    const signedBy = recent.findIndex((each) => each.id === id)
+    const { id, record } = signed.find((signedDay) => signedDay.record.day === first + index) ?? assert.fail()
+    const signedBy = recent.findIndex((candidate) => candidate.id === id)
     return signedBy >= 0
       ? { record, historyPath: [], signedBy }
       : { record, historyPath: computeRecordsPath(ofLast, id).map(toHex), signedBy: recent.length - 1 }
@@ -136,7 +136,7 @@ describe('the daily closes of a month', () => {
   it('show which days had no price, and which had no record', () => {
     const { results, problem: fault, notes } = judge(whole, [alice], 1)
     assert.deepEqual([fault, results[8], results[9], notes.length], [undefined, 'no-record', 'no-price', 2])
-    assert.equal(results.filter((each) => each === 'proven').length, 28)
+    assert.equal(results.filter((result) => result === 'proven').length, 28)
     // Whoever trusts others does not know whether there is a record.
     assert.equal(judge(whole, [bob], 1).results[9], 'unproven')
   })

@@ -65,7 +65,10 @@ async function start(t: TestContext) {
       const rounds = (signed[index] ?? []).map(({ attestation: { id, statement } }) => {
         return { pair: statement.pair, round: statement.round, ids: [id] }
       })
-      const record = signDay(day, rounds, { signers, history: history.filter((each) => each.record.day < day - 8) })
+      const record = signDay(day, rounds, {
+        signers,
+        history: history.filter((signedDay) => signedDay.record.day < day - 8),
+      })
       history.push(record)
       await table.saveDay(record, {
         from: getFirstRoundOfDay(day, SETTINGS),

@@ -356,7 +356,7 @@ describe('gossip-price verify FILE', () => {
       // A signed day with a price is shown without one.
       const [, json = ''] = / id="closes">([^<]*)</.exec(html) ?? assert.fail()
       const { days, ...others } = JSON.parse(json) as { days: { day: number }[] }
-      const changed = days.map((each, index) => (index === 3 ? { day: each.day, close: null } : each))
+      const changed = days.map((day, index) => (index === 3 ? { day: day.day, close: null } : day))
       const forged = html
         .replace(json, JSON.stringify({ ...others, days: changed }))
         .replace(/(>2025-03-13<[^>]*>\s*<td class="shown">)[^<]*(<[^>]*>\s*<td class="shown">)[^<]*/, '$1no price$2–')

@@ -159,7 +159,7 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
       clock,
       logger,
       counters,
-      onObservation: (each) => observed.push(each),
+      onObservation: (observation) => observed.push(observation),
       onFailure: ({ reason }) => failures.push(reason),
     },
     settings,

@@ -310,7 +310,7 @@ describe('the review', () => {
     const [file = assert.fail()] = await readTable(table.replace(',Total,', '@6,Total,'))
     const [read = assert.fail()] = file.sheets
     for (const group of groupRows(read).filter(({ asset }) => asset === 'ETH')) {
-      for (const treatment of TREATMENTS.filter((each) => each !== 'as signed')) {
+      for (const treatment of TREATMENTS.filter((other) => other !== 'as signed')) {
         const changed = applyMapping(read, changeTreatment(group, treatment))
         const [reread] = await readTable(table.replace(',Total,', '@6,Total,'), {
           mapping: formatMappingFile(createMappingFile([{ ...file, sheets: [changed] }])),

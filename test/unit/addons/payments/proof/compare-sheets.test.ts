@@ -212,4 +212,4 @@ describe('values in another currency', () => {
 })
 
 const withValues = (...values: readonly string[]): string =>
-  ['Time (UTC),ETH,Value (USD)', ...values.map((each, index) => `2025-04-0${index + 1} 10:05,10,${each}`)].join('\n')
+  ['Time (UTC),ETH,Value (USD)', ...values.map((cell, index) => `2025-04-0${index + 1} 10:05,10,${cell}`)].join('\n')

@@ -200,7 +200,7 @@ describe('gossip-price status', () => {
     const [slow, exact] = [seenNode({ clockOffsetMs: 2_400 }), seenNode({ clockOffsetMs: 0.2, state: 'behind' })]
     node.described = { nodes: [slow, exact] }
     const shown = answered(node)
-    const nodes = shown.network.nodes.map((each, index) => (index === 1 ? { ...each, behindBecause: 'it lags' } : each))
+    const nodes = shown.network.nodes.map((seen, index) => (index === 1 ? { ...seen, behindBecause: 'it lags' } : seen))
     const lines = formatOverview({ ...shown, network: { ...shown.network, nodes } }, LAYOUT).join('\n')
     assert.match(lines, / 2\.4 s slow /)
     assert.match(lines, / 0 ms /)
@@ -211,8 +211,8 @@ describe('gossip-price status', () => {
     const lines = text(new FakeNode()).split('\n')
     const heading = lines.findIndex((line) => line.startsWith('statement '))
     assert.match(lines[heading] ?? '', /^statement +pair +price +round +proposer +signed +state +by +missing$/)
-    const [id, from, by, missing] = [pending().id, alice, bob, carol].map((each) =>
-      typeof each === 'string' ? each.slice(0, 10) : each.address.slice(2, 6),
+    const [id, from, by, missing] = [pending().id, alice, bob, carol].map((item) =>
+      typeof item === 'string' ? item.slice(0, 10) : item.address.slice(2, 6),
     )
     const refused = `${dave.address.slice(2, 6)} \\(deviation\\)`
     assert.match(

@@ -194,7 +194,7 @@ describe('the network diagram', () => {
     const many = Array.from({ length: 40 }, (_, at) => createNode(String(at).padStart(2, '0')))
     for (const { x, y } of networkLayout({ nodes: many, links: [], bootstraps: NONE, selfPeerId: null, self: null })
       .nodes)
-      assert.ok([x, y].every((each) => Math.abs(each - DIAGRAM_SIZE / 2) < CIRCLE_RADIUS + 1))
+      assert.ok([x, y].every((coordinate) => Math.abs(coordinate - DIAGRAM_SIZE / 2) < CIRCLE_RADIUS + 1))
     assert.deepEqual(networkLayout({ nodes: [], links: [], bootstraps: NONE, selfPeerId: null, self: null }), {
       nodes: [],
       links: [],

@@ -380,8 +380,8 @@ function signedBy(round: RoundJson, ...signers: readonly Member[]): RoundJson {
 
 /** Creates a round with a price. `age` is the number of ten-minute rounds before now. */
 function priced(age: number, price: string): RoundJson {
-  const [startTime = '', endTime = ''] = [age, age - 1].map((each) =>
-    new Date(1_800_000_000_000 - each * INTERVAL_MS).toISOString(),
+  const [startTime = '', endTime = ''] = [age, age - 1].map((boundaryAge) =>
+    new Date(1_800_000_000_000 - boundaryAge * INTERVAL_MS).toISOString(),
   )
   const statement = {
     price,
