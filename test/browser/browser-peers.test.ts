@@ -3,7 +3,7 @@ import { type TestContext, after, before, describe, it } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { answers } from '../helpers/core/sources/coinbase-mock.ts'
+import { responders } from '../helpers/core/sources/coinbase-mock.ts'
 import { PHONE, accessibilityProblems, measureOverflow, watchDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
@@ -79,13 +79,13 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
     await nextPrice(first)
     const { pin } = (await (await fetch(`${node2.httpUrl}/v1/network`)).json()) as { readonly pin: string }
     // The table shows only the newest rounds, so no new rounds may be added until the second page has caught up.
-    network.coinbase.always(answers.status(503))
+    network.coinbase.always(responders.status(503))
     const second = await openPeer(t, `${node2.httpUrl}/peer#${pin}`, AS_OVER_HTTP)
 
     await t.test('fetch the prices that they missed', async () => {
       await until(() => showSameRounds(first, second), 'both pages show the same rounds')
     })
-    network.coinbase.always(answers.ok())
+    network.coinbase.always(responders.ok())
 
     await t.test('show which signers they trust, and fit on a phone screen', async () => {
       await first.locator('#trust[data-from=node]').waitFor()

@@ -30,9 +30,9 @@ describe('the dashboard behind a proxy', { skip: WITHOUT_BROWSER, timeout: 240_0
     await page.locator('#health').getByText('the disk is full').waitFor()
     await page.locator('#health').getByText('1 request to join').waitFor()
     for (const link of await page.locator('footer a').all()) {
-      const answer = await page.request.get(new URL((await link.getAttribute('href')) ?? '', url).href)
-      assert.ok(answer.url().startsWith(url))
-      assert.notEqual(answer.headers()['content-security-policy'], undefined, 'the node has answered')
+      const response = await page.request.get(new URL((await link.getAttribute('href')) ?? '', url).href)
+      assert.ok(response.url().startsWith(url))
+      assert.notEqual(response.headers()['content-security-policy'], undefined, 'the node has answered')
     }
     await page.locator('#statements tr[data-state=valid] button').first().click()
     const [receipt] = await Promise.all([

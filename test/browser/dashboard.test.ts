@@ -28,11 +28,11 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
     const currentStep = round.locator('[aria-current=step]')
 
     await t.test('has no inline scripts or styles, and a strict content security policy', async () => {
-      const answer = await fetch(page.url())
-      const policy = answer.headers.get('content-security-policy') ?? ''
+      const response = await fetch(page.url())
+      const policy = response.headers.get('content-security-policy') ?? ''
       assert.match(policy, /^default-src 'none';/)
       for (const source of policy.split(/;? /)) assert.match(source, /^[a-z-]+$|^'(?:none|self)'$/)
-      assert.doesNotMatch(await answer.text(), /<style|<script>| (?:style|on\w+)=/)
+      assert.doesNotMatch(await response.text(), /<style|<script>| (?:style|on\w+)=/)
     })
 
     await t.test('describes the network, and says that its prices are simulated', async () => {

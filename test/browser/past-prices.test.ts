@@ -23,11 +23,11 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     const { page } = await openDashboard(t, { browser, world, context: ON_PHONE })
     const { time, id } = world.round('ETH-USD', world.newest - 9)
     // Enter a time one minute later, in Indian local time.
-    const asked = new Date(Date.parse(time) + 60_000)
+    const requestedTime = new Date(Date.parse(time) + 60_000)
     await page.getByRole('button', { name: 'Go to date' }).tap()
     await page
       .getByLabel('Price at', { exact: true })
-      .fill(asked.toLocaleString('sv', { timeZone: 'Asia/Kolkata' }).slice(0, 16))
+      .fill(requestedTime.toLocaleString('sv', { timeZone: 'Asia/Kolkata' }).slice(0, 16))
     await page.getByRole('button', { name: 'Show price' }).tap()
     const dialog = page.locator('dialog[open]')
     await dialog.locator('.verification.good').waitFor()

@@ -41,8 +41,8 @@ async function openFile(t: TestContext, html: string, options: BrowserContextOpt
 describe('a proof file in a browser', { skip: WITHOUT_BROWSER }, () => {
   it('is returned by the API, with the record of its day', async (t) => {
     const { attestation } = committed()
-    const { ask } = await startApi(t)
-    const { headers, body } = await ask(`/v1/prices/${attestation.id}/receipt`)
+    const { request } = await startApi(t)
+    const { headers, body } = await request(`/v1/prices/${attestation.id}/receipt`)
     assert.equal(headers['content-disposition'], 'attachment; filename="eth-usd-2025-01-01T00-00Z.html"')
     assert.equal(body, createReceipt(attestation, { disputed: false, signedDay: proveByDay(attestation) }))
   })

@@ -16,8 +16,8 @@ it(
   'a new network serves a page that lists join requests and later turns into the dashboard',
   { skip: WITHOUT_BROWSER },
   async (t) => {
-    const asking = testMembership({ state: 'founding', version: undefined, members: [] })
-    let membership = { ...asking, requests: [] as typeof asking.requests }
+    const joining = testMembership({ state: 'founding', version: undefined, members: [] })
+    let membership = { ...joining, requests: [] as typeof joining.requests }
     const server = await startWaitingRoomServer(
       {
         ...noopMetrics,
@@ -38,7 +38,7 @@ it(
     const page = await context.newPage()
     await page.goto(server.url)
     await page.getByText('Nobody yet.').waitFor()
-    membership = asking
+    membership = joining
     await page.getByText('kyoto').waitFor()
     await page.getByRole('button', { name: 'Copy' }).first().click()
     await page.getByText('Copied').waitFor()

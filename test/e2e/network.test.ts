@@ -62,11 +62,11 @@ describe('gossip-price network create and join', { timeout: 240_000 }, () => {
 
     const other = { GP_CONNECTIONADDR: '/ip4/127.0.0.1/tcp/0' }
     const oslo = start('oslo', ['join', invitation, '--name', 'oslo'], other)
-    const asksToJoin = async (): Promise<boolean> => {
+    const hasJoinRequest = async (): Promise<boolean> => {
       const { requests }: Membership = JSON.parse(await run('lagos', 'members', '--json'))
       return requests.some(({ name }) => name === 'oslo')
     }
-    await until(asksToJoin, 'the founder sees the request')
+    await until(hasJoinRequest, 'the founder sees the request')
     await run('lagos', 'members', 'add', 'oslo')
     await oslo.printed(/committed ETH-USD/)
 

@@ -8,7 +8,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { connectionFile } from '../../src/db/connection/connection-file.ts'
 import { freePorts } from '../helpers/ports.ts'
 import { type Command, CAN_LIST_PROCESSES, waitForExit, startCommand } from '../helpers/cli/child-process.ts'
-import { answers, startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
+import { responders, startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
 import { defer } from '../helpers/defer.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { prepareData } from '../helpers/db/postgres-server.ts'
@@ -138,7 +138,7 @@ describe('gossip-price node', OPTIONS, () => {
       const goOn = pause(t, [...servers.map(({ pid }) => pid), peer.pid])
       // When the second set is closed, the quiet period of the first is over, and its row is being written.
       await node.printed(CLOSED, closed(node).length + 2)
-      coinbase.always(answers.hang())
+      coinbase.always(responders.hang())
       await coinbase.requested(coinbase.requests.length + 1)
       node.send('SIGTERM')
       // Another code when it takes ten seconds.

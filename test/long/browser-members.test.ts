@@ -37,7 +37,7 @@ describe('a browser peer in a private network with members', { skip: WITHOUT_BRO
       assert.equal(exitCode, 0, stderr)
       return stdout
     }
-    const asksToJoin = (name: string): Promise<unknown> =>
+    const waitForJoinRequest = (name: string): Promise<unknown> =>
       until(async () => {
         const { requests }: Membership = JSON.parse(await run('lagos', 'members', '--json'))
         return requests.some((request) => request.name === name)
@@ -57,7 +57,7 @@ describe('a browser peer in a private network with members', { skip: WITHOUT_BRO
     const invitation = (await run('lagos', 'network', 'invite')).trim()
     const joins = ['join', invitation, '--name']
     const oslo = startCommand(t, [...joins, 'oslo'], { directory, env: getNodeEnv('oslo') })
-    await asksToJoin('oslo')
+    await waitForJoinRequest('oslo')
     await run('lagos', 'members', 'add', 'oslo')
     await oslo.printed(/committed ETH-USD/)
 
@@ -76,7 +76,7 @@ describe('a browser peer in a private network with members', { skip: WITHOUT_BRO
     await page.getByText('✓ Signed by 2 of 2').waitFor()
 
     startCommand(t, [...joins, 'rome'], { directory, env: getNodeEnv('rome') })
-    await asksToJoin('rome')
+    await waitForJoinRequest('rome')
     await Promise.all([run('lagos', 'members', 'add', 'rome'), run('oslo', 'members', 'add', 'rome')])
     await page.getByText('✓ Signed by 3 of 3').waitFor()
   })

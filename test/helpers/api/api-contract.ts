@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js'
 import addFormats from 'ajv-formats'
-import type { Answer } from './test-api.ts'
+import type { TestResponse } from './test-api.ts'
 
 interface OpenApi {
   readonly paths: Readonly<Record<string, { readonly get: Operation }>>
@@ -35,24 +35,24 @@ export class Contract {
   }
 
   /** @param path - as in the document */
-  check(path: string, answer: Answer): void {
+  check(path: string, actual: TestResponse): void {
     const operation = this.#document.paths[path]?.get ?? assert.fail(`the document has no ${path}`)
-    const response = operation.responses[answer.status]
-    assert.ok(response !== undefined, `${path}: the document has no status ${answer.status}`)
+    const response = operation.responses[actual.status]
+    assert.ok(response !== undefined, `${path}: the document has no status ${actual.status}`)
     for (const [name, { required }] of Object.entries(response.headers ?? {})) {
       assert.ok(
-        !required || answer.headers[name.toLowerCase()] !== undefined,
-        `${path}: ${answer.status} without ${name}`,
+        !required || actual.headers[name.toLowerCase()] !== undefined,
+        `${path}: ${actual.status} without ${name}`,
       )
     }
     if (response.content === undefined) {
-      assert.equal(answer.body, '')
+      assert.equal(actual.body, '')
       return
     }
-    const type = answer.headers['content-type']?.split(';')[0] ?? ''
+    const type = actual.headers['content-type']?.split(';')[0] ?? ''
     const content = response.content[type]
-    assert.ok(content !== undefined, `${path}: the document has no ${type} for status ${answer.status}`)
-    if (content.schema.$ref !== undefined) this.#validate(content.schema.$ref, answer.json(), `${path} ${answer.body}`)
+    assert.ok(content !== undefined, `${path}: the document has no ${type} for status ${actual.status}`)
+    if (content.schema.$ref !== undefined) this.#validate(content.schema.$ref, actual.json(), `${path} ${actual.body}`)
   }
 
   /** @param data - JSON of an event of the stream */

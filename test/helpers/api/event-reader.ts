@@ -122,13 +122,13 @@ export function openStream(
   }: { readonly url: string; readonly headers?: Readonly<Record<string, string>>; readonly query?: string },
 ): Promise<EventReader> {
   return new Promise((resolve, reject) => {
-    const asked = request(`${url}/v1/stream${query}`, { headers, agent: false })
-    asked.on('error', reject)
-    asked.on('response', (response) => {
+    const outgoing = request(`${url}/v1/stream${query}`, { headers, agent: false })
+    outgoing.on('error', reject)
+    outgoing.on('response', (response) => {
       const reader = new EventReader(response)
       defer(t, () => reader.leave())
       resolve(reader)
     })
-    asked.end()
+    outgoing.end()
   })
 }

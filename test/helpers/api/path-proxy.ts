@@ -44,10 +44,10 @@ function forward(incoming: IncomingMessage, response: ServerResponse, { url, pat
     method,
     headers: { ...headers, host, 'x-forwarded-for': socket.remoteAddress },
   })
-  outgoing.on('response', (answer) => {
-    response.writeHead(answer.statusCode ?? 502, answer.headers)
+  outgoing.on('response', (upstream) => {
+    response.writeHead(upstream.statusCode ?? 502, upstream.headers)
     response.flushHeaders()
-    answer.pipe(response)
+    upstream.pipe(response)
   })
   outgoing.on('error', () => response.destroy())
   response.on('close', () => outgoing.destroy())

@@ -32,14 +32,14 @@ export class SampleTable extends FakeTable {
   }
 
   override async listRounds(query: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
-    this.ask(query)
+    this.recordQuery(query)
     const { pair, after, limit } = query
     const rounds = this.roundsWith(pair).filter(({ round }) => round < (after?.round ?? Infinity))
     return { rounds: rounds.slice(0, limit), next: rounds.length > limit ? rounds[limit - 1] : undefined }
   }
 
   override async getRounds(rounds: Parameters<PriceReader['getRounds']>[0]): ReturnType<PriceReader['getRounds']> {
-    this.ask(rounds)
+    this.recordQuery(rounds)
     return rounds.flatMap(
       ({ pair, round }) => this.roundsWith(pair).find((candidate) => candidate.round === round) ?? [],
     )
@@ -54,7 +54,7 @@ export class SampleTable extends FakeTable {
   override async listDailyPrices(
     query: Parameters<PriceReader['listDailyPrices']>[0],
   ): ReturnType<PriceReader['listDailyPrices']> {
-    this.ask(query)
+    this.recordQuery(query)
     const { pair = '', timezone: timeZone, from = '', to = '9999' } = query
     const getLocalDate = ({ round }: CommittedRound): string =>
       new Date(round * INTERVAL_MS).toLocaleDateString('sv', { timeZone })
@@ -81,7 +81,7 @@ export class SampleTable extends FakeTable {
   }
 
   override async findDayProof(attestation: Attestation): ReturnType<PriceReader['findDayProof']> {
-    this.ask(attestation)
+    this.recordQuery(attestation)
     return this.buildDayProof(attestation)
   }
 }

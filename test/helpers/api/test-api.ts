@@ -289,10 +289,10 @@ export class FakeTable implements PriceReader {
   /** What it has of signed days, whatever is asked for. */
   signedDays: Omit<Awaited<ReturnType<PriceReader['listSignedRounds']>>, 'next'> = { days: [], signed: [] }
   /** The queries so far, in order. */
-  readonly asked: unknown[] = []
+  readonly queries: unknown[] = []
 
   async listPrices(query: Parameters<PriceReader['listPrices']>[0]): ReturnType<PriceReader['listPrices']> {
-    this.ask(query)
+    this.recordQuery(query)
     const { after, limit, fromMs = -Infinity, toMs = Infinity } = query
     const rows = this.rows.filter(
       ({
@@ -311,28 +311,28 @@ export class FakeTable implements PriceReader {
   }
 
   async findPrice(id: string): ReturnType<PriceReader['findPrice']> {
-    this.ask(id)
+    this.recordQuery(id)
     return this.rows.find(({ attestation }) => attestation.id === id)
   }
 
   async findIdsByPrefix(digits: string): ReturnType<PriceReader['findIdsByPrefix']> {
-    this.ask(digits)
+    this.recordQuery(digits)
     return this.rows.map(({ attestation }) => attestation.id).filter((id) => id.startsWith(digits))
   }
 
   async getPricesByIds(ids: readonly string[]): ReturnType<PriceReader['getPricesByIds']> {
-    this.ask(ids)
+    this.recordQuery(ids)
     return this.rows.filter(({ attestation }) => ids.includes(attestation.id)).toReversed()
   }
 
   async readChanges(): ReturnType<PriceReader['readChanges']> {
-    this.ask('changes')
+    this.recordQuery('changes')
     const written = this.rows.map(({ attestation: { id, statement: row } }) => ({ id, ...row })).toReversed()
     return { nowMs: Date.now(), written, disputed: this.disputed }
   }
 
   async listRounds(query: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
-    this.ask(query)
+    this.recordQuery(query)
     const row = { proposer: alice.address, price: '3021' }
     const priced = { price: committed(), isFinal: true }
     const rounds: CommittedRound[] = [
@@ -350,7 +350,7 @@ export class FakeTable implements PriceReader {
 
   /** The first row of each round has its price. */
   async getRounds(rounds: Parameters<PriceReader['getRounds']>[0]): ReturnType<PriceReader['getRounds']> {
-    this.ask(rounds)
+    this.recordQuery(rounds)
     return rounds.flatMap(({ pair, round: number }) => {
       const row = this.rows.find(
         ({ attestation: { statement: rowStatement } }) => rowStatement.pair === pair && rowStatement.round === number,
@@ -360,7 +360,7 @@ export class FakeTable implements PriceReader {
   }
 
   async getPriceAt(query: Parameters<PriceReader['getPriceAt']>[0]): ReturnType<PriceReader['getPriceAt']> {
-    this.ask(query)
+    this.recordQuery(query)
     const { pair, timeMs, maxAgeMs = 2 * INTERVAL_MS } = query
     const times = this.rows.map(({ attestation }) => attestation.statement.observedAt)
     const beforeMs = times.find((ms) => ms <= timeMs)
@@ -380,7 +380,7 @@ export class FakeTable implements PriceReader {
   async listDailyPrices(
     query: Parameters<PriceReader['listDailyPrices']>[0],
   ): ReturnType<PriceReader['listDailyPrices']> {
-    this.ask(query)
+    this.recordQuery(query)
     const day = {
       pair: 'ETH-USD',
       day: '2025-01-01',
@@ -397,7 +397,7 @@ export class FakeTable implements PriceReader {
   async getLatestRounds(
     query: Parameters<PriceReader['getLatestRounds']>[0],
   ): ReturnType<PriceReader['getLatestRounds']> {
-    this.ask(query)
+    this.recordQuery(query)
     const [newest] = this.rows
     if (newest === undefined) return []
     const { pair, round: newestRound } = newest.attestation.statement
@@ -428,19 +428,19 @@ export class FakeTable implements PriceReader {
   async listSignedRounds(
     query: Parameters<PriceReader['listSignedRounds']>[0],
   ): ReturnType<PriceReader['listSignedRounds']> {
-    this.ask(query)
+    this.recordQuery(query)
     return { ...this.signedDays, next: undefined }
   }
 
   async listSignedPairs(
     days: Parameters<PriceReader['listSignedPairs']>[0],
   ): ReturnType<PriceReader['listSignedPairs']> {
-    this.ask(days)
+    this.recordQuery(days)
     return ['ETH-USD']
   }
 
-  protected ask(what: unknown): void {
-    this.asked.push(what)
+  protected recordQuery(what: unknown): void {
+    this.queries.push(what)
     if (this.isDown) throw new TableUnavailableError('unreachable', 'secret-host:5432 cannot be reached')
   }
 }
@@ -467,16 +467,16 @@ export interface TestApi {
   readonly logger: RecordingLogger
   readonly counters: RecordingCounters
   /** Sends a request and returns the complete response. */
-  readonly ask: (path: string, options?: AskOptions) => Promise<Answer>
+  readonly request: (path: string, options?: RequestOptions) => Promise<TestResponse>
 }
 
-export interface AskOptions {
+export interface RequestOptions {
   readonly method?: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string
 }
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly body: string
@@ -509,20 +509,20 @@ export async function startApi(t: TestContext, options: TestApiOptions = {}): Pr
     { address: { host, port: 0, tries: 1 }, hosts, bootId: 'test', limits: { ...API_LIMITS, ...limits } },
   )
   defer(t, () => server.close())
-  return { server, node, table, logger, counters, ask: (path, how) => askAt(server.url, path, how) }
+  return { server, node, table, logger, counters, request: (path, how) => sendRequest(server.url, path, how) }
 }
 
 /** Sends the request target unchanged. */
-export function askAt(
+export function sendRequest(
   url: string,
   path: string,
-  { method = 'GET', headers = {}, body }: AskOptions = {},
-): Promise<Answer> {
+  { method = 'GET', headers = {}, body }: RequestOptions = {},
+): Promise<TestResponse> {
   const { hostname, port } = new URL(url)
   return new Promise((resolve, reject) => {
-    const asked = request({ hostname: hostname.replace(/^\[|\]$/g, ''), port, path, method, headers, agent: false })
-    asked.on('error', reject)
-    asked.on('response', (response) => {
+    const outgoing = request({ hostname: hostname.replace(/^\[|\]$/g, ''), port, path, method, headers, agent: false })
+    outgoing.on('error', reject)
+    outgoing.on('response', (response) => {
       const chunks: Buffer[] = []
       response.on('data', (chunk: Buffer) => chunks.push(chunk))
       response.on('error', reject)
@@ -532,6 +532,6 @@ export function askAt(
         resolve({ status, headers: response.headers, body: text, json: () => JSON.parse(text) as unknown })
       })
     })
-    asked.end(body)
+    outgoing.end(body)
   })
 }

@@ -28,7 +28,7 @@ export class RpcFault extends ChainError {
   }
 }
 
-interface Answer {
+interface RpcResponse {
   readonly id: number
   readonly error?: RpcFault['fault']
   readonly result?: unknown
@@ -38,7 +38,7 @@ interface Answer {
 export class DevChain {
   readonly url: string
   readonly #socket: Socket
-  readonly #waiting = new Map<number, (answer: Answer) => void>()
+  readonly #waiting = new Map<number, (response: RpcResponse) => void>()
   #calls = 0
 
   /** @param socket - of its IPC endpoint, which takes a tenth of the CPU time of HTTP */
@@ -46,16 +46,16 @@ export class DevChain {
     this.url = url
     this.#socket = socket
     createInterface(socket).on('line', (line) => {
-      const answer = JSON.parse(line) as Answer
-      this.#waiting.get(answer.id)?.(answer)
-      this.#waiting.delete(answer.id)
+      const response = JSON.parse(line) as RpcResponse
+      this.#waiting.get(response.id)?.(response)
+      this.#waiting.delete(response.id)
     })
   }
 
   /** @throws {RpcFault} */
   async call(method: string, ...params: readonly unknown[]): Promise<unknown> {
     const id = ++this.#calls
-    const { error, result } = await new Promise<Answer>((resolve) => {
+    const { error, result } = await new Promise<RpcResponse>((resolve) => {
       this.#waiting.set(id, resolve)
       this.#socket.write(JSON.stringify({ jsonrpc: '2.0', id, method, params }))
     })

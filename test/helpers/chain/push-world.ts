@@ -27,7 +27,7 @@ import { compiledContract } from './compiled-contract.ts'
 import { defer } from '../defer.ts'
 import type { DevChain } from './dev-chain.ts'
 import { ManualClock } from '../manual-clock.ts'
-import { RpcServer, type ServerBehaviour, allAnswered } from './rpc-server.ts'
+import { RpcServer, type ServerBehaviour, waitForPendingRequests } from './rpc-server.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -289,6 +289,6 @@ function ignore(): void {}
 async function allWaiting(): Promise<void> {
   for (let idle = 0; idle < 3; idle++) {
     await setImmediate()
-    if (await allAnswered()) idle = -1
+    if (await waitForPendingRequests()) idle = -1
   }
 }

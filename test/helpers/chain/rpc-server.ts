@@ -41,13 +41,13 @@ const TAG_AT: Readonly<Record<string, number>> = {
 /** By URL. */
 const servers = new Map<string, RpcServer>()
 let underWay = 0
-let onAnswered: () => void = () => undefined
+let onIdle: () => void = () => undefined
 
 /** Waits until no server has a request. @returns whether there were any */
-export async function allAnswered(): Promise<boolean> {
+export async function waitForPendingRequests(): Promise<boolean> {
   if (underWay === 0) return false
   await new Promise<void>((resolve) => {
-    onAnswered = resolve
+    onIdle = resolve
   })
   return true
 }
@@ -61,7 +61,7 @@ globalThis.fetch = async (url, options) => {
   try {
     return await server.respond(JSON.parse(options?.body as string) as Request)
   } finally {
-    if (--underWay === 0) onAnswered()
+    if (--underWay === 0) onIdle()
   }
 }
 
@@ -104,19 +104,19 @@ export class RpcServer {
 
   async respond({ id, method, params }: Request): Promise<Response> {
     const lost = this.behaviour.lose()
-    const answer = (status: number, body: string): Response => {
+    const respond = (status: number, body: string): Response => {
       const headers = { 'retry-after': `${this.behaviour.retryAfter}` }
       if (lost === undefined) return new Response(body, { status, ...(status === 429 && { headers }) })
       throw new TypeError('fetch failed', { cause: { code: 'UND_ERR_SOCKET' } })
     }
-    if (this.behaviour.isDown || lost === 'request') return answer(503, '<h1>Service Unavailable</h1>')
+    if (this.behaviour.isDown || lost === 'request') return respond(503, '<h1>Service Unavailable</h1>')
     try {
       this.#charge(method)
-      const result = this.behaviour.forge(method, await this.#answer(method, params))
-      return answer(200, JSON.stringify({ jsonrpc: '2.0', id, result }))
+      const result = this.behaviour.forge(method, await this.#handleCall(method, params))
+      return respond(200, JSON.stringify({ jsonrpc: '2.0', id, result }))
     } catch (error) {
       if (!(error instanceof RpcFault)) throw error
-      return answer(
+      return respond(
         error.fault.code === -32_005 ? this.behaviour.limitStatus : 200,
         JSON.stringify({ jsonrpc: '2.0', id, error: error.fault }),
       )
@@ -137,7 +137,7 @@ export class RpcServer {
     this.#spent.push({ atMs, credits })
   }
 
-  async #answer(method: string, params: readonly unknown[]): Promise<unknown> {
+  async #handleCall(method: string, params: readonly unknown[]): Promise<unknown> {
     const { lag, isBalanced, leastTip, suggestedTip } = this.behaviour
     const newest = await this.#chain.newest()
     const isBehind = isBalanced && ++this.#turn % 2 === 0 && this.#chain.ageMs < 1_000

@@ -172,11 +172,11 @@ export class Provider {
         const { id, method, params } = body as { id: number; method: string; params: unknown[] }
         const injected = provider.errorFor(method)
         if (injected !== undefined) return response.end(JSON.stringify({ jsonrpc: '2.0', id, error: injected }))
-        const answer = await provider.#answer(method, params).then(
+        const outcome = await provider.#handleCall(method, params).then(
           (result) => ({ result }),
           (error: RpcFault) => ({ error: error.fault }),
         )
-        return response.end(JSON.stringify({ jsonrpc: '2.0', id, ...answer }))
+        return response.end(JSON.stringify({ jsonrpc: '2.0', id, ...outcome }))
       })
     }).listen(0, '127.0.0.1')
     defer(t, () => server.close().closeAllConnections())
@@ -185,7 +185,7 @@ export class Provider {
     return provider
   }
 
-  async #answer(method: string, params: readonly unknown[]): Promise<unknown> {
+  async #handleCall(method: string, params: readonly unknown[]): Promise<unknown> {
     await this.before(method)
     // Providers repeat the URL in their errors.
     if (this.requests.push(method) > this.quota)

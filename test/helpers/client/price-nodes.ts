@@ -67,12 +67,12 @@ export async function faultyNode(
     response.on('close', () => left.abort())
     const { origin = '' } = headers
     fetch(new URL(url.replace(/^\/eth\//, ''), node.server.url), { headers: { origin }, signal: left.signal })
-      .then(async (answer) => {
-        response.writeHead(answer.status, { 'content-type': answer.headers.get('content-type') ?? '' })
+      .then(async (upstream) => {
+        response.writeHead(upstream.status, { 'content-type': upstream.headers.get('content-type') ?? '' })
         const isStream = url.startsWith('/eth/v1/stream')
         const body = isStream
-          ? Readable.fromWeb(answer.body as ReadableStream)
-          : Readable.from([edit(await answer.text())])
+          ? Readable.fromWeb(upstream.body as ReadableStream)
+          : Readable.from([edit(await upstream.text())])
         response.flushHeaders()
         return pipeline(body, response)
       })

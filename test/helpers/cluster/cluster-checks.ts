@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises'
 import { getCollectWindowEndMs } from '../../../src/core/consensus/timing.ts'
 import { getEvidenceDirectory } from '../../../src/db/disk/evidence.ts'
 import { getRoundAt } from '../../../src/protocol/statement.ts'
-import { answers } from '../core/sources/coinbase-mock.ts'
+import { responders } from '../core/sources/coinbase-mock.ts'
 import { query } from '../db/postgres-server.ts'
 import type { ProcessCluster } from './process-cluster.ts'
 import { type TableRow, prove } from '../protocol/row-proof.ts'
@@ -22,7 +22,7 @@ export async function checkCluster(
   { expectedErrors = [] }: { readonly expectedErrors?: readonly RegExp[] } = {},
 ): Promise<void> {
   const { log, nodes } = cluster
-  cluster.coinbase.always(answers.status(503))
+  cluster.coinbase.always(responders.status(503))
   await waitForCollectWindows(cluster)
   const urls = new Set(await Promise.all(nodes.map((node) => node.databaseUrl())))
   const tables: (readonly TableRow[])[] = []

@@ -29,12 +29,12 @@ export async function watchTable(url: string): Promise<TableWatch> {
         const { promise: notified, resolve } = Promise.withResolvers<void>()
         wake = resolve
         const rows = await tableRows(url)
-        const answer = isDone(rows)
-        if (answer === true) return rows
+        const result = isDone(rows)
+        if (result === true) return rows
         const timer = setTimeout(resolve, deadline - performance.now())
         await notified
         clearTimeout(timer)
-        if (performance.now() > deadline) throw new Error(answer)
+        if (performance.now() > deadline) throw new Error(result)
       }
     },
     close: () => client.end(),

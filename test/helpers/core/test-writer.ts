@@ -36,7 +36,7 @@ export class ScriptedTable implements PriceTable {
   gate: Promise<void> = Promise.resolve()
   loseConnection = (): void => undefined
 
-  get asked(): number {
+  get callCount(): number {
     return this.writes.length + this.reads.length
   }
 

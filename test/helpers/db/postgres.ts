@@ -38,14 +38,14 @@ async function serverUrl(): Promise<string> {
 const serverSocket = new Socket()
 let serverClient: Promise<Client> | undefined
 
-let lastAnswer: Promise<unknown> = Promise.resolve()
+let lastQuery: Promise<unknown> = Promise.resolve()
 
 /**
  * Runs one statement on a connection that all tests of this process share, since each new one is a process of Postgres: one
  * after the other.
  */
 function queryServer(text: string, values: unknown[] = []): Promise<readonly object[]> {
-  const answer = lastAnswer.then(async () => {
+  const result = lastQuery.then(async () => {
     serverClient ??= serverUrl().then(async (connectionString) => {
       const client = new Client({ connectionString, stream: () => serverSocket })
       // The server may end first.
@@ -62,8 +62,8 @@ function queryServer(text: string, values: unknown[] = []): Promise<readonly obj
       serverSocket.unref()
     }
   })
-  lastAnswer = answer.catch(() => undefined)
-  return answer
+  lastQuery = result.catch(() => undefined)
+  return result
 }
 
 export interface TestDatabase {

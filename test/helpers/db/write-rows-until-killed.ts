@@ -69,16 +69,16 @@ const store: PendingRowStore = {
 }
 const pendingRows = new PendingRows({ store, clock, counters, logger })
 
-const answers = new Map<StatementId, (outcome: WriteOutcome) => void>()
+const resolvers = new Map<StatementId, (outcome: WriteOutcome) => void>()
 createInterface({ input: process.stdin }).on('line', (line) => {
   const [id = '', kind = ''] = line.split(' ')
-  answers.get(id as StatementId)?.({ kind: kind as 'written' | 'present' })
+  resolvers.get(id as StatementId)?.({ kind: kind as 'written' | 'present' })
 })
 const table: PriceTable = {
   async write(rows) {
     const outcomes = rows.map(({ attestation: { id, signatures } }) => {
       const { promise, resolve } = Promise.withResolvers<WriteOutcome>()
-      answers.set(id, resolve)
+      resolvers.set(id, resolve)
       say(`write ${id} ${signatures.size}`)
       return promise.then((outcome) => [id, outcome] as const)
     })

@@ -9,7 +9,7 @@ import type { Address } from '../../../src/protocol/address.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
 import { type NetworkSettings, toStatusSettings } from '../../../src/protocol/network.ts'
 import { type PriceStatement, getRoundAt } from '../../../src/protocol/statement.ts'
-import { answers } from '../core/sources/coinbase-mock.ts'
+import { responders } from '../core/sources/coinbase-mock.ts'
 import { createTestDatabase } from '../db/postgres.ts'
 import { type RawPeer, type RawPeerOptions, startRawPeer } from './raw-peer.ts'
 import { RecordingLogger } from '../recorders.ts'
@@ -59,7 +59,7 @@ export async function openHostileNetwork(
   // Created before the network, so that it is removed after the nodes have stopped.
   const honest = await Promise.all(NAMES.map((name) => provision(t, name)))
   const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0 })
-  network.coinbase.always(answers.without('EUR'))
+  network.coinbase.always(responders.without('EUR'))
   const own = {
     GP_PAIRS: `ETH-USD,${UNPRICED_PAIR}`,
     GP_NETWORK: 'test-network',

@@ -44,20 +44,20 @@ export function committed(roundsAgo: number, { signers = 3 }: { readonly signers
 }
 
 /** Decodes a response, which must be valid. */
-export function answerIn(bytes: Uint8Array): SyncResponse {
-  const answer = decodeSyncResponse(bytes, SETTINGS)
-  return typeof answer === 'string' ? assert.fail(answer) : answer
+export function decodeResponse(bytes: Uint8Array): SyncResponse {
+  const response = decodeSyncResponse(bytes, SETTINGS)
+  return typeof response === 'string' ? assert.fail(response) : response
 }
 
 /** Mocked streams to peers, by name. They record all requests. */
 export class FakeStreams implements RequestStreams {
-  readonly asked: { readonly peerId: string; readonly question: SyncRequest }[] = []
+  readonly requests: { readonly peerId: string; readonly request: SyncRequest }[] = []
   readonly #peers = new Map<string, (request: Uint8Array) => Promise<Uint8Array | undefined>>()
   readonly #listeners = new Set<(peerId: string) => void>()
 
   /** The kinds of requests that were sent, in order. */
   get kinds(): readonly string[] {
-    return this.asked.map(({ question }) => question.kind)
+    return this.requests.map(({ request }) => request.kind)
   }
 
   /** Connects a peer with this request handler. */
@@ -67,11 +67,13 @@ export class FakeStreams implements RequestStreams {
   }
 
   /** Connects a peer with arbitrary answers. */
-  connectLiar(peerId: string, answerTo: (question: SyncRequest) => SyncResponse | Uint8Array | undefined): void {
+  connectLiar(peerId: string, respond: (request: SyncRequest) => SyncResponse | Uint8Array | undefined): void {
     this.connect(peerId, async (bytes) => {
-      const question = decodeSyncRequest(bytes, SETTINGS)
-      const answer = typeof question === 'string' ? undefined : answerTo(question)
-      return answer === undefined || answer instanceof Uint8Array ? answer : encodeSyncResponse(answer, SETTINGS)
+      const request = decodeSyncRequest(bytes, SETTINGS)
+      const response = typeof request === 'string' ? undefined : respond(request)
+      return response === undefined || response instanceof Uint8Array
+        ? response
+        : encodeSyncResponse(response, SETTINGS)
     })
   }
 
@@ -85,8 +87,8 @@ export class FakeStreams implements RequestStreams {
   }
 
   async request(peerId: string, bytes: Uint8Array): Promise<Uint8Array> {
-    const question = decodeSyncRequest(bytes, SETTINGS)
-    if (typeof question !== 'string') this.asked.push({ peerId, question })
+    const request = decodeSyncRequest(bytes, SETTINGS)
+    if (typeof request !== 'string') this.requests.push({ peerId, request })
     const response = await this.#peers.get(peerId)?.(bytes)
     if (response === undefined) throw new SyncError('broken', 'there is no response')
     if (response.length > SYNC_PROTOCOL.responseLimit) throw new SyncError('too-long')

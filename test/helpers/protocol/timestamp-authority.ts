@@ -149,10 +149,10 @@ export async function createAuthority(t: TestContext, options?: AuthorityOptions
 /** A server on 127.0.0.1 that answers requests with these bytes. @returns its URL */
 export async function serveStamps(
   t: TestContext,
-  answer: (request: Uint8Array, response: ServerResponse) => Uint8Array | undefined,
+  respond: (request: Uint8Array, response: ServerResponse) => Uint8Array | undefined,
 ): Promise<string> {
   const handle = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    const bytes = answer(await buffer(request), response)
+    const bytes = respond(await buffer(request), response)
     if (bytes !== undefined) response.setHeader('content-type', 'application/timestamp-reply').end(bytes)
   }
   const server = createServer((request, response) => void handle(request, response))

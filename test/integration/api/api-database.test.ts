@@ -44,7 +44,13 @@ async function startOnDatabase(t: TestContext): Promise<
   database.defer(() => reader.close())
   const { counters, gauges, histograms } = metrics
   const api = await startApi(t, { components: { prices: reader, metrics, counters, gauges, histograms } })
-  return { ...api, reader, table, url: database.url, contract: new Contract((await api.ask('/openapi.json')).json()) }
+  return {
+    ...api,
+    reader,
+    table,
+    url: database.url,
+    contract: new Contract((await api.request('/openapi.json')).json()),
+  }
 }
 
 interface ProvedPrice {
@@ -67,20 +73,20 @@ interface ProvedPrice {
 
 describe('the API with a Postgres database', () => {
   it('returns pages that match the OpenAPI document', async (t) => {
-    const { ask, contract } = await startOnDatabase(t)
+    const { request, contract } = await startOnDatabase(t)
     const seen: string[] = []
     let next: string | null = null
     do {
-      const answer = await ask(`/v1/prices?limit=4${next === null ? '' : `&cursor=${next}`}`)
-      contract.check('/v1/prices', answer)
-      const page = answer.json() as { prices: { id: string; price: string }[]; next: string | null }
+      const response = await request(`/v1/prices?limit=4${next === null ? '' : `&cursor=${next}`}`)
+      contract.check('/v1/prices', response)
+      const page = response.json() as { prices: { id: string; price: string }[]; next: string | null }
       seen.push(...page.prices.map(({ id }) => id))
       next = page.next
     } while (next !== null)
     assert.deepEqual(seen.toSorted(), ROWS.map(({ attestation }) => attestation.id as string).toSorted())
 
-    for (const path of ['/v1/prices/latest', '/v1/rounds']) contract.check(path, await ask(`${path}?pair=ETH-USD`))
-    const { rounds } = (await ask('/v1/rounds')).json() as { rounds: { startTime: string; median: string }[] }
+    for (const path of ['/v1/prices/latest', '/v1/rounds']) contract.check(path, await request(`${path}?pair=ETH-USD`))
+    const { rounds } = (await request('/v1/rounds')).json() as { rounds: { startTime: string; median: string }[] }
     assert.deepEqual(
       rounds.map(({ startTime, median }) => [startTime, median]),
       [0, 1, 2].map((age) => [new Date(OBSERVED_AT - age * INTERVAL_MS).toISOString(), `300${age}.000000000000000001`]),
@@ -88,7 +94,7 @@ describe('the API with a Postgres database', () => {
   })
 
   it('paginates without gaps or duplicates while rows are inserted', async (t) => {
-    const { ask, table } = await startOnDatabase(t)
+    const { request, table } = await startOnDatabase(t)
     const proposers = [alice, bob, carol].map(({ address }) => address)
     // Written before the first page and between pages: each wave adds rows around those being read.
     const waves = [0, 1, 2, 3].map((wave) =>
@@ -100,7 +106,7 @@ describe('the API with a Postgres database', () => {
     )
     await table.write(waves[0] ?? [])
     const fetchIds = async (): Promise<string[]> => {
-      const { prices } = (await ask('/v1/prices?limit=500')).json() as { prices: { id: string }[] }
+      const { prices } = (await request('/v1/prices?limit=500')).json() as { prices: { id: string }[] }
       return prices.map(({ id }) => id)
     }
     const existing = await fetchIds()
@@ -108,8 +114,8 @@ describe('the API with a Postgres database', () => {
     let next: string | null = null
     let pages = 0
     do {
-      const answer = await ask(`/v1/prices?limit=3${next === null ? '' : `&cursor=${next}`}`)
-      const page = answer.json() as { prices: { id: string }[]; next: string | null }
+      const response = await request(`/v1/prices?limit=3${next === null ? '' : `&cursor=${next}`}`)
+      const page = response.json() as { prices: { id: string }[]; next: string | null }
       seen.push(...page.prices.map(({ id }) => id))
       next = page.next
       pages += 1
@@ -146,18 +152,18 @@ describe('the API with a Postgres database', () => {
   })
 
   it('returns 503 when a query times out, and recovers afterwards', { timeout: 120_000 }, async (t) => {
-    const { ask, url } = await startOnDatabase(t)
+    const { request, url } = await startOnDatabase(t)
     const blocker = new Client({ connectionString: url })
     await blocker.connect()
     await blocker.query('BEGIN; LOCK TABLE prices IN ACCESS EXCLUSIVE MODE')
     // The table stays locked: without a timeout the queries would never end.
-    const answers = await Promise.all([ask('/v1/prices'), ask('/v1/prices/latest'), ask('/v1/rounds')])
+    const responses = await Promise.all([request('/v1/prices'), request('/v1/prices/latest'), request('/v1/rounds')])
     assert.deepEqual(
-      answers.map(({ status }) => status),
+      responses.map(({ status }) => status),
       [503, 503, 503],
     )
     await blocker.end()
-    assert.equal((await ask('/v1/prices')).status, 200)
+    assert.equal((await request('/v1/prices')).status, 200)
   })
 
   it('returns 503 when the database is down, and recovers when it is back', async (t) => {
@@ -168,21 +174,21 @@ describe('the API with a Postgres database', () => {
       { url: postgres.url, network: 'test-network' },
     )
     defer(t, () => reader.close())
-    const { ask } = await startApi(t, { components: { prices: reader } })
-    assert.equal((await ask('/v1/prices')).status, 200)
+    const { request } = await startApi(t, { components: { prices: reader } })
+    assert.equal((await request('/v1/prices')).status, 200)
     await postgres.stop()
-    assert.equal((await ask('/v1/prices')).status, 503)
-    assert.equal((await ask('/v1/prices/latest')).status, 503)
+    assert.equal((await request('/v1/prices')).status, 503)
+    assert.equal((await request('/v1/prices/latest')).status, 503)
     await postgres.start()
-    assert.equal((await ask('/v1/prices')).status, 200)
+    assert.equal((await request('/v1/prices')).status, 200)
   })
 
   it('returns a proof of every price that can be verified independently', async (t) => {
-    const { ask, contract } = await startOnDatabase(t)
+    const { request, contract } = await startOnDatabase(t)
     for (const { attestation } of ROWS) {
-      const answer = await ask(`/v1/prices/${attestation.id}`)
-      contract.check('/v1/prices/{id}', answer)
-      const { id, network, proof } = answer.json() as ProvedPrice
+      const response = await request(`/v1/prices/${attestation.id}`)
+      contract.check('/v1/prices/{id}', response)
+      const { id, network, proof } = response.json() as ProvedPrice
       const { pair, round, observedAt, source, proposer, price: units } = proof.typedData.message
       const text = `${units.slice(0, -18)}.${units.slice(-18)}`
       const row = {
@@ -200,16 +206,16 @@ describe('the API with a Postgres database', () => {
   })
 
   it('reports a statement that is in the table as committed, even if the node does not know it', async (t) => {
-    const { ask, contract } = await startOnDatabase(t)
-    const answer = await ask(`/v1/statements/${ROWS[0]?.attestation.id}/why`)
-    contract.check('/v1/statements/{id}/why', answer)
-    assert.equal((answer.json() as { phase: string }).phase, 'committed')
+    const { request, contract } = await startOnDatabase(t)
+    const response = await request(`/v1/statements/${ROWS[0]?.attestation.id}/why`)
+    contract.check('/v1/statements/{id}/why', response)
+    assert.equal((response.json() as { phase: string }).phase, 'committed')
   })
 
   it('exposes metrics of its SQL statements and HTTP requests', async (t) => {
-    const { ask } = await startOnDatabase(t)
-    await ask('/v1/prices')
-    const { body, headers } = await ask('/metrics')
+    const { request } = await startOnDatabase(t)
+    await request('/v1/prices')
+    const { body, headers } = await request('/metrics')
     assert.match(headers['content-type'] ?? '', /^text\/plain; version=0\.0\.4/)
     assert.match(body, /^gp_sql_statements_total\{statement="read_prices"\} 1$/m)
     assert.match(body, /^gp_http_requests_total\{route="\/v1\/prices",status="200"\} 1$/m)
@@ -218,11 +224,11 @@ describe('the API with a Postgres database', () => {
   })
 
   it('returns 503 while there is no database, and keeps running', async (t) => {
-    const { ask, contract, reader } = await startOnDatabase(t)
+    const { request, contract, reader } = await startOnDatabase(t)
     await reader.close()
-    const answer = await ask('/v1/prices')
-    assert.equal(answer.status, 503)
-    contract.check('/v1/prices', answer)
-    assert.equal((await ask('/livez')).status, 200)
+    const response = await request('/v1/prices')
+    assert.equal(response.status, 503)
+    contract.check('/v1/prices', response)
+    assert.equal((await request('/livez')).status, 200)
   })
 })

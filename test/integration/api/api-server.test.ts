@@ -63,11 +63,11 @@ it('a node without members serves its metrics, and explains at all other URLs wh
     { address: { host: '127.0.0.1', port: 0, tries: 1 }, hosts: [] },
   )
   defer(t, () => server.close())
-  const answers = ['/metrics', '/livez', '/readyz', '/v1/network', '/'].map(async (path) => {
+  const responses = ['/metrics', '/livez', '/readyz', '/v1/network', '/'].map(async (path) => {
     const response = await fetch(`${server.url}${path}`)
     return [response.status, (await response.text()).includes(reason)]
   })
-  assert.deepEqual(await Promise.all(answers), [
+  assert.deepEqual(await Promise.all(responses), [
     [200, false],
     [200, false],
     [503, true],
@@ -107,10 +107,10 @@ describe('a wrong URL', () => {
   const BROWSER = { accept: 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8' }
 
   it('gives a browser a page that links to the dashboard, also below a proxy prefix', async (t) => {
-    const { ask, server } = await startApi(t, { components: { files: FILES } })
+    const { request, server } = await startApi(t, { components: { files: FILES } })
     const dashboards = { '/nothing': '/', '/eth/nothing': '/eth/', '/v1/a/b': '/', '/eth/v1/a?b=/c': '/eth/' }
     for (const [path, dashboard] of Object.entries(dashboards)) {
-      const { status, headers, body } = await ask(path, { headers: BROWSER })
+      const { status, headers, body } = await request(path, { headers: BROWSER })
       assert.deepEqual([status, headers['content-type']], [404, 'text/html; charset=utf-8'])
       const [, link = ''] = /<a [^>]*href="([^"]*)"/.exec(body) ?? []
       assert.equal(new URL(link, `${server.url}${path}`).pathname, dashboard)
@@ -118,24 +118,24 @@ describe('a wrong URL', () => {
   })
 
   it('gives other clients a problem document, even if they accept HTML', async (t) => {
-    const { ask } = await startApi(t)
-    const { headers } = await ask('/nothing', { headers: { accept: 'text/html, image/gif, */*; q=.2' } })
+    const { request } = await startApi(t)
+    const { headers } = await request('/nothing', { headers: { accept: 'text/html, image/gif, */*; q=.2' } })
     assert.equal(headers['content-type'], 'application/problem+json')
   })
 
   it('does not include /value, which also works as a proxy prefix', async (t) => {
-    const { ask } = await startApi(t, { components: { files: [['/value.html', PAGE]] } })
+    const { request } = await startApi(t, { components: { files: [['/value.html', PAGE]] } })
     for (const path of ['/value', '/value?pair=ETH-USD', '/eth/value', '/value/v1/network']) {
-      assert.equal((await ask(path)).status, 200, path)
+      assert.equal((await request(path)).status, 200, path)
     }
   })
 })
 
 describe('every response', () => {
   it('has the security headers', async (t) => {
-    const { ask } = await startApi(t, { components: { files: FILES } })
+    const { request } = await startApi(t, { components: { files: FILES } })
     for (const path of ['/', '/livez', '/v1/prices', '/v1/nothing', '/v1/prices?x=1', '/%zz', '/openapi.json']) {
-      const { headers } = await ask(path)
+      const { headers } = await request(path)
       assert.match(headers['content-security-policy']?.toString() ?? '', /default-src 'none'; script-src 'self'/, path)
       assert.doesNotMatch(headers['content-security-policy']?.toString() ?? '', /unsafe|\*|https?:/)
       assert.equal(headers['x-content-type-options'], 'nosniff')
@@ -145,27 +145,27 @@ describe('every response', () => {
   })
 
   it('allows cross-origin reads of prices and of the OpenAPI document only', async (t) => {
-    const { ask } = await startApi(t, { components: { files: FILES } })
+    const { request } = await startApi(t, { components: { files: FILES } })
     const headers = { origin: 'https://example.org' }
     const prices = ['/v1/prices', '/v1/prices/latest', '/v1/prices/provisional', '/v1/rounds', '/v1/prices?limit=0']
     for (const path of [...prices, '/openapi.json']) {
-      const answer = await ask(path, { headers })
-      assert.equal(answer.headers['access-control-allow-origin'], '*', path)
-      assert.match(answer.headers['access-control-expose-headers'] ?? '', /link/)
+      const response = await request(path, { headers })
+      assert.equal(response.headers['access-control-allow-origin'], '*', path)
+      assert.match(response.headers['access-control-expose-headers'] ?? '', /link/)
     }
     for (const path of ['/', '/v1/peers', '/v1/network', '/v1/statements', '/metrics', '/readyz', '/nothing']) {
-      const answer = await ask(path, { headers })
-      assert.equal(answer.headers['access-control-allow-origin'], undefined, path)
-      assert.equal(answer.headers['cross-origin-resource-policy'], 'same-origin', path)
+      const response = await request(path, { headers })
+      assert.equal(response.headers['access-control-allow-origin'], undefined, path)
+      assert.equal(response.headers['cross-origin-resource-policy'], 'same-origin', path)
     }
   })
 })
 
 describe('request methods', () => {
   it('HEAD returns the headers of GET without a body', async (t) => {
-    const { ask } = await startApi(t, { components: { files: FILES } })
+    const { request } = await startApi(t, { components: { files: FILES } })
     for (const path of ['/', '/livez', '/v1/prices', '/v1/network', '/openapi.json']) {
-      const [get, head] = [await ask(path), await ask(path, { method: 'HEAD' })]
+      const [get, head] = [await request(path), await request(path, { method: 'HEAD' })]
       assert.equal(head.status, get.status)
       assert.equal(head.body, '')
       assert.equal(head.headers['content-length'], get.headers['content-length'], path)
@@ -174,30 +174,30 @@ describe('request methods', () => {
   })
 
   it('OPTIONS returns the allowed methods', async (t) => {
-    const { ask } = await startApi(t)
-    const own = await ask('/v1/network', { method: 'OPTIONS' })
+    const { request } = await startApi(t)
+    const own = await request('/v1/network', { method: 'OPTIONS' })
     assert.equal(own.status, 204)
     assert.equal(own.headers.allow, 'GET, HEAD, OPTIONS')
-    const shared = await ask('/v1/prices?pair=ETH-USD', { method: 'OPTIONS' })
+    const shared = await request('/v1/prices?pair=ETH-USD', { method: 'OPTIONS' })
     assert.equal(shared.headers['access-control-allow-origin'], '*')
     assert.match(shared.headers['access-control-allow-headers'] ?? '', /last-event-id/)
     assert.equal(shared.headers['access-control-allow-private-network'], undefined)
   })
 
   it('any other method returns 405 with the allowed methods', async (t) => {
-    const { ask } = await startApi(t)
+    const { request } = await startApi(t)
     for (const method of ['POST', 'PUT', 'PATCH', 'DELETE', 'TRACE', 'PROPFIND', 'M-SEARCH', 'QUERY']) {
-      const answer = await ask('/v1/prices', { method })
-      assert.equal(answer.status, 405, method)
-      assert.equal(answer.headers['content-type'], 'application/problem+json')
-      assert.equal(answer.headers.allow, 'GET, HEAD, OPTIONS')
+      const response = await request('/v1/prices', { method })
+      assert.equal(response.status, 405, method)
+      assert.equal(response.headers['content-type'], 'application/problem+json')
+      assert.equal(response.headers.allow, 'GET, HEAD, OPTIONS')
     }
   })
 })
 
 describe('request handling', () => {
   it('returns 404 for an unknown path', async (t) => {
-    const { ask } = await startApi(t)
+    const { request } = await startApi(t)
     for (const path of [
       '/nothing',
       '/v1',
@@ -206,37 +206,37 @@ describe('request handling', () => {
       '/eth/v1/nothing',
       '/v1/prices/../../etc/passwd',
     ]) {
-      const answer = await ask(path)
-      assert.ok([400, 404].includes(answer.status), path)
-      assert.equal(answer.headers['content-type'], 'application/problem+json')
+      const response = await request(path)
+      assert.ok([400, 404].includes(response.status), path)
+      assert.equal(response.headers['content-type'], 'application/problem+json')
     }
   })
 
   it('returns 414 for a URL that is too long', async (t) => {
-    const { ask } = await startApi(t)
+    const { request } = await startApi(t)
     for (const path of [
       `/v1/prices?cursor=${'A'.repeat(2_048)}`,
       `/${'a'.repeat(2_048)}`,
       `/v1/prices/${'f'.repeat(2_048)}`,
     ]) {
-      const answer = await ask(path)
-      assert.equal(answer.status, 414)
-      assert.equal(answer.headers['content-type'], 'application/problem+json')
+      const response = await request(path)
+      assert.equal(response.status, 414)
+      assert.equal(response.headers['content-type'], 'application/problem+json')
     }
   })
 
   it('returns 400 for a request with a body, and closes the connection', async (t) => {
-    const { ask } = await startApi(t)
+    const { request } = await startApi(t)
     for (const method of ['GET', 'POST']) {
-      const answer = await ask('/v1/prices', {
+      const response = await request('/v1/prices', {
         method,
         body: '{"a":1}',
         headers: { 'content-type': 'application/json' },
       })
-      assert.equal(answer.status, 400)
-      assert.equal(answer.headers.connection, 'close')
+      assert.equal(response.status, 400)
+      assert.equal(response.headers.connection, 'close')
     }
-    const chunked = await ask('/v1/prices', { body: 'x', headers: { 'transfer-encoding': 'chunked' } })
+    const chunked = await request('/v1/prices', { body: 'x', headers: { 'transfer-encoding': 'chunked' } })
     assert.equal(chunked.status, 400)
   })
 
@@ -250,24 +250,24 @@ describe('request handling', () => {
   })
 
   it('accepts requests even if idle connections occupy all slots', async (t) => {
-    const { server, ask } = await startApi(t, { limits: { connections: 4 } })
+    const { server, request } = await startApi(t, { limits: { connections: 4 } })
     const stream = await openStream(t, server)
     const idle: Socket[] = []
     for (let count = 0; count < 12; count++) idle.push(await dial(t, server.url))
     const incomplete = idle.at(-1) ?? assert.fail()
     incomplete.write('GET /livez HTT')
-    for (let count = 0; count < 5; count++) assert.equal((await ask('/livez')).status, 200)
+    for (let count = 0; count < 5; count++) assert.equal((await request('/livez')).status, 200)
     assert.equal(stream.isEnded, false)
   })
 
   it('refuses connections while all slots are used by active requests', async (t) => {
-    const { server, ask } = await startApi(t, { limits: { connections: 2 } })
+    const { server, request } = await startApi(t, { limits: { connections: 2 } })
     const [first] = [await openStream(t, server), await openStream(t, server)]
-    await assert.rejects(ask('/livez'), { code: 'ECONNRESET' })
+    await assert.rejects(request('/livez'), { code: 'ECONNRESET' })
     first?.leave()
     await until(async () => {
       try {
-        return (await ask('/livez')).status === 200
+        return (await request('/livez')).status === 200
       } catch {
         return false
       }
@@ -280,14 +280,14 @@ describe('request handling', () => {
   })
 
   it('keeps idle connections open longer than load balancers do, and advertises a shorter timeout to clients', async (t) => {
-    const { ask } = await startApi(t)
+    const { request } = await startApi(t)
     let keptMs = 0
     const onRequest = (message: unknown): void => {
       keptMs = (message as { readonly server: HttpServer }).server.keepAliveTimeout
     }
     subscribe('http.server.request.start', onRequest)
     defer(t, () => unsubscribe('http.server.request.start', onRequest))
-    const { headers } = await ask('/livez', { headers: { connection: 'keep-alive' } })
+    const { headers } = await request('/livez', { headers: { connection: 'keep-alive' } })
     assert.ok(keptMs > 600_000)
     assert.equal(headers['keep-alive'], 'timeout=60')
   })
@@ -301,30 +301,30 @@ describe('request handling', () => {
 
   it('returns 429 with Retry-After when the rate limit is exceeded', async (t) => {
     const clock = new ManualClock()
-    const { ask } = await startApi(t, { limits: { burst: 10, costPerSecond: 2 }, components: { clock } })
+    const { request } = await startApi(t, { limits: { burst: 10, costPerSecond: 2 }, components: { clock } })
     // A request that queries the table costs five.
-    assert.equal((await ask('/v1/prices')).status, 200)
-    assert.equal((await ask('/v1/prices')).status, 200)
-    const refused = await ask('/livez')
+    assert.equal((await request('/v1/prices')).status, 200)
+    assert.equal((await request('/v1/prices')).status, 200)
+    const refused = await request('/livez')
     assert.equal(refused.status, 429)
     assert.equal(refused.headers['content-type'], 'application/problem+json')
     assert.equal(refused.headers['retry-after'], '1')
-    assert.equal((await ask('/nothing')).status, 429)
-    assert.equal((await ask('/%zz')).status, 429)
-    const { headers } = await ask('/v1/prices')
+    assert.equal((await request('/nothing')).status, 429)
+    assert.equal((await request('/%zz')).status, 429)
+    const { headers } = await request('/v1/prices')
     assert.equal(headers['retry-after'], '3')
     assert.equal(headers['access-control-allow-origin'], '*')
     await clock.advance(500)
-    assert.equal((await ask('/livez')).status, 200)
-    assert.equal((await ask('/livez')).status, 429)
+    assert.equal((await request('/livez')).status, 200)
+    assert.equal((await request('/livez')).status, 429)
   })
 
   it('limits the rate per client as reported by a local proxy', async (t) => {
     const clock = new ManualClock()
     const limits = { burst: 1, costPerSecond: 0.001 }
-    const { ask } = await startApi(t, { limits, components: { clock } })
+    const { request } = await startApi(t, { limits, components: { clock } })
     const from = async (client: string): Promise<number> =>
-      (await ask('/livez', { headers: { 'x-forwarded-for': client } })).status
+      (await request('/livez', { headers: { 'x-forwarded-for': client } })).status
     assert.deepEqual([await from('203.0.113.1'), await from('203.0.113.1')], [200, 429])
     assert.equal(await from('203.0.113.2'), 200)
     // The entry that the client sent itself precedes the one that the proxy appended.
@@ -333,7 +333,7 @@ describe('request handling', () => {
   })
 
   it('serves the node below a path prefix of a proxy, whether or not the proxy strips the prefix', async (t) => {
-    const { ask } = await startApi(t, { components: { files: FILES } })
+    const { request } = await startApi(t, { components: { files: FILES } })
     for (const [path, same] of [
       ['/eth/', '/'],
       ['/prices/of/eth/index.html', '/'],
@@ -341,14 +341,14 @@ describe('request handling', () => {
       ['/eth/v1/rounds?limit=1', '/v1/rounds?limit=1'],
       ['//v1/network', '/v1/network'],
     ] as const) {
-      const answer = await ask(path)
-      assert.equal(answer.status, 200, path)
-      assert.equal(answer.body, (await ask(same)).body, path)
+      const response = await request(path)
+      assert.equal(response.status, 200, path)
+      assert.equal(response.body, (await request(same)).body, path)
     }
   })
 
   it('accepts unknown parameters and a trailing slash on monitoring endpoints', async (t) => {
-    const { ask } = await startApi(t, { components: { files: FILES } })
+    const { request } = await startApi(t, { components: { files: FILES } })
     for (const path of [
       '/livez?_=1734',
       '/livez/',
@@ -357,16 +357,16 @@ describe('request handling', () => {
       '/readyz/?a=1&a=2',
       '/?utm_source=x',
     ]) {
-      assert.equal((await ask(path)).status, 200, path)
-      assert.equal((await ask(path, { method: 'HEAD' })).status, 200, path)
+      assert.equal((await request(path)).status, 200, path)
+      assert.equal((await request(path, { method: 'HEAD' })).status, 200, path)
     }
   })
 
   it('counts requests by route and status, without labels for unknown paths', async (t) => {
-    const { ask, counters } = await startApi(t)
-    await ask('/livez')
-    await ask('/v1/prices/0x')
-    await ask('/made-up')
+    const { request, counters } = await startApi(t)
+    await request('/livez')
+    await request('/v1/prices/0x')
+    await request('/made-up')
     assert.equal(counters.count('gp_http_requests_total', { route: '/livez', status: '200' }), 1)
     assert.equal(counters.count('gp_http_requests_total', { route: '/v1/prices/:id', status: '400' }), 1)
     assert.equal(counters.count('gp_http_requests_total', { route: 'none', status: '404' }), 1)
@@ -375,7 +375,7 @@ describe('request handling', () => {
 
 describe('the Host header', () => {
   it('must be a loopback name when the server listens on loopback', async (t) => {
-    const { ask } = await startApi(t)
+    const { request } = await startApi(t)
     const accepted = [
       'localhost',
       'localhost:8080',
@@ -385,7 +385,7 @@ describe('the Host header', () => {
       'LOCALHOST',
       'app.localhost',
     ]
-    for (const host of accepted) assert.equal((await ask('/v1/prices', { headers: { host } })).status, 200, host)
+    for (const host of accepted) assert.equal((await request('/v1/prices', { headers: { host } })).status, 200, host)
     const rejected = [
       'evil.example',
       '127.0.0.1.evil.example',
@@ -396,9 +396,9 @@ describe('the Host header', () => {
       '127.0.0.1:80:80',
     ]
     for (const host of rejected) {
-      const answer = await ask('/v1/prices', { headers: { host } })
-      assert.equal(answer.status, 421, host)
-      assert.equal(answer.headers['access-control-allow-origin'], undefined)
+      const response = await request('/v1/prices', { headers: { host } })
+      assert.equal(response.status, 421, host)
+      assert.equal(response.headers['access-control-allow-origin'], undefined)
     }
   })
 
@@ -410,61 +410,61 @@ describe('the Host header', () => {
   })
 
   it('may be one of the configured hosts, as forwarded by a local proxy', async (t) => {
-    const { ask } = await startApi(t, { hosts: ['prices.example.org', '10.0.0.1'] })
+    const { request } = await startApi(t, { hosts: ['prices.example.org', '10.0.0.1'] })
     const accepted = ['prices.example.org', 'PRICES.Example.org:443', 'prices.example.org.', '10.0.0.1:80', 'localhost']
-    for (const host of accepted) assert.equal((await ask('/v1/prices', { headers: { host } })).status, 200, host)
+    for (const host of accepted) assert.equal((await request('/v1/prices', { headers: { host } })).status, 200, host)
     const rejected = ['example.org', 'x.prices.example.org', 'prices.example.org.evil.example', '10.0.0.2']
-    for (const host of rejected) assert.equal((await ask('/v1/prices', { headers: { host } })).status, 421, host)
+    for (const host of rejected) assert.equal((await request('/v1/prices', { headers: { host } })).status, 421, host)
   })
 
   it('must be present exactly once in HTTP/1.1', async (t) => {
     for (const host of ['127.0.0.1', '0.0.0.0']) {
       const { server } = await startApi(t, { host })
       for (const headers of ['', 'host: localhost\r\nhost: localhost\r\n', 'Host: a\r\nhOST: b\r\n']) {
-        const answer = await exchange(t, server.url, `GET /livez HTTP/1.1\r\n${headers}\r\n`)
-        assert.match(answer, /^HTTP\/1\.1 400 [\s\S]*application\/problem\+json[\s\S]*"status":400/)
+        const response = await exchange(t, server.url, `GET /livez HTTP/1.1\r\n${headers}\r\n`)
+        assert.match(response, /^HTTP\/1\.1 400 [\s\S]*application\/problem\+json[\s\S]*"status":400/)
       }
     }
   })
 
   it('may be any name when the server listens on all interfaces', async (t) => {
-    const { ask, server } = await startApi(t, { host: '0.0.0.0' })
+    const { request, server } = await startApi(t, { host: '0.0.0.0' })
     assert.match(server.url, /^http:\/\/0\.0\.0\.0:\d+$/)
-    assert.equal((await ask('/v1/prices', { headers: { host: 'prices.example.org' } })).status, 200)
+    assert.equal((await request('/v1/prices', { headers: { host: 'prices.example.org' } })).status, 200)
   })
 })
 
 describe('the dashboard', () => {
   it('is served with an ETag, and returns 304 when unchanged', async (t) => {
-    const { ask } = await startApi(t, { components: { files: FILES } })
-    const first = await ask('/')
+    const { request } = await startApi(t, { components: { files: FILES } })
+    const first = await request('/')
     assert.equal(first.status, 200)
     assert.equal(first.body, PAGE_TEXT)
     assert.equal(first.headers['content-type'], PAGE.type)
     assert.equal(first.headers['cache-control'], 'no-cache')
     const etag = first.headers.etag ?? ''
     for (const header of [etag, `W/${etag}`, `"other", ${etag}`, '*']) {
-      const again = await ask('/', { headers: { 'if-none-match': header } })
+      const again = await request('/', { headers: { 'if-none-match': header } })
       assert.equal(again.status, 304, header)
       assert.equal(again.body, '')
       assert.equal(again.headers.etag, etag)
     }
-    assert.equal((await ask('/', { headers: { 'if-none-match': '"other"' } })).status, 200)
-    assert.equal((await ask('/index.html')).body, first.body)
+    assert.equal((await request('/', { headers: { 'if-none-match': '"other"' } })).status, 200)
+    assert.equal((await request('/index.html')).body, first.body)
   })
 
   it("compresses the browser peer's script unless the client doesn't accept gzip", async (t) => {
-    const { ask } = await startApi(t, { components: { files: await listLargeFiles() } })
-    const small = await ask('/peer.js', { headers: { 'accept-encoding': 'gzip, deflate, br' } })
-    const large = await ask('/peer.js')
+    const { request } = await startApi(t, { components: { files: await listLargeFiles() } })
+    const small = await request('/peer.js', { headers: { 'accept-encoding': 'gzip, deflate, br' } })
+    const large = await request('/peer.js')
     assert.deepEqual([small.headers['content-encoding'], large.headers['content-encoding']], ['gzip', undefined])
     assert.ok(Number(small.headers['content-length']) < 0.4 * Number(large.headers['content-length']))
     assert.match(large.body, /gossip-price/)
   })
 
   it('returns 404 when there are no dashboard files', async (t) => {
-    const { ask } = await startApi(t)
-    assert.equal((await ask('/')).status, 404)
+    const { request } = await startApi(t)
+    assert.equal((await request('/')).status, 404)
   })
 })
 
@@ -505,34 +505,34 @@ describe('the listen address', () => {
 
 describe('closing the server', () => {
   it('completes a request in progress and accepts no new connection', async (t) => {
-    const { server, table, ask } = await startApi(t, { limits: { closeMs: 60_000 } })
-    const asked = Promise.withResolvers<void>()
-    const answering = Promise.withResolvers<void>()
+    const { server, table, request } = await startApi(t, { limits: { closeMs: 60_000 } })
+    const requested = Promise.withResolvers<void>()
+    const responding = Promise.withResolvers<void>()
     const latest = table.getLatestRounds.bind(table)
     table.getLatestRounds = async (query) => {
-      asked.resolve()
-      await answering.promise
+      requested.resolve()
+      await responding.promise
       return latest(query)
     }
-    const answer = ask('/v1/prices/latest')
-    await asked.promise
+    const response = request('/v1/prices/latest')
+    await requested.promise
     const closing = server.close()
-    await assert.rejects(ask('/livez'), { code: 'ECONNREFUSED' })
-    answering.resolve()
-    assert.equal((await answer).status, 200)
+    await assert.rejects(request('/livez'), { code: 'ECONNREFUSED' })
+    responding.resolve()
+    assert.equal((await response).status, 200)
     await closing
   })
 
   it('aborts requests in progress after half a second', async (t) => {
-    const { server, table, ask } = await startApi(t)
-    const asked = Promise.withResolvers<void>()
+    const { server, table, request } = await startApi(t)
+    const requested = Promise.withResolvers<void>()
     table.getLatestRounds = () => {
-      asked.resolve()
+      requested.resolve()
       return new Promise(() => undefined)
     }
-    const answer = ask('/v1/prices/latest')
-    await asked.promise
-    const [, outcome] = await Promise.allSettled([server.close(), answer])
+    const response = request('/v1/prices/latest')
+    await requested.promise
+    const [, outcome] = await Promise.allSettled([server.close(), response])
     assert.equal(outcome?.status, 'rejected')
   })
 

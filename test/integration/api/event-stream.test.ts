@@ -46,8 +46,8 @@ const peers = (count: number): NodeEvent[] => Array.from({ length: count }, (_, 
 
 describe('GET /v1/stream', () => {
   it('sends every kind of event as documented, with consecutive ids', async (t) => {
-    const { server, node, table, ask } = await startApi(t)
-    const contract = new Contract((await ask('/openapi.json')).json())
+    const { server, node, table, request } = await startApi(t)
+    const contract = new Contract((await request('/openapi.json')).json())
     const stream = await openStream(t, server)
     assert.equal(stream.status, 200)
     assert.equal(stream.headers['content-type'], 'text/event-stream; charset=utf-8')
@@ -81,21 +81,21 @@ describe('GET /v1/stream', () => {
   })
 
   it('sends a committed price as it is in the table, regardless of the signatures held by the node', async (t) => {
-    const { server, node, table, ask } = await startApi(t)
+    const { server, node, table, request } = await startApi(t)
     const { id: committedId } = committed(9).attestation
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
     write({ node, table }, committed(9))
     const events = await stream.read(1)
-    const { proof, ...row } = (await ask(`/v1/prices/${committedId}`)).json() as Record<string, unknown>
+    const { proof, ...row } = (await request(`/v1/prices/${committedId}`)).json() as Record<string, unknown>
     assert.ok(proof)
     assert.deepEqual(JSON.parse(events[0]?.data ?? ''), row)
   })
 
   it('sends the price of a round once, with its proof, and again when it changes', async (t) => {
     const clock = new ManualClock()
-    const { server, node, table, ask } = await startApi(t, { components: { clock } })
-    const contract = new Contract((await ask('/openapi.json')).json())
+    const { server, node, table, request } = await startApi(t, { components: { clock } })
+    const contract = new Contract((await request('/openapi.json')).json())
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
     const [first, second] = [
@@ -108,7 +108,7 @@ describe('GET /v1/stream', () => {
     await clock.advance(50)
     write({ node, table }, second)
     await clock.advance(1_000)
-    const ofRounds = table.asked.flat().filter((query) => typeof query === 'object')
+    const ofRounds = table.queries.flat().filter((query) => typeof query === 'object')
     assert.equal(ofRounds.length, 1, 'its price is read once')
     for (const [number, { attestation }] of [second, first].entries()) {
       table.rows = table.rows.filter((row) => row.attestation !== attestation)
@@ -158,7 +158,7 @@ describe('GET /v1/stream', () => {
 
   it('sends statements and prices of one pair, if requested, and a current id with each heartbeat', async (t) => {
     const clock = new ManualClock()
-    const { server, node, ask } = await startApi(t, { components: { clock } })
+    const { server, node, request } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, { ...server, query: '?pair=BTC-USD' })
     await stream.until(() => stream.lastEventId !== '')
     node.tell(
@@ -176,7 +176,7 @@ describe('GET /v1/stream', () => {
     )
     await clock.advance(15_000)
     await stream.until(() => stream.lastEventId === 'test-4')
-    assert.equal((await ask('/v1/stream?pair=btc')).status, 400)
+    assert.equal((await request('/v1/stream?pair=btc')).status, 400)
   })
 
   it('sends committed prices after the table recovers from an outage', async (t) => {
@@ -234,10 +234,10 @@ describe('GET /v1/stream', () => {
       'the stream is closed',
     )
     await clock.advance(75_000)
-    const asked = table.asked.length
+    const queryCount = table.queries.length
     write({ node, table }, committed(9))
     await clock.advance(600_000)
-    assert.equal(table.asked.length, asked)
+    assert.equal(table.queries.length, queryCount)
     const resumed = await openStream(t, { ...server, headers: { 'last-event-id': stream.lastEventId } })
     assert.equal((await resumed.read(1))[0]?.event, 'reset')
   })
@@ -288,7 +288,7 @@ describe('GET /v1/stream', () => {
   })
 
   it('resumes after the lastEventId query parameter when there is no Last-Event-ID header', async (t) => {
-    const { server, node, ask } = await startApi(t)
+    const { server, node, request } = await startApi(t)
     await openEarlierStream(t, server)
     node.tell(...peers(3))
     const stream = await openStream(t, { ...server, query: '?lastEventId=test-2' })
@@ -300,7 +300,7 @@ describe('GET /v1/stream', () => {
     })
     assert.equal((await other.read(1))[0]?.id, 'test-2')
     for (const wrong of ['?lastEventId=1&lastEventId=2', `?lastEventId=${'a'.repeat(81)}`, '?since=1']) {
-      assert.equal((await ask(`/v1/stream${wrong}`)).status, 400, wrong)
+      assert.equal((await request(`/v1/stream${wrong}`)).status, 400, wrong)
     }
   })
 
@@ -330,8 +330,8 @@ describe('GET /v1/stream', () => {
   })
 
   it('sends reset first when the missed events are no longer buffered or belong to another run', async (t) => {
-    const { server, node, ask } = await startApi(t, { limits: { events: 3 } })
-    const contract = new Contract((await ask('/openapi.json')).json())
+    const { server, node, request } = await startApi(t, { limits: { events: 3 } })
+    const contract = new Contract((await request('/openapi.json')).json())
     await openEarlierStream(t, server)
     node.tell(...peers(5))
     for (const lost of ['test-1', 'other-4', 'test-6', 'test-', 'nonsense', '\u00ff', 'test-99999999999999999999']) {
@@ -397,25 +397,25 @@ describe('GET /v1/stream', () => {
   })
 
   it('limits the number of streams, in total and per client, and frees the slot of a closed stream', async (t) => {
-    const { server, ask } = await startApi(t, { limits: { streams: 2 } })
+    const { server, request } = await startApi(t, { limits: { streams: 2 } })
     const [first] = [await openStream(t, server), await openStream(t, server)]
-    const answer = await ask('/v1/stream')
-    assert.equal(answer.status, 503)
-    assert.equal(answer.headers['content-type'], 'application/problem+json')
-    assert.equal(answer.headers['retry-after'], '10')
+    const response = await request('/v1/stream')
+    assert.equal(response.status, 503)
+    assert.equal(response.headers['content-type'], 'application/problem+json')
+    assert.equal(response.headers['retry-after'], '10')
     first?.leave()
     await until(async () => (await openStream(t, server)).status === 200, 'a stream is available')
 
     const other = await startApi(t, { limits: { streamsPerClient: 1 } })
     await openStream(t, other.server)
-    assert.equal((await other.ask('/v1/stream')).status, 503)
+    assert.equal((await other.request('/v1/stream')).status, 503)
   })
 
   it('responds to HEAD with headers only', async (t) => {
-    const { ask } = await startApi(t)
-    const answer = await ask('/v1/stream', { method: 'HEAD' })
-    assert.equal(answer.status, 200)
-    assert.equal(answer.headers['content-type'], 'text/event-stream; charset=utf-8')
+    const { request } = await startApi(t)
+    const response = await request('/v1/stream', { method: 'HEAD' })
+    assert.equal(response.status, 200)
+    assert.equal(response.headers['content-type'], 'text/event-stream; charset=utf-8')
   })
 
   it('ends within a second when the server closes, and unsubscribes from the node', async (t) => {

@@ -29,14 +29,14 @@ describe('client requests', () => {
 
   it("rethrow a framework's control-flow errors, and tell Next.js not to cache responses", async (t) => {
     const steering = Object.assign(new Error('the page is dynamic'), { digest: 'DYNAMIC_SERVER_USAGE' })
-    const asked = t.mock.method(globalThis, 'fetch', () => Promise.reject(steering))
+    const fetchMock = t.mock.method(globalThis, 'fetch', () => Promise.reject(steering))
     const pinned = { nodes: options.nodes, pin: TEST_CHAIN[0]?.id ?? '' }
     const isSame = (error: unknown): boolean => error === steering
     await assert.rejects(latestPrice('ETH-USD', options), isSame)
     await assert.rejects(latestPrice('ETH-USD', pinned), isSame)
     await assert.rejects(priceAt('ETH-USD', '2025-01-01', options), isSame)
     await assert.rejects(dailyPrices('ETH-USD', '2025-01-01', undefined, options), isSame)
-    for (const { arguments: given } of asked.mock.calls) {
+    for (const { arguments: given } of fetchMock.mock.calls) {
       const [, init] = given as unknown as [string, object]
       assert.deepEqual({ next: { revalidate: 0 }, ...init }, init)
       // Some runtimes refuse this option, and a polyfill adds a parameter to the URL.

@@ -118,11 +118,11 @@ describe('the files in sql/', () => {
       priceRow({ network, price: price('3'), observedAt: startMs + 1 }),
       priceRow({ network, price: price('5'), observedAt: startMs, proposer: bob.address }),
     ])
-    const answers: Record<string, unknown>[][] = []
+    const results: Record<string, unknown>[][] = []
     for (const text of readRepositoryFile('sql/queries.sql').split(';').slice(0, -1)) {
-      answers.push(await database.query(text))
+      results.push(await database.query(text))
     }
-    const [current, moment, days, final, chart, hours, disputed] = answers
+    const [current, moment, days, final, chart, hours, disputed] = results
     assert.equal(current?.[0]?.['price'], '3')
     assert.deepEqual(moment, [])
     // Soon after midnight, today has no price yet.
@@ -186,7 +186,7 @@ describe('the files in sql/', () => {
 
 describe('the example requests in docs/api.md', () => {
   it('return status 200', async (t) => {
-    const { server, ask } = await startApi(t, {
+    const { server, request } = await startApi(t, {
       components: { metrics: { contentType: 'text/plain', text: async () => '' } },
     })
     const paths = [
@@ -194,7 +194,7 @@ describe('the example requests in docs/api.md', () => {
     ]
     assert.notEqual(paths.length, 0)
     for (const [, path = ''] of paths) {
-      const { status } = path === '/v1/stream' ? await openStream(t, server) : await ask(path)
+      const { status } = path === '/v1/stream' ? await openStream(t, server) : await request(path)
       assert.equal(status, 200, path)
     }
   })

@@ -16,7 +16,7 @@ import { SYNC_PROTOCOL } from '../../../src/p2p/sync/sync-messages.ts'
 import { equalBytes, toHex } from '../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../src/protocol/noble-secp256k1.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
-import { answers } from '../../helpers/core/sources/coinbase-mock.ts'
+import { responders } from '../../helpers/core/sources/coinbase-mock.ts'
 import { floodUntilBanned, memoryInUse, newMessage, withUnlistedSigners } from '../../helpers/p2p/hostile-flood.ts'
 import {
   type HonestNode,
@@ -282,7 +282,7 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
       "other signers' statements are still co-signed and committed, and every node stays ready",
       async () => {
         network.coinbase.setPrice(UNPRICED_PAIR, '2800')
-        network.coinbase.always(answers.ok())
+        network.coinbase.always(responders.ok())
         const honest = attest(hostile.statement(grace, { pair: UNPRICED_PAIR, price: price('2800') }), grace)
         await listener.publish(message([honest]))
         const rows = await untilCommitted(honest)

@@ -7,7 +7,7 @@ import type { ApiJson } from '../../../src/api/schemas/api-schemas.ts'
 import type { Environment } from '../../../src/config/variables.ts'
 import { toSentence } from '../../../src/lib/text.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
-import { type Answer, answers } from '../../helpers/core/sources/coinbase-mock.ts'
+import { type Responder, responders } from '../../helpers/core/sources/coinbase-mock.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { roundThatLasts } from '../../helpers/cluster/round-length.ts'
 import { prove, tableRows } from '../../helpers/protocol/row-proof.ts'
@@ -78,14 +78,14 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
   it('signs nothing without a price, logs the reason, and resumes when the source recovers', async (t) => {
     // Longer than the request timeout, so that a server that hangs is detected within a round.
     const { database, network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: '7' })
-    const failures: Readonly<Record<string, { readonly answer: Answer; readonly reason: string }>> = {
-      hang: { answer: answers.hang(), reason: ' 5 s' },
-      nan: { answer: answers.usd('NaN'), reason: ' "NaN"' },
+    const failures: Readonly<Record<string, { readonly responder: Responder; readonly reason: string }>> = {
+      hang: { responder: responders.hang(), reason: ' 5 s' },
+      nan: { responder: responders.usd('NaN'), reason: ' "NaN"' },
     }
     await Promise.all(
-      Object.entries(failures).map(async ([name, { answer, reason }]) => {
+      Object.entries(failures).map(async ([name, { responder, reason }]) => {
         const coinbase = await network.addPriceServer()
-        coinbase.always(answer)
+        coinbase.always(responder)
         const node = await network.node(name, { GP_NETWORK: name, GP_PRICEURL: coinbase.url })
         // Not necessarily the first warning: on a busy machine a response may be too late.
         const warning = new RegExp(`^coinbase .*${reason}.* ETH-USD `)
@@ -93,7 +93,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
         const missed = (): boolean => node.counters.count('gp_rounds_missed_total', { pair: 'ETH-USD' }) >= 1
         await network.until(() => missed() && coinbase.requests.length >= 2, `${name} retries, and a round is missed`)
         assert.equal(proposed(node), 0, name)
-        coinbase.always(answers.ok())
+        coinbase.always(responders.ok())
         await network.committed([node], 1)
       }),
     )

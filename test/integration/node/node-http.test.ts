@@ -6,10 +6,10 @@ import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import { askAt } from '../../helpers/api/test-api.ts'
+import { sendRequest } from '../../helpers/api/test-api.ts'
 import { Contract } from '../../helpers/api/api-contract.ts'
 import { requestWithRetry } from '../../helpers/api/request-with-retry.ts'
-import { answers } from '../../helpers/core/sources/coinbase-mock.ts'
+import { responders } from '../../helpers/core/sources/coinbase-mock.ts'
 import { defer } from '../../helpers/defer.ts'
 import { ROOT } from '../../helpers/documents.ts'
 import { openStream } from '../../helpers/api/event-reader.ts'
@@ -38,12 +38,12 @@ interface Shown {
 /** Requests to a node, whose responses are checked against its OpenAPI document. */
 async function openNode(node: ObservedNode) {
   const url = node.httpUrl ?? assert.fail(`${node.name} has no HTTP server`)
-  const contract = new Contract((await askAt(url, '/openapi.json')).json())
+  const contract = new Contract((await sendRequest(url, '/openapi.json')).json())
   const get = async (target: string, path = target): Promise<Shown> => {
-    const answer = await requestWithRetry(url, target)
-    contract.check(path, answer)
-    assert.equal(answer.status, 200, answer.body)
-    return answer.json() as Shown
+    const response = await requestWithRetry(url, target)
+    contract.check(path, response)
+    assert.equal(response.status, 200, response.body)
+    return response.json() as Shown
   }
   return { url, contract, get, text: async (target: string) => (await requestWithRetry(url, target)).body }
 }
@@ -61,7 +61,7 @@ describe('the HTTP API of a running node', { timeout: 480_000 }, () => {
     otherPriceServer.setPrice('ETH-USD', '3172.52775')
     // The sources have no price until all nodes are waiting for one. Otherwise the last node to start could be left out as late.
     const sources = [nodes.coinbase, otherPriceServer]
-    for (const source of sources) source.always(answers.without('USD'))
+    for (const source of sources) source.always(responders.without('USD'))
     const bootstrap = await nodes.bootstrap(ANY_PORT)
     const watched = await nodes.node('node1', ANY_PORT)
     const { url, contract, get, text } = await openNode(watched)
@@ -71,7 +71,7 @@ describe('the HTTP API of a running node', { timeout: 480_000 }, () => {
       await nodes.node('node4', { GP_PRICEURL: otherPriceServer.url }),
     ]
     await nodes.until(() => [watched, ...others, deviating].every(isWaitingForPrice), 'all nodes wait for a price')
-    for (const source of sources) source.always(answers.ok())
+    for (const source of sources) source.always(responders.ok())
     await nodes.committed([watched, ...others], 3)
 
     for (const row of await tableRows(database.url)) {

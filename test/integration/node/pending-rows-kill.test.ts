@@ -31,7 +31,7 @@ class NodeRecord {
   pending = new Set<string>()
   /** The slots signed with its key, and the statement signed for each. */
   readonly signed = new Map<string, string>()
-  answered = 0
+  responseCount = 0
   readonly #random: () => number
 
   constructor(random: () => number) {
@@ -78,7 +78,7 @@ class NodeRecord {
     this.table.add(id)
     // An unavailable table may have committed the row without sending a response.
     if (isUnavailable) return undefined
-    this.answered += 1
+    this.responseCount += 1
     return `${id} ${kind}`
   }
 }
@@ -96,9 +96,9 @@ async function runUntilKilled(
   let killed = false
   // Output from before the kill is read to the end; the checks only rely on what is on disk.
   for await (const line of createInterface({ input: child.stdout })) {
-    const answer = record.receive(line, options)
+    const result = record.receive(line, options)
     if (killed) continue
-    if (answer !== undefined) child.stdin.write(`${answer}\n`)
+    if (result !== undefined) child.stdin.write(`${result}\n`)
     if (options.isDone()) killed = child.kill('SIGKILL')
   }
   await closed
@@ -126,6 +126,6 @@ describe('a node that is killed at a random time', { timeout: 300_000 }, () => {
       [...record.kept].filter((id) => !record.table.has(id)),
       [],
     )
-    t.diagnostic(`${record.kept.size} at quorum, ${record.signed.size} signed, ${record.answered} answered`)
+    t.diagnostic(`${record.kept.size} at quorum, ${record.signed.size} signed, ${record.responseCount} answered`)
   })
 })

@@ -136,7 +136,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     const id = a.host.peerId.toMultihash().bytes
     const key = Buffer.concat([Buffer.from('/pk/'), id])
     const record = Buffer.concat([field(1, key), field(2, publicKeyToProtobuf(publicKey))])
-    const answers: Record<string, boolean> = {}
+    const results: Record<string, boolean> = {}
     for (const [name, type, ...fields] of [
       ['PUT_VALUE', 0, field(2, key), field(3, record)],
       ['GET_VALUE', 1, field(2, key)],
@@ -147,12 +147,12 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     ] as const) {
       const messages = lpStream(await a.host.dialProtocol(b.host.peerId, DHT_PROTOCOL))
       await messages.write(Buffer.concat([Buffer.from([1 << 3, type]), ...fields]))
-      answers[name] = await messages.read().then(
+      results[name] = await messages.read().then(
         () => true,
         () => false,
       )
     }
-    assert.deepEqual(answers, {
+    assert.deepEqual(results, {
       PUT_VALUE: false,
       GET_VALUE: false,
       ADD_PROVIDER: false,

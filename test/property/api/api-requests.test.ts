@@ -42,15 +42,15 @@ const query = fc
   .map((pairs) => pairs.map(([name, value]) => `${name}=${value}`).join('&'))
 
 it('every request gets a documented response, and never an internal error', async (t) => {
-  const { ask, logger } = await startApi(t, { limits: { burst: 1e9, requestsPerConnection: 1e6 } })
-  const contract = new Contract((await ask('/openapi.json')).json())
+  const { request, logger } = await startApi(t, { limits: { burst: 1e9, requestsPerConnection: 1e6 } })
+  const contract = new Contract((await request('/openapi.json')).json())
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...PATHS), encoded, query, async (path, id, asked) => {
-      const answer = await ask(`${path.replace(/\{\w+\}/, id)}?${asked}`)
+    fc.asyncProperty(fc.constantFrom(...PATHS), encoded, query, async (path, id, queryString) => {
+      const response = await request(`${path.replace(/\{\w+\}/, id)}?${queryString}`)
       // An empty id, or one with dots, leads to another path.
-      assert.ok([200, 400, 404].includes(answer.status), `${answer.status} ${answer.body}`)
-      if (answer.status === 400) contract.check(path, answer)
-      if (answer.status === 200 && !path.includes('{')) contract.check(path, answer)
+      assert.ok([200, 400, 404].includes(response.status), `${response.status} ${response.body}`)
+      if (response.status === 400) contract.check(path, response)
+      if (response.status === 200 && !path.includes('{')) contract.check(path, response)
     }),
     { numRuns: 40 },
   )
@@ -68,10 +68,10 @@ const eventId = fc.oneof(
 )
 
 it('a stream starts or reports an error for any last event id', async (t) => {
-  const { server, node, ask, logger } = await startApi(t, {
+  const { server, node, request, logger } = await startApi(t, {
     limits: { burst: 1e9, streams: 1e6, streamsPerClient: 1e6 },
   })
-  const contract = new Contract((await ask('/openapi.json')).json())
+  const contract = new Contract((await request('/openapi.json')).json())
   for (let count = 0; count < 1_100; count++) node.tell({ kind: 'peer', data: { peerId: `peer-${count}`, up: true } })
   await fc.assert(
     fc.asyncProperty(
@@ -97,7 +97,7 @@ it('a stream starts or reports an error for any last event id', async (t) => {
 })
 
 it('additional headers do not change the response', async (t) => {
-  const { ask, logger } = await startApi(t, { limits: { burst: 1e9 } })
+  const { request, logger } = await startApi(t, { limits: { burst: 1e9 } })
   const names = ['accept', 'accept-encoding', 'if-none-match', 'range', 'origin', 'x-forwarded-for', 'x-forwarded-host']
   const paths = ['/v1/prices', '/livez', '/v1/network', '/v1/prices/latest']
   await fc.assert(
@@ -105,9 +105,9 @@ it('additional headers do not change the response', async (t) => {
       fc.constantFrom(...paths),
       fc.dictionary(fc.constantFrom(...names), headerText),
       async (path, headers) => {
-        const [plain, answer] = [await ask(path), await ask(path, { headers })]
-        assert.equal(answer.status, 200)
-        assert.equal(answer.body, plain.body)
+        const [plain, response] = [await request(path), await request(path, { headers })]
+        assert.equal(response.status, 200)
+        assert.equal(response.body, plain.body)
       },
     ),
     { numRuns: 25 },

@@ -20,7 +20,7 @@ interface Stage {
 async function collect(stage: Stage, signal = new AbortController().signal) {
   const clock = new ManualClock()
   const startedAtMs = clock.now().monoMs
-  const asked: string[] = []
+  const queried: string[] = []
   const over = { yet: false }
   const collecting = syncWithPeers(
     {
@@ -28,8 +28,8 @@ async function collect(stage: Stage, signal = new AbortController().signal) {
       clock,
       async sync(peerId) {
         const results = stage.results[peerId] ?? []
-        const time = asked.filter((other) => other === peerId).length
-        asked.push(peerId)
+        const time = queried.filter((other) => other === peerId).length
+        queried.push(peerId)
         const given = results[Math.min(time, results.length - 1)]
         assert.ok(given)
         return given
@@ -41,16 +41,16 @@ async function collect(stage: Stage, signal = new AbortController().signal) {
   })
   collecting.catch(() => undefined)
   for (let steps = 0; !over.yet && steps < 1_000; steps++) await clock.advance(250)
-  return { found: await collecting, asked, tookMs: clock.now().monoMs - startedAtMs }
+  return { found: await collecting, queried, tookMs: clock.now().monoMs - startedAtMs }
 }
 
 describe('syncWithPeers', () => {
   it('syncs once with each peer that completes', async () => {
-    const { found, asked } = await collect({
+    const { found, queried } = await collect({
       peers: ['a', 'b', 'c'],
       results: { a: [result('complete', 7)], b: [result('same')], c: [result('shared')] },
     })
-    assert.deepEqual(asked, ['a', 'b', 'c'])
+    assert.deepEqual(queried, ['a', 'b', 'c'])
     assert.deepEqual(
       [...found.values()].map(({ outcome }) => outcome),
       ['complete', 'same', 'shared'],
@@ -61,31 +61,31 @@ describe('syncWithPeers', () => {
     const peers = ['a']
     const results = { a: [result('same')], b: [result('complete', 1)] }
     setImmediate(() => peers.push('b'))
-    assert.deepEqual((await collect({ peers, results })).asked, ['a', 'b'])
+    assert.deepEqual((await collect({ peers, results })).queried, ['a', 'b'])
   })
 
   it('retries an interrupted peer after the others and gives up if no rows are received', async () => {
-    const { found, asked } = await collect({
+    const { found, queried } = await collect({
       peers: ['a', 'b'],
       results: { a: [result('stopped')], b: [result('same')] },
     })
-    assert.deepEqual(asked, ['a', 'b', 'a', 'a'])
+    assert.deepEqual(queried, ['a', 'b', 'a', 'a'])
     assert.equal(found.get('a')?.outcome, 'stopped')
   })
 
   it('continues as long as rows are received and adds up their number', async () => {
     const pieces = Array.from({ length: 9 }, () => result('stopped', 10))
-    const { found, asked } = await collect({ peers: ['a'], results: { a: [...pieces, result('complete', 5)] } })
-    assert.equal(asked.length, 10)
+    const { found, queried } = await collect({ peers: ['a'], results: { a: [...pieces, result('complete', 5)] } })
+    assert.equal(queried.length, 10)
     assert.deepEqual(found.get('a'), result('complete', 95))
   })
 
   it('does not retry a peer that sent invalid data', async () => {
-    const { asked } = await collect({
+    const { queried } = await collect({
       peers: ['a', 'b'],
       results: { a: [result('lied', 3)], b: [result('same')] },
     })
-    assert.deepEqual(asked, ['a', 'b'])
+    assert.deepEqual(queried, ['a', 'b'])
   })
 
   it('waits at most 30 seconds for the first peer', async () => {

@@ -12,7 +12,7 @@ import type { UtcDay } from '../../../src/protocol/history.ts'
 import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { createKeyedHashCurve } from '../../helpers/core/keys/keyed-hash-curve.ts'
-import { SETTINGS, answerIn, createTestSync } from '../../helpers/p2p/test-sync.ts'
+import { SETTINGS, decodeResponse, createTestSync } from '../../helpers/p2p/test-sync.ts'
 
 const DAYS = encodeSyncRequest({ kind: 'days', range: { fromDay: 0 as UtcDay, untilMs: 1 } }, SETTINGS)
 
@@ -29,7 +29,7 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
       writer: table,
       table: { name: 'a database', history: table },
       streams: Object.assign(streams, {
-        serve: (answer: RequestHandler) => serving.push(answer),
+        serve: (handler: RequestHandler) => serving.push(handler),
       }),
       pool: engine.pool,
       network: {
@@ -47,10 +47,10 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
   syncer.start()
   await clock.advance(CONNECT_JITTER_MS)
   await syncer.stop()
-  const [first] = streams.asked
+  const [first] = streams.requests
   return {
-    answered: bytes && answerIn(bytes).kind,
-    asksForHistory: first?.question.kind === 'summary' && first.question.range !== undefined,
+    responseKind: bytes && decodeResponse(bytes).kind,
+    requestsHistory: first?.request.kind === 'summary' && first.request.range !== undefined,
     logLines: logger.at('info').filter((line) => line.includes('GP_HISTORY')).length,
   }
 }
@@ -58,22 +58,22 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
 describe('history sync of a node', () => {
   it('serves and requests history by default', async () => {
     assert.deepEqual(await startNodeWithPeer({ open: false, historyMs: Infinity }), {
-      answered: 'days',
-      asksForHistory: true,
+      responseKind: 'days',
+      requestsHistory: true,
       logLines: 0,
     })
   })
 
   it('neither serves nor requests history if it is disabled', async () => {
     assert.deepEqual(await startNodeWithPeer({ open: false, historyMs: 0 }), {
-      answered: 'refused',
-      asksForHistory: false,
+      responseKind: 'refused',
+      requestsHistory: false,
       logLines: 0,
     })
   })
 
   it('neither serves nor requests history in an open network, and logs this if GP_HISTORY is set', async () => {
-    const disabled = { answered: 'refused', asksForHistory: false, logLines: 0 }
+    const disabled = { responseKind: 'refused', requestsHistory: false, logLines: 0 }
     assert.deepEqual(await startNodeWithPeer({ open: true, historyMs: Infinity }), disabled)
     assert.deepEqual(await startNodeWithPeer({ open: true, historyMs: 86_400_000 }), { ...disabled, logLines: 1 })
   })

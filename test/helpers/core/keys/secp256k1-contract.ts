@@ -167,8 +167,8 @@ function describeRecovery(curve: Secp256k1): void {
   })
 
   it('recovers another signer or none with the other v', () => {
-    const answer = recoverFromDigest(curve, DIGEST, joinSignature({ r, s, v: 55 - v }))
-    assert.notDeepEqual(answer, { signer: curve.getAddress(KEY) })
+    const result = recoverFromDigest(curve, DIGEST, joinSignature({ r, s, v: 55 - v }))
+    assert.notDeepEqual(result, { signer: curve.getAddress(KEY) })
   })
 
   it('recovers no signer if the public key is the point at infinity', () => {
@@ -189,8 +189,8 @@ function describeRecovery(curve: Secp256k1): void {
   it('accepts the smallest and the largest s, also for the digest 0', () => {
     for (const digest of [bytes32(0n), DIGEST]) {
       for (const end of [1n, ORDER / 2n]) {
-        const answer = recoverFromDigest(curve, digest, joinSignature({ r: GENERATOR_X, s: end, v: 27 }))
-        assert.ok('signer' in answer, JSON.stringify(answer))
+        const result = recoverFromDigest(curve, digest, joinSignature({ r: GENERATOR_X, s: end, v: 27 }))
+        assert.ok('signer' in result, JSON.stringify(result))
       }
     }
   })

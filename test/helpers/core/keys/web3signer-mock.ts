@@ -18,7 +18,7 @@ interface JsonRpcRequest {
 }
 
 /** Answers in place of the mock. */
-type Answer = (response: ServerResponse) => void
+type Responder = (response: ServerResponse) => void
 
 /** A server with the JSON-RPC interface of Web3signer in its eth1 mode. */
 export interface Web3signerMock {
@@ -31,7 +31,7 @@ export interface Web3signerMock {
     readonly params: readonly unknown[]
   }[]
   /** Used for the next requests, one each. */
-  readonly answers: Answer[]
+  readonly responders: Responder[]
   /** Closes every connection without an answer. */
   isAway: boolean
   /** Changes signatures, which are r‖s‖v. */
@@ -43,7 +43,7 @@ export async function startWeb3signerMock(
   keys: readonly TestSigner[],
   tls?: ServerOptions,
 ): Promise<Web3signerMock> {
-  const handle: RequestListener = (request, response) => void answer(request, response)
+  const handle: RequestListener = (request, response) => void handleRequest(request, response)
   const server = tls === undefined ? createServer(handle) : createTlsServer(tls, handle)
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
@@ -55,17 +55,17 @@ export async function startWeb3signerMock(
   const mock: Web3signerMock = {
     url: `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${port}`,
     requests: [],
-    answers: [],
+    responders: [],
     isAway: false,
     change: (signature) => signature,
   }
 
-  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async function handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { id, method, params } = JSON.parse(await text(request)) as JsonRpcRequest
     const { socket } = request
     const clientFingerprint = socket instanceof TLSSocket ? socket.getPeerCertificate().fingerprint256 : undefined
     mock.requests.push({ authorization: request.headers.authorization, clientFingerprint, method, params })
-    const instead = mock.answers.shift()
+    const instead = mock.responders.shift()
     if (mock.isAway) response.destroy()
     else if (instead !== undefined) instead(response)
     else if (request.url !== '/') response.writeHead(404).end()

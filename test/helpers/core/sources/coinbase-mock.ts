@@ -24,8 +24,8 @@ export interface Exchange {
   readonly later: (delayMs: number, task: () => void) => void
 }
 
-/** A scripted answer to one request, created by {@link answers}. */
-export type Answer = (exchange: Exchange) => void
+/** A scripted answer to one request, created by {@link responders}. */
+export type Responder = (exchange: Exchange) => void
 
 /** A mock of the Coinbase API with scripted answers. It records all requests. */
 export interface CoinbaseMock {
@@ -35,9 +35,9 @@ export interface CoinbaseMock {
   /** Sets the price in valid answers, as `setPrice('ETH-USD', '3021.455')`. */
   setPrice(pair: string, price: string): void
   /** Answers for the next requests, one each, in this order; then {@link always} applies again. */
-  next(...script: readonly Answer[]): void
+  next(...script: readonly Responder[]): void
   /** The answer to every request without a scripted one; initially `answers.ok()`. */
-  always(answer: Answer): void
+  always(responder: Responder): void
   /** Resolves when this many requests have been received since the start. */
   requested(count: number): Promise<void>
   close(): Promise<void>
@@ -46,11 +46,11 @@ export interface CoinbaseMock {
 /** Starts a server on a free port of 127.0.0.1. It serves every path. */
 export async function startCoinbaseMock(): Promise<CoinbaseMock> {
   const prices = new Map<string, string>()
-  const script: Answer[] = []
+  const script: Responder[] = []
   const requests: CoinbaseRequest[] = []
   const awaited: { readonly count: number; readonly arrived: () => void }[] = []
   const timers = new Set<NodeJS.Timeout>()
-  let always = answers.ok()
+  let always = responders.ok()
 
   const server = createServer((request, response) => {
     const url = new URL(request.url ?? '/', 'http://coinbase')
@@ -64,8 +64,8 @@ export async function startCoinbaseMock(): Promise<CoinbaseMock> {
       atMs: Date.now(),
       gone: waitForClose(request.socket),
     })
-    const answer = script.shift() ?? always
-    answer({
+    const respond = script.shift() ?? always
+    respond({
       base,
       rates,
       response,
@@ -91,8 +91,8 @@ export async function startCoinbaseMock(): Promise<CoinbaseMock> {
     next(...more) {
       script.push(...more)
     },
-    always(answer) {
-      always = answer
+    always(responder) {
+      always = responder
     },
     requested(count) {
       if (requests.length >= count) return Promise.resolve()
@@ -110,48 +110,48 @@ export async function startCoinbaseMock(): Promise<CoinbaseMock> {
 }
 
 /** Valid, invalid and missing answers of a price source. */
-export const answers = {
+export const responders = {
   /** A valid answer with the current prices, or with another USD price for this answer only. */
-  ok(usd?: string): Answer {
+  ok(usd?: string): Responder {
     return ({ base, rates, response }) => {
       sendJson(response, { data: { currency: base, rates: usd === undefined ? rates : { ...rates, USD: usd } } })
     }
   },
   /** Valid except for the USD rate, which is any JSON value: `''`, `'NaN'`, `3021.455`, `null`. */
-  usd(rate: unknown): Answer {
+  usd(rate: unknown): Responder {
     return ({ base, rates, response }) =>
       sendJson(response, { data: { currency: base, rates: { ...rates, USD: rate } } })
   },
   /** Valid, but without this quote currency. */
-  without(quote: string): Answer {
+  without(quote: string): Responder {
     return ({ base, rates, response }) => {
       const { [quote]: _left, ...rest } = rates
       sendJson(response, { data: { currency: base, rates: rest } })
     }
   },
   /** Valid, but for another base currency than requested. */
-  otherCurrency(currency: string): Answer {
+  otherCurrency(currency: string): Responder {
     return ({ rates, response }) => sendJson(response, { data: { currency, rates } })
   },
   /** Any JSON value. */
-  json(body: unknown): Answer {
+  json(body: unknown): Responder {
     return ({ response }) => sendJson(response, body)
   },
   /** Any text with status 200. */
-  text(body: string): Answer {
+  text(body: string): Responder {
     return ({ response }) => send(response, { status: 200, type: 'application/json', body })
   },
-  html(): Answer {
+  html(): Responder {
     const body = '<!DOCTYPE html><html lang="en"><head><title>Just a moment...</title></head></html>'
     return ({ response }) => send(response, { status: 200, type: 'text/html; charset=UTF-8', body })
   },
   /** An error response in the format of Coinbase. */
-  status(status: number, message = 'Something went wrong'): Answer {
+  status(status: number, message = 'Something went wrong'): Responder {
     const body = JSON.stringify({ errors: [{ id: 'failure', message }] })
     return ({ response }) => send(response, { status, type: 'application/json', body })
   },
   /** @param retryAfter - the header: seconds or an HTTP date; omitted if undefined */
-  tooManyRequests(retryAfter?: string, date?: string): Answer {
+  tooManyRequests(retryAfter?: string, date?: string): Responder {
     return ({ response }) => {
       if (retryAfter !== undefined) response.setHeader('retry-after', retryAfter)
       if (date !== undefined) response.setHeader('date', date)
@@ -159,20 +159,20 @@ export const answers = {
       send(response, { status: 429, type: 'application/json', body })
     }
   },
-  redirect(location: string): Answer {
+  redirect(location: string): Responder {
     return ({ response }) => {
       response.setHeader('location', location)
       send(response, { status: 302, type: 'text/plain', body: '' })
     }
   },
   /** A valid answer, padded to at least this many bytes. */
-  oversize(bytes: number): Answer {
+  oversize(bytes: number): Responder {
     return ({ base, rates, response }) => {
       sendJson(response, { data: { currency: base, rates: { ...rates, PADDING: '0'.repeat(bytes) } } })
     }
   },
   /** Sends the headers, then a byte of white space every 10 ms without end. */
-  drip(onByte: (bytes: number) => void = () => {}): Answer {
+  drip(onByte: (bytes: number) => void = () => {}): Responder {
     return ({ response, later }) => {
       let bytes = 0
       const dripOne = (): void => {
@@ -186,18 +186,18 @@ export const answers = {
     }
   },
   /** Sends half an answer, then closes the connection. */
-  breakOff(): Answer {
+  breakOff(): Responder {
     return ({ response }) => {
       response.writeHead(200, { 'content-type': 'application/json', 'content-length': 1000 })
       response.write('{"data":', () => response.destroy())
     }
   },
   /** Never answers. */
-  hang(): Answer {
+  hang(): Responder {
     return () => {}
   },
-  delayed(delayMs: number, answer: Answer): Answer {
-    return (exchange) => exchange.later(delayMs, () => answer(exchange))
+  delayed(delayMs: number, responder: Responder): Responder {
+    return (exchange) => exchange.later(delayMs, () => responder(exchange))
   },
 }
 
@@ -207,10 +207,10 @@ function sendJson(response: ServerResponse, body: unknown): void {
 
 function send(
   response: ServerResponse,
-  answer: { readonly status: number; readonly type: string; readonly body: string },
+  content: { readonly status: number; readonly type: string; readonly body: string },
 ): void {
-  response.writeHead(answer.status, { 'content-type': answer.type })
-  response.end(answer.body)
+  response.writeHead(content.status, { 'content-type': content.type })
+  response.end(content.body)
 }
 
 function waitForClose(socket: Socket): Promise<unknown> {

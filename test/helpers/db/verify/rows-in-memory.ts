@@ -7,7 +7,7 @@ import type { InvalidRow } from '../../../../src/db/verify/validate-row.ts'
 export class RowsInMemory {
   readonly #blocks: Record<RowTable, RawRow[][]> = { prices: [], equivocations: [] }
   /** The queries so far, as `changes`, `read prices 0-2`, `clashes`. */
-  readonly asked: string[] = []
+  readonly queries: string[] = []
   /** Whether the database is unavailable. */
   away = false
   failure: TableUnavailableError | undefined
@@ -91,6 +91,6 @@ export class RowsInMemory {
   #note(what: string): void {
     if (this.failure !== undefined) throw this.failure
     if (this.away) throw new TableUnavailableError('unreachable', 'away')
-    this.asked.push(what)
+    this.queries.push(what)
   }
 }

@@ -321,8 +321,8 @@ describe('an archive on a web server', () => {
     assert.equal(found.length, 12 * 144)
     const closes = found.filter((_, index) => index % 144 === 143)
     const output = await runPython(['-c', PROGRAM, start ?? '', end ?? '', now ?? '', ...nodes, options.pin])
-    const { errors, ...answers } = JSON.parse(output) as { readonly errors: readonly (readonly [string, string])[] }
-    assert.deepEqual(answers, { found, closes, first: found[0] })
+    const { errors, ...results } = JSON.parse(output) as { readonly errors: readonly (readonly [string, string])[] }
+    assert.deepEqual(results, { found, closes, first: found[0] })
     assert.deepEqual(
       errors.map(([code]) => code),
       ['too-old', 'too-old', 'too-old'],

@@ -140,28 +140,28 @@ type ProofResponse = { readonly proof: { readonly signedDay?: PriceDayProof } }
 type PageResponse = Omit<SignedRoundsPage, 'next'> & { readonly next: string | null }
 
 /** All pages of a list. */
-async function readPages(ask: TestApi['ask'], query: string): Promise<readonly PageResponse[]> {
+async function readPages(request: TestApi['request'], query: string): Promise<readonly PageResponse[]> {
   const pages: PageResponse[] = []
   for (let next: string | null = ''; next !== null; next = pages.at(-1)?.next ?? null) {
     const cursor = next === '' ? '' : `&cursor=${next}`
-    pages.push((await ask(`/v1/rounds/signed?${query}${cursor}`)).json() as PageResponse)
+    pages.push((await request(`/v1/rounds/signed?${query}${cursor}`)).json() as PageResponse)
   }
   return pages
 }
 
 describe('a price of a signed day', () => {
   it('comes with its proof over HTTP and on the command line', async (t) => {
-    const { ask, database, log } = await start(t)
+    const { request, database, log } = await start(t)
     for (const rows of [ROWS[0], ROWS[3], ROWS[11]]) {
       const attestations = (rows ?? []).map(({ attestation }) => attestation)
       for (const [index, expected] of ['price', 'proposal', 'price'].entries()) {
         const attestation = attestations[index] ?? assert.fail()
-        const { proof } = (await ask(`/v1/prices/${attestation.id}`)).json() as ProofResponse
+        const { proof } = (await request(`/v1/prices/${attestation.id}`)).json() as ProofResponse
         assert.equal(verdict(attestation, proof.signedDay), expected)
       }
       const [first = assert.fail()] = attestations
       const time = new Date(first.statement.observedAt).toISOString()
-      const { proof } = (await ask(`/v1/prices/at?pair=ETH-USD&time=${time}`)).json() as ProofResponse
+      const { proof } = (await request(`/v1/prices/at?pair=ETH-USD&time=${time}`)).json() as ProofResponse
       assert.equal(verdict(first, proof.signedDay), 'price')
     }
     const [, { attestation }] = ROWS[3] ?? assert.fail()
@@ -173,15 +173,15 @@ describe('a price of a signed day', () => {
   })
 
   it('comes with its proof for contracts over HTTP and on the command line', async (t) => {
-    const { ask, database } = await start(t)
+    const { request, database } = await start(t)
     const options = { directory: await temporaryDirectory(t), env: { GP_DATABASEURL: database.url } }
     const [{ attestation }, other] = ROWS[0] ?? assert.fail()
-    const { proof } = (await ask(`/v1/prices/${attestation.id}`)).json() as { proof: { signedDay: PriceDayProof } }
+    const { proof } = (await request(`/v1/prices/${attestation.id}`)).json() as { proof: { signedDay: PriceDayProof } }
     const expected = `${encodePastPrice(attestation.statement, proof.signedDay)}\n`
-    assert.equal((await ask(`/v1/prices/${attestation.id}/past`)).body, expected)
+    assert.equal((await request(`/v1/prices/${attestation.id}/past`)).body, expected)
     assert.equal((await runCli(['prove', attestation.id, '--past'], options)).stdout, expected)
 
-    const { status, body } = await ask(`/v1/prices/${other.attestation.id}/past`)
+    const { status, body } = await request(`/v1/prices/${other.attestation.id}/past`)
     assert.equal(status, 409)
     const { exitCode, stderr } = await runCli(['prove', other.attestation.id, '--past'], options)
     assert.equal(exitCode, 1)
@@ -210,8 +210,8 @@ describe('a price of a signed day', () => {
 
 describe('the rounds of signed days', () => {
   it('are served as self-contained, verifiable pages', async (t) => {
-    const { ask, log } = await start(t)
-    const pages = await readPages(ask, 'pair=ETH-USD&limit=5')
+    const { request, log } = await start(t)
+    const pages = await readPages(request, 'pair=ETH-USD&limit=5')
     assert.deepEqual(
       pages.map((page) => page.days.length),
       [5, 5, 2],
@@ -220,23 +220,23 @@ describe('the rounds of signed days', () => {
       pages.flatMap((page) => verifyPage('ETH-USD', page)),
       DAYS.map((day) => [day - FIRST, 1]).toReversed(),
     )
-    const [some] = await readPages(ask, 'pair=BTC-USD&from=2025-01-03T12:00:00Z&to=2025-01-05T00:10:00Z')
+    const [some] = await readPages(request, 'pair=BTC-USD&from=2025-01-03T12:00:00Z&to=2025-01-05T00:10:00Z')
     assert.deepEqual(verifyPage('BTC-USD', some ?? assert.fail()), [
       [4, 1],
       [3, 1],
       [2, 1],
     ])
-    assert.deepEqual(await readPages(ask, 'pair=SOL-USD'), [{ days: [], signed: [], next: null }])
+    assert.deepEqual(await readPages(request, 'pair=SOL-USD'), [{ days: [], signed: [], next: null }])
     assert.deepEqual(log.lines, [])
   })
 
   it('are served as files that anyone may cache and any origin can read', async (t) => {
-    const { ask } = await start(t)
-    const [{ days: listed } = assert.fail()] = await readPages(ask, 'pair=ETH-USD&to=2025-01-02')
-    const file = await ask('/v1/days/ETH-USD/2025-01-01.json')
+    const { request } = await start(t)
+    const [{ days: listed } = assert.fail()] = await readPages(request, 'pair=ETH-USD&to=2025-01-02')
+    const file = await request('/v1/days/ETH-USD/2025-01-01.json')
     const [{ record, pairPath, rounds } = assert.fail()] = listed
     assert.equal(file.body, JSON.stringify({ record, pairPath, rounds }))
-    const index = await ask('/v1/days/index.json')
+    const index = await request('/v1/days/index.json')
     const { signed, days, ...others } = index.json() as DayIndex
     assert.deepEqual(others, { network: 'test-network', intervalMs: INTERVAL_MS, pairs: ['BTC-USD', 'ETH-USD'] })
     assert.deepEqual(
@@ -250,35 +250,35 @@ describe('the rounds of signed days', () => {
     assert.equal(index.headers['cache-control'], 'public, max-age=60')
     for (const { headers } of [file, index]) assert.equal(headers['access-control-allow-origin'], '*')
     for (const path of ['ETH-USD/2025-01-13', 'ETH-USD/20089', 'EUR-USD/2025-01-01']) {
-      const missing = await ask(`/v1/days/${path}.json`)
+      const missing = await request(`/v1/days/${path}.json`)
       assert.deepEqual([missing.status, missing.headers['cache-control']], [404, 'no-store'], path)
     }
   })
 
   it("list all of the network's pairs, including one that was removed before it had a price", async (t) => {
-    const { ask, node, database } = await start(t, DAYS.slice(0, 1))
+    const { request, node, database } = await start(t, DAYS.slice(0, 1))
     const day = (FIRST + 1) as DayNumber
     const [from, before] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
     const signed = signDay(day, [...createDayRounds(day), { pair: 'ETH-USDD', round: from, ids: [] }])
     await openPriceTable(database).saveDay(signed, { from, before })
     const pairsNow = async (): Promise<readonly string[]> =>
-      ((await ask('/v1/days/index.json')).json() as DayIndex).pairs
+      ((await request('/v1/days/index.json')).json() as DayIndex).pairs
     assert.deepEqual(await pairsNow(), ['BTC-USD', 'ETH-USD'])
     node.days = [...node.days, signed]
     assert.deepEqual(await pairsNow(), ['BTC-USD', 'ETH-USD', 'ETH-USDD'])
-    const { rounds } = (await ask('/v1/days/ETH-USDD/2025-01-02.json')).json() as DayFile
+    const { rounds } = (await request('/v1/days/ETH-USDD/2025-01-02.json')).json() as DayFile
     assert.deepEqual(rounds, [{ round: from, ids: [], price: null }])
   })
 
   it('are split into pages of limited size, regardless of how many rounds a day has', async (t) => {
     const days = Array.from({ length: 40 }, (_, index) => (FIRST + index) as DayNumber)
-    const { ask, server } = await start(t, days)
+    const { request, server } = await start(t, days)
     // The second time, the node knows the other pair.
     for (const [pair, sizes] of [
       ['ETH-USD', [18, 18, 4]],
       ['BTC-USD', [35, 5]],
     ] as const) {
-      const pages = await readPages(ask, `pair=${pair}`)
+      const pages = await readPages(request, `pair=${pair}`)
       assert.deepEqual(
         pages.map((page) => page.days.length),
         sizes,
@@ -291,20 +291,20 @@ describe('the rounds of signed days', () => {
   })
 
   it('omit days whose rows differ from what was signed, and log that once', async (t) => {
-    const { ask, database, log } = await start(t)
+    const { request, database, log } = await start(t)
     await manipulate(
       database,
       `DELETE FROM prices WHERE id = '${getDayIds(1)[0]}'; UPDATE prices SET price = price + 1 WHERE id = '${getDayIds(2)[0]}';
       UPDATE signed_days SET rounds = rounds - 0 WHERE day = ${DAYS[3]}`,
     )
     for (let count = 0; count < 2; count++) {
-      const [page = assert.fail()] = await readPages(ask, 'pair=ETH-USD&to=2025-01-06')
+      const [page = assert.fail()] = await readPages(request, 'pair=ETH-USD&to=2025-01-06')
       assert.deepEqual(verifyPage('ETH-USD', page), [
         [4, 1],
         [0, 1],
       ])
     }
-    const { proof } = (await ask(`/v1/prices/${getDayIds(3)[0]}`)).json() as ProofResponse
+    const { proof } = (await request(`/v1/prices/${getDayIds(3)[0]}`)).json() as ProofResponse
     assert.equal(proof.signedDay, undefined)
     const options = { directory: await temporaryDirectory(t), env: { GP_DATABASEURL: database.url } }
     const { stdout, stderr } = await runCli(['prove', getDayIds(3)[0] ?? ''], options)
@@ -315,7 +315,7 @@ describe('the rounds of signed days', () => {
   })
 
   it('omit days with a price or an id that no node would write', async (t) => {
-    const { ask, database, log } = await start(t)
+    const { request, database, log } = await start(t)
     await manipulate(
       database,
       `ALTER TABLE prices DROP CONSTRAINT price_range;
@@ -323,7 +323,7 @@ describe('the rounds of signed days', () => {
       UPDATE prices SET price = -price WHERE id = '${getDayIds(2)[0]}';
       UPDATE signed_days SET rounds = replace(rounds::text, '${getDayIds(3)[0]}', upper('${getDayIds(3)[0]}'))::jsonb`,
     )
-    const [page = assert.fail()] = await readPages(ask, 'pair=ETH-USD&to=2025-01-06')
+    const [page = assert.fail()] = await readPages(request, 'pair=ETH-USD&to=2025-01-06')
     assert.deepEqual(verifyPage('ETH-USD', page), [
       [4, 1],
       [0, 1],
@@ -332,9 +332,9 @@ describe('the rounds of signed days', () => {
   })
 
   it('remain verifiable when earlier records are missing, and the log identifies the record that contains them', async (t) => {
-    const { ask, database, log } = await start(t)
+    const { request, database, log } = await start(t)
     await manipulate(database, `DELETE FROM signed_days WHERE day = ${DAYS[0]}`)
-    const [page = assert.fail()] = await readPages(ask, 'pair=ETH-USD')
+    const [page = assert.fail()] = await readPages(request, 'pair=ETH-USD')
     assert.deepEqual(
       verifyPage('ETH-USD', page).map(([day]) => day),
       [11, 10, 9, 8, 7, 6, 5, 4],

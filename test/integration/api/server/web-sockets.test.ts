@@ -5,18 +5,21 @@ import { type AddressInfo, connect } from 'node:net'
 import { type TestContext, describe, it } from 'node:test'
 import { forwardWebSockets } from '../../../../src/api/server/connections.ts'
 import { defer } from '../../../helpers/defer.ts'
-import { askAt, startApi } from '../../../helpers/api/test-api.ts'
+import { sendRequest, startApi } from '../../../helpers/api/test-api.ts'
 
 const PUBLIC = 'prices.example.com'
 
 /** The status of a request for a WebSocket: 101 when it was passed on. */
 function requestUpgradeStatus(url: string, headers: Readonly<Record<string, string>>): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
-    const asked = request(url, { headers: { connection: 'upgrade', upgrade: 'websocket', ...headers }, agent: false })
-    asked.on('upgrade', ({ statusCode }) => resolve(statusCode))
-    asked.on('response', ({ statusCode }) => resolve(statusCode))
-    asked.on('error', reject)
-    asked.end()
+    const outgoing = request(url, {
+      headers: { connection: 'upgrade', upgrade: 'websocket', ...headers },
+      agent: false,
+    })
+    outgoing.on('upgrade', ({ statusCode }) => resolve(statusCode))
+    outgoing.on('response', ({ statusCode }) => resolve(statusCode))
+    outgoing.on('error', reject)
+    outgoing.end()
   })
 }
 
@@ -56,7 +59,7 @@ describe("WebSockets on the HTTP API's port", () => {
     await once(socket, 'data')
     socket.resetAndDestroy()
     await once(socket, 'close')
-    assert.equal((await askAt(url, '/livez')).status, 200)
+    assert.equal((await sendRequest(url, '/livez')).status, 200)
   })
 
   it('are refused while there is no handler, even if the server upgrades every request, as before Node.js 24.9', async (t) => {
@@ -78,6 +81,6 @@ describe("WebSockets on the HTTP API's port", () => {
       upgrade: 'h2c',
       'http2-settings': 'AAMAAABkAAQAoAAAAAIAAAAA',
     }
-    assert.equal((await askAt(url, '/livez', { headers })).status, 200)
+    assert.equal((await sendRequest(url, '/livez', { headers })).status, 200)
   })
 })

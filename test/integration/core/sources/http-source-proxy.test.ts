@@ -41,19 +41,19 @@ describe('the HTTP source with a proxy from the environment', () => {
   let port: number
   let closedPort: number
   /** The response of the proxy to CONNECT requests; none if it is empty. */
-  let tunnelAnswer = ''
-  let asked: string[]
+  let tunnelResponse = ''
+  let requests: string[]
   /** Resolves on a CONNECT request, with a promise that resolves when its connection is closed. */
   let tunnelled: PromiseWithResolvers<{ readonly closed: Promise<unknown> }>
 
   before(async () => {
     proxy = createServer((request, response) => {
-      asked.push(request.url ?? '')
+      requests.push(request.url ?? '')
       response.end('{"data":{"currency":"ETH","rates":{"USD":"3021.455"}}}')
     })
     proxy.on('connect', (_request, socket: Duplex) => {
       tunnelled.resolve({ closed: once(socket.resume(), 'end').then(() => socket.end()) })
-      if (tunnelAnswer !== '') socket.end(tunnelAnswer)
+      if (tunnelResponse !== '') socket.end(tunnelResponse)
     })
     proxy.listen(0, '127.0.0.1')
     await once(proxy, 'listening')
@@ -61,7 +61,7 @@ describe('the HTTP source with a proxy from the environment', () => {
     closedPort = await freePorts(1)
   })
   beforeEach(() => {
-    asked = []
+    requests = []
     tunnelled = Promise.withResolvers()
   })
   after(async () => {
@@ -75,7 +75,7 @@ describe('the HTTP source with a proxy from the environment', () => {
     useProxies(t, { http_proxy: `http://127.0.0.1:${port}` })
     const feed = createCoinbaseFeed({ clock: new ManualClock() }, { url: 'http://prices.invalid/' })
     assert.equal((await feed.fetch(['ETH-USD'], new AbortController().signal)).observations.length, 1)
-    assert.deepEqual(asked, ['http://prices.invalid/v2/exchange-rates?currency=ETH'])
+    assert.deepEqual(requests, ['http://prices.invalid/v2/exchange-rates?currency=ETH'])
   })
 
   for (const [variable, url] of [
@@ -97,7 +97,7 @@ describe('the HTTP source with a proxy from the environment', () => {
 
   it('reports that the proxy requires authentication, and which variable to change', async (t) => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
-    tunnelAnswer = 'HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n'
+    tunnelResponse = 'HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n'
     assert.match(
       await fetchFailureMessage(),
       /^Authentication is required by the proxy 127\.0\.0\.1:\d+ from HTTPS_PROXY .*:PASSWORD@/,
@@ -106,7 +106,7 @@ describe('the HTTP source with a proxy from the environment', () => {
 
   it('reports an HTTP error from the proxy, mentioning both the source and the proxy', async (t) => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
-    tunnelAnswer = 'HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n'
+    tunnelResponse = 'HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n'
     assert.match(
       await fetchFailureMessage(),
       /^coinbase \(prices\.invalid .* 127\.0\.0\.1:\d+ from HTTPS_PROXY\) .* 503: .* proxy/,
@@ -115,7 +115,7 @@ describe('the HTTP source with a proxy from the environment', () => {
 
   it('reports a proxy timeout and closes the connection', async (t) => {
     useProxies(t, { HTTPS_PROXY: `http://127.0.0.1:${port}` })
-    tunnelAnswer = ''
+    tunnelResponse = ''
     const clock = new ManualClock()
     const failure = fetchFailureMessage(SECURE, clock)
     const { closed } = await tunnelled.promise

@@ -10,9 +10,9 @@ import { createHttpSource } from '../../../../src/core/sources/http-source.ts'
 import { formatPrice } from '../../../../src/protocol/price.ts'
 import { createCoinbaseFeed } from '../../../helpers/core/sources/coinbase-feed.ts'
 import {
-  type Answer,
+  type Responder,
   type CoinbaseMock,
-  answers,
+  responders,
   startCoinbaseMock,
 } from '../../../helpers/core/sources/coinbase-mock.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -31,10 +31,10 @@ async function expectSourceError(fetching: Promise<unknown>): Promise<SourceErro
   return outcome
 }
 
-function withHeaders(headers: { age?: string; date?: string }): Answer {
+function withHeaders(headers: { age?: string; date?: string }): Responder {
   return (exchange) => {
     exchange.response.setHeaders(new Map(Object.entries(headers)))
-    answers.ok()(exchange)
+    responders.ok()(exchange)
   }
 }
 
@@ -121,7 +121,7 @@ describe('the Coinbase source', () => {
 
   it('timestamps an observation when the response is complete', async () => {
     const startMs = clock.now().wallMs
-    coinbase.next(answers.hang())
+    coinbase.next(responders.hang())
     const hanging = new AbortController()
     const aborted = assert.rejects(createFeed().fetch(['ETH-USD'], hanging.signal))
     await coinbase.requested(1)
@@ -155,28 +155,28 @@ describe('the Coinbase source', () => {
     )
   })
 
-  const failures: readonly [title: string, answer: Answer, code: string, message?: RegExp][] = [
-    ['HTTP 500', answers.status(500), 'http-status', / 500 "Something went wrong"/],
-    ['HTTP 400', answers.status(400, 'Invalid currency'), 'http-status', / 400 "Invalid currency": .*GP_PAIRS/],
-    ['HTTP 304', answers.status(304), 'http-status', / 304/],
-    ['HTML', answers.html(), 'not-json'],
-    ['invalid JSON', answers.text('{"data":'), 'not-json'],
-    ['an empty body', answers.text(''), 'not-json'],
-    ['an unexpected structure', answers.json({ rates: { USD: '1' } }), 'unexpected-shape'],
-    ['another currency', answers.otherCurrency('BTC'), 'unexpected-shape'],
-    ['more than five megabytes', answers.oversize(5_000_000), 'unexpected-shape'],
-    ['an endless redirect', answers.redirect('/v2/exchange-rates'), 'http-status', /redirected too many times/],
+  const failures: readonly [title: string, responder: Responder, code: string, message?: RegExp][] = [
+    ['HTTP 500', responders.status(500), 'http-status', / 500 "Something went wrong"/],
+    ['HTTP 400', responders.status(400, 'Invalid currency'), 'http-status', / 400 "Invalid currency": .*GP_PAIRS/],
+    ['HTTP 304', responders.status(304), 'http-status', / 304/],
+    ['HTML', responders.html(), 'not-json'],
+    ['invalid JSON', responders.text('{"data":'), 'not-json'],
+    ['an empty body', responders.text(''), 'not-json'],
+    ['an unexpected structure', responders.json({ rates: { USD: '1' } }), 'unexpected-shape'],
+    ['another currency', responders.otherCurrency('BTC'), 'unexpected-shape'],
+    ['more than five megabytes', responders.oversize(5_000_000), 'unexpected-shape'],
+    ['an endless redirect', responders.redirect('/v2/exchange-rates'), 'http-status', /redirected too many times/],
     [
       'a redirect to another protocol',
-      answers.redirect('ftp://127.0.0.1/'),
+      responders.redirect('ftp://127.0.0.1/'),
       'http-status',
       /redirected to an unsafe address/,
     ],
-    ['a truncated response', answers.breakOff(), 'unreachable'],
+    ['a truncated response', responders.breakOff(), 'unreachable'],
   ]
-  for (const [title, answer, code, message = /./] of failures) {
+  for (const [title, responder, code, message = /./] of failures) {
     it(`reports ${title} as an error with its reason, and returns no price`, async () => {
-      coinbase.always(answer)
+      coinbase.always(responder)
       const failure = await expectSourceError(fetchUsd())
       assert.equal(failure.code, code)
       assert.match(failure.message, message)
@@ -185,19 +185,19 @@ describe('the Coinbase source', () => {
     })
   }
 
-  const invalidPrices: readonly [title: string, answer: Answer][] = [
-    ['no USD', answers.without('USD')],
-    ['an empty string', answers.usd('')],
-    ['NaN', answers.usd('NaN')],
-    ['-1', answers.usd('-1')],
-    ['0', answers.usd('0')],
-    ['1e999', answers.usd('1e999')],
-    ['40 digits', answers.usd('1'.repeat(40))],
-    ['a JSON number', answers.usd(3021.455)],
+  const invalidPrices: readonly [title: string, responder: Responder][] = [
+    ['no USD', responders.without('USD')],
+    ['an empty string', responders.usd('')],
+    ['NaN', responders.usd('NaN')],
+    ['-1', responders.usd('-1')],
+    ['0', responders.usd('0')],
+    ['1e999', responders.usd('1e999')],
+    ['40 digits', responders.usd('1'.repeat(40))],
+    ['a JSON number', responders.usd(3021.455)],
   ]
-  for (const [title, answer] of invalidPrices) {
+  for (const [title, responder] of invalidPrices) {
     it(`reports ${title} as a problem with that pair, and still returns the other pairs`, async () => {
-      coinbase.next(answer)
+      coinbase.next(responder)
       const { observations, failures: faults } = await createFeed().fetch(['ETH-USD', 'ETH-EUR'], never)
       assert.deepEqual(
         observations.map(({ pair }) => pair),
@@ -210,7 +210,7 @@ describe('the Coinbase source', () => {
   }
 
   it('follows a few redirects', async () => {
-    coinbase.next(answers.redirect('/a?currency=ETH'), answers.redirect('/b?currency=ETH'))
+    coinbase.next(responders.redirect('/a?currency=ETH'), responders.redirect('/b?currency=ETH'))
     const { observations } = await fetchUsd()
     assert.equal(observations.length, 1)
     assert.deepEqual(
@@ -221,7 +221,7 @@ describe('the Coinbase source', () => {
 
   describe('timeouts and aborts', () => {
     it('times out after 5 s without a response, and closes the connection', async () => {
-      coinbase.next(answers.hang())
+      coinbase.next(responders.hang())
       const failing = expectSourceError(fetchUsd())
       await coinbase.requested(1)
       await clock.advance(4_999)
@@ -233,7 +233,7 @@ describe('the Coinbase source', () => {
 
     it('times out after 5 s while a response is incomplete, and closes the connection', async () => {
       const dripping = Promise.withResolvers<void>()
-      coinbase.next(answers.drip((bytes) => bytes > 5 && dripping.resolve()))
+      coinbase.next(responders.drip((bytes) => bytes > 5 && dripping.resolve()))
       const failing = expectSourceError(fetchUsd())
       await dripping.promise
       await clock.advance(5_000)
@@ -247,7 +247,7 @@ describe('the Coinbase source', () => {
     })
 
     it('rejects an aborted request with the abort reason', async () => {
-      coinbase.next(answers.hang())
+      coinbase.next(responders.hang())
       const abort = new AbortController()
       const fetching = createFeed().fetch(['ETH-USD'], abort.signal)
       await coinbase.requested(1)
@@ -268,7 +268,7 @@ describe('the Coinbase source', () => {
   describe('rate limits', () => {
     it('reports a 429 without Retry-After as rate-limited, and backs off', async () => {
       const feed = createFeed()
-      coinbase.next(answers.tooManyRequests())
+      coinbase.next(responders.tooManyRequests())
       const failure = await expectSourceError(feed.fetch(['ETH-USD'], never))
       assert.deepEqual([failure.code, failure.retryAfterMs], ['rate-limited', 10_000])
       assert.match(failure.message, /HTTP 429/)
@@ -278,7 +278,7 @@ describe('the Coinbase source', () => {
 
     it('recognizes a rate limit by its message, whatever the status', async () => {
       for (const status of [200, 400]) {
-        coinbase.next(answers.status(status, 'Request rejected due to exceeded rate limit'))
+        coinbase.next(responders.status(status, 'Request rejected due to exceeded rate limit'))
         const failure = await expectSourceError(fetchUsd())
         assert.deepEqual([failure.code, failure.retryAfterMs], ['rate-limited', 10_000])
       }
@@ -286,8 +286,8 @@ describe('the Coinbase source', () => {
 
     it('reads the retry delay of a 429 response, in seconds or as a date', async () => {
       coinbase.next(
-        answers.tooManyRequests('30'),
-        answers.tooManyRequests('Wed, 01 Jan 2025 00:01:30 GMT', 'Wed, 01 Jan 2025 00:00:00 GMT'),
+        responders.tooManyRequests('30'),
+        responders.tooManyRequests('Wed, 01 Jan 2025 00:01:30 GMT', 'Wed, 01 Jan 2025 00:00:00 GMT'),
       )
       assert.equal((await expectSourceError(fetchUsd())).retryAfterMs, 30_000)
       assert.equal((await expectSourceError(fetchUsd())).retryAfterMs, 90_000)
@@ -295,7 +295,7 @@ describe('the Coinbase source', () => {
 
     it('sends no request until the retry delay has passed', async () => {
       const feed = createFeed()
-      coinbase.next(answers.tooManyRequests('30'))
+      coinbase.next(responders.tooManyRequests('30'))
       await expectSourceError(feed.fetch(['ETH-USD'], never))
       await clock.advance(29_000)
       const failure = await expectSourceError(feed.fetch(['BTC-USD'], never))
@@ -322,7 +322,7 @@ describe('the Coinbase source', () => {
       await coinbase.close()
       const other = await startCoinbaseMock()
       try {
-        other.next(answers.redirect(`http://${closedHost}/`))
+        other.next(responders.redirect(`http://${closedHost}/`))
         const failure = await expectSourceError(createFeed(other.url).fetch(['ETH-USD'], never))
         const { host } = new URL(other.url)
         assert.match(failure.message, new RegExp(` ${closedHost} \\(ECONNREFUSED, .* ${host}\\)`))
@@ -359,7 +359,7 @@ describe('the Coinbase source', () => {
     })
 
     it("does not include the URL's credentials in errors", async () => {
-      coinbase.always(answers.status(401))
+      coinbase.always(responders.status(401))
       const url = coinbase.url.replace('http://', 'http://user:hunter2@')
       const failure = await expectSourceError(createFeed(url).fetch(['ETH-USD'], never))
       assert.ok(!failure.message.includes('hunter2'))

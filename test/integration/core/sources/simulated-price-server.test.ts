@@ -22,14 +22,14 @@ describe('the simulated price server', () => {
   let server: HttpServer
 
   const start = (port = 0) => startSimulatedPriceServer({ clock, logger }, { seed: 'walk', host: '127.0.0.1', port })
-  const ask = (path: string, init?: RequestInit) => fetch(`${server.url}${path}`, init)
+  const request = (path: string, init?: RequestInit) => fetch(`${server.url}${path}`, init)
   before(async () => {
     server = await start()
   })
   after(() => server.close())
 
   it('responds in the format of the Coinbase API', async () => {
-    const response = await ask('/v2/exchange-rates?currency=ETH')
+    const response = await request('/v2/exchange-rates?currency=ETH')
     assert.equal(response.status, 200)
     assert.equal(response.headers.get('content-type'), 'application/json')
     const { data } = (await response.json()) as RatesBody
@@ -75,7 +75,7 @@ describe('the simulated price server', () => {
     `?currency=${'X'.repeat(17)}`,
   ]) {
     it(`returns 400 and a JSON error for the query "${query}"`, async () => {
-      const response = await ask(`/v2/exchange-rates${query}`)
+      const response = await request(`/v2/exchange-rates${query}`)
       assert.equal(response.status, 400)
       const body = (await response.json()) as { errors: { id: string; message: string }[] }
       assert.equal(body.errors[0]?.id, 'invalid_request')
@@ -83,14 +83,14 @@ describe('the simulated price server', () => {
   }
 
   it('supports GET only', async () => {
-    const response = await ask('/v2/exchange-rates?currency=ETH', { method: 'POST', body: '{}' })
+    const response = await request('/v2/exchange-rates?currency=ETH', { method: 'POST', body: '{}' })
     assert.equal(response.status, 405)
     assert.equal(response.headers.get('allow'), 'GET')
   })
 
   it('responds to /livez, and returns 404 for unknown paths', async () => {
-    assert.equal((await ask('/livez')).status, 200)
-    assert.equal((await ask('/')).status, 404)
+    assert.equal((await request('/livez')).status, 200)
+    assert.equal((await request('/')).status, 404)
   })
 
   it('reports that its port is in use, and what to do', async () => {

@@ -122,17 +122,17 @@ it('commands use the database and network of the local node, without a password 
 
 it('the error for a wrong password says where the password came from without showing it', async (t) => {
   const { user, port, name, directory } = await createDatabaseWithUrlParts(t)
-  const ask = async (url: string, env = {}): Promise<string> =>
+  const runPrices = async (url: string, env = {}): Promise<string> =>
     (await runCli(['prices', '--database', url], { directory, env })).stderr
   const server = `127.0.0.1:${port}/${name}`
   assert.match(
-    await ask(`postgres://${user}:s3cret@${server}`),
+    await runPrices(`postgres://${user}:s3cret@${server}`),
     /Cannot log in to .*\. Check the user and password in GP_DATABASEURL/,
   )
-  const ofCompose = await ask(`postgres://${user}@${server}`, { PGPASSWORD: 's3/cr?et' })
+  const ofCompose = await runPrices(`postgres://${user}@${server}`, { PGPASSWORD: 's3/cr?et' })
   assert.match(ofCompose, /Cannot log in to .*\. Check PGPASSWORD\. .*POSTGRES_PASSWORD.* volume /)
-  assert.match(await ask(`postgres://${user}@${server}`), /requires a password\. .* set PGPASSWORD/)
-  const special = await ask(`postgres://${user}:s3/cret@${server}`)
+  assert.match(await runPrices(`postgres://${user}@${server}`), /requires a password\. .* set PGPASSWORD/)
+  const special = await runPrices(`postgres://${user}:s3/cret@${server}`)
   assert.match(special, /--database=.*%2F %3F %23 and %40/)
   assert.doesNotMatch(ofCompose + special, /s3|cr\?et|cret/)
 })

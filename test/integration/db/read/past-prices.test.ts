@@ -60,12 +60,12 @@ describe('the price at a given time', () => {
     const disputed = [row(2, 0), row(2, 0, { price: price('5') })]
     const reader = await readerWith(t, [row(0, 10), ...disputed, row(9, 20)])
     const times = { beforeMs: START + 10, afterMs: START + 9 * INTERVAL_MS + 20 }
-    const asked = { pair, timeMs: START + 5 * INTERVAL_MS }
-    const moment = { ...asked, price: undefined, isFinal: true, isFuture: false }
-    assert.deepEqual(await reader.getPriceAt(asked), { ...moment, ...times, maxAgeMs: 2 * INTERVAL_MS })
-    const { price: older } = await reader.getPriceAt({ ...asked, maxAgeMs: 5 * INTERVAL_MS })
+    const lookup = { pair, timeMs: START + 5 * INTERVAL_MS }
+    const moment = { ...lookup, price: undefined, isFinal: true, isFuture: false }
+    assert.deepEqual(await reader.getPriceAt(lookup), { ...moment, ...times, maxAgeMs: 2 * INTERVAL_MS })
+    const { price: older } = await reader.getPriceAt({ ...lookup, maxAgeMs: 5 * INTERVAL_MS })
     assert.equal(older?.round, (START / INTERVAL_MS) as Round)
-    const unknown = await reader.getPriceAt({ ...asked, pair: 'BTC-USD' })
+    const unknown = await reader.getPriceAt({ ...lookup, pair: 'BTC-USD' })
     assert.deepEqual([unknown.price, unknown.beforeMs, unknown.afterMs], [undefined, undefined, undefined])
   })
 

@@ -459,8 +459,8 @@ describe('queries of the price reader', () => {
 
     const reader = createPostgresPriceReader(parts, { url: database.url, network: 'test-network' })
     database.defer(() => reader.close())
-    const answers = await Promise.allSettled(Array.from({ length: 160 }, () => reader.getLatestRounds({})))
-    const refused = answers.filter(({ status }) => status === 'rejected')
+    const results = await Promise.allSettled(Array.from({ length: 160 }, () => reader.getLatestRounds({})))
+    const refused = results.filter(({ status }) => status === 'rejected')
     assert.ok(refused.length > 0 && refused.length < 160)
     assert.equal((await reader.getLatestRounds({})).length, 0)
     await reader.close()

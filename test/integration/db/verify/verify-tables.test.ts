@@ -262,10 +262,10 @@ describe('verifying the tables', () => {
     let written = false
     const source: RowReader = {
       ...reader,
-      async read(...asked) {
+      async read(...args) {
         if (!written) await openPriceTable(database).write([...later, priceRow({ price: price('77') })])
         written = true
-        return reader.read(...asked)
+        return reader.read(...args)
       },
     }
     const { found, result } = await verify(source, { expected: EXPECTED })
@@ -274,15 +274,15 @@ describe('verifying the tables', () => {
   })
 
   it('closes the connection to a server that does not respond, with or without a pending query', async (t) => {
-    for (const isAsked of [false, true]) {
+    for (const hasQuery of [false, true]) {
       const { database } = await databaseWith(t, [priceRow()])
       const server = await startSilentServer(t, database.url)
       const reader = openRowReader(database, { url: server.url })
       await reader.countBlocks()
       server.hang()
-      const asked = isAsked ? assert.rejects(reader.countBlocks()) : undefined
+      const pendingQuery = hasQuery ? assert.rejects(reader.countBlocks()) : undefined
       await reader.close()
-      await asked
+      await pendingQuery
     }
   })
 

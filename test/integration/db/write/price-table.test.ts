@@ -358,19 +358,19 @@ describe('the round length of a network', () => {
 
   it('is the same for all rows when nodes with different round lengths start concurrently on an empty table', async (t) => {
     const database = await createTestDatabase(t)
-    const answers = await Promise.allSettled(
+    const results = await Promise.allSettled(
       Array.from({ length: 8 }, (_, index) =>
         openPriceTable(database, { intervalMs: index % 2 === 0 ? INTERVAL_MS : MINUTE_MS }).write([
           priceRow({ pair: `P${index}-USD` }),
         ]),
       ),
     )
-    const wrote = answers.map(({ status }) => status === 'fulfilled')
+    const wrote = results.map(({ status }) => status === 'fulfilled')
     const [even, odd] = [0, 1].map((parity) => wrote.filter((_, index) => index % 2 === parity))
     assert.ok(even?.every(Boolean) !== odd?.every(Boolean), 'the nodes with one interval write')
     assert.ok(even?.some(Boolean) !== odd?.some(Boolean), 'the nodes with the other interval do not')
-    for (const answer of answers) {
-      if (answer.status === 'rejected') assert.equal((answer.reason as TableUnavailableError).code, 'other-interval')
+    for (const result of results) {
+      if (result.status === 'rejected') assert.equal((result.reason as TableUnavailableError).code, 'other-interval')
     }
   })
 })

@@ -14,7 +14,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { until } from '../../../helpers/until.ts'
 
-const QUESTION = Uint8Array.of(1, 2, 3)
+const REQUEST = Uint8Array.of(1, 2, 3)
 const NO_ABORT = new AbortController().signal
 
 interface SyncNode {
@@ -44,109 +44,109 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   }
 
   /** Two connected nodes; the second responds to requests. */
-  async function pair(answer: RequestHandler): Promise<readonly [SyncNode, SyncNode]> {
-    const [asking, asked] = await Promise.all([syncNode(), syncNode()])
-    asked.streams.serve(answer)
-    const connected = new Promise((resolve) => asking.streams.onPeer(resolve))
-    await asking.node.dial(asked.node)
-    assert.equal(await connected, asked.node.peerId)
-    return [asking, asked]
+  async function pair(handler: RequestHandler): Promise<readonly [SyncNode, SyncNode]> {
+    const [client, server] = await Promise.all([syncNode(), syncNode()])
+    server.streams.serve(handler)
+    const connected = new Promise((resolve) => client.streams.onPeer(resolve))
+    await client.node.dial(server.node)
+    assert.equal(await connected, server.node.peerId)
+    return [client, server]
   }
 
   it('return responses up to the maximum size, and leave no stream open', async () => {
-    const answer = new Uint8Array(SYNC_PROTOCOL.responseLimit).fill(7)
-    const [asking, asked] = await pair(async (question, peerId) => {
-      assert.deepEqual([question, peerId], [QUESTION, asking.node.peerId])
-      return answer
+    const response = new Uint8Array(SYNC_PROTOCOL.responseLimit).fill(7)
+    const [client, server] = await pair(async (request, peerId) => {
+      assert.deepEqual([request, peerId], [REQUEST, client.node.peerId])
+      return response
     })
-    assert.deepEqual(asking.streams.peers(), [asked.node.peerId])
-    const answers = await Promise.all(
+    assert.deepEqual(client.streams.peers(), [server.node.peerId])
+    const responses = await Promise.all(
       Array.from({ length: MAX_STREAMS_PER_CONNECTION }, () =>
-        asking.streams.request(asked.node.peerId, QUESTION, NO_ABORT),
+        client.streams.request(server.node.peerId, REQUEST, NO_ABORT),
       ),
     )
-    for (const received of answers) assert.ok(Buffer.from(received).equals(answer))
+    for (const received of responses) assert.ok(Buffer.from(received).equals(response))
     const open = () =>
-      [asking, asked].flatMap(({ node }) =>
+      [client, server].flatMap(({ node }) =>
         node.host
           .getConnections()
           .flatMap(({ streams }) => streams.filter(({ protocol }) => protocol === SYNC_PROTOCOL.name)),
       )
     await until(() => open().length === 0, 'all streams are closed')
-    assert.deepEqual([asking.clock.pending, asked.clock.pending], [0, 0])
+    assert.deepEqual([client.clock.pending, server.clock.pending], [0, 0])
   })
 
   it('fail when the peer refuses them, does not support the protocol or is not connected', async () => {
-    const [asking, asked] = await pair(async () => undefined)
-    await assert.rejects(asking.streams.request(asked.node.peerId, QUESTION, NO_ABORT), { code: 'broken' })
-    assert.equal(asked.counters.count('gp_sync_streams_failed_total', { code: 'refused' }), 1)
+    const [client, server] = await pair(async () => undefined)
+    await assert.rejects(client.streams.request(server.node.peerId, REQUEST, NO_ABORT), { code: 'broken' })
+    assert.equal(server.counters.count('gp_sync_streams_failed_total', { code: 'refused' }), 1)
     const silent = await syncNode()
-    await asking.node.dial(silent.node)
-    await assert.rejects(asking.streams.request(silent.node.peerId, QUESTION, NO_ABORT), { code: 'not-spoken' })
-    assert.ok(!asking.streams.peers().includes(silent.node.peerId))
-    await asked.node.stop()
-    await until(() => !asking.streams.peers().includes(asked.node.peerId), 'the peer is disconnected')
-    await assert.rejects(asking.streams.request(asked.node.peerId, QUESTION, NO_ABORT), { code: 'not-connected' })
+    await client.node.dial(silent.node)
+    await assert.rejects(client.streams.request(silent.node.peerId, REQUEST, NO_ABORT), { code: 'not-spoken' })
+    assert.ok(!client.streams.peers().includes(silent.node.peerId))
+    await server.node.stop()
+    await until(() => !client.streams.peers().includes(server.node.peerId), 'the peer is disconnected')
+    await assert.rejects(client.streams.request(server.node.peerId, REQUEST, NO_ABORT), { code: 'not-connected' })
   })
 
   it('are rejected by their length prefix when too long, and so are responses', async () => {
-    const [asking, asked] = await pair(async () => new Uint8Array(SYNC_PROTOCOL.responseLimit + 1))
-    await assert.rejects(asking.streams.request(asked.node.peerId, QUESTION, NO_ABORT), { code: 'too-long' })
+    const [client, server] = await pair(async () => new Uint8Array(SYNC_PROTOCOL.responseLimit + 1))
+    await assert.rejects(client.streams.request(server.node.peerId, REQUEST, NO_ABORT), { code: 'too-long' })
     const tooLong = new Uint8Array(SYNC_PROTOCOL.requestLimit + 1)
-    await assert.rejects(asking.streams.request(asked.node.peerId, tooLong, NO_ABORT), { code: 'broken' })
-    assert.equal(asked.counters.count('gp_sync_streams_failed_total', { code: 'too-long' }), 1)
+    await assert.rejects(client.streams.request(server.node.peerId, tooLong, NO_ABORT), { code: 'broken' })
+    assert.equal(server.counters.count('gp_sync_streams_failed_total', { code: 'too-long' }), 1)
   })
 
   it('time out when the request is missing or incomplete', async () => {
-    const [asking, asked] = await pair(async () => QUESTION)
-    const [silent, dripping] = await Promise.all([rawStream(asking, asked), rawStream(asking, asked)])
-    dripping.send(Uint8Array.of(QUESTION.length, 1))
+    const [client, server] = await pair(async () => REQUEST)
+    const [silent, dripping] = await Promise.all([rawStream(client, server), rawStream(client, server)])
+    dripping.send(Uint8Array.of(REQUEST.length, 1))
     silent.send(new Uint8Array(0))
-    await until(() => asked.clock.pending === 2, 'both timeouts are set')
-    await asked.clock.advance(STREAM_TIMEOUT_MS)
+    await until(() => server.clock.pending === 2, 'both timeouts are set')
+    await server.clock.advance(STREAM_TIMEOUT_MS)
     await until(() => silent.status !== 'open' && dripping.status !== 'open', 'both streams are reset')
-    assert.equal(asked.counters.count('gp_sync_streams_failed_total', { code: 'timeout' }), 2)
+    assert.equal(server.counters.count('gp_sync_streams_failed_total', { code: 'timeout' }), 2)
   })
 
   it('are limited to a few concurrent streams per connection', async () => {
-    const [asking, asked] = await pair(async () => QUESTION)
+    const [client, server] = await pair(async () => REQUEST)
     const streams = await Promise.all(
-      Array.from({ length: 4 * MAX_STREAMS_PER_CONNECTION }, () => rawStream(asking, asked)).map((opening) =>
+      Array.from({ length: 4 * MAX_STREAMS_PER_CONNECTION }, () => rawStream(client, server)).map((opening) =>
         opening.catch(() => undefined),
       ),
     )
-    await until(() => asked.clock.pending > 0, 'the timeouts are set')
-    assert.ok(asked.clock.pending <= MAX_STREAMS_PER_CONNECTION, `${asked.clock.pending}`)
-    await asked.clock.advance(STREAM_TIMEOUT_MS)
+    await until(() => server.clock.pending > 0, 'the timeouts are set')
+    assert.ok(server.clock.pending <= MAX_STREAMS_PER_CONNECTION, `${server.clock.pending}`)
+    await server.clock.advance(STREAM_TIMEOUT_MS)
     for (const stream of streams) stream?.abort(new Error('over'))
   })
 
   it('time out when the other side does not close its stream after the response', async () => {
-    const [asking, asked] = await pair(async () => QUESTION)
-    const stream = await rawStream(asking, asked)
+    const [client, server] = await pair(async () => REQUEST)
+    const stream = await rawStream(client, server)
     const messages = createMessageStream(stream, 10)
-    await messages.write(QUESTION)
-    assert.deepEqual((await messages.read()).slice(), QUESTION)
-    await until(() => asked.clock.pending === 1, 'the timeout is set')
-    await asked.clock.advance(STREAM_TIMEOUT_MS)
+    await messages.write(REQUEST)
+    assert.deepEqual((await messages.read()).slice(), REQUEST)
+    await until(() => server.clock.pending === 1, 'the timeout is set')
+    await server.clock.advance(STREAM_TIMEOUT_MS)
     await until(() => stream.status !== 'open', 'the stream is reset')
-    assert.equal(asked.clock.pending, 0)
+    assert.equal(server.clock.pending, 0)
   })
 
   it('end when the caller aborts them', async () => {
-    const [asking, asked] = await pair(() => new Promise(() => undefined))
+    const [client, server] = await pair(() => new Promise(() => undefined))
     const controller = new AbortController()
-    const answer = asking.streams.request(asked.node.peerId, QUESTION, controller.signal)
+    const response = client.streams.request(server.node.peerId, REQUEST, controller.signal)
     const reason = new Error('enough')
     await until(
       () =>
-        asked.node.host
+        server.node.host
           .getConnections()
           .some(({ streams }) => streams.some(({ protocol }) => protocol === SYNC_PROTOCOL.name)),
       'the request is received',
     )
     controller.abort(reason)
-    await assert.rejects(answer, reason)
-    assert.equal(asking.clock.pending, 0)
+    await assert.rejects(response, reason)
+    assert.equal(client.clock.pending, 0)
   })
 })

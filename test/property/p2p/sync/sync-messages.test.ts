@@ -37,7 +37,7 @@ const range: fc.Arbitrary<HistoryRange> = fc.record({ fromDay: day, untilMs }, p
 const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined })
 const kind = <const Kind extends string>(name: Kind) => fc.constant(name)
 
-const anyQuestion: fc.Arbitrary<SyncRequest> = fc.oneof(
+const anyRequest: fc.Arbitrary<SyncRequest> = fc.oneof(
   fc.record({ kind: kind('summary'), range: optional(range), mark: optional(hex(16)) }, plain),
   fc.record({ kind: kind('pending'), after: optional(id) }, plain),
   fc.record({ kind: kind('content'), ids: fc.array(id, { maxLength: MAX_IDS_PER_REQUEST }) }, plain),
@@ -45,7 +45,7 @@ const anyQuestion: fc.Arbitrary<SyncRequest> = fc.oneof(
   fc.record({ kind: kind('leaves'), range, day, after: optional(id) }, plain),
   fc.record({ kind: kind('attestations'), ids: fc.array(id, { maxLength: MAX_IDS_PER_REQUEST }) }, plain),
 )
-const anyAnswer: fc.Arbitrary<SyncResponse> = fc.oneof(
+const anyResponse: fc.Arbitrary<SyncResponse> = fc.oneof(
   fc.record({ kind: kind('refused'), code: fc.string({ maxLength: 20 }) }, plain),
   fc
     .tuple(
@@ -86,41 +86,41 @@ const anyAnswer: fc.Arbitrary<SyncResponse> = fc.oneof(
 )
 
 const NETWORK = { network: 'test-network' }
-const readQuestion = (bytes: Uint8Array): unknown => decodeSyncRequest(bytes, NETWORK)
-const readAnswer = (bytes: Uint8Array): unknown => decodeSyncResponse(bytes, NETWORK)
+const decodeRequest = (bytes: Uint8Array): unknown => decodeSyncRequest(bytes, NETWORK)
+const decodeResponse = (bytes: Uint8Array): unknown => decodeSyncResponse(bytes, NETWORK)
 const codecs = [
   {
     name: 'a question',
     type: 'SyncQuestion',
-    bytes: anyQuestion.map((question) => encodeSyncRequest(question, NETWORK)),
-    decode: readQuestion,
+    bytes: anyRequest.map((request) => encodeSyncRequest(request, NETWORK)),
+    decode: decodeRequest,
   },
   {
     name: 'an answer',
     type: 'SyncAnswer',
-    bytes: anyAnswer.map((answer) => encodeSyncResponse(answer, NETWORK)),
-    decode: readAnswer,
+    bytes: anyResponse.map((response) => encodeSyncResponse(response, NETWORK)),
+    decode: decodeResponse,
   },
 ]
 
 const ids = (count: number) =>
   Array.from({ length: count }, (_, index) => `0x${index.toString(16).padStart(64, '0')}` as StatementId)
 
-const questionFor = (count: number) => encodeSyncRequest({ kind: 'attestations', ids: ids(count) }, NETWORK)
+const encodeRequestFor = (count: number) => encodeSyncRequest({ kind: 'attestations', ids: ids(count) }, NETWORK)
 
 describe('sync messages', () => {
   it('round-trip requests through encoding and decoding', () => {
     fc.assert(
-      fc.property(anyQuestion, (question) => {
-        assert.deepEqual(readQuestion(encodeSyncRequest(question, NETWORK)), question)
+      fc.property(anyRequest, (request) => {
+        assert.deepEqual(decodeRequest(encodeSyncRequest(request, NETWORK)), request)
       }),
     )
   })
 
   it('round-trip responses through encoding and decoding', () => {
     fc.assert(
-      fc.property(anyAnswer, (answer) => {
-        assert.deepEqual(readAnswer(encodeSyncResponse(answer, NETWORK)), answer)
+      fc.property(anyResponse, (response) => {
+        assert.deepEqual(decodeResponse(encodeSyncResponse(response, NETWORK)), response)
       }),
     )
   })
@@ -175,8 +175,8 @@ describe('sync messages', () => {
 
   it('are decoded without a request or response when their type is unknown', () => {
     const unknown = Buffer.concat([Uint8Array.of(8, 1, 0x12, 12), Buffer.from(NETWORK.network), Uint8Array.of(0x7a, 0)])
-    assert.equal(readQuestion(unknown), 'unknown-kind')
-    assert.equal(readAnswer(unknown), 'unknown-kind')
+    assert.equal(decodeRequest(unknown), 'unknown-kind')
+    assert.equal(decodeResponse(unknown), 'unknown-kind')
   })
 
   const signers = Array.from({ length: MAX_SIGNATURES }, (_, index) => {
@@ -203,23 +203,23 @@ describe('sync messages', () => {
       messages: ids(count).map(() => new Uint8Array(4_608)),
     }),
   }
-  for (const [name, answer] of Object.entries(whole)) {
+  for (const [name, response] of Object.entries(whole)) {
     const limit = Number(name.split(' ')[1])
 
     it(`fit into a response at the maximum number of items, and are rejected above it: ${name}`, () => {
-      const bytes = encodeSyncResponse(answer(limit), NETWORK)
+      const bytes = encodeSyncResponse(response(limit), NETWORK)
       assert.ok(bytes.length <= SYNC_PROTOCOL.responseLimit, `${bytes.length} bytes`)
-      assert.deepEqual(readAnswer(bytes), answer(limit))
-      assert.equal(readAnswer(encodeSyncResponse(answer(limit + 1), NETWORK)), 'malformed')
+      assert.deepEqual(decodeResponse(bytes), response(limit))
+      assert.equal(decodeResponse(encodeSyncResponse(response(limit + 1), NETWORK)), 'malformed')
     })
   }
 
   it('fit into a request at the maximum number of ids, and are rejected above it', () => {
-    assert.ok(questionFor(MAX_IDS_PER_REQUEST).length <= SYNC_PROTOCOL.requestLimit)
-    assert.deepEqual(readQuestion(questionFor(MAX_IDS_PER_REQUEST)), {
+    assert.ok(encodeRequestFor(MAX_IDS_PER_REQUEST).length <= SYNC_PROTOCOL.requestLimit)
+    assert.deepEqual(decodeRequest(encodeRequestFor(MAX_IDS_PER_REQUEST)), {
       kind: 'attestations',
       ids: ids(MAX_IDS_PER_REQUEST),
     })
-    assert.equal(readQuestion(questionFor(MAX_IDS_PER_REQUEST + 1)), 'malformed')
+    assert.equal(decodeRequest(encodeRequestFor(MAX_IDS_PER_REQUEST + 1)), 'malformed')
   })
 })

@@ -17,12 +17,12 @@ const NO_DATA = '0xbad1e8f8'
 describe('FeedContract', () => {
   it('keeps the constants that it has read when an RPC endpoint serves only one request at a time', async () => {
     let isLimited = false
-    let answers = 0
+    let responseCount = 0
     const call = async (): Promise<string> => {
       if (isLimited) throw new ChainError('limit exceeded')
       isLimited = true
       // An empty text, or the number 32.
-      return `0x${'20'.padStart(64, '0')}${'0'.repeat(64 * Number(++answers <= 3))}`
+      return `0x${'20'.padStart(64, '0')}${'0'.repeat(64 * Number(++responseCount <= 3))}`
     }
     const feed = new FeedContract({ call, callForNumber: async () => 0n }, alice.address)
     for (let attempt = 0; attempt < 4; attempt++) {

@@ -8,7 +8,7 @@ import { getSampleFile } from '../../../helpers/addons/receipts/price-files.ts'
 const receipt = getSampleFile('price')
 
 /** What is said of a file without a price. */
-async function answerTo(content: Uint8Array | string): Promise<string> {
+async function getMessage(content: Uint8Array | string): Promise<string> {
   try {
     await check(content)
   } catch (error) {
@@ -38,7 +38,7 @@ describe('a file without a price', () => {
       ['Hello', /neither/],
       [Buffer.from([1, 0, 2, 0, 0]), /neither/],
     ]
-    for (const [content, expected] of files) assert.match(await answerTo(content), expected)
+    for (const [content, expected] of files) assert.match(await getMessage(content), expected)
   })
 
   it('is not reported as changed if it is truncated', async () => {

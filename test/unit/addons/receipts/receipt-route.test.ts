@@ -23,11 +23,11 @@ const SIGNED = attest(statement(), ...SIGNERS)
 
 async function requestReceipt(t: TestContext, data: StoredData) {
   const { attestation = SIGNED, excluded = false, signedDay, versions = [] } = data
-  const { ask, table } = await startApi(t)
+  const { request, table } = await startApi(t)
   table.rows = [committed(0, { attestation, excluded })]
   table.findDayProof = async () => signedDay
   table.listVersions = async () => versions.map(toSignedVersionJson)
-  return ask(`/v1/prices/${attestation.id}/receipt`)
+  return request(`/v1/prices/${attestation.id}/receipt`)
 }
 
 describe('/v1/prices/{id}/receipt', () => {

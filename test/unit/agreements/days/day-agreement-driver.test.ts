@@ -109,22 +109,22 @@ class DayNode implements DayTable, DaySigningHistory {
   }
 
   async readSignedDays(): Promise<readonly Readonly<Record<string, unknown>>[]> {
-    this.#answer()
+    this.#assertAvailable()
     return Array.from(this.stored.values(), toSignedDayJson)
   }
 
   async readStoredDays(days: readonly DayNumber[]): Promise<readonly Readonly<Record<string, unknown>>[]> {
-    this.#answer()
+    this.#assertAvailable()
     return days.flatMap((day) => this.stored.get(day) ?? []).map(toStoredDayJson)
   }
 
   async saveDay(day: StoredDay): Promise<void> {
-    this.#answer()
+    this.#assertAvailable()
     this.stored.set(day.record.day, day)
   }
 
   async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
-    this.#answer()
+    this.#assertAvailable()
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     const createIds = (round: Round) => Array.from({ length: this.statementsPerRound }, () => createStatementId(round))
     return rounds
@@ -132,7 +132,7 @@ class DayNode implements DayTable, DaySigningHistory {
       .map((round) => ({ pair: 'ETH-USD', source: 'coinbase', round, ids: createIds(round) }))
   }
 
-  #answer(): void {
+  #assertAvailable(): void {
     if (this.isAway) throw new Error('the database does not answer')
   }
 }

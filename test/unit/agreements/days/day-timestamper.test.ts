@@ -139,14 +139,14 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     'an expired certificate': { days: -1, reason: /expired/ },
     'a clock that is an hour ahead': { behindMs: HOUR_MS, reason: /clocks is wrong/ },
     'a clock that is an hour behind': { behindMs: -HOUR_MS, reason: /clocks is wrong/ },
-    'a web page': { answer: Buffer.from('<h1>Log in</h1>'), reason: /returned an invalid timestamp/ },
+    'a web page': { response: Buffer.from('<h1>Log in</h1>'), reason: /returned an invalid timestamp/ },
   }
   for (const [name, fault] of Object.entries(FAULTS)) {
     it(`rejects a response with ${name}, and explains why`, async (t) => {
-      const { reason, ...options } = { change: (bytes: Uint8Array) => bytes, answer: undefined, ...fault }
+      const { reason, ...options } = { change: (bytes: Uint8Array) => bytes, response: undefined, ...fault }
       const authority = await createAuthority(t, { ...CURVE, ...options })
       const trusted = 'isUnknown' in options ? await createAuthority(t, CURVE) : authority
-      const url = await serveStamps(t, (request) => options.answer ?? authority.stamp(options.change(request)))
+      const url = await serveStamps(t, (request) => options.response ?? authority.stamp(options.change(request)))
       const servers = [url.replace('//', '//user:secret@')]
       const { stamper, stamps, logger } = createStamper(t, { ...options, servers, trusted })
       await stamper.check()

@@ -6,10 +6,10 @@ import { formatInvitation } from '../../../../src/protocol/members/invitation.ts
 import { ADDRESSES, testMembership } from '../../../helpers/agreements/members/test-membership.ts'
 
 const [own, other, third] = ADDRESSES as [Address, Address, Address]
-const asking = testMembership({ state: 'founding', version: undefined, members: [] })
+const joining = testMembership({ state: 'founding', version: undefined, members: [] })
 const founder = {
-  ...asking,
-  current: asking.current && { ...asking.current, members: [{ signer: own, name: 'lagos' }] },
+  ...joining,
+  current: joining.current && { ...joining.current, members: [{ signer: own, name: 'lagos' }] },
 }
 
 it('the waiting room shows the founder the command that adds the connected nodes, once there are enough', () => {

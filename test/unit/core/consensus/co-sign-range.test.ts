@@ -41,12 +41,12 @@ function createNode(settings = networkSettings([alice, bob, carol, dave])) {
     void node.driver.propose(observe(amount, clock))
     await clock.advance(0)
   }
-  const answerTo = ({ id }: Attestation) => {
+  const getDecision = ({ id }: Attestation) => {
     const held = node.engine.pool.get(id)
     if (held?.signatures.has(alice.address)) return 'signed'
     return held?.refusals.get(alice.address)?.refusal.reason ?? 'undecided'
   }
-  return { ...node, feed, propose, answerTo }
+  return { ...node, feed, propose, getDecision }
 }
 
 function proposal(proposer: typeof bob, amount: string, delayMs = 0): Attestation {
@@ -69,7 +69,7 @@ describe('co-signing in a calm market', () => {
     await node.propose()
     for (const other of [proposal(bob, '2997'), proposal(carol, '3003'), proposal(dave, '3001')]) {
       await node.receive(other)
-      assert.equal(node.answerTo(other), 'signed')
+      assert.equal(node.getDecision(other), 'signed')
     }
     await node.clock.advance(INTERVAL_MS)
     assert.equal(node.feed.calls.length, 1)
@@ -83,9 +83,9 @@ describe('a proposal outside the range of the others', () => {
       const outlier = proposal(dave, amount)
       await node.receive(outlier)
       await node.clock.advance(STRAGGLER_MS - 1)
-      assert.equal(node.answerTo(outlier), 'undecided')
+      assert.equal(node.getDecision(outlier), 'undecided')
       await node.clock.advance(1)
-      assert.equal(node.answerTo(outlier), 'deviation')
+      assert.equal(node.getDecision(outlier), 'deviation')
     })
   }
 
@@ -95,10 +95,10 @@ describe('a proposal outside the range of the others', () => {
     const low = proposal(bob, '2985')
     await node.receive(low)
     await node.clock.advance(7_001)
-    assert.equal(node.answerTo(low), 'undecided')
+    assert.equal(node.getDecision(low), 'undecided')
     node.driver.handle({ kind: 'received', attestation: proposal(carol, '2980'), reemit: false })
     await node.clock.advance(0)
-    assert.equal(node.answerTo(low), 'signed')
+    assert.equal(node.getDecision(low), 'signed')
   })
 
   it('is not supported by a second proposal from the same signer', async () => {
@@ -107,7 +107,7 @@ describe('a proposal outside the range of the others', () => {
     const [first, second] = [proposal(dave, '2985'), proposal(dave, '2980')]
     await node.receive(first)
     await node.receive(second)
-    assert.deepEqual([node.answerTo(first), node.answerTo(second)], ['slot-contested', 'slot-contested'])
+    assert.deepEqual([node.getDecision(first), node.getDecision(second)], ['slot-contested', 'slot-contested'])
   })
 
   it('is not signed in a calm market while a quorum of signers has proposed, even if the round gets no price', async () => {
@@ -117,7 +117,7 @@ describe('a proposal outside the range of the others', () => {
     const outlier = proposal(dave, '2973')
     await node.receive(outlier)
     await node.clock.advance(DEADLINE_MS)
-    assert.equal(node.answerTo(outlier), 'deviation')
+    assert.equal(node.getDecision(outlier), 'deviation')
   })
 
   it('causes no warning in a round that has a price, when it is refused or when it expires', async () => {
@@ -144,7 +144,7 @@ describe('a proposal outside the range of the others', () => {
     const node = createNode(networkSettings([alice, bob, carol]))
     const lone = proposal(bob, '2973')
     await node.receive(lone)
-    assert.equal(node.answerTo(lone), 'signed')
+    assert.equal(node.getDecision(lone), 'signed')
   })
 })
 
@@ -154,9 +154,9 @@ describe('a lone proposal', () => {
     const lone = proposal(bob, '2973')
     await node.receive(lone)
     await node.clock.advance(PATIENCE_MS - 1)
-    assert.equal(node.answerTo(lone), 'undecided')
+    assert.equal(node.getDecision(lone), 'undecided')
     await node.clock.advance(1)
-    assert.equal(node.answerTo(lone), 'signed')
+    assert.equal(node.getDecision(lone), 'signed')
   })
 
   it('is not signed any sooner if it arrives before its round', async () => {
@@ -165,9 +165,9 @@ describe('a lone proposal', () => {
     const early = proposal(bob, '2973')
     await node.receive(early)
     await node.clock.advance(9_000 - BATCH_PAUSE_MS + PATIENCE_MS - 1)
-    assert.equal(node.answerTo(early), 'undecided')
+    assert.equal(node.getDecision(early), 'undecided')
     await node.clock.advance(1)
-    assert.equal(node.answerTo(early), 'signed')
+    assert.equal(node.getDecision(early), 'signed')
   })
 
   it('is not signed after the node stops', async () => {
@@ -180,17 +180,17 @@ describe('a lone proposal', () => {
 })
 
 describe('a late proposal in a round that has a price', () => {
-  for (const [delayMs, answer] of [
+  for (const [delayMs, expected] of [
     [STRAGGLER_MS, 'signed'],
     [STRAGGLER_MS + 1, 'outside-window'],
     [590_000, 'outside-window'],
   ] as const) {
-    it(`after ${delayMs} ms: ${answer}, without a request to the source`, async () => {
+    it(`after ${delayMs} ms: ${expected}, without a request to the source`, async () => {
       const node = await createPricedRound()
       await node.clock.advance(delayMs)
       const late = proposal(dave, '3000', delayMs)
       await node.receive(late)
-      assert.deepEqual([node.answerTo(late), node.feed.calls.length], [answer, 1])
+      assert.deepEqual([node.getDecision(late), node.feed.calls.length], [expected, 1])
     })
   }
 })
@@ -208,10 +208,10 @@ describe('a supported proposal that is far from the local price', () => {
   it('is signed once the source confirms it', async () => {
     const { node, middle } = await receiveFallenPrices()
     await node.clock.advance(PAIR_INTERVAL_MS)
-    assert.equal(node.answerTo(middle), 'undecided')
+    assert.equal(node.getDecision(middle), 'undecided')
     node.feed.always = priced({ price: '2950' })
     await node.clock.advance(PAIR_INTERVAL_MS)
-    assert.equal(node.answerTo(middle), 'signed')
+    assert.equal(node.getDecision(middle), 'signed')
     await node.receive(attest(middle.statement, bob, carol))
     await node.clock.advance(INTERVAL_MS)
     assert.equal(node.feed.calls.length, 3)
@@ -220,7 +220,7 @@ describe('a supported proposal that is far from the local price', () => {
   it('is refused with a warning if the source never confirms it', async () => {
     const { node, middle } = await receiveFallenPrices()
     await node.clock.advance(DEADLINE_MS)
-    assert.equal(node.answerTo(middle), 'deviation')
+    assert.equal(node.getDecision(middle), 'deviation')
     assert.match(node.logger.at('warn').join('\n'), /proposed 2955, observed here 3000: 1\.5% apart/)
     await node.clock.advance(INTERVAL_MS)
     assert.equal(node.feed.calls.length, 12)
@@ -229,7 +229,7 @@ describe('a supported proposal that is far from the local price', () => {
   it('causes no further request once the round has a price', async () => {
     const { node, middle } = await receiveFallenPrices()
     await node.receive(attest(middle.statement, bob, carol, dave))
-    assert.equal(node.answerTo(middle), 'deviation')
+    assert.equal(node.getDecision(middle), 'deviation')
     await node.clock.advance(INTERVAL_MS)
     assert.equal(node.feed.calls.length, 1)
   })
@@ -250,9 +250,9 @@ describe('the only proposal from after a sharp move', () => {
   it('is signed once the fourth signer counts as absent', async () => {
     const { node, fresh } = await receiveFreshPrice()
     await node.clock.advance(ABSENT_AFTER_MS - 1)
-    assert.equal(node.answerTo(fresh), 'undecided')
+    assert.equal(node.getDecision(fresh), 'undecided')
     await node.clock.advance(1)
-    assert.equal(node.answerTo(fresh), 'signed')
+    assert.equal(node.getDecision(fresh), 'signed')
   })
 
   it('is signed if the local source confirmed it during the wait, and has moved on since', async () => {
@@ -260,7 +260,7 @@ describe('the only proposal from after a sharp move', () => {
     await node.clock.advance(PAIR_INTERVAL_MS)
     node.feed.always = priced({ price: '2900' })
     await node.clock.advance(ABSENT_AFTER_MS)
-    assert.equal(node.answerTo(fresh), 'signed')
+    assert.equal(node.getDecision(fresh), 'signed')
   })
 
   for (const [laterLocalPrice, expected] of [
@@ -271,7 +271,7 @@ describe('the only proposal from after a sharp move', () => {
     it(`needs a local price that is close to it, and at least halfway there: ${laterLocalPrice}`, async () => {
       const { node, fresh } = await receiveFreshPrice(laterLocalPrice)
       await node.clock.advance(DEADLINE_MS)
-      assert.equal(node.answerTo(fresh), expected)
+      assert.equal(node.getDecision(fresh), expected)
     })
   }
 
@@ -280,7 +280,7 @@ describe('the only proposal from after a sharp move', () => {
     await node.clock.advance(ABSENT_AFTER_MS - 1_000)
     await node.receive(proposal(dave, '3000'))
     await node.clock.advance(DEADLINE_MS)
-    assert.equal(node.answerTo(fresh), 'deviation')
+    assert.equal(node.getDecision(fresh), 'deviation')
   })
 
   it('is refused if the round gets a price in the meantime', async () => {
@@ -288,6 +288,6 @@ describe('the only proposal from after a sharp move', () => {
     await node.clock.advance(PATIENCE_MS)
     await node.receive(attest(proposal(bob, '3000').statement, bob, carol))
     await node.clock.advance(DEADLINE_MS)
-    assert.equal(node.answerTo(fresh), 'deviation')
+    assert.equal(node.getDecision(fresh), 'deviation')
   })
 })

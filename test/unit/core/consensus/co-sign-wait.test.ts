@@ -67,9 +67,9 @@ function consider(
   engine.receive(attest({ ...proposal, proposer: own.address }, own))
   const startMs = clock.now().monoMs
   const requests: number[] = []
-  const answers: { readonly atMs: number; readonly answer: CoSignResult | { readonly thrown: unknown } }[] = []
-  const note = (answer: CoSignResult | { readonly thrown: unknown }): void => {
-    answers.push({ atMs: clock.now().monoMs - startMs, answer })
+  const results: { readonly atMs: number; readonly result: CoSignResult | { readonly thrown: unknown } }[] = []
+  const note = (result: CoSignResult | { readonly thrown: unknown }): void => {
+    results.push({ atMs: clock.now().monoMs - startMs, result })
   }
   const observations: LocalObservations = {
     getNearest(pair, about) {
@@ -83,14 +83,14 @@ function consider(
     { signer, observations, clock, pool: engine.engine.pool, changes: new ProposalChanges(clock) },
     { id: received.id, statement: proposal, settings, ...options },
   ).then(note, (thrown: unknown) => note({ thrown }))
-  return { engine, clock, history, requests, answers }
+  return { engine, clock, history, requests, results }
 }
 
 function full(): Attestation {
   return attest(proposed, proposer, ...atOnce)
 }
 
-const wasSigned = (answer: unknown): boolean => typeof answer === 'object' && answer !== null && 'signature' in answer
+const wasSigned = (result: unknown): boolean => typeof result === 'object' && result !== null && 'signature' in result
 
 describe('a signer', () => {
   it('does not wait when it is among the first', async () => {
@@ -98,7 +98,7 @@ describe('a signer', () => {
       const node = consider(own)
       await node.clock.advance(0)
       assert.deepEqual(
-        node.answers.map(({ answer }) => wasSigned(answer)),
+        node.results.map(({ result }) => wasSigned(result)),
         [true],
       )
     }
@@ -108,11 +108,11 @@ describe('a signer', () => {
     for (const own of [first, second, last]) {
       const node = consider(own)
       await node.clock.advance(getDelayMs(own) - 1)
-      assert.deepEqual([node.requests, node.answers], [[], []])
+      assert.deepEqual([node.requests, node.results], [[], []])
       await node.clock.advance(1)
       assert.deepEqual(node.requests, [getDelayMs(own)])
       assert.deepEqual(
-        node.answers.map(({ atMs, answer }) => [atMs, wasSigned(answer)]),
+        node.results.map(({ atMs, result }) => [atMs, wasSigned(result)]),
         [[getDelayMs(own), true]],
       )
     }
@@ -130,7 +130,7 @@ describe('a signer', () => {
     await node.clock.advance(getDelayMs(first) - 1)
     node.engine.receive(full())
     await node.clock.advance(1)
-    assert.deepEqual(node.answers, [{ atMs: getDelayMs(first), answer: { notNeeded: true } }])
+    assert.deepEqual(node.results, [{ atMs: getDelayMs(first), result: { notNeeded: true } }])
     assert.deepEqual([node.requests, node.history.writes], [[], []])
   })
 
@@ -144,7 +144,7 @@ describe('a signer', () => {
       node.engine.handle({ kind: 'tick' })
       await node.clock.advance(MAX_CO_SIGN_DELAY_MS)
       assert.deepEqual(
-        node.answers.map(({ answer }) => answer),
+        node.results.map(({ result }) => result),
         [{ notNeeded: true }],
         end,
       )
@@ -157,7 +157,7 @@ describe('a signer', () => {
     node.engine.receive(attest(proposed, proposer, ...atOnce.slice(1)))
     await node.clock.advance(getDelayMs(last))
     assert.deepEqual(
-      node.answers.map(({ answer }) => wasSigned(answer)),
+      node.results.map(({ result }) => wasSigned(result)),
       [true],
     )
   })
@@ -167,7 +167,7 @@ describe('a signer', () => {
     node.engine.receive(attest(statement({ proposer: proposer.address, price: price('3021.456') }), proposer))
     await node.clock.advance(getDelayMs(first))
     assert.deepEqual(
-      node.answers.map(({ answer }) => 'objection' in answer && answer.objection.code),
+      node.results.map(({ result }) => 'objection' in result && result.objection.code),
       ['slot-contested'],
     )
     assert.deepEqual(node.requests, [])
@@ -177,9 +177,9 @@ describe('a signer', () => {
     const node = consider(first)
     node.clock.jumpWall(-5_000)
     await node.clock.advance(getDelayMs(first) - 1)
-    assert.equal(node.answers.length, 0)
+    assert.equal(node.results.length, 0)
     await node.clock.advance(1)
-    assert.equal(node.answers.length, 1)
+    assert.equal(node.results.length, 1)
   })
 
   it('stops waiting when aborted, and leaves no timer behind', async () => {
@@ -190,7 +190,7 @@ describe('a signer', () => {
     stopping.abort(new Error('stopping'))
     await node.clock.settle()
     assert.deepEqual(
-      node.answers.map(({ answer }) => answer),
+      node.results.map(({ result }) => result),
       [{ thrown: stopping.signal.reason }],
     )
     assert.equal(node.clock.pending, timers - 1)
@@ -202,7 +202,7 @@ describe("a signer's delay", () => {
     const node = consider(last, { arrivesAfterMs: 58_000 })
     await node.clock.advance(1_000)
     assert.deepEqual(
-      node.answers.map(({ atMs, answer }) => [atMs, wasSigned(answer)]),
+      node.results.map(({ atMs, result }) => [atMs, wasSigned(result)]),
       [[1_000, true]],
     )
   })
@@ -223,7 +223,7 @@ describe("a signer's delay", () => {
     const node = consider(first, { arrivesAfterMs: 61_000 })
     await node.clock.advance(getDelayMs(first))
     assert.deepEqual(
-      node.answers.map(({ atMs, answer }) => [atMs, 'objection' in answer && answer.objection.code]),
+      node.results.map(({ atMs, result }) => [atMs, 'objection' in result && result.objection.code]),
       [[getDelayMs(first), 'outside-window']],
     )
   })
@@ -236,11 +236,11 @@ describe("a signer's delay", () => {
       },
     })
     await node.clock.advance(getDelayMs(first) + CO_SIGN_WAIT_MS + 1)
-    assert.equal(node.answers.length, 0)
+    assert.equal(node.results.length, 0)
     node.engine.receive(full())
     await node.clock.advance(getDelayMs(first))
     assert.deepEqual(
-      node.answers.map(({ answer }) => answer),
+      node.results.map(({ result }) => result),
       [{ notNeeded: true }],
     )
   })
@@ -255,7 +255,7 @@ describe("a signer's delay", () => {
     })
     await node.clock.advance(60_000 - 1)
     assert.deepEqual(
-      node.answers.map(({ atMs, answer }) => [atMs, wasSigned(answer)]),
+      node.results.map(({ atMs, result }) => [atMs, wasSigned(result)]),
       [[RECOVERED_MS + (60_000 - RECOVERED_MS) / 2, true]],
     )
   })
@@ -271,7 +271,7 @@ describe("a signer's delay", () => {
       })
       await node.clock.advance(getDelayMs(first) + FEED_MS)
       assert.deepEqual(
-        node.answers.map(({ answer }) => wasSigned(answer)),
+        node.results.map(({ result }) => wasSigned(result)),
         [!isFull],
       )
     }
@@ -286,10 +286,10 @@ describe("a signer's delay", () => {
       },
     })
     await node.clock.advance(TIMEOUT_MS + getDelayMs(first) - 1)
-    assert.equal(node.answers.length, 0)
+    assert.equal(node.results.length, 0)
     await node.clock.advance(1)
     assert.deepEqual(
-      node.answers.map(({ answer }) => 'objection' in answer && answer.objection.code),
+      node.results.map(({ result }) => 'objection' in result && result.objection.code),
       ['feed-down'],
     )
   })
@@ -332,7 +332,7 @@ describe('a signer without a local price', () => {
       await node.clock.advance(3 * ENGINE_SETTINGS.quietPeriodMs)
       await node.clock.advance(20_000)
       assert.deepEqual(
-        node.answers.map(({ answer }) => ('objection' in answer ? answer.objection.code : 'notNeeded' in answer)),
+        node.results.map(({ result }) => ('objection' in result ? result.objection.code : 'notNeeded' in result)),
         [isFull ? true : 'feed-down'],
       )
     }
@@ -345,7 +345,7 @@ describe('in an open network', () => {
   it('all signers sign immediately if all known signers fit in the set', async () => {
     const node = consider(last, { settings })
     await node.clock.advance(0)
-    assert.equal(node.answers.length, 1)
+    assert.equal(node.results.length, 1)
   })
 
   it('signers seen in the current or the previous round take turns', async () => {
@@ -355,8 +355,8 @@ describe('in an open network', () => {
     engine.receive(attest(statement({ pair: 'BTC-USD', proposer: proposer.address }), proposer, ...others.slice(20)))
     const node = consider(last, { settings, engine })
     await node.clock.advance(getDelayMs(last) - 1)
-    assert.equal(node.answers.length, 0)
+    assert.equal(node.results.length, 0)
     await node.clock.advance(1)
-    assert.equal(node.answers.length, 1)
+    assert.equal(node.results.length, 1)
   })
 })

@@ -73,10 +73,10 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   const decide = async (one: PriceStatement, others = settings): Promise<ReturnType<typeof reported>> => {
     const pool = { ...POOL, get: () => ({ isOpen: true, signatures }), isContested: () => contested }
     const components = { signer, observations, clock, pool, changes: new ProposalChanges(clock) }
-    const answer = coSign(components, { id: digest(one), statement: one, settings: others })
+    const result = coSign(components, { id: digest(one), statement: one, settings: others })
     await clock.settle()
     await clock.advance(0)
-    return reported(await answer)
+    return reported(await result)
   }
   const hold = (attestation: Attestation): void => {
     signatures = attestation.signatures
@@ -87,9 +87,9 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   return { clock, history, signer, requests, settings, decide, hold, contest }
 }
 
-function reported(answer: CoSignResult): Objection['code'] | 'signed' | 'not needed' {
-  if ('notNeeded' in answer) return 'not needed'
-  return 'objection' in answer ? answer.objection.code : 'signed'
+function reported(result: CoSignResult): Objection['code'] | 'signed' | 'not needed' {
+  if ('notNeeded' in result) return 'not needed'
+  return 'objection' in result ? result.objection.code : 'signed'
 }
 
 function observation(pair: string, own: Price = OWN_PRICE): Observation {
@@ -114,18 +114,18 @@ describe('a co-signing node', () => {
 
 describe('the co-sign window', () => {
   const edges = [
-    { name: 'exactly 60 s ago', agoMs: 60_000, answer: 'signed' },
-    { name: '60.001 s ago', agoMs: 60_001, answer: 'outside-window' },
-    { name: 'exactly 10 s ahead', agoMs: -10_000, answer: 'signed' },
-    { name: '10.001 s ahead', agoMs: -10_001, answer: 'outside-window' },
+    { name: 'exactly 60 s ago', agoMs: 60_000, expected: 'signed' },
+    { name: '60.001 s ago', agoMs: 60_001, expected: 'outside-window' },
+    { name: 'exactly 10 s ahead', agoMs: -10_000, expected: 'signed' },
+    { name: '10.001 s ahead', agoMs: -10_001, expected: 'outside-window' },
   ] as const
 
-  for (const { name, agoMs, answer } of edges) {
-    it(`${name}: ${answer}`, async () => {
+  for (const { name, agoMs, expected } of edges) {
+    it(`${name}: ${expected}`, async () => {
       const { clock, requests, decide } = createCoSigner()
       clock.jumpWall(agoMs)
-      assert.equal(await decide(proposed), answer)
-      assert.equal(requests.length, answer === 'signed' ? 1 : 0, 'number of price requests')
+      assert.equal(await decide(proposed), expected)
+      assert.equal(requests.length, expected === 'signed' ? 1 : 0, 'number of price requests')
     })
   }
 
@@ -150,19 +150,19 @@ describe('the co-sign window', () => {
 describe('the deviation', () => {
   const allowed = OWN_PRICE / 100n
   const edges = [
-    { name: 'none', proposes: OWN_PRICE, answer: 'signed' },
-    { name: 'exactly one percent above', proposes: OWN_PRICE + allowed, answer: 'signed' },
-    { name: 'one unit of 10^-18 beyond, above', proposes: OWN_PRICE + allowed + 1n, answer: 'deviation' },
-    { name: 'exactly one percent below', proposes: OWN_PRICE - allowed, answer: 'signed' },
-    { name: 'one unit of 10^-18 beyond, below', proposes: OWN_PRICE - allowed - 1n, answer: 'deviation' },
-    { name: 'the smallest price', proposes: 1n, answer: 'deviation' },
-    { name: 'the largest price', proposes: 10n ** 36n - 1n, answer: 'deviation' },
+    { name: 'none', proposes: OWN_PRICE, expected: 'signed' },
+    { name: 'exactly one percent above', proposes: OWN_PRICE + allowed, expected: 'signed' },
+    { name: 'one unit of 10^-18 beyond, above', proposes: OWN_PRICE + allowed + 1n, expected: 'deviation' },
+    { name: 'exactly one percent below', proposes: OWN_PRICE - allowed, expected: 'signed' },
+    { name: 'one unit of 10^-18 beyond, below', proposes: OWN_PRICE - allowed - 1n, expected: 'deviation' },
+    { name: 'the smallest price', proposes: 1n, expected: 'deviation' },
+    { name: 'the largest price', proposes: 10n ** 36n - 1n, expected: 'deviation' },
   ] as const
 
-  for (const { name, proposes, answer } of edges) {
-    it(`${name}: ${answer}`, async () => {
+  for (const { name, proposes, expected } of edges) {
+    it(`${name}: ${expected}`, async () => {
       const { decide } = createCoSigner()
-      assert.equal(await decide(statement({ price: proposes as Price })), answer)
+      assert.equal(await decide(statement({ price: proposes as Price })), expected)
     })
   }
 
@@ -209,18 +209,18 @@ describe('the published refusal', () => {
     const { signer, clock, settings } = createCoSigner()
     const observations = { getNearest: (pair: string) => Promise.resolve(observation(pair)), recheck: lookAgain }
     const changes = new ProposalChanges(clock)
-    const ask = async (one: PriceStatement) => {
-      const answer = coSign(
+    const requestSignature = async (one: PriceStatement) => {
+      const result = coSign(
         { signer, observations, clock, changes, pool: POOL },
         { id: digest(one), statement: one, settings },
       )
       await clock.advance(0)
-      const settled = await answer
+      const settled = await result
       return 'objection' in settled ? toRefusal(settled.objection, about) : undefined
     }
-    assert.equal((await ask(statement({ price: price('2000') })))?.ownPrice, OWN_PRICE)
-    assert.equal(await ask(proposed), undefined)
-    assert.equal((await ask(statement({ price: price('3000.01') })))?.signedInstead, digest(proposed))
+    assert.equal((await requestSignature(statement({ price: price('2000') })))?.ownPrice, OWN_PRICE)
+    assert.equal(await requestSignature(proposed), undefined)
+    assert.equal((await requestSignature(statement({ price: price('3000.01') })))?.signedInstead, digest(proposed))
   })
 })
 
@@ -231,11 +231,11 @@ describe('a node refuses', () => {
       getNearest: () => Promise.resolve({ reason: 'api.coinbase.com does not answer' }),
       recheck: lookAgain,
     }
-    const answer = await coSign(
+    const result = await coSign(
       { signer, observations, clock, changes: new ProposalChanges(clock), pool: POOL },
       { id: digest(proposed), statement: proposed, settings },
     )
-    assert.deepEqual(answer, { objection: { code: 'feed-down', message: 'api.coinbase.com does not answer' } })
+    assert.deepEqual(result, { objection: { code: 'feed-down', message: 'api.coinbase.com does not answer' } })
     assert.deepEqual(history.writes, [])
   })
 

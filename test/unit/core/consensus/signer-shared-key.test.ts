@@ -51,15 +51,15 @@ class Machines {
     const intoRoundMs = (this.clock.now().wallMs - OBSERVED_AT) % INTERVAL_MS
     await this.clock.advance(INTERVAL_MS - intoRoundMs)
     const observedAt = this.clock.now().wallMs
-    const answers = [...this.#running].map(async ([name, signer], index) => {
+    const results = [...this.#running].map(async ([name, signer], index) => {
       const own = statement({ observedAt, price: price(String(3_000 + index)) })
-      const answer = await signer.sign({ id: digest(own), statement: own, held: new Map() })
-      if ('objection' in answer) return []
+      const result = await signer.sign({ id: digest(own), statement: own, held: new Map() })
+      if ('objection' in result) return []
       this.signed.push(attest(own, alice))
       return [name]
     })
     await this.clock.advance(1_000)
-    const proposed = (await Promise.all(answers)).flat()
+    const proposed = (await Promise.all(results)).flat()
     for (const signer of this.#running.values()) {
       for (const attestation of this.#pending()) signer.checkSeenSignature(attestation)
     }

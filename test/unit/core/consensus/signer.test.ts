@@ -53,9 +53,9 @@ const conflicting = statement({ price: price('3021.46') })
 describe('Signer', () => {
   it("signs the statement's digest with the node's key", async () => {
     const { clock, sign } = createSigner()
-    const answer = sign(proposed)
+    const result = sign(proposed)
     await clock.advance(0)
-    const signed = await answer
+    const signed = await result
     assert.ok('signature' in signed)
     assert.deepEqual(recoverSigner(nobleSecp256k1, { id, signature: signed.signature }), { signer: bob.address })
   })
@@ -64,25 +64,25 @@ describe('Signer', () => {
     const { clock, history, sign } = createSigner()
     const { signatures } = attest(proposed, alice)
     let left = false
-    const answer = sign(proposed, signatures).then((signed) => {
+    const result = sign(proposed, signatures).then((signed) => {
       left = true
       return signed
     })
     await clock.settle()
     assert.equal(left, false)
     await clock.advance(0)
-    assert.ok('signature' in (await answer))
+    assert.ok('signature' in (await result))
     assert.deepEqual(history.writes, [[attest(proposed, alice, bob)]])
   })
 
   it('refuses to sign and logs an error when writing to disk fails', async () => {
     const { clock, history, logger, sign } = createSigner()
     history.refuses = new Error('disk full')
-    const answers = [sign(proposed), sign(statement({ pair: 'BTC-USD' }))]
+    const results = [sign(proposed), sign(statement({ pair: 'BTC-USD' }))]
     await clock.advance(0)
-    for (const answer of await Promise.all(answers)) {
-      assert.ok('objection' in answer)
-      assert.equal(answer.objection.code, 'disk')
+    for (const result of await Promise.all(results)) {
+      assert.ok('objection' in result)
+      assert.equal(result.objection.code, 'disk')
     }
     assert.match(logger.at('error').join('\n'), /GP_DATADIR/)
   })
@@ -90,9 +90,9 @@ describe('Signer', () => {
   it('signs again after a disk failure, including another statement for the same slot, and logs each change', async () => {
     const { clock, history, logger, sign } = createSigner()
     const signedNow = async (one: PriceStatement): Promise<boolean> => {
-      const answer = sign(one)
+      const result = sign(one)
       await clock.advance(0)
-      return 'signature' in (await answer)
+      return 'signature' in (await result)
     }
     history.refuses = new Error('disk full')
     assert.deepEqual([await signedNow(proposed), await signedNow(proposed)], [false, false])
@@ -116,19 +116,19 @@ describe('Signer', () => {
     const { clock, sign } = createSigner({ curve: failingCurve })
     const other = sign(statement({ pair: 'BTC-USD' }))
     await assert.rejects(sign(proposed), /cannot be signed/)
-    const answer = sign(conflicting)
+    const result = sign(conflicting)
     await clock.advance(0)
     assert.ok('signature' in (await other))
-    assert.ok('signature' in (await answer))
+    assert.ok('signature' in (await result))
   })
 })
 
 describe('Signer: concurrent requests', () => {
   it('are written to disk in one batch', async () => {
     const { clock, history, sign } = createSigner()
-    const answers = [sign(proposed), sign(statement({ pair: 'BTC-USD' })), sign(statement({ proposer: bob.address }))]
+    const results = [sign(proposed), sign(statement({ pair: 'BTC-USD' })), sign(statement({ proposer: bob.address }))]
     await clock.advance(0)
-    for (const answer of await Promise.all(answers)) assert.ok('signature' in answer)
+    for (const result of await Promise.all(results)) assert.ok('signature' in result)
     assert.deepEqual(
       history.writes.map((write) => write.length),
       [3],
@@ -138,9 +138,9 @@ describe('Signer: concurrent requests', () => {
 
   it('for different statements in one slot result in one signature and one refusal', async () => {
     const { clock, history, sign } = createSigner()
-    const answers = [sign(proposed), sign(conflicting)]
+    const results = [sign(proposed), sign(conflicting)]
     await clock.advance(0)
-    const [first, second] = await Promise.all(answers)
+    const [first, second] = await Promise.all(results)
     assert.ok(first && 'signature' in first)
     assert.ok(second && 'objection' in second)
     assert.equal(second.objection.code, 'slot-signed')
@@ -149,9 +149,9 @@ describe('Signer: concurrent requests', () => {
 
   it('for the same statement return the same signature', async () => {
     const { clock, sign } = createSigner()
-    const answers = [sign(proposed), sign(proposed)]
+    const results = [sign(proposed), sign(proposed)]
     await clock.advance(0)
-    const [first, second] = await Promise.all(answers)
+    const [first, second] = await Promise.all(results)
     assert.ok(first && 'signature' in first)
     assert.deepEqual(second, first)
   })
@@ -244,8 +244,8 @@ describe('Signer: incomplete signing history', () => {
   it('does not sign a statement from a round that began before the history was complete', async () => {
     const { history, sign } = createSigner()
     history.completeFromMs = proposed.round * INTERVAL_MS + 1
-    const answer = await sign(proposed)
-    assert.ok('objection' in answer)
+    const result = await sign(proposed)
+    assert.ok('objection' in result)
     assert.deepEqual(history.writes, [])
   })
 })
@@ -287,7 +287,7 @@ describe('Signer: a signature from its key that is missing from its history', ()
 /** A remote key whose signatures differ each time. The test supplies its responses. */
 function createRemoteKey() {
   const curve = createKeyedHashCurve()
-  const requests: { readonly retryForMs: number | undefined; answer(signs: boolean): Promise<void> }[] = []
+  const requests: { readonly retryForMs: number | undefined; respond(signs: boolean): Promise<void> }[] = []
   const key: TypedDataSigner = {
     ...createLocalSigner(curve, bob),
     isRemote: true,
@@ -296,7 +296,7 @@ function createRemoteKey() {
       const method = requests.length === 0 ? 'sign' : 'signAgain'
       requests.push({
         retryForMs,
-        async answer(signs) {
+        async respond(signs) {
           if (signs) resolve(curve[method](fromHex(data.digest), bob.privateKey.reveal()))
           else reject(new SigningError('timeout', 'it is away'))
         },
@@ -311,14 +311,14 @@ describe('Signer: a remote key', () => {
   it('is called only after the statement is on disk, and its signature is used only after that is on disk too', async () => {
     const { key, requests } = createRemoteKey()
     const { clock, history, sign } = createSigner({ key })
-    const answers = [sign(proposed, attest(proposed, alice).signatures), sign(proposed)]
+    const results = [sign(proposed, attest(proposed, alice).signatures), sign(proposed)]
     await clock.settle()
     assert.equal(requests.length, 0)
     await clock.advance(0)
     assert.deepEqual(history.writes, [[attest(proposed, alice)]])
-    await requests[0]?.answer(true)
+    await requests[0]?.respond(true)
     await clock.advance(0)
-    const [first, second] = await Promise.all(answers)
+    const [first, second] = await Promise.all(results)
     assert.ok(first && 'signature' in first)
     assert.deepEqual(second, first)
     assert.deepEqual(history.writes[1]?.[0]?.signatures.get(bob.address), first.signature)
@@ -330,9 +330,9 @@ describe('Signer: a remote key', () => {
     const { key, requests } = createRemoteKey()
     const { clock, history, sign } = createSigner({ key })
     history.refuses = new Error('disk full')
-    const answer = sign(proposed)
+    const result = sign(proposed)
     await clock.advance(0)
-    const refused = await answer
+    const refused = await result
     assert.ok('objection' in refused && refused.objection.code === 'disk')
     assert.equal(requests.length, 0)
   })
@@ -340,15 +340,15 @@ describe('Signer: a remote key', () => {
   it('may have signed even if it does not respond, so only the same statement is signed later', async () => {
     const { key, requests } = createRemoteKey()
     const { clock, sign } = createSigner({ key })
-    const answer = sign(proposed)
+    const result = sign(proposed)
     await clock.advance(0)
-    await requests[0]?.answer(false)
-    assert.deepEqual(await answer, { objection: { code: 'no-signature', message: 'it is away' } })
+    await requests[0]?.respond(false)
+    assert.deepEqual(await result, { objection: { code: 'no-signature', message: 'it is away' } })
     const other = await sign(conflicting)
     assert.ok('objection' in other && other.objection.code === 'slot-signed')
     const again = sign(proposed)
     await clock.advance(0)
-    await requests[1]?.answer(true)
+    await requests[1]?.respond(true)
     await clock.advance(0)
     assert.ok('signature' in (await again))
   })

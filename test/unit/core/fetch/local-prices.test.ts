@@ -47,15 +47,15 @@ describe('LocalPrices', () => {
   const kept = (observedAtMs: number, withinMs = MINUTE_MS): Promise<Result> =>
     prices.getNearest('ETH-USD', { observedAtMs, withinMs, untilMs: 0 })
   /** Requests prices the way the round observer does. */
-  const askForRound = async (): Promise<void> => {
+  const requestRoundPrices = async (): Promise<void> => {
     const need = { pairs: () => ['ETH-USD'], retry: { firstMs: 1_000, capMs: 1_000 }, spacingMs: 0, signal: never }
-    for await (const _answer of prices.getQueue('ETH', getRoundAt(NOW_MS, SETTINGS.intervalMs)).poll(need)) return
+    for await (const _result of prices.getQueue('ETH', getRoundAt(NOW_MS, SETTINGS.intervalMs)).poll(need)) return
   }
   const add = (observation: Observation): Promise<void> => {
     feed.next(() => Promise.resolve({ observations: [observation], failures: [] }))
-    return askForRound()
+    return requestRoundPrices()
   }
-  const askedAt = (): number[] => feed.calls.map(({ atMs }) => atMs)
+  const getRequestTimes = (): number[] => feed.calls.map(({ atMs }) => atMs)
 
   describe('stored observations', () => {
     it('returns the observation closest in time, earlier or later', async () => {
@@ -106,7 +106,7 @@ describe('LocalPrices', () => {
     it('requests a missing price immediately and stores it', async () => {
       assert.equal(getPrice(await near()), '3021.455')
       assert.equal(getPrice(await near()), '3021.455')
-      assert.deepEqual(askedAt(), [0])
+      assert.deepEqual(getRequestTimes(), [0])
     })
 
     it('sends one request per base currency for all waiting callers', async () => {
@@ -127,15 +127,15 @@ describe('LocalPrices', () => {
     it('shares a request with the start of a round, before and during a backoff', async () => {
       const slow = held(failing())
       feed.next(slow.step)
-      const [round, waiting] = [askForRound(), near()]
+      const [round, waiting] = [requestRoundPrices(), near()]
       await clock.settle()
       slow.release()
       await round
       await clock.advance(500)
-      assert.deepEqual(askedAt(), [0])
-      await askForRound()
+      assert.deepEqual(getRequestTimes(), [0])
+      await requestRoundPrices()
       assert.equal(getPrice(await waiting), '3021.455')
-      assert.deepEqual(askedAt(), [0, 500])
+      assert.deepEqual(getRequestTimes(), [0, 500])
     })
 
     it('does not repeat a request when one of several callers times out', async () => {
@@ -146,7 +146,7 @@ describe('LocalPrices', () => {
       assert.equal(getPrice(await leaving), undefined)
       slow.release()
       assert.equal(getPrice(await other), '3021.455')
-      assert.deepEqual(askedAt(), [0])
+      assert.deepEqual(getRequestTimes(), [0])
     })
 
     it('does not use an observation outside the requested window', async () => {
@@ -176,7 +176,7 @@ describe('LocalPrices', () => {
       const waiting = near()
       await clock.advance(10_000)
       assert.equal(getPrice(await waiting), '3021.455')
-      assert.deepEqual(askedAt(), [0, 2_000, 6_000])
+      assert.deepEqual(getRequestTimes(), [0, 2_000, 6_000])
     })
 
     it('retries a pair with an invalid rate and returns the other pairs', async () => {
@@ -192,10 +192,10 @@ describe('LocalPrices', () => {
       feed.always = failing('timeout')
       const waiting = near()
       await clock.advance(MINUTE_MS - 1)
-      let answered = false
-      void waiting.finally(() => (answered = true))
+      let isSettled = false
+      void waiting.finally(() => (isSettled = true))
       await clock.settle()
-      assert.equal(answered, false)
+      assert.equal(isSettled, false)
       await clock.advance(1)
       assert.match(getReason(await waiting), /timeout/)
       const attempts = feed.calls.length
@@ -236,10 +236,10 @@ describe('LocalPrices', () => {
       feed.always = failing()
       void near('ETH-USD', NOW_MS - 31_000)
       await clock.advance(29_500)
-      assert.ok((askedAt().at(-1) ?? 0) < 25_000)
+      assert.ok((getRequestTimes().at(-1) ?? 0) < 25_000)
       feed.always = priced()
       assert.equal(getPrice(await near()), '3021.455')
-      assert.equal(askedAt().at(-1), 29_500)
+      assert.equal(getRequestTimes().at(-1), 29_500)
     })
 
     it('logs an unexpected exception from the feed as an error and retries', async () => {
@@ -256,10 +256,10 @@ describe('LocalPrices', () => {
       feed.next(failing('rate-limited', 45_000))
       const waiting = near()
       await clock.advance(44_999)
-      assert.deepEqual(askedAt(), [0])
+      assert.deepEqual(getRequestTimes(), [0])
       await clock.advance(1)
       assert.equal(getPrice(await waiting), '3021.455')
-      assert.deepEqual(askedAt(), [0, 45_000])
+      assert.deepEqual(getRequestTimes(), [0, 45_000])
     })
 
     it('respects the retry time after the callers have timed out', async () => {
@@ -269,7 +269,7 @@ describe('LocalPrices', () => {
       assert.match(getReason(await first), /rate-limited/)
       const second = near('ETH-USD', NOW_MS + MINUTE_MS)
       await clock.advance(29_999)
-      assert.deepEqual(askedAt(), [0])
+      assert.deepEqual(getRequestTimes(), [0])
       await clock.advance(1)
       assert.equal(getPrice(await second), '3021.455')
     })
@@ -283,7 +283,7 @@ describe('LocalPrices', () => {
         })
         await clock.advance(100)
       }
-      const gaps = askedAt().map((ms, index) => ms - (askedAt()[index - 1] ?? -2_000))
+      const gaps = getRequestTimes().map((ms, index) => ms - (getRequestTimes()[index - 1] ?? -2_000))
       assert.ok(feed.calls.length > 1)
       assert.ok(
         gaps.every((gap) => gap >= 2_000),
@@ -324,12 +324,12 @@ describe('LocalPrices', () => {
       for (const stops of [false, true]) {
         const over = new AbortController()
         const need = { pairs: () => ['ETH-USD'], retry: { firstMs: 0, capMs: 0 }, spacingMs: 0, signal: over.signal }
-        const answers = prices.getQueue('ETH', getRoundAt(NOW_MS, SETTINGS.intervalMs)).poll(need)
-        assert.equal((await answers.next()).done, false)
+        const results = prices.getQueue('ETH', getRoundAt(NOW_MS, SETTINGS.intervalMs)).poll(need)
+        assert.equal((await results.next()).done, false)
         if (stops) await prices.stop()
         else over.abort()
         const calls = feed.calls.length
-        assert.equal((await answers.next()).done, true)
+        assert.equal((await results.next()).done, true)
         assert.equal(feed.calls.length, calls)
       }
     })

@@ -69,18 +69,18 @@ describe('RoundObserver', () => {
     return observer
   }
 
-  const askedAt = (): number[] => feed.calls.map(({ atMs }) => atMs)
+  const getRequestTimes = (): number[] => feed.calls.map(({ atMs }) => atMs)
   const rounds = (): number[] => proposed.map(({ round }) => round - ROUND)
 
   describe('with a working price feed', () => {
     it('requests and proposes one price at startup and one at the start of each round', async () => {
       const observer = await started()
-      assert.deepEqual(askedAt(), [0])
+      assert.deepEqual(getRequestTimes(), [0])
       await clock.advance(499_999)
-      assert.deepEqual(askedAt(), [0])
+      assert.deepEqual(getRequestTimes(), [0])
       await clock.advance(1)
       await clock.advance(2 * INTERVAL_MS)
-      assert.deepEqual(askedAt(), [0, 500_000, 1_100_000, 1_700_000])
+      assert.deepEqual(getRequestTimes(), [0, 500_000, 1_100_000, 1_700_000])
       assert.deepEqual(rounds(), [0, 1, 2, 3])
       assert.deepEqual(
         proposed.map(({ observation }) => getRoundAt(observation.observedAtMs, INTERVAL_MS) - ROUND),
@@ -108,7 +108,7 @@ describe('RoundObserver', () => {
       feed = new ScriptedFeed(clock)
       const observer = await started()
       await clock.advance(1)
-      assert.deepEqual(askedAt(), [0, 1])
+      assert.deepEqual(getRequestTimes(), [0, 1])
       assert.deepEqual(rounds(), [0, 1])
       await observer.stop()
     })
@@ -120,7 +120,7 @@ describe('RoundObserver', () => {
       const observer = await started({ random: 0 })
       await clock.advance(120_000)
       assert.deepEqual(
-        askedAt().map((ms) => Math.round(ms / 1_000)),
+        getRequestTimes().map((ms) => Math.round(ms / 1_000)),
         [0, 1, 3, 7, 15, 31, 61, 91],
       )
       await clock.advance(1_000)
@@ -132,7 +132,7 @@ describe('RoundObserver', () => {
       feed.next(failing(), failing(), failing())
       const observer = await started({ random: 1 })
       await clock.advance(10_000)
-      assert.deepEqual(askedAt(), [0, 500, 1_500, 3_500])
+      assert.deepEqual(getRequestTimes(), [0, 500, 1_500, 3_500])
       await observer.stop()
     })
 
@@ -194,7 +194,7 @@ describe('RoundObserver', () => {
       await prices.getNearest('ETH-USD', { observedAtMs, withinMs: 0, untilMs: observedAtMs + 1 })
       await clock.settle()
       assert.deepEqual(rounds(), [0])
-      assert.deepEqual(askedAt(), [0, 1_000, 3_000, 7_000, 10_000])
+      assert.deepEqual(getRequestTimes(), [0, 1_000, 3_000, 7_000, 10_000])
       await clock.advance(10_000)
       assert.equal(feed.calls.length, 5)
       await observer.stop()
@@ -290,9 +290,9 @@ describe('RoundObserver', () => {
       feed.next(failing('rate-limited', 45_000))
       const observer = await started()
       await clock.advance(44_999)
-      assert.deepEqual(askedAt(), [0])
+      assert.deepEqual(getRequestTimes(), [0])
       await clock.advance(1)
-      assert.deepEqual(askedAt(), [0, 45_000])
+      assert.deepEqual(getRequestTimes(), [0, 45_000])
       assert.deepEqual(rounds(), [0])
       await observer.stop()
     })
@@ -301,7 +301,7 @@ describe('RoundObserver', () => {
       feed.next(failing('rate-limited', 0), failing('rate-limited', 0))
       const observer = await started({ random: 0.5 })
       await clock.advance(3_000)
-      assert.deepEqual(askedAt(), [0, 750, 2_250])
+      assert.deepEqual(getRequestTimes(), [0, 750, 2_250])
       await observer.stop()
     })
 
@@ -309,9 +309,9 @@ describe('RoundObserver', () => {
       feed.next(failing('rate-limited', 520_000))
       const observer = await started()
       await clock.advance(519_999)
-      assert.deepEqual(askedAt(), [0])
+      assert.deepEqual(getRequestTimes(), [0])
       await clock.advance(1)
-      assert.deepEqual(askedAt(), [0, 520_000])
+      assert.deepEqual(getRequestTimes(), [0, 520_000])
       assert.deepEqual(rounds(), [1])
       await observer.stop()
     })
@@ -323,7 +323,7 @@ describe('RoundObserver', () => {
       const observer = await started()
       await clock.advance(500_000)
       assert.equal(feed.calls[0]?.signal.aborted, true)
-      assert.deepEqual(askedAt(), [0, 500_000])
+      assert.deepEqual(getRequestTimes(), [0, 500_000])
       assert.deepEqual(rounds(), [1])
       await observer.stop()
     })
@@ -372,7 +372,7 @@ describe('RoundObserver', () => {
       const observer = await started()
       clock.jumpWall(5 * INTERVAL_MS)
       await clock.advance(29_999)
-      assert.deepEqual(askedAt(), [0])
+      assert.deepEqual(getRequestTimes(), [0])
       await clock.advance(1)
       assert.deepEqual(rounds(), [5])
       await observer.stop()
@@ -382,7 +382,7 @@ describe('RoundObserver', () => {
       const observer = await started()
       clock.jumpWall(100_000)
       await clock.advance(400_000)
-      assert.deepEqual(askedAt(), [0, 30_000, 400_000])
+      assert.deepEqual(getRequestTimes(), [0, 30_000, 400_000])
       assert.deepEqual(rounds(), [0, 0, 1])
       assert.equal(counters.count('gp_rounds_missed_total', { pair: 'ETH-USD' }), 0)
       await observer.stop()
@@ -392,7 +392,7 @@ describe('RoundObserver', () => {
       const observer = await started()
       clock.jumpWall(9_000)
       await clock.advance(490_999)
-      assert.deepEqual(askedAt(), [0])
+      assert.deepEqual(getRequestTimes(), [0])
       await observer.stop()
     })
 
@@ -423,7 +423,7 @@ describe('RoundObserver', () => {
       observer.start()
       observer.start()
       await clock.advance(500_000)
-      assert.deepEqual(askedAt(), [0, 500_000])
+      assert.deepEqual(getRequestTimes(), [0, 500_000])
       await observer.stop()
     })
 

@@ -107,7 +107,7 @@ describe('a remote signer', () => {
     })
   }
 
-  const wrong: Readonly<Record<string, readonly [answer: (response: ServerResponse) => void, fault: SigningFault]>> = {
+  const wrong: Readonly<Record<string, readonly [respond: (response: ServerResponse) => void, fault: SigningFault]>> = {
     'a signature of another key': [
       (response) =>
         reply(response, { id: 1, result: toHex(testCurve.sign(fromHex(DATA.digest), bob.privateKey.reveal())) }),
@@ -136,11 +136,11 @@ describe('a remote signer', () => {
       { code: 'http-status', message: / 307/ },
     ],
   }
-  for (const [what, [answer, expected]] of Object.entries(wrong)) {
+  for (const [what, [respond, expected]] of Object.entries(wrong)) {
     it(`reports ${what} until there is a valid signature`, async (t) => {
       const mock = await startWeb3signerMock(t, [alice])
       const { signer, logger } = await open(mock)
-      mock.answers.push(answer, answer)
+      mock.responders.push(respond, respond)
       await assert.rejects(signer.sign(DATA), expected)
       const error: unknown = await signer.sign(DATA).catch((reason: unknown) => reason)
       assert.ok(error instanceof SigningError)
@@ -155,7 +155,7 @@ describe('a remote signer', () => {
   it('retries failed requests with growing delays for as long as the signature is useful', async (t) => {
     const mock = await startWeb3signerMock(t, [alice])
     const { signer, clock } = await open(mock)
-    mock.answers.push(...Array.from({ length: 10 }, () => unavailable))
+    mock.responders.push(...Array.from({ length: 10 }, () => unavailable))
     assert.deepEqual(await signer.sign(DATA, { retryForMs: 60_000 }), EXPECTED)
     assert.equal(clock.nowMs, 250 + 500 + 1_000 + 7 * 2_000)
     mock.isAway = true
@@ -166,7 +166,7 @@ describe('a remote signer', () => {
   it('gives up on a request that takes too long', async (t) => {
     const mock = await startWeb3signerMock(t, [alice])
     const { signer, clock } = await open(mock)
-    mock.answers.push(() => clock.timeouts.forEach((end) => end()))
+    mock.responders.push(() => clock.timeouts.forEach((end) => end()))
     await assert.rejects(signer.sign(DATA), { code: 'timeout' })
     assert.deepEqual(await signer.sign(DATA), EXPECTED)
     assert.equal(clock.timeouts.length, 0)
@@ -183,7 +183,7 @@ describe('a remote signer', () => {
   it('aborts requests when it is stopped', async (t) => {
     const mock = await startWeb3signerMock(t, [alice])
     const { signer, clock, logger } = await open(mock)
-    mock.answers.push(() => signer.stop())
+    mock.responders.push(() => signer.stop())
     await assert.rejects(signer.sign(DATA, { retryForMs: 60_000 }), { code: 'unreachable' })
     assert.equal(clock.nowMs, 0)
     assert.deepEqual(logger.at('warn'), [])
@@ -196,7 +196,7 @@ describe('a remote signer', () => {
     const errors: unknown[] = []
     for (const isAway of [false, true]) {
       mock.isAway = isAway
-      mock.answers.push(unavailable)
+      mock.responders.push(unavailable)
       await signer.sign(DATA).catch((error: unknown) => errors.push(error))
     }
     assert.equal(errors.length, 2)

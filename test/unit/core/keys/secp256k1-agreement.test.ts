@@ -86,9 +86,9 @@ describe('libsecp256k1 and @noble/secp256k1', { skip: fault?.reason ?? false }, 
     fc.assert(
       fc.property(number, key, modification, (digest, privateKey, modify) => {
         const signature = modify(native.sign(bytes32(digest), bytes32(privateKey)))
-        const answers = recoverBothWays(native, bytes32(digest), signature)
-        assert.deepEqual(answers, recoverBothWays(nobleSecp256k1, bytes32(digest), signature), toHex(signature))
-        seen.add(isErr(answers.checked) ? answers.checked.error : 'signer')
+        const results = recoverBothWays(native, bytes32(digest), signature)
+        assert.deepEqual(results, recoverBothWays(nobleSecp256k1, bytes32(digest), signature), toHex(signature))
+        seen.add(isErr(results.checked) ? results.checked.error : 'signer')
       }),
       { numRuns: 100 },
     )

@@ -199,8 +199,8 @@ describe('reading an error response', () => {
   }
 })
 
-const ask = (name: ExchangeName, answer: unknown, observedAtMs = REQUEST.observedAtMs) =>
-  parseExchangeResponse(JSON.stringify(answer), {
+const parseResponse = (name: ExchangeName, response: unknown, observedAtMs = REQUEST.observedAtMs) =>
+  parseExchangeResponse(JSON.stringify(response), {
     ...REQUEST,
     exchange: EXCHANGES[name],
     serverName: name,
@@ -212,7 +212,7 @@ describe('exchange responses', () => {
     const exchange = EXCHANGES[name]
 
     it(`are parsed from the example for ${name}`, () => {
-      const { observations, failures: faults } = ask(name, exchange.example, 0)
+      const { observations, failures: faults } = parseResponse(name, exchange.example, 0)
       const { pricePath: at, timePath: time } = exchange
       assert.ok(
         faults.length === 0,
@@ -225,11 +225,12 @@ describe('exchange responses', () => {
     it(`are simulated for ${name}`, () => {
       const url = new URL(fillTemplate(exchange.url, 'ETH-USD', exchange))
       const at = { seed: 'test', timeMs: REQUEST.observedAtMs }
-      const answer = (failure?: 'stale') => createSimulatedResponse(name, url.pathname + url.search, { ...at, failure })
-      const prices = ask(name, answer()).observations.map(({ price }) => formatPrice(price))
+      const simulateResponse = (failure?: 'stale') =>
+        createSimulatedResponse(name, url.pathname + url.search, { ...at, failure })
+      const prices = parseResponse(name, simulateResponse()).observations.map(({ price }) => formatPrice(price))
       assert.deepEqual(prices.map(Number), [Number(computeSimulatedRates('ETH', at)['USD'])])
       if (exchange.timePath === undefined) return
-      assert.match(ask(name, answer('stale')).failures[0]?.reason ?? '', /ETH-USD .* 60 min old/)
+      assert.match(parseResponse(name, simulateResponse('stale')).failures[0]?.reason ?? '', /ETH-USD .* 60 min old/)
     })
   }
 
@@ -241,18 +242,18 @@ describe('exchange responses', () => {
   })
 
   it('are rejected when their price is more than five minutes old', () => {
-    const answer = [{ price: '1', timestampms: REQUEST.observedAtMs }]
+    const response = [{ price: '1', timestampms: REQUEST.observedAtMs }]
     const limitMs = REQUEST.observedAtMs + 5 * 60_000
-    assert.equal(ask('gemini', answer, limitMs).observations.length, 1)
-    assert.match(ask('gemini', answer, limitMs + 1).failures[0]?.reason ?? '', /ETH-USD .* 5 min old/)
+    assert.equal(parseResponse('gemini', response, limitMs).observations.length, 1)
+    assert.match(parseResponse('gemini', response, limitMs + 1).failures[0]?.reason ?? '', /ETH-USD .* 5 min old/)
   })
 
   it("blame the local clock when a price is current according to the exchange's clock", () => {
     const serverMs = REQUEST.observedAtMs - 3_600_000
     const reasonFor = (tradeMs: number) => {
-      const asked = { ...REQUEST, exchange: EXCHANGES.gemini, times: { dateMs: serverMs, cacheAgeMs: undefined } }
+      const request = { ...REQUEST, exchange: EXCHANGES.gemini, times: { dateMs: serverMs, cacheAgeMs: undefined } }
       return (
-        parseExchangeResponse(JSON.stringify([{ price: '1', timestampms: tradeMs }]), asked).failures[0]?.reason ?? ''
+        parseExchangeResponse(JSON.stringify([{ price: '1', timestampms: tradeMs }]), request).failures[0]?.reason ?? ''
       )
     }
     assert.match(reasonFor(serverMs - 1_000), /current by its own clock.*check the clock of this machine/)
@@ -260,14 +261,14 @@ describe('exchange responses', () => {
   })
 
   it('are rejected when the time of the price is missing or not a Unix time', () => {
-    const answers = [[{ price: '1' }], [{ price: '1', date: '2025-01-01' }]]
-    const [missing, invalid] = answers.map((answer) => ask('bitstamp', answer).failures[0]?.reason)
+    const responses = [[{ price: '1' }], [{ price: '1', date: '2025-01-01' }]]
+    const [missing, invalid] = responses.map((response) => parseResponse('bitstamp', response).failures[0]?.reason)
     assert.match(missing ?? '', /^bitstamp .*ETH-USD /)
     assert.match(invalid ?? '', /^bitstamp .* ETH-USD: .*"2025-01-01"$/)
   })
 
   it('can report an error with status 200, as Kraken does', () => {
-    assert.throws(() => ask('kraken', { error: ['EQuery:Unknown asset pair'] }), {
+    assert.throws(() => parseResponse('kraken', { error: ['EQuery:Unknown asset pair'] }), {
       code: 'error-answer',
       message: /^kraken .* "EQuery:Unknown asset pair": .*GP_PAIRS/,
     })
@@ -279,24 +280,29 @@ describe('exchange responses', () => {
       'EAPI:Rate limit exceeded',
       'EService:Throttled: 1700000000',
     ]) {
-      assert.throws(() => ask('kraken', { error: [message] }), { code: 'rate-limited', message: /^(?!.*GP_PAIRS)/ })
+      assert.throws(() => parseResponse('kraken', { error: [message] }), {
+        code: 'rate-limited',
+        message: /^(?!.*GP_PAIRS)/,
+      })
     }
   })
 
-  for (const [name, answer, message] of [
+  for (const [name, response, message] of [
     ['coinbase', { errors: [{ id: 'rate_limit_exceeded', message: 'Too many requests' }] }, '"Too many requests"'],
     ['bitstamp', { response_code: '400.002', response_explanation: 'Too many' }, '"Too many"'],
     ['gemini', { result: 'error', reason: 'InvalidSymbol', message: 'Unsupported symbol' }, '"Unsupported symbol"'],
   ] as const) {
     it(`include the message when ${name} reports an error`, () =>
-      assert.equal(findErrorMessage(JSON.stringify(answer)), message))
+      assert.equal(findErrorMessage(JSON.stringify(response)), message))
   }
 
   it('yield no price if they contain no trade', () => {
     for (const name of ['bitstamp', 'gemini'] as const) {
-      assert.throws(() => ask(name, []), { code: 'unexpected-shape', message: /ETH-USD: .*GP_PAIRS/ })
+      assert.throws(() => parseResponse(name, []), { code: 'unexpected-shape', message: /ETH-USD: .*GP_PAIRS/ })
     }
-    assert.throws(() => ask('kraken', { error: [], result: { XETHZUSD: [], last: '0' } }), { code: 'unexpected-shape' })
+    assert.throws(() => parseResponse('kraken', { error: [], result: { XETHZUSD: [], last: '0' } }), {
+      code: 'unexpected-shape',
+    })
   })
 })
 

@@ -170,9 +170,9 @@ describe('while the table is unavailable', () => {
     const attemptsAt: number[] = []
     const startedMs = clock.now().monoMs
     for (let elapsed = 0; elapsed < 90_000; elapsed += 10) {
-      const before = table.asked
+      const before = table.callCount
       await clock.advance(10)
-      if (table.asked > before) attemptsAt.push(clock.now().monoMs - startedMs)
+      if (table.callCount > before) attemptsAt.push(clock.now().monoMs - startedMs)
     }
     const gaps = attemptsAt.slice(1).map((at, index) => at - (attemptsAt[index] ?? 0))
     assert.deepEqual(gaps, [500, 1_000, 2_000, 4_000, 8_000, 15_000, 15_000, 15_000, 15_000])
@@ -298,7 +298,7 @@ describe('stop', () => {
     assert.match(logger.at('info').at(-1) ?? '', /^stopped .* saved on disk/)
     gate.resolve()
     await clock.advance(MINUTE_MS)
-    assert.deepEqual([outcomes, table.asked, clock.pending], [[], 1, 0])
+    assert.deepEqual([outcomes, table.callCount, clock.pending], [[], 1, 0])
   })
 
   it('logs no warning about a write that fails after the wait has ended', async () => {
@@ -324,13 +324,13 @@ describe('stop', () => {
     writer.start()
     writer.enqueue(first)
     await clock.advance(10_000)
-    const attempts = table.asked
+    const attempts = table.callCount
     await writer.stop()
-    assert.equal(table.asked, attempts)
+    assert.equal(table.callCount, attempts)
     assert.match(logger.at('info').at(-1) ?? '', /^stopped .* saved on disk/)
     writer.enqueue(second)
     await clock.advance(MINUTE_MS)
-    assert.equal(table.asked, attempts)
+    assert.equal(table.callCount, attempts)
     assert.equal(clock.pending, 0)
   })
 })
@@ -344,7 +344,7 @@ it('a table with a different round length stops the writer, and is reported once
   writer.enqueue(second)
   await clock.advance(MINUTE_MS)
   assert.deepEqual(fatal, [table.fault])
-  assert.equal(table.asked, 1)
+  assert.equal(table.callCount, 1)
   assert.deepEqual(outcomes, [])
   assert.equal(writer.getProblem(), 'The interval is another one.')
   assert.equal(logger.at('error').length, 1)
@@ -358,9 +358,9 @@ it('each row is reported once, even in the largest networks', async () => {
   for (let index = 0; index < 3 * 64 * 64; index++) table.committed.add(`0x${index}` as StatementId)
   writer.start()
   await clock.advance(POLL_INTERVAL_MS - 1)
-  const asked = table.reads.length
+  const readCount = table.reads.length
   await clock.advance(POLL_INTERVAL_MS)
-  assert.ok(table.reads.length > asked)
+  assert.ok(table.reads.length > readCount)
   const reported = events.flatMap((event) => (event.kind === 'committed' ? event.rows.length : []))
   assert.deepEqual(reported, [table.committed.size])
 })

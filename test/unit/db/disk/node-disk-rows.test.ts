@@ -265,14 +265,14 @@ describe('a full disk', () => {
     )
     const sign = async (rounds: number): Promise<SignResult> => {
       const { attestation } = later(rounds)
-      const answer = signer.sign({ ...attestation, held: attestation.signatures })
+      const result = signer.sign({ ...attestation, held: attestation.signatures })
       await clock.advance(0)
-      return answer
+      return result
     }
     let signed = 0
-    let answer = await sign(signed)
-    while ('signature' in answer) answer = await sign(++signed)
-    assert.equal(answer.objection.code, 'disk')
+    let result = await sign(signed)
+    while ('signature' in result) result = await sign(++signed)
+    assert.equal(result.objection.code, 'disk')
     assert.match(logger.at('error').join(), /^cannot sign: .*GP_DATADIR/)
     assert.ok(signed > 0)
     assert.equal(history.loadSince('test-network', round(0)).length, signed)

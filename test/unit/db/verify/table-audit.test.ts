@@ -78,7 +78,7 @@ describe('TableAudit', () => {
     )
     await clock.advance(11_000)
     assert.equal(audit.validatedRowCount, 200)
-    const reads = source.asked.filter((what) => what.startsWith('read'))
+    const reads = source.queries.filter((what) => what.startsWith('read'))
     assert.equal(reads.length, 1)
   })
 
@@ -202,14 +202,14 @@ describe('TableAudit', () => {
     const { audit, clock } = createAudit(t, source)
     audit.start()
     await clock.advance(10_000)
-    source.asked.length = 0
+    source.queries.length = 0
     source.add(trueRow(), trueRow())
     await clock.advance(MINUTE_MS)
-    assert.deepEqual(source.asked, ['changes'])
+    assert.deepEqual(source.queries, ['changes'])
     assert.equal(audit.validatedRowCount, 22)
     await clock.advance(10 * MINUTE_MS)
     assert.deepEqual(
-      source.asked.filter((what) => what !== 'changes'),
+      source.queries.filter((what) => what !== 'changes'),
       ['clashes'],
     )
   })
@@ -252,7 +252,7 @@ describe('TableAudit', () => {
     assert.equal(audit.validatedRowCount, 64)
     assert.deepEqual(found, [])
     assert.deepEqual(
-      source.asked.filter((what) => what.startsWith('read')),
+      source.queries.filter((what) => what.startsWith('read')),
       ['read prices 32-64', 'read prices 0-32'],
     )
   })
@@ -310,9 +310,9 @@ describe('TableAudit', () => {
     await clock.advance(10_000)
     await audit.stop()
     await audit.stop()
-    const asked = source.asked.length
+    const queryCount = source.queries.length
     await clock.advance(HOUR_MS)
-    assert.equal(source.asked.length, asked)
+    assert.equal(source.queries.length, queryCount)
     await createAudit(t, source).audit.stop()
   })
 
@@ -321,8 +321,8 @@ describe('TableAudit', () => {
     const { audit, clock } = createAudit(t, source)
     audit.start()
     await clock.advance(HOUR_MS)
-    source.asked.length = 0
+    source.queries.length = 0
     await clock.advance(HOUR_MS)
-    assert.ok(source.asked.length <= 60, `${source.asked.length} statements`)
+    assert.ok(source.queries.length <= 60, `${source.queries.length} statements`)
   })
 })

@@ -16,9 +16,9 @@ interface TestPublisher {
   readonly sent: { readonly atMs: number; readonly status: WireStatus }[]
   peers: number
   /** The number of status reports created. */
-  asked: number
+  callCount: number
   /** Resolves when a message has been published. */
-  answer: Promise<void>
+  gate: Promise<void>
   join(): void
 }
 
@@ -36,15 +36,15 @@ function createPublisher({ random = 0.5, intervalMs = 15_000, wallMs = OBSERVED_
     counters,
     sent,
     peers,
-    asked: 0,
-    answer: Promise.resolve(),
+    callCount: 0,
+    gate: Promise.resolve(),
     join: () => listeners.forEach((listener) => listener()),
     publisher: new StatusPublisher(
       {
         topic: {
           publish: (data) => {
             sent.push({ atMs: clock.now().monoMs - startMs, status: StatusMessage.decode(data) })
-            return work.peers < 0 ? Promise.reject(new Error('no')) : work.answer.then(() => work.peers)
+            return work.peers < 0 ? Promise.reject(new Error('no')) : work.gate.then(() => work.peers)
           },
           countPeers: () => Math.abs(work.peers),
           onPeer(listener) {
@@ -58,7 +58,7 @@ function createPublisher({ random = 0.5, intervalMs = 15_000, wallMs = OBSERVED_
         counters,
         logger,
         intervalMs: () => intervalMs,
-        report: () => report({ outbox: (work.asked += 1) }),
+        report: () => report({ outbox: (work.callCount += 1) }),
       },
       { ...status(), settings: LOCAL_SETTINGS },
     ),
@@ -116,7 +116,7 @@ describe('StatusPublisher', () => {
     node.peers = 1
     await node.clock.advance(10_000)
     assert.deepEqual(times(node), [3_000])
-    assert.equal(node.asked, 1)
+    assert.equal(node.callCount, 1)
   })
 
   it('publishes earlier when a new peer subscribes, but at most once per half interval', async () => {
@@ -224,7 +224,7 @@ describe('StatusPublisher', () => {
   it('publishes nothing more if it is stopped during publishing', async () => {
     const node = createPublisher()
     const sent = Promise.withResolvers<void>()
-    node.answer = sent.promise
+    node.gate = sent.promise
     node.publisher.start()
     await node.clock.advance(0)
     node.publisher.stop()

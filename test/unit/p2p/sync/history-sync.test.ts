@@ -23,7 +23,7 @@ import {
   SETTINGS,
   type TestSync,
   type TestSyncOptions,
-  answerIn,
+  decodeResponse,
   committed,
   createTestSync,
   advanceUntilSettled,
@@ -44,7 +44,7 @@ function twoNodes({
   const there = createTestSync(theirOptions)
   here.signerPeers.add('there')
   there.signerPeers.add('peer')
-  here.streams.connect('there', (question) => there.respond(question))
+  here.streams.connect('there', (request) => there.respond(request))
   return { here, there, sync: () => syncWith(here) }
 }
 
@@ -86,18 +86,18 @@ describe('HistorySync', () => {
     const all = rounds(4 * ROUNDS_A_DAY)
     await write(there, ...all)
     const days = (): UtcDay[] =>
-      here.streams.asked.flatMap(({ question }) => (question.kind === 'leaves' ? [question.day] : []))
+      here.streams.requests.flatMap(({ request }) => (request.kind === 'leaves' ? [request.day] : []))
     const ending = new AbortController()
-    here.streams.connect('there', (question) => {
+    here.streams.connect('there', (request) => {
       if (days().length > 2) ending.abort(new SyncError('timeout', 'too long', { reason: 'session-time' }))
-      return there.respond(question)
+      return there.respond(request)
     })
     const first = await syncWith(here, { signal: ending.signal })
     assert.deepEqual([first.outcome, first.reason], ['stopped', 'session-time'])
     const newest = all.slice(0, first.written).map(({ id }) => id)
     assert.ok(newest.length >= ROUNDS_A_DAY && newest.length < all.length, `${newest.length} rows`)
     assert.deepEqual(here.table.ids, newest.toSorted())
-    here.streams.connect('there', (question) => there.respond(question))
+    here.streams.connect('there', (request) => there.respond(request))
     assert.equal((await sync()).written, all.length - newest.length)
     assert.deepEqual(
       days(),
@@ -113,9 +113,9 @@ describe('HistorySync', () => {
     const peers = ['one', 'two', 'three']
     for (const peerId of peers) {
       there.signerPeers.add(peerId)
-      here.streams.connect(peerId, async (question) => {
+      here.streams.connect(peerId, async (request) => {
         await here.clock.sleep(10)
-        return there.respond(question, peerId)
+        return there.respond(request, peerId)
       })
     }
     const { signal } = new AbortController()
@@ -125,7 +125,7 @@ describe('HistorySync', () => {
     )
     assert.deepEqual(here.table.ids, there.table.ids)
     assert.ok(results.every(({ written, present }) => written > 0 && present === 0))
-    const days = here.streams.asked.flatMap(({ question }) => (question.kind === 'leaves' ? [question.day] : []))
+    const days = here.streams.requests.flatMap(({ request }) => (request.kind === 'leaves' ? [request.day] : []))
     assert.equal(new Set(days).size, days.length)
   })
 
@@ -135,7 +135,7 @@ describe('HistorySync', () => {
     await write(there, ...all)
     await write(here, ...all.filter((_, index) => index % 500 !== 0))
     await sync()
-    const ids = here.streams.asked.flatMap(({ question }) => (question.kind === 'attestations' ? question.ids : []))
+    const ids = here.streams.requests.flatMap(({ request }) => (request.kind === 'attestations' ? request.ids : []))
     assert.deepEqual(
       ids.toSorted(),
       all
@@ -229,7 +229,7 @@ describe('HistorySync', () => {
     const beforeMs = here.clock.now().monoMs
     await sync()
     const seconds = (here.clock.now().monoMs - beforeMs) / 1_000
-    const count = here.streams.asked.length - 1
+    const count = here.streams.requests.length - 1
     assert.ok(count > 2 * INITIAL_REQUEST_BURST)
     assert.ok(count <= INITIAL_REQUEST_BURST + seconds * 12.5 + 1, `${count} in ${seconds} s`)
   })
@@ -237,11 +237,11 @@ describe('HistorySync', () => {
   it('waits and retries when a peer is overloaded', async () => {
     const { here, there } = twoNodes()
     await write(there, ...rounds(40))
-    let asked = 0
-    here.streams.connect('there', async (question) => {
-      asked += 1
-      const isBusy = asked > 2 && asked <= 5
-      return isBusy ? encodeSyncResponse({ kind: 'refused', code: 'flood' }, SETTINGS) : there.respond(question)
+    let requestCount = 0
+    here.streams.connect('there', async (request) => {
+      requestCount += 1
+      const isBusy = requestCount > 2 && requestCount <= 5
+      return isBusy ? encodeSyncResponse({ kind: 'refused', code: 'flood' }, SETTINGS) : there.respond(request)
     })
     const beforeMs = here.clock.now().monoMs
     assert.equal((await syncWith(here)).outcome, 'complete')
@@ -260,7 +260,7 @@ describe('HistorySync', () => {
     here.table.rejectedIds.add(committed(10).id)
     await write(there, committed(10))
     await sync()
-    const before = here.streams.asked.length
+    const before = here.streams.requests.length
     assert.equal((await sync()).outcome, 'complete')
     assert.deepEqual(here.streams.kinds.slice(before), ['summary', 'days'])
   })
@@ -270,7 +270,7 @@ describe('HistorySync', () => {
     await write(there, committed(10))
     here.streams.connect('liar', async (request) => {
       const response = (await there.respond(request)) ?? assert.fail()
-      if (answerIn(response).kind !== 'leaves') return response
+      if (decodeResponse(response).kind !== 'leaves') return response
       return encodeSyncResponse({ kind: 'leaves', leaves: [], more: false }, SETTINGS)
     })
     await advanceUntilSettled(here.history.sync(here.peer('liar')), here)
@@ -307,7 +307,7 @@ async function offered(attestation: Attestation, settings: Partial<NetworkSettin
   const here = createTestSync()
   const there = createTestSync()
   await write(there, attestation)
-  here.streams.connect('there', (question) => there.respond(question))
+  here.streams.connect('there', (request) => there.respond(request))
   const history = here.openHistory({ settings: createFixedSettings({ ...SETTINGS, ...settings }) })
   const result = await syncWith(here, { history })
   return { here, result, codes: here.blamed.map(({ code }) => code) }
@@ -376,7 +376,7 @@ describe('HistorySync: a peer with invalid responses', () => {
     root: hash('11'),
     ...overrides,
   })
-  const validAnswers: { readonly [Kind in SyncRequest['kind']]: SyncResponse } = {
+  const validResponses: { readonly [Kind in SyncRequest['kind']]: SyncResponse } = {
     summary: summary(),
     pending: { kind: 'pending', entries: [], more: false },
     content: { kind: 'statements', messages: [] },
@@ -387,14 +387,14 @@ describe('HistorySync: a peer with invalid responses', () => {
 
   /** Syncs with a peer that sends the given invalid responses. */
   async function syncWithFaultyPeer(
-    faultyAnswers: Partial<{ readonly [Kind in SyncRequest['kind']]: SyncResponse | (() => SyncResponse) }>,
+    invalidResponses: Partial<{ readonly [Kind in SyncRequest['kind']]: SyncResponse | (() => SyncResponse) }>,
     prepare: (here: TestSync) => Promise<void> = async () => undefined,
   ) {
     const here = createTestSync()
     await prepare(here)
     here.streams.connectLiar('there', ({ kind }) => {
-      const answer = faultyAnswers[kind] ?? validAnswers[kind]
-      return typeof answer === 'function' ? answer() : answer
+      const response = invalidResponses[kind] ?? validResponses[kind]
+      return typeof response === 'function' ? response() : response
     })
     const result = await syncWith(here)
     return { here, result, codes: here.blamed.map(({ code }) => code) }
@@ -471,14 +471,14 @@ describe('HistorySync: a peer with invalid responses', () => {
       { day, hash: hash('22'), leaves: 1 },
       { day, hash: hash('22'), leaves: 1 },
     ]
-    for (const faultyAnswers of [
+    for (const invalidResponses of [
       { days: { kind: 'days', days, more: false } },
       { days: { kind: 'days', days: [], more: true } },
       { leaves: { kind: 'leaves', leaves: [leaf(row.id), leaf(row.id)], more: false } },
       { leaves: { kind: 'leaves', leaves: [leaf(row.id)], more: true } },
       { leaves: { kind: 'leaves', leaves: [], more: true } },
     ] as const) {
-      assert.deepEqual((await syncWithFaultyPeer(faultyAnswers)).codes, ['bad-order'])
+      assert.deepEqual((await syncWithFaultyPeer(invalidResponses)).codes, ['bad-order'])
     }
   })
 
@@ -498,7 +498,7 @@ describe('HistorySync: a peer with invalid responses', () => {
 
   it('is penalized for a response of the wrong type', async () => {
     for (const kind of ['summary', 'days', 'leaves', 'attestations'] as const) {
-      const other = kind === 'days' ? validAnswers.leaves : validAnswers.days
+      const other = kind === 'days' ? validResponses.leaves : validResponses.days
       assert.deepEqual((await syncWithFaultyPeer({ [kind]: other })).codes, ['wrong-answer'])
     }
   })
@@ -506,17 +506,17 @@ describe('HistorySync: a peer with invalid responses', () => {
   it('does not affect valid statements received earlier', async () => {
     const rows = rounds(40, 3).filter(({ statement: { observedAt } }) => Math.floor(observedAt / 86_400_000) === day)
     const sorted = rows.toSorted((a, b) => (a.id < b.id ? -1 : 1))
-    let asked = 0
+    let requestCount = 0
     const { here, result } = await syncWithFaultyPeer({
       leaves: { kind: 'leaves', leaves: sorted.map(({ id }) => ({ id, disputed: false })), more: false },
-      attestations: () => (asked++ === 0 ? messages(...sorted.slice(0, 32)) : messages(committed(500))),
+      attestations: () => (requestCount++ === 0 ? messages(...sorted.slice(0, 32)) : messages(committed(500))),
     })
     assert.deepEqual([result.outcome, result.written, here.table.ids.length], ['stopped', 32, 32])
   })
 
   it('cannot exceed the time budget for verifying history', async () => {
     const here = createTestSync()
-    here.streams.connectLiar('there', ({ kind }) => validAnswers[kind])
+    here.streams.connectLiar('there', ({ kind }) => validResponses[kind])
     let tries = 0
     const budget = { hasTime: () => ++tries > 5, spend: <T>(task: () => T): T => task() }
     const beforeMs = here.clock.now().monoMs
@@ -531,11 +531,11 @@ describe('SyncServer: history', () => {
     const there = createTestSync({ historyMs: 86_400_000 })
     await write(there, committed(0), committed(10), committed(5 * ROUNDS_A_DAY))
     const range = { fromDay: 0 as UtcDay, untilMs: Number.MAX_SAFE_INTEGER }
-    const answer = async (question: SyncRequest): Promise<SyncResponse | undefined> => {
-      const bytes = await there.respond(encodeSyncRequest(question, SETTINGS))
-      return bytes && answerIn(bytes)
+    const forward = async (request: SyncRequest): Promise<SyncResponse | undefined> => {
+      const bytes = await there.respond(encodeSyncRequest(request, SETTINGS))
+      return bytes && decodeResponse(bytes)
     }
-    const days = await answer({ kind: 'days', range })
+    const days = await forward({ kind: 'days', range })
     assert.ok(days?.kind === 'days')
     assert.deepEqual(
       days.days.map(({ leaves }) => leaves),
@@ -544,12 +544,12 @@ describe('SyncServer: history', () => {
     const farDay = 4_294_967_295 as UtcDay
     // The database must not be queried for a day outside its date range.
     Object.assign(there.table, { readLeaves: () => assert.fail('the database was queried') })
-    assert.deepEqual(await answer({ kind: 'leaves', range, day: farDay, after: undefined }), {
+    assert.deepEqual(await forward({ kind: 'leaves', range, day: farDay, after: undefined }), {
       kind: 'leaves',
       leaves: [],
       more: false,
     })
-    assert.deepEqual(await answer({ kind: 'days', range: { fromDay: farDay, untilMs: 0 } }), {
+    assert.deepEqual(await forward({ kind: 'days', range: { fromDay: farDay, untilMs: 0 } }), {
       kind: 'days',
       days: [],
       more: false,
@@ -563,6 +563,6 @@ describe('SyncServer: history', () => {
     assert.deepEqual(here.blamed, [])
     const range = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT }
     const bytes = await there.respond(encodeSyncRequest({ kind: 'days', range }, SETTINGS))
-    assert.deepEqual(bytes && answerIn(bytes), { kind: 'refused', code: 'unavailable' })
+    assert.deepEqual(bytes && decodeResponse(bytes), { kind: 'refused', code: 'unavailable' })
   })
 })

@@ -43,11 +43,11 @@ function createPeerSync(
 function connectPeers(here: TestSync, ...names: readonly string[]): void {
   for (const name of names) {
     const there = createTestSync()
-    here.streams.connect(name, (question) => there.respond(question))
+    here.streams.connect(name, (request) => there.respond(request))
   }
 }
 
-const askedPeers = ({ streams }: TestSync): string[] => streams.asked.map(({ peerId }) => peerId)
+const getQueriedPeers = ({ streams }: TestSync): string[] => streams.requests.map(({ peerId }) => peerId)
 
 describe('PeerSync', () => {
   it('sends one request to every peer, whether it connected before or after the start', async () => {
@@ -57,9 +57,9 @@ describe('PeerSync', () => {
     syncer.start()
     syncer.start()
     connectPeers(here, 'late')
-    assert.deepEqual(askedPeers(here), [])
+    assert.deepEqual(getQueriedPeers(here), [])
     await here.clock.advance(CONNECT_JITTER_MS)
-    assert.deepEqual(askedPeers(here), ['early', 'late'])
+    assert.deepEqual(getQueriedPeers(here), ['early', 'late'])
     await syncer.stop()
   })
 
@@ -70,9 +70,12 @@ describe('PeerSync', () => {
     const syncer = createPeerSync(here, { random: () => (draws++ % 2 === 0 ? 0.1 : 0.9) })
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS + 3 * ENGINE_SETTINGS.quietPeriodMs)
-    here.streams.asked.splice(0)
+    here.streams.requests.splice(0)
     await here.clock.advance(10 * INTERVAL_MS)
-    assert.ok(here.streams.asked.length >= 9 && here.streams.asked.length <= 11, `${here.streams.asked.length}`)
+    assert.ok(
+      here.streams.requests.length >= 9 && here.streams.requests.length <= 11,
+      `${here.streams.requests.length}`,
+    )
     assert.deepEqual(new Set(here.streams.kinds), new Set(['summary']))
     await syncer.stop()
   })
@@ -84,9 +87,9 @@ describe('PeerSync', () => {
     let isSplitBrain = false
     const syncer = createPeerSync(here, { getQuietState: () => quietState, onServer: () => isSplitBrain })
     const countSessions = async (durationMs: number): Promise<number> => {
-      here.streams.asked.splice(0)
+      here.streams.requests.splice(0)
       await here.clock.advance(durationMs)
-      return here.streams.asked.length
+      return here.streams.requests.length
     }
     syncer.start()
     await here.clock.advance(5 * INTERVAL_MS)
@@ -121,7 +124,7 @@ describe('PeerSync', () => {
     const attestation = attestFake(statement({ proposer: ONE.address }), ...ALLOWED.slice(0, 2))
     there.engine.handle({ kind: 'received', attestation, reemit: false }, there.clock.now())
     await there.table.write([{ attestation: committed(10), lastSignedAtMs: 0 }])
-    here.streams.connect('there', (question) => there.respond(question))
+    here.streams.connect('there', (request) => there.respond(request))
     const syncer = createPeerSync(here)
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS)
@@ -136,11 +139,11 @@ describe('PeerSync', () => {
     const here = createTestSync()
     const there = createTestSync()
     await there.table.write([{ attestation: committed(2), lastSignedAtMs: 0 }])
-    here.streams.connect('there', (question) => there.respond(question))
+    here.streams.connect('there', (request) => there.respond(request))
     const syncer = createPeerSync(here, {}, Infinity)
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS)
-    assert.deepEqual([askedPeers(here), here.table.ids], [['there'], []])
+    assert.deepEqual([getQueriedPeers(here), here.table.ids], [['there'], []])
     await there.clock.advance(3 * ENGINE_SETTINGS.quietPeriodMs)
     await here.clock.advance(3 * ENGINE_SETTINGS.quietPeriodMs)
     assert.deepEqual(here.table.ids, [committed(2).id])
@@ -150,20 +153,20 @@ describe('PeerSync', () => {
   it('limits the number of concurrent sessions and queues the other peers', async () => {
     const here = createTestSync()
     const waiting = Array.from({ length: MAX_CONCURRENT_SESSIONS + 2 }, (_, index) => {
-      const asked = Promise.withResolvers<undefined>()
-      here.streams.connect(`peer ${index}`, () => asked.promise)
-      return asked
+      const requested = Promise.withResolvers<undefined>()
+      here.streams.connect(`peer ${index}`, () => requested.promise)
+      return requested
     })
     const syncer = createPeerSync(here)
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS)
-    assert.equal(here.streams.asked.length, MAX_CONCURRENT_SESSIONS)
+    assert.equal(here.streams.requests.length, MAX_CONCURRENT_SESSIONS)
     waiting[0]?.resolve(undefined)
     await here.clock.settle()
-    assert.equal(here.streams.asked.length, MAX_CONCURRENT_SESSIONS + 1)
-    for (const asked of waiting) asked.resolve(undefined)
+    assert.equal(here.streams.requests.length, MAX_CONCURRENT_SESSIONS + 1)
+    for (const requested of waiting) requested.resolve(undefined)
     await here.clock.settle()
-    assert.equal(here.streams.asked.length, waiting.length)
+    assert.equal(here.streams.requests.length, waiting.length)
     await syncer.stop()
   })
 
@@ -173,7 +176,7 @@ describe('PeerSync', () => {
     const syncer = createPeerSync(here)
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS)
-    const ranges = here.streams.asked.flatMap(({ question }) => (question.kind === 'summary' ? [question.range] : []))
+    const ranges = here.streams.requests.flatMap(({ request }) => (request.kind === 'summary' ? [request.range] : []))
     assert.deepEqual(
       ranges.map((range) => range !== undefined),
       [true, true, true, false],
@@ -185,7 +188,7 @@ describe('PeerSync', () => {
     const server: Hex = `0x${'ab'.repeat(16)}`
     const [here, there] = [createTestSync({ server }), createTestSync({ server })]
     await there.table.write([{ attestation: committed(10), lastSignedAtMs: 0 }])
-    here.streams.connect('there', (question) => there.respond(question))
+    here.streams.connect('there', (request) => there.respond(request))
     const syncer = createPeerSync(here)
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS + 3 * INTERVAL_MS)
@@ -202,10 +205,10 @@ describe('PeerSync', () => {
     const syncer = createPeerSync(here)
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS + 5 * INTERVAL_MS)
-    assert.deepEqual(askedPeers(here), ['foreign'])
+    assert.deepEqual(getQueriedPeers(here), ['foreign'])
     connectPeers(here, 'foreign')
     await here.clock.advance(CONNECT_JITTER_MS)
-    assert.deepEqual(askedPeers(here), ['foreign', 'foreign'])
+    assert.deepEqual(getQueriedPeers(here), ['foreign', 'foreign'])
     await syncer.stop()
   })
 
@@ -214,7 +217,7 @@ describe('PeerSync', () => {
     for (const [index, name] of ['one', 'two'].entries()) {
       const there = createTestSync()
       await there.table.write([{ attestation: committed(10 + index, { signers: 2 }), lastSignedAtMs: 0 }])
-      here.streams.connect(name, (question) => there.respond(question))
+      here.streams.connect(name, (request) => there.respond(request))
     }
     let draws = 0
     const syncer = createPeerSync(here, { random: () => (draws++ % 2 === 0 ? 0.1 : 0.9) })
@@ -246,7 +249,7 @@ describe('PeerSync', () => {
     const [here, there] = [createTestSync(), createTestSync()]
     const rows = Array.from({ length: 600 }, (_, index) => ({ attestation: committed(10 + index), lastSignedAtMs: 0 }))
     await there.table.write(rows)
-    here.streams.connect('there', (question) => there.respond(question))
+    here.streams.connect('there', (request) => there.respond(request))
     const syncer = createPeerSync(here)
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS + 50_000)
@@ -260,14 +263,14 @@ describe('PeerSync', () => {
     const syncer = createPeerSync(here)
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS)
-    assert.equal(here.streams.asked.length, 1)
+    assert.equal(here.streams.requests.length, 1)
     await syncer.stop()
     await syncer.stop()
     syncer.start()
     assert.equal(here.clock.pending, 0)
     connectPeers(here, 'late')
     await here.clock.advance(10 * INTERVAL_MS)
-    assert.equal(here.streams.asked.length, 1)
+    assert.equal(here.streams.requests.length, 1)
     assert.deepEqual(here.logger.at('error'), [])
   })
 })

@@ -33,7 +33,7 @@ function computeDigest({ engine, clock }: TestSync): string {
 function twoNodes(): { readonly here: TestSync; readonly there: TestSync; readonly sync: () => Promise<number> } {
   const here = createTestSync()
   const there = createTestSync()
-  here.streams.connect('there', (question) => there.respond(question))
+  here.streams.connect('there', (request) => there.respond(request))
   return { here, there, sync: () => advanceUntilSettled(syncPending(here.pending, here.peer('there')), here) }
 }
 
@@ -140,9 +140,9 @@ describe('syncPending', () => {
     const entries = Array.from({ length: MAX_PENDING_PER_PAGE + 3 }, (_, index): PendingEntry => {
       return { id: `0x${String(index).padStart(64, '0')}` as StatementId, signers: [] }
     })
-    streams.connectLiar('there', (question) => {
-      assert.equal(question.kind, 'pending')
-      const { after } = question
+    streams.connectLiar('there', (request) => {
+      assert.equal(request.kind, 'pending')
+      const { after } = request
       const left = entries.filter(({ id }) => after === undefined || id > after)
       return { kind: 'pending', entries: left.slice(0, MAX_PENDING_PER_PAGE), more: left.length > MAX_PENDING_PER_PAGE }
     })
@@ -177,8 +177,8 @@ describe('syncPending: a peer with invalid responses', () => {
   it('is penalized for unordered, repeated or empty pages', async () => {
     const unordered = await syncWithFaultyPeer(() => ({ kind: 'pending', entries: entries.toReversed(), more: false }))
     assert.deepEqual(unordered.here.blamed, [{ peerId: 'faulty', code: 'bad-order' }])
-    const repeated = await syncWithFaultyPeer((question) =>
-      question.kind === 'pending'
+    const repeated = await syncWithFaultyPeer((request) =>
+      request.kind === 'pending'
         ? { kind: 'pending', entries, more: true }
         : { kind: 'statements', messages: [message([by(one)])] },
     )
@@ -188,16 +188,16 @@ describe('syncPending: a peer with invalid responses', () => {
   })
 
   it('receives no further requests if it does not send the statements that it lists', async () => {
-    const { here } = await syncWithFaultyPeer((question) =>
-      question.kind === 'pending' ? { kind: 'pending', entries, more: true } : { kind: 'statements', messages: [] },
+    const { here } = await syncWithFaultyPeer((request) =>
+      request.kind === 'pending' ? { kind: 'pending', entries, more: true } : { kind: 'statements', messages: [] },
     )
     assert.deepEqual(here.streams.kinds, ['pending', 'content'])
   })
 
   it('is limited to a maximum number of pages', async () => {
     let next = 0
-    const { here } = await syncWithFaultyPeer((question) => {
-      if (question.kind !== 'pending') return { kind: 'statements', messages: [message([by(one)])] }
+    const { here } = await syncWithFaultyPeer((request) => {
+      if (request.kind !== 'pending') return { kind: 'statements', messages: [message([by(one)])] }
       return {
         kind: 'pending',
         entries: [{ id: `0x${String(next++).padStart(64, '0')}` as StatementId, signers: undefined }],
@@ -208,8 +208,8 @@ describe('syncPending: a peer with invalid responses', () => {
   })
 
   it('is penalized by the inbox for malformed statements', async () => {
-    const { here, error } = await syncWithFaultyPeer((question) =>
-      question.kind === 'pending'
+    const { here, error } = await syncWithFaultyPeer((request) =>
+      request.kind === 'pending'
         ? { kind: 'pending', entries, more: false }
         : { kind: 'statements', messages: [Uint8Array.of(8, 1, 0xff)] },
     )
@@ -219,20 +219,20 @@ describe('syncPending: a peer with invalid responses', () => {
   })
 
   it('is penalized for malformed, oversized and wrong responses', async () => {
-    for (const [answer, code] of [
+    for (const [response, code] of [
       [Uint8Array.of(8, 1, 0xff), 'malformed'],
       [new Uint8Array(262_145), 'oversize'],
       [{ kind: 'days', days: [], more: false }, 'wrong-answer'],
     ] as const) {
-      const { here } = await syncWithFaultyPeer(() => answer)
+      const { here } = await syncWithFaultyPeer(() => response)
       assert.deepEqual(here.blamed, [{ peerId: 'faulty', code }])
     }
   })
 
   it('is not penalized for a refusal, another protocol version or another network', async () => {
     const otherNetwork = Uint8Array.of(8, 1, 18, 1, 0x78, 0x1a, 1, 0x78)
-    for (const answer of [{ kind: 'refused', code: 'x'.repeat(100) }, Uint8Array.of(8, 2), otherNetwork] as const) {
-      const { here } = await syncWithFaultyPeer(() => answer)
+    for (const response of [{ kind: 'refused', code: 'x'.repeat(100) }, Uint8Array.of(8, 2), otherNetwork] as const) {
+      const { here } = await syncWithFaultyPeer(() => response)
       assert.deepEqual(here.blamed, [])
     }
   })

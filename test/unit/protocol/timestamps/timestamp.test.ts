@@ -29,10 +29,10 @@ describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
 
   it('is rejected for other data, and for another request', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256' })
-    const [answer, options] = [stamp(authority), { subtle, roots: [authority.root] }]
-    await assert.rejects(verifyTimestampResponse(answer, encodeUtf8('another record'), options), /different data/)
+    const [response, options] = [stamp(authority), { subtle, roots: [authority.root] }]
+    await assert.rejects(verifyTimestampResponse(response, encodeUtf8('another record'), options), /different data/)
     await assert.rejects(
-      verifyTimestampResponse(answer, DATA, { ...options, nonce: '0x0123456789abcdee' }),
+      verifyTimestampResponse(response, DATA, { ...options, nonce: '0x0123456789abcdee' }),
       /another request/,
     )
   })
@@ -69,11 +69,11 @@ describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
 
   it('is rejected after any significant byte is changed', async (t) => {
     const authority = await createAuthority(t, { curve: 'P-256' })
-    const [answer, roots] = [stamp(authority), [authority.root]]
-    const expected = await verifyTimestampResponse(answer, DATA, { subtle, roots })
+    const [response, roots] = [stamp(authority), [authority.root]]
+    const expected = await verifyTimestampResponse(response, DATA, { subtle, roots })
     let refused = 0
-    for (let index = 0; index < answer.length; index += 7) {
-      const changed = answer.slice()
+    for (let index = 0; index < response.length; index += 7) {
+      const changed = response.slice()
       changed[index] = (changed[index] ?? 0) ^ 1
       const found = await verifyTimestampResponse(changed, DATA, { subtle, roots }).catch((error: unknown) => {
         assert.ok(error instanceof InvalidDataError, String(error))
@@ -82,7 +82,7 @@ describe('a timestamp', { skip: WITHOUT_OPENSSL }, () => {
       // The algorithm of a signature, or a certificate that is known anyway, can be another one.
       if (found !== undefined) assert.deepEqual(found, expected)
     }
-    assert.ok(refused > answer.length / 14)
+    assert.ok(refused > response.length / 14)
   })
 })
 

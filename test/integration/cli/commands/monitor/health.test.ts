@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { ApiJson } from '../../../../../src/api/schemas/api-schemas.ts'
 import type { Environment } from '../../../../../src/config/variables.ts'
-import { answers } from '../../../../helpers/core/sources/coinbase-mock.ts'
+import { responders } from '../../../../helpers/core/sources/coinbase-mock.ts'
 import { createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { requestWithRetry } from '../../../../helpers/api/request-with-retry.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
 import { NodeNetwork, type ObservedNode } from '../../../../helpers/cluster/running-node.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
-import { askAt } from '../../../../helpers/api/test-api.ts'
+import { sendRequest } from '../../../../helpers/api/test-api.ts'
 
 const get = (node: ObservedNode, path: string) => requestWithRetry(node.httpUrl ?? assert.fail(), path)
 
@@ -32,7 +32,7 @@ async function startNetwork(t: TestContext, size: number, settings: Environment 
   /** Waits until the body of /healthz matches. */
   const healthz = (node: ObservedNode, pattern: RegExp) =>
     network.until(async () => {
-      const response = await askAt(node.httpUrl ?? assert.fail(), '/healthz')
+      const response = await sendRequest(node.httpUrl ?? assert.fail(), '/healthz')
       return pattern.test(response.body) && response
     }, `/healthz of ${node.name} matches ${pattern}`)
   return { network, first, last, nodes, lastSource, cli, healthz }
@@ -44,7 +44,7 @@ describe('the health of real nodes', { timeout: 480_000 }, () => {
   it('fails on every node when one of three signers has a wrong price, while all of them stay ready', async (t) => {
     const { network, first, last, nodes, lastSource, cli, healthz } = await startNetwork(t, 3)
     await healthz(first, HEALTHY)
-    lastSource.always(answers.ok('1.00'))
+    lastSource.always(responders.ok('1.00'))
 
     const cause = `too few signatures; observed another price: ${network.signer(last.name)}`
     for (const node of nodes) {
@@ -63,13 +63,13 @@ describe('the health of real nodes', { timeout: 480_000 }, () => {
       assert.ok(metrics.includes(`\n${line}\n`), line)
     }
 
-    lastSource.always(answers.ok())
+    lastSource.always(responders.ok())
     for (const node of nodes) await healthz(node, HEALTHY)
   })
 
   it('fails when the exchange delists one of several pairs, and reports only that pair', async (t) => {
     const { network, first, lastSource, cli, healthz } = await startNetwork(t, 3, { GP_PAIRS: 'ETH-USD,ETH-EUR' })
-    for (const source of [network.coinbase, lastSource]) source.always(answers.without('EUR'))
+    for (const source of [network.coinbase, lastSource]) source.always(responders.without('EUR'))
 
     await healthz(first, /^ETH-EUR is overdue: .* no signer proposed a price; this node reports: .*EUR.*\n$/)
     const { exitCode, stdout } = await cli(first, 'health')
@@ -90,7 +90,7 @@ describe('the health of real nodes', { timeout: 480_000 }, () => {
         `${count} signers are signing`,
       )
     await signingSigners(4)
-    lastSource.always(answers.ok('1.00'))
+    lastSource.always(responders.ok('1.00'))
 
     await healthz(last, /^This node is online but not signing ETH-USD: .* It refused: it observed 1 /)
     assert.equal((await cli(last, 'health')).exitCode, 1)
@@ -104,7 +104,7 @@ describe('the health of real nodes', { timeout: 480_000 }, () => {
     assert.match((await cli(first, 'status')).stdout, /● Ready: 3 of 4 signers signing, 1 online but not signing;/)
     await network.until(() => first.line('warn', new RegExp(warning)) ?? false, 'the warning is logged')
 
-    lastSource.always(answers.ok())
+    lastSource.always(responders.ok())
     await healthz(last, HEALTHY)
     await signingSigners(4)
   })

@@ -66,11 +66,11 @@ describe('gossip-price status', { timeout: 300_000 }, () => {
   })
 
   it('prints the response of /v1/network with --json', async (t) => {
-    const { cli, ask } = await startNodeWithCli(t)
+    const { cli, request } = await startNodeWithCli(t)
     const { exitCode, stdout } = await cli('status --json')
     assert.equal(exitCode, 0)
     assert.equal(stdout.trimEnd().split('\n').length, 1)
-    assert.deepEqual(JSON.parse(stdout), (await ask('/v1/network')).json())
+    assert.deepEqual(JSON.parse(stdout), (await request('/v1/network')).json())
   })
 
   it('shows the network even if prices cannot be read', async (t) => {

@@ -122,9 +122,9 @@ describe('gossip-price prices', () => {
     const database = await createTestDatabase(t)
     await openPriceTable(database).write(ROWS)
     const directory = await temporaryDirectory(t)
-    const ask = (network: string) =>
+    const runPrices = (network: string) =>
       runCli(['prices', '--json', '--database', database.url, '--network', network], { directory })
-    const { exitCode, stdout, stderr } = await ask('another')
+    const { exitCode, stdout, stderr } = await runPrices('another')
     assert.deepEqual([exitCode, stdout], [0, ''])
     assert.match(stderr, /^no prices .* another .* test-network\n$/)
     const ofPair = await runCli(['prices', '--database', database.url, '--pair', 'DOGE-USD'], { directory })
@@ -135,16 +135,16 @@ describe('gossip-price prices', () => {
     const database = await createTestDatabase(t)
     await openPriceTable(database).write([...ROWS, priceRow({ observedAt: OBSERVED_AT + 86_400_000 })])
     const directory = await temporaryDirectory(t)
-    const ask = async (...args: readonly string[]) => {
+    const runPrices = async (...args: readonly string[]) => {
       const { exitCode, stdout, stderr } = await runCli(['prices', '--json', '--database', database.url, ...args], {
         directory,
       })
       return { exitCode, stderr, rows: stdout.split('\n').length - 1 }
     }
-    assert.deepEqual(await ask('--from', '2025-01-01', '--to', '2025-01-02'), found(ROWS.length))
-    assert.deepEqual(await ask('--to', '2025-01-01T00:00:00.001Z'), found(1))
+    assert.deepEqual(await runPrices('--from', '2025-01-01', '--to', '2025-01-02'), found(ROWS.length))
+    assert.deepEqual(await runPrices('--to', '2025-01-01T00:00:00.001Z'), found(1))
     const none = { exitCode: 0, stderr: 'no prices were observed in that time\n', rows: 0 }
-    assert.deepEqual(await ask('--to', '2025-01-01'), none)
+    assert.deepEqual(await runPrices('--to', '2025-01-01'), none)
   })
 
   it('suggests the migrate command when the database has no tables', async (t) => {

@@ -385,12 +385,12 @@ describe('gossip-price verify FILE', () => {
     ])
     const moments = [0, 1].flatMap((round) => ['--at', new Date(OBSERVED_AT + round * INTERVAL_MS).toISOString()])
     const { server } = await startApi(t, { components: { prices: openPriceReader(database) } })
-    const answer = await (await fetch(`${server.url}/v1/prices/at?pair=ETH-USD&time=${moments[1]}`)).text()
-    const { proof, ...rest } = JSON.parse(answer)
+    const body = await (await fetch(`${server.url}/v1/prices/at?pair=ETH-USD&time=${moments[1]}`)).text()
+    const { proof, ...rest } = JSON.parse(body)
     // Release 0.3 returns the proof without the network's name.
     const { network, ...nameless } = proof
     const files = {
-      'at.json': answer,
+      'at.json': body,
       'list.json': (await cli('prices', ...moments, '--json')).stdout,
       'rows.json': (await cli('prices', '--json')).stdout,
       'nameless.json': JSON.stringify({ ...rest, proof: nameless }),

@@ -167,7 +167,7 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
   defer(t, () => Promise.all([observer.stop(), prices.stop()]))
   let attempts = 0
   /** Lets time pass until a request is due, and waits for its answer. */
-  const answerAt = async (timeMs: number): Promise<void> => {
+  const waitForResponseAt = async (timeMs: number): Promise<void> => {
     await clock.advance(timeMs - clock.now().wallMs)
     attempts++
     await until(
@@ -180,29 +180,29 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
     const own = await prices.getNearest('ETH-USDC', { observedAtMs, withinMs: 60_000, untilMs: observedAtMs + 60_000 })
     return 'price' in own ? own.price : own.reason
   }
-  return { chain, provider, clock, logger, source, observer, observed, failures, answerAt, near }
+  return { chain, provider, clock, logger, source, observer, observed, failures, waitForResponseAt, near }
 }
 
 describe('a node with the source uniswap-v3', () => {
   it('waits without an error for a block 36 s into the round, and then needs two requests per round', async (t) => {
-    const { chain, provider, logger, source, observer, observed, failures, answerAt } = await startObserver(t)
+    const { chain, provider, logger, source, observer, observed, failures, waitForResponseAt } = await startObserver(t)
     observer.start()
-    await answerAt(START)
+    await waitForResponseAt(START)
     // The block at 47 s is missed.
     await chain.mine(START + 35 * SECOND)
-    await answerAt(START + 51 * SECOND)
+    await waitForResponseAt(START + 51 * SECOND)
     assert.equal(observed.length, 0)
     assert.deepEqual(
       source.getLatestPrices().map(({ problem }) => problem),
       [undefined],
     )
     await chain.swap(START + 59 * SECOND, USUAL_TICK)
-    await answerAt(START + 54 * SECOND)
+    await waitForResponseAt(START + 54 * SECOND)
     assert.deepEqual(observed, [{ pair: 'ETH-USDC', price: chain.priceAt(START), observedAtMs: START + 54 * SECOND }])
 
     provider.requests.length = 0
     await chain.mine(START + ROUND + 47 * SECOND)
-    await answerAt(START + ROUND + 51 * SECOND)
+    await waitForResponseAt(START + ROUND + 51 * SECOND)
     assert.equal(observed[1]?.price, chain.priceAt(START + ROUND))
     assert.deepEqual(provider.requests, ['eth_getBlockByNumber', 'eth_call'])
     assert.deepEqual([failures, logger.at('warn'), logger.at('info')], [[], [], []])
@@ -219,7 +219,7 @@ describe('a node with the source uniswap-v3', () => {
   })
 
   it('signs the price from the canonical chain after a reorganization, even one between its two requests', async (t) => {
-    const { chain, provider, clock, observer, observed, failures, answerAt } = await startObserver(t)
+    const { chain, provider, clock, observer, observed, failures, waitForResponseAt } = await startObserver(t)
     await clock.advance(ROUND)
     const revert = await chain.branch()
     await chain.swap(START + ROUND - 13 * SECOND, USUAL_TICK + 5_000)
@@ -233,8 +233,8 @@ describe('a node with the source uniswap-v3', () => {
       await chain.mine(START + ROUND + 59 * SECOND)
     }
     observer.start()
-    await answerAt(START + ROUND)
-    await answerAt(clock.now().wallMs + (clock.nextInMs ?? 0))
+    await waitForResponseAt(START + ROUND)
+    await waitForResponseAt(clock.now().wallMs + (clock.nextInMs ?? 0))
     assert.match(failures.join(), /header for hash not found/)
     assert.deepEqual(
       observed.map(({ price }) => price),
@@ -244,17 +244,17 @@ describe('a node with the source uniswap-v3', () => {
   })
 
   it('reports that its RPC endpoint is behind, and continues once it has caught up', async (t) => {
-    const { chain, provider, clock, logger, source, observer, observed, answerAt } = await startObserver(t)
+    const { chain, provider, clock, logger, source, observer, observed, waitForResponseAt } = await startObserver(t)
     await chain.mine(START + 47 * SECOND)
     provider.lag = 1
     observer.start()
-    await answerAt(START)
-    await answerAt(START + 51 * SECOND)
+    await waitForResponseAt(START)
+    await waitForResponseAt(START + 51 * SECOND)
     assert.match(logger.at('warn').join(), /GP_RPC is behind: its newest block is 52 s old/)
     assert.match(source.getLatestPrices()[0]?.problem ?? '', /is behind/)
     assert.equal(observed.length, 0)
     provider.lag = 0
-    await answerAt(clock.now().wallMs + (clock.nextInMs ?? 0))
+    await waitForResponseAt(clock.now().wallMs + (clock.nextInMs ?? 0))
     assert.equal(observed[0]?.price, chain.priceAt(START))
   })
 
@@ -275,12 +275,12 @@ describe('a node with the source uniswap-v3', () => {
     const server = await startCoinbaseMock()
     defer(t, () => server.close())
     server.setPrice('ETH-USDC', '3000')
-    const { near, answerAt, clock } = await startObserver(t, { priceUrl: new URL(server.url) })
+    const { near, waitForResponseAt, clock } = await startObserver(t, { priceUrl: new URL(server.url) })
     const own = near(START)
-    await answerAt(START)
+    await waitForResponseAt(START)
     assert.equal(await own, 3_000n * 10n ** 18n)
     const earlier = near(START - 59_999)
-    await answerAt(START)
+    await waitForResponseAt(START)
     await clock.advance(1)
     assert.match(String(await earlier), /only get the price of the current round/)
   })

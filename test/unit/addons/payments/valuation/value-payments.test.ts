@@ -76,9 +76,9 @@ const trust = (...signers: readonly TestSigner[]) => {
 describe('valuing payments', () => {
   for (const archive of [undefined, files]) {
     it(`computes a price only where ${archive ? 'an archive' : 'a node'} has none, and leaves it out of the proof`, async (t) => {
-      const asked: number[] = []
+      const requested: number[] = []
       const compute: ChainPrices['compute'] = async (starts) => {
-        asked.push(...starts)
+        requested.push(...starts)
         return new Map(starts.map((startMs) => [startMs, { startMs, price: price('9'), block: 77 }]))
       }
       const chain = { chooseIntervalMs: (networkIntervalMs = 1) => networkIntervalMs, compute }
@@ -86,7 +86,7 @@ describe('valuing payments', () => {
         chain,
         ...(archive && { archive }),
       })
-      assert.deepEqual(asked, [Date.parse('2024-06-01T10:00Z')])
+      assert.deepEqual(requested, [Date.parse('2024-06-01T10:00Z')])
       assert.deepEqual(getAddedCells(valued, 1), [
         '9',
         '18.00',

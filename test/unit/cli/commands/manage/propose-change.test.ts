@@ -64,15 +64,15 @@ describe('a membership change', () => {
       name: ['kyoto', 'quito'][index] ?? '',
       requestedAt: 0,
     }))
-    const asked = testMembership({ requests })
-    assert.throws(() => addMembers(asked, [kyoto, 'Quito']), /name of another .*quito 0x/)
+    const withRequests = testMembership({ requests })
+    assert.throws(() => addMembers(withRequests, [kyoto, 'Quito']), /name of another .*quito 0x/)
     assert.deepEqual(
-      addMembers(asked, ['quito', kyoto])
+      addMembers(withRequests, ['quito', kyoto])
         .change.members.slice(4)
         .map(({ name }) => name),
       ['quito', 'kyoto'],
     )
-    assert.throws(() => renameMembers(asked, ['oslo', 'kyoto']), /cannot take the name/)
+    assert.throws(() => renameMembers(withRequests, ['oslo', 'kyoto']), /cannot take the name/)
   })
 
   it('renames members', () => {

@@ -24,7 +24,7 @@ const NOW_MS = OBSERVED_AT + 90_000
 const LAYOUT = { paint: pc.createColors(false), width: Infinity, nowMs: NOW_MS }
 
 /** The API responses for a node. */
-function answered(node: FakeNode): Overview {
+function createOverview(node: FakeNode): Overview {
   const prices = [committed(), committed(1)] as const
   const latest = toLatestJson(
     { pair: 'ETH-USD', round: round(7), price: prices[0], isFinal: false, median: '3021.455', prices },
@@ -40,7 +40,7 @@ function answered(node: FakeNode): Overview {
 }
 
 function text(node: FakeNode, layout: Partial<Parameters<typeof formatOverview>[1]> = {}): string {
-  return formatOverview(answered(node), { ...LAYOUT, ...layout }).join('\n')
+  return formatOverview(createOverview(node), { ...LAYOUT, ...layout }).join('\n')
 }
 
 const short = (address: string): string => `${address.slice(0, 6)}…${address.slice(-4)}`
@@ -79,10 +79,13 @@ describe('gossip-price status', () => {
     const node = new FakeNode()
     const nodes = [alice, bob, carol, dave].map(({ address }) => seenNode({ signer: address }))
     node.described = { nodes, names: HOSTILE_NAMES }
-    const answers = answered(node)
+    const responses = createOverview(node)
     const named = (name: string): readonly string[] => {
-      const names = { ...answers.network.names, [dave.address]: name }
-      const lines = formatOverview({ ...answers, network: { ...answers.network, names } }, { ...LAYOUT, width: 100 })
+      const names = { ...responses.network.names, [dave.address]: name }
+      const lines = formatOverview(
+        { ...responses, network: { ...responses.network, names } },
+        { ...LAYOUT, width: 100 },
+      )
       return lines.filter((line) => line.includes('● online'))
     }
     const lines = named('a\u202e\u001b[31mb\nc')
@@ -146,7 +149,7 @@ describe('gossip-price status', () => {
   })
 
   it('shows a node of release 0.5, which reports only readiness', () => {
-    const overview = answered(new FakeNode())
+    const overview = createOverview(new FakeNode())
     const network = { ...overview.network, health: { ready: true, sentences: [], codes: [] } }
     const lines = formatOverview({ ...overview, network }, { ...LAYOUT, paint: pc.createColors(true) })
     assert.ok(lines.join('\n').includes('\u001b[32m● Ready: 1 of 4 signers online'))
@@ -199,7 +202,7 @@ describe('gossip-price status', () => {
     const node = new FakeNode()
     const [slow, exact] = [seenNode({ clockOffsetMs: 2_400 }), seenNode({ clockOffsetMs: 0.2, state: 'behind' })]
     node.described = { nodes: [slow, exact] }
-    const shown = answered(node)
+    const shown = createOverview(node)
     const nodes = shown.network.nodes.map((seen, index) => (index === 1 ? { ...seen, behindBecause: 'it lags' } : seen))
     const lines = formatOverview({ ...shown, network: { ...shown.network, nodes } }, LAYOUT).join('\n')
     assert.match(lines, / 2\.4 s slow /)
@@ -252,7 +255,7 @@ describe('gossip-price status', () => {
     node.described = { network: 'x-simulated', simulated: true }
     assert.match(text(node), /^PRICES ARE SIMULATED: use them only for tests\.\nx-simulated, /)
     assert.match(text(node), /\n● Not ready:\n {2}- the mesh is empty\n {2}- no price has come\n/)
-    const lines = formatOverview({ ...answered(new FakeNode()), latest: 'This node has no table.' }, LAYOUT)
+    const lines = formatOverview({ ...createOverview(new FakeNode()), latest: 'This node has no table.' }, LAYOUT)
     assert.ok(lines.includes('  This node has no table.'))
   })
 

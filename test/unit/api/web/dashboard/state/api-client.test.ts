@@ -6,7 +6,7 @@ describe('a request to the node', () => {
   it('is retried after the Retry-After time when the node is overloaded', async (t) => {
     const requests = mockResponses(t, [problem(429, 2), problem(503, 1), Response.json({ fine: true })])
     t.mock.timers.enable({ apis: ['setTimeout'] })
-    const answer = fetchJson('/v1/network')
+    const response = fetchJson('/v1/network')
     await flushPromises()
     t.mock.timers.tick(1_999)
     await flushPromises()
@@ -14,7 +14,7 @@ describe('a request to the node', () => {
     t.mock.timers.tick(1)
     await flushPromises()
     t.mock.timers.tick(1_000)
-    assert.deepEqual(await answer, { fine: true })
+    assert.deepEqual(await response, { fine: true })
     assert.equal(requests.length, 3)
   })
 

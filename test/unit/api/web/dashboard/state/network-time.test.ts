@@ -11,11 +11,11 @@ const HOUR = 3_600_000
 const network = new SampleNetwork({ rounds: 0 }).describe()
 
 /** Compares this computer's clock with a node's clock. The node has measured that its own clock is off by `offsetMs`. */
-function compare(nodeAheadMs: number, { offsetMs = 0, askedAgoMs = 0 } = {}): void {
+function compare(nodeAheadMs: number, { offsetMs = 0, requestedAgoMs = 0 } = {}): void {
   const nowMs = Date.now()
   const sentTime = new Date(nowMs + nodeAheadMs).toISOString()
   const nodes = network.nodes.map((node) => ({ ...node, sentTime }))
-  updateClockOffset({ ...network, nodes, clockOffsetMs: offsetMs }, nowMs - askedAgoMs)
+  updateClockOffset({ ...network, nodes, clockOffsetMs: offsetMs }, nowMs - requestedAgoMs)
 }
 
 describe("the dashboard's clock", () => {
@@ -35,7 +35,7 @@ describe("the dashboard's clock", () => {
     for (const [aheadMs, how] of [
       [9_000, {}],
       // A slow connection.
-      [-40_000, { askedAgoMs: 60_000 }],
+      [-40_000, { requestedAgoMs: 60_000 }],
       [-2 * HOUR, { offsetMs: 2 * HOUR }],
     ] as const) {
       compare(aheadMs, how)
