@@ -8,7 +8,7 @@ import { DAY_INDEX_PATH, type DayIndex, getDayFilePath, getAncestorIds } from '.
 import { type DayNumber, computeRecordsPath } from '../src/protocol/days/day-record.ts'
 import { toHex } from '../src/protocol/hex.ts'
 import { INTERVAL_MS, attestBy, statement, testSigners } from '../test/helpers/protocol/statements.ts'
-import { archiveFiles, sampleDays } from '../test/helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays } from '../test/helpers/db/verify/sample-archive.ts'
 import { type HttpServer, startListening } from '../src/lib/http-server.ts'
 import { HOST } from './node-process.ts'
 
@@ -20,12 +20,12 @@ export const attest = attestBy(loadSecp256k1().curve)
 /** The maximum number of days in one response of `/v1/rounds/signed`. */
 const MAX_DAYS_PER_PAGE = 34
 
-export type SampleDays = ReturnType<typeof sampleDays>
+export type SampleDays = ReturnType<typeof createSampleDays>
 
 /** Creates `count` signed days that end with yesterday. */
 export function createRecentDays(count: number): SampleDays {
   const today = Math.floor(Date.now() / DAY_MS)
-  return sampleDays({ first: today - count, count, proposers: SIGNERS, signers: SIGNERS })
+  return createSampleDays({ first: today - count, count, proposers: SIGNERS, signers: SIGNERS })
 }
 
 export interface DaysServer extends HttpServer {
@@ -35,7 +35,7 @@ export interface DaysServer extends HttpServer {
 
 /** Serves recent signed days, both as static files and through `/v1/rounds/signed`, which older clients use. */
 export async function serveSignedDays(count: number): Promise<DaysServer> {
-  const files = archiveFiles(createRecentDays(count))
+  const files = createArchiveFiles(createRecentDays(count))
   const renderPage = createPageRenderer(files)
   const latestPrices = renderLatestPrices()
   const renderBody = ({ pathname, searchParams }: URL): string | undefined => {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { generateInputs } from '../fuzz/mutations/generate-inputs.ts'
 import { priceMessage } from '../fuzz/targets/price-message.ts'
-import { memoryInUse } from '../test/helpers/p2p/hostile-flood.ts'
+import { measureMemory } from '../test/helpers/p2p/hostile-flood.ts'
 import type { Measurement } from './report.ts'
 
 /** Long enough for V8 to compile the code, and for all caches to fill up. */
@@ -26,7 +26,7 @@ export async function measureFlood(): Promise<Measurement[]> {
         messageCount++
       }
     }
-    return memoryInUse() / 1_000_000
+    return measureMemory() / 1_000_000
   }
 
   const beforeMb = await floodFor(WARM_UP_MS)

@@ -4,7 +4,12 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
 import { responders } from '../helpers/core/sources/coinbase-mock.ts'
-import { PHONE, accessibilityProblems, measureOverflow, watchDashboard } from '../helpers/browser/dashboard-browser.ts'
+import {
+  PHONE,
+  findAccessibilityProblems,
+  measureOverflow,
+  watchDashboard,
+} from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { NodeNetwork } from '../helpers/cluster/running-node.ts'
@@ -70,8 +75,8 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
     const database = await createTestDatabase(t)
     const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 2, env: ENV })
     network.coinbase.setPrice('ETH-USD', '3021.455')
-    const bootstrap = await network.bootstrap()
-    const [node1, node2] = await network.nodes('node1', 'node2')
+    const bootstrap = await network.startBootstrap()
+    const [node1, node2] = await network.startNodes('node1', 'node2')
     assert.ok(node1 && node2)
 
     const first = await openPeer(t, `${node1.httpUrl}/peer`)
@@ -91,7 +96,7 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
       await first.locator('#trust[data-from=node]').waitFor()
       await first.goto(`${node1.httpUrl}/peer#${pin}`)
       for (const page of [first, second]) await page.locator('#trust[data-from=link]').waitFor()
-      assert.deepEqual([await accessibilityProblems(first), await measureOverflow(first)], [[], 0])
+      assert.deepEqual([await findAccessibilityProblems(first), await measureOverflow(first)], [[], 0])
       await second.close()
     })
 
@@ -125,7 +130,7 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
       await first.reload()
       await first.locator('#newest[data-state=lost]').waitFor()
       assert.deepEqual(await readRoundTimes(first), times)
-      assert.deepEqual(await accessibilityProblems(first), [])
+      assert.deepEqual(await findAccessibilityProblems(first), [])
     })
   })
 })

@@ -9,7 +9,12 @@ import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createClosesPage, createReceipt } from '../../src/addons/receipts/write-file.ts'
 import { edit, readVector } from '../helpers/addons/receipts/check-files.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, accessibilityProblems, measureOverflow, takeScreenshot } from '../helpers/browser/dashboard-browser.ts'
+import {
+  PHONE,
+  findAccessibilityProblems,
+  measureOverflow,
+  takeScreenshot,
+} from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { VERSION, getSampleFile, proveCloses } from '../helpers/addons/receipts/price-files.ts'
 import { runCli } from '../helpers/cli/run-cli.ts'
@@ -77,7 +82,7 @@ async function getOverallSign(page: Page): Promise<string | undefined> {
 }
 
 async function assertLooksRight(page: Page, screenshot: string): Promise<void> {
-  assert.deepEqual([await accessibilityProblems(page), await measureOverflow(page)], [[], 0])
+  assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page)], [[], 0])
   await takeScreenshot(page, screenshot)
 }
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
 import { loadAssets } from '../../src/api/web/assets.ts'
-import { healthEvent, startApi } from '../helpers/api/test-api.ts'
+import { createHealthEvent, startApi } from '../helpers/api/test-api.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { allChecked, watchDashboard } from '../helpers/browser/dashboard-browser.ts'
+import { waitUntilAllChecked, watchDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { startPathProxy } from '../helpers/api/path-proxy.ts'
 
 const PUBLIC = 'prices.example.org'
@@ -22,11 +22,11 @@ describe('the dashboard behind a proxy', { skip: WITHOUT_BROWSER, timeout: 240_0
     const { server, node } = await startApi(t, { hosts: [PUBLIC], components: { files: await loadAssets() } })
     const url = await startPathProxy(t, { url: server.url, path: '/eth/', host: PUBLIC })
     const { page } = await watchDashboard(t, { browser, options: { url } })
-    await allChecked(page)
+    await waitUntilAllChecked(page)
     await page.locator('#summary').click()
     // The page also loads the state again.
     node.sentences = ['the disk is full']
-    node.tell(healthEvent(...node.sentences))
+    node.emit(createHealthEvent(...node.sentences))
     await page.locator('#health').getByText('the disk is full').waitFor()
     await page.locator('#health').getByText('1 request to join').waitFor()
     for (const link of await page.locator('footer a').all()) {

@@ -2,7 +2,12 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, accessibilityProblems, openDashboard, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
+import {
+  PHONE,
+  findAccessibilityProblems,
+  openDashboard,
+  measureOverflow,
+} from '../helpers/browser/dashboard-browser.ts'
 import { SampleNetwork } from '../helpers/browser/sample-network.ts'
 
 const LAPTOP = { width: 1_280, height: 800 }
@@ -34,7 +39,7 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
     assert.ok((await page.locator('#chart').evaluate((chart) => chart.clientHeight)) >= 150)
     await page.setViewportSize(PHONE)
     assert.equal(await measureOverflow(page), 0)
-    assert.deepEqual(await accessibilityProblems(page), [])
+    assert.deepEqual(await findAccessibilityProblems(page), [])
   })
 
   it("shows a price as current when the computer's clock is wrong, and warns about the clock", async (t) => {

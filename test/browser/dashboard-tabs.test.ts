@@ -6,7 +6,7 @@ import { defer } from '../helpers/defer.ts'
 import { SampleNetwork } from '../helpers/browser/sample-network.ts'
 import { TIMEOUT_MS } from '../helpers/until.ts'
 
-async function shows(page: Page, price: string): Promise<void> {
+async function waitForPrice(page: Page, price: string): Promise<void> {
   await page.locator('#amount', { hasText: price }).waitFor()
 }
 
@@ -35,22 +35,22 @@ describe('the dashboard in many tabs', { skip: WITHOUT_BROWSER, timeout: 240_000
     const [first, second, third] = tabs as [Page, Page, Page]
     await first.close()
     world.commitNext('911.25')
-    for (const page of [second, third]) await shows(page, '911.25')
+    for (const page of [second, third]) await waitForPrice(page, '911.25')
     const session = await context.newCDPSession(second)
     await session.send('Page.setWebLifecycleState', { state: 'frozen' })
     world.commitNext('912.25')
-    await shows(third, '912.25')
+    await waitForPrice(third, '912.25')
     await session.send('Page.setWebLifecycleState', { state: 'active' })
-    await shows(second, '912.25')
+    await waitForPrice(second, '912.25')
   })
 
   it('reads events from a shared worker that a tab of an older release started', async (t) => {
     const world = new SampleNetwork({ rounds: 3 })
     const { server } = await serveDashboard(t, { world })
     const { page } = await watchDashboard(t, { browser, options: { url: server.url } })
-    const data = { ...world.round('ETH-USD', world.newest), round: world.newest + 1, price: '913.25' }
+    const data = { ...world.getRound('ETH-USD', world.newest), round: world.newest + 1, price: '913.25' }
     const message = JSON.stringify({ kind: 'event', event: { kind: 'round', data } })
     await page.evaluate(`new BroadcastChannel(location.href).postMessage(${message})`)
-    await shows(page, '913.25')
+    await waitForPrice(page, '913.25')
   })
 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { DESKTOP, accessibilityProblems, openDashboard } from '../helpers/browser/dashboard-browser.ts'
+import { DESKTOP, findAccessibilityProblems, openDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { type Member, SampleNetwork } from '../helpers/browser/sample-network.ts'
 
 describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
@@ -86,7 +86,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       await findSigner(third, 'no-quorum').waitFor()
       await round.getByRole('button', { name: /proposed .*, not signed$/ }).press('Enter')
       await page.locator('dialog[open]').getByText('saw 3,076.02').waitFor()
-      assert.deepEqual(await accessibilityProblems(page), [])
+      assert.deepEqual(await findAccessibilityProblems(page), [])
       await page.keyboard.press('Escape')
     })
 
@@ -118,7 +118,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
         await page.locator('#newest[data-state=lost]').waitFor()
         await page.locator('#round[data-phase=unknown]').waitFor()
         assert.doesNotMatch(await page.title(), /\d/)
-        assert.deepEqual(await accessibilityProblems(page), [])
+        assert.deepEqual(await findAccessibilityProblems(page), [])
         world.commitNext('3223.455')
         await page.locator('#newest[data-state=current]', { hasText: '3,223.46' }).waitFor()
         // Chromium itself logs a lost connection to the console.
@@ -143,7 +143,7 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
       await row.press('Enter')
       // The dialog also shows the reason.
       await page.locator('dialog[open] .verification.bad + p').waitFor()
-      assert.deepEqual(await accessibilityProblems(page), [])
+      assert.deepEqual(await findAccessibilityProblems(page), [])
       await page.keyboard.press('Escape')
     })
 

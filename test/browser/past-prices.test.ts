@@ -2,7 +2,12 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, accessibilityProblems, measureOverflow, openDashboard } from '../helpers/browser/dashboard-browser.ts'
+import {
+  PHONE,
+  findAccessibilityProblems,
+  measureOverflow,
+  openDashboard,
+} from '../helpers/browser/dashboard-browser.ts'
 import { SampleNetwork } from '../helpers/browser/sample-network.ts'
 import { INTERVAL_MS } from '../helpers/protocol/statements.ts'
 
@@ -21,7 +26,7 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
 
   it('can be found on a phone by time, by link or by tapping, with an explanation when there is no price', async (t) => {
     const { page } = await openDashboard(t, { browser, world, context: ON_PHONE })
-    const { time, id } = world.round('ETH-USD', world.newest - 9)
+    const { time, id } = world.getRound('ETH-USD', world.newest - 9)
     // Enter a time one minute later, in Indian local time.
     const requestedTime = new Date(Date.parse(time) + 60_000)
     await page.getByRole('button', { name: 'Go to date' }).tap()
@@ -36,7 +41,7 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     const receipt = await dialog.getByRole('link', { name: 'Save receipt' }).first().getAttribute('href')
     assert.equal(receipt, `v1/prices/${id}/receipt`)
     assert.match(page.url(), /\?pair=ETH-USD&at=\d{4}-\d\d-\d\dT\d\d:\d\dZ$/)
-    assert.deepEqual(await accessibilityProblems(page), [])
+    assert.deepEqual(await findAccessibilityProblems(page), [])
 
     await page.context().grantPermissions(['clipboard-read'])
     await dialog.getByRole('button', { name: 'Copy link' }).tap()
@@ -87,7 +92,7 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
     const prices = dialog.locator('.day')
     const [open24, high, low] = await prices.locator('dd').allTextContents()
     assert.ok(open24 !== undefined && high !== undefined && low !== undefined && high >= open24 && open24 >= low)
-    assert.deepEqual(await accessibilityProblems(page), [])
+    assert.deepEqual(await findAccessibilityProblems(page), [])
     await prices.getByRole('button', { name: 'Show in the chart' }).click()
     const readout = page.locator('#readout')
     await readout.getByText(`low ${low}, high ${high}`).waitFor()

@@ -8,12 +8,17 @@ import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createReceipt } from '../../src/addons/receipts/write-file.ts'
 import { getVerdict } from '../helpers/addons/receipts/check-files.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, accessibilityProblems, measureOverflow, takeScreenshot } from '../helpers/browser/dashboard-browser.ts'
+import {
+  PHONE,
+  findAccessibilityProblems,
+  measureOverflow,
+  takeScreenshot,
+} from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { type SampleFileName, getSampleFile } from '../helpers/addons/receipts/price-files.ts'
 import { proveByDay } from '../helpers/protocol/signed-days.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
-import { committed, startApi } from '../helpers/api/test-api.ts'
+import { createCommittedRow, startApi } from '../helpers/api/test-api.ts'
 import { TIMEOUT_MS } from '../helpers/until.ts'
 import { HOSTILE_NAMES, TEST_CHAIN } from '../helpers/agreements/members/version-chains.ts'
 
@@ -40,7 +45,7 @@ async function openFile(t: TestContext, html: string, options: BrowserContextOpt
 
 describe('a proof file in a browser', { skip: WITHOUT_BROWSER }, () => {
   it('is returned by the API, with the record of its day', async (t) => {
-    const { attestation } = committed()
+    const { attestation } = createCommittedRow()
     const { request } = await startApi(t)
     const { headers, body } = await request(`/v1/prices/${attestation.id}/receipt`)
     assert.equal(headers['content-disposition'], 'attachment; filename="eth-usd-2025-01-01T00-00Z.html"')
@@ -66,7 +71,7 @@ describe('a proof file in a browser', { skip: WITHOUT_BROWSER }, () => {
       await page.locator('summary').click()
       assert.equal(await page.locator('.details').isVisible(), true)
       assert.equal(await getVerdict(await page.content()), 'valid', name)
-      assert.deepEqual([await accessibilityProblems(page), await measureOverflow(page)], [[], 0], name)
+      assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page)], [[], 0], name)
       await takeScreenshot(page, `file-${name}`)
     }
   })
@@ -85,7 +90,7 @@ describe('a proof file in a browser', { skip: WITHOUT_BROWSER }, () => {
   })
 
   it('displays markup in names as text', async (t) => {
-    const html = createReceipt(committed().attestation, {
+    const html = createReceipt(createCommittedRow().attestation, {
       disputed: false,
       versions: TEST_CHAIN.map(toSignedVersionJson),
     })

@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core'
 import { createCheckPage } from '../../src/addons/receipts/check-page.ts'
 import { listLargeFiles, loadAssets } from '../../src/api/web/assets.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, accessibilityProblems, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
+import { PHONE, findAccessibilityProblems, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { startPathProxy } from '../helpers/api/path-proxy.ts'
 import { SampleNetwork } from '../helpers/browser/sample-network.ts'
@@ -52,7 +52,7 @@ describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
       assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), LINKS, name)
       assert.match(await page.evaluate('getComputedStyle(document.body).fontFamily'), /^Inter/, name)
       assert.equal(await measureOverflow(page), 0, name)
-      assert.deepEqual(await accessibilityProblems(page), [], name)
+      assert.deepEqual(await findAccessibilityProblems(page), [], name)
     }
     await page.goto(`${url}peer`)
     assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), LINKS)

@@ -30,7 +30,7 @@ async function openPage(t: TestContext): Promise<Page> {
 // All receipts share this time. Two different prices would give the day two conflicting records.
 const OBSERVED_AT = Date.now() - 2 * DAY_MS
 
-function stampedReceipt(authority: TimeStampAuthority): string {
+function createStampedReceipt(authority: TimeStampAuthority): string {
   const price = attest(statement({ observedAt: OBSERVED_AT }), alice, bob, carol)
   const proof = proveByDay(price)
   const stamp = { ...authority.stampText(JSON.stringify(proof.signed)), historyPath: [] }
@@ -45,7 +45,7 @@ describe('the timestamp of a receipt', { skip: WITHOUT_BROWSER || WITHOUT_OPENSS
     const page = await openPage(t)
     await page.goto(`${server.url}/check`)
     await page.context().setOffline(true)
-    const receipts = [authority, other].map(stampedReceipt)
+    const receipts = [authority, other].map(createStampedReceipt)
     await page.setInputFiles(
       '#files',
       receipts.map((html, index) => ({ name: `${index}.html`, mimeType: '', buffer: Buffer.from(html) })),

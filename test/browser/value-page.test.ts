@@ -9,11 +9,11 @@ import type { Page } from 'playwright-core'
 import { createCheckPage } from '../../src/addons/receipts/check-page.ts'
 import { loadAssets } from '../../src/api/web/assets.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { accessibilityProblems, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
+import { findAccessibilityProblems, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { LAYOUTS, arbitraryLedger, chooseAnswers, getRightTotal } from '../helpers/addons/payments/generated-ledgers.ts'
-import { archiveFiles, sampleDays } from '../helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays } from '../helpers/db/verify/sample-archive.ts'
 import { alice, bob, carol } from '../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
@@ -29,7 +29,7 @@ interface Served {
 /** Serves the dashboard's files, with signed days up to yesterday. */
 async function serve(t: TestContext): Promise<Served> {
   const first = Math.floor(Date.now() / DAY_MS) - 10
-  const files = archiveFiles(sampleDays({ first, count: 10 }))
+  const files = createArchiveFiles(createSampleDays({ first, count: 10 }))
   const client = { network: 'test-network', signers: SIGNERS, minimum: 3 }
   files.set('v1/network', JSON.stringify({ client, constants: { pairs: ['ETH-USD'] } }))
   const assets = await loadAssets()
@@ -96,7 +96,7 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     const zone = page.locator('#questions [name=timezone]')
     await zone.waitFor()
     assert.deepEqual(
-      [await zone.inputValue(), await accessibilityProblems(page), await measureOverflow(page)],
+      [await zone.inputValue(), await findAccessibilityProblems(page), await measureOverflow(page)],
       ['', [], 0],
     )
     await page.getByRole('button', { name: 'Use UTC' }).click()
@@ -107,7 +107,7 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     const links = page.locator('#result a')
     await links.nth(1).waitFor()
     assert.deepEqual(await links.allInnerTexts(), ['april-valued.csv', 'april-proof.html'])
-    assert.deepEqual([await accessibilityProblems(page), await measureOverflow(page), sent], [[], 0, []])
+    assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page), sent], [[], 0, []])
 
     const directory = await temporaryDirectory(t)
     const save = async (index: number): Promise<string> => {
@@ -124,7 +124,7 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     )
     await page.goto(pathToFileURL(proof).href)
     assert.equal(await page.locator('tbody tr').count(), 2)
-    assert.deepEqual([await accessibilityProblems(page), await measureOverflow(page)], [[], 0])
+    assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page)], [[], 0])
 
     // The person who checks the proof also drops the table on the check page.
     const { text: check } = await createCheckPage({
@@ -148,7 +148,7 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     assert.deepEqual(await rows.allInnerTexts(), ['✕\u{a0}changed', '✓\u{a0}correct'])
     assert.equal(await page.locator('article.good').count(), 0)
     assert.match((await page.locator('#summary').textContent()) ?? '', /^✕ .*table/)
-    assert.deepEqual([await accessibilityProblems(page), await measureOverflow(page)], [[], 0])
+    assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page)], [[], 0])
   })
 
   it('values nothing until the review is confirmed, and saves the changes as a mapping', async (t) => {
@@ -173,7 +173,7 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     await page.setInputFiles('#file', createFile('april.csv', rows))
     await page.locator('#review').waitFor()
     assert.deepEqual(
-      [await page.innerText('#result'), await accessibilityProblems(page), await measureOverflow(page)],
+      [await page.innerText('#result'), await findAccessibilityProblems(page), await measureOverflow(page)],
       ['', [], 0],
     )
 

@@ -6,7 +6,7 @@ import { noopMetrics } from '../../src/lib/measurements.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { loadAssets } from '../../src/api/web/assets.ts'
 import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, accessibilityProblems, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
+import { PHONE, findAccessibilityProblems, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
 import { testMembership } from '../helpers/agreements/members/test-membership.ts'
@@ -42,7 +42,7 @@ it(
     await page.getByText('kyoto').waitFor()
     await page.getByRole('button', { name: 'Copy' }).first().click()
     await page.getByText('Copied').waitFor()
-    assert.deepEqual([await accessibilityProblems(page), await measureOverflow(page)], [[], 0])
+    assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page)], [[], 0])
 
     await server.close()
     const dashboard = createServer((_, response) => response.end('<!doctype html><p>The newest price'))

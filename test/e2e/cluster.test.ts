@@ -8,7 +8,7 @@ import { connectionFile } from '../../src/db/connection/connection-file.ts'
 import { type Command, CAN_LIST_PROCESSES, waitForExit, startCommand } from '../helpers/cli/child-process.ts'
 import { freePorts } from '../helpers/ports.ts'
 import { query } from '../helpers/db/postgres-server.ts'
-import { prove, tableRows } from '../helpers/protocol/row-proof.ts'
+import { prove, readTableRows } from '../helpers/protocol/row-proof.ts'
 import { runCli } from '../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
@@ -23,7 +23,7 @@ const FEWEST_PROCESSES = NODES + 3
 const PSQL = /^ *database +.* psql$/
 const COMMITTED = /\bcommitted ETH-USD \S+ by 0x/
 
-async function portBase(): Promise<string> {
+async function reservePortBase(): Promise<string> {
   return `${await freePorts(PORTS)}`
 }
 
@@ -50,15 +50,15 @@ describe('gossip-price cluster', OPTIONS, () => {
     const directory = await temporaryDirectory(t)
     // Any free port: other commands have to detect it.
     const env = { GP_HTTPADDR: '127.0.0.1:0', GP_MINIMUMSIGNERCOUNT: '2' }
-    const cluster = startCommand(t, ['cluster', '--simulate', ...FLAGS, '--port-base', await portBase()], {
+    const cluster = startCommand(t, ['cluster', '--simulate', ...FLAGS, '--port-base', await reservePortBase()], {
       directory,
       env,
     })
     const signers = await waitForSigners(cluster)
     const url = await waitForDatabaseUrl(cluster, directory)
     await cluster.printed(COMMITTED)
-    await until(async () => (await tableRows(url)).length >= NODES, 'every signer has a row')
-    const rows = await tableRows(url)
+    await until(async () => (await readTableRows(url)).length >= NODES, 'every signer has a row')
+    const rows = await readTableRows(url)
     for (const row of rows) {
       const signed = await prove(row)
       assert.ok(signed.length >= 2)
@@ -74,7 +74,7 @@ describe('gossip-price cluster', OPTIONS, () => {
         runCli(['why', (rows[0]?.id ?? '').slice(0, 12)], { directory }),
       ])
       // On a slow machine it prints only newer ones than those of before.
-      const known = await tableRows(url)
+      const known = await readTableRows(url)
       assert.ok(known.some(({ id }) => prices.stdout.includes(id)))
       assert.deepEqual([status.exitCode, status.stderr], [0, ''])
       assert.match(status.stdout, /^PRICES ARE SIMULATED.*\ngossip-price-5s-simulated, .* signer 0x/)
@@ -110,7 +110,7 @@ describe('gossip-price cluster', OPTIONS, () => {
       'resumes in a terminal, simulates prices when Coinbase is unreachable, and logs to a file',
       async () => {
         const closed = await freePorts(1)
-        const shown = startCommand(t, ['cluster', ...FLAGS, '--port-base', await portBase()], {
+        const shown = startCommand(t, ['cluster', ...FLAGS, '--port-base', await reservePortBase()], {
           directory,
           env: { ...env, GP_PRICEURL: `http://127.0.0.1:${closed}`, TERM: 'xterm', NO_COLOR: '1' },
           // script from util-linux runs a command in a new pseudo-terminal.
@@ -129,8 +129,8 @@ describe('gossip-price cluster', OPTIONS, () => {
         const [{ url: again } = assert.fail('its database is unknown')] = await connectionFile.find([
           join(directory, '.gossip-price'),
         ])
-        await until(async () => (await tableRows(again)).length > rows.length, 'there are new rows')
-        const all = await tableRows(again)
+        await until(async () => (await readTableRows(again)).length > rows.length, 'there are new rows')
+        const all = await readTableRows(again)
         // More rows of the same round may have been written after the first read.
         const before = new Set(rows.map(({ id }) => id))
         assert.deepEqual(

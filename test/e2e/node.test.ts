@@ -12,8 +12,8 @@ import { responders, startCoinbaseMock } from '../helpers/core/sources/coinbase-
 import { defer } from '../helpers/defer.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { prepareData } from '../helpers/db/postgres-server.ts'
-import { processesNaming } from '../helpers/cli/processes.ts'
-import { type ProvableRow, prove, tableRows } from '../helpers/protocol/row-proof.ts'
+import { findProcesses } from '../helpers/cli/processes.ts'
+import { type ProvableRow, prove, readTableRows } from '../helpers/protocol/row-proof.ts'
 import { runCli } from '../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
@@ -21,7 +21,9 @@ import { until } from '../helpers/until.ts'
 const PRIVATE_KEY = '4f3edf983ac636a65a842ce7c78d9aa706d3b113bce9c46f30d7d21715b23b1d'
 
 /** A server on a free local port, and the connections it accepted. */
-async function listener(t: TestContext): Promise<{ readonly port: number; readonly connections: readonly Socket[] }> {
+async function startListener(
+  t: TestContext,
+): Promise<{ readonly port: number; readonly connections: readonly Socket[] }> {
   const connections: Socket[] = []
   const server = createServer((socket) => connections.push(socket)).listen(0, '127.0.0.1')
   await once(server, 'listening')
@@ -37,7 +39,7 @@ const OPTIONS = { timeout: 240_000, skip: !CAN_LIST_PROCESSES && 'processes are 
 describe('gossip-price node', OPTIONS, () => {
   it('reports all configuration errors at once, without secrets, and opens no socket', async (t) => {
     const directory = await temporaryDirectory(t)
-    const { port, connections } = await listener(t)
+    const { port, connections } = await startListener(t)
     const node = startCommand(t, ['node'], {
       directory,
       env: {
@@ -73,7 +75,7 @@ describe('gossip-price node', OPTIONS, () => {
 
   it('exits with an error when its port is in use', async (t) => {
     const directory = await temporaryDirectory(t)
-    const { port } = await listener(t)
+    const { port } = await startListener(t)
     const { url } = await createTestDatabase(t)
     const node = startCommand(t, ['node'], {
       directory,
@@ -114,15 +116,15 @@ describe('gossip-price node', OPTIONS, () => {
     await node.printed(/bootstrap address \S+ cannot be reached/)
     const peer = start(1, { GP_DATABASEURL: url, PGSSLMODE: 'disable' })
     await Promise.all([node, peer].map((command) => command.printed(/joined the network/)))
-    const proposers = (): string[] =>
+    const getProposers = (): string[] =>
       node.lines.flatMap((line) => /"msg":"committed ETH-USD \S+ by (0x\w+)/.exec(line)?.[1] ?? [])
-    await until(() => new Set(proposers()).size === 2, 'rows of both are in its table')
+    await until(() => new Set(getProposers()).size === 2, 'rows of both are in its table')
     const { stdout } = await runCli(['prices', '--json', '--data-dir', '0'], { directory })
     const rows = stdout.trimEnd().split('\n')
     for (const row of rows) await prove(JSON.parse(row) as ProvableRow)
 
     await t.test('lets other commands find it and its configured database when GP_SIGNERS is not set', async () => {
-      await until(async () => (await tableRows(url)).length > 0, 'the second node has written a row')
+      await until(async () => (await readTableRows(url)).length > 0, 'the second node has written a row')
       for (const command of [['prices'], ['verify'], ['prove', 'latest']]) {
         const { exitCode, stderr } = await runCli([...command, '--data-dir', '1'], { directory })
         assert.deepEqual([exitCode, stderr], [0, ''], command.join(' '))
@@ -137,9 +139,9 @@ describe('gossip-price node', OPTIONS, () => {
       assert.ok(servers.length > 0, 'a Postgres of its own')
       const goOn = pause(t, [...servers.map(({ pid }) => pid), peer.pid])
       // When the second set is closed, the quiet period of the first is over, and its row is being written.
-      await node.printed(CLOSED, closed(node).length + 2)
+      await node.printed(CLOSED, getClosedStatements(node).length + 2)
       coinbase.always(responders.hang())
-      await coinbase.requested(coinbase.requests.length + 1)
+      await coinbase.waitForRequests(coinbase.requests.length + 1)
       node.send('SIGTERM')
       // Another code when it takes ten seconds.
       assert.equal(await node.ended, 0, node.lines.slice(-20).join('\n'))
@@ -154,8 +156,8 @@ describe('gossip-price node', OPTIONS, () => {
       const [found] = await connectionFile.find([join(directory, '0')])
       const embedded = found?.url ?? assert.fail('its database is unknown')
       await until(async () => {
-        const ids = new Set<string>((await tableRows(embedded)).map(({ id }) => id))
-        return closed(node).every((id) => ids.has(id))
+        const ids = new Set<string>((await readTableRows(embedded)).map(({ id }) => id))
+        return getClosedStatements(node).every((id) => ids.has(id))
       }, 'all pending rows are committed')
       for (const command of [again, peer]) {
         const processes = await command.descendants()
@@ -174,14 +176,14 @@ describe('gossip-price node', OPTIONS, () => {
     await node.printed(/"msg":/)
     node.send('SIGTERM')
     assert.equal(await node.ended, 0, node.lines.join('\n'))
-    await until(async () => (await processesNaming(directory)).length === 0, 'the creation of its database has ended')
+    await until(async () => (await findProcesses(directory)).length === 0, 'the creation of its database has ended')
   })
 })
 
 const CLOSED = /"msg":"closed: /
 
 /** The statements whose signature sets were closed, according to the log of a node. */
-function closed({ lines }: Command): string[] {
+function getClosedStatements({ lines }: Command): string[] {
   return lines.filter((line) => CLOSED.test(line)).map((line) => (JSON.parse(line) as { readonly id: string }).id)
 }
 

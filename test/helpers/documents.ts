@@ -11,7 +11,7 @@ export function readRepositoryFile(path: string): string {
 }
 
 /** Every Markdown document: those beside package.json, and all in docs. */
-export function documents(): string[] {
+export function listDocuments(): string[] {
   const top = readdirSync(ROOT).filter((name) => name.endsWith('.md'))
   const below = readdirSync(`${ROOT}docs`, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.md'))
   return [...top, ...below.map((name) => `docs/${name.replaceAll('\\', '/')}`)]
@@ -49,8 +49,8 @@ export class Document {
   }
 
   /** The cells of the first table after `mark`, by row, without the header. */
-  table(mark: string): string[][] {
-    const [, table = ''] = /\n((?:\|.*\|\n)+)/.exec(this.#after(mark)) ?? []
+  getTable(mark: string): string[][] {
+    const [, table = ''] = /\n((?:\|.*\|\n)+)/.exec(this.#getTextAfter(mark)) ?? []
     const [, rule, ...rows] = table.split('\n').filter((line) => line !== '')
     assert.match(rule ?? '', /^\| ---/, `${this.#path} has a table after ${mark}`)
     return rows.map((row) =>
@@ -62,13 +62,13 @@ export class Document {
   }
 
   /** The first fenced code block after `mark`. */
-  block(mark: string): string {
-    const [, block] = /\n```\w+\n([\s\S]*?)```\n/.exec(this.#after(mark)) ?? []
-    assert.ok(block !== undefined, `${this.#path} has a block after ${mark}`)
-    return block
+  getBlock(mark: string): string {
+    const [, getBlock] = /\n```\w+\n([\s\S]*?)```\n/.exec(this.#getTextAfter(mark)) ?? []
+    assert.ok(getBlock !== undefined, `${this.#path} has a block after ${mark}`)
+    return getBlock
   }
 
-  #after(mark: string): string {
+  #getTextAfter(mark: string): string {
     const at = this.text.indexOf(mark)
     assert.notEqual(at, -1, `${this.#path} holds ${mark}`)
     assert.equal(this.text.indexOf(mark, at + 1), -1, `${this.#path} holds ${mark} once`)
@@ -77,13 +77,13 @@ export class Document {
 }
 
 /** The code spans of a text. */
-export function quoted(text: string): string[] {
+export function findCodeSpans(text: string): string[] {
   return [...text.matchAll(/`([^`]+)`/g)].map(([, inside = '']) => inside)
 }
 
 /** The text without the enclosing backquotes. */
-export function unquoted(cell: string | undefined): string {
-  const [inside] = quoted(cell ?? '')
+export function stripBackticks(cell: string | undefined): string {
+  const [inside] = findCodeSpans(cell ?? '')
   assert.equal(`\`${inside}\``, cell)
   return inside ?? ''
 }

@@ -13,7 +13,7 @@ async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string>
   let passed = 0
   let skipped = 0
   const reasons = new Set<string>()
-  const seconds = (): string => `${((performance.now() - startedAtMs) / 1000).toFixed(0)} s`
+  const formatElapsed = (): string => `${((performance.now() - startedAtMs) / 1000).toFixed(0)} s`
   for await (const { type, data } of events) {
     if (type === 'test:stderr' || type === 'test:stdout') yield data.message
     // What `node:test` says of an error outside of all tests; the rest are counts.
@@ -32,12 +32,12 @@ async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string>
       passed += 1
       if (performance.now() - printedAtMs < PROGRESS_MS) continue
       printedAtMs = performance.now()
-      yield `${passed} passed after ${seconds()}\n`
+      yield `${passed} passed after ${formatElapsed()}\n`
     }
   }
   if (failures.length > 0) yield `\nFailed tests:\n${failures.map((failure) => `  ${failure}\n`).join('')}`
   if (reasons.size > 0) yield `\nWhy tests were skipped:\n${Array.from(reasons, (reason) => `  ${reason}\n`).join('')}`
-  yield `\n${passed} passed, ${failures.length} failed, ${skipped} skipped\nin ${seconds()}\n`
+  yield `\n${passed} passed, ${failures.length} failed, ${skipped} skipped\nin ${formatElapsed()}\n`
 }
 
 function isFailureOfSubtests(error: Error | undefined): boolean {

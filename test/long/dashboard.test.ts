@@ -7,10 +7,10 @@ import {
   DESKTOP,
   type OpenedDashboard,
   PHONE,
-  accessibilityProblems,
-  allChecked,
+  findAccessibilityProblems,
+  waitUntilAllChecked,
   checkTabStops,
-  layoutShifts,
+  getLayoutShifts,
   openDashboard,
   measureOverflow,
   takeScreenshot,
@@ -59,13 +59,13 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     const chosen = dialog.locator('details[open]')
     assert.match((await chosen.locator('summary').textContent()) ?? '', /price of the round/)
     assert.match((await chosen.locator('pre').textContent()) ?? '', /"primaryType": "Price"/)
-    assert.deepEqual(await accessibilityProblems(page), [])
+    assert.deepEqual(await findAccessibilityProblems(page), [])
   })
 
   it('verifies the row that the user clicks before all other queued rows', async (t) => {
     const world = new SampleNetwork()
     const { page, hang, recover } = await open(t, world)
-    await allChecked(page)
+    await waitUntilAllChecked(page)
     const requested: string[] = []
     page.on('request', (request) => {
       const [, id] = /\/v1\/prices\/(0x\w+)$/.exec(request.url()) ?? []
@@ -77,7 +77,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await last.click()
     recover()
     await page.locator('dialog[open] .verification.good').waitFor()
-    const clicked = world.round('ETH-USD', world.newest - 20).id
+    const clicked = world.getRound('ETH-USD', world.newest - 20).id
     // One request was already in flight.
     assert.equal(requested.indexOf(clicked), 1)
   })
@@ -93,7 +93,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   it('detects a node that hangs while the connection stays open', async (t) => {
     const world = new SampleNetwork({ rounds: 3 })
     const { page, hang, recover } = await open(t, world)
-    await allChecked(page)
+    await waitUntilAllChecked(page)
     hang()
     await page.locator('#newest[data-state=lost]').waitFor({ timeout: 60_000 })
     recover()
@@ -122,7 +122,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('#round').getByText('Waiting for signers').waitFor()
     await page.locator('#rounds').getByText('no price since').waitFor()
     assert.equal(await page.locator('#placeholder-interval-tip').isVisible(), false)
-    assert.deepEqual(await accessibilityProblems(page), [])
+    assert.deepEqual(await findAccessibilityProblems(page), [])
     await page.locator('#rounds tbody button').first().click()
     await page.locator('dialog[open]').getByText('ETH-USD: too few signatures').waitFor()
   })
@@ -194,7 +194,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       .getByRole('button', { name: /^\d+ \w+ \d{4}: signed/ })
       .first()
       .waitFor()
-    assert.deepEqual(await accessibilityProblems(page), [])
+    assert.deepEqual(await findAccessibilityProblems(page), [])
     await page.keyboard.press('Escape')
     await page.getByLabel('all prices').check()
     await page.locator('#chart').focus()
@@ -277,7 +277,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       .getByText(/too few signatures.*lima/)
       .first()
       .waitFor()
-    assert.deepEqual(await accessibilityProblems(page), [])
+    assert.deepEqual(await findAccessibilityProblems(page), [])
   })
 
   it('shows the network while the database is down, and the prices when it is back', async (t) => {
@@ -290,7 +290,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('#proof').getByText('not in the database').click()
     await page.locator('dialog[open] .verification.good').waitFor()
     assert.equal(await page.getByText('Save receipt').count(), 0)
-    assert.deepEqual(await accessibilityProblems(page), [])
+    assert.deepEqual(await findAccessibilityProblems(page), [])
     await page.keyboard.press('Escape')
     world.startDatabase()
     await page.locator('#proof[data-check=valid]').waitFor()
@@ -320,7 +320,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('.node.gone').getByText('offline', { exact: true }).waitFor()
     await page.locator('#nodes tr[data-state=gone]').waitFor()
     await page.getByText('5 of 6 signers online').waitFor({ state: 'detached' })
-    assert.deepEqual(await accessibilityProblems(page), [])
+    assert.deepEqual(await findAccessibilityProblems(page), [])
     await takeScreenshot(page, 'network')
   })
 
@@ -378,7 +378,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     const { page } = await open(t, world)
     await page.locator('#sources').getByText(HOSTILE).first().waitFor()
     await page.locator('#summary').click()
-    world.tell({ kind: 'node', data: { ...world.node(second), agent: HOSTILE, signer: HOSTILE } })
+    world.emit({ kind: 'node', data: { ...world.getNode(second), agent: HOSTILE, signer: HOSTILE } })
     world.show({ ...world.propose(first), pair: HOSTILE, price: HOSTILE, phase: HOSTILE as 'quorum' })
     world.setHealth(HOSTILE)
     await page.locator('#health').getByText(HOSTILE).waitFor()
@@ -399,7 +399,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('#pin').getByText('Pinned: 0x').waitFor()
     await page.getByRole('link', { name: 'Price', exact: true }).click()
     await page.locator('#signers').getByText('lagos').waitFor()
-    await allChecked(page)
+    await waitUntilAllChecked(page)
     assert.equal(
       await page.locator('#rounds tr[data-state=valid]').count(),
       await page.locator('#rounds tbody tr').count(),
@@ -419,7 +419,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     world.signVersion([])
     world.minimum = 6
     const { page } = await open(t, world)
-    await allChecked(page)
+    await waitUntilAllChecked(page)
     assert.equal(await page.locator('#rounds tr[data-state=invalid]').count(), 0)
   })
 
@@ -459,7 +459,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
 
   it('includes the date and the whole chart when printed', async (t) => {
     const { page } = await open(t, new SampleNetwork({ rounds: 20 }))
-    await allChecked(page)
+    await waitUntilAllChecked(page)
     await page.evaluate(`addEventListener('beforeprint', () => {
       const chart = document.querySelector('#chart')
       const right = Math.max(...Array.from(chart.querySelectorAll('text'), (text) => text.getBoundingClientRect().right))
@@ -473,19 +473,19 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
 
   for (const colorScheme of ['light', 'dark'] as const)
     it(`is accessible in the ${colorScheme} color scheme, and respects reduced motion`, async (t) => {
-      const { page } = await open(t, busy(), { colorScheme, reducedMotion: 'reduce' })
-      await allChecked(page)
+      const { page } = await open(t, createBusyNetwork(), { colorScheme, reducedMotion: 'reduce' })
+      await waitUntilAllChecked(page)
       assert.equal(await page.evaluate('document.getAnimations().length'), 0)
-      assert.deepEqual(await accessibilityProblems(page), [])
+      assert.deepEqual(await findAccessibilityProblems(page), [])
       t.diagnostic(await takeScreenshot(page, `mocked-${colorScheme}`))
       await page.setViewportSize(PHONE)
-      assert.deepEqual(await accessibilityProblems(page), [])
+      assert.deepEqual(await findAccessibilityProblems(page), [])
       t.diagnostic(await takeScreenshot(page, `mocked-phone-${colorScheme}`))
     })
 
   it('can be operated with the keyboard alone', async (t) => {
-    const { page } = await open(t, busy())
-    await allChecked(page)
+    const { page } = await open(t, createBusyNetwork())
+    await waitUntilAllChecked(page)
     await checkTabStops(page)
 
     await page.locator('#chart').focus()
@@ -527,8 +527,8 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   })
 
   it('fits on one screen', async (t) => {
-    const { page } = await open(t, busy())
-    await allChecked(page)
+    const { page } = await open(t, createBusyNetwork())
+    await waitUntilAllChecked(page)
     for (const viewport of [DESKTOP, { width: 1_920, height: 1_080 }, { width: 3_840, height: 2_160 }]) {
       await page.setViewportSize(viewport)
       const height = await page.evaluate<number>('document.documentElement.scrollHeight')
@@ -537,8 +537,8 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   })
 
   it('needs no horizontal scrolling at any viewport width', async (t) => {
-    const { page } = await open(t, busy())
-    await allChecked(page)
+    const { page } = await open(t, createBusyNetwork())
+    await waitUntilAllChecked(page)
     for (const hash of ['#price', '#network']) {
       await page.goto(new URL(hash, page.url()).href)
       for (const width of [360, 390, 768, 1_024, 1_280, 1_600]) {
@@ -590,7 +590,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       await page.locator('#round[data-phase=written]').waitFor()
       assert.equal(await page.getByRole('group', { name: 'Signers' }).getByRole('button').count(), signerCount)
       assert.deepEqual(await findCutOff('#mesh text, #round-steps span'), [])
-      assert.deepEqual(await accessibilityProblems(page), [])
+      assert.deepEqual(await findAccessibilityProblems(page), [])
 
       await page.getByRole('link', { name: 'Network', exact: true }).click()
       const oldestRound = page.locator('#statements > li').nth(2)
@@ -604,34 +604,34 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       const world = new SampleNetwork({ network: 'local-simulated' })
       const { page } = await openDashboard(t, { browser, world, context: { viewport }, script: WITHOUT_LOADING_LIMIT })
       assert.equal(await page.evaluate('window.isLimitDropped'), true)
-      await allChecked(page)
+      await waitUntilAllChecked(page)
       const [first, second] = world.members as [Member, Member]
       world.propose(first)
       world.setState(second, 'gone')
       await page.getByText('5 of 6 signers online').waitFor()
       world.commitNext('3123.455')
       await page.locator('#amount').getByText('3,123.46').waitFor()
-      await allChecked(page)
-      const shifts = await layoutShifts(page)
+      await waitUntilAllChecked(page)
+      const shifts = await getLayoutShifts(page)
       const total = shifts.reduce((sum, { value }) => sum + value, 0)
       assert.ok(total < 0.02, JSON.stringify(shifts, null, 2))
     })
 
   it('remembers the selected color scheme', async (t) => {
     const { page } = await open(t, new SampleNetwork({ rounds: 3 }), { colorScheme: 'light' })
-    const paper = async (): Promise<string> =>
+    const getBackgroundColor = async (): Promise<string> =>
       page.evaluate('getComputedStyle(document.documentElement).backgroundColor')
-    const light = await paper()
+    const light = await getBackgroundColor()
     await page.getByRole('button', { name: 'Dark theme', pressed: false }).click()
-    assert.notEqual(await paper(), light)
+    assert.notEqual(await getBackgroundColor(), light)
     await page.reload()
     await page.getByRole('button', { name: 'Dark theme', pressed: true }).waitFor()
-    assert.notEqual(await paper(), light)
+    assert.notEqual(await getBackgroundColor(), light)
   })
 })
 
 /** Every kind of element that the page can show at the same time. */
-function busy(): SampleNetwork {
+function createBusyNetwork(): SampleNetwork {
   const world = new SampleNetwork({ network: 'local-simulated', pairs: ['ETH-USD', 'BTC-USD'] })
   const [first, second, third, fourth, fifth, sixth] = world.members as [Member, Member, Member, Member, Member, Member]
   const pending = world.propose(second)

@@ -46,7 +46,7 @@ describe('four nodes, one with a clock 9 s ahead and a source 0.9% too low', { t
     // While honest nodes are still starting, too many signers are down for the guarantee to apply.
     await cluster.start()
     cluster.nodes[SKEWED_NODE]?.start()
-    const countLowProposals = () => cluster.log.said(`node${SKEWED_NODE}`, /^proposed ETH-USD 2973 /).length
+    const countLowProposals = () => cluster.log.findRecords(`node${SKEWED_NODE}`, /^proposed ETH-USD 2973 /).length
     await cluster.log.until(() => countLowProposals() >= 2, 'the skewed node has proposed before a round began')
 
     const directory = await temporaryDirectory(t)
@@ -65,7 +65,7 @@ describe('four nodes, one with a clock 9 s ahead and a source 0.9% too low', { t
     const push = startCommand(t, ['push', ...common, '--feed', feed, '--listen', '127.0.0.1:0'], { directory })
     const contract = new FeedContract(chain, feed)
     await until(() => contract.readLatestPrice('latest'), 'the feed has a price')
-    await cluster.log.roundsPass(3)
+    await cluster.log.waitForRounds(3)
 
     assert.ok(countLowProposals() >= 4)
     const selectPrices = (from: string) =>
@@ -82,7 +82,7 @@ describe('four nodes, one with a clock 9 s ahead and a source 0.9% too low', { t
       aboutLowPrice.filter(({ level }) => level === 'warn' || level === 'error'),
       [],
     )
-    const { round } = cluster.log.said(`node${SKEWED_NODE}`, /^proposed /).at(-3) ?? assert.fail()
+    const { round } = cluster.log.findRecords(`node${SKEWED_NODE}`, /^proposed /).at(-3) ?? assert.fail()
     const why = await runProcess(['why', String(round), '--url', url], { directory })
     t.diagnostic(why.stdout)
     assert.match(why.stdout, /2973 .* left out \(edge\)/)

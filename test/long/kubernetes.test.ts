@@ -24,7 +24,7 @@ const COMMON_VALUES = [
 const NETWORK_VALUES = [...COMMON_VALUES, `--set=env.GP_FETCHPRICEINTERVAL=${ROUND_SECONDS},env.GP_QUIETPERIOD=2`]
 
 const SIGNERS = 'statefulset/team-gossip-price-signer'
-const signer = (index: number) => `team-gossip-price-signer-${index}`
+const getSignerPodName = (index: number) => `team-gossip-price-signer-${index}`
 
 async function run(program: string, args: string[]): Promise<string> {
   const { stdout } = await promisify(execFile)(program, ['--namespace', NAMESPACE, ...args])
@@ -81,7 +81,15 @@ async function assertNoRoundLost(action: () => Promise<unknown>): Promise<void> 
 
 /** Returns the ids of the first three signer pods, which change when a pod is replaced. */
 function getPodIds(): Promise<string> {
-  return kubectl('get', 'pod', signer(0), signer(1), signer(2), '-o', 'jsonpath={.items[*].metadata.uid}')
+  return kubectl(
+    'get',
+    'pod',
+    getSignerPodName(0),
+    getSignerPodName(1),
+    getSignerPodName(2),
+    '-o',
+    'jsonpath={.items[*].metadata.uid}',
+  )
 }
 
 /** Waits until the response of a pod's health check matches a pattern, whether or not the check passes. */
@@ -95,7 +103,7 @@ async function readKeysSecret(): Promise<Record<string, string>> {
 }
 
 async function addMember(nameOrAddress: string, approvers: number[]): Promise<void> {
-  for (const index of approvers) await cli(signer(index), 'members', 'add', nameOrAddress)
+  for (const index of approvers) await cli(getSignerPodName(index), 'members', 'add', nameOrAddress)
 }
 
 // Each test continues with the network that the previous one has left.
@@ -122,7 +130,7 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
     })
   })
 
-  for (const pod of [signer(1), 'team-gossip-price-bootstrap-0']) {
+  for (const pod of [getSignerPodName(1), 'team-gossip-price-bootstrap-0']) {
     it(`loses no round when ${pod} is deleted`, async () => {
       await assertNoRoundLost(async () => {
         await kubectl('delete', 'pod', pod)
@@ -140,7 +148,7 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
       const podIds = await getPodIds()
       await assertNoRoundLost(async () => {
         await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set', value)
-        await waitForCheck(signer(3), '/readyz/signing', cause)
+        await waitForCheck(getSignerPodName(3), '/readyz/signing', cause)
         await assert.rejects(kubectl('rollout', 'status', SIGNERS, '--timeout=60s'), /timed out/)
 
         await helm('rollback', 'team', ...WAIT)
@@ -152,10 +160,10 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
 
   it('restores the key of a signer that has lost its volume', async () => {
     await assertNoRoundLost(async () => {
-      await kubectl('delete', `pvc/data-${signer(2)}`, `pod/${signer(2)}`)
-      await waitForCheck(signer(2), '/readyz/signing')
+      await kubectl('delete', `pvc/data-${getSignerPodName(2)}`, `pod/${getSignerPodName(2)}`)
+      await waitForCheck(getSignerPodName(2), '/readyz/signing')
     })
-    await waitForProposal(signer(2))
+    await waitForProposal(getSignerPodName(2))
   })
 
   it('keeps its keys and rows when it is uninstalled and installed again, even if the Secret is deleted', async () => {
@@ -165,16 +173,17 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
     await kubectl('delete', 'secret', 'team-gossip-price-keys')
 
     await helm('install', 'team', CHART, ...NETWORK_VALUES, ...WAIT)
-    await waitForProposal(signer(0))
+    await waitForProposal(getSignerPodName(0))
     assert.deepEqual(await readKeysSecret(), installedKeys)
     assert.equal(await query('SELECT min(round) FROM prices'), firstRound)
   })
 
   it('lets a second release join with an invitation and an external database, and sign once it is added', async () => {
-    for (const index of [0, 1, 2]) await cli(signer(index), 'network', 'create', 'gossip-price-simulated', '--adopt')
+    for (const index of [0, 1, 2])
+      await cli(getSignerPodName(index), 'network', 'create', 'gossip-price-simulated', '--adopt')
     let invitation = ''
     await waitUntil('the network has members', async () => {
-      invitation = await cli(signer(0), 'network', 'invite')
+      invitation = await cli(getSignerPodName(0), 'network', 'invite')
       return true
     })
     await query('CREATE DATABASE guest')
@@ -197,7 +206,9 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
       '--set=join.existingSecret=guest,database.existingSecret=guest',
       ...WAIT,
     )
-    await waitUntil('the join request has arrived', async () => (await cli(signer(0), 'members')).includes('guest'))
+    await waitUntil('the join request has arrived', async () =>
+      (await cli(getSignerPodName(0), 'members')).includes('guest'),
+    )
     await addMember('guest', [0, 1, 2])
     await waitForProposal('guest-gossip-price-signer-0')
     assert.match(await cli('guest-gossip-price-signer-0', 'prices'), /ETH-USD/)
@@ -207,11 +218,11 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
     const podIds = await getPodIds()
     await assertNoRoundLost(async () => {
       await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set=signers=5')
-      await waitForCheck(signer(4), '/readyz')
-      await addMember(await cli(signer(4), 'keys', 'show', '--address-only'), [0, 1, 2, 3])
+      await waitForCheck(getSignerPodName(4), '/readyz')
+      await addMember(await cli(getSignerPodName(4), 'keys', 'show', '--address-only'), [0, 1, 2, 3])
       await waitForRollout(SIGNERS)
     })
-    await waitForProposal(signer(4))
+    await waitForProposal(getSignerPodName(4))
     assert.equal(await getPodIds(), podIds)
   })
 })

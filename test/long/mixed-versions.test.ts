@@ -37,7 +37,7 @@ async function join(member: MemberMachine, newcomers: readonly MemberMachine[]) 
 }
 
 async function waitForRequest(member: MemberMachine, name: string) {
-  const hasRequest = async () => (await member.membership()).requests.some((request) => request.name === name)
+  const hasRequest = async () => (await member.getMembership()).requests.some((request) => request.name === name)
   await until(hasRequest, `${member.name} has the request of ${name}`, PATIENCE)
 }
 
@@ -48,11 +48,11 @@ async function change(
   machines: readonly MemberMachine[],
 ) {
   const [proposer = assert.fail()] = approvers
-  const before = (await proposer.membership()).version?.id
+  const before = (await proposer.getMembership()).version?.id
   for (const machine of approvers) await machine.run(args)
   const hasBegun = async () => {
     const versions = []
-    for (const machine of machines) versions.push((await machine.membership()).version)
+    for (const machine of machines) versions.push((await machine.getMembership()).version)
     const [first] = versions
     if (first === undefined || first.id === before || versions.some((version) => version?.id !== first.id)) return false
     return first.firstRound * INTERVAL_MS <= Date.now()
@@ -85,8 +85,8 @@ async function expectSignedDay(machines: readonly MemberMachine[], day: number) 
 
 async function verifyTables(machines: readonly MemberMachine[], programs: readonly Program[]) {
   for (const machine of machines) {
-    const pin = (await machine.membership()).version?.id ?? assert.fail()
-    const args = ['verify', '--pin', pin, '--database', await machine.databaseUrl()]
+    const pin = (await machine.getMembership()).version?.id ?? assert.fail()
+    const args = ['verify', '--pin', pin, '--database', await machine.getDatabaseUrl()]
     for (const program of programs) await machine.run(args, program)
     assert.deepEqual(await machine.query('SELECT id FROM equivocations'), [])
   }
@@ -148,7 +148,7 @@ describe('a network that mixes this version with an earlier release', { timeout:
     })
 
     await step(t, 'this version opens the data directory and embedded Postgres of the release', async () => {
-      const before = await oldFounder.membership()
+      const before = await oldFounder.getMembership()
       const rows = await oldFounder.query<{ id: string }>('SELECT id FROM prices')
       const waitForPeerId = async () => (await oldFounder.process.printed(/listening on .*\/p2p\/(\w+)/))[0]?.[1]
       const peerId = await waitForPeerId()
@@ -157,7 +157,7 @@ describe('a network that mixes this version with an earlier release', { timeout:
       oldFounder.program = THIS_VERSION
       await oldFounder.start(['node']).printed(/signing as/)
       assert.equal(await waitForPeerId(), peerId)
-      const after = await oldFounder.membership()
+      const after = await oldFounder.getMembership()
       assert.deepEqual([after.own, after.version, after.members], [before.own, before.version, before.members])
       const kept = await oldFounder.query('SELECT id FROM prices WHERE id = ANY ($1)', [rows.map(({ id }) => id)])
       assert.equal(kept.length, rows.length)

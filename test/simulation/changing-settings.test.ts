@@ -56,7 +56,7 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
       },
       { number: 2, firstRound: (FIRST_ROUND + CHANGE) as Round },
     )
-    const chain: SignedVersion[] = [signed(first)]
+    const chain: SignedVersion[] = [toSignedVersion(first)]
 
     const lines: string[] = []
     const scenario = createScenario({ seed: 1, nodes: keys.length, rounds: ROUNDS, faults: [], tables: 'own' })
@@ -73,14 +73,14 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
     })
     const [a, , c] = machines
     assert.ok(a !== undefined && c !== undefined)
-    const at = (ms: number, task: () => void): void => void scheduler.after(ms * 1_000, task)
+    const scheduleAt = (ms: number, task: () => void): void => void scheduler.after(ms * 1_000, task)
     for (const machine of machines) machine.start()
-    at(1.5 * ROUND_MS, () => void chain.push(signed(second)))
+    scheduleAt(1.5 * ROUND_MS, () => void chain.push(toSignedVersion(second)))
     // So statements of the last round before the change have two signatures, which is no quorum after it.
-    at(0.9 * ROUND_MS, () => void (c.sourceState.isDown = true))
-    at(CHANGE * ROUND_MS, () => void (c.sourceState.isDown = false))
-    at(CHANGE * ROUND_MS - 5_000, () => a.kill())
-    at(CHANGE * ROUND_MS + 1_000, () => a.start())
+    scheduleAt(0.9 * ROUND_MS, () => void (c.sourceState.isDown = true))
+    scheduleAt(CHANGE * ROUND_MS, () => void (c.sourceState.isDown = false))
+    scheduleAt(CHANGE * ROUND_MS - 5_000, () => a.kill())
+    scheduleAt(CHANGE * ROUND_MS + 1_000, () => a.start())
     await scheduler.run((ROUNDS - 0.5) * ROUND_MS * 1_000)
 
     const getName = (signer: string): string => NAMES[keys.findIndex(({ address }) => address === signer)] ?? signer
@@ -109,7 +109,7 @@ describe('running nodes whose network changes its signers, quorum, quiet period,
   })
 })
 
-function signed(version: NetworkVersion): SignedVersion {
+function toSignedVersion(version: NetworkVersion): SignedVersion {
   return { id: getVersionId(version), version, signatures: new Map() }
 }
 

@@ -22,7 +22,7 @@ function createComponents(written: string[], errors: string[]): CommandComponent
   }
 }
 
-async function command(args: string, components: Partial<CommandComponents> = {}) {
+async function simulate(args: string, components: Partial<CommandComponents> = {}) {
   const written: string[] = []
   const errors: string[] = []
   const exitCode = await runCommand({ ...createComponents(written, errors), ...components }, args.split(' '))
@@ -31,7 +31,7 @@ async function command(args: string, components: Partial<CommandComponents> = {}
 
 describe('npm run simulate', () => {
   it('prints the scenario, and the number of messages and SQL statements per row', async () => {
-    const { exitCode, written } = await command('--nodes 3 --rounds 3 --days 1 --seed 3 --faults loss,crash')
+    const { exitCode, written } = await simulate('--nodes 3 --rounds 3 --days 1 --seed 3 --faults loss,crash')
     assert.equal(exitCode, 0, written)
     assert.match(written, /^seed 3: 3 nodes, 3 rounds of \d+ s, .* 0 dishonest$/m)
     assert.match(written, /^rows +\d+ committed/m)
@@ -41,22 +41,22 @@ describe('npm run simulate', () => {
   })
 
   it('runs many seeds, or as many as the time limit allows', async () => {
-    const few = await command('--seeds 2 --nodes 3 --rounds 3 --days 0')
+    const few = await simulate('--seeds 2 --nodes 3 --rounds 3 --days 0')
     assert.equal(few.exitCode, 0, few.written)
     assert.match(few.written, /^seeds from 7\n2 seeds without a violation$/m)
     let nowMs = 0
-    const timed = await command('--for 1s --nodes 3 --rounds 3 --days 0', { nowMs: () => (nowMs += 300) })
+    const timed = await simulate('--for 1s --nodes 3 --rounds 3 --days 0', { nowMs: () => (nowMs += 300) })
     assert.match(timed.written, /^[23] seeds without a violation$/m)
   })
 
   it('prints one readable line per event with --trace', async () => {
-    const { written } = await command('--nodes 3 --rounds 3 --days 0 --seed 1 --faults crash --trace')
+    const { written } = await simulate('--nodes 3 --rounds 3 --days 0 --seed 1 --faults crash --trace')
     assert.match(written, /^01-01 23:48:0\d\.\d{3} n0 +starts, process 1$/m)
     assert.match(written, /^\S+ \S+ table +prices 0x[0-9a-f]{64} of n\d$/m)
   })
 
   it('lists all faults and invariants in its help', async () => {
-    const { exitCode, written } = await command('--help')
+    const { exitCode, written } = await simulate('--help')
     assert.equal(exitCode, 0)
     for (const name of [...ALL_FAULTS, ...Object.keys(INVARIANTS)])
       assert.match(written, new RegExp(`^  ${name} `, 'm'))
@@ -71,7 +71,7 @@ describe('npm run simulate', () => {
       ['--trace --seeds 2', '--trace only works with a single seed'],
       ['--rain', "Unknown option '--rain'"],
     ] as const) {
-      const { exitCode, errors, written } = await command(args)
+      const { exitCode, errors, written } = await simulate(args)
       assert.deepEqual([exitCode, written], [1, ''])
       assert.ok(errors.startsWith(message), errors)
     }

@@ -11,7 +11,7 @@ const SEEDS = 4
 const FIXED_SEED = 20_250_102
 
 /** A scenario with all faults, small enough to take about a second. */
-function scenario(seed: number, realKeys = false): ScenarioOptions {
+function createScenarioOptions(seed: number, realKeys = false): ScenarioOptions {
   const options = { nodes: undefined, rounds: undefined, days: 0, faults: ALL_FAULTS, tables: undefined, realKeys }
   const { nodes, rounds, ...rest } = getScenarioOptions(seed, options)
   return { ...rest, nodes: Math.min(nodes, 5), rounds: Math.min(rounds, 8) }
@@ -24,7 +24,8 @@ function assertNoViolation(run: RunSummary): void {
 describe('no statement is lost or written twice', () => {
   it(`in ${SEEDS} networks with every kind of fault`, async () => {
     const runs: RunSummary[] = []
-    for (let seed = FIXED_SEED; seed < FIXED_SEED + SEEDS; seed++) runs.push(await runScenario(scenario(seed)))
+    for (let seed = FIXED_SEED; seed < FIXED_SEED + SEEDS; seed++)
+      runs.push(await runScenario(createScenarioOptions(seed)))
     runs.forEach(assertNoViolation)
     for (const { counters, restarts, dishonest } of runs) assert.ok(counters.rows > 0 && restarts > 0 && dishonest > 0)
     assert.ok(runs.some(({ counters }) => counters.rows > 20))
@@ -37,7 +38,7 @@ describe('no statement is lost or written twice', () => {
   it('with real signatures, in a worker thread', async (test) => {
     const workers = new WorkerPool(1)
     test.after(() => workers.stop())
-    assertNoViolation(await workers.run({ ...scenario(FIXED_SEED, true), nodes: 3, rounds: 3 }))
+    assertNoViolation(await workers.run({ ...createScenarioOptions(FIXED_SEED, true), nodes: 3, rounds: 3 }))
   })
 
   it('without faults, in which case every statement is written and none is disputed or refused', async () => {

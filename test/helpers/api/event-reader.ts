@@ -62,7 +62,7 @@ export class EventReader {
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) {
       if (this.#ended) throw new Error('the stream ended first')
-      await this.#somethingCame()
+      await this.#waitForData()
     }
   }
 
@@ -73,10 +73,10 @@ export class EventReader {
   }
 
   async end(): Promise<void> {
-    while (!this.#ended) await this.#somethingCame()
+    while (!this.#ended) await this.#waitForData()
   }
 
-  #somethingCame(): Promise<void> {
+  #waitForData(): Promise<void> {
     return new Promise((resolve) => {
       this.#wakers.add(resolve)
     })

@@ -7,7 +7,7 @@ import { selectMedianStatement } from '../../../src/protocol/median-statement.ts
 import { formatPrice } from '../../../src/protocol/price.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
 import { INTERVAL_MS } from '../protocol/statements.ts'
-import { FakeTable, committedRound } from './test-api.ts'
+import { FakeTable, createCommittedRound } from './test-api.ts'
 
 /** A table in memory whose rounds and days follow from its rows. */
 export class SampleTable extends FakeTable {
@@ -17,9 +17,9 @@ export class SampleTable extends FakeTable {
   storedDays: readonly StoredDay[] = []
 
   /** The rounds of a pair that have a price, newest first. */
-  roundsWith(pair = ''): readonly CommittedRound[] {
+  listPricedRounds(pair = ''): readonly CommittedRound[] {
     const rows = this.rows.filter(({ attestation }) => attestation.statement.pair === pair)
-    return [...Map.groupBy(rows, ({ attestation }) => attestation.statement.round).values()].map(medianRound)
+    return [...Map.groupBy(rows, ({ attestation }) => attestation.statement.round).values()].map(createMedianRound)
   }
 
   /** What the record of its day says of a price. */
@@ -34,14 +34,14 @@ export class SampleTable extends FakeTable {
   override async listRounds(query: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
     this.recordQuery(query)
     const { pair, after, limit } = query
-    const rounds = this.roundsWith(pair).filter(({ round }) => round < (after?.round ?? Infinity))
+    const rounds = this.listPricedRounds(pair).filter(({ round }) => round < (after?.round ?? Infinity))
     return { rounds: rounds.slice(0, limit), next: rounds.length > limit ? rounds[limit - 1] : undefined }
   }
 
   override async getRounds(rounds: Parameters<PriceReader['getRounds']>[0]): ReturnType<PriceReader['getRounds']> {
     this.recordQuery(rounds)
     return rounds.flatMap(
-      ({ pair, round }) => this.roundsWith(pair).find((candidate) => candidate.round === round) ?? [],
+      ({ pair, round }) => this.listPricedRounds(pair).find((candidate) => candidate.round === round) ?? [],
     )
   }
 
@@ -58,7 +58,7 @@ export class SampleTable extends FakeTable {
     const { pair = '', timezone: timeZone, from = '', to = '9999' } = query
     const getLocalDate = ({ round }: CommittedRound): string =>
       new Date(round * INTERVAL_MS).toLocaleDateString('sv', { timeZone })
-    const days = [...Map.groupBy(this.roundsWith(pair), getLocalDate)].map(([day, rounds], age) => {
+    const days = [...Map.groupBy(this.listPricedRounds(pair), getLocalDate)].map(([day, rounds], age) => {
       const prices = rounds.map(({ median }) => median)
       const ascending = prices.toSorted((a, b) => Number(a) - Number(b))
       const low = ascending[0] ?? null
@@ -87,12 +87,12 @@ export class SampleTable extends FakeTable {
 }
 
 /** @param rows - all of a round; none is disputed */
-function medianRound(rows: readonly CommittedRow[]): CommittedRound {
+function createMedianRound(rows: readonly CommittedRow[]): CommittedRound {
   const id = selectMedianStatement(rows.map(({ attestation }) => attestation))?.id
   const price = rows.find(({ attestation }) => attestation.id === id)
   if (price === undefined) throw new Error('a round without rows')
   const proposals = rows.map(({ attestation: { statement } }) => {
     return { proposer: statement.proposer, price: formatPrice(statement.price) }
   })
-  return { ...committedRound(price), isFinal: true, proposals }
+  return { ...createCommittedRound(price), isFinal: true, proposals }
 }

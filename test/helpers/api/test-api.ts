@@ -35,14 +35,14 @@ export const PEER = '12D3KooWPeer'
 export const SELF = '12D3KooWSelf'
 
 /** A committed price, `age` rounds old. */
-export function committed(age = 0, overrides: Partial<CommittedRow> = {}): CommittedRow {
+export function createCommittedRow(age = 0, overrides: Partial<CommittedRow> = {}): CommittedRow {
   const { attestation, lastSignedAtMs } = priceRow({ observedAt: OBSERVED_AT - age * INTERVAL_MS })
   return { attestation, lastSignedAtMs, createdAtMs: lastSignedAtMs + 30_000, excluded: false, ...overrides }
 }
 
 const PENDING = statement({ price: price('2999.5') })
 
-export function pending(overrides: Partial<ApiJson<'Statement'>> = {}): ApiJson<'Statement'> {
+export function createPendingStatement(overrides: Partial<ApiJson<'Statement'>> = {}): ApiJson<'Statement'> {
   return {
     id: computeStatementId(PENDING),
     ...toStatementFields(PENDING),
@@ -59,12 +59,17 @@ export function pending(overrides: Partial<ApiJson<'Statement'>> = {}): ApiJson<
 }
 
 /** A statement with a quorum whose row is not written yet. */
-export function provisionalStatement(quorum: Attestation): ApiJson<'Statement'> {
+export function createProvisionalStatement(quorum: Attestation): ApiJson<'Statement'> {
   const waits = { phase: 'quorum', quietEndsInMs: 12_001, closesInMs: 60_000, refusals: [] } as const
-  return pending({ id: quorum.id, ...toStatementFields(quorum.statement), ...waits, ...toProvisionalFields(quorum) })
+  return createPendingStatement({
+    id: quorum.id,
+    ...toStatementFields(quorum.statement),
+    ...waits,
+    ...toProvisionalFields(quorum),
+  })
 }
 
-export function seenNode(overrides: Partial<ApiJson<'Node'>> = {}): ApiJson<'Node'> {
+export function createSeenNode(overrides: Partial<ApiJson<'Node'>> = {}): ApiJson<'Node'> {
   return {
     signer: bob.address,
     peerId: PEER,
@@ -87,7 +92,7 @@ export function seenNode(overrides: Partial<ApiJson<'Node'>> = {}): ApiJson<'Nod
   }
 }
 
-const SILENT_NODE = seenNode({
+const SILENT_NODE = createSeenNode({
   signer: carol.address,
   connection: 'none',
   uptimeMs: null,
@@ -126,8 +131,8 @@ const NETWORK: ApiJson<'Network'> = {
   nextPrice: { round: round(OBSERVED_AT / INTERVAL_MS + 1), time: formatApiTime(OBSERVED_AT + INTERVAL_MS + 30_000) },
   clockOffsetMs: 4,
   nodes: [
-    seenNode({ state: 'behind', behindBecause: 'It was received 31 s ago.' }),
-    seenNode({ signer: alice.address, peerId: SELF, peers: [PEER], connection: null }),
+    createSeenNode({ state: 'behind', behindBecause: 'It was received 31 s ago.' }),
+    createSeenNode({ signer: alice.address, peerId: SELF, peers: [PEER], connection: null }),
     SILENT_NODE,
   ],
   links: [{ from: SELF, to: PEER }],
@@ -142,7 +147,7 @@ const NETWORK: ApiJson<'Network'> = {
 const NO_DATABASE = 'The database does not answer.'
 
 /** A writer without waiting rows. @param fault - why the table cannot be written */
-export function idleWriter(fault?: string): MonitoredNode['writer'] {
+export function createIdleWriter(fault?: string): MonitoredNode['writer'] {
   return {
     countWaiting: () => 0,
     getOldestWaitMs: () => undefined,
@@ -156,7 +161,7 @@ const EXPLANATIONS = new StatementExplainer({
   pool: { get: () => undefined, getIds: () => [] },
   node: {
     lateSignatures: { getArrivalTimes: () => new Map() },
-    writer: idleWriter(),
+    writer: createIdleWriter(),
     findReachProblem: () => undefined,
     incompatiblePeers: () => [],
   },
@@ -201,12 +206,21 @@ export class FakeNode implements NodeView {
   }
 
   getPendingStatements(): readonly ApiJson<'Statement'>[] {
-    return [pending(), provisionalStatement(committed().attestation)]
+    return [createPendingStatement(), createProvisionalStatement(createCommittedRow().attestation)]
   }
 
   explainStatement(id: StatementId, row: RowLookupResult): ApiJson<'Story'> {
-    if (id !== pending().id) return EXPLANATIONS.explain(id, row)
-    const { pair, price: text, round: number, observedTime, source, proposer, signers, minimum } = pending()
+    if (id !== createPendingStatement().id) return EXPLANATIONS.explain(id, row)
+    const {
+      pair,
+      price: text,
+      round: number,
+      observedTime,
+      source,
+      proposer,
+      signers,
+      minimum,
+    } = createPendingStatement()
     const signed = signers.map(({ signer }) => signer)
     return {
       id,
@@ -227,7 +241,9 @@ export class FakeNode implements NodeView {
       known: this.knowsRounds,
       sentences: ['It is over.', ...(page === undefined ? [NO_DATABASE] : [])],
       statements: [
-        ...(number === pending().round ? [this.explainStatement(computeStatementId(PENDING), 'no row')] : []),
+        ...(number === createPendingStatement().round
+          ? [this.explainStatement(computeStatementId(PENDING), 'no row')]
+          : []),
         ...rows.map((row) => this.explainStatement(row.attestation.id, row)),
       ],
       failures: [{ pair: 'ETH-USD', reason: 'too few signatures' }],
@@ -269,13 +285,13 @@ export class FakeNode implements NodeView {
     return this.#listeners.size > 0
   }
 
-  tell(...events: readonly NodeEvent[]): void {
+  emit(...events: readonly NodeEvent[]): void {
     for (const event of events) for (const listener of this.#listeners) listener(event)
   }
 }
 
 /** A round with one row. */
-export function committedRound(row: CommittedRow): CommittedRound {
+export function createCommittedRound(row: CommittedRow): CommittedRound {
   const { pair, round: number, price: value, proposer } = row.attestation.statement
   const median = formatPrice(value)
   return { pair, round: number, price: row, isFinal: false, median, proposals: [{ proposer, price: median }] }
@@ -283,7 +299,7 @@ export function committedRound(row: CommittedRow): CommittedRound {
 
 /** A table in memory, newest first. */
 export class FakeTable implements PriceReader {
-  rows: readonly CommittedRow[] = Array.from({ length: 5 }, (_, age) => committed(age))
+  rows: readonly CommittedRow[] = Array.from({ length: 5 }, (_, age) => createCommittedRow(age))
   disputed: readonly WrittenRow[] = []
   isDown = false
   /** What it has of signed days, whatever is asked for. */
@@ -334,7 +350,7 @@ export class FakeTable implements PriceReader {
   async listRounds(query: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
     this.recordQuery(query)
     const row = { proposer: alice.address, price: '3021' }
-    const priced = { price: committed(), isFinal: true }
+    const priced = { price: createCommittedRow(), isFinal: true }
     const rounds: CommittedRound[] = [
       {
         ...priced,
@@ -355,7 +371,7 @@ export class FakeTable implements PriceReader {
       const row = this.rows.find(
         ({ attestation: { statement: rowStatement } }) => rowStatement.pair === pair && rowStatement.round === number,
       )
-      return row === undefined ? [] : [committedRound(row)]
+      return row === undefined ? [] : [createCommittedRound(row)]
     })
   }
 
@@ -368,7 +384,7 @@ export class FakeTable implements PriceReader {
     return {
       pair,
       timeMs,
-      price: row && timeMs - (beforeMs ?? 0) <= maxAgeMs ? committedRound(row) : undefined,
+      price: row && timeMs - (beforeMs ?? 0) <= maxAgeMs ? createCommittedRound(row) : undefined,
       isFinal: true,
       isFuture: false,
       maxAgeMs,
@@ -446,7 +462,7 @@ export class FakeTable implements PriceReader {
 }
 
 /** The event of a node that is not ready for these reasons; ready without any. */
-export function healthEvent(...sentences: readonly string[]): NodeEvent {
+export function createHealthEvent(...sentences: readonly string[]): NodeEvent {
   return { kind: 'health', data: createHealth(sentences) }
 }
 

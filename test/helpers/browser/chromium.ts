@@ -11,7 +11,7 @@ const MISSING =
 
 /** For `skip`: why browser tests cannot run here; false if they can, or if they are required. */
 export const WITHOUT_BROWSER: false | string =
-  executable() === undefined && process.env['CI'] !== 'true' ? MISSING : false
+  findExecutable() === undefined && process.env['CI'] !== 'true' ? MISSING : false
 
 /** For how long an unused browser waits for the next test file, milliseconds. */
 const KEPT_MS = 2_000
@@ -39,7 +39,7 @@ export function closeBrowser(): void {
 }
 
 async function startBrowser(): Promise<Browser> {
-  const executablePath = executable()
+  const executablePath = findExecutable()
   if (executablePath === undefined) throw new Error(MISSING)
   // Emulating a GPU takes more CPU time than drawing without one.
   const withoutGpu = ['--disable-gpu', '--disable-software-rasterizer']
@@ -47,7 +47,7 @@ async function startBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath, args, timeout: TIMEOUT_MS })
 }
 
-function executable(): string | undefined {
+function findExecutable(): string | undefined {
   const { CHROMIUM_PATH: named = '', PATH = '' } = process.env
   if (named !== '') return named
   const folders = PATH.split(delimiter)

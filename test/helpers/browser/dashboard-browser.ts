@@ -77,7 +77,7 @@ async function isInterrupted(page: Page, url: string): Promise<boolean> {
   const onFailure = (request: Request): void => {
     if (isInterruption(request.failure()?.errorText)) interruption.resolve(true)
   }
-  const live = async (): Promise<false> => {
+  const waitUntilLive = async (): Promise<false> => {
     await page.locator('#summary[data-connection=live]').waitFor()
     await page.locator('main:not([hidden])').waitFor()
     return false
@@ -85,7 +85,7 @@ async function isInterrupted(page: Page, url: string): Promise<boolean> {
   page.on('requestfailed', onFailure)
   try {
     await page.goto(url)
-    return await Promise.race([interruption.promise, live()])
+    return await Promise.race([interruption.promise, waitUntilLive()])
   } catch (error) {
     if (isInterruption(String(error))) return true
     throw error
@@ -175,7 +175,7 @@ export async function takeScreenshot(page: Page, name: string): Promise<string> 
 }
 
 /** Waits until all visible prices are verified. */
-export async function allChecked(page: Page): Promise<void> {
+export async function waitUntilAllChecked(page: Page): Promise<void> {
   await page.locator('#rounds tbody tr').first().waitFor()
   await page.locator('#rounds tr[data-state=waiting]').first().waitFor({ state: 'detached' })
 }
@@ -204,14 +204,14 @@ interface Shift {
 }
 
 /** Unexpected layout shifts. */
-export async function layoutShifts(page: Page): Promise<readonly Shift[]> {
+export async function getLayoutShifts(page: Page): Promise<readonly Shift[]> {
   return page.evaluate(
     'new Promise((resolve) => requestAnimationFrame(() => setTimeout(() => resolve(window.shifts))))',
   )
 }
 
 /** Accessibility violations found by axe, of every impact. */
-export async function accessibilityProblems(page: Page): Promise<readonly string[]> {
+export async function findAccessibilityProblems(page: Page): Promise<readonly string[]> {
   await page.evaluate(axe.source)
   const { violations } = await page.evaluate<{
     violations: { id: string; impact: string; nodes: { target: string[]; failureSummary: string }[] }[]

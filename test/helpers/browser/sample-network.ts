@@ -21,7 +21,13 @@ import {
 import { signDay } from '../protocol/signed-days.ts'
 import { SampleTable } from '../api/sample-table.ts'
 import { INTERVAL_MS, type TestSigner, attest, digest, price, statement, testSigners } from '../protocol/statements.ts'
-import { FakeNode, healthEvent, pending, provisionalStatement, seenNode } from '../api/test-api.ts'
+import {
+  FakeNode,
+  createHealthEvent,
+  createPendingStatement,
+  createProvisionalStatement,
+  createSeenNode,
+} from '../api/test-api.ts'
 import { firstVersion } from '../agreements/members/version-chains.ts'
 
 export interface SampleNetworkOptions {
@@ -127,8 +133,8 @@ export class SampleNetwork extends FakeNode {
         : { round: this.newest + 1, time: formatApiTime((this.newest + 1) * INTERVAL_MS + 30_000) },
       version: version === undefined ? null : { id: version.id, number: 1, firstRound: 0 },
       names: Object.fromEntries(version?.version.members.map(({ signer, name }) => [signer, name]) ?? []),
-      nodes: this.members.map((member) => this.node(member)),
-      links: this.#links(),
+      nodes: this.members.map((member) => this.getNode(member)),
+      links: this.#getLinks(),
       ...this.described,
     }
   }
@@ -148,9 +154,9 @@ export class SampleNetwork extends FakeNode {
     return { peerId: this.selfPeerId, addresses: [], peers: this.#role === 'bootstrap' ? [] : [peer] }
   }
 
-  node({ address, peerId }: Member): Node {
+  getNode({ address, peerId }: Member): Node {
     const state = this.states.get(peerId) ?? 'here'
-    return seenNode({
+    return createSeenNode({
       signer: address,
       peerId,
       connection: peerId === this.selfPeerId ? null : (this.connections.get(peerId) ?? 'direct'),
@@ -166,21 +172,21 @@ export class SampleNetwork extends FakeNode {
 
   setState(member: Member, state: Node['state']): void {
     this.states.set(member.peerId, state)
-    this.tell({ kind: 'node', data: this.node(member) })
+    this.emit({ kind: 'node', data: this.getNode(member) })
   }
 
   setHealth(...sentences: readonly string[]): void {
     this.sentences = sentences
-    this.tell(healthEvent(...sentences))
+    this.emit(createHealthEvent(...sentences))
   }
 
-  round(pair: string, number: number): ApiJson<'Round'> {
-    const found = this.table.roundsWith(pair).find(({ round }) => round === number)
+  getRound(pair: string, number: number): ApiJson<'Round'> {
+    const found = this.table.listPricedRounds(pair).find(({ round }) => round === number)
     if (found === undefined) throw new Error(`round ${number} has no price`)
     return toRoundJson(found, { proof: false, intervalMs: INTERVAL_MS })
   }
 
-  proved(row: CommittedRow): ApiJson<'ProvedPrice'> {
+  toProvedPrice(row: CommittedRow): ApiJson<'ProvedPrice'> {
     return toProvedPriceJson(row, this.table.buildDayProof(row.attestation))
   }
 
@@ -192,7 +198,7 @@ export class SampleNetwork extends FakeNode {
     const { phase = 'unknown', signers = [] } = this.pending.get(id) ?? {}
     const missing = this.members.flatMap(({ address: signer }) => {
       if (signers.some((signed) => signed.signer === signer)) return []
-      return { signer, reason: 'silent' as const, sentence: `${this.#called(signer)} did not respond.` }
+      return { signer, reason: 'silent' as const, sentence: `${this.#formatSigner(signer)} did not respond.` }
     })
     return { id, phase, sentences: [`It has ${signers.length} signatures.`], missing, wouldPass: 'one more signature' }
   }
@@ -204,7 +210,7 @@ export class SampleNetwork extends FakeNode {
 
   /** A new statement of a member, with its signature. */
   propose(proposer: Member, pair = this.#pairs[0] ?? ''): Pending {
-    const proposed = this.#statement(proposer, { pair, observedAt: Date.now(), price: this.#nextPrice(pair) })
+    const proposed = this.#createStatement(proposer, { pair, observedAt: Date.now(), price: this.#nextPrice(pair) })
     const id = digest(proposed)
     this.#proposed.set(id, proposed)
     const [signers, missing] = [
@@ -212,13 +218,15 @@ export class SampleNetwork extends FakeNode {
       this.members.flatMap((member) => (member === proposer ? [] : member.address)),
     ]
     const { minimum } = this
-    return this.show(pending({ id, ...toStatementFields(proposed), signers, missing, refusals: [], minimum }))
+    return this.show(
+      createPendingStatement({ id, ...toStatementFields(proposed), signers, missing, refusals: [], minimum }),
+    )
   }
 
   /** Adds or replaces a statement that is not in the table. */
   show(shown: Pending): Pending {
     this.pending.set(shown.id, shown)
-    this.tell({ kind: 'statement', data: shown })
+    this.emit({ kind: 'statement', data: shown })
     return shown
   }
 
@@ -229,16 +237,16 @@ export class SampleNetwork extends FakeNode {
     const signers = [...before.signers, { signer, time }]
     const missing = before.missing.filter((missingSigner) => missingSigner !== signer)
     this.pending.set(id, { ...before, signers, missing })
-    this.tell({ kind: 'signature', data: { id, pair, round, signer, time } })
+    this.emit({ kind: 'signature', data: { id, pair, round, signer, time } })
     const quorum = { phase: 'quorum', quietEndsInMs: 30_000, closesInMs: 60_000 } as const
     return signers.length < this.minimum ? this.#getPending(id) : this.show({ ...this.#getPending(id), ...quorum })
   }
 
   refuse({ id }: Pick<Pending, 'id'>, { address: signer }: Member): void {
     const before = this.#getPending(id)
-    const refusal = { signer, reason: 'deviation', sentence: `${this.#called(signer)} saw 3,076.02.` } as const
+    const refusal = { signer, reason: 'deviation', sentence: `${this.#formatSigner(signer)} saw 3,076.02.` } as const
     this.pending.set(id, { ...before, refusals: [...before.refusals, refusal] })
-    this.tell({ kind: 'refusal', data: { id, ...refusal } })
+    this.emit({ kind: 'refusal', data: { id, ...refusal } })
   }
 
   commit({ id }: Pick<Pending, 'id'>): ApiJson<'Price'> {
@@ -254,12 +262,15 @@ export class SampleNetwork extends FakeNode {
   commitNext(text: string): ApiJson<'Price'> {
     const signers = this.members.slice(0, 3) as [Member, Member, Member]
     const observedAt = (this.newest + 1) * INTERVAL_MS + 400
-    return this.#write(this.#statement(signers[0], { pair: this.#pairs[0] ?? '', observedAt, price: text }), signers)
+    return this.#write(
+      this.#createStatement(signers[0], { pair: this.#pairs[0] ?? '', observedAt, price: text }),
+      signers,
+    )
   }
 
   /** Changes the row of the price of the round of this age after it was signed. By default, it stays that price. */
   falsify(age: number, change: Partial<PriceStatement> = {}): void {
-    const { id } = this.round(this.#pairs[0] ?? '', this.newest - age)
+    const { id } = this.getRound(this.#pairs[0] ?? '', this.newest - age)
     this.table.rows = this.table.rows.map((row) => {
       const { attestation } = row
       if (attestation.id !== id) return row
@@ -273,7 +284,7 @@ export class SampleNetwork extends FakeNode {
   stop(members: readonly Member[], { rounds }: { readonly rounds: number }): void {
     for (const { peerId } of members) this.states.set(peerId, 'gone')
     if (members.length > 0) {
-      this.failure = `too few signatures; no response: ${members.map(({ address }) => this.#called(address)).join(', ')}`
+      this.failure = `too few signatures; no response: ${members.map(({ address }) => this.#formatSigner(address)).join(', ')}`
     }
     this.#removeLast(rounds)
   }
@@ -283,7 +294,7 @@ export class SampleNetwork extends FakeNode {
     this.#unstored = this.#removeLast(rounds)
     for (const { attestation } of this.#unstored) {
       const signers = Array.from(attestation.signatures.keys(), (signer) => ({ signer }))
-      const unstored = { ...provisionalStatement(attestation), signers, missing: [], quietEndsInMs: 0 }
+      const unstored = { ...createProvisionalStatement(attestation), signers, missing: [], quietEndsInMs: 0 }
       this.pending.set(attestation.id, unstored)
     }
     this.table.isDown = true
@@ -324,7 +335,7 @@ export class SampleNetwork extends FakeNode {
   }
 
   /** A signer as sentences of a node call it. */
-  #called(address: TestSigner['address']): string {
+  #formatSigner(address: TestSigner['address']): string {
     const members = this.chain.at(-1)?.version.members
     return formatSignerLabel(
       { getSignerName: (signer) => members?.find((member) => member.signer === signer)?.name },
@@ -348,7 +359,7 @@ export class SampleNetwork extends FakeNode {
   #write(signed: PriceStatement, signers: readonly Member[]): ApiJson<'Price'> {
     const row = createRow(signed, signers)
     this.table.rows = [row, ...this.table.rows]
-    this.tell({ kind: 'written' })
+    this.emit({ kind: 'written' })
     return toPriceJson(row)
   }
 
@@ -366,21 +377,21 @@ export class SampleNetwork extends FakeNode {
           const factor = 1 + (((age * 7 + at * 13) % 11) - 5) / 40_000
           const text = (Number(base) * factor).toFixed(base.split('.')[1]?.length)
           const signers = this.members.filter((_, index) => index === at || (index + age) % 6 !== 0)
-          rows.push(createRow(this.#statement(proposer, { pair, observedAt, price: text }), signers))
+          rows.push(createRow(this.#createStatement(proposer, { pair, observedAt, price: text }), signers))
         }
       }
     }
     this.table.rows = rows.toReversed()
   }
 
-  #statement(
+  #createStatement(
     { address: proposer }: Member,
     { pair, observedAt, price: text }: { readonly pair: string; readonly observedAt: number; readonly price: string },
   ): PriceStatement {
     return statement({ network: this.network, pair, observedAt, price: price(text), proposer })
   }
 
-  #links(): ApiJson<'Network'>['links'] {
+  #getLinks(): ApiJson<'Network'>['links'] {
     const near = this.members
       .map(({ peerId }) => peerId)
       .filter((peerId) => this.states.get(peerId) !== 'gone' && this.connections.get(peerId) !== 'none')

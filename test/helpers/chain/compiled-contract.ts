@@ -3,7 +3,7 @@ import type { CompiledContract } from '../../../scripts/compile-contracts.ts'
 import { readRepositoryFile } from '../documents.ts'
 
 /** A contract as programs import it. */
-export function compiledContract(name: 'GossipPriceFeed' | 'ChainlinkAdapter'): CompiledContract {
+export function readCompiledContract(name: 'GossipPriceFeed' | 'ChainlinkAdapter'): CompiledContract {
   return JSON.parse(readRepositoryFile(`contracts/${name}.json`)) as CompiledContract
 }
 
@@ -11,15 +11,15 @@ export function compiledContract(name: 'GossipPriceFeed' | 'ChainlinkAdapter'): 
  * The hash that the compiler puts into bytecode, of metadata that name the sources, the settings and the compiler: the one that a
  * file with them has in IPFS.
  */
-export function metadataHash(metadata: string): string {
+export function computeMetadataHash(metadata: string): string {
   const bytes = Buffer.from(metadata)
-  const length = varint(bytes.length)
+  const length = encodeVarint(bytes.length)
   // A file (type 2) with its content and length, as the data of a node without links.
   const file = Buffer.concat([Buffer.of(0x08, 2, 0x12), length, bytes, Buffer.of(0x18), length])
-  const node = Buffer.concat([Buffer.of(0x0a), varint(file.length), file])
+  const node = Buffer.concat([Buffer.of(0x0a), encodeVarint(file.length), file])
   return createHash('sha256').update(node).digest('hex')
 }
 
-function varint(value: number): Buffer {
-  return value < 0x80 ? Buffer.of(value) : Buffer.concat([Buffer.of((value & 0x7f) | 0x80), varint(value >>> 7)])
+function encodeVarint(value: number): Buffer {
+  return value < 0x80 ? Buffer.of(value) : Buffer.concat([Buffer.of((value & 0x7f) | 0x80), encodeVarint(value >>> 7)])
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { Price } from '../../../src/protocol/price.ts'
-import { DEFAULT_WINDOW_MS, ETHER, PushWorld, deployFeed, writtenAfterMs } from './push-world.ts'
+import { DEFAULT_WINDOW_MS, ETHER, PushWorld, deployFeed, getWriteDelayMs } from './push-world.ts'
 import type { RpcServer, ServerBehaviour } from './rpc-server.ts'
 import { seededRandom } from '../seeded-random.ts'
 import { INTERVAL_MS, OBSERVED_AT } from '../protocol/statements.ts'
@@ -49,9 +49,9 @@ const CHAINS: Readonly<
 export function testChains({ first, rounds }: { readonly first: number; readonly rounds: number }): void {
   for (const [name, { gwei, setting, server }] of Object.entries(CHAINS)) {
     it(`keeps a feed on ${name} up to date while prices fall and servers fail`, async (t) => {
-      const world = await PushWorld.start(t, { ...setting, baseFee: feesFrom(gwei, first) }, server)
+      const world = await PushWorld.start(t, { ...setting, baseFee: createFeeCurve(gwei, first) }, server)
       const other = world.addServer(server)
-      const prices = fallingPrices()
+      const prices = createFallingPrices()
       world.getPrice = (round) => prices[first + round] as Price
       const feed = await deployFeed(world.chain.dev, undefined, { windowMs: DEFAULT_WINDOW_MS })
       const sender = await world.addPusher(feed, { heartbeatMs: HOUR_MS, servers: [world.server, other] })
@@ -75,7 +75,7 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
       assert.ok(Math.max(...ages) <= HOUR_MS + 2 * world.chain.setting.blockMs, `${Math.max(...ages)} ms`)
       const delays = Array.from({ length: rounds }, (_, round) => {
         const price = world.getPrice(round)
-        const knownMs = OBSERVED_AT + round * INTERVAL_MS + writtenAfterMs(round)
+        const knownMs = OBSERVED_AT + round * INTERVAL_MS + getWriteDelayMs(round)
         const isNear = ({ stored }: Payment): boolean => {
           const difference = price - (stored?.price ?? 0n)
           return (difference < 0n ? -difference : difference) * 200n < (stored?.price ?? 0n)
@@ -95,14 +95,14 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
 }
 
 /** Fees that are ten times as high while the price falls, gwei. */
-function feesFrom(gwei: number, first: number): (atMs: number) => number {
+function createFeeCurve(gwei: number, first: number): (atMs: number) => number {
   return (atMs) => {
     const round = first + (atMs - OBSERVED_AT) / INTERVAL_MS
     return round >= FALL && round < FALL + 12 ? 10 * gwei : gwei
   }
 }
 
-function fallingPrices(): readonly Price[] {
+function createFallingPrices(): readonly Price[] {
   const random = seededRandom(3)
   let value = 3_000n * ETHER
   return Array.from({ length: ROUNDS + 1 }, (_, round) => {

@@ -23,7 +23,7 @@ import type { FeedOptions } from '../../../src/addons/push/feed-options.ts'
 import { NodeRequestError } from '../../../src/addons/push/node-requests.ts'
 import { runFeeds } from '../../../src/addons/push/push.ts'
 import { getDefaultWindowMs } from '../../../src/addons/push/submission-window.ts'
-import { compiledContract } from './compiled-contract.ts'
+import { readCompiledContract } from './compiled-contract.ts'
 import { defer } from '../defer.ts'
 import type { DevChain } from './dev-chain.ts'
 import { ManualClock } from '../manual-clock.ts'
@@ -44,7 +44,7 @@ import { type ChainSetting, VirtualChain } from './virtual-chain.ts'
 import { type NodeRows, VirtualNode } from './virtual-node.ts'
 
 /** When a price is written after the beginning of its round, milliseconds. */
-export function writtenAfterMs(round: number): number {
+export function getWriteDelayMs(round: number): number {
   return 31_000 + ((round * 7_919) % 10_000)
 }
 
@@ -61,7 +61,7 @@ export const ETHER = 10n ** 18n
 export async function deployFeed(
   chain: DevChain,
   owner?: TestSigner,
-  { windowMs = 3_600_000, contract = compiledContract('GossipPriceFeed') } = {},
+  { windowMs = 3_600_000, contract = readCompiledContract('GossipPriceFeed') } = {},
 ): Promise<Address> {
   const signers = [alice, bob, carol, dave].map(({ address }) => address).toSorted()
   const constants = ['test-network', 'ETH-USD', 'coinbase', INTERVAL_MS / 1_000, windowMs / 1_000]
@@ -76,7 +76,7 @@ export async function setSigners(
 ): Promise<void> {
   const [from] = (await dev.call('eth_accounts')) as readonly Address[]
   const args = [signers.map(({ address }) => address).toSorted(), minimum]
-  const data = encodeFunctionData({ ...compiledContract('GossipPriceFeed'), functionName: 'setSigners', args })
+  const data = encodeFunctionData({ ...readCompiledContract('GossipPriceFeed'), functionName: 'setSigners', args })
   await dev.call('eth_sendTransaction', { from, to: feed, data, gas: '0xf4240' })
 }
 
@@ -141,7 +141,7 @@ export class PushWorld {
     setting: ChainSetting = {},
     behaviour: Partial<ServerBehaviour> = {},
   ): Promise<PushWorld> {
-    const clock = new ManualClock({ wallMs: OBSERVED_AT + writtenAfterMs(0) })
+    const clock = new ManualClock({ wallMs: OBSERVED_AT + getWriteDelayMs(0) })
     const chain = await VirtualChain.start(t, clock, setting)
     return new PushWorld(t, { chain, clock, server: new RpcServer({ chain, clock }, behaviour) })
   }
@@ -181,7 +181,7 @@ export class PushWorld {
     const clients = servers.map(({ url }) => new ChainClient(new SecretValue(url), clock))
     const chain = new Chain(clock, clients, chainId)
     const account = new Account<FeedPush>({ clock, chain }, key)
-    const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> => this.#newestPrice(trust)
+    const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> => this.#getNewestPrice(trust)
     const fetchVersions = async (): Promise<readonly (readonly unknown[])[]> =>
       [this.versions, this.otherVersions ?? this.versions].map((versions) => versions.map(toSignedVersionJson))
     const nodes = this.nodes.map((_, index) => `${index}`)
@@ -204,12 +204,12 @@ export class PushWorld {
     return { key, feeds: pushers, pusher, account, alarms, errors, stop }
   }
 
-  stored(feed: Address): Promise<FeedPrice | undefined> {
+  readStoredPrice(feed: Address): Promise<FeedPrice | undefined> {
     return new FeedContract(this.chain.dev, feed).readLatestPrice('latest')
   }
 
   /** Transactions of a program that are in blocks, each of which it has paid for. */
-  paidBy({ key }: TestPusher): number {
+  countPaidTransactions({ key }: TestPusher): number {
     return this.chain.payments.filter(({ from }) => from === key.address).length
   }
 
@@ -223,12 +223,12 @@ export class PushWorld {
   async run(durationMs: number): Promise<void> {
     const endMs = this.clock.now().monoMs + durationMs
     for (;;) {
-      await allWaiting()
+      await waitUntilIdle()
       const leftMs = endMs - this.clock.now().monoMs
       const { nextInMs = Infinity } = this.clock
       if (nextInMs > leftMs) {
         await this.clock.advance(leftMs)
-        await this.chain.newest()
+        await this.chain.getNewestBlock()
         return
       }
       await this.clock.advance(nextInMs)
@@ -247,7 +247,7 @@ export class PushWorld {
   #getRounds(): { readonly current: number; readonly written: number } {
     const nowMs = this.clock.now().wallMs + this.chain.aheadMs
     const current = Math.floor((nowMs - OBSERVED_AT) / INTERVAL_MS)
-    const isWritten = nowMs >= OBSERVED_AT + current * INTERVAL_MS + writtenAfterMs(current)
+    const isWritten = nowMs >= OBSERVED_AT + current * INTERVAL_MS + getWriteDelayMs(current)
     return { current, written: isWritten ? current : current - 1 }
   }
 
@@ -261,7 +261,7 @@ export class PushWorld {
     }
   }
 
-  #newestPrice({ signers: trusted = [], minimum = 3, maxAgeMs = Infinity }: PriceOptions): VerifiedPrice {
+  #getNewestPrice({ signers: trusted = [], minimum = 3, maxAgeMs = Infinity }: PriceOptions): VerifiedPrice {
     if (!this.hasNodes) throw new PriceError('unreachable', 'no node can be reached')
     let round = this.#getRounds().written
     while (this.missedRounds.has(round)) round--
@@ -286,7 +286,7 @@ export class PushWorld {
 function ignore(): void {}
 
 /** Waits until everything waits for the clock: no request is under way, and no promise is about to settle. */
-async function allWaiting(): Promise<void> {
+async function waitUntilIdle(): Promise<void> {
   for (let idle = 0; idle < 3; idle++) {
     await setImmediate()
     if (await waitForPendingRequests()) idle = -1

@@ -2,7 +2,7 @@ import { Transaction } from 'micro-eth-signer'
 import type { Clock } from '../../../src/lib/clock.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
 import { RpcFault } from './dev-chain.ts'
-import { type VirtualChain, refusal } from './virtual-chain.ts'
+import { type VirtualChain, createRpcError } from './virtual-chain.ts'
 
 /** In what servers of real chains differ from a development node. Members can be changed at any time. */
 export interface ServerBehaviour {
@@ -132,20 +132,20 @@ export class RpcServer {
     if (sum > this.behaviour.creditsPerSecond || atMs < this.#closedUntilMs) {
       this.refusals++
       if (atMs >= this.#closedUntilMs) this.#closedUntilMs = atMs + this.behaviour.retryAfter * 1_000
-      throw refusal('project ID request rate exceeded', -32_005)
+      throw createRpcError('project ID request rate exceeded', -32_005)
     }
     this.#spent.push({ atMs, credits })
   }
 
   async #handleCall(method: string, params: readonly unknown[]): Promise<unknown> {
     const { lag, isBalanced, leastTip, suggestedTip } = this.behaviour
-    const newest = await this.#chain.newest()
+    const newest = await this.#chain.getNewestBlock()
     const isBehind = isBalanced && ++this.#turn % 2 === 0 && this.#chain.ageMs < 1_000
     const head = newest - lag - Number(isBehind)
     const { dev, setting } = this.#chain
     if (method === 'eth_maxPriorityFeePerGas') {
       if (suggestedTip !== undefined) return toQuantity(suggestedTip)
-      throw refusal(`the method ${method} does not exist/is not available`, -32_601)
+      throw createRpcError(`the method ${method} does not exist/is not available`, -32_601)
     }
     if (method === 'eth_gasPrice') {
       return toQuantity(
@@ -156,7 +156,7 @@ export class RpcServer {
       const raw = params[0] as Hex
       const { maxPriorityFeePerGas: tip } = Transaction.fromHex(raw).raw as { readonly maxPriorityFeePerGas: bigint }
       if (tip >= leastTip) return this.#chain.send(raw)
-      throw refusal(`transaction underpriced: gas tip cap ${tip}, minimum needed ${leastTip}`)
+      throw createRpcError(`transaction underpriced: gas tip cap ${tip}, minimum needed ${leastTip}`)
     }
     if (method === 'eth_getTransactionReceipt') {
       const receipt = (await dev.call(method, ...params)) as { readonly blockNumber: Hex } | null
@@ -166,14 +166,15 @@ export class RpcServer {
     if (method === 'eth_getLogs') {
       const { fromBlock, toBlock } = params[0] as { readonly fromBlock: Hex; readonly toBlock: Hex }
       const { logBlocks } = this.behaviour
-      if (Number(toBlock) - Number(fromBlock) >= logBlocks) throw refusal(`the range exceeds ${logBlocks} blocks`)
+      if (Number(toBlock) - Number(fromBlock) >= logBlocks)
+        throw createRpcError(`the range exceeds ${logBlocks} blocks`)
     }
     const place = TAG_AT[method]
     if (place === undefined) return dev.call(method, ...params)
     const tag = params[place]
     if (tag === 'pending') return dev.call(method, ...params)
     const number = tag === 'latest' ? head : Number(tag)
-    if (number > head) throw refusal('header not found')
+    if (number > head) throw createRpcError('header not found')
     return dev.call(method, ...params.toSpliced(place, 1, toQuantity(number)))
   }
 }

@@ -38,7 +38,7 @@ export const USUAL_TICK = 196_256
 const exactPrices = new Map<number, Price>()
 
 /** floor(10^30 / 1.0001^tick) by exact fractions. */
-export function exactPrice(tick: number): Price {
+export function computeExactPrice(tick: number): Price {
   const known = exactPrices.get(tick)
   if (known !== undefined) return known
   const [greater, smaller] = [10_001n ** BigInt(Math.abs(tick)), 10_000n ** BigInt(Math.abs(tick))]
@@ -73,7 +73,7 @@ export class UniswapChain {
     await dev.call('anvil_impersonateAccount', TRADER)
     await chain.#transact(timeMs, [
       [address, 'createPool', [USDC, WETH, 500]],
-      [UNISWAP.pool, 'initialize', [rootAt(tick)]],
+      [UNISWAP.pool, 'initialize', [getSqrtPriceAt(tick)]],
       [UNISWAP.pool, 'increaseObservationCardinalityNext', [observations]],
       [UNISWAP.pool, 'mint', [TRADER, -887_270, 887_270, 10n ** 12n, '0x']],
     ])
@@ -84,7 +84,7 @@ export class UniswapChain {
   /** Makes a block with a swap that ends at another tick. */
   async swap(timeMs: number, tick: number): Promise<void> {
     const isDown = tick < (this.#ticks.at(-1)?.tick ?? 0)
-    await this.#transact(timeMs, [[UNISWAP.pool, 'swap', [TRADER, isDown, 2n ** 100n, rootAt(tick), '0x']]])
+    await this.#transact(timeMs, [[UNISWAP.pool, 'swap', [TRADER, isDown, 2n ** 100n, getSqrtPriceAt(tick), '0x']]])
     this.#ticks.push({ timeMs, tick })
   }
 
@@ -102,10 +102,10 @@ export class UniswapChain {
   }
 
   /** The price of a round by its definition, from the swaps that were made, and not from what the pool says. */
-  priceAt(startMs: number): Price {
+  getPriceAt(startMs: number): Price {
     const seconds = Array.from({ length: 300 }, (_, index) => startMs - 1_000 * (index + 1))
     const ticks = seconds.map((ms) => this.#ticks.findLast(({ timeMs }) => timeMs <= ms)?.tick ?? Number.NaN)
-    return exactPrice(Math.floor(ticks.reduce((sum, tick) => sum + tick) / 300))
+    return computeExactPrice(Math.floor(ticks.reduce((sum, tick) => sum + tick) / 300))
   }
 
   async #transact(timeMs: number, calls: readonly (readonly [string, string, readonly unknown[]])[]): Promise<void> {
@@ -123,7 +123,7 @@ export class UniswapChain {
 }
 
 /** The square root of a price in the middle of a tick, with 96 binary places. */
-function rootAt(tick: number): bigint {
+function getSqrtPriceAt(tick: number): bigint {
   return BigInt(Math.round(1.0001 ** ((tick + 0.5) / 2) * 2 ** 96))
 }
 

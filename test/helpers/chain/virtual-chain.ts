@@ -71,7 +71,7 @@ export class VirtualChain {
   }
 
   /** The number of the newest block, after the clock has advanced. */
-  newest(): Promise<number> {
+  getNewestBlock(): Promise<number> {
     this.#making = this.#making.then(() => this.#makeBlocks())
     return this.#making
   }
@@ -100,7 +100,7 @@ export class VirtualChain {
 
   /** Accepts a transaction as geth does. @throws {RpcFault} */
   async send(raw: Hex): Promise<unknown> {
-    await this.newest()
+    await this.getNewestBlock()
     const {
       raw: fields,
       sender,
@@ -113,9 +113,9 @@ export class VirtualChain {
     const slot = `${sender} ${fields.nonce}`.toLowerCase()
     const [limit, tip] = [fields.maxFeePerGas, fields.maxPriorityFeePerGas]
     const earlier = this.#pool.get(slot)
-    if (earlier?.hash === hash) throw refusal('already known')
+    if (earlier?.hash === hash) throw createRpcError('already known')
     if (earlier !== undefined && (limit * 10n < earlier.limit * 11n || tip * 10n < earlier.tip * 11n)) {
-      throw refusal('replacement transaction underpriced')
+      throw createRpcError('replacement transaction underpriced')
     }
     const result = await this.dev.call('eth_sendRawTransaction', raw)
     this.#pool.set(slot, { hash, tip, limit })
@@ -131,7 +131,7 @@ export class VirtualChain {
 
   /** Removes the newest blocks, with their transactions, as a reorganisation does. */
   async removeBlocks(count: number): Promise<void> {
-    await this.newest()
+    await this.getNewestBlock()
     await this.dev.call('anvil_rollback', count)
     this.#number -= count
     const block = (await this.dev.call('eth_getBlockByNumber', 'latest', false)) as { readonly timestamp: Hex }
@@ -177,6 +177,6 @@ interface Mined {
   readonly input: string
 }
 
-export function refusal(message: string, code = -32_000): RpcFault {
+export function createRpcError(message: string, code = -32_000): RpcFault {
   return new RpcFault({ code, message })
 }

@@ -120,7 +120,7 @@ export function startCommand(
 export async function waitForExit(processes: readonly Descendant[]): Promise<void> {
   let left = processes
   const look = async (): Promise<boolean> => {
-    left = await stillThere(left)
+    left = await findSurvivors(left)
     return left.length === 0
   }
   try {
@@ -130,8 +130,8 @@ export async function waitForExit(processes: readonly Descendant[]): Promise<voi
   }
 }
 
-async function stillThere(processes: readonly Descendant[]): Promise<readonly Descendant[]> {
-  const startedAt = new Map((await processTable()).map((descendant) => [descendant.pid, descendant.startedAt]))
+async function findSurvivors(processes: readonly Descendant[]): Promise<readonly Descendant[]> {
+  const startedAt = new Map((await listProcesses()).map((descendant) => [descendant.pid, descendant.startedAt]))
   return processes.filter((descendant) => startedAt.get(descendant.pid) === descendant.startedAt)
 }
 
@@ -139,7 +139,7 @@ async function stillThere(processes: readonly Descendant[]): Promise<readonly De
 async function end(child: ChildProcess, descendants: readonly Descendant[]): Promise<void> {
   const closed = child.exitCode === null && child.signalCode === null ? once(child, 'close') : undefined
   child.kill('SIGKILL')
-  for (const left of await stillThere(descendants)) killIfThere(left)
+  for (const left of await findSurvivors(descendants)) killIfThere(left)
   await closed
   await waitForExit(descendants)
 }
@@ -153,7 +153,7 @@ function killIfThere({ pid }: Descendant): void {
 }
 
 async function findDescendants(ancestor: number): Promise<readonly Descendant[]> {
-  const children = Map.groupBy(await processTable(), ({ parent }) => parent)
+  const children = Map.groupBy(await listProcesses(), ({ parent }) => parent)
   const found: Descendant[] = []
   for (let generation = [ancestor]; generation.length > 0;) {
     const next = generation.flatMap((pid) => children.get(pid) ?? [])
@@ -170,7 +170,7 @@ export const CAN_LIST_PROCESSES = process.platform === 'linux'
 const STARTTIME_AFTER_NAME = 19
 
 /** All processes except zombies. */
-async function processTable(): Promise<readonly Descendant[]> {
+async function listProcesses(): Promise<readonly Descendant[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
   const table = await Promise.all(
     pids.map(async (name) => {

@@ -3,15 +3,15 @@ import { readdir, readFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
 
 /** Command lines of all processes that contain `text`: from /proc on Linux, from `ps` elsewhere. */
-export async function processesNaming(text: string): Promise<string[]> {
-  const all = await commandLines().catch(async () => {
+export async function findProcesses(text: string): Promise<string[]> {
+  const all = await listCommandLines().catch(async () => {
     const { stdout } = await promisify(execFile)('ps', ['-axo', 'args='])
     return stdout.split('\n')
   })
   return all.filter((line) => line.includes(text))
 }
 
-async function commandLines(): Promise<string[]> {
+async function listCommandLines(): Promise<string[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
   return Promise.all(
     pids.map(async (pid) => {

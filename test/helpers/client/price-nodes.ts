@@ -20,7 +20,7 @@ export const OPTIONS = { network: 'test-network', signers: SIGNERS }
 const CURRENT_ROUND = Math.floor(Date.now() / INTERVAL_MS)
 
 /** A statement that was observed at the start of a recent round, signed by three signers. */
-export function proposal(
+export function createProposal(
   text: string,
   { age = 0, proposer = alice, signers = [alice, bob, carol], network = OPTIONS.network, atMs }: ProposalOptions = {},
 ): CommittedRow {
@@ -41,7 +41,7 @@ interface ProposalOptions {
 }
 
 /** A node with these rows, newest first. */
-export async function nodeWith(t: TestContext, ...rows: readonly CommittedRow[]): Promise<TestApi> {
+export async function startNodeWithRows(t: TestContext, ...rows: readonly CommittedRow[]): Promise<TestApi> {
   const api = await startApi(t)
   api.table.rows = rows
   return api
@@ -55,7 +55,7 @@ export interface FaultyNode {
 }
 
 /** A node below a path whose responses are changed, and whose connections can be interrupted. */
-export async function faultyNode(
+export async function startFaultyNode(
   t: TestContext,
   node: TestApi,
   edit: (json: string) => string = (json) => json,
@@ -120,7 +120,7 @@ export function serve(t: TestContext, { prices, provisional, isFirstRelease }: S
 }
 
 /** The URL of a server that has been closed, so that connections are refused. */
-export async function stoppedServer(): Promise<string> {
+export async function getClosedServerUrl(): Promise<string> {
   const server = createServer()
   const url = await listenOnFreePort(server)
   await new Promise((resolve) => server.close(resolve))

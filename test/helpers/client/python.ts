@@ -7,7 +7,7 @@ export const PYTHON = process.env['PYTHON'] ?? 'python3'
 const PACKAGE = join(ROOT, 'clients/python')
 
 /** Why Python cannot run code that needs these modules; false if it can. For the option `skip` of a test. */
-export function missingPython(...modules: readonly string[]): string | false {
+export function getPythonSkipReason(...modules: readonly string[]): string | false {
   // To import them takes seconds.
   const program =
     'import importlib.util as u, sys; assert sys.version_info >= (3, 9) and all(map(u.find_spec, sys.argv[1:]))'

@@ -73,7 +73,7 @@ export function simulateNodes(
     if (isOfDays)
       return days === undefined
         ? new Response(null, { status: 404 })
-        : Response.json(editDays(daysJson(days, rows, searchParams)))
+        : Response.json(editDays(toDaysJson(days, rows, searchParams)))
     if (isFirstRelease && searchParams.has('proof')) return new Response(null, { status: 400 })
     const single = rows.find(({ id }) => pathname.endsWith(id))
     if (single !== undefined) return Response.json(toPriceJson(single))
@@ -100,7 +100,7 @@ export function simulateNodes(
   }
 }
 
-function daysJson(days: readonly StoredDay[], rows: readonly Attestation[], query: URLSearchParams): ListedDays {
+function toDaysJson(days: readonly StoredDay[], rows: readonly Attestation[], query: URLSearchParams): ListedDays {
   const [from, to] = ['from', 'to'].map((name) => Math.ceil(Date.parse(query.get(name) ?? '') / INTERVAL_MS))
   const found = days.filter(
     ({ rounds }) => (rounds.at(-1)?.round ?? 0) >= (from ?? 0) && (rounds[0]?.round ?? 0) < (to ?? 0),

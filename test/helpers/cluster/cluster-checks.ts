@@ -24,7 +24,7 @@ export async function checkCluster(
   const { log, nodes } = cluster
   cluster.coinbase.always(responders.status(503))
   await waitForCollectWindows(cluster)
-  const urls = new Set(await Promise.all(nodes.map((node) => node.databaseUrl())))
+  const urls = new Set(await Promise.all(nodes.map((node) => node.getDatabaseUrl())))
   const tables: (readonly TableRow[])[] = []
   for (const url of urls) tables.push(await completeTable(url, cluster))
 
@@ -39,9 +39,9 @@ export async function checkCluster(
     const evidence = await readdir(getEvidenceDirectory(node.dataDir)).catch(() => [])
     assert.deepEqual(evidence, [], `${node.name} has no evidence of equivocation`)
   }
-  assert.deepEqual(log.doubleSigned(), [], 'no signer signs two statements of a slot')
+  assert.deepEqual(log.findDoubleSigners(), [], 'no signer signs two statements of a slot')
   assert.deepEqual(log.strays, [])
-  const unexpected = log.errors().filter(({ msg }) => !expectedErrors.some((pattern) => pattern.test(msg)))
+  const unexpected = log.getErrors().filter(({ msg }) => !expectedErrors.some((pattern) => pattern.test(msg)))
   assert.deepEqual(
     unexpected.map((record) => JSON.stringify(record)),
     [],

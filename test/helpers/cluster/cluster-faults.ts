@@ -29,26 +29,26 @@ export async function killAtRandom(
 ): Promise<void> {
   const { log, nodes } = cluster
   t.diagnostic(`TEST_SEED=${random.seed}`)
-  const enough = log.rounds() + rounds
+  const enough = log.countCommittedRounds() + rounds
   const isUp = (): ClusterNode[] => nodes.filter(({ hasJoined }) => hasJoined)
   let kills = 0
-  while (log.rounds() < enough || kills < 2) {
+  while (log.countCommittedRounds() < enough || kills < 2) {
     await log.until(() => isUp().length === nodes.length, 'all nodes have joined')
-    await log.linesPass(1 + random.below(LONGEST_PAUSE_LINES))
-    const victims = drawn(isUp(), { random, count: random.below(3) === 0 ? MOST_DOWN : 1 })
+    await log.waitForLines(1 + random.below(LONGEST_PAUSE_LINES))
+    const victims = drawNodes(isUp(), { random, count: random.below(3) === 0 ? MOST_DOWN : 1 })
     await Promise.all(victims.map((victim) => victim.kill()))
     kills += victims.length
     for (const victim of victims) {
-      if (random.below(2) === 0) await log.linesPass(1 + random.below(2 * LONGEST_PAUSE_LINES))
+      if (random.below(2) === 0) await log.waitForLines(1 + random.below(2 * LONGEST_PAUSE_LINES))
       victim.start()
     }
   }
   await log.until(() => isUp().length === nodes.length, 'all nodes have joined')
-  await log.roundsPass(1)
+  await log.waitForRounds(1)
   t.diagnostic(`${kills} nodes killed`)
 }
 
-function drawn(
+function drawNodes(
   from: readonly ClusterNode[],
   { random, count }: { readonly random: SeededRandom; readonly count: number },
 ): ClusterNode[] {
@@ -72,9 +72,9 @@ export async function stopPostgres(
 ): Promise<void> {
   const { log } = cluster
   await endHow(postgres, how)
-  await log.moreRoundsClose(rounds)
+  await log.waitForClosedRounds(rounds)
   await startAgain(postgres)
-  await log.roundsPass(rounds)
+  await log.waitForRounds(rounds)
 }
 
 /**
@@ -87,12 +87,12 @@ export async function stopAll(
 ): Promise<void> {
   const { log, nodes } = cluster
   await endHow(postgres, how)
-  await log.moreRoundsClose(rounds)
+  await log.waitForClosedRounds(rounds)
   await Promise.all(nodes.map((node) => node.kill()))
   await waitForCollectWindows(cluster)
   for (const node of nodes) node.start()
   await startAgain(postgres)
-  await log.roundsPass(rounds)
+  await log.waitForRounds(rounds)
 }
 
 const SIGNALS = { immediate: 'SIGQUIT', kill: 'SIGKILL' } as const
@@ -134,7 +134,7 @@ export async function pauseNode(
   const { log } = cluster
   node.send('SIGSTOP')
   try {
-    await log.roundsPass(rounds)
+    await log.waitForRounds(rounds)
   } finally {
     node.send('SIGCONT')
   }
@@ -155,10 +155,10 @@ export async function disconnectNode(
   if (node === undefined || host === undefined) throw new Error(`there is no node ${number}`)
   await host.disconnect(cut)
   try {
-    await log.roundsPass(1)
+    await log.waitForRounds(1)
     const from = log.records.length
-    await log.roundsPass(rounds)
-    assert.deepEqual(log.said(node.name, /^co-signed /, from), [], 'a disconnected node receives no statements')
+    await log.waitForRounds(rounds)
+    assert.deepEqual(log.findRecords(node.name, /^co-signed /, from), [], 'a disconnected node receives no statements')
   } finally {
     await host.reconnect()
   }
@@ -171,11 +171,11 @@ export async function addNode(
   { rounds }: FaultOptions,
 ): Promise<void> {
   const { log } = cluster
-  await log.roundsPass(rounds)
+  await log.waitForRounds(rounds)
   const history = new Set(log.committed)
   node.start()
   await waitUntilActive({ cluster, node })
-  const watch = await watchTable(await node.databaseUrl())
+  const watch = await watchTable(await node.getDatabaseUrl())
   try {
     await watch.until((rows) => {
       const there = new Set<string>(rows.map(({ id }) => id))
@@ -199,8 +199,8 @@ export async function waitUntilActive({
   const from = log.records.length
   await log.until(
     () =>
-      log.said(node.name, /^co-signed /, from).length > 0 &&
-      log.said(node.name, /^proposed /, from).some(({ id }) => log.committed.has(String(id))),
+      log.findRecords(node.name, /^co-signed /, from).length > 0 &&
+      log.findRecords(node.name, /^proposed /, from).some(({ id }) => log.committed.has(String(id))),
     `${node.name} participates again`,
   )
 }

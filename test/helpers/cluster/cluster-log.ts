@@ -38,17 +38,17 @@ export class ClusterLog {
   }
 
   /** Records with level error. */
-  errors(): NodeRecord[] {
+  getErrors(): NodeRecord[] {
     return this.records.filter(({ level }) => level === 'error')
   }
 
   /** Number of rounds with a committed row. */
-  rounds(): number {
+  countCommittedRounds(): number {
     return this.#countRounds(this.committed)
   }
 
   /** Records of `node` whose message matches, starting at index `from` of all records. */
-  said(node: string, pattern: RegExp, from = 0): NodeRecord[] {
+  findRecords(node: string, pattern: RegExp, from = 0): NodeRecord[] {
     return this.records.slice(from).filter((record) => record.node === node && pattern.test(record.msg))
   }
 
@@ -62,7 +62,7 @@ export class ClusterLog {
       if (condition()) resolve()
     }
     const timer = setTimeout(
-      () => reject(new Error(`timed out while waiting until ${what}:\n${this.#tail()}`)),
+      () => reject(new Error(`timed out while waiting until ${what}:\n${this.#formatTail()}`)),
       TIMEOUT_MS,
     )
     this.#watchers.add(watcher)
@@ -75,29 +75,29 @@ export class ClusterLog {
   }
 
   /** Resolves when rows of this many further rounds are committed. */
-  async roundsPass(count: number): Promise<void> {
-    const known = this.rounds()
-    await this.until(() => this.rounds() >= known + count, `${count} more rounds have rows`)
+  async waitForRounds(count: number): Promise<void> {
+    const known = this.countCommittedRounds()
+    await this.until(() => this.countCommittedRounds() >= known + count, `${count} more rounds have rows`)
   }
 
   /** Resolves when the signature sets of this many further rounds are closed, and those of all statements at quorum. */
-  async moreRoundsClose(count: number): Promise<void> {
+  async waitForClosedRounds(count: number): Promise<void> {
     const known = this.#countRounds(this.closed)
-    const allAreClosed = (): boolean => [...this.atQuorum].every((id) => this.closed.has(id))
+    const areAllClosed = (): boolean => [...this.atQuorum].every((id) => this.closed.has(id))
     await this.until(
-      () => this.#countRounds(this.closed) >= known + count && allAreClosed(),
+      () => this.#countRounds(this.closed) >= known + count && areAllClosed(),
       `sets of ${count} more rounds are closed`,
     )
   }
 
   /** Resolves when this many further lines have been written. */
-  async linesPass(count: number): Promise<void> {
+  async waitForLines(count: number): Promise<void> {
     const known = this.records.length
     await this.until(() => this.records.length >= known + count, `${count} more lines are written`)
   }
 
   /** Signers that signed two statements of one slot according to the logs, one sentence each. */
-  doubleSigned(): string[] {
+  findDoubleSigners(): string[] {
     const signed = new Map<string, Set<string>>()
     const note = (signer: string, { round, proposer }: Place, id: string): void => {
       const key = `${signer} signed in round ${round} of ${proposer}`
@@ -126,7 +126,7 @@ export class ClusterLog {
     else if (msg.startsWith('committed ')) this.committed.add(id)
   }
 
-  #tail(): string {
+  #formatTail(): string {
     const shown = this.records
       .slice(-LINES_SHOWN)
       .map(({ node, level, time, msg }) => `${node} ${time} ${level} ${msg}`)

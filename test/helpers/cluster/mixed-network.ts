@@ -80,17 +80,17 @@ export class MemberMachine {
     return stdout
   }
 
-  async membership(): Promise<Membership> {
+  async getMembership(): Promise<Membership> {
     return JSON.parse(await this.run(['members', '--json']))
   }
 
   /** An embedded Postgres has a URL only while its node runs. */
-  async databaseUrl(): Promise<string> {
+  async getDatabaseUrl(): Promise<string> {
     const [embedded] = await connectionFile.find([join(this.#directory, 'data')])
     return this.#env['GP_DATABASEURL'] || (embedded?.url ?? assert.fail(`${this.name} has no database`))
   }
 
   async query<Row extends object>(sql: string, values?: unknown[]): Promise<Row[]> {
-    return query<Row>(await this.databaseUrl(), sql, values)
+    return query<Row>(await this.getDatabaseUrl(), sql, values)
   }
 }

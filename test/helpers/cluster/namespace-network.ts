@@ -89,7 +89,7 @@ export async function openNetwork(
     if (plan.routed !== undefined)
       await hub.ip('route', 'add', plan.routed(home), 'via', plan.publicHost(ROUTERS + home))
   }
-  const hostIn = (space: Namespace, address: string): Host => ({
+  const createHost = (space: Namespace, address: string): Host => ({
     listen: `/ip${family}/${address}/tcp/${PORT}`,
     servicesHost: family === 4 ? servicesHost : `[${servicesHost}]`,
     through: space.enter,
@@ -100,7 +100,7 @@ export async function openNetwork(
   for (let last = 1; last <= count; last++) {
     const space = await holdNamespace(t)
     await join(space, last)
-    hosts.push(hostIn(space, plan.publicHost(last)))
+    hosts.push(createHost(space, plan.publicHost(last)))
   }
 
   const inside: Host[][] = []
@@ -115,7 +115,7 @@ export async function openNetwork(
       const address = plan.privateHost(home, last)
       await plugIn(router, space, { name: `host${last}`, address: `${address}/${plan.prefix}` })
       await space.ip(`-${family}`, 'route', 'add', 'default', 'via', plan.privateHost(home, ROUTER))
-      members.push(hostIn(space, address))
+      members.push(createHost(space, address))
     }
     inside.push(members)
   }
@@ -124,11 +124,11 @@ export async function openNetwork(
 
 /** @param allowed - hosts that are still reached */
 function dropAll(allowed: readonly string[]): string {
-  const except = (side: string): string =>
+  const formatExceptions = (side: string): string =>
     allowed.map((host) => `${host.includes(':') ? 'ip6' : 'ip'} ${side} ${host} accept;`).join(' ')
   return `table inet cut {
-    chain incoming { type filter hook input priority 0; ${except('saddr')} iifname "eth0" drop; }
-    chain outgoing { type filter hook output priority 0; ${except('daddr')} oifname "eth0" drop; }
+    chain incoming { type filter hook input priority 0; ${formatExceptions('saddr')} iifname "eth0" drop; }
+    chain outgoing { type filter hook output priority 0; ${formatExceptions('daddr')} oifname "eth0" drop; }
   }`
 }
 

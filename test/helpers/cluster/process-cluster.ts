@@ -60,11 +60,11 @@ export async function createProcessCluster(t: TestContext, plan: ClusterPlan): P
   const directory = await temporaryDirectory(t)
   const coinbase = plan.coinbase ?? (await startCoinbaseMock())
   defer(t, () => coinbase.close())
-  const places = plan.places ?? (await loopbackPlaces(count))
+  const places = plan.places ?? (await reserveLoopbackHosts(count))
   const log = new ClusterLog()
   const dataDirs = places.map((_, number) => join(directory, `node${number}`))
   const signers: Address[] = []
-  for (const dataDir of dataDirs) signers.push(await provisioned(dataDir))
+  for (const dataDir of dataDirs) signers.push(await provisionKey(dataDir))
   const common = {
     GP_FETCHPRICEINTERVAL: `${interval}`,
     GP_QUIETPERIOD: '1',
@@ -110,7 +110,7 @@ export async function createProcessCluster(t: TestContext, plan: ClusterPlan): P
     interval,
     async start() {
       for (const node of nodes.slice(0, count - late)) node.start()
-      await log.roundsPass(1)
+      await log.waitForRounds(1)
     },
   }
 }
@@ -148,7 +148,10 @@ export class ClusterNode {
 
   /** Whether the current process is connected to the others. */
   get hasJoined(): boolean {
-    return this.isRunning && this.#components.log.said(this.name, /^joined the network$/, this.#firstRecord).length > 0
+    return (
+      this.isRunning &&
+      this.#components.log.findRecords(this.name, /^joined the network$/, this.#firstRecord).length > 0
+    )
   }
 
   start(): void {
@@ -166,7 +169,7 @@ export class ClusterNode {
   }
 
   send(signal: NodeJS.Signals): void {
-    this.#running().send(signal)
+    this.#getRunningCommand().send(signal)
   }
 
   /** Sends SIGKILL; resolves when the process has exited. */
@@ -176,14 +179,14 @@ export class ClusterNode {
 
   /** Stops the node. @returns its exit code or signal, when it and its descendants have exited */
   async stop(): Promise<number | NodeJS.Signals | null> {
-    const processes = await this.#running().descendants()
+    const processes = await this.#getRunningCommand().descendants()
     const end = await this.#end('SIGTERM')
     await waitForExit(processes)
     return end
   }
 
   /** The URL of its database for the test. An embedded one is only available while the node runs. */
-  async databaseUrl(): Promise<string> {
+  async getDatabaseUrl(): Promise<string> {
     const { databaseUrl, dataDir } = this.#init
     if (databaseUrl !== undefined) return databaseUrl
     const [found] = await connectionFile.find([dataDir])
@@ -191,13 +194,13 @@ export class ClusterNode {
     return found.url
   }
 
-  #running(): Command {
+  #getRunningCommand(): Command {
     if (this.#command === undefined) throw new Error(`${this.name} is not running`)
     return this.#command
   }
 
   async #end(signal: NodeJS.Signals): Promise<number | NodeJS.Signals | null> {
-    const command = this.#running()
+    const command = this.#getRunningCommand()
     this.#command = undefined
     command.send(signal)
     return command.ended
@@ -205,11 +208,11 @@ export class ClusterNode {
 }
 
 /** Creates a key with its signing history, so that the node may sign immediately. */
-function provisioned(directory: string): Promise<Address> {
+function provisionKey(directory: string): Promise<Address> {
   return provisionSigner({ clock: systemClock, logger: new RecordingLogger() }, { directory })
 }
 
-async function loopbackPlaces(count: number): Promise<NodePlace[]> {
+async function reserveLoopbackHosts(count: number): Promise<NodePlace[]> {
   const base = await freePorts(count)
   return Array.from({ length: count }, (_, number) => {
     return { listen: `/ip4/127.0.0.1/tcp/${base + number}`, servicesHost: '127.0.0.1' }

@@ -6,7 +6,7 @@ const LEFT_MS = 180_000
  * A round length in whole seconds for which the current round continues for at least three minutes, so that a test does
  * not cross a round boundary.
  */
-export function roundThatLasts(): number {
+export function chooseLongRoundLength(): number {
   const nowMs = Date.now()
   for (let seconds = SHORTEST_S; ; seconds++) {
     const lengthMs = seconds * 1_000

@@ -99,7 +99,7 @@ export class NodeNetwork {
   }
 
   /** The signer's address of a node. */
-  signer(name: string): Address {
+  getSigner(name: string): Address {
     const address = this.#addresses.get(name)
     assert.ok(address, `${name} is no signer`)
     return address
@@ -114,19 +114,19 @@ export class NodeNetwork {
   }
 
   /** Starts the bootstrap node, which later nodes use to join. */
-  async bootstrap(env: Environment = {}): Promise<ObservedNode> {
+  async startBootstrap(env: Environment = {}): Promise<ObservedNode> {
     const node = await this.#start('bootstrap', { ...env, GP_BOOTSTRAP: 'true', GP_BOOTSTRAPADDR: '' })
     this.#env = { ...this.#env, GP_BOOTSTRAPADDR: node.address }
     return node
   }
 
   /** Starts a node. A restarted node continues with its data directory. */
-  node(name: string, env: Environment = {}): Promise<ObservedNode> {
+  startNode(name: string, env: Environment = {}): Promise<ObservedNode> {
     return this.#start(name, env)
   }
 
-  nodes(...names: readonly string[]): Promise<ObservedNode[]> {
-    return Promise.all(names.map((name) => this.node(name)))
+  startNodes(...names: readonly string[]): Promise<ObservedNode[]> {
+    return Promise.all(names.map((name) => this.startNode(name)))
   }
 
   /** Waits until `condition` returns a value. The error of a timeout has the last log lines of the nodes. */
@@ -134,14 +134,14 @@ export class NodeNetwork {
     try {
       return await until<T | false>(condition, what, { timeoutMs })
     } catch (cause) {
-      throw new Error(`${String(cause)}\n${this.#lastWords()}`, { cause })
+      throw new Error(`${String(cause)}\n${this.#formatLastLogLines()}`, { cause })
     }
   }
 
   /** Waits until every node has at least `count` rows that its database has confirmed. */
-  async committed(nodes: readonly ObservedNode[], count: number, timeoutMs?: number): Promise<void> {
-    const all = (): boolean => nodes.every((node) => node.committed() >= count)
-    await this.until(all, `${count} rows are in the table`, timeoutMs)
+  async waitForCommits(nodes: readonly ObservedNode[], count: number, timeoutMs?: number): Promise<void> {
+    const haveAllCommitted = (): boolean => nodes.every((node) => node.committed() >= count)
+    await this.until(haveAllCommitted, `${count} rows are in the table`, timeoutMs)
   }
 
   /** Allows errors in the log of a node. */
@@ -181,7 +181,7 @@ export class NodeNetwork {
       {
         clock: this.#clocks?.get(name) ?? systemClock,
         random: Math.random,
-        counters: teed(counters, metrics.counters),
+        counters: teeCounters(counters, metrics.counters),
         gauges: metrics.gauges,
         histograms: metrics.histograms,
         metrics,
@@ -213,7 +213,7 @@ export class NodeNetwork {
     return observed
   }
 
-  #lastWords(): string {
+  #formatLastLogLines(): string {
     return this.#started
       .map(({ name, logger }) => {
         const lines = logger.lines.slice(-LINES_SHOWN).map(({ level, message }) => `  ${level} ${message}`)
@@ -224,7 +224,7 @@ export class NodeNetwork {
 }
 
 /** Forwards to two implementations: one can be read by the test, the other serves `/metrics`. */
-function teed(...all: readonly Counters[]): Counters {
+function teeCounters(...all: readonly Counters[]): Counters {
   return {
     add(name, ...rest) {
       for (const counters of all) counters.add(name, ...rest)

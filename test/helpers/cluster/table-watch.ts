@@ -1,5 +1,5 @@
 import { Client } from 'pg'
-import { type TableRow, tableRows } from '../protocol/row-proof.ts'
+import { type TableRow, readTableRows } from '../protocol/row-proof.ts'
 
 const TIMEOUT_MS = 240_000
 
@@ -28,7 +28,7 @@ export async function watchTable(url: string): Promise<TableWatch> {
       for (;;) {
         const { promise: notified, resolve } = Promise.withResolvers<void>()
         wake = resolve
-        const rows = await tableRows(url)
+        const rows = await readTableRows(url)
         const result = isDone(rows)
         if (result === true) return rows
         const timer = setTimeout(resolve, deadline - performance.now())

@@ -6,7 +6,7 @@ import type { Attestation } from '../../../src/protocol/statement.ts'
 import { ENGINE_SETTINGS, attestFake } from './test-engine.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { RecordingLogger } from '../recorders.ts'
-import { networkSettings, createDriver } from './test-driver.ts'
+import { createSettings, createDriver } from './test-driver.ts'
 import { type TestSigner, digest, statement, testSigners } from '../protocol/statements.ts'
 
 /** Refusals are published after this delay, milliseconds. */
@@ -70,7 +70,7 @@ export function createCoSigningNetwork({
   const proposed = attestFake(signed, proposer, ...inTurn.slice(inTurn.length - hasty))
   const supporter = inTurn.at(-1) ?? proposer
   const support = attestFake(statement({ proposer: supporter.address }), supporter)
-  const settings = networkSettings([proposer, ...others])
+  const settings = createSettings([proposer, ...others])
   const counts = { signatures: 0, refusals: 0, prices: 0 }
   const look =
     near?.(clock) ??
@@ -80,7 +80,7 @@ export function createCoSigningNetwork({
     })
 
   const nodes: CoSigningNode[] = []
-  const tell = (from: CoSigningNode | undefined, receive: (node: CoSigningNode) => void, afterMs = 0): void => {
+  const broadcast = (from: CoSigningNode | undefined, receive: (node: CoSigningNode) => void, afterMs = 0): void => {
     for (const [group, latencyMs] of LATENCIES_MS.entries()) {
       clock.after(afterMs + latencyMs, () => {
         for (const [index, node] of nodes.entries()) {
@@ -91,7 +91,7 @@ export function createCoSigningNetwork({
   }
   const send = (attestation: Attestation | undefined, from?: CoSigningNode): void => {
     if (attestation === undefined) return
-    tell(from, ({ driver }) => driver.handle({ kind: 'received', attestation, reemit: false }))
+    broadcast(from, ({ driver }) => driver.handle({ kind: 'received', attestation, reemit: false }))
   }
 
   const createNode = (key: TestSigner): CoSigningNode => {
@@ -109,7 +109,7 @@ export function createCoSigningNetwork({
       },
       onRefused(refusal) {
         counts.refusals += 1
-        tell(node, ({ driver: other }) => other.handle({ kind: 'refused', refusal }), REFUSAL_DELAY_MS)
+        broadcast(node, ({ driver: other }) => other.handle({ kind: 'refused', refusal }), REFUSAL_DELAY_MS)
       },
     })
     // It bypasses the driver, so that it supports the statement without being co-signed itself.

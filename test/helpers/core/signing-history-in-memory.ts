@@ -13,7 +13,7 @@ export class SigningHistoryInMemory implements SigningHistory {
   readonly writes: (readonly Attestation[])[] = []
 
   findSignedInSlot({ network, pair, round, proposer }: Slot): StatementId | undefined {
-    return this.#all().find(({ statement }) => {
+    return this.#getLatestRecords().find(({ statement }) => {
       const same = statement.network === network && statement.pair === pair
       return same && statement.round === round && statement.proposer === proposer
     })?.id
@@ -29,22 +29,22 @@ export class SigningHistoryInMemory implements SigningHistory {
   }
 
   loadSince(network: string, round: Round): Attestation[] {
-    return this.#all().filter(({ statement }) => statement.network === network && statement.round >= round)
+    return this.#getLatestRecords().filter(({ statement }) => statement.network === network && statement.round >= round)
   }
 
   forgetBefore(_network: string, round: Round): void {
     if (this.refusesToForget !== undefined) throw this.refusesToForget
-    const forgotten = this.#all().filter(({ statement }) => statement.round < round)
+    const forgotten = this.#getLatestRecords().filter(({ statement }) => statement.round < round)
     this.mark = Math.max(this.mark, ...forgotten.map(({ statement }) => statement.round)) as Round
     this.writes.splice(
       0,
       Infinity,
-      this.#all().filter((attestation) => !forgotten.includes(attestation)),
+      this.#getLatestRecords().filter((attestation) => !forgotten.includes(attestation)),
     )
   }
 
   /** The last record of each statement. */
-  #all(): Attestation[] {
+  #getLatestRecords(): Attestation[] {
     return [...new Map(this.writes.flat().map((attestation) => [attestation.id, attestation])).values()]
   }
 }

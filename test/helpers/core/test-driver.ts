@@ -32,7 +32,7 @@ const curve = createKeyedHashCurve()
 export const attest = attestBy(curve)
 
 /** The settings of a network with these signers. */
-export function networkSettings(signers: readonly TestSigner[]): NetworkSettings {
+export function createSettings(signers: readonly TestSigner[]): NetworkSettings {
   const entries = signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
   const { network, pair, source } = statement()
   return { ...ENGINE_SETTINGS, network, pairs: [pair], source, signers: createSignerSet(entries) }
@@ -54,7 +54,7 @@ export interface DriverOptions {
 
 /** The driver of a signer with test doubles that record its calls. */
 export function createDriver(
-  settings = networkSettings([alice, bob, carol]),
+  settings = createSettings([alice, bob, carol]),
   {
     store = new PendingRowsInMemory(),
     own: signerKey = alice,
@@ -168,7 +168,7 @@ export function createDriver(
   const republish = (): void => {
     for (const attestation of signer.loadUnfinished(fixed)) driver.handle({ kind: 'restored', attestation })
   }
-  const sees = (text: string): void => {
+  const setLocalPrice = (text: string): void => {
     own = price(text)
   }
   const receive = async (attestation: Attestation): Promise<void> => {
@@ -193,7 +193,7 @@ export function createDriver(
     disk,
     clockWatch,
     expected,
-    sees,
+    setLocalPrice,
     receive,
     settle,
     restore,

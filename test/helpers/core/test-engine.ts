@@ -93,35 +93,35 @@ export class TestEngine {
   }
 
   /** The transitions of a statement with their times, as `quorum@0`. */
-  moves(id: StatementId): string[] {
+  getTransitions(id: StatementId): string[] {
     return this.effects.flatMap(({ atMs, effect }) =>
       effect.kind === 'moved' && effect.id === id ? [`${effect.to}@${atMs}`] : [],
     )
   }
 
   /** The publications of a statement with attempt and time, as `0@5000`. */
-  published(id: StatementId): string[] {
+  getPublications(id: StatementId): string[] {
     return this.effects.flatMap(({ atMs, effect }) =>
       effect.kind === 'publish' && effect.id === id ? [`${effect.attempt}@${atMs}`] : [],
     )
   }
 
-  commits(): { readonly atMs: number; readonly row: PriceRow }[] {
+  getCommits(): { readonly atMs: number; readonly row: PriceRow }[] {
     return this.effects.flatMap(({ atMs, effect }) => (effect.kind === 'commit' ? [{ atMs, row: effect.row }] : []))
   }
 
   /** The effects that require a write to disk, with their times. */
-  kept(): { readonly atMs: number; readonly row: PriceRow }[] {
+  getDiskWrites(): { readonly atMs: number; readonly row: PriceRow }[] {
     return this.effects.flatMap(({ atMs, effect }) => (effect.kind === 'keep' ? [{ atMs, row: effect.row }] : []))
   }
 
   /** Restores a row that was pending when the node stopped. */
-  owe(attestation: Attestation, lastSignedAtMs = this.clock.now().wallMs): EngineEffect[] {
+  restorePendingRow(attestation: Attestation, lastSignedAtMs = this.clock.now().wallMs): EngineEffect[] {
     return this.handle({ kind: 'pending-row', row: { attestation, lastSignedAtMs } })
   }
 
   /** The detected equivocations. */
-  equivocations(): Equivocation[] {
+  getEquivocations(): Equivocation[] {
     return this.effects.flatMap(({ effect }) => (effect.kind === 'equivocation' ? [effect.equivocation] : []))
   }
 
@@ -131,7 +131,7 @@ export class TestEngine {
   }
 
   /** The statements that were passed to the co-sign policy. */
-  considered(): StatementId[] {
+  getConsideredIds(): StatementId[] {
     return this.effects.flatMap(({ effect }) => (effect.kind === 'consider' ? [effect.id] : []))
   }
 

@@ -99,12 +99,12 @@ export function createTestInbox(
     )
   const behind = openInbox(silentTopic)
   const inbox: TestInbox['inbox'] = { receive: (data, from = SIGNER_PEER) => behind.receive(data, from) }
-  const receive: TestInbox['receive'] = (...attestations) => inbox.receive(message(attestations))
+  const receive: TestInbox['receive'] = (...attestations) => inbox.receive(encodeMessage(attestations))
   return { ...work, openInbox, inbox, engine, curve, deliveries, receive }
 }
 
 /** The bytes of a message. */
-export function message(
+export function encodeMessage(
   attestations: readonly (Attestation | WireAttestation)[],
   overrides: Partial<WireMessage> = {},
 ): Uint8Array {

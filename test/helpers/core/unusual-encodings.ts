@@ -22,7 +22,7 @@ const UNKNOWN = 1_000
  * @param value - as returned by `Type.toObject` of protobufjs with `longs: String`
  */
 export function encodeUnusually(type: protobuf.Type, value: Readonly<Record<string, unknown>>, draw: Draw): Uint8Array {
-  return joined(shuffled(encodeChunks(type, value, draw), draw))
+  return joinChunks(shuffleChunks(encodeChunks(type, value, draw), draw))
 }
 
 function encodeChunks(type: protobuf.Type, value: Readonly<Record<string, unknown>>, draw: Draw): readonly Chunk[] {
@@ -31,29 +31,32 @@ function encodeChunks(type: protobuf.Type, value: Readonly<Record<string, unknow
     const own = value[field.name]
     if (own === undefined) return []
     const values = Array.isArray(own) ? own : [own]
-    return values.flatMap((one) => chunksOfField(field, one, draw))
+    return values.flatMap((one) => encodeField(field, one, draw))
   })
   const groups = Array.from({ length: draw(3) }, () => ({ field: UNKNOWN, bytes: group(draw, draw(4)) }))
   return [...chunks, ...groups]
 }
 
-function chunksOfField(field: protobuf.Field, value: unknown, draw: Draw): readonly Chunk[] {
-  const chunk = (...parts: readonly Uint8Array[]): Chunk => ({ field: field.id, bytes: Buffer.concat(parts) })
+function encodeField(field: protobuf.Field, value: unknown, draw: Draw): readonly Chunk[] {
+  const createChunk = (...parts: readonly Uint8Array[]): Chunk => ({ field: field.id, bytes: Buffer.concat(parts) })
   const { resolvedType } = field
   if (resolvedType !== null && 'fieldsArray' in resolvedType) {
-    const inside = shuffled(encodeChunks(resolvedType, value as Record<string, unknown>, draw), draw)
+    const inside = shuffleChunks(encodeChunks(resolvedType, value as Record<string, unknown>, draw), draw)
     const cut = field.repeated ? 0 : draw(inside.length + 1)
     const parts = cut === 0 ? [inside] : [inside.slice(0, cut), inside.slice(cut)]
-    return parts.map((part) => chunk(delimited(field.id, joined(part), draw)))
+    return parts.map((part) => createChunk(encodeDelimited(field.id, joinChunks(part), draw)))
   }
   if (field.type === 'string' || field.type === 'bytes') {
     const bytes = typeof value === 'string' ? Buffer.from(value) : (value as Uint8Array)
     const replaced =
-      field.repeated || draw(4) > 0 ? [] : [chunk(delimited(field.id, new Uint8Array(bytes.length), draw))]
-    return [...replaced, chunk(delimited(field.id, bytes, draw))]
+      field.repeated || draw(4) > 0 ? [] : [createChunk(encodeDelimited(field.id, new Uint8Array(bytes.length), draw))]
+    return [...replaced, createChunk(encodeDelimited(field.id, bytes, draw))]
   }
-  const replaced = draw(4) > 0 ? [] : [chunk(key(field.id, VARINT, draw), varint(7n, draw))]
-  return [...replaced, chunk(key(field.id, VARINT, draw), varint(toVarintValue(field.type, value, draw), draw))]
+  const replaced = draw(4) > 0 ? [] : [createChunk(encodeKey(field.id, VARINT, draw), encodeVarint(7n, draw))]
+  return [
+    ...replaced,
+    createChunk(encodeKey(field.id, VARINT, draw), encodeVarint(toVarintValue(field.type, value, draw), draw)),
+  ]
 }
 
 function toVarintValue(type: string, value: unknown, draw: Draw): bigint {
@@ -65,21 +68,29 @@ function toVarintValue(type: string, value: unknown, draw: Draw): bigint {
 }
 
 function group(draw: Draw, depth: number): Uint8Array {
-  const inside = depth > 0 ? group(draw, depth - 1) : delimited(3, Buffer.from('text'), draw)
-  return Buffer.concat([key(UNKNOWN + depth, START_GROUP, draw), inside, key(UNKNOWN + depth, END_GROUP, draw)])
+  const inside = depth > 0 ? group(draw, depth - 1) : encodeDelimited(3, Buffer.from('text'), draw)
+  return Buffer.concat([
+    encodeKey(UNKNOWN + depth, START_GROUP, draw),
+    inside,
+    encodeKey(UNKNOWN + depth, END_GROUP, draw),
+  ])
 }
 
-function delimited(field: number, content: Uint8Array, draw: Draw): Uint8Array {
-  return Buffer.concat([key(field, LENGTH_DELIMITED, draw), varint(BigInt(content.length), draw, 5), content])
+function encodeDelimited(field: number, content: Uint8Array, draw: Draw): Uint8Array {
+  return Buffer.concat([
+    encodeKey(field, LENGTH_DELIMITED, draw),
+    encodeVarint(BigInt(content.length), draw, 5),
+    content,
+  ])
 }
 
 /** Some libraries read keys and lengths of at most 5 bytes. */
-function key(field: number, wireType: number, draw: Draw): Uint8Array {
-  return varint(BigInt(field * 8 + wireType), draw, 5)
+function encodeKey(field: number, wireType: number, draw: Draw): Uint8Array {
+  return encodeVarint(BigInt(field * 8 + wireType), draw, 5)
 }
 
 /** A varint, sometimes longer than necessary. */
-function varint(value: bigint, draw: Draw, limit = 10): Uint8Array {
+function encodeVarint(value: bigint, draw: Draw, limit = 10): Uint8Array {
   const bytes: number[] = []
   let rest = value
   do {
@@ -92,7 +103,7 @@ function varint(value: bigint, draw: Draw, limit = 10): Uint8Array {
 }
 
 /** Shuffles the chunks, but keeps the order within each field. */
-function shuffled(chunks: readonly Chunk[], draw: Draw): readonly Chunk[] {
+function shuffleChunks(chunks: readonly Chunk[], draw: Draw): readonly Chunk[] {
   const lanes = [...Map.groupBy(chunks, ({ field }) => field).values()]
   const out: Chunk[] = []
   while (lanes.length > 0) {
@@ -104,6 +115,6 @@ function shuffled(chunks: readonly Chunk[], draw: Draw): readonly Chunk[] {
   return out
 }
 
-function joined(chunks: readonly Chunk[]): Uint8Array {
+function joinChunks(chunks: readonly Chunk[]): Uint8Array {
   return Buffer.concat(chunks.map(({ bytes }) => bytes))
 }

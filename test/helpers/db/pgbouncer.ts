@@ -15,7 +15,7 @@ const MISSING = 'there is no pgbouncer here: apt-get install --no-install-recomm
 
 /** For `skip`: why tests with a pooler cannot run here; false if they can, or if they are required. */
 export const WITHOUT_POOLER: false | string =
-  executable() === undefined && process.env['CI'] !== 'true' ? MISSING : false
+  findExecutable() === undefined && process.env['CI'] !== 'true' ? MISSING : false
 
 /**
  * Starts a pgbouncer with default settings in front of a server.
@@ -29,7 +29,7 @@ export async function startPooler(
   url: string,
   { mode }: { readonly mode: 'session' | 'transaction' },
 ): Promise<string> {
-  const program = executable()
+  const program = findExecutable()
   if (program === undefined) throw new Error(MISSING)
   const directory = await temporaryDirectory(t)
   await chmod(directory, 0o755)
@@ -72,7 +72,7 @@ pool_mode = ${mode}
   return Object.assign(new URL(url), { hostname: '127.0.0.1', port: String(port) }).href
 }
 
-function executable(): string | undefined {
+function findExecutable(): string | undefined {
   const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin']
   return folders.map((folder) => join(folder, 'pgbouncer')).find(isExecutable)
 }

@@ -36,8 +36,8 @@ export async function startTestServer(): Promise<TestServer> {
   await mkdir(newData)
   await copyData(directory, newData)
   process.env[NEW_DATA] = newData
-  const postgres = await startEmbeddedPostgres(components(), { directory, database: TEMPLATE })
-  await migrate(components(), { url: postgres.url })
+  const postgres = await startEmbeddedPostgres(createComponents(), { directory, database: TEMPLATE })
+  await migrate(createComponents(), { url: postgres.url })
   const url = replaceDatabaseName(postgres.url, 'postgres')
   // The data is short-lived, and need not survive a crash. Without fsync, copying files is the fastest way to copy the template.
   for (const setting of ['fsync', 'full_page_writes', 'synchronous_commit', 'autovacuum']) {
@@ -56,7 +56,7 @@ export async function startTestServer(): Promise<TestServer> {
   }
 }
 
-const components = () => ({ logger: new RecordingLogger(), clock: systemClock })
+const createComponents = () => ({ logger: new RecordingLogger(), clock: systemClock })
 
 async function copyData(from: string, to: string): Promise<void> {
   await promisify(execFile)('cp', ['-a', join(from, 'data'), join(from, 'password'), to])
@@ -67,7 +67,7 @@ export async function prepareData(directory: string): Promise<void> {
   const newData = process.env[NEW_DATA]
   if (newData !== undefined) await copyData(newData, directory)
   // A test file that is run directly.
-  else await (await startEmbeddedPostgres(components(), { directory, database: 'prices' })).stop()
+  else await (await startEmbeddedPostgres(createComponents(), { directory, database: 'prices' })).stop()
 }
 
 const PREFIX = 'gossip-price-tests-'

@@ -28,7 +28,7 @@ after(async () => {
   await (await ownServer)?.stop()
 })
 
-async function serverUrl(): Promise<string> {
+async function getServerUrl(): Promise<string> {
   const shared = process.env[SERVER_URL]
   if (shared !== undefined) return shared
   ownServer ??= startTestServer()
@@ -46,7 +46,7 @@ let lastQuery: Promise<unknown> = Promise.resolve()
  */
 function queryServer(text: string, values: unknown[] = []): Promise<readonly object[]> {
   const result = lastQuery.then(async () => {
-    serverClient ??= serverUrl().then(async (connectionString) => {
+    serverClient ??= getServerUrl().then(async (connectionString) => {
       const client = new Client({ connectionString, stream: () => serverSocket })
       // The server may end first.
       client.on('error', () => undefined)
@@ -93,7 +93,7 @@ export async function createTestDatabase(
   const collation = language === undefined ? '' : `LOCALE_PROVIDER icu ICU_LOCALE '${language}'`
   const charset = encoding === undefined ? '' : `ENCODING '${encoding}' LOCALE_PROVIDER libc LOCALE 'C'`
   await queryServer(`CREATE DATABASE ${name} TEMPLATE ${template} STRATEGY FILE_COPY ${collation} ${charset}`)
-  const url = replaceDatabaseName(await serverUrl(), name)
+  const url = replaceDatabaseName(await getServerUrl(), name)
   defer(t, async () => {
     try {
       await until(async () => {

@@ -11,12 +11,12 @@ import {
   computeHistoryRoot,
 } from '../../../src/protocol/history.ts'
 import { type StatementId, getRoundAt } from '../../../src/protocol/statement.ts'
-import { historyVectors, vectorRows } from '../protocol/history-vectors.ts'
+import { historyVectors, createVectorRows } from '../protocol/history-vectors.ts'
 import { priceRow } from './price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, price } from '../protocol/statements.ts'
 
 /** The root of a range of the history. */
-export async function rootIn(history: PriceHistory, range: HistoryRange): Promise<Hex> {
+export async function readHistoryRoot(history: PriceHistory, range: HistoryRange): Promise<Hex> {
   return computeHistoryRoot(await history.readDays(range))
 }
 
@@ -38,16 +38,16 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
   describe(`a history ${name}`, { timeout: 300_000 }, () => {
     it('has the days and roots of the vectors', async (t) => {
       const { table, history } = await create(t)
-      await table.write(vectorRows())
+      await table.write(createVectorRows())
       for (const { what, range, days, root } of historyVectors.ranges) {
         assert.deepEqual(await history.readDays(range), days, what)
-        assert.equal(await rootIn(history, range), root, what)
+        assert.equal(await readHistoryRoot(history, range), root, what)
       }
     })
 
     it('has the root of no days when it is empty', async (t) => {
       const { history } = await create(t)
-      assert.equal(await rootIn(history, ALL), EMPTY)
+      assert.equal(await readHistoryRoot(history, ALL), EMPTY)
       assert.deepEqual(await history.readDays(ALL), [])
       assert.deepEqual(await history.readLeaves(FIRST_DAY, ALL, { limit: 10 }), [])
       assert.deepEqual(await history.readAttestations([getRowId(priceRow())]), [])
@@ -55,31 +55,31 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
 
     it('changes with every row, and does not depend on their order', async (t) => {
       const [one, other] = [await create(t), await create(t)]
-      const rows = manyRows(6)
-      const roots = new Set([await rootIn(one.history, ALL)])
+      const rows = createRows(6)
+      const roots = new Set([await readHistoryRoot(one.history, ALL)])
       for (const row of rows) {
         await one.table.write([row])
-        roots.add(await rootIn(one.history, ALL))
+        roots.add(await readHistoryRoot(one.history, ALL))
       }
       assert.equal(roots.size, 7)
       await other.table.write(rows.toReversed())
-      assert.equal(await rootIn(other.history, ALL), await rootIn(one.history, ALL))
+      assert.equal(await readHistoryRoot(other.history, ALL), await readHistoryRoot(one.history, ALL))
     })
 
     it('does not depend on which signatures a database holds', async (t) => {
       const [one, other] = [await create(t), await create(t)]
       await one.table.write([priceRow({}, [alice, bob, carol])])
       await other.table.write([priceRow({}, [alice, bob, dave])])
-      assert.equal(await rootIn(one.history, ALL), await rootIn(other.history, ALL))
+      assert.equal(await readHistoryRoot(one.history, ALL), await readHistoryRoot(other.history, ALL))
     })
 
     it('does not depend on which statement of a disputed slot came first, of two or three', async (t) => {
-      const slot = rowsOfOneSlot(3)
+      const slot = createRowsInOneSlot(3)
       for (const rows of [slot.slice(0, 2), slot]) {
         const [one, other] = [await create(t), await create(t)]
         for (const row of rows) await one.table.write([row])
         for (const row of rows.toReversed()) await other.table.write([row])
-        assert.equal(await rootIn(one.history, ALL), await rootIn(other.history, ALL))
+        assert.equal(await readHistoryRoot(one.history, ALL), await readHistoryRoot(other.history, ALL))
         const leaves = await one.history.readLeaves(FIRST_DAY, ALL, { limit: 10 })
         assert.deepEqual(
           leaves,
@@ -90,15 +90,15 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
 
     it('changes when a slot becomes disputed after the root was read', async (t) => {
       const { table, history } = await create(t)
-      const [first, second] = rowsOfOneSlot(2)
+      const [first, second] = createRowsInOneSlot(2)
       assert.ok(first !== undefined && second !== undefined)
       await table.write([first])
-      const before = await rootIn(history, ALL)
+      const before = await readHistoryRoot(history, ALL)
       assert.deepEqual(await history.readLeaves(FIRST_DAY, ALL, { limit: 10 }), [
         { id: getRowId(first), disputed: false },
       ])
       await table.write([second])
-      assert.notEqual(await rootIn(history, ALL), before)
+      assert.notEqual(await readHistoryRoot(history, ALL), before)
     })
 
     it('holds the statements of a slot as disputed on both sides of midnight', async (t) => {
@@ -133,8 +133,8 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
         [[FIRST_DAY, 2]],
       )
       assert.deepEqual(await history.readLeaves((FIRST_DAY - 1) as UtcDay, range, { limit: 10 }), [])
-      assert.equal(await rootIn(history, { ...range, untilMs: OBSERVED_AT }), EMPTY)
-      assert.equal(await rootIn(history, { ...range, untilMs: OBSERVED_AT - 3 * DAY_MS }), EMPTY)
+      assert.equal(await readHistoryRoot(history, { ...range, untilMs: OBSERVED_AT }), EMPTY)
+      assert.equal(await readHistoryRoot(history, { ...range, untilMs: OBSERVED_AT - 3 * DAY_MS }), EMPTY)
     })
 
     it('detects a new row in a range with a cached root, for part of a day or all of it', async (t) => {
@@ -143,17 +143,17 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
       const cut = { fromDay: FIRST_DAY, untilMs: OBSERVED_AT + 3 * INTERVAL_MS }
       const whole = { fromDay: FIRST_DAY, untilMs: OBSERVED_AT + DAY_MS }
       await table.write([early])
-      const before = [await rootIn(history, cut), await rootIn(history, whole)]
+      const before = [await readHistoryRoot(history, cut), await readHistoryRoot(history, whole)]
       assert.equal(before[0], before[1])
       await table.write([late])
-      const after = [await rootIn(history, cut), await rootIn(history, whole)]
+      const after = [await readHistoryRoot(history, cut), await readHistoryRoot(history, whole)]
       assert.equal(after[0], after[1])
       assert.notEqual(after[0], before[0])
     })
 
     it('returns the leaves of a day page by page', async (t) => {
       const { table, history } = await create(t)
-      const rows = manyRows(7)
+      const rows = createRows(7)
       await table.write(rows)
       const found: StatementId[] = []
       for (let after: StatementId | undefined; ; after = found.at(-1)) {
@@ -166,7 +166,7 @@ export function describePriceHistory(name: string, create: CreateHistory): void 
 
     it('returns statements with their signatures, including disputed ones, and omits unknown ones', async (t) => {
       const { table, history } = await create(t)
-      const rows = [...rowsOfOneSlot(3), ...manyRows(2).slice(1)]
+      const rows = [...createRowsInOneSlot(3), ...createRows(2).slice(1)]
       await table.write(rows)
       const ids = [...rows.map(getRowId), getRowId(priceRow({ pair: 'BTC-USD' }))]
       const found = await history.readAttestations(ids)
@@ -184,11 +184,11 @@ export function getRowId({ attestation }: PriceRow): StatementId {
 }
 
 /** Rows of one day, each with its own slot. */
-export function manyRows(count: number): readonly PriceRow[] {
+export function createRows(count: number): readonly PriceRow[] {
   return Array.from({ length: count }, (_, index) => priceRow({ observedAt: OBSERVED_AT + index * INTERVAL_MS }))
 }
 
 /** Rows of one slot. */
-export function rowsOfOneSlot(count: number): readonly PriceRow[] {
+export function createRowsInOneSlot(count: number): readonly PriceRow[] {
   return Array.from({ length: count }, (_, index) => priceRow({ price: price(`300${index}`) }))
 }

@@ -36,7 +36,7 @@ export async function countStatements(postgres: OwnPostgres): Promise<StatementC
   let rowsBefore = 0
   return {
     async mark() {
-      rowsBefore = await rowsIn(postgres.url)
+      rowsBefore = await countRows(postgres.url)
       await query(maintenance, 'SELECT pg_stat_statements_reset()')
     },
     async count() {
@@ -48,10 +48,10 @@ export async function countStatements(postgres: OwnPostgres): Promise<StatementC
          GROUP BY query`,
         [database],
       )
-      const rows = (await rowsIn(postgres.url)) - rowsBefore
-      const calls = (kind: 'write' | 'read'): number =>
+      const rows = (await countRows(postgres.url)) - rowsBefore
+      const countCalls = (kind: 'write' | 'read'): number =>
         found.filter(({ text }) => classifyStatement(text) === kind).reduce((sum, entry) => sum + entry.calls, 0)
-      return { rows, writes: calls('write'), reads: calls('read'), statements: found }
+      return { rows, writes: countCalls('write'), reads: countCalls('read'), statements: found }
     },
   }
 }
@@ -74,13 +74,13 @@ export async function checkStatementCount(
   }: { readonly cluster: ProcessCluster; readonly counter: StatementCounter; readonly t: TestContext },
   { rounds }: { readonly rounds: number },
 ): Promise<void> {
-  const knowsTable = ({ name }: { readonly name: string }): boolean => log.said(name, /^committed /).length > 0
-  await log.until(() => nodes.every(knowsTable), 'all nodes have committed rows')
-  await log.roundsPass(1)
+  const hasCommitted = ({ name }: { readonly name: string }): boolean => log.findRecords(name, /^committed /).length > 0
+  await log.until(() => nodes.every(hasCommitted), 'all nodes have committed rows')
+  await log.waitForRounds(1)
   const looks: string[] = []
   for (let look = 1; look <= LOOKS; look++) {
     await counter.mark()
-    await log.roundsPass(rounds)
+    await log.waitForRounds(rounds)
     const { rows, writes, reads, statements } = await counter.count()
     t.diagnostic(`${rows} rows, ${writes} writes, ${reads} reads`)
     if (writes <= MOST_WRITES_A_ROW * rows && reads <= MOST_READS_A_ROW * rows) return
@@ -100,7 +100,7 @@ function classifyStatement(text: string): 'write' | 'read' | 'other' {
   return /^\s*(LISTEN|UNLISTEN|BEGIN|COMMIT|ROLLBACK|SET|RESET|DEALLOCATE|DISCARD)\b/i.test(text) ? 'other' : 'read'
 }
 
-async function rowsIn(url: string): Promise<number> {
+async function countRows(url: string): Promise<number> {
   const client = new Client({ connectionString: url, options: UNCOUNTED })
   client.on('error', () => undefined)
   await client.connect()

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { startOwnPostgres } from './postgres.ts'
 import { query } from './postgres-server.ts'
-import { selfSigned } from '../self-signed.ts'
+import { createSelfSignedCertificate } from '../self-signed.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
 export interface TlsPostgres {
@@ -20,7 +20,7 @@ export interface TlsPostgres {
 export async function startTlsPostgres(t: TestContext): Promise<TlsPostgres> {
   const { url } = await startOwnPostgres(t)
   const directory = await temporaryDirectory(t)
-  const { certificate, key } = selfSigned()
+  const { certificate, key } = createSelfSignedCertificate()
   const files = { certificate: join(directory, 'server.crt'), key: join(directory, 'server.key') }
   await writeFile(files.certificate, certificate)
   await writeFile(files.key, key, { mode: 0o600 })

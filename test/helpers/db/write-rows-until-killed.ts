@@ -34,7 +34,7 @@ const run = Number(runText)
 const startedAtMs = Number(startedText)
 const STDOUT = 1
 /** Writes synchronously, so that printed lines are not lost by a kill. Retries while the pipe is full. */
-function say(line: string): void {
+function print(line: string): void {
   let rest = Buffer.from(`${line}\n`)
   while (rest.length > 0) {
     try {
@@ -63,8 +63,8 @@ const store: PendingRowStore = {
   findLost: () => [],
   write(changes) {
     disk.pendingRows.write(changes)
-    for (const { attestation } of changes.keep) say(`kept ${attestation.id}`)
-    for (const { attestation } of changes.release) say(`left ${attestation.id}`)
+    for (const { attestation } of changes.keep) print(`kept ${attestation.id}`)
+    for (const { attestation } of changes.release) print(`left ${attestation.id}`)
   },
 }
 const pendingRows = new PendingRows({ store, clock, counters, logger })
@@ -79,7 +79,7 @@ const table: PriceTable = {
     const outcomes = rows.map(({ attestation: { id, signatures } }) => {
       const { promise, resolve } = Promise.withResolvers<WriteOutcome>()
       resolvers.set(id, resolve)
-      say(`write ${id} ${signatures.size}`)
+      print(`write ${id} ${signatures.size}`)
       return promise.then((outcome) => [id, outcome] as const)
     })
     return new Map(await Promise.all(outcomes))
@@ -107,7 +107,7 @@ const writer = new TableWriter({
 
 const send = ({ id, statement: sent, signatures }: Attestation): void => {
   const own = signatures.has(alice.address) ? getSlotKey(sent) : '-'
-  say(`sent ${id} ${signatures.size} ${own}`)
+  print(`sent ${id} ${signatures.size} ${own}`)
 }
 const engine = new Engine(createEngineSettings(settings))
 const key = createLocalSigner(curve, alice)
@@ -153,7 +153,7 @@ const driver = new EngineDriver(
   settings,
 )
 
-say(
+print(
   `owes ${disk.pendingRows
     .loadWaiting()
     .map(({ attestation }) => attestation.id)
@@ -162,7 +162,7 @@ say(
 for (const row of pendingRows.restore(settings)) driver.handle({ kind: 'pending-row', row })
 writer.start()
 for (const attestation of signer.loadUnfinished(settings)) driver.handle({ kind: 'restored', attestation })
-say('started')
+print('started')
 
 for (const pair of run < 0 ? [] : pairs.slice(Math.max(0, run * NEW_PAIRS_A_RUN - OVERLAP))) {
   const receive = (attestation: Attestation): void => driver.handle({ kind: 'received', attestation, reemit: false })

@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { type WireAttestation, priceToBytes, toWireAttestation } from '../../../src/core/gossip/price-message.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
-import { message } from '../core/test-inbox.ts'
+import { encodeMessage } from '../core/test-inbox.ts'
 import type { RawPeer } from './raw-peer.ts'
 import { price } from '../protocol/statements.ts'
 
@@ -19,21 +19,21 @@ let made = 0
  * A new message on each call, with an unknown statement that is valid except for its signatures, which are those of
  * `one`.
  */
-export function newMessage(one: Attestation): Uint8Array {
+export function createForgedMessage(one: Attestation): Uint8Array {
   made += 1
   const wire = toWireAttestation(one)
-  return message([{ ...wire, price: priceToBytes(price(`${3_000 + made}.25`)) }])
+  return encodeMessage([{ ...wire, price: priceToBytes(price(`${3_000 + made}.25`)) }])
 }
 
 /** The given attestations with this many additional signatures each, which are valid and of unlisted signers. */
 export function withUnlistedSigners(attestations: readonly Attestation[], signatures: number): Uint8Array {
-  return message(
+  return encodeMessage(
     attestations.map((one): WireAttestation => {
       const wire = toWireAttestation(one)
       const [first = new Uint8Array()] = wire.signatures
       return {
         ...wire,
-        signatures: [first, ...Array.from({ length: signatures }, () => signatureOfUnknownSigner(first))],
+        signatures: [first, ...Array.from({ length: signatures }, () => forgeUnknownSignature(first))],
       }
     }),
   )
@@ -51,7 +51,7 @@ export async function floodUntilBanned(peer: RawPeer, next: () => Uint8Array): P
 }
 
 /** Memory in use after garbage collection, bytes. */
-export function memoryInUse(): number {
+export function measureMemory(): number {
   setFlagsFromString('--expose-gc')
   const collect: unknown = runInNewContext('gc')
   if (typeof collect !== 'function') throw new Error('this engine has no gc function')
@@ -61,7 +61,7 @@ export function memoryInUse(): number {
 }
 
 /** A signer can be recovered from a valid r with almost any s. */
-function signatureOfUnknownSigner(genuine: Uint8Array): Uint8Array {
+function forgeUnknownSignature(genuine: Uint8Array): Uint8Array {
   const signature = Uint8Array.from(genuine)
   signature.set(randomBytes(31), 33)
   // s must be below half of the group order.

@@ -14,7 +14,7 @@ import { createTestDatabase } from '../db/postgres.ts'
 import { type RawPeer, type RawPeerOptions, startRawPeer } from './raw-peer.ts'
 import { RecordingLogger } from '../recorders.ts'
 import { type ObservedNode, NodeNetwork } from '../cluster/running-node.ts'
-import { noticeSigner, report } from './signed-notices.ts'
+import { createNoticeSigner, report } from './signed-notices.ts'
 import { type TestSigner, statement } from '../protocol/statements.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
@@ -67,15 +67,15 @@ export async function openHostileNetwork(
     GP_FETCHPRICEINTERVAL: `${intervalMs / 1_000}`,
     GP_SIGNERS: [...honest.map(({ signer }) => signer), ...insiders.map(({ address }) => address)].join(','),
   }
-  await network.bootstrap(own)
+  await network.startBootstrap(own)
   const nodes = await Promise.all(
     honest.map(async ({ name, signer, dataDir }): Promise<HonestNode> => {
-      const node = await network.node(name, { ...own, GP_DATADIR: dataDir, ...envByNode[name] })
+      const node = await network.startNode(name, { ...own, GP_DATADIR: dataDir, ...envByNode[name] })
       return Object.assign(node, { signer, dataDir })
     }),
   )
   // A node that connects late does not see what the others have written by then.
-  await network.committed(nodes, 1)
+  await network.waitForCommits(nodes, 1)
   await network.until(() => nodes.every((node) => node.line('info', /^proposed /)), 'each node has proposed')
   const addresses = nodes.map(({ address }) => address)
   return {
@@ -113,7 +113,10 @@ export interface ValidatedOptions {
 }
 
 /** The number of messages that a node has validated. */
-export function validatedMessages({ counters }: ObservedNode, { codes = [], topic }: ValidatedOptions = {}): number {
+export function countValidatedMessages(
+  { counters }: ObservedNode,
+  { codes = [], topic }: ValidatedOptions = {},
+): number {
   return counters
     .all()
     .filter(({ name }) => name === 'gp_messages_received_total')
@@ -123,7 +126,7 @@ export function validatedMessages({ counters }: ObservedNode, { codes = [], topi
 }
 
 /** The number of peers that a node has expelled, for this reason or for any. */
-export function bannedPeers({ counters }: ObservedNode, reason?: string): number {
+export function countBannedPeers({ counters }: ObservedNode, reason?: string): number {
   return counters
     .all()
     .filter(({ name }) => name === 'gp_peers_expelled_total')
@@ -152,13 +155,13 @@ export function takeExpectedErrors({ logger }: ObservedNode, pattern: RegExp): r
 let instances = 0
 
 /** A status of a signer that names the peer id of `peer`. */
-export function statusNaming(
+export function createStatusForPeer(
   { settings }: HostileNetwork,
   { peer, signer }: { readonly peer: RawPeer; readonly signer: TestSigner },
 ): Uint8Array {
   instances += 1
   return encodeStatusMessage(
-    noticeSigner(signer).signStatus({
+    createNoticeSigner(signer).signStatus({
       peerId: peer.peerId,
       instance: toHex(Uint8Array.from({ length: 16 }, () => instances)),
       sequence: Date.now(),
@@ -179,17 +182,17 @@ export async function announceSignerPeer(
   { peer, signer }: { readonly peer: RawPeer; readonly signer: TestSigner },
 ): Promise<void> {
   const { network, nodes } = hostile
-  const before = nodes.map(knownStatuses)
-  const status = statusNaming(hostile, { peer, signer })
+  const before = nodes.map(countKnownStatuses)
+  const status = createStatusForPeer(hostile, { peer, signer })
   await peer.publish(status, TOPICS.status)
   // Only an accepted status is recognised as known without verifying its signature.
   await peer.publish(Uint8Array.of(...status, ...PADDING), TOPICS.status)
   await network.until(
-    () => nodes.every((node, place) => knownStatuses(node) > (before[place] ?? 0)),
+    () => nodes.every((node, place) => countKnownStatuses(node) > (before[place] ?? 0)),
     `a status names ${peer.peerId}`,
   )
 }
 
-function knownStatuses(node: ObservedNode): number {
-  return validatedMessages(node, { topic: 'status', codes: ['known'] })
+function countKnownStatuses(node: ObservedNode): number {
+  return countValidatedMessages(node, { topic: 'status', codes: ['known'] })
 }

@@ -83,14 +83,14 @@ export interface BootstrapOptions {
 export class Libp2pNetwork {
   readonly #stops: (() => Promise<unknown>)[] = []
 
-  async dataDir(): Promise<string> {
+  async createDataDir(): Promise<string> {
     const path = await mkdtemp(join(tmpdir(), 'libp2p-network-'))
     this.#stops.push(() => rm(path, { recursive: true }))
     return path
   }
 
-  async bootstrap(options: BootstrapOptions = {}): Promise<RunningNode & { readonly address: string }> {
-    const dataDir = options.dataDir ?? (await this.dataDir())
+  async startBootstrap(options: BootstrapOptions = {}): Promise<RunningNode & { readonly address: string }> {
+    const dataDir = options.dataDir ?? (await this.createDataDir())
     const node = await startNode(
       {
         ...noopMetrics,
@@ -121,7 +121,7 @@ export class Libp2pNetwork {
     return { ...node, address: stripPeerId(node.addresses[0] ?? '') }
   }
 
-  async node(options: NodeOptions = {}): Promise<TestNode> {
+  async startNode(options: NodeOptions = {}): Promise<TestNode> {
     const logger = new RecordingLogger()
     const counters = new RecordingCounters()
     const received: string[] = []
@@ -144,7 +144,7 @@ export class Libp2pNetwork {
       received.push(text)
       return options.validate === undefined ? accept : options.validate(text, from)
     }
-    const savedPeers = options.savedPeers ?? savedInMemory()
+    const savedPeers = options.savedPeers ?? createPeerStoreInMemory()
     const peerManager = new PeerManager(
       { host, savedPeers, clock: systemClock, random: Math.random, logger, counters },
       {
@@ -174,8 +174,8 @@ export class Libp2pNetwork {
     }
   }
 
-  nodes(count: number, options: NodeOptions = {}): Promise<TestNode[]> {
-    return Promise.all(Array.from({ length: count }, () => this.node(options)))
+  startNodes(count: number, options: NodeOptions = {}): Promise<TestNode[]> {
+    return Promise.all(Array.from({ length: count }, () => this.startNode(options)))
   }
 
   async stop(): Promise<void> {
@@ -184,7 +184,7 @@ export class Libp2pNetwork {
 }
 
 /** A peer store that is kept in memory. */
-export function savedInMemory(...peers: readonly PeerAddresses[]): SavedPeers {
+export function createPeerStoreInMemory(...peers: readonly PeerAddresses[]): SavedPeers {
   const saved = new Map(peers.map((peer) => [peer.peerId, peer]))
   return {
     load: () => [...saved.values()],
@@ -194,6 +194,6 @@ export function savedInMemory(...peers: readonly PeerAddresses[]): SavedPeers {
 }
 
 /** Waits until every node has every other one as a peer of the topic, and a stream to it. */
-export async function allConnected(nodes: readonly TestNode[]): Promise<void> {
+export async function waitUntilAllConnected(nodes: readonly TestNode[]): Promise<void> {
   await until(() => nodes.every(({ topic }) => topic.countPeers() >= nodes.length - 1), 'all nodes are connected')
 }

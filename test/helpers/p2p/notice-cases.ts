@@ -58,18 +58,18 @@ export interface NoticeCase {
 const validStatus = StatusMessage.decode(encodeStatusMessage(signStatus(alice)))
 const validRefusal = RefusalMessage.decode(encodeRefusalMessage([signRefusal(bob)], { network: statement().network }))
 
-const status = (changes: Partial<WireStatus>): Uint8Array => StatusMessage.encode({ ...validStatus, ...changes })
-const constants = (changes: Partial<WireConstants>): Uint8Array =>
-  status({ constants: { ...validStatus.constants, ...changes } })
-const reporting = (changes: Partial<WireReport>): Uint8Array =>
-  status({ report: { ...validStatus.report, ...changes } })
-const refusal = (changes: Partial<WireRefusal>): Uint8Array => {
+const encodeStatus = (changes: Partial<WireStatus>): Uint8Array => StatusMessage.encode({ ...validStatus, ...changes })
+const encodeWithSettings = (changes: Partial<WireConstants>): Uint8Array =>
+  encodeStatus({ constants: { ...validStatus.constants, ...changes } })
+const encodeWithReport = (changes: Partial<WireReport>): Uint8Array =>
+  encodeStatus({ report: { ...validStatus.report, ...changes } })
+const encodeRefusal = (changes: Partial<WireRefusal>): Uint8Array => {
   return RefusalMessage.encode({
     ...validRefusal,
     refusals: validRefusal.refusals.map((wireRefusal) => ({ ...wireRefusal, ...changes })),
   })
 }
-const refusals = (...signed: readonly ReturnType<typeof signRefusal>[]): Uint8Array =>
+const encodeRefusals = (...signed: readonly ReturnType<typeof signRefusal>[]): Uint8Array =>
   encodeRefusalMessage(signed, { network: statement().network })
 
 const holdStatement = (node: TestNotices): unknown => node.receive(REFUSED)
@@ -83,53 +83,66 @@ const signatures: readonly [RejectCode, Uint8Array][] = [
 const STATUSES: readonly NoticeCase[] = (
   [
     { code: 'oversize', name: 'a byte above the limit', bytes: new Uint8Array(MAX_STATUS_BYTES + 1) },
-    { code: 'version', name: 'a future version', bytes: status({ version: 2 }) },
-    { code: 'malformed', name: 'a truncated message', bytes: status({}).slice(0, -1) },
-    { code: 'wrong-network', name: 'the name of another network', bytes: status({ network: 'another' }) },
-    { code: 'bad-peer-id', name: 'a line break', bytes: status({ peerId: 'Qm\nabc' }) },
-    { code: 'bad-instance', name: '15 bytes', bytes: status({ instance: toHex(new Uint8Array(15)) }) },
-    { code: 'bad-sequence', name: '2^53', bytes: status({ sequence: 2 ** 53 }) },
-    { code: 'bad-time', name: '2^53 ms', bytes: status({ sentAt: 2 ** 53 }) },
-    { code: 'bad-agent', name: 'an escape sequence', bytes: status({ agent: '\u001b[2J' }) },
-    { code: 'bad-constants', name: 'no pairs', bytes: constants({ pairs: [] }) },
-    { code: 'bad-constants', name: 'unsorted pairs', bytes: constants({ pairs: ['ETH-USD', 'BTC-USD'] }) },
+    { code: 'version', name: 'a future version', bytes: encodeStatus({ version: 2 }) },
+    { code: 'malformed', name: 'a truncated message', bytes: encodeStatus({}).slice(0, -1) },
+    { code: 'wrong-network', name: 'the name of another network', bytes: encodeStatus({ network: 'another' }) },
+    { code: 'bad-peer-id', name: 'a line break', bytes: encodeStatus({ peerId: 'Qm\nabc' }) },
+    { code: 'bad-instance', name: '15 bytes', bytes: encodeStatus({ instance: toHex(new Uint8Array(15)) }) },
+    { code: 'bad-sequence', name: '2^53', bytes: encodeStatus({ sequence: 2 ** 53 }) },
+    { code: 'bad-time', name: '2^53 ms', bytes: encodeStatus({ sentAt: 2 ** 53 }) },
+    { code: 'bad-agent', name: 'an escape sequence', bytes: encodeStatus({ agent: '\u001b[2J' }) },
+    { code: 'bad-constants', name: 'no pairs', bytes: encodeWithSettings({ pairs: [] }) },
+    { code: 'bad-constants', name: 'unsorted pairs', bytes: encodeWithSettings({ pairs: ['ETH-USD', 'BTC-USD'] }) },
     {
       code: 'bad-constants',
       name: 'a maximum below the minimum',
-      bytes: constants({ minimumSigners: 3, maximumSigners: 2 }),
+      bytes: encodeWithSettings({ minimumSigners: 3, maximumSigners: 2 }),
     },
     {
       code: 'bad-constants',
       name: 'a signer set hash of zeros',
-      bytes: constants({ signersHash: toHex(new Uint8Array(32)) }),
+      bytes: encodeWithSettings({ signersHash: toHex(new Uint8Array(32)) }),
     },
-    { code: 'bad-uptime', name: '2^53 ms', bytes: reporting({ uptimeMs: 2 ** 53 }) },
-    { code: 'bad-peers', name: 'a duplicate peer', bytes: reporting({ peers: ['Qm', 'Qm'] }) },
-    { code: 'bad-clock-offset', name: '−2^53 ms', bytes: reporting({ clockKnown: true, clockOffsetMs: -(2 ** 53) }) },
+    { code: 'bad-uptime', name: '2^53 ms', bytes: encodeWithReport({ uptimeMs: 2 ** 53 }) },
+    { code: 'bad-peers', name: 'a duplicate peer', bytes: encodeWithReport({ peers: ['Qm', 'Qm'] }) },
+    {
+      code: 'bad-clock-offset',
+      name: '−2^53 ms',
+      bytes: encodeWithReport({ clockKnown: true, clockOffsetMs: -(2 ** 53) }),
+    },
     {
       code: 'bad-clock-offset',
       name: 'an offset although the clock is unknown',
-      bytes: reporting({ clockOffsetMs: 1 }),
+      bytes: encodeWithReport({ clockOffsetMs: 1 }),
     },
     {
       code: 'bad-received',
       name: 'a truncated address',
-      bytes: reporting({ received: [{ signer: toHex(new Uint8Array(19)) as Address, statements: 1, signatures: 1 }] }),
+      bytes: encodeWithReport({
+        received: [{ signer: toHex(new Uint8Array(19)) as Address, statements: 1, signatures: 1 }],
+      }),
     },
-    { code: 'bad-outbox', name: '2^53 rows', bytes: reporting({ outbox: 2 ** 53 }) },
-    { code: 'bad-last-committed', name: '2^53 ms', bytes: reporting({ lastCommittedAtMs: 2 ** 53 }) },
-    { code: 'bad-history-root', name: 'zeros', bytes: reporting({ historyRoot: toHex(new Uint8Array(32)) }) },
+    { code: 'bad-outbox', name: '2^53 rows', bytes: encodeWithReport({ outbox: 2 ** 53 }) },
+    { code: 'bad-last-committed', name: '2^53 ms', bytes: encodeWithReport({ lastCommittedAtMs: 2 ** 53 }) },
+    { code: 'bad-history-root', name: 'zeros', bytes: encodeWithReport({ historyRoot: toHex(new Uint8Array(32)) }) },
     {
       code: 'malformed',
       name: 'too many peers',
-      bytes: reporting({ peers: Array.from({ length: MAX_REPORTED_PEERS + 1 }, (_, index) => `Q${index + 10}`) }),
+      bytes: encodeWithReport({
+        peers: Array.from({ length: MAX_REPORTED_PEERS + 1 }, (_, index) => `Q${index + 10}`),
+      }),
     },
     ...signatures.map(([code, signature]) => ({
       code,
       name: 'a malformed signature',
-      bytes: status({ signature }),
+      bytes: encodeStatus({ signature }),
     })),
-    { code: 'unrecoverable', name: 'an unrecoverable r', bytes: status({ signature: UNRECOVERABLE }), recoveries: 1 },
+    {
+      code: 'unrecoverable',
+      name: 'an unrecoverable r',
+      bytes: encodeStatus({ signature: UNRECOVERABLE }),
+      recoveries: 1,
+    },
     {
       code: 'stale',
       name: 'sent ten minutes ago',
@@ -211,36 +224,36 @@ const REFUSALS: readonly NoticeCase[] = (
       name: 'the name of another network',
       bytes: RefusalMessage.encode({ ...validRefusal, network: 'another' }),
     },
-    { code: 'empty', name: 'no refusal', bytes: refusals() },
-    { code: 'bad-statement', name: '31 bytes', bytes: refusal({ statement: new Uint8Array(31) }) },
-    { code: 'bad-reason', name: 'capitals', bytes: refusal({ reason: 'Because' }) },
-    { code: 'bad-price', name: 'a price without a deviation', bytes: refusal({ ownPrice: Uint8Array.of(1) }) },
-    { code: 'bad-price', name: 'a deviation without a price', bytes: refusal({ reason: 'deviation' }) },
-    { code: 'bad-reference', name: 'an unexpected reference', bytes: refusal({ signedInstead: NO_ID }) },
-    { code: 'bad-reference', name: 'no statement', bytes: refusal({ reason: 'slot-signed' }) },
+    { code: 'empty', name: 'no refusal', bytes: encodeRefusals() },
+    { code: 'bad-statement', name: '31 bytes', bytes: encodeRefusal({ statement: new Uint8Array(31) }) },
+    { code: 'bad-reason', name: 'capitals', bytes: encodeRefusal({ reason: 'Because' }) },
+    { code: 'bad-price', name: 'a price without a deviation', bytes: encodeRefusal({ ownPrice: Uint8Array.of(1) }) },
+    { code: 'bad-price', name: 'a deviation without a price', bytes: encodeRefusal({ reason: 'deviation' }) },
+    { code: 'bad-reference', name: 'an unexpected reference', bytes: encodeRefusal({ signedInstead: NO_ID }) },
+    { code: 'bad-reference', name: 'no statement', bytes: encodeRefusal({ reason: 'slot-signed' }) },
     {
       code: 'bad-reference',
       name: 'the refused statement itself',
-      bytes: refusal({ reason: 'slot-signed', signedInstead: fromHex(REFUSED.id) }),
+      bytes: encodeRefusal({ reason: 'slot-signed', signedInstead: fromHex(REFUSED.id) }),
     },
-    { code: 'bad-time', name: '2^53 ms', bytes: refusal({ refusedAt: 2n ** 53n }) },
+    { code: 'bad-time', name: '2^53 ms', bytes: encodeRefusal({ refusedAt: 2n ** 53n }) },
     ...signatures.map(([code, signature]) => ({
       code,
       name: 'a malformed signature',
-      bytes: refusal({ signature }),
+      bytes: encodeRefusal({ signature }),
     })),
     {
       code: 'unknown-reason',
       name: 'a future reason',
       before: holdStatement,
-      bytes: refusal({ reason: 'full-moon' }),
+      bytes: encodeRefusal({ reason: 'full-moon' }),
     },
-    { code: 'unknown-statement', name: 'an unknown statement', bytes: refusals(signRefusal(bob)) },
+    { code: 'unknown-statement', name: 'an unknown statement', bytes: encodeRefusals(signRefusal(bob)) },
     {
       code: 'unrecoverable',
       name: 'an unrecoverable r',
       before: holdStatement,
-      bytes: refusal({ signature: UNRECOVERABLE }),
+      bytes: encodeRefusal({ signature: UNRECOVERABLE }),
       recoveries: 1,
     },
     {
@@ -248,18 +261,18 @@ const REFUSALS: readonly NoticeCase[] = (
       name: 'a duplicate',
       async before(node) {
         await holdStatement(node)
-        await node.receiveRefusals(refusals(signRefusal(bob)))
+        await node.receiveRefusals(encodeRefusals(signRefusal(bob)))
       },
-      bytes: refusals(signRefusal(bob)),
+      bytes: encodeRefusals(signRefusal(bob)),
     },
     {
       code: 'second-refusal',
       name: 'another signature of the same refusal',
       async before(node) {
         await holdStatement(node)
-        await node.receiveRefusals(refusals(signRefusal(bob)))
+        await node.receiveRefusals(encodeRefusals(signRefusal(bob)))
       },
-      bytes: refusals(signRefusalAgain(bob)),
+      bytes: encodeRefusals(signRefusalAgain(bob)),
       recoveries: 1,
     },
     {
@@ -267,16 +280,16 @@ const REFUSALS: readonly NoticeCase[] = (
       name: 'another reason',
       async before(node) {
         await holdStatement(node)
-        await node.receiveRefusals(refusals(signRefusal(bob)))
+        await node.receiveRefusals(encodeRefusals(signRefusal(bob)))
       },
-      bytes: refusals(signRefusal(bob, { reason: 'disk' })),
+      bytes: encodeRefusals(signRefusal(bob, { reason: 'disk' })),
       recoveries: 1,
     },
     {
       code: 'second-refusal',
       name: 'by a signer of the statement',
       before: holdStatement,
-      bytes: refusals(signRefusal(alice)),
+      bytes: encodeRefusals(signRefusal(alice)),
       recoveries: 1,
     },
     {
@@ -288,7 +301,7 @@ const REFUSALS: readonly NoticeCase[] = (
         await node.receive(attestFake(statement({ price: price('1') }), alice))
         await node.receive(attestFake(statement(), alice, bob))
       },
-      bytes: refusals(signRefusal(bob)),
+      bytes: encodeRefusals(signRefusal(bob)),
       recoveries: 1,
     },
     {
@@ -301,7 +314,7 @@ const REFUSALS: readonly NoticeCase[] = (
           node.engine.handle({ kind: 'refused', refusal: refused }, node.clock.now())
         }
       },
-      bytes: refusals(signRefusal(bob)),
+      bytes: encodeRefusals(signRefusal(bob)),
     },
     {
       code: 'stale',
@@ -310,13 +323,13 @@ const REFUSALS: readonly NoticeCase[] = (
         await node.receive(attestFake(statement(), alice, carol, dave))
         await node.clock.advance(2 * INTERVAL_MS)
       },
-      bytes: refusals(signRefusal(bob)),
+      bytes: encodeRefusals(signRefusal(bob)),
     },
     {
       code: 'signer-not-allowed',
       name: 'by an unlisted signer',
       before: holdStatement,
-      bytes: refusals(signRefusal(UNLISTED_SIGNER)),
+      bytes: encodeRefusals(signRefusal(UNLISTED_SIGNER)),
       recoveries: 1,
     },
   ] satisfies Omit<NoticeCase, 'topic'>[]
@@ -326,4 +339,4 @@ export const NOTICE_CASES = [...STATUSES, ...REFUSALS]
 
 /** Valid messages, to check that the invalid ones are not rejected for another reason. */
 export const VALID_STATUS = encodeStatusMessage(signStatus(alice))
-export const VALID_REFUSALS = refusals(signRefusal(bob), signRefusal(carol, { reason: 'outside-window' }))
+export const VALID_REFUSALS = encodeRefusals(signRefusal(bob), signRefusal(carol, { reason: 'outside-window' }))

@@ -19,7 +19,7 @@ import {
 } from '../protocol/statements.ts'
 
 /** Signs statuses and refusals with the key of a test signer, without waiting. */
-export function noticeSigner(key: TestSigner, curve: Pick<Secp256k1, 'sign'> = testCurve) {
+export function createNoticeSigner(key: TestSigner, curve: Pick<Secp256k1, 'sign'> = testCurve) {
   const sign = (hash: Hex): Signature => curve.sign(fromHex(hash), key.privateKey.reveal())
   return {
     signStatus: (signed: NodeStatus): SignedStatus => {
@@ -32,7 +32,7 @@ export function noticeSigner(key: TestSigner, curve: Pick<Secp256k1, 'sign'> = t
 }
 
 /** The settings of the network of the test statements. */
-export function statusSettings(overrides: Partial<StatusSettings> = {}): StatusSettings {
+export function createAgreedSettings(overrides: Partial<StatusSettings> = {}): StatusSettings {
   return {
     network: statement().network,
     pairs: ['BTC-USD', 'ETH-USD'],
@@ -77,21 +77,21 @@ export function report(overrides: Partial<NodeReport> = {}): NodeReport {
 }
 
 /** A valid status. */
-export function status(overrides: Partial<NodeStatus> = {}): NodeStatus {
+export function createStatus(overrides: Partial<NodeStatus> = {}): NodeStatus {
   return {
     peerId: '12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp',
     instance: '0x000102030405060708090a0b0c0d0e0f',
     sequence: 7,
     sentAt: OBSERVED_AT,
     agent: 'gossip-price/0.1.0',
-    constants: statusSettings(),
+    constants: createAgreedSettings(),
     report: report(),
     ...overrides,
   }
 }
 
 /** A valid refusal of a test statement, because of its price. */
-export function refusal(overrides: Partial<Refusal> = {}): Refusal {
+export function createRefusal(overrides: Partial<Refusal> = {}): Refusal {
   return {
     network: statement().network,
     statement: digest(statement()),

@@ -12,7 +12,7 @@ import type { NodeStatus, SignedStatus } from '../../../src/protocol/status.ts'
 import { ENGINE_SETTINGS, attestFake } from '../core/test-engine.ts'
 import { ALLOWED, type TestInbox, SIGNER_PEER, createTestInbox } from '../core/test-inbox.ts'
 import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
-import { FIRST_REPORT, noticeSigner } from './signed-notices.ts'
+import { FIRST_REPORT, createNoticeSigner } from './signed-notices.ts'
 import { silentTopic } from '../core/silent-topic.ts'
 import { OBSERVED_AT, type TestSigner, alice, statement, testSigner } from '../protocol/statements.ts'
 
@@ -35,7 +35,7 @@ export const SETTINGS = toStatusSettings(RECORD)
 
 export const SELF_INSTANCE = `0x${'5e'.repeat(16)}` as const
 
-export function status(overrides: Partial<NodeStatus> = {}): NodeStatus {
+export function createStatus(overrides: Partial<NodeStatus> = {}): NodeStatus {
   return {
     peerId: '12D3KooWExample',
     instance: `0x${'11'.repeat(16)}`,
@@ -49,11 +49,11 @@ export function status(overrides: Partial<NodeStatus> = {}): NodeStatus {
 }
 
 export function signStatus(signer: TestSigner, overrides: Partial<NodeStatus> = {}): SignedStatus {
-  return noticeSigner(signer, curve).signStatus(status(overrides))
+  return createNoticeSigner(signer, curve).signStatus(createStatus(overrides))
 }
 
 export function signRefusal(signer: TestSigner, overrides: Partial<Refusal> = {}): SignedRefusal {
-  return noticeSigner(signer, curve).signRefusal({
+  return createNoticeSigner(signer, curve).signRefusal({
     network: statement().network,
     statement: REFUSED.id,
     reason: 'feed-down',
@@ -67,7 +67,7 @@ export function signRefusal(signer: TestSigner, overrides: Partial<Refusal> = {}
 /** Another signature of the same refusal. */
 export function signRefusalAgain(signer: TestSigner): SignedRefusal {
   const again = { ...curve, sign: curve.signAgain.bind(curve) }
-  return noticeSigner(signer, again).signRefusal(signRefusal(signer).refusal)
+  return createNoticeSigner(signer, again).signRefusal(signRefusal(signer).refusal)
 }
 
 export interface TestNotices extends TestInbox {

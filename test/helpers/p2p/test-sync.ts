@@ -39,7 +39,10 @@ export const SETTINGS: NetworkSettings = {
 }
 
 /** A row that was committed `roundsAgo` rounds before the initial time of the test clocks. */
-export function committed(roundsAgo: number, { signers = 3 }: { readonly signers?: number } = {}): Attestation {
+export function createCommittedAttestation(
+  roundsAgo: number,
+  { signers = 3 }: { readonly signers?: number } = {},
+): Attestation {
   return attestFake(statement({ observedAt: OBSERVED_AT - roundsAgo * INTERVAL_MS }), ...ALLOWED.slice(0, signers))
 }
 

@@ -22,7 +22,7 @@ export const historyVectors = JSON.parse(
  * Rows with the ids of the vectors, which are not digests of statements. Disputed rows share a slot; others have their
  * own.
  */
-export function vectorRows(): readonly PriceRow[] {
+export function createVectorRows(): readonly PriceRow[] {
   return historyVectors.leaves.map(({ id, observedAt, disputed }, index) => {
     const proposer = testSigner(disputed ? 1 : index + 2)
     const { attestation, lastSignedAtMs } = priceRow({ observedAt, proposer: proposer.address }, [proposer])

@@ -34,7 +34,7 @@ const ROWS = `
   ORDER BY observed_time, id`
 
 /** All rows of `prices`, by time of observation. */
-export function tableRows(databaseUrl: string): Promise<TableRow[]> {
+export function readTableRows(databaseUrl: string): Promise<TableRow[]> {
   return query<TableRow>(databaseUrl, ROWS)
 }
 

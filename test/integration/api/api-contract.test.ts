@@ -8,8 +8,8 @@ import {
   type TestApi,
   type TestApiOptions,
   type RequestOptions,
-  committed,
-  pending,
+  createCommittedRow,
+  createPendingStatement,
   startApi,
 } from '../../helpers/api/test-api.ts'
 import { PACKAGE_DIRECTORY } from '../../../src/version.ts'
@@ -21,7 +21,7 @@ import { Contract } from '../../helpers/api/api-contract.ts'
 import { alice, OBSERVED_AT } from '../../helpers/protocol/statements.ts'
 import { TEST_CHAIN } from '../../helpers/agreements/members/version-chains.ts'
 
-const { id } = committed().attestation
+const { id } = createCommittedRow().attestation
 const UNKNOWN = `0x${'00'.repeat(32)}`
 
 async function startWithContract(
@@ -34,7 +34,7 @@ async function startWithContract(
 
 /** Signs and stamps the day of a price. */
 function showSignedDay(node: TestApi['node'], table: TestApi['table']): void {
-  const { attestation } = committed()
+  const { attestation } = createCommittedRow()
   const { pair, round } = attestation.statement
   const day = signDay(getDayOfRound(round, node), [{ pair, round, ids: [id] }])
   node.days = [day]
@@ -77,10 +77,10 @@ const SAMPLES: readonly (readonly [path: string, target: string])[] = [
   ['/v1/stamps.json', '/v1/stamps.json'],
   ['/v1/stamps/{stamp}', '/v1/stamps/2025-01-01.json'],
   ['/v1/statements', '/v1/statements'],
-  ['/v1/statements/{id}/why', `/v1/statements/${pending().id}/why`],
+  ['/v1/statements/{id}/why', `/v1/statements/${createPendingStatement().id}/why`],
   ['/v1/statements/{id}/why', `/v1/statements/${id}/why`],
   ['/v1/statements/{id}/why', `/v1/statements/${UNKNOWN}/why`],
-  ['/v1/rounds/{round}/why', `/v1/rounds/${committed(1).attestation.statement.round}/why`],
+  ['/v1/rounds/{round}/why', `/v1/rounds/${createCommittedRow(1).attestation.statement.round}/why`],
   ['/v1/rounds/{round}/why', '/v1/rounds/9999999999/why'],
   ['/v1/peers', '/v1/peers'],
   ['/v1/network', '/v1/network'],
@@ -194,18 +194,18 @@ describe('the OpenAPI document', () => {
   it('describes the "why" responses while the database is down, for statements that the node itself knows', async (t) => {
     const { request, contract, table } = await startWithContract(t)
     table.isDown = true
-    const why = async (path: string, target: string): Promise<string> => {
+    const fetchExplanation = async (path: string, target: string): Promise<string> => {
       const response = await request(target)
       contract.check(path, response)
       assert.equal(response.status, target.includes(UNKNOWN) ? 503 : 200)
       return response.body
     }
-    const held = await why('/v1/statements/{id}/why', `/v1/statements/${pending().id}/why`)
+    const held = await fetchExplanation('/v1/statements/{id}/why', `/v1/statements/${createPendingStatement().id}/why`)
     assert.match(held, /database does not answer/)
-    await why('/v1/statements/{id}/why', `/v1/statements/${UNKNOWN}/why`)
-    const round = await why('/v1/rounds/{round}/why', `/v1/rounds/${pending().round}/why`)
+    await fetchExplanation('/v1/statements/{id}/why', `/v1/statements/${UNKNOWN}/why`)
+    const round = await fetchExplanation('/v1/rounds/{round}/why', `/v1/rounds/${createPendingStatement().round}/why`)
     assert.match(round, /database does not answer/)
-    assert.match(round, new RegExp(`"statements":\\[\\{"id":"${pending().id}"`))
+    assert.match(round, new RegExp(`"statements":\\[\\{"id":"${createPendingStatement().id}"`))
   })
 })
 
@@ -296,12 +296,12 @@ describe('GET /v1/prices/{id}', () => {
       contract.check(path, unknown)
       assert.equal(unknown.status, 404)
     }
-    const pendingId = pending().id
+    const pendingId = createPendingStatement().id
     const { id: found } = (await request(`/v1/statements/${pendingId.slice(0, 8)}/why`)).json() as { id: string }
     assert.equal(found, pendingId)
     const other = `${digits}${'0'.repeat(58)}` as typeof id
-    const { attestation } = committed()
-    table.rows = [...table.rows, committed(0, { attestation: { ...attestation, id: other } })]
+    const { attestation } = createCommittedRow()
+    table.rows = [...table.rows, createCommittedRow(0, { attestation: { ...attestation, id: other } })]
     const ambiguous = await request(`/v1/prices/${digits}`)
     assert.equal(ambiguous.status, 400)
     assert.ok(ambiguous.body.includes(id) && ambiguous.body.includes(other))
@@ -316,7 +316,7 @@ describe('GET /v1/prices/{id}', () => {
 
   it('returns a price whose timestamps are outside the range of valid dates', async (t) => {
     const { request, contract, table } = await startWithContract(t)
-    table.rows = [committed(0, { createdAtMs: 8.64e15, lastSignedAtMs: -1e15 })]
+    table.rows = [createCommittedRow(0, { createdAtMs: 8.64e15, lastSignedAtMs: -1e15 })]
     contract.check('/v1/prices', await request('/v1/prices'))
   })
 })
@@ -331,22 +331,22 @@ describe('the "why" endpoints', () => {
 
   it("include the statement's row from the table", async (t) => {
     const { request, table } = await startApi(t)
-    const why = async (statementId: string) =>
+    const fetchExplanation = async (statementId: string) =>
       (await request(`/v1/statements/${statementId}/why`)).json() as Explanation
-    const { id: written } = committed().attestation
-    const { phase, price } = await why(written)
+    const { id: written } = createCommittedRow().attestation
+    const { phase, price } = await fetchExplanation(written)
     assert.deepEqual([phase, price?.id], ['committed', written])
-    const unknown = await why(UNKNOWN)
+    const unknown = await fetchExplanation(UNKNOWN)
     assert.equal(unknown.phase, 'unknown')
     assert.match(unknown.sentences.join(' '), /table has no row/)
     table.isDown = true
-    assert.equal((await why(pending().id)).phase, 'collecting')
+    assert.equal((await fetchExplanation(createPendingStatement().id)).phase, 'collecting')
     assert.equal((await request(`/v1/statements/${UNKNOWN}/why`)).status, 503, 'nobody knows it')
   })
 
   it('return all statements of a round, including those in the table', async (t) => {
     const { request, table } = await startApi(t)
-    const { round } = committed().attestation.statement
+    const { round } = createCommittedRow().attestation.statement
     const reported = (await request(`/v1/rounds/${round}/why`)).json() as Explanation
     assert.deepEqual(
       reported.statements.map(({ phase }) => phase),
@@ -356,7 +356,7 @@ describe('the "why" endpoints', () => {
     const none = (await request(`/v1/rounds/${round + 5}/why`)).json() as Explanation
     assert.deepEqual(none.statements, [])
     // Nine signers with 64 pairs.
-    const { attestation, ...row } = committed(1)
+    const { attestation, ...row } = createCommittedRow(1)
     table.rows = Array.from({ length: 576 }, (_, index) => {
       const ownId = `0x${index.toString(16).padStart(64, '0')}` as typeof attestation.id
       return { ...row, attestation: { ...attestation, id: ownId } }
@@ -390,7 +390,7 @@ describe('paginated lists', () => {
     }
     assert.deepEqual(
       seen,
-      [0, 1, 2, 3, 4].map((age) => committed(age).attestation.id),
+      [0, 1, 2, 3, 4].map((age) => createCommittedRow(age).attestation.id),
     )
   })
 
@@ -414,15 +414,15 @@ describe('paginated lists', () => {
 
   it('treat from and to as a half-open range in milliseconds', async (t) => {
     const { request, table } = await startApi(t)
-    const range = async (from: string, to: string): Promise<unknown> => {
+    const fetchRange = async (from: string, to: string): Promise<unknown> => {
       const response = await request(`/v1/prices?from=${from}&to=${to}`)
       assert.equal(response.status, 200, response.body)
       const { fromMs, toMs } = table.queries.at(-1) as Record<string, number>
       return [Number(fromMs) - OBSERVED_AT, Number(toMs) - OBSERVED_AT]
     }
     // A bound between two milliseconds is rounded up to the later one.
-    assert.deepEqual(await range('2025-01-01T00:00:00.0001Z', '2025-01-01T00:00:00.0020Z'), [1, 2])
-    assert.deepEqual(await range('2025-01-01t00:00:00z', '2025-01-01T00:00:00-00:00'), [0, 0])
+    assert.deepEqual(await fetchRange('2025-01-01T00:00:00.0001Z', '2025-01-01T00:00:00.0020Z'), [1, 2])
+    assert.deepEqual(await fetchRange('2025-01-01t00:00:00z', '2025-01-01T00:00:00-00:00'), [0, 0])
   })
 
   it('interpret a date as its start in UTC, so that the day given as to is excluded', async (t) => {
@@ -442,7 +442,7 @@ describe('paginated lists', () => {
 
   it('return the whole range as CSV if the request has a start and no limit', async (t) => {
     const { request, table } = await startApi(t)
-    const { attestation, ...row } = committed()
+    const { attestation, ...row } = createCommittedRow()
     const { statement: signed } = attestation
     table.rows = Array.from({ length: 1_100 }, (_, age) => {
       return { ...row, attestation: { ...attestation, statement: { ...signed, observedAt: signed.observedAt - age } } }
@@ -494,8 +494,8 @@ describe('paginated lists', () => {
   it('respect the requested end time, even with a cursor from a request that had none', async (t) => {
     const { request, table } = await startApi(t)
     const to = '1970-01-01T01:00:00Z'
-    await request(`/v1/rounds/signed?pair=ETH-USD&to=${to}&cursor=${cursor(['r', 7, 'ETH-USD'])}`)
-    await request(`/v1/rounds/signed?pair=ETH-USD&to=${to}&cursor=${cursor(['r', 5, 'ETH-USD'])}`)
+    await request(`/v1/rounds/signed?pair=ETH-USD&to=${to}&cursor=${encodeCursor(['r', 7, 'ETH-USD'])}`)
+    await request(`/v1/rounds/signed?pair=ETH-USD&to=${to}&cursor=${encodeCursor(['r', 5, 'ETH-USD'])}`)
     assert.deepEqual(
       table.queries.slice(-2).map((query) => (query as { before: unknown }).before),
       [6, 5],
@@ -510,7 +510,7 @@ describe('paginated lists', () => {
   })
 })
 
-const cursor = (value: unknown): string => Buffer.from(JSON.stringify(value)).toString('base64url')
+const encodeCursor = (value: unknown): string => Buffer.from(JSON.stringify(value)).toString('base64url')
 
 describe('invalid input', () => {
   const WRONG: readonly (readonly [path: string, target: string, parameter: string])[] = [
@@ -545,16 +545,16 @@ describe('invalid input', () => {
     ['/v1/prices', '?limit=99999999999999999999', 'limit'],
     ['/v1/prices', '?cursor=AAAA', 'cursor'],
     ['/v1/prices', '?cursor=%2B%2F', 'cursor'],
-    ['/v1/prices', `?cursor=${cursor(['r', 6, 'ETH-USD'])}`, 'cursor'],
-    ['/v1/prices', `?cursor=${cursor(['p', -1, id])}`, 'cursor'],
-    ['/v1/prices', `?cursor=${cursor(['x', 1, id])}`, 'cursor'],
-    ['/v1/prices', `?cursor=${cursor(['p', 1e300, id])}`, 'cursor'],
-    ['/v1/prices', `?cursor=${cursor(['p', 1, '0x0'])}`, 'cursor'],
+    ['/v1/prices', `?cursor=${encodeCursor(['r', 6, 'ETH-USD'])}`, 'cursor'],
+    ['/v1/prices', `?cursor=${encodeCursor(['p', -1, id])}`, 'cursor'],
+    ['/v1/prices', `?cursor=${encodeCursor(['x', 1, id])}`, 'cursor'],
+    ['/v1/prices', `?cursor=${encodeCursor(['p', 1e300, id])}`, 'cursor'],
+    ['/v1/prices', `?cursor=${encodeCursor(['p', 1, '0x0'])}`, 'cursor'],
     ['/v1/prices', `?cursor=${'A'.repeat(201)}`, 'cursor'],
     ['/v1/prices', '?sort=asc', 'sort'],
     ['/v1/prices', '?__proto__=1', '__proto__'],
     ['/v1/prices/latest', '?limit=1', 'limit'],
-    ['/v1/rounds', `?cursor=${cursor(['p', 1, id])}`, 'cursor'],
+    ['/v1/rounds', `?cursor=${encodeCursor(['p', 1, id])}`, 'cursor'],
     ['/v1/rounds', '?from=2025-01-02&to=2025-01-01', 'from'],
     ['/v1/rounds', '?proof=yes', 'proof'],
     ['/v1/rounds', '?proof=true&format=csv', 'proof'],

@@ -28,7 +28,7 @@ const FILES = new Map([
 async function exchange(t: TestContext, url: string, bytes: string): Promise<string> {
   const socket = await dial(t, url)
   socket.write(bytes)
-  return rest(socket)
+  return readToEnd(socket)
 }
 
 async function dial(t: TestContext, url: string): Promise<Socket> {
@@ -40,7 +40,7 @@ async function dial(t: TestContext, url: string): Promise<Socket> {
   return socket
 }
 
-async function rest(socket: Socket): Promise<string> {
+async function readToEnd(socket: Socket): Promise<string> {
   let text = ''
   socket.setEncoding('utf8').on('data', (chunk: string) => (text += chunk))
   await once(socket, 'close')
@@ -87,7 +87,7 @@ it('the API takes over the port of the waiting room without refusing a connectio
   const getStatusLine = async () =>
     (await exchange(t, waitingRoom.url, 'GET /v1/network HTTP/1.0\r\n\r\n')).slice(0, 12)
   assert.equal(await getStatusLine(), 'HTTP/1.1 503')
-  const oldConnectionClosed = rest(await dial(t, waitingRoom.url))
+  const oldConnectionClosed = readToEnd(await dial(t, waitingRoom.url))
 
   const requestDuringHandover = getStatusLine()
   const server = await startApiServer(
@@ -323,13 +323,13 @@ describe('request handling', () => {
     const clock = new ManualClock()
     const limits = { burst: 1, costPerSecond: 0.001 }
     const { request } = await startApi(t, { limits, components: { clock } })
-    const from = async (client: string): Promise<number> =>
+    const requestFrom = async (client: string): Promise<number> =>
       (await request('/livez', { headers: { 'x-forwarded-for': client } })).status
-    assert.deepEqual([await from('203.0.113.1'), await from('203.0.113.1')], [200, 429])
-    assert.equal(await from('203.0.113.2'), 200)
+    assert.deepEqual([await requestFrom('203.0.113.1'), await requestFrom('203.0.113.1')], [200, 429])
+    assert.equal(await requestFrom('203.0.113.2'), 200)
     // The entry that the client sent itself precedes the one that the proxy appended.
-    assert.equal(await from('198.51.100.1, 203.0.113.2'), 429)
-    assert.deepEqual([await from('made up'), await from('made up too')], [200, 429])
+    assert.equal(await requestFrom('198.51.100.1, 203.0.113.2'), 429)
+    assert.deepEqual([await requestFrom('made up'), await requestFrom('made up too')], [200, 429])
   })
 
   it('serves the node below a path prefix of a proxy, whether or not the proxy strips the prefix', async (t) => {

@@ -4,31 +4,45 @@ import type { NodeEvent } from '../../../src/api/node-view.ts'
 import { formatApiTime } from '../../../src/api/formats/price-json.ts'
 import type { CommittedRow } from '../../../src/db/read/price-reader.ts'
 import type { StatementId } from '../../../src/protocol/statement.ts'
-import { PEER, type TestApi, committed, healthEvent, pending, seenNode, startApi } from '../../helpers/api/test-api.ts'
+import {
+  PEER,
+  type TestApi,
+  createCommittedRow,
+  createHealthEvent,
+  createPendingStatement,
+  createSeenNode,
+  startApi,
+} from '../../helpers/api/test-api.ts'
 import { Contract } from '../../helpers/api/api-contract.ts'
 import { openStream } from '../../helpers/api/event-reader.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { OBSERVED_AT, attest, bob, price, statement } from '../../helpers/protocol/statements.ts'
 import { until } from '../../helpers/until.ts'
 
-const { id } = pending()
+const { id } = createPendingStatement()
 
 const ONE_OF_EACH: readonly NodeEvent[] = [
-  { kind: 'statement', data: pending() },
+  { kind: 'statement', data: createPendingStatement() },
   {
     kind: 'signature',
-    data: { id, pair: 'ETH-USD', round: pending().round, signer: bob.address, time: formatApiTime(OBSERVED_AT) },
+    data: {
+      id,
+      pair: 'ETH-USD',
+      round: createPendingStatement().round,
+      signer: bob.address,
+      time: formatApiTime(OBSERVED_AT),
+    },
   },
   { kind: 'refusal', data: { id, signer: bob.address, reason: 'deviation', sentence: '1.8 % apart' } },
-  { kind: 'node', data: seenNode() },
+  { kind: 'node', data: createSeenNode() },
   { kind: 'peer', data: { peerId: PEER, up: false } },
-  healthEvent('no quorum'),
+  createHealthEvent('no quorum'),
 ]
 
 /** Rows are written, and the node learns of it. */
 function write({ node, table }: Pick<TestApi, 'node' | 'table'>, ...rows: readonly CommittedRow[]): void {
   table.rows = [...rows, ...table.rows]
-  node.tell({ kind: 'written' })
+  node.emit({ kind: 'written' })
 }
 
 /** The node records events only while a client is listening, or has been recently. */
@@ -37,12 +51,13 @@ async function openEarlierStream(t: TestContext, server: TestApi['server']): Pro
   stream.leave()
 }
 
-function statementId(number: number): StatementId {
+function createStatementId(number: number): StatementId {
   return `0x${number.toString(16).padStart(64, '0')}` as StatementId
 }
 
-const peer = (number: number): NodeEvent => ({ kind: 'peer', data: { peerId: `peer-${number}`, up: true } })
-const peers = (count: number): NodeEvent[] => Array.from({ length: count }, (_, index) => peer(index + 1))
+const createPeerEvent = (number: number): NodeEvent => ({ kind: 'peer', data: { peerId: `peer-${number}`, up: true } })
+const createPeerEvents = (count: number): NodeEvent[] =>
+  Array.from({ length: count }, (_, index) => createPeerEvent(index + 1))
 
 describe('GET /v1/stream', () => {
   it('sends every kind of event as documented, with consecutive ids', async (t) => {
@@ -52,8 +67,8 @@ describe('GET /v1/stream', () => {
     assert.equal(stream.status, 200)
     assert.equal(stream.headers['content-type'], 'text/event-stream; charset=utf-8')
     assert.equal(stream.headers['cache-control'], 'no-store')
-    node.tell(...ONE_OF_EACH)
-    write({ node, table }, committed(9))
+    node.emit(...ONE_OF_EACH)
+    write({ node, table }, createCommittedRow(9))
     const events = await stream.read(ONE_OF_EACH.length + 1)
     assert.deepEqual(
       events.map(({ event, id: number }) => [event, number]),
@@ -70,22 +85,22 @@ describe('GET /v1/stream', () => {
     first.leave()
     await until(async () => {
       await clock.advance(60_000)
-      node.tell(peer(1))
+      node.emit(createPeerEvent(1))
       return !node.hasSubscribers
     }, 'the API has unsubscribed')
 
     const second = await openStream(t, { ...server, headers: { 'last-event-id': first.lastEventId } })
-    node.tell(peer(2))
+    node.emit(createPeerEvent(2))
     await second.until(() => second.events.at(-1)?.data.includes('peer-2') === true)
     assert.equal(second.events.at(-2)?.event, 'reset')
   })
 
   it('sends a committed price as it is in the table, regardless of the signatures held by the node', async (t) => {
     const { server, node, table, request } = await startApi(t)
-    const { id: committedId } = committed(9).attestation
+    const { id: committedId } = createCommittedRow(9).attestation
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
-    write({ node, table }, committed(9))
+    write({ node, table }, createCommittedRow(9))
     const events = await stream.read(1)
     const { proof, ...row } = (await request(`/v1/prices/${committedId}`)).json() as Record<string, unknown>
     assert.ok(proof)
@@ -99,8 +114,10 @@ describe('GET /v1/stream', () => {
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
     const [first, second] = [
-      committed(9),
-      committed(9, { attestation: attest(statement({ ...committed(9).attestation.statement, price: price('3000') })) }),
+      createCommittedRow(9),
+      createCommittedRow(9, {
+        attestation: attest(statement({ ...createCommittedRow(9).attestation.statement, price: price('3000') })),
+      }),
     ]
     const { statement: slot } = first.attestation
     // Rows of one round that come one after the other.
@@ -112,8 +129,8 @@ describe('GET /v1/stream', () => {
     assert.equal(ofRounds.length, 1, 'its price is read once')
     for (const [number, { attestation }] of [second, first].entries()) {
       table.rows = table.rows.filter((row) => row.attestation !== attestation)
-      table.disputed = [...table.disputed, { id: statementId(number), ...slot }]
-      node.tell({ kind: 'written' })
+      table.disputed = [...table.disputed, { id: createStatementId(number), ...slot }]
+      node.emit({ kind: 'written' })
       await clock.advance(1_000)
     }
     const events = await stream.read(5)
@@ -136,7 +153,7 @@ describe('GET /v1/stream', () => {
     const { server, table } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
-    table.rows = [committed(9), ...table.rows]
+    table.rows = [createCommittedRow(9), ...table.rows]
     await clock.advance(15_000)
     assert.equal((await stream.read(1))[0]?.event, 'price')
   })
@@ -148,8 +165,8 @@ describe('GET /v1/stream', () => {
     const foreign = await openStream(t, { ...server, headers: { origin: 'https://example.org' } })
     assert.equal(foreign.headers['access-control-allow-origin'], '*')
     await foreign.until(() => foreign.lastEventId !== '')
-    node.tell(...ONE_OF_EACH)
-    write({ node, table }, committed(9))
+    node.emit(...ONE_OF_EACH)
+    write({ node, table }, createCommittedRow(9))
     assert.deepEqual(
       (await foreign.read(3)).map(({ event }) => event),
       ['signature', 'price', 'round'],
@@ -161,11 +178,11 @@ describe('GET /v1/stream', () => {
     const { server, node, request } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, { ...server, query: '?pair=BTC-USD' })
     await stream.until(() => stream.lastEventId !== '')
-    node.tell(
-      { kind: 'statement', data: pending() },
-      { kind: 'statement', data: pending({ pair: 'BTC-USD' }) },
-      peer(1),
-      { kind: 'statement', data: pending() },
+    node.emit(
+      { kind: 'statement', data: createPendingStatement() },
+      { kind: 'statement', data: createPendingStatement({ pair: 'BTC-USD' }) },
+      createPeerEvent(1),
+      { kind: 'statement', data: createPendingStatement() },
     )
     assert.deepEqual(
       (await stream.read(2)).map(({ event, id: number }) => [event, number]),
@@ -185,7 +202,7 @@ describe('GET /v1/stream', () => {
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
     table.isDown = true
-    write({ node, table }, committed(9))
+    write({ node, table }, createCommittedRow(9))
     await clock.advance(60_000)
     assert.equal(logger.at('warn').length, 1)
     table.isDown = false
@@ -210,12 +227,12 @@ describe('GET /v1/stream', () => {
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
     const broken = t.mock.method(table, 'getPricesByIds', async () => assert.fail('an internal error'))
-    write({ node, table }, committed(9))
+    write({ node, table }, createCommittedRow(9))
     await clock.advance(50)
     assert.equal(logger.at('error').length, 1)
     broken.mock.restore()
     await clock.advance(15_000)
-    write({ node, table }, committed(10))
+    write({ node, table }, createCommittedRow(10))
     await clock.advance(50)
     assert.deepEqual(
       (await stream.read(2)).map(({ event }) => event),
@@ -235,7 +252,7 @@ describe('GET /v1/stream', () => {
     )
     await clock.advance(75_000)
     const queryCount = table.queries.length
-    write({ node, table }, committed(9))
+    write({ node, table }, createCommittedRow(9))
     await clock.advance(600_000)
     assert.equal(table.queries.length, queryCount)
     const resumed = await openStream(t, { ...server, headers: { 'last-event-id': stream.lastEventId } })
@@ -251,7 +268,7 @@ describe('GET /v1/stream', () => {
       async () => counters.count('gp_http_streams_ended_total', { reason: 'left' }) === 1,
       'the stream is closed',
     )
-    write({ node, table }, committed(9))
+    write({ node, table }, createCommittedRow(9))
     const resumed = await openStream(t, { ...server, headers: { 'last-event-id': stream.lastEventId } })
     assert.equal((await resumed.read(1))[0]?.event, 'price')
   })
@@ -261,7 +278,7 @@ describe('GET /v1/stream', () => {
     const { server, node, table } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
-    write({ node, table }, ...Array.from({ length: 700 }, (_, age) => committed(9 + age)))
+    write({ node, table }, ...Array.from({ length: 700 }, (_, age) => createCommittedRow(9 + age)))
     await clock.advance(50)
     const events = await stream.read(700)
     assert.deepEqual(new Set(events.map(({ event }) => event)), new Set(['price']))
@@ -272,14 +289,14 @@ describe('GET /v1/stream', () => {
     const { server, node, table } = await startApi(t, { components: { clock } })
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
-    const row = committed(9)
+    const row = createCommittedRow(9)
     const many = Array.from({ length: 10_001 }, (_, number) => {
-      return { ...row, attestation: { ...row.attestation, id: statementId(number) } }
+      return { ...row, attestation: { ...row.attestation, id: createStatementId(number) } }
     })
     write({ node, table }, ...many)
     await clock.advance(50)
     await stream.read(1)
-    write({ node, table }, committed(10))
+    write({ node, table }, createCommittedRow(10))
     await clock.advance(50)
     assert.deepEqual(
       (await stream.read(2)).map(({ event }) => event),
@@ -290,7 +307,7 @@ describe('GET /v1/stream', () => {
   it('resumes after the lastEventId query parameter when there is no Last-Event-ID header', async (t) => {
     const { server, node, request } = await startApi(t)
     await openEarlierStream(t, server)
-    node.tell(...peers(3))
+    node.emit(...createPeerEvents(3))
     const stream = await openStream(t, { ...server, query: '?lastEventId=test-2' })
     assert.equal((await stream.read(1))[0]?.id, 'test-3')
     const other = await openStream(t, {
@@ -307,11 +324,11 @@ describe('GET /v1/stream', () => {
   it('starts with the next event, and sends the current event id first', async (t) => {
     const { server, node } = await startApi(t)
     await openEarlierStream(t, server)
-    node.tell(...peers(3))
+    node.emit(...createPeerEvents(3))
     const stream = await openStream(t, server)
     await stream.until(() => stream.lastEventId !== '')
     assert.equal(stream.lastEventId, 'test-3')
-    node.tell(peer(4))
+    node.emit(createPeerEvent(4))
     const [event] = await stream.read(1)
     assert.equal(event?.id, 'test-4')
   })
@@ -319,9 +336,9 @@ describe('GET /v1/stream', () => {
   it('resumes after Last-Event-ID without gaps', async (t) => {
     const { server, node } = await startApi(t)
     await openEarlierStream(t, server)
-    node.tell(...peers(5))
+    node.emit(...createPeerEvents(5))
     const stream = await openStream(t, { ...server, headers: { 'last-event-id': 'test-2' } })
-    node.tell(peer(6))
+    node.emit(createPeerEvent(6))
     const events = await stream.read(4)
     assert.deepEqual(
       events.map((event) => event.id),
@@ -333,7 +350,7 @@ describe('GET /v1/stream', () => {
     const { server, node, request } = await startApi(t, { limits: { events: 3 } })
     const contract = new Contract((await request('/openapi.json')).json())
     await openEarlierStream(t, server)
-    node.tell(...peers(5))
+    node.emit(...createPeerEvents(5))
     for (const lost of ['test-1', 'other-4', 'test-6', 'test-', 'nonsense', '\u00ff', 'test-99999999999999999999']) {
       const stream = await openStream(t, { ...server, headers: { 'last-event-id': lost } })
       const [reset] = await stream.read(1)
@@ -371,11 +388,11 @@ describe('GET /v1/stream', () => {
     await slow.until(() => slow.lastEventId !== '')
     slow.pause()
     const large = 'x'.repeat(20_000)
-    const dropped = (): boolean => counters.count('gp_http_streams_ended_total', { reason: 'slow' }) === 1
+    const wasDropped = (): boolean => counters.count('gp_http_streams_ended_total', { reason: 'slow' }) === 1
     let sent = 0
-    while (!dropped()) {
+    while (!wasDropped()) {
       assert.ok(sent < 5_000, 'the slow client is disconnected')
-      node.tell(healthEvent(large))
+      node.emit(createHealthEvent(large))
       sent += 1
       await quick.read(sent)
     }
@@ -390,10 +407,10 @@ describe('GET /v1/stream', () => {
     await stream.until(() => stream.lastEventId !== '')
     stream.pause()
     // More than the socket buffers of both ends hold.
-    node.tell(...Array.from({ length: 400 }, () => healthEvent('x'.repeat(50_000))))
-    const dropped = async (): Promise<boolean> =>
+    node.emit(...Array.from({ length: 400 }, () => createHealthEvent('x'.repeat(50_000))))
+    const wasDropped = async (): Promise<boolean> =>
       counters.count('gp_http_streams_ended_total', { reason: 'slow' }) === 1
-    await until(dropped, 'the client is disconnected')
+    await until(wasDropped, 'the client is disconnected')
   })
 
   it('limits the number of streams, in total and per client, and frees the slot of a closed stream', async (t) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { freePorts } from '../../helpers/ports.ts'
 import { startCommand } from '../../helpers/cli/child-process.ts'
-import { PYTHON, missingPython } from '../../helpers/client/python.ts'
+import { PYTHON, getPythonSkipReason } from '../../helpers/client/python.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { until } from '../../helpers/until.ts'
 
@@ -17,7 +17,7 @@ signal.signal(signal.SIGTERM, lambda *_: os.kill(child, signal.SIGTERM))
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 `
 
-describe('on a terminal that is paused with Ctrl-S', { skip: missingPython('pty', 'termios') }, () => {
+describe('on a terminal that is paused with Ctrl-S', { skip: getPythonSkipReason('pty', 'termios') }, () => {
   it('a process keeps running, and can be stopped', async (t) => {
     const port = await freePorts(1)
     const command = startCommand(t, ['simulate-prices', '--listen', `127.0.0.1:${port}`], {

@@ -13,15 +13,15 @@ import {
   SIGNERS,
   type ServedPrice,
   client,
-  faultyNode,
-  nodeWith,
-  proposal,
+  startFaultyNode,
+  startNodeWithRows,
+  createProposal,
   serve,
-  stoppedServer,
+  getClosedServerUrl,
 } from '../../helpers/client/price-nodes.ts'
 import { alice, attest, bob, carol, dave } from '../../helpers/protocol/statements.ts'
 import { TEST_CHAIN, nextVersion } from '../../helpers/agreements/members/version-chains.ts'
-import { provisionalStatement } from '../../helpers/api/test-api.ts'
+import { createProvisionalStatement } from '../../helpers/api/test-api.ts'
 
 const { latestPrice, watchPrices } = client
 
@@ -72,11 +72,14 @@ describe('latestPrice, against the test cases shared with the other clients', ()
 describe('latestPrice', () => {
   it("returns the median of all nodes' statements, with its signatures", async (t) => {
     const [low, middle, high] = [
-      proposal('3021.1', { proposer: bob }),
-      proposal('3021.455', { signers: [carol, alice, bob, dave] }),
-      proposal('3022', { proposer: carol }),
+      createProposal('3021.1', { proposer: bob }),
+      createProposal('3021.455', { signers: [carol, alice, bob, dave] }),
+      createProposal('3022', { proposer: carol }),
     ]
-    const nodes = [await nodeWith(t, low, proposal('1', { age: 1 })), await nodeWith(t, high, middle)]
+    const nodes = [
+      await startNodeWithRows(t, low, createProposal('1', { age: 1 })),
+      await startNodeWithRows(t, high, middle),
+    ]
     const found = await latestPrice('ETH-USD', { ...OPTIONS, nodes: nodes.map(({ server }) => server.url) })
     const { id, statement } = middle.attestation
     assert.deepEqual(
@@ -100,15 +103,15 @@ describe('latestPrice', () => {
 
   it('reports nodes without a valid price, and uses the other nodes', async (t) => {
     const [good, other] = [
-      await nodeWith(t, proposal('3021.455')),
-      await nodeWith(t, proposal('5', { network: 'other' })),
+      await startNodeWithRows(t, createProposal('3021.455')),
+      await startNodeWithRows(t, createProposal('5', { network: 'other' })),
     ]
-    const changed = await faultyNode(t, good, (json) => json.replace('"3021455', '"3121455'))
-    const page = await faultyNode(t, good, () => '<!doctype html>')
-    const stale = await nodeWith(t, proposal('4', { age: 9 }))
+    const changed = await startFaultyNode(t, good, (json) => json.replace('"3021455', '"3121455'))
+    const page = await startFaultyNode(t, good, () => '<!doctype html>')
+    const stale = await startNodeWithRows(t, createProposal('4', { age: 9 }))
     // The first is listed twice, and below a path.
-    const same = (await faultyNode(t, good)).url
-    const stopped = await stoppedServer()
+    const same = (await startFaultyNode(t, good)).url
+    const stopped = await getClosedServerUrl()
     const nodes = [same, `${same}/`, changed.url, page.url, other.server.url, stale.server.url, stopped]
     const { price, problems } = await latestPrice('ETH-USD', { ...OPTIONS, nodes })
     assert.equal(price, '3021.455')
@@ -123,22 +126,22 @@ describe('latestPrice', () => {
   it('derives the signers and the quorum from the versions that follow a pinned version', async (t) => {
     const [first] = TEST_CHAIN as [SignedVersion]
     const members = [alice, bob, carol, dave].map(({ address }) => ({ signer: address, name: '' }))
-    const { round } = proposal('1').attestation.statement
+    const { round } = createProposal('1').attestation.statement
     const next = nextVersion(first, { members, minimum: 4, firstRound: round }, [alice, bob, carol])
-    const old = await nodeWith(t, proposal('3021.455'))
+    const old = await startNodeWithRows(t, createProposal('3021.455'))
     old.node.chain = [first]
     const nodes = [old.server.url]
     const pinned = { pin: first.id, nodes }
     assert.equal((await latestPrice('ETH-USD', pinned)).price, '3021.455')
 
-    const { attestation, ...row } = proposal('1')
+    const { attestation, ...row } = createProposal('1')
     const retired = attest({ ...attestation.statement, round: (round - 1) as Round }, alice, bob, carol)
-    const dishonest = await nodeWith(t, { ...row, attestation: retired })
+    const dishonest = await startNodeWithRows(t, { ...row, attestation: retired })
     dishonest.node.chain = [first]
     await assert.rejects(latestPrice('ETH-USD', { ...pinned, nodes: [dishonest.server.url] }), { code: 'invalid' })
 
     // Another node knows that the members have raised the quorum since.
-    const current = await nodeWith(t, proposal('3022', { signers: [alice, bob, carol, dave] }))
+    const current = await startNodeWithRows(t, createProposal('3022', { signers: [alice, bob, carol, dave] }))
     current.node.chain = [first, next]
     const found = await latestPrice('ETH-USD', { ...pinned, nodes: [...nodes, current.server.url] })
     assert.deepEqual([found.price, found.network, found.signatures.length], ['3022', 'test-network', 4])
@@ -147,12 +150,17 @@ describe('latestPrice', () => {
       ['too-few-signers'],
     )
     await assert.rejects(latestPrice('ETH-USD', { ...pinned, pin: next.id }), { code: 'invalid' })
-    await assert.rejects(latestPrice('ETH-USD', { ...pinned, nodes: [await stoppedServer()] }), { code: 'unreachable' })
+    await assert.rejects(latestPrice('ETH-USD', { ...pinned, nodes: [await getClosedServerUrl()] }), {
+      code: 'unreachable',
+    })
   })
 
   it('rejects conflicting network versions, and reports which node serves which', async (t) => {
-    const { first, second, other } = contradictingVersions()
-    const [honest, dishonest] = [await nodeWith(t, proposal('3021.455')), await nodeWith(t, proposal('1'))]
+    const { first, second, other } = createConflictingVersions()
+    const [honest, dishonest] = [
+      await startNodeWithRows(t, createProposal('3021.455')),
+      await startNodeWithRows(t, createProposal('1')),
+    ]
     honest.node.chain = [first, second]
     dishonest.node.chain = [first, other]
     const nodes = [honest.server.url, dishonest.server.url]
@@ -171,7 +179,7 @@ describe('latestPrice', () => {
   })
 
   it('cannot be used without verification', async () => {
-    const valid = { ...OPTIONS, nodes: [await stoppedServer()] }
+    const valid = { ...OPTIONS, nodes: [await getClosedServerUrl()] }
     const wrong: readonly Partial<Record<keyof PriceOptions, unknown>>[] = [
       { signers: [] },
       { signers: undefined },
@@ -196,14 +204,14 @@ describe('latestPrice', () => {
 
 describe('watchPrices', () => {
   it('yields every round, including rounds missed during an interruption', async (t) => {
-    const [first, second, third, fourth] = [3, 2, 1, 0].map((age) => proposal(`${4 - age}`, { age })) as [
+    const [first, second, third, fourth] = [3, 2, 1, 0].map((age) => createProposal(`${4 - age}`, { age })) as [
       CommittedRow,
       CommittedRow,
       CommittedRow,
       CommittedRow,
     ]
-    const node = await nodeWith(t, first)
-    const { url, interrupt, resume } = await faultyNode(t, node)
+    const node = await startNodeWithRows(t, first)
+    const { url, interrupt, resume } = await startFaultyNode(t, node)
     const end = new AbortController()
     const options = { ...OPTIONS, nodes: [url], signal: end.signal, maxAgeMs: 3_600_000 }
     const prices = watchPrices('ETH-USD', options)
@@ -212,7 +220,7 @@ describe('watchPrices', () => {
 
     const waiting = next()
     node.table.rows = [second, first]
-    node.node.tell({ kind: 'written' })
+    node.node.emit({ kind: 'written' })
     assert.equal(await waiting, '2')
 
     interrupt()
@@ -234,8 +242,11 @@ describe('watchPrices', () => {
 
 describe('watchPrices with a pinned network version', () => {
   it('remembers the newest version, so that older conflicting versions do not stop it', async (t) => {
-    const { first, second, other } = contradictingVersions()
-    const [honest, dishonest] = [await nodeWith(t, proposal('1', { age: 1 })), await nodeWith(t)]
+    const { first, second, other } = createConflictingVersions()
+    const [honest, dishonest] = [
+      await startNodeWithRows(t, createProposal('1', { age: 1 })),
+      await startNodeWithRows(t),
+    ]
     honest.node.chain = [first, second]
     dishonest.node.chain = [first]
     const nodes = [honest.server.url, dishonest.server.url]
@@ -243,16 +254,16 @@ describe('watchPrices with a pinned network version', () => {
     assert.equal((await prices.next()).value?.price, '1')
     const waiting = prices.next()
     dishonest.node.chain = [first, other]
-    const next = proposal('2')
+    const next = createProposal('2')
     honest.table.rows = [next, ...honest.table.rows]
-    honest.node.tell({ kind: 'written' })
+    honest.node.emit({ kind: 'written' })
     assert.equal((await waiting).value?.price, '2')
     await prices.return()
   })
 })
 
 /** Two versions that alice, bob and carol have signed after the same one. */
-function contradictingVersions(): Readonly<Record<'first' | 'second' | 'other', SignedVersion>> {
+function createConflictingVersions(): Readonly<Record<'first' | 'second' | 'other', SignedVersion>> {
   const [first] = TEST_CHAIN as [SignedVersion]
   const signers = [alice, bob, carol]
   const second = nextVersion(first, { quietPeriod: 10_000, firstRound: 10 }, signers)
@@ -261,7 +272,7 @@ function contradictingVersions(): Readonly<Record<'first' | 'second' | 'other', 
 
 describe('watchPrices with provisional prices', () => {
   it('yields a price when it reaches a quorum, and again when it is written', async (t) => {
-    const { server, node, table } = await nodeWith(t, proposal('1', { age: 1 }))
+    const { server, node, table } = await startNodeWithRows(t, createProposal('1', { age: 1 }))
     const options = { ...OPTIONS, nodes: [server.url], maxAgeMs: 3_600_000, provisional: true }
     const prices = watchPrices('ETH-USD', options)
     const next = async (): Promise<unknown> => {
@@ -270,11 +281,11 @@ describe('watchPrices with provisional prices', () => {
     }
     assert.deepEqual(await next(), ['1', false])
 
-    const rows = [alice, bob, carol].map((proposer) => proposal('2', { proposer }))
-    node.getPendingStatements = () => rows.map(({ attestation }) => provisionalStatement(attestation))
+    const rows = [alice, bob, carol].map((proposer) => createProposal('2', { proposer }))
+    node.getPendingStatements = () => rows.map(({ attestation }) => createProvisionalStatement(attestation))
     const waiting = next()
     const [{ attestation: quorum } = assert.fail()] = rows
-    const { id, pair, round } = provisionalStatement(quorum)
+    const { id, pair, round } = createProvisionalStatement(quorum)
     const signed = {
       id,
       pair,
@@ -283,13 +294,13 @@ describe('watchPrices with provisional prices', () => {
       time: formatApiTime(Date.now()),
       ...toProvisionalFields(quorum),
     }
-    node.tell({ kind: 'signature', data: signed })
+    node.emit({ kind: 'signature', data: signed })
     assert.deepEqual(await waiting, ['2', true])
 
     const afterwards = next()
     node.getPendingStatements = () => []
     table.rows = [...rows, ...table.rows]
-    node.tell({ kind: 'written' })
+    node.emit({ kind: 'written' })
     assert.deepEqual(await afterwards, ['2', false])
     await prices.return()
   })
@@ -314,7 +325,7 @@ describe('the gossip-price-client package', () => {
     assert.ok(gzipSync(code).length < 35_000)
     assert.doesNotMatch(code.toString(), /\bimport\b|\brequire\(|WebAssembly/)
     const { latestPrice: latest } = (await import(file.href)) as typeof client
-    const { server } = await nodeWith(t, proposal('3021.455'))
+    const { server } = await startNodeWithRows(t, createProposal('3021.455'))
     assert.equal((await latest('ETH-USD', { ...OPTIONS, nodes: [server.url] })).price, '3021.455')
   })
 })

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import { describe, it } from 'node:test'
 import { startListening } from '../../../src/lib/http-server.ts'
 import { startForgetfulGateway } from '../../helpers/db/forgetful-gateway.ts'
-import { OPTIONS, client, nodeWith, proposal } from '../../helpers/client/price-nodes.ts'
+import { OPTIONS, client, startNodeWithRows, createProposal } from '../../helpers/client/price-nodes.ts'
 import { TEST_CHAIN } from '../../helpers/agreements/members/version-chains.ts'
 
 const { dailyPrices, latestPrice, priceAt, watchPrices } = client
@@ -18,7 +18,7 @@ function getErrorMessage(node: string): Promise<string> {
 
 describe('client requests', () => {
   it('are retried on a new connection after a gateway drops idle connections', async (t) => {
-    const node = await nodeWith(t, proposal('3021.455'))
+    const node = await startNodeWithRows(t, createProposal('3021.455'))
     const gateway = await startForgetfulGateway(t, node.server.url)
     for (const count of [1, 4, 2, 1]) {
       const requests = Array.from({ length: count }, () => latestPrice('ETH-USD', { ...options, nodes: [gateway.url] }))
@@ -62,7 +62,7 @@ describe('client requests', () => {
 
   it('work in browsers from 2022, which older phones still run', async (t) => {
     t.mock.method(URL, 'canParse', () => assert.fail('there is none'))
-    const node = await nodeWith(t, proposal('3021.455'))
+    const node = await startNodeWithRows(t, createProposal('3021.455'))
     assert.equal((await latestPrice('ETH-USD', { ...options, nodes: [node.server.url] })).price, '3021.455')
     await assert.rejects(latestPrice('ETH-USD', { ...options, nodes: ['node.example'] }), { code: 'options' })
   })

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { describe, it } from 'node:test'
 import { compileSources } from '../../../scripts/compile-contracts.ts'
 import { encodeSubmitCalldata } from '../../../src/protocol/proofs/price-calldata.ts'
-import { compiledContract } from '../../helpers/chain/compiled-contract.ts'
+import { readCompiledContract } from '../../helpers/chain/compiled-contract.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -19,8 +19,8 @@ import { TestChain, type TestContract } from '../../helpers/chain/test-chain.ts'
 
 const MAX_AGE_S = 1_800
 const LENDING = new URL('../../helpers/chain/Lending.sol', import.meta.url)
-const GossipPriceFeed = compiledContract('GossipPriceFeed')
-const ChainlinkAdapter = compiledContract('ChainlinkAdapter')
+const GossipPriceFeed = readCompiledContract('GossipPriceFeed')
+const ChainlinkAdapter = readCompiledContract('ChainlinkAdapter')
 
 interface Deployed {
   readonly chain: TestChain
@@ -46,12 +46,12 @@ describe('ChainlinkAdapter', () => {
     const { chain, feed, adapter } = await deploy()
     const { Lending } = await compileSources({ 'Lending.sol': await readFile(LENDING, 'utf8') })
     assert.ok(Lending)
-    const loanWith = async ({ address }: TestContract): Promise<unknown> =>
+    const readLargestLoan = async ({ address }: TestContract): Promise<unknown> =>
       (await chain.deploy(Lending, bob, [address])).read('largestLoan', 2n * 10n ** 18n)
     // 75 % of two times 3,021.455 dollars.
-    assert.equal(await loanWith(await adapter(8)), 4_532_182_500n)
+    assert.equal(await readLargestLoan(await adapter(8)), 4_532_182_500n)
     // Why it needs the adapter: 45 trillion dollars.
-    assert.equal(await loanWith(feed), 4_532_182_500n * 10n ** 10n)
+    assert.equal(await readLargestLoan(feed), 4_532_182_500n * 10n ** 10n)
   })
 
   it('scales the price to any number of decimals, and passes everything else through from the feed', async () => {

@@ -16,7 +16,7 @@ import type { Address } from '../../../src/protocol/address.ts'
 import { nobleSecp256k1 } from '../../../src/protocol/noble-secp256k1.ts'
 import { type PriceStatement, listSignatures } from '../../../src/protocol/statement.ts'
 import { encodeSubmitCalldata } from '../../../src/protocol/proofs/price-calldata.ts'
-import { compiledContract, metadataHash } from '../../helpers/chain/compiled-contract.ts'
+import { readCompiledContract, computeMetadataHash } from '../../helpers/chain/compiled-contract.ts'
 import { Document } from '../../helpers/documents.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
@@ -45,7 +45,7 @@ const HOUR_S = 3_600
 const ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141n
 
 const attest = attestBy(nobleSecp256k1)
-const GossipPriceFeed = compiledContract('GossipPriceFeed')
+const GossipPriceFeed = readCompiledContract('GossipPriceFeed')
 
 interface Feed {
   readonly chain: TestChain
@@ -54,11 +54,15 @@ interface Feed {
   readonly submit: (signed: PriceStatement, ...signers: readonly TestSigner[]) => Promise<bigint>
 }
 
-function sorted(signers: readonly TestSigner[]): Address[] {
+function sortAddresses(signers: readonly TestSigner[]): Address[] {
   return signers.map(({ address }) => address).toSorted()
 }
 
-async function deploy({ signers = sorted(SIGNERS), minimum = 3, interval = INTERVAL_MS / 1000 } = {}): Promise<Feed> {
+async function deploy({
+  signers = sortAddresses(SIGNERS),
+  minimum = 3,
+  interval = INTERVAL_MS / 1000,
+} = {}): Promise<Feed> {
   const chain = await TestChain.start(OBSERVED_AT / 1000 + 30)
   const parameters = ['test-network', 'ETH-USD', 'coinbase', interval, HOUR_S, signers, minimum]
   const feed = await chain.deploy(GossipPriceFeed, alice, parameters)
@@ -70,10 +74,10 @@ function toContractArguments(
   { price: value, observedAt, proposer }: PriceStatement,
   signatures: readonly Hex[],
 ): unknown[] {
-  return [value, BigInt(observedAt), proposer, signatures.map((signature) => compact(signature))]
+  return [value, BigInt(observedAt), proposer, signatures.map((signature) => toCompact(signature))]
 }
 
-function compact(signature: Hex): { readonly r: Hex; readonly vs: Hex } {
+function toCompact(signature: Hex): { readonly r: Hex; readonly vs: Hex } {
   const { r, yParityAndS } = signatureToCompactSignature(parseSignature(signature))
   return { r, vs: yParityAndS }
 }
@@ -87,12 +91,12 @@ describe('GossipPriceFeed', () => {
   it('and its adapter match the compiled JSON files that programs import', async () => {
     const contracts = await describeContracts()
     for (const name of ['GossipPriceFeed', 'ChainlinkAdapter'] as const) {
-      const { abi, bytecode } = compiledContract(name)
+      const { abi, bytecode } = readCompiledContract(name)
       const { metadata, abi: expected } = contracts[name] ?? assert.fail(name)
       assert.deepEqual(abi, expected)
       assert.ok(metadata.includes(`"version":"${compiler.version.slice(1)}"`), 'correct contracts/compiler.json')
       assert.ok(
-        bytecode.includes(metadataHash(metadata)),
+        bytecode.includes(computeMetadataHash(metadata)),
         `run npm run -s contracts -- ${name} > contracts/${name}.json`,
       )
     }
@@ -136,8 +140,8 @@ describe('GossipPriceFeed', () => {
   it('rejects a minimum that is not more than half of the signers', async () => {
     for (const minimum of [1, 2]) await assert.rejects(deploy({ minimum }), /InvalidSigners/)
     const { feed } = await deploy()
-    await assert.rejects(feed.send(alice, 'setSigners', sorted(testSigners(6)), 3), /InvalidSigners/)
-    await feed.send(alice, 'setSigners', sorted(testSigners(5)), 3)
+    await assert.rejects(feed.send(alice, 'setSigners', sortAddresses(testSigners(6)), 3), /InvalidSigners/)
+    await feed.send(alice, 'setSigners', sortAddresses(testSigners(5)), 3)
   })
 
   it('accepts a price with the minimum number of listed signers, regardless of who else signed', async () => {
@@ -152,7 +156,7 @@ describe('GossipPriceFeed', () => {
     const valid = statement()
     const [first, second, third] = sign(valid, alice, bob, carol) as [Hex, Hex, Hex]
     const flipped = `${third.slice(0, -2)}${third.endsWith('1b') ? '1c' : '1b'}` as Hex
-    const signedAs = (change: Partial<PriceStatement>) => sign(statement(change), alice, bob, carol)
+    const signChanged = (change: Partial<PriceStatement>) => sign(statement(change), alice, bob, carol)
     const invalid: Readonly<Record<string, readonly Hex[]>> = {
       none: [],
       'too few': [first, second],
@@ -162,13 +166,13 @@ describe('GossipPriceFeed', () => {
       'another v': [first, second, flipped],
       // No point of the curve has x = 5, so ecrecover fails.
       'a signature of nobody': [first, second, `0x${'5'.padStart(64, '0')}${third.slice(66)}`],
-      'another network': signedAs({ network: 'other-network' }),
-      'another pair': signedAs({ pair: 'BTC-USD' }),
-      'another source': signedAs({ source: 'kraken' }),
-      'another price': signedAs({ price: price('3021.456') }),
-      'another time': signedAs({ observedAt: OBSERVED_AT + 1 }),
-      'another proposer': signedAs({ proposer: bob.address }),
-      'another round': signedAs({ round: (valid.round + 1) as PriceStatement['round'] }),
+      'another network': signChanged({ network: 'other-network' }),
+      'another pair': signChanged({ pair: 'BTC-USD' }),
+      'another source': signChanged({ source: 'kraken' }),
+      'another price': signChanged({ price: price('3021.456') }),
+      'another time': signChanged({ observedAt: OBSERVED_AT + 1 }),
+      'another proposer': signChanged({ proposer: bob.address }),
+      'another round': signChanged({ round: (valid.round + 1) as PriceStatement['round'] }),
     }
     for (const [kind, signatures] of Object.entries(invalid)) {
       await assert.rejects(
@@ -200,46 +204,46 @@ describe('GossipPriceFeed', () => {
       await recoverAddress({ hash: id, signature: { r, s: numberToHex(high), yParity: 0 } })
     ).toLowerCase()
     const { feed } = await deploy({ signers: [signer as Address], minimum: 1 })
-    const submitted = (vs: bigint) => {
+    const verifyWithVs = (vs: bigint) => {
       const [value, observedAt, proposer] = toContractArguments(signed, [])
       return feed.read('verify', value, observedAt, proposer, [{ r, vs: numberToHex(vs, { size: 32 }) }])
     }
-    await assert.rejects(submitted(high), /TooFewSigners/)
-    assert.equal(await submitted((1n << 255n) | (ORDER - high)), id)
+    await assert.rejects(verifyWithVs(high), /TooFewSigners/)
+    assert.equal(await verifyWithVs((1n << 255n) | (ORDER - high)), id)
   })
 
   it('rejects old and future timestamps, timestamps in seconds, and rounds that are not newer', async () => {
     const { chain, feed, submit } = await deploy()
     const quorum = [alice, bob, carol]
-    const at = (observedAt: number) => submit(statement({ observedAt }), ...quorum)
+    const submitAt = (observedAt: number) => submit(statement({ observedAt }), ...quorum)
     const now = chain.time * 1000
-    await assert.rejects(at(now + 60_001), /InFuture/)
-    await assert.rejects(at(now - HOUR_S * 1000 - 1), /TooOld/)
-    await assert.rejects(at(chain.time), /TooOld/)
+    await assert.rejects(submitAt(now + 60_001), /InFuture/)
+    await assert.rejects(submitAt(now - HOUR_S * 1000 - 1), /TooOld/)
+    await assert.rejects(submitAt(chain.time), /TooOld/)
 
-    await at(now + 60_000)
+    await submitAt(now + 60_000)
     // Readers subtract the time from that of the block.
     const [round, , , updatedAt] = (await feed.read('latestRoundData')) as readonly bigint[]
     assert.equal(updatedAt, BigInt(chain.time))
-    await assert.rejects(at(now + 60_000), new RegExp(`NotNewer\\(${round}, ${round}\\)`))
-    await assert.rejects(at(now - INTERVAL_MS), /NotNewer/)
+    await assert.rejects(submitAt(now + 60_000), new RegExp(`NotNewer\\(${round}, ${round}\\)`))
+    await assert.rejects(submitAt(now - INTERVAL_MS), /NotNewer/)
     const past = statement({ observedAt: now - INTERVAL_MS * 1_000 })
     const proof = toContractArguments(past, sign(past, ...quorum))
     assert.equal(await feed.read('verify', ...proof), attest(past).id)
 
     chain.time += INTERVAL_MS / 1000
-    await at(chain.time * 1000)
+    await submitAt(chain.time * 1000)
   })
 
   it('lets only its owner replace the signers, and keeps the stored price', async () => {
     const { chain, feed, submit } = await deploy()
     await submit(statement(), alice, bob, carol)
     const signers = [bob, carol, dave, ...testSigners(6).slice(4)]
-    await assert.rejects(feed.send(bob, 'setSigners', sorted(signers), 3), /NotOwner/)
-    await feed.send(alice, 'setSigners', sorted(signers), 4)
+    await assert.rejects(feed.send(bob, 'setSigners', sortAddresses(signers), 3), /NotOwner/)
+    await feed.send(alice, 'setSigners', sortAddresses(signers), 4)
     assert.deepEqual(
       ((await feed.read('signers')) as readonly string[]).map((address) => address.toLowerCase()),
-      sorted(signers),
+      sortAddresses(signers),
     )
     assert.equal(await feed.read('minimum'), 4n)
     assert.equal(await feed.read('latestPrice', 60n), statement().price)
@@ -250,7 +254,7 @@ describe('GossipPriceFeed', () => {
     await submit(next, ...signers)
 
     const zero = `0x${'00'.repeat(20)}` as Address
-    const [first = zero, second = zero] = sorted(signers)
+    const [first = zero, second = zero] = sortAddresses(signers)
     const invalid = [[], [first], [second, first], [first, first], [zero, first]]
     for (const list of invalid) await assert.rejects(feed.send(alice, 'setSigners', list, 2), /InvalidSigners/)
     await assert.rejects(feed.send(alice, 'setSigners', [first, second], 0), /InvalidSigners/)
@@ -261,16 +265,18 @@ describe('GossipPriceFeed', () => {
     await assert.rejects(feed.send(bob, 'transferOwnership', bob.address), /NotOwner/)
     await feed.send(alice, 'transferOwnership', bob.address)
     await assert.rejects(feed.send(carol, 'acceptOwnership'), /NotOwner/)
-    await feed.send(alice, 'setSigners', sorted(SIGNERS), 3)
+    await feed.send(alice, 'setSigners', sortAddresses(SIGNERS), 3)
     await feed.send(bob, 'acceptOwnership')
-    await assert.rejects(feed.send(alice, 'setSigners', sorted(SIGNERS), 3), /NotOwner/)
-    await feed.send(bob, 'setSigners', sorted(SIGNERS), 3)
+    await assert.rejects(feed.send(alice, 'setSigners', sortAddresses(SIGNERS), 3), /NotOwner/)
+    await feed.send(bob, 'setSigners', sortAddresses(SIGNERS), 3)
   })
 
   it('uses the documented amount of gas', async () => {
-    for (const [signatures = '', signers = '', documented = ''] of new Document('docs/contracts.md').table('## Gas')) {
+    for (const [signatures = '', signers = '', documented = ''] of new Document('docs/contracts.md').getTable(
+      '## Gas',
+    )) {
       const all = testSigners(Number(signers))
-      const { submit } = await deploy({ signers: sorted(all), minimum: Number(signatures) })
+      const { submit } = await deploy({ signers: sortAddresses(all), minimum: Number(signatures) })
       const gas = Number(await submit(statement(), ...all.slice(0, Number(signatures))))
       const expected = Number(documented.replaceAll(',', ''))
       assert.ok(Math.abs(gas / expected - 1) < 0.02, `${signatures} of ${signers} signers: ${gas}`)

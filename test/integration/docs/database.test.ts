@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { Document, quoted, unquoted } from '../../helpers/documents.ts'
+import { Document, findCodeSpans, stripBackticks } from '../../helpers/documents.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
@@ -42,9 +42,9 @@ function readDocumentedColumns(relation: string): string[][] {
     })
   }
 
-  return manual.table(heading).map(([name, type, description]) => {
+  return manual.getTable(heading).map(([name, type, description]) => {
     assert.ok(description, `${relation}.${name} has no description`)
-    return [unquoted(name), unquoted(type)]
+    return [stripBackticks(name), stripBackticks(type)]
   })
 }
 
@@ -52,7 +52,9 @@ describe('the schema reference in docs/database.md', () => {
   it('lists every table and view', async (t) => {
     const database = await createTestDatabase(t)
     const relations = await database.query<Relation>(RELATIONS_QUERY)
-    const documented = manual.table('## Tables\n').map(([link = '', kind]) => [quoted(link)[0], kind] as const)
+    const documented = manual
+      .getTable('## Tables\n')
+      .map(([link = '', kind]) => [findCodeSpans(link)[0], kind] as const)
     assert.deepEqual(new Map(documented), new Map(relations.map(({ name, kind }) => [name, kind])))
   })
 

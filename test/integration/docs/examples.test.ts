@@ -7,8 +7,8 @@ import { promisify } from 'node:util'
 import { ROOT } from '../../helpers/documents.ts'
 import { freePorts } from '../../helpers/ports.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
-import { missingPython, runPython } from '../../helpers/client/python.ts'
-import { roundThatLasts } from '../../helpers/cluster/round-length.ts'
+import { getPythonSkipReason, runPython } from '../../helpers/client/python.ts'
+import { chooseLongRoundLength } from '../../helpers/cluster/round-length.ts'
 import { NodeNetwork } from '../../helpers/cluster/running-node.ts'
 import { alice, bob, carol } from '../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
@@ -16,14 +16,14 @@ import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 describe('the examples', { timeout: 300_000 }, () => {
   it('run in an empty directory after installing the packages that they list', async (t) => {
     const database = await createTestDatabase(t)
-    const env = { GP_FETCHPRICEINTERVAL: `${roundThatLasts()}`, GP_QUIETPERIOD: '1' }
+    const env = { GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}`, GP_QUIETPERIOD: '1' }
     const nodes = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 3, env })
     nodes.coinbase.setPrice('ETH-USD', '2500')
-    const first = await nodes.node('node1', { GP_HTTPADDR: '127.0.0.1:0' })
+    const first = await nodes.startNode('node1', { GP_HTTPADDR: '127.0.0.1:0' })
     const others = await Promise.all(
-      ['node2', 'node3'].map((name) => nodes.node(name, { GP_BOOTSTRAPADDR: first.address })),
+      ['node2', 'node3'].map((name) => nodes.startNode(name, { GP_BOOTSTRAPADDR: first.address })),
     )
-    await nodes.committed([first, ...others], 1)
+    await nodes.waitForCommits([first, ...others], 1)
     const settings = { NODES: first.httpUrl ?? '', SIGNERS: nodes.signers.join(','), NETWORK: 'test-network' }
     const PATH = `${dirname(process.execPath)}${delimiter}${process.env['PATH']}`
     const variables = { ...settings, PATH, INTERVAL: env.GP_FETCHPRICEINTERVAL }
@@ -53,18 +53,18 @@ describe('the examples', { timeout: 300_000 }, () => {
     await assert.rejects(run(node, ['invoice.js', '12,50']), /12,50 .* such as 12\.50/)
     assert.match(await run(node, ['--test', 'feed.test.js']), /pass 1$/m)
 
-    const receipts = async (): Promise<readonly string[]> =>
+    const listReceipts = async (): Promise<readonly string[]> =>
       (await readdir(cwd)).filter((name) => name.endsWith('.html'))
     const strangers = { SIGNERS: [alice, bob, carol].map(({ address }) => address).join(',') }
     await assert.rejects(run('sh', ['receipt.sh'], strangers), /not verified/)
-    assert.deepEqual(await receipts(), [])
+    assert.deepEqual(await listReceipts(), [])
     assert.match(
       await run('sh', ['receipt.sh']),
       /html: valid: ETH-USD 2500 at .* 3 of your signers; without an independent timestamp/m,
     )
-    assert.equal((await receipts()).length, 1)
+    assert.equal((await listReceipts()).length, 1)
 
-    const missing = missingPython('eth_account', 'pandas', 'openpyxl')
+    const missing = getPythonSkipReason('eth_account', 'pandas', 'openpyxl')
     if (missing !== false) return t.diagnostic(`the notebook was not run: it ${missing}`)
     const code = await readFile(join(cwd, 'prices.ipynb'), 'utf8')
     const results = 'print(hours.close.iloc[-1], days.close.iloc[-1], payments.value.iloc[0])'

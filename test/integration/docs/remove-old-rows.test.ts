@@ -75,7 +75,7 @@ describe('removing old rows', { skip, timeout: 480_000 }, () => {
     const [, history = ''] = /^ +GP_HISTORY=(\d+)$/m.exec(SECTION) ?? assert.fail('the manual sets GP_HISTORY')
     const env = { GP_SIGNERS: SIGNERS.join(), GP_HISTORY: history, GP_SYNCINTERVAL: '2', GP_HTTPADDR: '127.0.0.1:0' }
     const nodes = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env })
-    const node = await nodes.node('node')
+    const node = await nodes.startNode('node')
     const { httpUrl = '' } = node
     await nodes.until(async () => (await fetch(`${httpUrl}/v1/days/index.json`)).ok, 'the node serves signed days')
 
@@ -135,7 +135,7 @@ describe('removing old rows', { skip, timeout: 480_000 }, () => {
     const onlyAtPeer = priceRow({ observedAt: (TODAY - 80) * DAY_MS, proposer: carol.address })
     const deleted = priceRow({ observedAt: (firstKeptDay - 1) * DAY_MS })
     await openPriceTable(peerDatabase).write([onlyAtPeer, deleted])
-    const peer = await nodes.node('peer', {
+    const peer = await nodes.startNode('peer', {
       GP_DATABASEURL: peerDatabase.url,
       GP_HISTORY: 'all',
       GP_BOOTSTRAPADDR: node.address,

@@ -17,27 +17,32 @@ import { equalBytes, toHex } from '../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../src/protocol/noble-secp256k1.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
 import { responders } from '../../helpers/core/sources/coinbase-mock.ts'
-import { floodUntilBanned, memoryInUse, newMessage, withUnlistedSigners } from '../../helpers/p2p/hostile-flood.ts'
+import {
+  floodUntilBanned,
+  measureMemory,
+  createForgedMessage,
+  withUnlistedSigners,
+} from '../../helpers/p2p/hostile-flood.ts'
 import {
   type HonestNode,
   TOPICS,
   UNPRICED_PAIR,
   announceSignerPeer,
-  bannedPeers,
+  countBannedPeers,
   openHostileNetwork,
-  statusNaming,
+  createStatusForPeer,
   takeExpectedErrors,
-  validatedMessages,
+  countValidatedMessages,
   waitUntilConnected,
 } from '../../helpers/p2p/hostile-network.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
 import type { RawPeer } from '../../helpers/p2p/raw-peer.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
 import { requestWithRetry } from '../../helpers/api/request-with-retry.ts'
-import { roundThatLasts } from '../../helpers/cluster/round-length.ts'
-import { type TableRow, prove, tableRows } from '../../helpers/protocol/row-proof.ts'
+import { chooseLongRoundLength } from '../../helpers/cluster/round-length.ts'
+import { type TableRow, prove, readTableRows } from '../../helpers/protocol/row-proof.ts'
 import { attest, price, testSigner, testSigners } from '../../helpers/protocol/statements.ts'
-import { message } from '../../helpers/core/test-inbox.ts'
+import { encodeMessage } from '../../helpers/core/test-inbox.ts'
 
 /** Differs from the price that honest nodes observe: they do not co-sign it. */
 const DEVIATING_PRICE = price('2500')
@@ -50,7 +55,7 @@ const MEMORY_LIMIT_BYTES = 48 * 1024 * 1024
 const ATTEMPTS_LIMIT = 100
 
 /** Opens a connection that sends nothing. */
-async function silentSocket({ address }: HonestNode): Promise<Socket> {
+async function openSilentSocket({ address }: HonestNode): Promise<Socket> {
   const [, , host = '', , port = ''] = address.split('/')
   const socket = connect(Number(port), host)
   socket.on('error', () => undefined)
@@ -92,7 +97,7 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
     const [alice, bob, carol, dave, erin, grace] = insiders
     assert.ok(alice && bob && carol && dave && erin && grace)
     const hostile = await openHostileNetwork(t, {
-      intervalMs: roundThatLasts() * 1_000,
+      intervalMs: chooseLongRoundLength() * 1_000,
       insiders,
       envByNode: { node1: { GP_HTTPADDR: '127.0.0.1:0' }, node4: { GP_QUIETPERIOD: '2' } },
     })
@@ -109,16 +114,16 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
     ])
     // A late signature is attributed to the signer whose peer sends it.
     await announceSignerPeer(hostile, { peer: listener, signer: grace })
-    const sockets = await Promise.all(nodes.map(silentSocket))
-    const received = (bytes: Uint8Array): boolean => listener.received.some((other) => equalBytes(other, bytes))
+    const sockets = await Promise.all(nodes.map(openSilentSocket))
+    const wasReceived = (bytes: Uint8Array): boolean => listener.received.some((other) => equalBytes(other, bytes))
     const untilCommitted = (...statements: readonly Attestation[]): Promise<readonly TableRow[]> =>
       network.until(async () => {
-        const rows = await tableRows(databaseUrl)
+        const rows = await readTableRows(databaseUrl)
         return statements.every(({ id }) => rows.some((row) => row.id === id)) && rows
       }, 'valid statements are committed')
     const readIds = async (table: string): Promise<readonly string[]> =>
       (await query<{ id: string }>(databaseUrl, `SELECT id FROM ${table} ORDER BY id`)).map(({ id }) => id)
-    const isBannedFor = (reason: string) => (): boolean => bannedPeers(node1, reason) === 1
+    const isBannedFor = (reason: string) => (): boolean => countBannedPeers(node1, reason) === 1
 
     // The round already has a price, so honest nodes may find these too late to co-sign. They bring their own quorum.
     const good = attest(hostile.statement(alice), alice, bob, carol)
@@ -130,37 +135,37 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
         const forged = attest(hostile.statement(carol), UNLISTED_SIGNER)
         const invalid = {
           malformed: Uint8Array.of(0xff, 0xff, 0xff),
-          'proposer-signature': message([forged]),
-          'wrong-network': message([valid], { network: 'another' }),
+          'proposer-signature': encodeMessage([forged]),
+          'wrong-network': encodeMessage([valid], { network: 'another' }),
         }
         for (const bytes of Object.values(invalid)) await dishonest.publish(bytes)
         for (const code of Object.keys(invalid)) {
-          const isCounted = (): boolean => nodes.every((node) => validatedMessages(node, { codes: [code] }) > 0)
+          const isCounted = (): boolean => nodes.every((node) => countValidatedMessages(node, { codes: [code] }) > 0)
           await network.until(isCounted, `a message is counted as ${code}`)
         }
-        const mixed = message([good, attest(hostile.statement(alice, { pair: 'LTC-USD' }), alice)])
+        const mixed = encodeMessage([good, attest(hostile.statement(alice, { pair: 'LTC-USD' }), alice)])
         await listener.publish(mixed)
-        for (let attempt = 0; attempt < 20; attempt++) await listener.publish(message([valid], { attempt }))
+        for (let attempt = 0; attempt < 20; attempt++) await listener.publish(encodeMessage([valid], { attempt }))
         const rows = await untilCommitted(good, valid)
         for (const row of rows) assert.ok((await prove(row)).length >= 3)
         const forwarded = listener.receivedOn(TOPICS.prices).flatMap((bytes) => PriceMessage.decode(bytes).attestations)
         const [signature = assert.fail()] = good.signatures.values()
         assert.ok(forwarded.some(({ signatures: [first] }) => first !== undefined && equalBytes(first, signature)))
         assert.ok(forwarded.every(({ pair }) => pair === 'ETH-USD'))
-        for (const bytes of Object.values(invalid)) assert.ok(!received(bytes))
-        const commits = ({ logger }: HonestNode): number =>
+        for (const bytes of Object.values(invalid)) assert.ok(!wasReceived(bytes))
+        const countCommits = ({ logger }: HonestNode): number =>
           logger.lines.filter(({ message: line, facts }) => line.startsWith('committed: ') && facts['id'] === valid.id)
             .length
-        await network.until(() => nodes.every((node) => commits(node) > 0), 'every node knows the row')
+        await network.until(() => nodes.every((node) => countCommits(node) > 0), 'every node knows the row')
         assert.ok(
-          nodes.every((node) => commits(node) === 1),
+          nodes.every((node) => countCommits(node) === 1),
           'a repeated statement is committed once',
         )
       },
     )
 
     await t.test('a signature that arrives after its row was committed is reported as late, and counted', async () => {
-      await listener.publish(message([attest(valid.statement, bob, grace)]))
+      await listener.publish(encodeMessage([attest(valid.statement, bob, grace)]))
       const { httpUrl = assert.fail() } = node1
       const late = await network.until(async () => {
         const explanation = (await requestWithRetry(httpUrl, `/v1/statements/${valid.id}/why`)).json() as Explanation
@@ -176,9 +181,9 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
       async () => {
         const contested = [attest(hostile.statement(dave), dave)]
         contested.push(attest(hostile.statement(dave, { price: SIMILAR_PRICE }), dave))
-        await listener.publish(message(contested))
+        await listener.publish(encodeMessage(contested))
         // Messages that arrive over several paths are counted once.
-        const refusals = (): ReadonlySet<string> =>
+        const getRefusals = (): ReadonlySet<string> =>
           new Set(
             listener
               .receivedOn(TOPICS.refusals)
@@ -186,13 +191,13 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
               .filter(({ reason }) => reason === 'slot-contested')
               .map(({ signature }) => toHex(signature)),
           )
-        await network.until(() => refusals().size === 2 * nodes.length, 'all nodes refuse both statements')
+        await network.until(() => getRefusals().size === 2 * nodes.length, 'all nodes refuse both statements')
 
         // Three signers are a quorum, also if they are dishonest.
         const disputed = [DEVIATING_PRICE, price('2501')].map((deviatingPrice) =>
           attest(hostile.statement(erin, { price: deviatingPrice }), erin, alice, bob),
         )
-        for (const one of disputed) await listener.publish(message([one]))
+        for (const one of disputed) await listener.publish(encodeMessage([one]))
         const [first] = await network.until(async () => {
           const ids = await readIds('equivocations')
           return ids.length > 0 && ids
@@ -232,7 +237,7 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
         const warning = `${node4.signer} uses different network settings, which must be the same on all nodes: GP_QUIETPERIOD is 2 s there, 1 s here`
         await network.until(() => node1.logger.at('warn').includes(warning), 'other settings are reported')
         const key = await loadSigningKey({ kind: 'data-dir', directory: node4.dataDir }, new RecordingLogger())
-        await listener.publish(statusNaming(hostile, { peer: listener, signer: key }), TOPICS.status)
+        await listener.publish(createStatusForPeer(hostile, { peer: listener, signer: key }), TOPICS.status)
         const shared = /^another process signs with this node's key 0x\w{40}: stop one of the two/
         await network.until(() => node4.line('error', shared) ?? false, 'the node reports it')
         takeExpectedErrors(node4, shared)
@@ -241,36 +246,38 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
     )
 
     await t.test('a signer that sends invalid messages is put on probation, and is still heard', async () => {
-      const countRejected = () => validatedMessages(node1, { codes: ['empty'] })
+      const countRejected = () => countValidatedMessages(node1, { codes: ['empty'] })
       // Five are enough for a ban, and also for gossipsub to stop reading from a peer. But node4's key may still claim this peer
       // too, which doubles its allowance.
       for (let attempt = 1; attempt <= 12; attempt++) {
-        await listener.publish(message([], { attempt }))
+        await listener.publish(encodeMessage([], { attempt }))
         await network.until(() => countRejected() === attempt, 'the message is rejected')
       }
       assert.equal(node1.counters.count('gp_peer_probations_total', { reason: 'lies' }), 1)
-      assert.equal(bannedPeers(node1), 0)
+      assert.equal(countBannedPeers(node1), 0)
       assert.ok(listener.connections().some(({ remotePeer }) => node1.address.endsWith(String(remotePeer))))
     })
 
     await t.test('unknown peers are banned for wasted signatures, malformed requests and floods', async () => {
       const known = attest(hostile.statement(carol, { price: DEVIATING_PRICE }), carol)
-      await listener.publish(message([known]))
+      await listener.publish(encodeMessage([known]))
       await untilBanned(wasteful, isBannedFor('waste'), async () => {
-        const before = validatedMessages(node1)
+        const before = countValidatedMessages(node1)
         await wasteful.publish(withUnlistedSigners([known], 15))
         await network.until(
-          () => validatedMessages(node1) > before || wasteful.connected() === 0,
+          () => countValidatedMessages(node1) > before || wasteful.connected() === 0,
           'the message is validated',
         )
       })
       await untilBanned(malformed, isBannedFor('lies'), () =>
         Promise.all(malformed.connections().map(sendMalformedRequests)),
       )
-      const memoryBefore = memoryInUse()
+      const memoryBefore = measureMemory()
       const unlisted = attest(hostile.statement(UNLISTED_SIGNER), UNLISTED_SIGNER)
-      await untilBanned(flooding, isBannedFor('flood'), () => floodUntilBanned(flooding, () => newMessage(unlisted)))
-      const grownBytes = memoryInUse() - memoryBefore
+      await untilBanned(flooding, isBannedFor('flood'), () =>
+        floodUntilBanned(flooding, () => createForgedMessage(unlisted)),
+      )
+      const grownBytes = measureMemory() - memoryBefore
       assert.ok(grownBytes < MEMORY_LIMIT_BYTES, `memory has grown by ${grownBytes} bytes`)
       for (const peer of [wasteful, malformed, flooding]) {
         await peer.reconnect().catch(() => undefined)
@@ -284,14 +291,14 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
         network.coinbase.setPrice(UNPRICED_PAIR, '2800')
         network.coinbase.always(responders.ok())
         const honest = attest(hostile.statement(grace, { pair: UNPRICED_PAIR, price: price('2800') }), grace)
-        await listener.publish(message([honest]))
+        await listener.publish(encodeMessage([honest]))
         const rows = await untilCommitted(honest)
         await Promise.all(rows.map(prove))
         assert.ok(rows.every(({ proposer }) => proposer !== UNLISTED_SIGNER.address))
         await network.until(() => sockets.every(({ destroyed }) => destroyed), 'silent connections are closed')
         await network.until(() => nodes.every((node) => node.readiness().length === 0), 'every node is ready')
         assert.deepEqual(
-          nodes.map((node) => bannedPeers(node)),
+          nodes.map((node) => countBannedPeers(node)),
           [3, 0, 0, 0],
           'no other peer with this address is banned',
         )

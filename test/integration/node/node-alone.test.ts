@@ -9,8 +9,8 @@ import { toSentence } from '../../../src/lib/text.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
 import { type Responder, responders } from '../../helpers/core/sources/coinbase-mock.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
-import { roundThatLasts } from '../../helpers/cluster/round-length.ts'
-import { prove, tableRows } from '../../helpers/protocol/row-proof.ts'
+import { chooseLongRoundLength } from '../../helpers/cluster/round-length.ts'
+import { prove, readTableRows } from '../../helpers/protocol/row-proof.ts'
 import { type ObservedNode, NodeNetwork } from '../../helpers/cluster/running-node.ts'
 import { openSmallDisk } from '../../helpers/cluster/small-disk.ts'
 import { alice } from '../../helpers/protocol/statements.ts'
@@ -30,7 +30,7 @@ async function openAlone(t: TestContext, env: Environment): Promise<Alone> {
   return { database, network }
 }
 
-function proposed({ counters }: ObservedNode): number {
+function countProposals({ counters }: ObservedNode): number {
   return counters.count('gp_statements_proposed_total', { pair: 'ETH-USD' })
 }
 
@@ -50,14 +50,14 @@ async function isSigning({ httpUrl }: ObservedNode): Promise<boolean> {
 describe('a node whose own signature is a quorum', { timeout: 480_000, concurrency: true }, () => {
   it('commits a row for each pair, with one price request for each base currency', async (t) => {
     const { database, network } = await openAlone(t, {
-      GP_FETCHPRICEINTERVAL: `${roundThatLasts()}`,
+      GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}`,
       GP_PAIRS: 'ETH-USD,ETH-EUR,BTC-USD',
     })
     network.coinbase.setPrice('BTC-USD', '60123.45')
-    const node = await network.node('node1')
+    const node = await network.startNode('node1')
     assert.ok(node.line('warn', /^this network is open: .*GP_SIGNERS/))
-    await network.committed([node], 3)
-    const rows = (await tableRows(database.url)).toSorted((a, b) => (a.pair < b.pair ? -1 : 1))
+    await network.waitForCommits([node], 3)
+    const rows = (await readTableRows(database.url)).toSorted((a, b) => (a.pair < b.pair ? -1 : 1))
     await Promise.all(rows.map(prove))
     assert.deepEqual(
       rows.map(({ pair, price }) => [pair, price]),
@@ -70,7 +70,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     assert.equal(rows[1]?.observedAt, rows[2]?.observedAt, 'both prices are from one response')
     assert.deepEqual(network.coinbase.requests.map(({ base }) => base).toSorted(), ['BTC', 'ETH'])
 
-    const other = await network.node('other', { GP_FETCHPRICEINTERVAL: '60' })
+    const other = await network.startNode('other', { GP_FETCHPRICEINTERVAL: '60' })
     const { message } = await network.waitForFatalError(other)
     assert.match(message, / \d+ s, .* 60 s\. Set GP_FETCHPRICEINTERVAL to \d+,/)
   })
@@ -86,31 +86,34 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
       Object.entries(failures).map(async ([name, { responder, reason }]) => {
         const coinbase = await network.addPriceServer()
         coinbase.always(responder)
-        const node = await network.node(name, { GP_NETWORK: name, GP_PRICEURL: coinbase.url })
+        const node = await network.startNode(name, { GP_NETWORK: name, GP_PRICEURL: coinbase.url })
         // Not necessarily the first warning: on a busy machine a response may be too late.
         const warning = new RegExp(`^coinbase .*${reason}.* ETH-USD `)
         await network.until(() => node.line('warn', warning) ?? false, `${name} warns`)
-        const missed = (): boolean => node.counters.count('gp_rounds_missed_total', { pair: 'ETH-USD' }) >= 1
-        await network.until(() => missed() && coinbase.requests.length >= 2, `${name} retries, and a round is missed`)
-        assert.equal(proposed(node), 0, name)
+        const hasMissedRound = (): boolean => node.counters.count('gp_rounds_missed_total', { pair: 'ETH-USD' }) >= 1
+        await network.until(
+          () => hasMissedRound() && coinbase.requests.length >= 2,
+          `${name} retries, and a round is missed`,
+        )
+        assert.equal(countProposals(node), 0, name)
         coinbase.always(responders.ok())
-        await network.committed([node], 1)
+        await network.waitForCommits([node], 1)
       }),
     )
-    for (const row of await tableRows(database.url)) {
+    for (const row of await readTableRows(database.url)) {
       await prove(row)
       assert.equal(row.price, '3021.455000000000000000')
     }
   })
 
   it('is never ready with a wrong price URL or an unreachable database', async (t) => {
-    const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: `${roundThatLasts()}` })
+    const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}` })
     const mistakes = [
       { name: 'price-url', env: { GP_PRICEURL: 'http://127.0.0.1:1' }, cause: /^No price .* since / },
       { name: 'database', env: { GP_DATABASEURL: 'postgres://127.0.0.1:1/prices' }, cause: /^The database table / },
     ]
     for (const { name, env, cause } of mistakes) {
-      const node = await network.node(name, { GP_NETWORK: name, ...env })
+      const node = await network.startNode(name, { GP_NETWORK: name, ...env })
       await network.until(() => {
         assert.notDeepEqual(node.readiness(), [], name)
         return node.readiness().some((reason) => cause.test(reason))
@@ -119,10 +122,10 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
   })
 
   it('passes the signing check in the same round after a restart, unless it has lost its signing history', async (t) => {
-    const env = { GP_FETCHPRICEINTERVAL: `${roundThatLasts()}`, GP_HTTPADDR: '127.0.0.1:0' }
+    const env = { GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}`, GP_HTTPADDR: '127.0.0.1:0' }
     const { network } = await openAlone(t, env)
     const dataDir = await temporaryDirectory(t)
-    const start = () => network.node('node1', { GP_DATADIR: dataDir })
+    const start = () => network.startNode('node1', { GP_DATADIR: dataDir })
     for (const run of ['first', 'second']) {
       const node = await start()
       await network.until(() => isSigning(node), `the node signs in its ${run} run`)
@@ -138,8 +141,8 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
   it('signs nothing while its remote signer is unavailable', async (t) => {
     const mock = await startWeb3signerMock(t, [alice])
     const { database, network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: '3', GP_SIGNERS: alice.address })
-    const node = await network.node('node1', { GP_REMOTESIGNER: mock.url, GP_REMOTESIGNERADDRESS: alice.address })
-    await network.committed([node], 1)
+    const node = await network.startNode('node1', { GP_REMOTESIGNER: mock.url, GP_REMOTESIGNERADDRESS: alice.address })
+    await network.waitForCommits([node], 1)
     mock.isAway = true
     const isReported = (): boolean => node.readiness().some((line) => line.startsWith('This node cannot sign'))
     await network.until(isReported, 'the node reports it')
@@ -147,8 +150,8 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     await network.until(() => node.line('info', lost) ?? false, 'a round is lost')
     mock.isAway = false
     await network.until(() => node.line('info', /^signing has resumed/) ?? false, 'it signs again')
-    await network.committed([node], node.committed() + 1)
-    for (const row of await tableRows(database.url)) assert.deepEqual(await prove(row), [alice.address])
+    await network.waitForCommits([node], node.committed() + 1)
+    for (const row of await readTableRows(database.url)) assert.deepEqual(await prove(row), [alice.address])
   })
 
   it('signs nothing while its disk is full, and does not start with a new data directory there', async (t) => {
@@ -157,11 +160,11 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     const { directory } = disk
     const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: '1' })
     const dataDir = join(directory, 'node1')
-    const node = await network.node('node1', { GP_DATADIR: dataDir })
+    const node = await network.startNode('node1', { GP_DATADIR: dataDir })
     network.expectErrors(node)
     const countLogged = (level: 'info' | 'error', beginning: string): number =>
       node.logger.at(level).filter((line) => line.startsWith(beginning)).length
-    await network.committed([node], 1)
+    await network.waitForCommits([node], 1)
     assert.deepEqual(node.readiness(), [])
 
     disk.fill()
@@ -171,7 +174,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     await network.until(() => countLogged('info', skipped) >= 2, 'two rounds are skipped')
     assert.equal(countLogged('error', 'cannot sign: failed to write to GP_DATADIR; '), 1)
     assert.equal(countLogged('error', full), 1)
-    await assert.rejects(network.node('node2', { GP_DATADIR: join(directory, 'new') }), {
+    await assert.rejects(network.startNode('node2', { GP_DATADIR: join(directory, 'new') }), {
       name: 'NodeDiskError',
       code: 'full',
     })
@@ -179,7 +182,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     const before = node.committed()
     disk.free()
     await network.until(() => node.readiness().length === 0, 'the node is ready again')
-    await network.committed([node], before + 1)
+    await network.waitForCommits([node], before + 1)
     assert.equal(countLogged('info', 'signing has resumed: '), 1)
   })
 
@@ -188,33 +191,33 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     const otherClocksAheadMs = 10_000
     const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: `${intervalMs / 1_000}` })
     const startedAtMs = Date.now()
-    const node = await network.node('node1', { GP_PRIVATEKEY: toHex(alice.privateKey.reveal()) })
+    const node = await network.startNode('node1', { GP_PRIVATEKEY: toHex(alice.privateKey.reveal()) })
     assert.ok(node.line('warn', /^GP_DATADIR contains no complete signing history /))
-    await network.until(() => proposed(node) > 0, 'it proposes')
+    await network.until(() => countProposals(node) > 0, 'it proposes')
     const { facts } = node.logger.lines.find(({ message }) => message.startsWith('proposed ')) ?? assert.fail()
     assert.ok(Number(facts['round']) * intervalMs >= startedAtMs + otherClocksAheadMs)
   })
 
   it('is unhealthy after it has been removed from the signers, unlike an observer', async (t) => {
     const { network } = await openAlone(t, { GP_HTTPADDR: '127.0.0.1:0' })
-    const signer = await network.node('node1')
-    await network.until(() => proposed(signer) > 0, 'it proposes')
+    const signer = await network.startNode('node1')
+    await network.until(() => countProposals(signer) > 0, 'it proposes')
     await signer.stop()
 
     const otherSigners = { GP_SIGNERS: alice.address }
-    assert.deepEqual(await getHealthCodes(await network.node('node1', otherSigners)), ['removed'])
-    assert.deepEqual(await getHealthCodes(await network.node('observer', otherSigners)), [])
+    assert.deepEqual(await getHealthCodes(await network.startNode('node1', otherSigners)), ['removed'])
+    assert.deepEqual(await getHealthCodes(await network.startNode('observer', otherSigners)), [])
   })
 
   it('is unhealthy after a restart without GP_DATABASEURL, until the operator confirms the change', async (t) => {
     const dataDir = await temporaryDirectory(t)
     const recordFile = join(dataDir, 'external-database')
     const { network } = await openAlone(t, { GP_HTTPADDR: '127.0.0.1:0' })
-    const firstRun = await network.node('node1', { GP_DATADIR: dataDir })
+    const firstRun = await network.startNode('node1', { GP_DATADIR: dataDir })
     await network.until(() => existsSync(recordFile), 'the database is recorded')
     await firstRun.stop()
 
-    const node = await network.node('node1', { GP_DATADIR: dataDir, GP_DATABASEURL: '' })
+    const node = await network.startNode('node1', { GP_DATADIR: dataDir, GP_DATABASEURL: '' })
     assert.deepEqual(await getHealthCodes(node), ['database-changed'])
     await rm(recordFile)
     assert.deepEqual(await getHealthCodes(node), [])
@@ -224,11 +227,11 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     const { database, network } = await openAlone(t, {})
     const url = new URL(database.url)
     url.password = 'not-the-password'
-    const node = await network.node('node1', { GP_DATABASEURL: url.href })
+    const node = await network.startNode('node1', { GP_DATABASEURL: url.href })
     const sentence = /Cannot log in to Postgres at .+: .+\. Check the user and password in GP_DATABASEURL/
     await network.until(() => node.line('warn', sentence) ?? false, 'the node logs the reason')
-    const retries = (): number => node.counters.count('gp_table_failures_total', { code: 'wrong-password' })
-    await network.until(() => retries() >= 2, 'the node retries')
+    const countRetries = (): number => node.counters.count('gp_table_failures_total', { code: 'wrong-password' })
+    await network.until(() => countRetries() >= 2, 'the node retries')
     assert.ok(!node.logger.lines.some(({ message }) => message.includes('not-the-password')))
   })
 })

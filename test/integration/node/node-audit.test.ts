@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { INSERTED_FALSE_ROWS, rowsToFalsify } from '../../helpers/db/verify/invalid-rows.ts'
+import { INSERTED_FALSE_ROWS, createRowsToFalsify } from '../../helpers/db/verify/invalid-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
@@ -9,7 +9,7 @@ import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol } from '../../helpers/proto
 
 /** The rows that exist are judged by the quorum of their time, so one signature less makes none of them false. */
 const CASES = INSERTED_FALSE_ROWS.filter(({ takes }) => takes !== 'threshold')
-const ROWS = rowsToFalsify(CASES.length)
+const ROWS = createRowsToFalsify(CASES.length)
 /** Enough while the quorum is 2. */
 const SIGNED_BY_TWO = priceRow({ observedAt: OBSERVED_AT - INTERVAL_MS }, [alice, bob])
 
@@ -40,24 +40,24 @@ describe('the table audit of a running node', { timeout: 300_000 }, () => {
     }
     const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env })
     const verified = new RegExp(`^gp_audited_rows ${ROWS.length + 1}$`, 'm')
-    const allVerified = (node: ObservedNode): Promise<boolean> =>
+    const waitUntilAllVerified = (node: ObservedNode): Promise<boolean> =>
       network.until(async () => verified.test(await node.metrics.text()), 'all rows are verified')
-    const before = await network.node('node1', { GP_MINIMUMSIGNERCOUNT: '2' })
-    await allVerified(before)
+    const before = await network.startNode('node1', { GP_MINIMUMSIGNERCOUNT: '2' })
+    await waitUntilAllVerified(before)
     await before.stop()
 
-    const node = await network.node('node1', { GP_MINIMUMSIGNERCOUNT: '3' })
-    await allVerified(node)
+    const node = await network.startNode('node1', { GP_MINIMUMSIGNERCOUNT: '3' })
+    await waitUntilAllVerified(node)
     assert.deepEqual(node.logger.at('error'), [], 'the quorum was raised after the rows were written')
     network.expectErrors(node)
     const inserted = await insertFalseRows(database)
     const round = Math.floor(Date.now() / INTERVAL_MS) + 4
     const late = priceRow({ observedAt: round * INTERVAL_MS }, [alice, bob])
     await openPriceTable(database).write([late])
-    const found = () => node.logger.lines.filter(({ message }) => message.startsWith('FALSE ROW'))
-    await network.until(() => found().length > inserted.size, 'the false rows are found')
+    const findReports = () => node.logger.lines.filter(({ message }) => message.startsWith('FALSE ROW'))
+    await network.until(() => findReports().length > inserted.size, 'the false rows are found')
     assert.deepEqual(
-      new Set(found().map(({ facts }) => facts['id'])),
+      new Set(findReports().map(({ facts }) => facts['id'])),
       new Set([...inserted.keys(), late.attestation.id]),
     )
     for (const { name, codes } of inserted.values()) {

@@ -13,11 +13,11 @@ import { responders } from '../../helpers/core/sources/coinbase-mock.ts'
 import { defer } from '../../helpers/defer.ts'
 import { ROOT } from '../../helpers/documents.ts'
 import { openStream } from '../../helpers/api/event-reader.ts'
-import { validatedMessages } from '../../helpers/p2p/hostile-network.ts'
+import { countValidatedMessages } from '../../helpers/p2p/hostile-network.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
-import { roundThatLasts } from '../../helpers/cluster/round-length.ts'
+import { chooseLongRoundLength } from '../../helpers/cluster/round-length.ts'
 import { runCli, runProcess } from '../../helpers/cli/run-cli.ts'
-import { prove, tableRows } from '../../helpers/protocol/row-proof.ts'
+import { prove, readTableRows } from '../../helpers/protocol/row-proof.ts'
 import { type ObservedNode, NodeNetwork } from '../../helpers/cluster/running-node.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
@@ -55,26 +55,26 @@ function isWaitingForPrice(node: ObservedNode): boolean {
 describe('the HTTP API of a running node', { timeout: 480_000 }, () => {
   it('returns prices, signatures, refusals, peers and nodes, and streams them as events', async (t) => {
     const database = await createTestDatabase(t)
-    const env = { GP_FETCHPRICEINTERVAL: `${roundThatLasts()}`, GP_QUIETPERIOD: '1' }
+    const env = { GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}`, GP_QUIETPERIOD: '1' }
     const nodes = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 4, env })
     const otherPriceServer = await nodes.addPriceServer()
     otherPriceServer.setPrice('ETH-USD', '3172.52775')
     // The sources have no price until all nodes are waiting for one. Otherwise the last node to start could be left out as late.
     const sources = [nodes.coinbase, otherPriceServer]
     for (const source of sources) source.always(responders.without('USD'))
-    const bootstrap = await nodes.bootstrap(ANY_PORT)
-    const watched = await nodes.node('node1', ANY_PORT)
+    const bootstrap = await nodes.startBootstrap(ANY_PORT)
+    const watched = await nodes.startNode('node1', ANY_PORT)
     const { url, contract, get, text } = await openNode(watched)
     const stream = await openStream(t, { url })
     const [others, deviating] = [
-      await nodes.nodes('node2', 'node3'),
-      await nodes.node('node4', { GP_PRICEURL: otherPriceServer.url }),
+      await nodes.startNodes('node2', 'node3'),
+      await nodes.startNode('node4', { GP_PRICEURL: otherPriceServer.url }),
     ]
     await nodes.until(() => [watched, ...others, deviating].every(isWaitingForPrice), 'all nodes wait for a price')
     for (const source of sources) source.always(responders.ok())
-    await nodes.committed([watched, ...others], 3)
+    await nodes.waitForCommits([watched, ...others], 3)
 
-    for (const row of await tableRows(database.url)) {
+    for (const row of await readTableRows(database.url)) {
       const signers = await prove(row)
       assert.equal(row.signerCount, signers.length)
       assert.ok(signers.length >= 3 && signers.every((signer) => nodes.isSigner(signer)), signers.join())
@@ -88,14 +88,14 @@ describe('the HTTP API of a running node', { timeout: 480_000 }, () => {
 
     const isReceived = async (): Promise<boolean> => (await get('/v1/network')).nodes.length === 4
     await nodes.until(isReceived, 'all four nodes are listed')
-    const known = [nodes.signer('node2'), nodes.signer('node3'), nodes.signer('node4')].toSorted()
+    const known = [nodes.getSigner('node2'), nodes.getSigner('node3'), nodes.getSigner('node4')].toSorted()
     const areConnected = async (): Promise<boolean> => {
       const { peers } = await get('/v1/peers')
       return isDeepStrictEqual(peers.flatMap(({ signer }) => signer ?? []).toSorted(), known)
     }
     await nodes.until(areConnected, 'all others are listed as peers')
 
-    const deviatingSigner = nodes.signer('node4')
+    const deviatingSigner = nodes.getSigner('node4')
     const isRefused = async (): Promise<Shown | false> => {
       const { statements } = await get('/v1/statements')
       const id = statements.find(({ proposer }) => proposer === deviatingSigner)?.id
@@ -149,28 +149,28 @@ describe('the HTTP API of a running node', { timeout: 480_000 }, () => {
       new RegExp(`^gp_late_signatures_total\\{signer="${deviatingSigner}"\\} 0$`, 'm'),
       /^gp_quorum_seconds_count\{pair="ETH-USD"\} 3$/m,
       /^gp_feed_seconds_count\{base="ETH",outcome="answered"\} [1-9]/m,
-      new RegExp(`^gp_signatures_total\\{signer="${nodes.signer('node2')}"\\} 3$`, 'm'),
+      new RegExp(`^gp_signatures_total\\{signer="${nodes.getSigner('node2')}"\\} 3$`, 'm'),
       new RegExp(`^gp_signatures_missing_total\\{signer="${deviatingSigner}"\\} 3$`, 'm'),
-      new RegExp(`^gp_refusals_received_total\\{signer="${nodes.signer('node2')}",reason="deviation"\\} 1$`, 'm'),
+      new RegExp(`^gp_refusals_received_total\\{signer="${nodes.getSigner('node2')}",reason="deviation"\\} 1$`, 'm'),
       /^gossipsub_topic_peer_count\{topicStr="[^"]+"\} [1-9]/m,
       /^libp2p_data_transfer_bytes_total\{protocol="global sent"\} [1-9]/m,
     ]
     for (const sample of samples) await nodes.until(async () => sample.test(await text('/metrics')), String(sample))
 
-    const pricesOfRound = (): readonly string[] =>
+    const getRoundPrices = (): readonly string[] =>
       stream.events.flatMap(({ event, data }) =>
         event === 'round' && data.includes(`"round":${round},`) ? (JSON.parse(data) as Shown).id : [],
       )
-    const priceOfRound = pricesOfRound().at(-1)
+    const priceOfRound = getRoundPrices().at(-1)
     await database.query('INSERT INTO equivocations SELECT * FROM prices WHERE id = $1', [priceOfRound])
-    await stream.until(() => pricesOfRound().at(-1) !== priceOfRound)
+    await stream.until(() => getRoundPrices().at(-1) !== priceOfRound)
 
     const ofNode = await get('/v1/peers')
     const bootstraps = ofNode.peers.filter((peer) => peer.bootstrap).map(({ peerId }) => peerId)
     assert.deepEqual(bootstraps, [bootstrap.peerId], 'nodes recognise it as a bootstrap node')
     assert.equal(
-      validatedMessages(bootstrap),
-      validatedMessages(bootstrap, { topic: 'status' }),
+      countValidatedMessages(bootstrap),
+      countValidatedMessages(bootstrap, { topic: 'status' }),
       'the bootstrap node receives no prices',
     )
     await deviating.stop()

@@ -3,19 +3,19 @@ import { describe, it } from 'node:test'
 import { type Clock, systemClock } from '../../../src/lib/clock.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { requestWithRetry } from '../../helpers/api/request-with-retry.ts'
-import { roundThatLasts } from '../../helpers/cluster/round-length.ts'
-import { prove, tableRows } from '../../helpers/protocol/row-proof.ts'
+import { chooseLongRoundLength } from '../../helpers/cluster/round-length.ts'
+import { prove, readTableRows } from '../../helpers/protocol/row-proof.ts'
 import { runCli } from '../../helpers/cli/run-cli.ts'
 import { type ObservedNode, NodeNetwork } from '../../helpers/cluster/running-node.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 /** The ids of the statements that a node proposed since it started. */
-function proposals({ logger }: ObservedNode): unknown[] {
+function getProposedIds({ logger }: ObservedNode): unknown[] {
   return logger.lines.filter(({ message }) => message.startsWith('proposed ')).map(({ facts }) => facts['id'])
 }
 
 /** The system clock with its wall time set back by `ms`. */
-function behindBy(ms: () => number): Clock {
+function createLateClock(ms: () => number): Clock {
   const now: Clock['now'] = () => {
     const { wallMs, monoMs } = systemClock.now()
     return { wallMs: wallMs - ms(), monoMs }
@@ -34,27 +34,30 @@ describe('a signer', { timeout: 480_000, concurrency: true }, () => {
     const network = await NodeNetwork.open(t, {
       databaseUrl: database.url,
       signers: 2,
-      env: { GP_FETCHPRICEINTERVAL: `${roundThatLasts()}`, GP_MINIMUMSIGNERCOUNT: '2' },
+      env: { GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}`, GP_MINIMUMSIGNERCOUNT: '2' },
     })
     // An observer receives the first statement but does not sign it, so there is no quorum yet.
-    const observer = await network.node('observer')
+    const observer = await network.startNode('observer')
     const env = { GP_BOOTSTRAPADDR: observer.address }
     assert.ok(observer.line('warn', /^observing only: 0x\w{40} is not a signer/))
-    const before = await network.node('node1', env)
-    const [id] = await network.until(() => proposals(before).length === 1 && proposals(before), 'node1 proposes')
+    const before = await network.startNode('node1', env)
+    const [id] = await network.until(
+      () => getProposedIds(before).length === 1 && getProposedIds(before),
+      'node1 proposes',
+    )
     await before.stop()
 
     network.coinbase.setPrice('ETH-USD', '3024.5')
-    const [again, other] = await Promise.all([network.node('node1', env), network.node('node2', env)])
-    await network.committed([again, other, observer], 2)
+    const [again, other] = await Promise.all([network.startNode('node1', env), network.startNode('node2', env)])
+    await network.waitForCommits([again, other, observer], 2)
 
-    const rows = await tableRows(database.url)
+    const rows = await readTableRows(database.url)
     for (const row of rows) assert.deepEqual((await prove(row)).toSorted(), network.signers.toSorted())
     const prices = new Map<string, string>(rows.map(({ proposer, price }) => [proposer, price]))
-    assert.equal(prices.get(network.signer('node1')), '3021.455000000000000000')
-    assert.equal(prices.get(network.signer('node2')), '3024.500000000000000000')
-    assert.equal(rows.find(({ proposer }) => proposer === network.signer('node1'))?.id, id)
-    assert.deepEqual([proposals(again), proposals(observer)], [[], []])
+    assert.equal(prices.get(network.getSigner('node1')), '3021.455000000000000000')
+    assert.equal(prices.get(network.getSigner('node2')), '3024.500000000000000000')
+    assert.equal(rows.find(({ proposer }) => proposer === network.getSigner('node1'))?.id, id)
+    assert.deepEqual([getProposedIds(again), getProposedIds(observer)], [[], []])
   })
 
   it('whose clock is wrong detects it from other signers, proposes nothing, and resumes after a correction', async (t) => {
@@ -64,23 +67,23 @@ describe('a signer', { timeout: 480_000, concurrency: true }, () => {
       databaseUrl: database.url,
       signers: 3,
       env: { GP_FETCHPRICEINTERVAL: '3', GP_MINIMUMSIGNERCOUNT: '2' },
-      clocks: new Map([['node3', behindBy(() => offsetMs)]]),
+      clocks: new Map([['node3', createLateClock(() => offsetMs)]]),
     })
-    const node1 = await network.node('node1')
+    const node1 = await network.startNode('node1')
     const env = { GP_BOOTSTRAPADDR: node1.address }
-    const [node2, wrong] = await Promise.all([network.node('node2', env), network.node('node3', env)])
+    const [node2, wrong] = await Promise.all([network.startNode('node2', env), network.startNode('node3', env)])
     const detected = /^the clock of this machine is 60 min.* behind the median of 2 signers: /
     await network.until(() => wrong.line('warn', detected) ?? false, 'the node detects the wrong clock')
     assert.match(wrong.readiness().join('\n'), /behind the median of 2 signers/)
-    const before = proposals(wrong).length
+    const before = getProposedIds(wrong).length
     const skipped = /^not proposed: the clock of this machine is /
     await network.until(() => wrong.line('info', skipped) ?? false, 'a round has begun on its clock')
-    assert.equal(proposals(wrong).length, before)
+    assert.equal(getProposedIds(wrong).length, before)
     assert.ok([node1, node2].every((node) => node.line('warn', /^the clock of this machine/) === undefined))
 
     offsetMs = 0
     const isIn = async (): Promise<boolean> =>
-      (await tableRows(database.url)).some(({ proposer }) => proposer === network.signer('node3'))
+      (await readTableRows(database.url)).some(({ proposer }) => proposer === network.getSigner('node3'))
     await network.until(isIn, 'its statement is committed')
     await network.until(() => wrong.readiness().length === 0, 'the node is ready')
   })
@@ -93,11 +96,11 @@ describe('a signer', { timeout: 480_000, concurrency: true }, () => {
       signers: 2,
       env: { GP_FETCHPRICEINTERVAL: `${intervalMs / 1_000}`, GP_MINIMUMSIGNERCOUNT: '2' },
     })
-    const bootstrap = await network.bootstrap()
+    const bootstrap = await network.startBootstrap()
     const env = { GP_ALLOWPEERS: bootstrap.peerId, GP_HTTPADDR: '127.0.0.1:0' }
-    const [node] = await Promise.all([network.node('node1', env), network.node('node2', env)])
+    const [node] = await Promise.all([network.startNode('node1', env), network.startNode('node2', env)])
     const url = node.httpUrl ?? assert.fail('node1 has no HTTP server')
-    const other = network.signer('node2')
+    const other = network.getSigner('node2')
     const cause = `this node cannot reach any other signer: ${other.slice(0, 10)} is known but not connected; GP_ALLOWPEERS on this node`
     const line = await network.until(
       () => node.line('warn', new RegExp(`^no quorum for .*: (?:at most )?1 of 2 signers; ${cause}`)) ?? false,

@@ -14,7 +14,7 @@ const LINES_BEFORE_A_KILL = 400
 const MINIMUM = 3
 
 /** Returns a generator of numbers in [0, 1). @see https://en.wikipedia.org/wiki/Linear_congruential_generator */
-function randomFrom(seed: number): () => number {
+function createRandom(seed: number): () => number {
   let state = seed >>> 0
   return () => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0
@@ -109,7 +109,7 @@ describe('a node that is killed at a random time', { timeout: 300_000 }, () => {
   it('loses no statement that has a quorum, stores it before sending it, and signs no slot twice', async (t) => {
     const seed = Date.now() % 1_000_000
     t.diagnostic(`seed ${seed}`)
-    const random = randomFrom(seed)
+    const random = createRandom(seed)
     const directory = await temporaryDirectory(t)
     const startedAt = `${Date.now()}`
     const record = new NodeRecord(random)

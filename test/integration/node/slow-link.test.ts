@@ -19,7 +19,7 @@ import { startWeb3signerMock } from '../../helpers/core/keys/web3signer-mock.ts'
 const SLOW_LINK = ['--import', join(import.meta.dirname, '../../helpers/p2p/slow-link.ts')]
 
 /** Only a host name has several addresses. */
-const byName = (url: string) => url.replace('127.0.0.1', 'localhost')
+const useHostName = (url: string) => url.replace('127.0.0.1', 'localhost')
 
 /** Forwards to a port of this machine, and delays everything by half the round-trip time in each direction. */
 async function startDelayingProxy(t: TestContext, port: number, roundTripMs: number) {
@@ -49,15 +49,15 @@ describe('on a slow link without an IPv6 route', { timeout: 300_000 }, () => {
     const rpc = await startWeb3signerMock(t, [])
     const peers = new Libp2pNetwork()
     defer(t, () => peers.stop())
-    const peer = await peers.node({ idle: true })
+    const peer = await peers.startNode({ idle: true })
     const httpPort = await freePorts(1)
     const directory = await temporaryDirectory(t)
     const options = { directory, nodeArguments: SLOW_LINK }
     const env = {
-      GP_DATABASEURL: byName(database.url),
-      GP_PRICEURL: byName(source.url),
-      GP_REMOTESIGNER: byName(signer.url),
-      GP_RPC: byName(rpc.url),
+      GP_DATABASEURL: useHostName(database.url),
+      GP_PRICEURL: useHostName(source.url),
+      GP_REMOTESIGNER: useHostName(signer.url),
+      GP_RPC: useHostName(rpc.url),
       GP_BOOTSTRAPADDR: peer.address.replace('/ip4/127.0.0.1', '/dns/localhost'),
       GP_CONNECTIONADDR: '/ip4/127.0.0.1/tcp/0',
       GP_HTTPADDR: `127.0.0.1:${httpPort}`,
@@ -85,7 +85,7 @@ describe('on a slow link without an IPv6 route', { timeout: 300_000 }, () => {
   it('the dial timeout allows for the round trips of all handshakes', async (t) => {
     const peers = new Libp2pNetwork()
     defer(t, () => peers.stop())
-    const [near = assert.fail(), far = assert.fail()] = await peers.nodes(2, { idle: true })
+    const [near = assert.fail(), far = assert.fail()] = await peers.startNodes(2, { idle: true })
     const port = await startDelayingProxy(t, Number(far.address.split('/').at(-1)), 800)
     const connection = await near.host.dial(multiaddr(`/ip4/127.0.0.1/tcp/${port}`))
     assert.equal(connection.remotePeer.toString(), far.peerId)

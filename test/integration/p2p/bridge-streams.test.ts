@@ -25,7 +25,7 @@ interface StreamPair {
 }
 
 /** Two streams of different hosts, joined by a relay. */
-async function joined(
+async function createBridgedStreams(
   t: TestContext,
   { clock = systemClock, limit }: { clock?: Clock; limit?: TokenBucket } = {},
 ): Promise<StreamPair> {
@@ -77,7 +77,7 @@ async function readSlowly(stream: Stream): Promise<string> {
 
 describe('streams joined by a relay', { timeout: 120_000 }, () => {
   it('transfer all bytes in order, in both directions, to a slow reader, and end together', async (t) => {
-    const { near, far, ended } = await joined(t)
+    const { near, far, ended } = await createBridgedStreams(t)
     const [there, back] = [randomBytes(5_000_000), randomBytes(3_000_000)]
     const hashes = Promise.all([readSlowly(far), readSlowly(near)])
     await Promise.all([sendAll(near, there), sendAll(far, back)])
@@ -87,7 +87,7 @@ describe('streams joined by a relay', { timeout: 120_000 }, () => {
   })
 
   it('buffer no more than a few windows while the receiver does not read', async (t) => {
-    const { near, far } = await joined(t)
+    const { near, far } = await createBridgedStreams(t)
     far.pause()
     let sent = 0
     while (near.send(new Uint8Array(50_000))) {
@@ -104,7 +104,7 @@ describe('streams joined by a relay', { timeout: 120_000 }, () => {
   it('are limited to the configured rate', async (t) => {
     const clock = new ManualClock()
     const limit = new TokenBucket({ capacity: 100_000, refillPerSecond: 50_000 }, clock.now().monoMs)
-    const { near, far } = await joined(t, { clock, limit })
+    const { near, far } = await createBridgedStreams(t, { clock, limit })
     let received = 0
     far.addEventListener('message', ({ data }) => (received += data.byteLength))
     const sent = 1_000_000
@@ -123,7 +123,7 @@ describe('streams joined by a relay', { timeout: 120_000 }, () => {
   })
 
   it('are closed when one side aborts', async (t) => {
-    const { near, far, ended } = await joined(t)
+    const { near, far, ended } = await createBridgedStreams(t)
     near.abort(new Error('enough'))
     await ended
     await until(() => far.status !== 'open', 'the other side is closed')

@@ -9,11 +9,11 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { DHT_PROTOCOL, searchPeers } from '../../../src/p2p/dht.ts'
 import { describeDialError } from '../../../src/p2p/dial-errors.ts'
 import { MAX_KNOWN_PEERS } from '../../../src/p2p/known-peers.ts'
-import { Libp2pNetwork, type NodeOptions, allConnected } from '../../helpers/p2p/libp2p-network.ts'
+import { Libp2pNetwork, type NodeOptions, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
 
 /** A protobuf field with fewer than 128 bytes. */
-const field = (number: number, content: Uint8Array): Buffer =>
+const encodeField = (number: number, content: Uint8Array): Buffer =>
   Buffer.from([(number << 3) | 2, content.length, ...content])
 
 describe('the libp2p host', { timeout: 300_000 }, () => {
@@ -21,7 +21,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
   afterEach(() => network.stop())
 
   it('discovers peers through the DHT without dialing them', async () => {
-    const [hub, first, second] = await Promise.all([1, 2, 3].map(() => network.node({ idle: true })))
+    const [hub, first, second] = await Promise.all([1, 2, 3].map(() => network.startNode({ idle: true })))
     assert.ok(hub && first && second)
     await Promise.all([first.dial(hub), second.dial(hub)])
     await until(async () => {
@@ -33,41 +33,42 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     assert.deepEqual(first.host.getPeers().map(String), [hub.host.peerId.toString()])
   })
 
-  const refuses = (options: NodeOptions, message: RegExp) => assert.rejects(network.node(options), { message })
+  const expectStartFailure = (options: NodeOptions, message: RegExp) =>
+    assert.rejects(network.startNode(options), { message })
 
   it('reports which setting to change when a listen address is in use, and leaves no socket open', async () => {
     const occupied = createServer().listen(0, '127.0.0.1')
     await once(occupied, 'listening')
     const address = `/ip4/127.0.0.1/tcp/${(occupied.address() as AddressInfo).port}`
-    const free = await network.node()
+    const free = await network.startNode()
     await free.stop()
-    await refuses(
+    await expectStartFailure(
       { listen: [free.address, address] },
 
       new RegExp(`^${address} is in use: stop the process that listens there, or set GP_CONNECTIONADDR`),
     )
     occupied.close()
-    const again = await network.node({ listen: [free.address] })
+    const again = await network.startNode({ listen: [free.address] })
     assert.equal(again.address, free.address)
   })
 
   it('fails to start if any listen address fails, for example IPv6 next to IPv4', async () => {
     const listen = ['/ip4/127.0.0.1/tcp/0', '/ip6/2001:db8::1/tcp/0']
-    await refuses({ listen }, /^\/ip6\/2001:db8::1\/tcp\/0 is not an address of this machine/)
+    await expectStartFailure({ listen }, /^\/ip6\/2001:db8::1\/tcp\/0 is not an address of this machine/)
   })
 
   it('announces additional addresses to peers, unless they contain a different peer id', async () => {
-    const [a, b] = await network.nodes(2, { announce: ['/dns4/node.example/tcp/443/wss'], idle: true })
+    const [a, b] = await network.startNodes(2, { announce: ['/dns4/node.example/tcp/443/wss'], idle: true })
     assert.ok(a && b)
     const connection = await a.host.dial(multiaddr(b.address))
     const { listenAddrs } = await a.host.services.identify.identify(connection)
     assert.deepEqual(listenAddrs.map(String), [b.address, '/dns4/node.example/tcp/443/wss'])
     const announce = [`/ip4/192.0.2.1/tcp/1/p2p/${a.peerId}`]
-    await refuses({ announce }, /^GP_ANNOUNCEADDR: .* has the wrong peer id, because this node is 12D3/)
+    await expectStartFailure({ announce }, /^GP_ANNOUNCEADDR: .* has the wrong peer id, because this node is 12D3/)
   })
 
   it('forgets the oldest disconnected peers when there are too many, but never a connected peer', async () => {
-    const [node, staying, leaving] = await network.nodes(3, { idle: true })
+    const [node, staying, leaving] = await network.startNodes(3, { idle: true })
     assert.ok(node && staying && leaving)
     const { peerStore } = node.host
     for (const peer of [staying, leaving]) {
@@ -88,12 +89,12 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     await addPeers(100)
     assert.equal(await peerStore.has(leaving.host.peerId), false)
     assert.equal(await peerStore.has(staying.host.peerId), true)
-    const others = async () => (await peerStore.all()).filter(({ id }) => !id.equals(node.host.peerId))
-    await until(async () => (await others()).length === MAX_KNOWN_PEERS + 1, 'the store is at its limit')
+    const listOtherPeers = async () => (await peerStore.all()).filter(({ id }) => !id.equals(node.host.peerId))
+    await until(async () => (await listOtherPeers()).length === MAX_KNOWN_PEERS + 1, 'the store is at its limit')
   })
 
   it('dials DNS names and IP addresses, with or without a peer id', async () => {
-    const target = await network.node({ idle: true })
+    const target = await network.startNode({ idle: true })
     const port = target.address.split('/').at(-1)
     for (const address of [
       `/dns4/localhost/tcp/${port}`,
@@ -101,23 +102,23 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
       `/dns/localhost/tcp/${port}`,
       target.address,
     ]) {
-      const node = await network.node({ bootstrap: [address] })
+      const node = await network.startNode({ bootstrap: [address] })
       await until(() => node.host.getPeers().some(target.host.peerId.equals.bind(target.host.peerId)), address)
       await node.stop()
     }
   })
 
   it('logs the peer id found at a bootstrap address if it differs from the expected one', async () => {
-    const [actual, expected] = await network.nodes(2, { idle: true })
+    const [actual, expected] = await network.startNodes(2, { idle: true })
     assert.ok(actual && expected)
-    const { logger } = await network.node({ bootstrap: [`${actual.address}/p2p/${expected.peerId}`] })
-    const reported = (): boolean =>
+    const { logger } = await network.startNode({ bootstrap: [`${actual.address}/p2p/${expected.peerId}`] })
+    const wasReported = (): boolean =>
       logger.at('warn').some((line) => line.includes(`at this address is ${actual.peerId}, not`))
-    await until(reported, 'its peer id is logged')
+    await until(wasReported, 'its peer id is logged')
   })
 
   it('sends its agent version, and supports the protocols of this network', async () => {
-    const [a, b] = await network.nodes(2, { idle: true })
+    const [a, b] = await network.startNodes(2, { idle: true })
     assert.ok(a && b)
     const connection = await a.host.dial(multiaddr(b.address))
     const { agentVersion, protocols } = await a.host.services.identify.identify(connection)
@@ -128,21 +129,21 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
   })
 
   it('responds to DHT peer lookups, and refuses to store or serve anything else', async () => {
-    const [a, b] = await network.nodes(2, { idle: true })
+    const [a, b] = await network.startNodes(2, { idle: true })
     assert.ok(a && b)
     await a.host.dial(multiaddr(b.address))
     const { publicKey } = a.host.peerId
     assert.ok(publicKey)
     const id = a.host.peerId.toMultihash().bytes
     const key = Buffer.concat([Buffer.from('/pk/'), id])
-    const record = Buffer.concat([field(1, key), field(2, publicKeyToProtobuf(publicKey))])
+    const record = Buffer.concat([encodeField(1, key), encodeField(2, publicKeyToProtobuf(publicKey))])
     const results: Record<string, boolean> = {}
     for (const [name, type, ...fields] of [
-      ['PUT_VALUE', 0, field(2, key), field(3, record)],
-      ['GET_VALUE', 1, field(2, key)],
-      ['ADD_PROVIDER', 2, field(2, a.host.peerId.toCID().bytes), field(9, field(1, id))],
-      ['GET_PROVIDERS', 3, field(2, a.host.peerId.toCID().bytes)],
-      ['FIND_NODE', 4, field(2, id)],
+      ['PUT_VALUE', 0, encodeField(2, key), encodeField(3, record)],
+      ['GET_VALUE', 1, encodeField(2, key)],
+      ['ADD_PROVIDER', 2, encodeField(2, a.host.peerId.toCID().bytes), encodeField(9, encodeField(1, id))],
+      ['GET_PROVIDERS', 3, encodeField(2, a.host.peerId.toCID().bytes)],
+      ['FIND_NODE', 4, encodeField(2, id)],
       ['PING', 5],
     ] as const) {
       const messages = lpStream(await a.host.dialProtocol(b.host.peerId, DHT_PROTOCOL))
@@ -163,7 +164,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
   })
 
   it('supports several concurrent pings and identify requests to one peer', async () => {
-    const [a, b] = await network.nodes(2, { idle: true })
+    const [a, b] = await network.startNodes(2, { idle: true })
     assert.ok(a && b)
     const connection = await a.host.dial(multiaddr(b.address))
     const { ping, identify } = a.host.services
@@ -172,35 +173,35 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
 
   it('connects only to peers with the same network key', async () => {
     const networkKey = Buffer.alloc(32, 1)
-    const bootstrap = await network.bootstrap({ networkKey })
-    const members = await network.nodes(2, { networkKey, bootstrap: [bootstrap.address] })
+    const bootstrap = await network.startBootstrap({ networkKey })
+    const members = await network.startNodes(2, { networkKey, bootstrap: [bootstrap.address] })
     const outsiders = await Promise.all([
-      network.node({ bootstrap: [bootstrap.address], networkKey: Buffer.alloc(32, 2) }),
-      network.node({ bootstrap: [bootstrap.address] }),
+      network.startNode({ bootstrap: [bootstrap.address], networkKey: Buffer.alloc(32, 2) }),
+      network.startNode({ bootstrap: [bootstrap.address] }),
     ])
-    await allConnected(members)
-    const refusals = ({ counters }: (typeof outsiders)[number]): number => {
+    await waitUntilAllConnected(members)
+    const countRefusals = ({ counters }: (typeof outsiders)[number]): number => {
       const outcomes = ['handshake', 'no-answer', 'other']
       return outcomes.reduce(
         (sum, outcome) => sum + counters.count('gp_dials_total', { target: 'bootstrap', outcome }),
         0,
       )
     }
-    await until(() => outsiders.every((node) => refusals(node) > 0), 'outsiders are rejected')
+    await until(() => outsiders.every((node) => countRefusals(node) > 0), 'outsiders are rejected')
     for (const outsider of outsiders) assert.deepEqual(outsider.host.getPeers(), [])
   })
 
   it('connects only to allowed peers, in both directions', async () => {
     const [ownKey, allowedKey] = await Promise.all([generateKeyPair('Ed25519'), generateKeyPair('Ed25519')])
-    const allowed = await network.node({ privateKey: allowedKey })
-    const notAllowed = await network.node()
-    const restricted = await network.node({
+    const allowed = await network.startNode({ privateKey: allowedKey })
+    const notAllowed = await network.startNode()
+    const restricted = await network.startNode({
       privateKey: ownKey,
       allowPeers: [allowed.peerId],
       bootstrap: [allowed.address, notAllowed.address],
     })
-    const incoming = await network.node({ bootstrap: [restricted.address] })
-    await allConnected([allowed, restricted])
+    const incoming = await network.startNode({ bootstrap: [restricted.address] })
+    await waitUntilAllConnected([allowed, restricted])
     const { counters } = restricted
     await until(
       () => counters.count('gp_dials_total', { target: 'bootstrap', outcome: 'not-allowed' }) > 0,
@@ -217,7 +218,7 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     const busy = createServer((socket) => socket.once('data', () => socket.end())).listen(0, '127.0.0.1')
     t.after(() => busy.close())
     await once(busy, 'listening')
-    const { host } = await network.node()
+    const { host } = await network.startNode()
     const address = multiaddr(`/ip4/127.0.0.1/tcp/${(busy.address() as AddressInfo).port}`)
     const error: unknown = await host.dial(address).then(
       () => assert.fail('connected'),

@@ -11,7 +11,12 @@ import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { type Libp2p, createLibp2p } from 'libp2p'
 import { DHT_PROTOCOL } from '../../../src/p2p/dht.ts'
-import { Libp2pNetwork, type NodeOptions, type TestNode, allConnected } from '../../helpers/p2p/libp2p-network.ts'
+import {
+  Libp2pNetwork,
+  type NodeOptions,
+  type TestNode,
+  waitUntilAllConnected,
+} from '../../helpers/p2p/libp2p-network.ts'
 import { freePorts } from '../../helpers/ports.ts'
 import { until } from '../../helpers/until.ts'
 
@@ -22,7 +27,7 @@ interface Peer {
   readonly peerId: string
 }
 
-function connectionsBetween(node: TestNode, { peerId }: Peer): readonly string[] {
+function listConnections(node: TestNode, { peerId }: Peer): readonly string[] {
   return node.host
     .getConnections()
     .filter(({ remotePeer, status }) => remotePeer.toString() === peerId && status === 'open')
@@ -67,9 +72,9 @@ describe('relays', { timeout: 300_000 }, () => {
   for (const networkKey of [undefined, Buffer.alloc(32, 1)]) {
     it(`connect nodes that cannot be dialed, with ${networkKey ? 'a' : 'no'} network key`, async () => {
       const options = networkKey && { networkKey }
-      const bootstrap = await network.bootstrap(options)
-      const nodes = await network.nodes(3, { ...HIDDEN, ...options, bootstrap: [bootstrap.address] })
-      await allConnected(nodes)
+      const bootstrap = await network.startBootstrap(options)
+      const nodes = await network.startNodes(3, { ...HIDDEN, ...options, bootstrap: [bootstrap.address] })
+      await waitUntilAllConnected(nodes)
       await Promise.all(nodes.map((node) => node.publish(`hello ${node.peerId}`)))
       await until(
         () => nodes.every(({ received }) => received.length === 2),
@@ -78,7 +83,7 @@ describe('relays', { timeout: 300_000 }, () => {
       const [first, ...others] = nodes
       assert.ok(first)
       for (const other of others) {
-        const addresses = connectionsBetween(first, other)
+        const addresses = listConnections(first, other)
         assert.ok(
           addresses.length > 0 && addresses.every((address) => address.includes('/p2p-circuit')),
           addresses.join(),
@@ -88,15 +93,15 @@ describe('relays', { timeout: 300_000 }, () => {
   }
 
   it('can be any node, not only bootstrap nodes', async () => {
-    const open = await network.node()
-    const nodes = await network.nodes(2, { ...HIDDEN, bootstrap: [open.address] })
-    await allConnected([open, ...nodes])
+    const open = await network.startNode()
+    const nodes = await network.startNodes(2, { ...HIDDEN, bootstrap: [open.address] })
+    await waitUntilAllConnected([open, ...nodes])
   })
 
   it('are not used between nodes that can dial each other', async () => {
-    const bootstrap = await network.bootstrap()
-    const nodes = await network.nodes(4, { bootstrap: [bootstrap.address] })
-    await allConnected(nodes)
+    const bootstrap = await network.startBootstrap()
+    const nodes = await network.startNodes(4, { bootstrap: [bootstrap.address] })
+    await waitUntilAllConnected(nodes)
     // On a busy machine a direct dial may fail at first.
     await until(
       () => nodes.every(({ host }) => host.getConnections().every(({ direct }) => direct)),
@@ -107,16 +112,16 @@ describe('relays', { timeout: 300_000 }, () => {
   })
 
   it('are replaced by a direct connection when the other side can dial, without losing messages', async () => {
-    const bootstrap = await network.bootstrap()
-    const open = await network.node({ idle: true })
-    const hidden = await network.node({ ...HIDDEN, idle: true })
+    const bootstrap = await network.startBootstrap()
+    const open = await network.startNode({ idle: true })
+    const hidden = await network.startNode({ ...HIDDEN, idle: true })
     await Promise.all([open, hidden].map(({ host }) => host.dial(multiaddr(bootstrap.address))))
     await dialThrough(open, bootstrap, hidden)
     await until(() => {
-      const addresses = [...connectionsBetween(open, hidden), ...connectionsBetween(hidden, open)]
+      const addresses = [...listConnections(open, hidden), ...listConnections(hidden, open)]
       return addresses.length > 1 && addresses.every((address) => !address.includes('/p2p-circuit'))
     }, 'they have only a direct connection')
-    await allConnected([open, hidden])
+    await waitUntilAllConnected([open, hidden])
     await until(async () => {
       await Promise.all([open.publish(`${Math.random()}`), hidden.publish(`${Math.random()}`)])
       return open.received.length > 0 && hidden.received.length > 0
@@ -124,18 +129,18 @@ describe('relays', { timeout: 300_000 }, () => {
   })
 
   it('are replaced by a direct connection that is opened later, without losing messages', async () => {
-    const bootstrap = await network.bootstrap()
-    const open = await network.node({ idle: true })
-    const hidden = await network.node({ ...HIDDEN, idle: true })
+    const bootstrap = await network.startBootstrap()
+    const open = await network.startNode({ idle: true })
+    const hidden = await network.startNode({ ...HIDDEN, idle: true })
     await Promise.all([open, hidden].map(({ host }) => host.dial(multiaddr(bootstrap.address))))
     await dialThrough(hidden, bootstrap, open)
-    await allConnected([open, hidden])
+    await waitUntilAllConnected([open, hidden])
     await hidden.publish('through the relay')
     await until(() => open.received.length === 1, 'it is received')
 
     await hidden.dial(open)
     await until(() => {
-      const addresses = [...connectionsBetween(open, hidden), ...connectionsBetween(hidden, open)]
+      const addresses = [...listConnections(open, hidden), ...listConnections(hidden, open)]
       return addresses.length > 1 && addresses.every((address) => !address.includes('/p2p-circuit'))
     }, 'they have only a direct connection')
     const areConnected = (): boolean =>
@@ -150,26 +155,26 @@ describe('relays', { timeout: 300_000 }, () => {
   })
 
   it('do not bypass bans or the list of allowed peers', async () => {
-    const bootstrap = await network.bootstrap()
-    const banned = await network.node({ ...HIDDEN, idle: true })
+    const bootstrap = await network.startBootstrap()
+    const banned = await network.startNode({ ...HIDDEN, idle: true })
     const restrictions = [
       { allowPeers: [bootstrap.peerId] },
       { access: { isBanned: (peerId: string) => peerId === banned.peerId, admitsConnection: () => true } },
     ]
     await banned.host.dial(multiaddr(bootstrap.address))
     for (const restriction of restrictions) {
-      const restricted = await network.node({ ...HIDDEN, ...restriction, bootstrap: [bootstrap.address] })
+      const restricted = await network.startNode({ ...HIDDEN, ...restriction, bootstrap: [bootstrap.address] })
       await until(() => restricted.host.getPeers().length === 1, 'it is connected')
       await assert.rejects(dialThrough(banned, bootstrap, restricted), /failed to connect/)
       // The restricted node does not dial the banned one either.
       await assert.rejects(dialThrough(restricted, bootstrap, banned), { name: 'DialDeniedError' })
-      assert.deepEqual(connectionsBetween(restricted, banned), [])
+      assert.deepEqual(listConnections(restricted, banned), [])
     }
   })
 
   it("refuse peers that do not support the network's protocols", async () => {
-    const bootstrap = await network.bootstrap()
-    const member = await network.node({ ...HIDDEN, bootstrap: [bootstrap.address] })
+    const bootstrap = await network.startBootstrap()
+    const member = await network.startNode({ ...HIDDEN, bootstrap: [bootstrap.address] })
     await until(() => member.host.getPeers().length === 1, 'it is connected')
     const outsider = await startPlainNode({ supportsDht: false })
     await outsider.dial(multiaddr(bootstrap.address))
@@ -178,13 +183,13 @@ describe('relays', { timeout: 300_000 }, () => {
   })
 
   it('grant reservations to other libp2p implementations, which can then be dialed at their relay addresses', async () => {
-    const bootstrap = await network.bootstrap()
+    const bootstrap = await network.startBootstrap()
     const relay = `${bootstrap.address}/p2p/${bootstrap.peerId}/p2p-circuit`
     const other = await startPlainNode({ supportsDht: true, listen: [relay] })
     await until(() => other.getMultiaddrs().length > 0, 'it has an address at the relay')
     const [address] = other.getMultiaddrs()
     assert.ok(address)
-    const node = await network.node({ idle: true })
+    const node = await network.startNode({ idle: true })
     const connection = await node.host.dial(address)
     assert.equal(connection.remotePeer.toString(), other.peerId.toString())
     assert.equal(connection.limits, undefined)

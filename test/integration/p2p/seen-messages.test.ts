@@ -26,13 +26,13 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
   afterEach(() => network.stop())
 
   /** Four nodes: all are connected to the middle one only, which returns the given results in turn. */
-  const star = async (
+  const startStar = async (
     ...results: readonly ValidationResult[]
   ): Promise<{ middle: TestNode; a: TestNode; b: TestNode; far: TestNode; senders: string[] }> => {
     const middleKey = await generateKeyPair('Ed25519')
     const middleId = peerIdFromPrivateKey(middleKey).toString()
     const senders: string[] = []
-    const middle = await network.node({
+    const middle = await network.startNode({
       privateKey: middleKey,
       idle: true,
       validate: async (text, from) => {
@@ -41,7 +41,7 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
         return results[senders.length - 1] ?? ignore('known')
       },
     })
-    const [a, b, far] = await network.nodes(3, { allowPeers: [middleId], idle: true })
+    const [a, b, far] = await network.startNodes(3, { allowPeers: [middleId], idle: true })
     assert.ok(a && b && far)
     await Promise.all([a, b, far].map((node) => node.dial(middle)))
     await until(() => middle.topic.countMeshPeers() === 3, 'the nodes are connected in a star')
@@ -53,7 +53,7 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
   }
 
   it('is validated and forwarded when another peer sends it', async () => {
-    const { middle, a, b, far, senders } = await star(ignore('budget'), accept)
+    const { middle, a, b, far, senders } = await startStar(ignore('budget'), accept)
     await a.publish('news')
     await until(() => senders.length === 1, 'the first copy is received')
     await b.publish('news')
@@ -63,7 +63,7 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
   })
 
   it('is not validated again if the result was "ignore"', async () => {
-    const { middle, a, b, far, senders } = await star(ignore('known'), accept)
+    const { middle, a, b, far, senders } = await startStar(ignore('known'), accept)
     await a.publish('news')
     await until(() => senders.length === 1, 'the first copy is received')
     await b.publish('news')
@@ -75,7 +75,7 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
   })
 
   it('lowers only the score of the peer whose copy was rejected', async () => {
-    const { middle, a, b, senders } = await star(ignore('budget'), reject('malformed'))
+    const { middle, a, b, senders } = await startStar(ignore('budget'), reject('malformed'))
     await a.publish('news')
     await until(() => senders.length === 1, 'the first copy is received')
     await b.publish('news')
@@ -85,7 +85,7 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
 
   // This is what happens if someone first sends a valid message on the wrong topic.
   it('is validated again after a rejection, without a penalty for the next sender', async () => {
-    const { middle, a, b, far } = await star(reject('malformed'), accept)
+    const { middle, a, b, far } = await startStar(reject('malformed'), accept)
     await a.publish('news')
     await until(() => getInternals(middle).getScore(a.peerId) < 0, 'the first copy is rejected')
     await b.publish('news')
@@ -95,11 +95,11 @@ describe('a message whose first copy was not validated', { timeout: 300_000 }, (
 
   it('triggers no IDONTWANT before it is validated, so other peers still send their copies', async () => {
     const result = Promise.withResolvers<ValidationResult>()
-    const middle = await network.node({
+    const middle = await network.startNode({
       idle: true,
       validate: () => result.promise,
     })
-    const [a, b] = await network.nodes(2, { allowPeers: [middle.peerId], idle: true })
+    const [a, b] = await network.startNodes(2, { allowPeers: [middle.peerId], idle: true })
     assert.ok(a && b)
     await Promise.all([a.dial(middle), b.dial(middle)])
     await until(() => middle.topic.countMeshPeers() === 2 && a.topic.countPeers() === 1, 'they are connected')

@@ -11,9 +11,9 @@ describe('many nodes behind one IP address', { timeout: 300_000 }, () => {
   after(() => network.stop())
 
   it('can all connect to a node at the same time, and exchange messages through it', async () => {
-    const middle = await network.node({ idle: true })
+    const middle = await network.startNode({ idle: true })
     // They are connected to this node only, so each message has to pass it.
-    const peers = await network.nodes(PEERS, { idle: true, allowPeers: [middle.peerId] })
+    const peers = await network.startNodes(PEERS, { idle: true, allowPeers: [middle.peerId] })
     // On a busy machine, libp2p gives up a connection that takes too long.
     const isConnected = (peer: TestNode): Promise<boolean> =>
       peer.dial(middle).then(

@@ -3,7 +3,12 @@ import { afterEach, describe, it } from 'node:test'
 import type { Stream } from '@libp2p/interface'
 import { accept, ignore } from '../../../src/core/gossip/validation-result.ts'
 import { DISCARD_RATE } from '../../../src/p2p/read-throttle.ts'
-import { Libp2pNetwork, type NodeOptions, type TestNode, allConnected } from '../../helpers/p2p/libp2p-network.ts'
+import {
+  Libp2pNetwork,
+  type NodeOptions,
+  type TestNode,
+  waitUntilAllConnected,
+} from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
 
 const MESSAGE_BYTES = 64 * 1024
@@ -24,10 +29,10 @@ describe('gossip between a fast and a slow peer', { timeout: 300_000 }, () => {
   afterEach(() => network.stop())
 
   async function connectPair(receiverOptions: NodeOptions = {}) {
-    const sender = await network.node({ idle: true })
-    const receiver = await network.node({ idle: true, ...receiverOptions })
+    const sender = await network.startNode({ idle: true })
+    const receiver = await network.startNode({ idle: true, ...receiverOptions })
     await sender.dial(receiver)
-    await allConnected([sender, receiver])
+    await waitUntilAllConnected([sender, receiver])
     return { sender, receiver }
   }
 

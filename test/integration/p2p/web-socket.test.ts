@@ -5,10 +5,10 @@ import { afterEach, describe, it } from 'node:test'
 import { stripPeerId } from '../../../src/p2p/addresses.ts'
 import { acceptWebSockets } from '../../../src/p2p/websocket-listener.ts'
 import { startHttpsProxy } from '../../helpers/core/sources/https-proxy.ts'
-import { Libp2pNetwork, allConnected } from '../../helpers/p2p/libp2p-network.ts'
+import { Libp2pNetwork, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
 
-async function freePort(): Promise<number> {
+async function findFreePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
@@ -22,7 +22,7 @@ describe("a node's HTTP server", { timeout: 300_000 }, () => {
   afterEach(() => network.stop())
 
   it('is also announced with its IPv4 addresses when it listens on all addresses', async () => {
-    const { host } = await network.node({ idle: true })
+    const { host } = await network.startNode({ idle: true })
     acceptWebSockets(host, 'http://[::]:8080')
     const addresses = host.getMultiaddrs().map((address) => stripPeerId(String(address)))
     assert.ok(addresses.includes('/ip4/127.0.0.1/tcp/8080/ws'), addresses.join())
@@ -34,12 +34,12 @@ describe('a node behind an HTTPS proxy', { timeout: 300_000 }, () => {
   afterEach(() => network.stop())
 
   it('accepts connections at its public address, which other peers can discover and dial', async (t) => {
-    const port = await freePort()
+    const port = await findFreePort()
     const address = `/ip4/127.0.0.1/tcp/${await startHttpsProxy(t, port)}/wss`
-    const behind = await network.node({ listen: [`/ip4/127.0.0.1/tcp/${port}/ws`], announce: [address] })
-    const joining = await network.node({ bootstrap: [address] })
-    const other = await network.node({ bootstrap: [joining.address] })
-    await allConnected([behind, joining, other])
+    const behind = await network.startNode({ listen: [`/ip4/127.0.0.1/tcp/${port}/ws`], announce: [address] })
+    const joining = await network.startNode({ bootstrap: [address] })
+    const other = await network.startNode({ bootstrap: [joining.address] })
+    await waitUntilAllConnected([behind, joining, other])
     const [connection] = joining.host.getConnections(behind.host.peerId)
     assert.equal(connection?.remoteAddr.toString(), `${address}/p2p/${behind.peerId}`)
     await behind.publish('hello')
@@ -52,7 +52,7 @@ describe('a node behind an HTTPS proxy', { timeout: 300_000 }, () => {
   })
 
   it('is reported with a likely cause when no WebSocket connection can be opened', async () => {
-    const { logger } = await network.node({ bootstrap: [`/ip4/127.0.0.1/tcp/${await freePort()}/wss`] })
+    const { logger } = await network.startNode({ bootstrap: [`/ip4/127.0.0.1/tcp/${await findFreePort()}/wss`] })
     await until(
       () => logger.at('warn').some((line) => /the WebSocket connection failed/.test(line)),
       'the warning is logged',

@@ -12,7 +12,7 @@ import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 const INSTALL_SCRIPTS = ['dependencies', 'install', 'prepare', 'require-node'].map((name) => `scripts/${name}.js`)
 
 /** The environment for an npm that is offline and has a cache of its own. */
-async function offlineNpm(t: TestContext): Promise<Record<string, string>> {
+async function createOfflineNpmEnv(t: TestContext): Promise<Record<string, string>> {
   const cache = await temporaryDirectory(t)
   return { npm_config_cache: cache, npm_config_offline: 'true', npm_config_audit: 'false' }
 }
@@ -59,7 +59,7 @@ async function createCheckout(t: TestContext, env: Record<string, string>): Prom
 }
 
 async function createClone(t: TestContext) {
-  const env = await offlineNpm(t)
+  const env = await createOfflineNpmEnv(t)
   const directory = await createCheckout(t, env)
   const start = () => runProgram(['npm', 'start', '--silent', '--', '--name', 'a b'], { directory, env })
   return { directory, start }
@@ -68,7 +68,7 @@ async function createClone(t: TestContext) {
 describe('the npm package', () => {
   it('contains every file that its README and its manual link to', async (t) => {
     const pack = ['npm', 'pack', '--dry-run', '--json', '--ignore-scripts']
-    const output = JSON.parse(await runOrFail(pack, { directory: ROOT, env: await offlineNpm(t) }))
+    const output = JSON.parse(await runOrFail(pack, { directory: ROOT, env: await createOfflineNpmEnv(t) }))
     const [{ files }] = Object.values(output) as [{ readonly files: readonly { readonly path: string }[] }]
     const packed = files.map(({ path }) => path)
     const pages = packed.filter((path) => path.endsWith('.md') && !path.startsWith('node_modules/'))
@@ -138,7 +138,7 @@ describe('npm start in a fresh clone', () => {
 
 describe('installation', () => {
   it('builds the program when installing globally from a git URL, even over an earlier installation', async (t) => {
-    const env = await offlineNpm(t)
+    const env = await createOfflineNpmEnv(t)
     const checkout = await createCheckout(t, env)
     const prefix = await temporaryDirectory(t)
     const options = { directory: prefix, env }
@@ -152,7 +152,7 @@ describe('installation', () => {
   })
 
   it('fails with a single message when installing globally from a git URL on Node 20', async (t) => {
-    const env = await offlineNpm(t)
+    const env = await createOfflineNpmEnv(t)
     const checkout = await createCheckout(t, env)
     const prefix = await temporaryDirectory(t)
     const preload = join(prefix, 'node-20.cjs')
@@ -173,7 +173,7 @@ describe('installation', () => {
   })
 
   it('builds the program in a checkout even if dev dependencies are omitted', async (t) => {
-    const env = await offlineNpm(t)
+    const env = await createOfflineNpmEnv(t)
     const directory = await createCheckout(t, env)
     await runOrFail(['npm', 'ci', '--omit=dev'], { directory, env })
     assert.ok((await readdir(join(directory, 'dist'))).includes('main.js'))
@@ -185,7 +185,7 @@ describe('installation', () => {
   })
 
   it('of the client from a tarball still works after the project is copied', async (t) => {
-    const env = await offlineNpm(t)
+    const env = await createOfflineNpmEnv(t)
     const [project, copy] = [await temporaryDirectory(t), await temporaryDirectory(t)]
     await writeFile(join(project, 'package.json'), '{}')
     await runOrFail(['npm', 'pack', join(ROOT, 'dist/client')], { directory: project, env })

@@ -72,7 +72,7 @@ it('a stream starts or reports an error for any last event id', async (t) => {
     limits: { burst: 1e9, streams: 1e6, streamsPerClient: 1e6 },
   })
   const contract = new Contract((await request('/openapi.json')).json())
-  for (let count = 0; count < 1_100; count++) node.tell({ kind: 'peer', data: { peerId: `peer-${count}`, up: true } })
+  for (let count = 0; count < 1_100; count++) node.emit({ kind: 'peer', data: { peerId: `peer-${count}`, up: true } })
   await fc.assert(
     fc.asyncProperty(
       fc.option(eventId, { nil: undefined }),

@@ -12,11 +12,11 @@ import * as fc from '../../helpers/fast-check.ts'
 function collectVisibleOutput(env: Environment): string {
   const loaded = loadConfig(env)
   const result =
-    'problems' in loaded ? loaded.problems.map(formatProblem).join('\n') : JSON.stringify(plain(loaded.config))
+    'problems' in loaded ? loaded.problems.map(formatProblem).join('\n') : JSON.stringify(toPlainJson(loaded.config))
   return [result, inspect(loaded, { depth: 9 }), formatConfig(env).join('\n')].join('\n')
 }
 
-function plain(config: object): unknown {
+function toPlainJson(config: object): unknown {
   return JSON.parse(JSON.stringify(config, (_, value: unknown) => (typeof value === 'bigint' ? `${value}` : value)))
 }
 

@@ -40,14 +40,14 @@ const delivery = fc
     return fc.shuffledSubarray(all, { minLength: all.length, maxLength: all.length })
   })
 
-const toComparableRow = ({ id, signatures }: Attestation) => ({ id, signatures: sorted(signatures) })
+const toComparableRow = ({ id, signatures }: Attestation) => ({ id, signatures: sortSignatures(signatures) })
 const byId = (a: { readonly id: string }, b: { readonly id: string }) => (a.id < b.id ? -1 : 1)
-const sorted = (signatures: SignatureSet | undefined) =>
+const sortSignatures = (signatures: SignatureSet | undefined) =>
   [...(signatures ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1))
 
-function allStored(node: Pick<TestInbox, 'engine'>): void {
+function assertAllStored(node: Pick<TestInbox, 'engine'>): void {
   for (const { id, statement: one, signatures } of allAttestations) {
-    assert.deepEqual(sorted(node.engine.pool.get(id)?.signatures), sorted(signatures))
+    assert.deepEqual(sortSignatures(node.engine.pool.get(id)?.signatures), sortSignatures(signatures))
     assert.equal(node.engine.pool.get(id)?.phase, isQuorum(signatures, one, 3) ? 'quorum' : 'collecting')
   }
 }
@@ -58,9 +58,9 @@ describe('for any order, duplication and grouping of the same signatures', () =>
       fc.asyncProperty(delivery, async (groups) => {
         const node = new TestEngine()
         for (const attestation of groups.flat()) node.receive(attestation)
-        allStored(node)
+        assertAllStored(node)
         await node.until(QUIET_MS)
-        const rows = node.commits().map(({ row: { attestation } }) => toComparableRow(attestation))
+        const rows = node.getCommits().map(({ row: { attestation } }) => toComparableRow(attestation))
         const expected = allAttestations.slice(0, 2).map(toComparableRow)
         assert.deepEqual(rows.toSorted(byId), expected.toSorted(byId))
       }),
@@ -76,7 +76,7 @@ describe('for any order, duplication and grouping of the same signatures', () =>
           const { kind } = await node.receive(...attestations)
           assert.notEqual(kind, 'reject')
         }
-        allStored(node)
+        assertAllStored(node)
         assert.equal(
           node.curve.recoveries,
           allAttestations.reduce((sum, { signatures }) => sum + signatures.size, 0),

@@ -11,12 +11,12 @@ import {
 import * as fc from '../../helpers/fast-check.ts'
 
 const DIGITS = '0123456789'
-const characters = (alphabet: string) => fc.constantFrom(...Array.from(alphabet))
-const digits = (minLength: number, maxLength: number) =>
-  fc.array(characters(DIGITS), { minLength, maxLength }).map((parts) => parts.join(''))
+const arbitraryCharacter = (alphabet: string) => fc.constantFrom(...Array.from(alphabet))
+const arbitraryDigits = (minLength: number, maxLength: number) =>
+  fc.array(arbitraryCharacter(DIGITS), { minLength, maxLength }).map((parts) => parts.join(''))
 
 /** Integer digits, and at most 18 decimals. */
-const decimal = fc.record({ whole: digits(1, 22), places: digits(0, PRICE_DECIMALS) })
+const decimal = fc.record({ whole: arbitraryDigits(1, 22), places: arbitraryDigits(0, PRICE_DECIMALS) })
 const formatDecimal = ({ whole, places }: { whole: string; places: string }) =>
   places === '' ? whole : `${whole}.${places}`
 /** The expected integer: the digits padded to 18 decimals, without arithmetic. */
@@ -73,14 +73,14 @@ describe('parsing and formatting prices', () => {
 
   it('decimal text with more than 18 decimals is rejected, even if the additional ones are zeros', () => {
     fc.assert(
-      fc.property(digits(1, 18), digits(PRICE_DECIMALS + 1, 40), (whole, places) => {
+      fc.property(arbitraryDigits(1, 18), arbitraryDigits(PRICE_DECIMALS + 1, 40), (whole, places) => {
         assert.equal(parsePrice(`${whole}.${places}`), 'too-precise')
       }),
     )
   })
 
   it('text from a price source is truncated to 18 decimals, and otherwise parsed like any other', () => {
-    const rest = digits(0, 20)
+    const rest = arbitraryDigits(0, 20)
     fc.assert(
       fc.property(decimal, rest, (parts, beyond) => {
         const places = beyond === '' ? parts.places : parts.places.padEnd(PRICE_DECIMALS, '0')
@@ -94,7 +94,7 @@ describe('parsing and formatting prices', () => {
 
   it('text that is not plain decimal is rejected', () => {
     const nearlyDecimal = fc
-      .array(characters('0123456789.,-+eE xX_∞٣\n'), { maxLength: 24 })
+      .array(arbitraryCharacter('0123456789.,-+eE xX_∞٣\n'), { maxLength: 24 })
       .map((parts) => parts.join(''))
     const named = fc.constantFrom(
       '',

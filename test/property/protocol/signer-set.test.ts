@@ -35,7 +35,7 @@ const entries = fc.array(entry, { minLength: 1, maxLength: 8 })
 const noFiles = { read: () => ({ reason: 'there is none' }) }
 
 /** As specified in the documentation, independent of the implementation. */
-const allowed = (all: readonly SignerEntry[], at: Round): Set<string> =>
+const getAllowed = (all: readonly SignerEntry[], at: Round): Set<string> =>
   new Set(
     all
       .filter(({ fromRound = 0, toRound = Infinity }) => fromRound <= at && at <= toRound)
@@ -48,12 +48,12 @@ describe('signer sets', () => {
       fc.property(entries, (all) => {
         const set = createSignerSet(all)
         for (const at of ROUNDS) {
-          const expected = allowed(all, at)
+          const expected = getAllowed(all, at)
           for (const address of addresses) assert.equal(set.allows(address, at), expected.has(address))
           assert.equal(set.getSizeAt(at), expected.size)
           assert.deepEqual([...set.getSignersAt(at)].toSorted(), [...expected].toSorted())
         }
-        assert.equal(getMaxSignerCount(set), Math.max(...ROUNDS.map((at) => allowed(all, at).size)))
+        assert.equal(getMaxSignerCount(set), Math.max(...ROUNDS.map((at) => getAllowed(all, at).size)))
       }),
       { numRuns: 200 },
     )
@@ -76,7 +76,7 @@ describe('signer sets', () => {
   it('report an overlap of two entries if they share a round', () => {
     fc.assert(
       fc.property(entry, entry, (a, b) => {
-        const shared = ROUNDS.some((at) => allowed([a], at).size > 0 && allowed([b], at).size > 0)
+        const shared = ROUNDS.some((at) => getAllowed([a], at).size > 0 && getAllowed([b], at).size > 0)
         assert.equal(entriesOverlap(a, b), a.address === b.address && shared)
         assert.equal(entriesOverlap(b, a), entriesOverlap(a, b))
       }),

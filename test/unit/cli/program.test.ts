@@ -29,7 +29,7 @@ async function cliIn(test: TestContext) {
   return { directory, cli, start }
 }
 
-function succeeded({ exitCode, stdout, stderr }: CliResult): string {
+function expectSuccess({ exitCode, stdout, stderr }: CliResult): string {
   assert.deepEqual({ exitCode, stderr }, { exitCode: 0, stderr: '' })
   return stdout
 }
@@ -44,11 +44,11 @@ describe('the command line', () => {
   })
 
   it('has --json for every command that prints data', async () => {
-    const leaves = (command: Command): readonly Command[] =>
-      command.commands.length === 0 ? [command] : command.commands.flatMap(leaves)
+    const listLeafCommands = (command: Command): readonly Command[] =>
+      command.commands.length === 0 ? [command] : command.commands.flatMap(listLeafCommands)
     const { commands } = await createProgram()
     const without = commands
-      .flatMap(leaves)
+      .flatMap(listLeafCommands)
       .filter((command) => !command.options.some(({ long }) => long === '--json'))
       .map((command) => command.name())
     // Long-running commands write a log instead (GP_LOGFORMAT), `example` prints the file .env.example, and psql has --csv.
@@ -122,13 +122,13 @@ describe('the configuration of a command', () => {
       GP_PRIVATEKEY: KEY,
       GP_DATABASEURL: 'postgres://u:hunter2@h/d',
     }
-    const values = JSON.parse(succeeded(await cli('config print --json', { env })))
+    const values = JSON.parse(expectSuccess(await cli('config print --json', { env })))
     assert.deepEqual(values['GP_SIGNERS'], { value: '@signers.txt', isDefault: false })
     assert.deepEqual(values['GP_NETWORK'], { value: 'from-environment', isDefault: false })
     assert.deepEqual(values['GP_PAIRS'], { value: 'ETH-USD', isDefault: true })
     assert.deepEqual(values['GP_PRIVATEKEY'], { value: '[redacted]', isDefault: false })
     assert.deepEqual(values['GP_DATABASEURL'], { value: 'postgres://u:[redacted]@h/d', isDefault: false })
-    const printed = succeeded(await cli('config print', { env }))
+    const printed = expectSuccess(await cli('config print', { env }))
     assert.match(printed, /^GP_NETWORK=from-environment$/m)
     assert.match(printed, /^GP_QUIETPERIOD=30 +# default$/m)
   })
@@ -176,7 +176,7 @@ describe('a data directory that release 0.1 literally named ~ or $HOME', () => {
     const [, command = ''] = /still using .* literally; .* run: (.*)\n$/.exec(before.stderr) ?? []
     execFileSync('sh', ['-c', command])
 
-    const { value } = JSON.parse(succeeded(await print()))['GP_DATADIR'] as { readonly value: string }
+    const { value } = JSON.parse(expectSuccess(await print()))['GP_DATADIR'] as { readonly value: string }
     assert.ok(value.startsWith(home) && existsSync(join(value, 'signing-key.json')), value)
   })
 })
@@ -184,15 +184,15 @@ describe('a data directory that release 0.1 literally named ~ or $HOME', () => {
 describe('gossip-price keys', () => {
   it('new creates a key where the node looks for it, and never overwrites a key', async (test) => {
     const { directory, cli } = await cliIn(test)
-    const made = JSON.parse(succeeded(await cli('keys new --light --json')))
+    const made = JSON.parse(expectSuccess(await cli('keys new --light --json')))
     assert.deepEqual(Object.keys(made), ['address', 'keystore', 'password'])
     assert.equal(made.keystore, '.gossip-price/node/signing-key.json')
-    const shown = JSON.parse(succeeded(await cli('keys show --json')))
+    const shown = JSON.parse(expectSuccess(await cli('keys show --json')))
     assert.deepEqual(shown, { address: made.address, from: made.keystore })
     const again = await cli('keys new --light')
     assert.equal(again.exitCode, 1)
     assert.match(again.stderr, /signing-key\.json already exists/)
-    assert.match(succeeded(await cli('keys new --light --if-missing')), new RegExp(`^address   ${made.address}\n`))
+    assert.match(expectSuccess(await cli('keys new --light --if-missing')), new RegExp(`^address   ${made.address}\n`))
 
     await writeFile(join(directory, made.password), 'hunter2\n')
     const closed = await cli('keys show')
@@ -206,20 +206,20 @@ describe('gossip-price keys', () => {
     const { directory, cli } = await cliIn(test)
     await writeFile(join(directory, 'mine.password'), 'correct horse\n', { mode: 0o600 })
     const shown = [
-      succeeded(await cli('keys import --light --out a.json', { stdin: `\uFEFF${KEY.slice(2)}\r\n` })),
-      succeeded(await cli('keys export --light --key-file a.json --out b.json --password-file mine.password')),
-      succeeded(await cli('keys import b.json --key-password-file mine.password --light --out c.json')),
+      expectSuccess(await cli('keys import --light --out a.json', { stdin: `\uFEFF${KEY.slice(2)}\r\n` })),
+      expectSuccess(await cli('keys export --light --key-file a.json --out b.json --password-file mine.password')),
+      expectSuccess(await cli('keys import b.json --key-password-file mine.password --light --out c.json')),
     ]
     for (const text of shown) assert.match(text, new RegExp(`^address   ${ADDRESS}\n`))
     assert.ok(!shown.join('').includes(KEY.slice(2)))
     assert.equal((await stat(join(directory, 'b.json'))).mode & 0o777, 0o600)
-    assert.equal(succeeded(await cli('keys export --raw --key-file c.json')), `${KEY}\n`)
+    assert.equal(expectSuccess(await cli('keys export --raw --key-file c.json')), `${KEY}\n`)
   })
 
   it('prefers GP_PRIVATEKEY, and prints it only on request', async (test) => {
     const { cli } = await cliIn(test)
     const env = { GP_PRIVATEKEY: KEY }
-    assert.equal(succeeded(await cli('keys show', { env })), `address   ${ADDRESS}\nfrom      GP_PRIVATEKEY\n`)
+    assert.equal(expectSuccess(await cli('keys show', { env })), `address   ${ADDRESS}\nfrom      GP_PRIVATEKEY\n`)
     const { exitCode, stdout, stderr } = await cli('keys export', { env })
     assert.deepEqual([exitCode, stdout], [1, ''])
     assert.match(stderr, /--out FILE/)
@@ -231,13 +231,13 @@ describe('gossip-price keys', () => {
   it('provision creates a key for each node, only once, and a file for GP_SIGNERS', async (test) => {
     const { directory, cli } = await cliIn(test)
     const command = 'keys provision one ~/two --signers=~/signers.txt'
-    const first = succeeded(await cli(command))
-    assert.equal(succeeded(await cli(command)), first)
+    const first = expectSuccess(await cli(command))
+    assert.equal(expectSuccess(await cli(command)), first)
     // The home directory of these commands is their working directory.
     assert.equal(await readFile(join(directory, 'signers.txt'), 'utf8'), first)
     const [, second = ''] = first.match(/0x\w{40}/g) ?? []
     const env = { GP_SIGNERS: '@signers.txt', GP_MINIMUMSIGNERCOUNT: '2', GP_DATADIR: 'two' }
-    assert.match(succeeded(await cli('keys show', { env })), new RegExp(`^address   ${second}\nfrom {6}two/`))
+    assert.match(expectSuccess(await cli('keys show', { env })), new RegExp(`^address   ${second}\nfrom {6}two/`))
     assert.ok(!existsSync(join(directory, '~')))
 
     await rm(join(directory, 'two'), { recursive: true })

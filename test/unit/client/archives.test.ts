@@ -7,7 +7,7 @@ import type { ListedDay } from '../../../src/protocol/days/verify-day.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
 import { DAY_INDEX_PATH } from '../../../src/protocol/days/day-files.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
-import { archiveFiles, sampleDays } from '../../helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays } from '../../helpers/db/verify/sample-archive.ts'
 import { type SimulatedNode, simulateNodes } from '../../helpers/client/simulated-nodes.ts'
 import { INTERVAL_MS, alice, attest, bob, carol, dave, price, statement } from '../../helpers/protocol/statements.ts'
 
@@ -21,67 +21,72 @@ const NOW = END + 2.5 * INTERVAL_MS
 const rows: readonly Attestation[] = [2, 1, 0].map((round) =>
   attest(statement({ observedAt: END + round * INTERVAL_MS, price: price('7') }), alice, bob, carol),
 )
-const all = sampleDays({ first: FIRST, count: COUNT })
-const files = archiveFiles(all)
+const all = createSampleDays({ first: FIRST, count: COUNT })
+const files = createArchiveFiles(all)
 const archive: SimulatedNode = { files }
 const node: SimulatedNode = { rows, files }
-const weekOld: SimulatedNode = { files: archiveFiles({ ...all, days: all.days.slice(0, -7) }) }
+const weekOld: SimulatedNode = { files: createArchiveFiles({ ...all, days: all.days.slice(0, -7) }) }
 const [someDay = ''] = [...files.keys()].filter((path) => path.includes('ETH-USD')).slice(5)
-const from = (first: string): readonly string[] =>
+const listPathsFrom = (first: string): readonly string[] =>
   [...files.keys()].filter((path) => path.includes('ETH-USD') && path >= first)
 const withoutDays = (...missing: readonly string[]): SimulatedNode => ({
   files: new Map([...files].filter(([path]) => !missing.includes(path))),
 })
 /** Others have signed other prices of the same days. */
 const lying: SimulatedNode = {
-  files: archiveFiles(sampleDays({ first: FIRST, count: COUNT, proposers: [dave], signers: [dave] })),
+  files: createArchiveFiles(createSampleDays({ first: FIRST, count: COUNT, proposers: [dave], signers: [dave] })),
 }
 const changed: SimulatedNode = {
   files: new Map([...files].map(([path, text]) => [path, text.replace('"observedAt":"1', '"observedAt":"2')])),
 }
 
-function optionsFor(nodes: Readonly<Record<string, SimulatedNode>>, options: Partial<PriceOptions> = {}): PriceOptions {
+function createOptions(
+  nodes: Readonly<Record<string, SimulatedNode>>,
+  options: Partial<PriceOptions> = {},
+): PriceOptions {
   const signers = [alice, bob, carol].map(({ address }) => address)
   const urls = Object.keys(nodes).map((name) => `http://${name}/prices`)
   return { nodes: urls, signers, network: 'test-network', ...options } as PriceOptions
 }
 
-const at = (ms: number): Date => new Date(ms)
+const toDate = (ms: number): Date => new Date(ms)
 
 describe('an archive', () => {
   it('returns the same past prices as a node', async (t) => {
     const nodes = { archive }
     const run = simulateNodes(t, nodes, NOW)
-    const found = await run(prices('ETH-USD', at(START), at(END), optionsFor(nodes)))
+    const found = await run(prices('ETH-USD', toDate(START), toDate(END), createOptions(nodes)))
     assert.equal(found.length, COUNT * 144)
     assert.equal(found[0]?.price, String(found[0]?.round === undefined ? '' : found[0].round / 1e6))
-    const days = await run(dailyPrices('ETH-USD', at(START), at(END), optionsFor(nodes)))
+    const days = await run(dailyPrices('ETH-USD', toDate(START), toDate(END), createOptions(nodes)))
     assert.deepEqual([days.length, days.every((day) => day.signed && day.missing === 0)], [COUNT, true])
-    const moments = [START + 5, END - 1].map(at)
-    const [first, last] = await run(priceAt('ETH-USD', moments, optionsFor(nodes)))
+    const moments = [START + 5, END - 1].map(toDate)
+    const [first, last] = await run(priceAt('ETH-USD', moments, createOptions(nodes)))
     assert.deepEqual([first?.id, last?.id], [found.at(0)?.id, found.at(-1)?.id])
   })
 
   it('serves the days whose files exist, even if its index is much newer', async (t) => {
-    const nodes = { archive: withoutDays(...from(someDay)) }
+    const nodes = { archive: withoutDays(...listPathsFrom(someDay)) }
     const run = simulateNodes(t, nodes, NOW)
-    const found = await run(prices('ETH-USD', at(START), at(START + 4 * DAY_MS), optionsFor(nodes)))
+    const found = await run(prices('ETH-USD', toDate(START), toDate(START + 4 * DAY_MS), createOptions(nodes)))
     assert.equal(found.length, 4 * 144)
-    const [first] = await run(priceAt('ETH-USD', [at(START + DAY_MS)], optionsFor(nodes)))
+    const [first] = await run(priceAt('ETH-USD', [toDate(START + DAY_MS)], createOptions(nodes)))
     assert.equal(first?.id, found[144]?.id)
-    await assert.rejects(run(prices('ETH-USD', at(START), at(END), optionsFor(nodes))), { name: 'PriceError' })
+    await assert.rejects(run(prices('ETH-USD', toDate(START), toDate(END), createOptions(nodes))), {
+      name: 'PriceError',
+    })
   })
 
   it('fails with an error that reports where it ends', async (t) => {
     const nodes = { archive }
     const run = simulateNodes(t, nodes, NOW)
-    const end = { code: 'too-old', message: new RegExp(at(END).toISOString()) }
-    await assert.rejects(run(prices('ETH-USD', at(END - DAY_MS), undefined, optionsFor(nodes))), end)
-    await assert.rejects(run(dailyPrices('ETH-USD', at(END - DAY_MS), at(NOW), optionsFor(nodes))), end)
-    await assert.rejects(run(priceAt('ETH-USD', at(NOW), optionsFor(nodes))), end)
-    await assert.rejects(run(latestPrice('ETH-USD', optionsFor(nodes))), { code: 'too-old', message: /archive/ })
-    const others = optionsFor(nodes, { network: 'other' })
-    await assert.rejects(run(prices('ETH-USD', at(START), at(END), others)), {
+    const end = { code: 'too-old', message: new RegExp(toDate(END).toISOString()) }
+    await assert.rejects(run(prices('ETH-USD', toDate(END - DAY_MS), undefined, createOptions(nodes))), end)
+    await assert.rejects(run(dailyPrices('ETH-USD', toDate(END - DAY_MS), toDate(NOW), createOptions(nodes))), end)
+    await assert.rejects(run(priceAt('ETH-USD', toDate(NOW), createOptions(nodes))), end)
+    await assert.rejects(run(latestPrice('ETH-USD', createOptions(nodes))), { code: 'too-old', message: /archive/ })
+    const others = createOptions(nodes, { network: 'other' })
+    await assert.rejects(run(prices('ETH-USD', toDate(START), toDate(END), others)), {
       code: 'invalid',
       message: /test-network/,
     })
@@ -92,7 +97,7 @@ describe('an archive', () => {
     lies: lying,
     'was changed': changed,
     'is incomplete': withoutDays(someDay),
-    'has an index that is newer than its days': withoutDays(...from(someDay)),
+    'has an index that is newer than its days': withoutDays(...listPathsFrom(someDay)),
     'has no index': withoutDays(DAY_INDEX_PATH),
   })) {
     it(`does no harm next to an honest node if it ${what}`, async (t) => {
@@ -101,7 +106,7 @@ describe('an archive', () => {
         { node, other },
       ]) {
         const run = simulateNodes(t, nodes, NOW)
-        const found = await run(prices('ETH-USD', at(START), undefined, optionsFor(nodes)))
+        const found = await run(prices('ETH-USD', toDate(START), undefined, createOptions(nodes)))
         assert.equal(found.length, COUNT * 144 + rows.length)
         assert.equal(found.filter(({ dayRecord }) => dayRecord !== undefined).length, COUNT * 144)
         t.mock.reset()
@@ -111,7 +116,7 @@ describe('an archive', () => {
   }
 
   it('is retried after a connection failure, even if it is missing the newest days', async (t) => {
-    const newest = from(someDay)
+    const newest = listPathsFrom(someDay)
     const older = [...files.keys()].filter((path) => path.includes('ETH-USD') && !newest.includes(path))
     const { files: present = files } = withoutDays(...newest)
     let failures = 0
@@ -123,19 +128,19 @@ describe('an archive', () => {
     }
     const nodes = { archive: { files: failing }, other: withoutDays(...older) }
     const run = simulateNodes(t, nodes, NOW)
-    const found = await run(prices('ETH-USD', at(START), at(END), optionsFor(nodes)))
+    const found = await run(prices('ETH-USD', toDate(START), toDate(END), createOptions(nodes)))
     assert.deepEqual([found.length, failures], [COUNT * 144, 1])
   })
 
   it('with a missing day causes an error that identifies the day, unless a second archive fills the gap', async (t) => {
     const nodes = { incomplete: withoutDays(someDay), old: weekOld }
     const run = simulateNodes(t, nodes, NOW)
-    const options = optionsFor(nodes)
-    const found = await run(prices('ETH-USD', at(START), at(END), options))
+    const options = createOptions(nodes)
+    const found = await run(prices('ETH-USD', toDate(START), toDate(END), options))
     assert.equal(found.length, COUNT * 144)
     const alone = { ...options, nodes: [options.nodes[0] ?? ''] }
     const name = someDay.slice(-15, -5)
-    await assert.rejects(run(prices('ETH-USD', at(START), at(END), alone)), { message: new RegExp(name) })
+    await assert.rejects(run(prices('ETH-USD', toDate(START), toDate(END), alone)), { message: new RegExp(name) })
   })
 })
 
@@ -146,7 +151,7 @@ function hadEuro(ms: number): boolean {
 }
 
 describe('a pair that the network only had for part of the time', () => {
-  const changing = sampleDays({
+  const changing = createSampleDays({
     first: FIRST,
     count: COUNT,
     pairs: ['ETH-EUR', 'ETH-USD'],
@@ -155,7 +160,7 @@ describe('a pair that the network only had for part of the time', () => {
   const euroRows = rows.map(({ statement: { observedAt } }) =>
     attest(statement({ pair: 'ETH-EUR', observedAt, price: price('7') }), alice, bob, carol),
   )
-  const euroFiles = archiveFiles(changing)
+  const euroFiles = createArchiveFiles(changing)
   const expected = Array.from({ length: COUNT * 144 }, (_, index) => START + index * INTERVAL_MS).filter(hadEuro)
 
   for (const [what, simulated] of Object.entries({
@@ -164,20 +169,20 @@ describe('a pair that the network only had for part of the time', () => {
   })) {
     it(`returns the prices that exist from ${what === 'node' ? 'a node' : 'an archive'}`, async (t) => {
       const run = simulateNodes(t, { simulated }, NOW)
-      const options = optionsFor({ simulated })
-      const found = await run(prices('ETH-EUR', at(START), at(END), options))
+      const options = createOptions({ simulated })
+      const found = await run(prices('ETH-EUR', toDate(START), toDate(END), options))
       assert.deepEqual(
         found.map(({ time }) => time.getTime()),
         expected,
       )
-      const days = await run(dailyPrices('ETH-EUR', at(START), at(END), options))
+      const days = await run(dailyPrices('ETH-EUR', toDate(START), toDate(END), options))
       assert.deepEqual(
         days.slice(1, 8).map((day) => day.rounds),
         [0, 72, 144, 0, 0, 72, 144],
       )
-      const during = [2.75, 3.5, 6.75].map((day) => at(START + day * DAY_MS))
+      const during = [2.75, 3.5, 6.75].map((day) => toDate(START + day * DAY_MS))
       assert.equal((await run(priceAt('ETH-EUR', during, options))).length, 3)
-      await assert.rejects(run(priceAt('ETH-EUR', at(START + 5 * DAY_MS), options)), {
+      await assert.rejects(run(priceAt('ETH-EUR', toDate(START + 5 * DAY_MS), options)), {
         name: 'PriceError',
       })
     })
@@ -198,7 +203,7 @@ describe('a pair that the network only had for part of the time', () => {
     for (const edited of [hidden, new Map([...euroFiles, [path, JSON.stringify(part)]])]) {
       const nodes = { archive: { files: edited } }
       const run = simulateNodes(t, nodes, NOW)
-      await assert.rejects(run(prices('ETH-EUR', at(START), at(END), optionsFor(nodes))), {
+      await assert.rejects(run(prices('ETH-EUR', toDate(START), toDate(END), createOptions(nodes))), {
         code: 'invalid',
         message: /the day starting at 2025-04-01.*signed record/,
       })
@@ -209,7 +214,7 @@ describe('a pair that the network only had for part of the time', () => {
 
   it('causes an error if the network never had the pair', async (t) => {
     const run = simulateNodes(t, { archive }, NOW)
-    await assert.rejects(run(prices('ETH-GBP', at(START), at(END), optionsFor({ archive }))), {
+    await assert.rejects(run(prices('ETH-GBP', toDate(START), toDate(END), createOptions({ archive }))), {
       code: 'no-price',
       message: /ETH-GBP/,
     })
@@ -220,16 +225,16 @@ describe('a pair that the network has removed', () => {
   const removedAt = START + 2.5 * DAY_MS
   const pairs = ['ETH-EUR', 'ETH-USD']
   const hasPair = (pair: string, round: number): boolean => pair === 'ETH-USD' || round * INTERVAL_MS < removedAt
-  const removed = archiveFiles(sampleDays({ first: FIRST, count: COUNT, pairs, hasPair }))
+  const removed = createArchiveFiles(createSampleDays({ first: FIRST, count: COUNT, pairs, hasPair }))
   const last = attest(statement({ pair: 'ETH-EUR', observedAt: removedAt - INTERVAL_MS }), alice, bob, carol)
 
   it('returns its prices from a node, even for a period that ends after the removal', async (t) => {
     const nodes = { node: { files: removed, rows: [last] } }
     const run = simulateNodes(t, nodes, NOW)
-    const options = optionsFor(nodes)
-    assert.equal((await run(prices('ETH-EUR', at(START), at(END), options))).length, 2.5 * 144)
-    assert.deepEqual(await run(prices('ETH-EUR', at(END - DAY_MS), at(END), options)), [])
-    const days = await run(dailyPrices('ETH-EUR', at(START + 2 * DAY_MS), at(START + 4 * DAY_MS), options))
+    const options = createOptions(nodes)
+    assert.equal((await run(prices('ETH-EUR', toDate(START), toDate(END), options))).length, 2.5 * 144)
+    assert.deepEqual(await run(prices('ETH-EUR', toDate(END - DAY_MS), toDate(END), options)), [])
+    const days = await run(dailyPrices('ETH-EUR', toDate(START + 2 * DAY_MS), toDate(START + 4 * DAY_MS), options))
     assert.deepEqual(
       days.map(({ rounds, missing, signed }) => [rounds, missing, signed]),
       [
@@ -238,16 +243,18 @@ describe('a pair that the network has removed', () => {
       ],
     )
     // Nothing proves that today has no price.
-    await assert.rejects(run(prices('ETH-EUR', at(START), at(NOW), options)), { code: 'too-old' })
+    await assert.rejects(run(prices('ETH-EUR', toDate(START), toDate(NOW), options)), { code: 'too-old' })
   })
 
   it('cannot be faked by a node, whether it serves or hides the later signed days', async (t) => {
-    const kept = archiveFiles(sampleDays({ first: FIRST, count: COUNT, pairs }))
+    const kept = createArchiveFiles(createSampleDays({ first: FIRST, count: COUNT, pairs }))
     const hidden = new Map([...kept].filter(([path]) => !path.includes('ETH-EUR/2025-04')))
     for (const served of [kept, hidden]) {
       const nodes = { node: { files: served, rows: [last] } }
       const run = simulateNodes(t, nodes, NOW)
-      await assert.rejects(run(prices('ETH-EUR', at(END - DAY_MS), at(END), optionsFor(nodes))), { code: 'too-old' })
+      await assert.rejects(run(prices('ETH-EUR', toDate(END - DAY_MS), toDate(END), createOptions(nodes))), {
+        code: 'too-old',
+      })
       t.mock.reset()
       t.mock.timers.reset()
     }
@@ -260,7 +267,7 @@ describe('an index with a missing day', () => {
     const lacking = new Map([...files, [DAY_INDEX_PATH, text.replace(/"20176":"0x\w+",/, '')]])
     assert.notEqual(lacking.get(DAY_INDEX_PATH), text)
     const run = simulateNodes(t, { archive: { files: lacking } }, NOW)
-    const found = run(prices('ETH-USD', at(START), at(END), optionsFor({ archive })))
+    const found = run(prices('ETH-USD', toDate(START), toDate(END), createOptions({ archive })))
     await assert.rejects(found, { name: 'PriceError', code: 'invalid' })
   })
 })
@@ -269,9 +276,9 @@ describe("a period that starts before an archive's first day", () => {
   it('returns the archived prices, and reports where they begin', async (t) => {
     const run = simulateNodes(t, { archive }, NOW)
     const told: NodeProblem[] = []
-    const options = optionsFor({ archive }, { onProblem: (problem) => told.push(problem) })
-    const found = await run(prices('ETH-USD', at(START - 30 * DAY_MS), at(END), options))
-    const days = await run(dailyPrices('ETH-USD', at(START - 2 * DAY_MS), at(START + DAY_MS), options))
+    const options = createOptions({ archive }, { onProblem: (problem) => told.push(problem) })
+    const found = await run(prices('ETH-USD', toDate(START - 30 * DAY_MS), toDate(END), options))
+    const days = await run(dailyPrices('ETH-USD', toDate(START - 2 * DAY_MS), toDate(START + DAY_MS), options))
     assert.equal(found.length, COUNT * 144)
     assert.deepEqual(
       days.map(({ rounds, signed }) => [rounds, signed]),
@@ -283,9 +290,9 @@ describe("a period that starts before an archive's first day", () => {
     )
     for (const { code, message } of [...told, ...(found[0]?.problems ?? [])]) {
       assert.equal(code, 'no-price')
-      assert.match(message, new RegExp(`begin at ${at(START).toISOString()}`))
+      assert.match(message, new RegExp(`begin at ${toDate(START).toISOString()}`))
     }
     assert.deepEqual([told.length, found[0]?.problems.length], [2, 1])
-    await assert.rejects(run(priceAt('ETH-USD', at(START - 1), options)), { code: 'no-price', message: /begin at/ })
+    await assert.rejects(run(priceAt('ETH-USD', toDate(START - 1), options)), { code: 'no-price', message: /begin at/ })
   })
 })

@@ -25,7 +25,7 @@ const rows: readonly Attestation[] = Array.from({ length: ROUNDS }, (_, round) =
 }).toReversed()
 const FIRST_ROUND = rows.at(-1)?.statement.round ?? 0
 
-function optionsFor(...names: readonly string[]): PriceOptions {
+function createOptions(...names: readonly string[]): PriceOptions {
   const nodes = names.map((name) => `http://${name}`)
   return { nodes, signers: [alice.address], minimum: 1, network: 'test-network' }
 }
@@ -35,11 +35,11 @@ function getRoundNumbers(found: readonly VerifiedPrice[]): readonly number[] {
   return found.map((verified) => Number(verified.price))
 }
 
-function at(minutes: number): Date {
+function getTimeAfterMinutes(minutes: number): Date {
   return new Date(START + minutes * MINUTE_MS)
 }
 
-function numbers(from: number, to: number): readonly number[] {
+function createRange(from: number, to: number): readonly number[] {
   return Array.from({ length: to - from + 1 }, (_, index) => from + index)
 }
 
@@ -49,10 +49,10 @@ describe('prices', () => {
   it('returns every round through a slow proxy, and reports its progress', async (t) => {
     const settle = simulateNodes(t, { slow: { rows, delayMs: 6_000 } }, NOW)
     const parts: number[] = []
-    const options = { ...optionsFor('slow'), onProgress: (part: number) => parts.push(part) }
+    const options = { ...createOptions('slow'), onProgress: (part: number) => parts.push(part) }
     assert.deepEqual(
       getRoundNumbers(await settle(prices('ETH-USD', START_TEXT, undefined, options))),
-      numbers(1, ROUNDS),
+      createRange(1, ROUNDS),
     )
     assert.deepEqual(
       parts,
@@ -64,19 +64,19 @@ describe('prices', () => {
   it('waits for a rate-limited node, even on the first request', async (t) => {
     const busy = { rows, isFirstRelease: true, refuses: (request: number) => request < 2 || request % 10 === 0 }
     const settle = simulateNodes(t, { busy }, NOW)
-    const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('busy')))
-    assert.deepEqual(getRoundNumbers(found), numbers(1, ROUNDS))
+    const found = await settle(prices('ETH-USD', START_TEXT, undefined, createOptions('busy')))
+    assert.deepEqual(getRoundNumbers(found), createRange(1, ROUNDS))
   })
 
   it('reports the reason if a node stays rate-limited for too long', async (t) => {
     const settle = simulateNodes(t, { busy: { rows, refuses: () => true } }, NOW)
-    await assert.rejects(settle(latestPrice('ETH-USD', optionsFor('busy'))), { code: 'unreachable', message: /429/ })
+    await assert.rejects(settle(latestPrice('ETH-USD', createOptions('busy'))), { code: 'unreachable', message: /429/ })
   })
 
   it('treats a list that contains null instead of a price as invalid', async (t) => {
     t.mock.method(globalThis, 'fetch', async () => Response.json({ prices: [null], next: null }))
     const message = 'invalid response, expected a list of prices: is this a gossip-price node?'
-    await assert.rejects(prices('ETH-USD', START_TEXT, undefined, optionsFor('broken')), {
+    await assert.rejects(prices('ETH-USD', START_TEXT, undefined, createOptions('broken')), {
       code: 'invalid',
       problems: [{ node: 'http://broken/', code: 'invalid', message }],
     })
@@ -84,18 +84,18 @@ describe('prices', () => {
 
   it('resumes after a failed request', async (t) => {
     const settle = simulateNodes(t, { restarted: { rows, fails: (request) => [2, 3, 4, 6].includes(request) } }, NOW)
-    const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('restarted')))
-    assert.deepEqual(getRoundNumbers(found), numbers(1, ROUNDS))
+    const found = await settle(prices('ETH-USD', START_TEXT, undefined, createOptions('restarted')))
+    assert.deepEqual(getRoundNumbers(found), createRange(1, ROUNDS))
   })
 
   it('rejects a period whose end no node has reached, and returns results that serialize to JSON', async (t) => {
     const settle = simulateNodes(t, { behind: { rows: rows.slice(3) } }, NOW)
     for (const read of [prices, dailyPrices]) {
-      const found = settle<unknown>(read('ETH-USD', START_TEXT, undefined, optionsFor('behind')))
+      const found = settle<unknown>(read('ETH-USD', START_TEXT, undefined, createOptions('behind')))
       await assert.rejects(found, { code: 'too-old' })
     }
     const end = new Date(rows[3]?.statement.observedAt ?? 0)
-    const found = await settle(prices('ETH-USD', START_TEXT, end, optionsFor('behind')))
+    const found = await settle(prices('ETH-USD', START_TEXT, end, createOptions('behind')))
     const [first] = JSON.parse(JSON.stringify(found))
     assert.deepEqual([first.value, first.price], ['1000000000000000000', '1'])
   })
@@ -103,7 +103,7 @@ describe('prices', () => {
   it('reports that the local clock is behind if several nodes have prices from the future', async (t) => {
     const newest = rows[0]?.statement.observedAt ?? 0
     const settle = simulateNodes(t, { a: { rows }, b: { rows }, c: { rows } }, newest - 600_000)
-    await assert.rejects(settle(latestPrice('ETH-USD', optionsFor('a', 'b', 'c'))), {
+    await assert.rejects(settle(latestPrice('ETH-USD', createOptions('a', 'b', 'c'))), {
       message: /clock is behind: .* 3 nodes/,
     })
   })
@@ -121,21 +121,21 @@ describe('prices', () => {
   it("doesn't report node problems for a period before the network existed", async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
     const told: unknown[] = []
-    const options = { ...optionsFor('node'), onProblem: (problem: unknown) => told.push(problem) }
+    const options = { ...createOptions('node'), onProblem: (problem: unknown) => told.push(problem) }
     assert.deepEqual(await settle(prices('ETH-USD', '2025-03-01', '2025-03-02', options)), [])
     assert.deepEqual(told, [])
   })
 
   it('reads from a node that runs release 0.1', async (t) => {
     const settle = simulateNodes(t, { old: { rows, isFirstRelease: true, fails: (request) => request === 115 } }, NOW)
-    const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('old')))
-    assert.deepEqual(getRoundNumbers(found), numbers(1, ROUNDS))
+    const found = await settle(prices('ETH-USD', START_TEXT, undefined, createOptions('old')))
+    assert.deepEqual(getRoundNumbers(found), createRange(1, ROUNDS))
   })
 
   it('reports the missing period when no node returns it', async (t) => {
     const nodes = { stopped: { rows, fails: (request: number) => request > 1 }, off: { rows, fails: () => true } }
     const settle = simulateNodes(t, nodes, NOW)
-    await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('stopped', 'off'))), {
+    await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, createOptions('stopped', 'off'))), {
       code: 'unreachable',
       message: /ETH-USD from 2025-03-29T00:00:00\.000Z to 2025-03-29T10:30:00\.000Z: .*stopped/,
     })
@@ -144,18 +144,18 @@ describe('prices', () => {
   it('rejects a period that ends before it starts, or is in the future', async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
     for (const read of [prices, dailyPrices]) {
-      const period = (start: string, end: string | undefined): Promise<unknown> =>
-        settle<unknown>(read('ETH-USD', start, end, optionsFor('node')))
-      await assert.rejects(period('2025-03-30', '2025-03-29'), { code: 'options', message: /is after the end/ })
-      await assert.rejects(period('2026-03-29', '2026-03-30'), { code: 'no-price', message: /in the future/ })
-      await assert.rejects(period('2026-03-29', undefined), { code: 'no-price', message: /in the future/ })
+      const readPeriod = (start: string, end: string | undefined): Promise<unknown> =>
+        settle<unknown>(read('ETH-USD', start, end, createOptions('node')))
+      await assert.rejects(readPeriod('2025-03-30', '2025-03-29'), { code: 'options', message: /is after the end/ })
+      await assert.rejects(readPeriod('2026-03-29', '2026-03-30'), { code: 'no-price', message: /in the future/ })
+      await assert.rejects(readPeriod('2026-03-29', undefined), { code: 'no-price', message: /in the future/ })
     }
   })
 
   it("doesn't rely on a node that is missing rounds that other nodes returned before they failed", async (t) => {
     const nodes = { stopped: { rows, fails: (request: number) => request > 1 }, new: { rows: rows.slice(0, 5) } }
     const settle = simulateNodes(t, nodes, NOW)
-    await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('stopped', 'new'))), {
+    await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, createOptions('stopped', 'new'))), {
       code: 'unreachable',
       message: /failed to read .*: .*stopped/,
     })
@@ -169,8 +169,8 @@ describe('prices', () => {
       busy: { rows, largestPage: 1, delayMs: 9_000 },
     }
     const settle = simulateNodes(t, nodes, NOW)
-    const found = await settle(prices('ETH-USD', START_TEXT, undefined, optionsFor(...Object.keys(nodes))))
-    assert.deepEqual(getRoundNumbers(found), numbers(1, ROUNDS))
+    const found = await settle(prices('ETH-USD', START_TEXT, undefined, createOptions(...Object.keys(nodes))))
+    assert.deepEqual(getRoundNumbers(found), createRange(1, ROUNDS))
     assert.deepEqual(
       found[0]?.problems.map(({ node, code }) => [node, code]),
       [
@@ -184,7 +184,7 @@ describe('prices', () => {
   it('fails for rounds that only former signers have signed', async (t) => {
     const former = rows.map((row, index) => (index < 100 ? row : attest(row.statement, bob)))
     const settle = simulateNodes(t, { node: { rows: former } }, NOW)
-    await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, optionsFor('node'))), {
+    await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, createOptions('node'))), {
       code: 'too-few-signers',
       message: /from 2025-03-29T00:00:00\.000Z to 2025-03-29T10:00:00\.000Z: /,
     })
@@ -192,7 +192,7 @@ describe('prices', () => {
       'ETH-USD',
       new Date(START + 60 * INTERVAL_MS),
       new Date(START + 62 * INTERVAL_MS),
-      optionsFor('node'),
+      createOptions('node'),
     )
     assert.deepEqual(getRoundNumbers(await settle(later)), [61, 62])
   })
@@ -204,11 +204,11 @@ describe('prices', () => {
     })
     const settle = simulateNodes(t, { honest: { rows }, forging: { rows: forged } }, NOW)
     const found = await settle(
-      prices('ETH-USD', new Date(START + 100 * INTERVAL_MS), undefined, optionsFor('forging', 'honest')),
+      prices('ETH-USD', new Date(START + 100 * INTERVAL_MS), undefined, createOptions('forging', 'honest')),
     )
-    assert.deepEqual(getRoundNumbers(found), numbers(101, 120))
+    assert.deepEqual(getRoundNumbers(found), createRange(101, 120))
     await assert.rejects(
-      settle(prices('ETH-USD', new Date(START + 100 * INTERVAL_MS), undefined, optionsFor('forging'))),
+      settle(prices('ETH-USD', new Date(START + 100 * INTERVAL_MS), undefined, createOptions('forging'))),
       {
         code: 'invalid',
       },
@@ -221,12 +221,12 @@ describe('watchPrices', () => {
     const settle = simulateNodes(t, { slow: { rows, delayMs: 4_000 } }, NOW)
     const found: VerifiedPrice[] = []
     const watch = async (): Promise<void> => {
-      for await (const verified of watchPrices('ETH-USD', { ...optionsFor('slow'), afterRound: FIRST_ROUND + 9 })) {
+      for await (const verified of watchPrices('ETH-USD', { ...createOptions('slow'), afterRound: FIRST_ROUND + 9 })) {
         if (found.push(verified) === ROUNDS - 10) return
       }
     }
     await settle(watch())
-    assert.deepEqual(getRoundNumbers(found), numbers(11, ROUNDS))
+    assert.deepEqual(getRoundNumbers(found), createRange(11, ROUNDS))
   })
 
   it("doesn't poll repeatedly while there is no round after afterRound", async (t) => {
@@ -239,7 +239,7 @@ describe('watchPrices', () => {
     const end = new AbortController()
     setTimeout(() => end.abort(), 10 * MINUTE_MS)
     const watch = async (): Promise<void> => {
-      const options = { ...optionsFor('node'), afterRound: rows[0]?.statement.round, signal: end.signal }
+      const options = { ...createOptions('node'), afterRound: rows[0]?.statement.round, signal: end.signal }
       for await (const { price: text } of watchPrices('ETH-USD', options)) assert.fail(text)
     }
     await settle(watch())
@@ -251,33 +251,36 @@ describe('watchPrices', () => {
 describe('priceAt', () => {
   it('returns the last price before each time', async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
-    const options = optionsFor('node')
-    assert.equal((await settle(priceAt('ETH-USD', at(1), options))).price, '1')
+    const options = createOptions('node')
+    assert.equal((await settle(priceAt('ETH-USD', getTimeAfterMinutes(1), options))).price, '1')
     // The price of the second round was observed at minute 31.
-    assert.deepEqual(getRoundNumbers(await settle(priceAt('ETH-USD', [at(31), at(30), at(3_599)], options))), [
-      2,
-      1,
-      ROUNDS,
-    ])
+    assert.deepEqual(
+      getRoundNumbers(
+        await settle(
+          priceAt('ETH-USD', [getTimeAfterMinutes(31), getTimeAfterMinutes(30), getTimeAfterMinutes(3_599)], options),
+        ),
+      ),
+      [2, 1, ROUNDS],
+    )
   })
 
   it('reports the gap instead of returning an older price', async (t) => {
     const settle = simulateNodes(t, { node: { rows: rows.filter((_, index) => index < 10 || index > 20) } }, NOW)
     const time = new Date(START + 104 * INTERVAL_MS)
-    await assert.rejects(settle(priceAt('ETH-USD', [new Date(START + MINUTE_MS), time], optionsFor('node'))), {
+    await assert.rejects(settle(priceAt('ETH-USD', [new Date(START + MINUTE_MS), time], createOptions('node'))), {
       code: 'too-old',
       message: /ETH-USD between 2025-03-31T01:01:00\.000Z and 2025-03-31T04:00:00\.000Z$/,
     })
     const missing: (readonly [string, number])[] = []
     const onMissing = ({ code }: PriceError, index: number): void => void missing.push([code, index])
     const moments = [time, new Date(START + ROUNDS * INTERVAL_MS - 1)]
-    const partly = await settle(priceAt('ETH-USD', moments, { ...optionsFor('node'), onMissing }))
+    const partly = await settle(priceAt('ETH-USD', moments, { ...createOptions('node'), onMissing }))
     assert.deepEqual([partly.map((verified) => verified?.price), missing], [[undefined, '120'], [['too-old', 0]]])
-    const found = await settle(priceAt('ETH-USD', time, { ...optionsFor('node'), maxAgeMs: 180 * MINUTE_MS }))
+    const found = await settle(priceAt('ETH-USD', time, { ...createOptions('node'), maxAgeMs: 180 * MINUTE_MS }))
     assert.equal(found.price, '99')
-    await assert.rejects(settle(priceAt('ETH-USD', '2025-03-29', optionsFor('node'))), { code: 'no-price' })
-    await assert.rejects(settle(priceAt('ETH-USD', '2025-04-29', optionsFor('node'))), /in the future/)
-    await assert.rejects(settle(priceAt('ETH-USD', '29.3.2025', optionsFor('node'))), { code: 'options' })
+    await assert.rejects(settle(priceAt('ETH-USD', '2025-03-29', createOptions('node'))), { code: 'no-price' })
+    await assert.rejects(settle(priceAt('ETH-USD', '2025-04-29', createOptions('node'))), /in the future/)
+    await assert.rejects(settle(priceAt('ETH-USD', '29.3.2025', createOptions('node'))), { code: 'options' })
   })
 })
 
@@ -286,8 +289,8 @@ describe('priceAt with a table column', () => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
     const missing: (readonly [string, number])[] = []
     const onMissing = ({ code }: PriceError, index: number): void => void missing.push([code, index])
-    const column = [at(31), null, undefined, new Date('')]
-    const found = await settle(priceAt('ETH-USD', column, { ...optionsFor('node'), onMissing }))
+    const column = [getTimeAfterMinutes(31), null, undefined, new Date('')]
+    const found = await settle(priceAt('ETH-USD', column, { ...createOptions('node'), onMissing }))
     assert.deepEqual(
       found.map((verified) => verified?.price),
       ['2', undefined, undefined, undefined],
@@ -297,10 +300,13 @@ describe('priceAt with a table column', () => {
       ['no-price', 2],
       ['no-price', 3],
     ])
-    await assert.rejects(settle(priceAt('ETH-USD', [at(31), ''], optionsFor('node'))), /missing time at index 1$/)
-    const blanks = priceAt('ETH-USD', Array<string>(1_000).fill(' '), optionsFor('node'))
+    await assert.rejects(
+      settle(priceAt('ETH-USD', [getTimeAfterMinutes(31), ''], createOptions('node'))),
+      /missing time at index 1$/,
+    )
+    const blanks = priceAt('ETH-USD', Array<string>(1_000).fill(' '), createOptions('node'))
     await assert.rejects(settle(blanks), /at index 9; and 990 more: pass onMissing/)
-    const wrong = priceAt('ETH-USD', ['29.3.2025'], { ...optionsFor('node'), onMissing })
+    const wrong = priceAt('ETH-USD', ['29.3.2025'], { ...createOptions('node'), onMissing })
     await assert.rejects(settle(wrong), { code: 'options' })
   })
 })
@@ -308,7 +314,7 @@ describe('priceAt with a table column', () => {
 describe('dailyPrices', () => {
   it('summarizes the rounds that start on each day in a time zone, and counts rounds without a price', async (t) => {
     const settle = simulateNodes(t, { node: { rows: rows.filter((_, index) => index !== 60) } }, NOW)
-    const options = optionsFor('node')
+    const options = createOptions('node')
     const utc = await settle(dailyPrices('ETH-USD', '2025-03-29', undefined, options))
     const [first, second, third] = [48, 96, 120].map((number) => ({ closeId: rows[ROUNDS - number]?.id }))
     const mean = '72.765957446808510638'
@@ -359,14 +365,14 @@ describe('dailyPrices', () => {
   it('rejects a period if no node has all of its last day', async (t) => {
     const settle = simulateNodes(t, { behind: { rows: rows.slice(20) } }, NOW)
     const read = (end: string): Promise<readonly unknown[]> =>
-      settle(dailyPrices('ETH-USD', START_TEXT, end, optionsFor('behind')))
+      settle(dailyPrices('ETH-USD', START_TEXT, end, createOptions('behind')))
     await assert.rejects(read('2025-03-31T01:00:00Z'), { code: 'too-old' })
     assert.equal((await read('2025-03-30T01:00:00Z')).length, 2)
   })
 
   it('summarizes the given hours of each day in a time zone', async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
-    const options = { ...optionsFor('node'), timeZone: 'Europe/London', hours: ['15:00', '16:00'] } as const
+    const options = { ...createOptions('node'), timeZone: 'Europe/London', hours: ['15:00', '16:00'] } as const
     const days = await settle(dailyPrices('ETH-USD', '2025-03-29', undefined, options))
     // Summer time began on the second day, and the hour of the third one has not begun.
     assert.deepEqual(
@@ -385,7 +391,7 @@ describe('dailyPrices', () => {
 describe('an incorrect intervalMs', () => {
   it('is identified in the error message', async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
-    const options = { ...optionsFor('node'), intervalMs: 300_000 } as PriceOptions
+    const options = { ...createOptions('node'), intervalMs: 300_000 } as PriceOptions
     const message = /^http:\/\/node\/: .* 1800000 ms, .* 300000$/
     await assert.rejects(settle(latestPrice('ETH-USD', options)), { code: 'invalid', message })
     await assert.rejects(settle(prices('ETH-USD', START_TEXT, undefined, options)), { code: 'invalid', message })
@@ -394,20 +400,20 @@ describe('an incorrect intervalMs', () => {
 
 describe('options from untyped programs', () => {
   it('cause an options error when they are missing or have the wrong type', async () => {
-    for (const options of [undefined, { ...optionsFor('node'), hours: '15:00-16:00' }]) {
+    for (const options of [undefined, { ...createOptions('node'), hours: '15:00-16:00' }]) {
       await assert.rejects(latestPrice('ETH-USD', options as never), { name: 'PriceError', code: 'options' })
     }
   })
 
   it('may include a timeout that exceeds the maximum timer delay', () => {
-    const { timeoutMs } = parseSettings('ETH-USD', { ...optionsFor('node'), timeoutMs: Infinity })
+    const { timeoutMs } = parseSettings('ETH-USD', { ...createOptions('node'), timeoutMs: Infinity })
     assert.equal(timeoutMs, 2 ** 31 - 1)
   })
 })
 
 describe('an unknown option', () => {
   it('is rejected with a suggestion', async () => {
-    const unknown = Object.assign(optionsFor('node'), { maxAge: 5 })
+    const unknown = Object.assign(createOptions('node'), { maxAge: 5 })
     await assert.rejects(latestPrice('ETH-USD', unknown), { code: 'options', message: /did you mean maxAgeMs\?$/ })
   })
 })

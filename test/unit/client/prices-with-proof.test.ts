@@ -4,7 +4,7 @@ import type { Moment, PriceOptions, PricesOfDay } from '../../../src/client/clie
 import { pricesWithProof } from '../../../src/client/index.ts'
 import { type SignedRecord, parseSignedRecord, verifyRecordInclusion } from '../../../src/protocol/days/day-proof.ts'
 import { type ListedDay, verifyDay } from '../../../src/protocol/days/verify-day.ts'
-import { archiveFiles, sampleDays } from '../../helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays } from '../../helpers/db/verify/sample-archive.ts'
 import { type SimulatedNode, simulateNodes } from '../../helpers/client/simulated-nodes.ts'
 import {
   INTERVAL_MS,
@@ -23,7 +23,7 @@ const FIRST = 20_176
 const COUNT = 10
 const END = (FIRST + COUNT) * DAY_MS
 const NOW = END + 4.5 * INTERVAL_MS
-const files = archiveFiles(sampleDays({ first: FIRST, count: COUNT }))
+const files = createArchiveFiles(createSampleDays({ first: FIRST, count: COUNT }))
 /** Of today, whose day is not signed. */
 const rows = [4, 3, 2, 1, 0].map((round) =>
   attest(statement({ observedAt: END + round * INTERVAL_MS, price: price('7') }), alice, bob, carol),

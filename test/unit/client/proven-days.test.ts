@@ -58,7 +58,10 @@ const days = signDays(() => [alice])
 const honest: SimulatedNode = { rows: rows.toReversed(), days }
 const concealing: SimulatedNode = { ...honest, days: [] }
 
-function optionsFor(nodes: Readonly<Record<string, SimulatedNode>>, options: Partial<PriceOptions> = {}): PriceOptions {
+function createOptions(
+  nodes: Readonly<Record<string, SimulatedNode>>,
+  options: Partial<PriceOptions> = {},
+): PriceOptions {
   const urls = Object.keys(nodes).map((name) => `http://${name}`)
   return { nodes: urls, signers: [alice.address], minimum: 1, network: 'test-network', ...options } as PriceOptions
 }
@@ -68,7 +71,7 @@ function getRoundNumbers(found: readonly VerifiedPrice[]): readonly number[] {
 }
 
 /** A time so many days after the start. */
-function after(count: number): Date {
+function getTimeAfterDays(count: number): Date {
   return new Date(START + count * DAY_MS)
 }
 
@@ -94,8 +97,8 @@ describe('prices from signed days', () => {
   it("don't need valid signatures, and identify the record that proves them", async (t) => {
     const settle = simulateNodes(t, { honest }, NOW)
     const parts: number[] = []
-    const options = optionsFor({ honest }, { onProgress: (part) => parts.push(part) })
-    const found = await settle(prices('ETH-USD', after(0), undefined, options))
+    const options = createOptions({ honest }, { onProgress: (part) => parts.push(part) })
+    const found = await settle(prices('ETH-USD', getTimeAfterDays(0), undefined, options))
     assert.deepEqual(getRoundNumbers(found), ALL)
     assert.deepEqual([found[0]?.dayRecord, found[0]?.signatures], [days[0]?.id, []])
     assert.deepEqual([found.at(-1)?.dayRecord, found.at(-1)?.signatures.length], [undefined, 1])
@@ -119,8 +122,8 @@ describe('prices from signed days', () => {
       const nodes = { false: withEdited(edit), honest }
       const settle = simulateNodes(t, nodes, NOW)
       const told: NodeProblem[] = []
-      const options = optionsFor(nodes, { onProblem: (problem) => told.push(problem) })
-      const found = await settle(prices('ETH-USD', after(0), after(3), options))
+      const options = createOptions(nodes, { onProblem: (problem) => told.push(problem) })
+      const found = await settle(prices('ETH-USD', getTimeAfterDays(0), getTimeAfterDays(3), options))
       assert.deepEqual(getRoundNumbers(found), ALL.slice(0, 3 * ROUNDS_OF_DAY))
       assert.deepEqual(
         told.map(({ node, code }) => [node, code]),
@@ -135,7 +138,7 @@ describe('prices from signed days', () => {
     const path = computeRoundPath(days[1]?.rounds ?? [], last).map(toHex)
     const nodes = { part: withEdited((day) => ({ ...day, rounds: day.rounds.slice(-1), pairPath: path })), honest }
     const settle = simulateNodes(t, nodes, NOW)
-    const found = await settle(prices('ETH-USD', after(1), after(2), optionsFor(nodes)))
+    const found = await settle(prices('ETH-USD', getTimeAfterDays(1), getTimeAfterDays(2), createOptions(nodes)))
     assert.deepEqual(getRoundNumbers(found), ALL.slice(ROUNDS_OF_DAY, 2 * ROUNDS_OF_DAY))
   })
 
@@ -150,23 +153,29 @@ describe('prices from signed days', () => {
         [0, 3],
         [1, 2],
       ] as const) {
-        await assert.rejects(settle(prices('ETH-USD', after(start), after(end), optionsFor({ node }))), concealed)
+        await assert.rejects(
+          settle(prices('ETH-USD', getTimeAfterDays(start), getTimeAfterDays(end), createOptions({ node }))),
+          concealed,
+        )
       }
-      await assert.rejects(settle(priceAt('ETH-USD', after(1.5), optionsFor({ node }))), concealed)
+      await assert.rejects(settle(priceAt('ETH-USD', getTimeAfterDays(1.5), createOptions({ node }))), concealed)
       t.mock.reset()
     }
     // Without a record, the signatures of its prices count, which are not valid here.
     const unsigned = { ...honest, days: signDays(() => [alice], undefined, 1) }
     const settle = simulateNodes(t, { unsigned }, NOW)
-    await assert.rejects(settle(prices('ETH-USD', after(0), after(3), optionsFor({ unsigned }))), {
-      message: /from 2025-03-30\S+ to 2025-03-31.* signature/,
-    })
+    await assert.rejects(
+      settle(prices('ETH-USD', getTimeAfterDays(0), getTimeAfterDays(3), createOptions({ unsigned }))),
+      {
+        message: /from 2025-03-30\S+ to 2025-03-31.* signature/,
+      },
+    )
   })
 
   it('are read from one honest node, whatever the others withhold', async (t) => {
     const nodes = { concealing, old: { rows: honest.rows }, honest }
     const settle = simulateNodes(t, nodes, NOW)
-    const found = await settle(prices('ETH-USD', after(1), after(11), optionsFor(nodes)))
+    const found = await settle(prices('ETH-USD', getTimeAfterDays(1), getTimeAfterDays(11), createOptions(nodes)))
     assert.deepEqual(getRoundNumbers(found), ALL.slice(ROUNDS_OF_DAY, 11 * ROUNDS_OF_DAY))
     assert.deepEqual(found[0]?.problems, [])
   })
@@ -174,10 +183,10 @@ describe('prices from signed days', () => {
   it('are read from a slow node when no other node has them', async (t) => {
     const nodes = { concealing, slow: { ...honest, delayMs: 5_000 } }
     const settle = simulateNodes(t, nodes, NOW)
-    const found = await settle(prices('ETH-USD', after(1), after(3), optionsFor(nodes)))
+    const found = await settle(prices('ETH-USD', getTimeAfterDays(1), getTimeAfterDays(3), createOptions(nodes)))
     assert.deepEqual(getRoundNumbers(found), ALL.slice(ROUNDS_OF_DAY, 3 * ROUNDS_OF_DAY))
-    const moments = [after(1.5), after(1.75), after(2.5), after(8.5)]
-    const single = await settle(priceAt('ETH-USD', moments, optionsFor(nodes)))
+    const moments = [getTimeAfterDays(1.5), getTimeAfterDays(1.75), getTimeAfterDays(2.5), getTimeAfterDays(8.5)]
+    const single = await settle(priceAt('ETH-USD', moments, createOptions(nodes)))
     assert.deepEqual(
       getRoundNumbers(single),
       [1.5, 1.75, 2.5, 8.5].map((day) => day * ROUNDS_OF_DAY),
@@ -188,7 +197,7 @@ describe('prices from signed days', () => {
     let others = 0
     const busy = { ...honest, daysFail: (request: number) => request === 0, fails: () => ++others > 5 }
     const settle = simulateNodes(t, { busy }, NOW)
-    const found = await settle(prices('ETH-USD', after(0), undefined, optionsFor({ busy })))
+    const found = await settle(prices('ETH-USD', getTimeAfterDays(0), undefined, createOptions({ busy })))
     assert.deepEqual(getRoundNumbers(found), ALL)
     assert.equal(others, 2)
   })
@@ -198,7 +207,7 @@ describe('prices from signed days', () => {
     const restarted = { ...honest, daysFail: (request: number) => request > 0 && request < 4 }
     const nodes = { stopped, restarted }
     const settle = simulateNodes(t, nodes, NOW)
-    const found = await settle(prices('ETH-USD', after(0), after(11), optionsFor(nodes)))
+    const found = await settle(prices('ETH-USD', getTimeAfterDays(0), getTimeAfterDays(11), createOptions(nodes)))
     assert.deepEqual(getRoundNumbers(found), ALL.slice(0, 11 * ROUNDS_OF_DAY))
     assert.deepEqual(
       found[0]?.problems.map(({ node, code }) => [node, code]),
@@ -209,7 +218,7 @@ describe('prices from signed days', () => {
   it("are requested one day at a time, so that a slow connection doesn't time out", async (t) => {
     const nodes = { slow: { ...honest, daysFail: (request: number, limit: number) => request > 0 && limit > 1 } }
     const settle = simulateNodes(t, nodes, NOW)
-    const found = await settle(prices('ETH-USD', after(0), after(11), optionsFor(nodes)))
+    const found = await settle(prices('ETH-USD', getTimeAfterDays(0), getTimeAfterDays(11), createOptions(nodes)))
     assert.deepEqual(getRoundNumbers(found), ALL.slice(0, 11 * ROUNDS_OF_DAY))
     assert.deepEqual(found[0]?.problems, [])
   })
@@ -217,9 +226,9 @@ describe('prices from signed days', () => {
   it("signed by former signers are proven by the current signers' record, not by their own signatures", async (t) => {
     const nodes = { node: { ...honest, days: signDays((day) => [day === 10 ? alice : bob]) } }
     const settle = simulateNodes(t, nodes, NOW)
-    const found = await settle(prices('ETH-USD', after(0), after(3), optionsFor(nodes)))
+    const found = await settle(prices('ETH-USD', getTimeAfterDays(0), getTimeAfterDays(3), createOptions(nodes)))
     assert.deepEqual(getRoundNumbers(found), ALL.slice(0, 3 * ROUNDS_OF_DAY))
-    await assert.rejects(settle(prices('ETH-USD', after(3), after(4), optionsFor(nodes))), {
+    await assert.rejects(settle(prices('ETH-USD', getTimeAfterDays(3), getTimeAfterDays(4), createOptions(nodes))), {
       code: 'invalid',
       message: /ETH-USD from 2025-04-01\S+ to 2025-04-02.* signature/,
     })
@@ -228,10 +237,13 @@ describe('prices from signed days', () => {
   it('fail with advice when neither records nor signatures prove them', async (t) => {
     const settle = simulateNodes(t, { concealing }, NOW)
     const signers = [`${alice.address}@${FIRST_ROUND + 11 * ROUNDS_OF_DAY}-`]
-    await assert.rejects(settle(prices('ETH-USD', after(3), after(4), optionsFor({ concealing }, { signers }))), {
-      code: 'too-few-signers',
-      message: /no node .*record .*ADDRESS@-ROUND$/i,
-    })
+    await assert.rejects(
+      settle(prices('ETH-USD', getTimeAfterDays(3), getTimeAfterDays(4), createOptions({ concealing }, { signers }))),
+      {
+        code: 'too-few-signers',
+        message: /no node .*record .*ADDRESS@-ROUND$/i,
+      },
+    )
   })
 
   it('are rejected when a day has two signed records', async (t) => {
@@ -239,10 +251,13 @@ describe('prices from signed days', () => {
       const rival = signDays(() => [alice], FIRST_ROUND + day * ROUNDS_OF_DAY)
       const nodes = { honest, rival: { ...honest, days: rival } }
       const settle = simulateNodes(t, nodes, NOW)
-      await assert.rejects(settle(prices('ETH-USD', after(day), after(day + 1), optionsFor(nodes))), {
-        code: 'invalid',
-        message: /two signed records .* 2025-/,
-      })
+      await assert.rejects(
+        settle(prices('ETH-USD', getTimeAfterDays(day), getTimeAfterDays(day + 1), createOptions(nodes))),
+        {
+          code: 'invalid',
+          message: /two signed records .* 2025-/,
+        },
+      )
       t.mock.reset()
     }
   })
@@ -255,14 +270,17 @@ describe('prices from signed days', () => {
     }
     const nodes = { node: { ...honest, editDays } }
     const settle = simulateNodes(t, nodes, NOW)
-    await assert.rejects(settle(prices('ETH-USD', after(0), after(3), optionsFor(nodes, { signal: end.signal }))), {
-      message: 'enough',
-    })
+    await assert.rejects(
+      settle(prices('ETH-USD', getTimeAfterDays(0), getTimeAfterDays(3), createOptions(nodes, { signal: end.signal }))),
+      {
+        message: 'enough',
+      },
+    )
   })
 })
 
 /** Notes the days that each request returns. */
-function counted(): { readonly node: SimulatedNode; readonly requests: readonly (readonly number[])[] } {
+function createRecordingNode(): { readonly node: SimulatedNode; readonly requests: readonly (readonly number[])[] } {
   const requests: (readonly number[])[] = []
   const editDays = (listed: ListedDays): unknown => {
     requests.push(listed.days.map(({ record }) => record.day - START / DAY_MS))
@@ -273,19 +291,21 @@ function counted(): { readonly node: SimulatedNode; readonly requests: readonly 
 
 describe('priceAt on signed days', () => {
   it('needs no additional request for a single time', async (t) => {
-    const { node, requests } = counted()
+    const { node, requests } = createRecordingNode()
     const settle = simulateNodes(t, { node }, NOW)
-    const found = await settle(priceAt('ETH-USD', after(2), optionsFor({ node })))
+    const found = await settle(priceAt('ETH-USD', getTimeAfterDays(2), createOptions({ node })))
     // The first price of this day was observed a minute later.
     assert.deepEqual([Number(found.price), found.dayRecord], [2 * ROUNDS_OF_DAY, days[1]?.id])
     assert.equal(requests.length, 1)
   })
 
   it('reads each day only once for many times', async (t) => {
-    const { node, requests } = counted()
+    const { node, requests } = createRecordingNode()
     const settle = simulateNodes(t, { node }, NOW)
-    const moments = Array.from({ length: 200 }, (_, index) => after(1.5 + index / 100))
-    const found = await settle(priceAt('ETH-USD', [...moments, after(8.5), after(11.2)], optionsFor({ node })))
+    const moments = Array.from({ length: 200 }, (_, index) => getTimeAfterDays(1.5 + index / 100))
+    const found = await settle(
+      priceAt('ETH-USD', [...moments, getTimeAfterDays(8.5), getTimeAfterDays(11.2)], createOptions({ node })),
+    )
     assert.equal(found.length, 202)
     assert.equal(getRoundNumbers(found)[0], 1.5 * ROUNDS_OF_DAY)
     assert.deepEqual(
@@ -298,7 +318,7 @@ describe('priceAt on signed days', () => {
     const nodes = { node: { ...honest, days: signDays(() => [alice], FIRST_ROUND + 300) } }
     const settle = simulateNodes(t, nodes, NOW)
     const time = new Date(START + 301 * INTERVAL_MS)
-    await assert.rejects(settle(priceAt('ETH-USD', time, optionsFor(nodes, { maxAgeMs: INTERVAL_MS }))), {
+    await assert.rejects(settle(priceAt('ETH-USD', time, createOptions(nodes, { maxAgeMs: INTERVAL_MS }))), {
       code: 'too-old',
       message: /ETH-USD between 2025-03-31T01:51:00\.000Z and 2025-03-31T02:10:00\.000Z$/,
     })
@@ -308,12 +328,14 @@ describe('priceAt on signed days', () => {
 describe('dailyPrices on signed days', () => {
   it('reports which days are completely signed', async (t) => {
     const settle = simulateNodes(t, { honest }, NOW)
-    const signedIn = async (timeZone: string): Promise<readonly boolean[]> => {
-      const found = await settle(dailyPrices('ETH-USD', '2025-04-06', undefined, optionsFor({ honest }, { timeZone })))
+    const listSignedFlags = async (timeZone: string): Promise<readonly boolean[]> => {
+      const found = await settle(
+        dailyPrices('ETH-USD', '2025-04-06', undefined, createOptions({ honest }, { timeZone })),
+      )
       return found.map(({ signed }) => signed)
     }
-    assert.deepEqual(await signedIn('UTC'), [true, true, true, false])
+    assert.deepEqual(await listSignedFlags('UTC'), [true, true, true, false])
     // The last signed day ends at nine in the morning there.
-    assert.deepEqual(await signedIn('Asia/Tokyo'), [true, true, true, false])
+    assert.deepEqual(await listSignedFlags('Asia/Tokyo'), [true, true, true, false])
   })
 })

@@ -6,7 +6,7 @@ import { type Environment, VARIABLES, VARIABLE_NAMES } from '../../../src/config
 import { toHex } from '../../../src/protocol/hex.ts'
 import { formatInvitation } from '../../../src/protocol/members/invitation.ts'
 import type { Round } from '../../../src/protocol/statement.ts'
-import { cpuTimeMs } from '../../helpers/cpu-time.ts'
+import { getCpuTimeMs } from '../../helpers/cpu-time.ts'
 import { createFileReader, loadConfig } from '../../helpers/cli/config-files.ts'
 import { alice } from '../../helpers/protocol/statements.ts'
 
@@ -19,10 +19,10 @@ const FILES = {
   'key.password': 'secret',
   'empty.txt': '# no signers\n\n',
   'signers.txt': `${A}\n${B}\n`,
-  'swarm.key': swarmKey(),
+  'swarm.key': createSwarmKey(),
 }
 
-function swarmKey(): string {
+function createSwarmKey(): string {
   return `/key/swarm/psk/1.0.0/\n/base16/\n${'ab'.repeat(32)}\n`
 }
 
@@ -77,7 +77,10 @@ describe('the configuration of an empty environment', () => {
 
   it('is the same when every variable except GP_HTTPADDR is empty', () => {
     const empty = Object.fromEntries(VARIABLE_NAMES.map((name) => [name, ' ']))
-    assert.deepEqual(comparable(loadValidConfig({ ...empty, GP_HTTPADDR: undefined })), comparable(loadValidConfig({})))
+    assert.deepEqual(
+      toComparable(loadValidConfig({ ...empty, GP_HTTPADDR: undefined })),
+      toComparable(loadValidConfig({})),
+    )
   })
 
   it('disables HTTP when GP_HTTPADDR is set to an empty value', () => {
@@ -91,13 +94,13 @@ describe('the configuration of an empty environment', () => {
   for (const variable of Object.values(VARIABLES)) {
     it(`has the documented default of ${variable.name}`, () => {
       const text = typeof variable.default === 'string' ? variable.default : undefined
-      assert.deepEqual(comparable(loadValidConfig({ [variable.name]: text })), comparable(loadValidConfig({})))
+      assert.deepEqual(toComparable(loadValidConfig({ [variable.name]: text })), toComparable(loadValidConfig({})))
     })
   }
 })
 
 /** A configuration without the functions of its signer set, which are never deeply equal. */
-function comparable({ settings, ...config }: Config): unknown {
+function toComparable({ settings, ...config }: Config): unknown {
   return { ...config, settings: { ...settings, signers: settings.signers.entries } }
 }
 
@@ -180,9 +183,9 @@ describe('a valid value', () => {
 
   for (const [title, text] of [
     ['in hexadecimal', `0x${'AB'.repeat(32)}\n`],
-    ['in the swarm key format of libp2p', swarmKey()],
-    ['after an empty line and a comment', `\n# ours\n${swarmKey()}`],
-    ['with Windows line endings', swarmKey().replaceAll('\n', '\r\n')],
+    ['in the swarm key format of libp2p', createSwarmKey()],
+    ['after an empty line and a comment', `\n# ours\n${createSwarmKey()}`],
+    ['with Windows line endings', createSwarmKey().replaceAll('\n', '\r\n')],
     ['in base64', `/key/swarm/psk/1.0.0/\n/base64/\n${Buffer.alloc(32, 0xab).toString('base64')}\n`],
   ] as const) {
     it(`a network key may be read from a file: ${title}`, () => {
@@ -550,14 +553,14 @@ describe('configuration problems', () => {
       rounds: Array.from({ length: 50_000 }, (_, index) => `${A}@${index * 10}-${index * 10 + 9}`),
       repeated: Array.from({ length: 50_000 }, () => A),
     }
-    const startMs = cpuTimeMs()
+    const startMs = getCpuTimeMs()
     for (const [name, lines] of Object.entries(lists)) {
       const files = createFileReader({ list: lines.join('\n') })
       const loaded = loadConfig({ GP_SIGNERS: '@list', GP_MINIMUMSIGNERCOUNT: '1' }, files)
       assert.equal('problems' in loaded ? loaded.problems.length : 0, name === 'repeated' ? 49_999 : 0)
     }
     // Comparing every pair of lines would take half a minute.
-    assert.ok(cpuTimeMs() - startMs < 10_000)
+    assert.ok(getCpuTimeMs() - startMs < 10_000)
   })
 
   it('are limited to ten per variable, followed by the total', () => {

@@ -8,14 +8,14 @@ import { expandHome } from '../../../src/config/home-path.ts'
 import { quoteForShell } from '../../../src/lib/files.ts'
 
 /** Returns the resolved path when no directory exists there yet. */
-function resolved(path: string): string {
+function resolvePath(path: string): string {
   return expandHome(path, { warn: (message) => assert.fail(message) })
 }
 
 describe('a path that starts with the home directory', () => {
   for (const path of ['~/node1', '$HOME/node1', '${HOME}/node1', '%USERPROFILE%\\node1', '$env:USERPROFILE\\node1']) {
     it(`${path} is expanded to the home directory`, () => {
-      assert.equal(resolved(path), join(homedir(), 'node1'))
+      assert.equal(resolvePath(path), join(homedir(), 'node1'))
     })
   }
 
@@ -27,9 +27,9 @@ describe('a path that starts with the home directory', () => {
 
   it('is left unchanged if it starts with anything else', () => {
     for (const path of ['/data', 'C:\\data', './~/node1', '~somebody/x', '$HOMES/x', 'a~/b']) {
-      assert.equal(resolved(path), path)
+      assert.equal(resolvePath(path), path)
     }
-    assert.equal(resolved('~'), homedir())
+    assert.equal(resolvePath('~'), homedir())
   })
 })
 

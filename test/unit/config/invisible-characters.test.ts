@@ -27,16 +27,18 @@ const VALUES = {
 }
 
 /** Puts a character before, into and after a text. */
-const around = (text: string, character: string): string =>
+const insertEverywhere = (text: string, character: string): string =>
   `${character}${text.slice(0, 5)}${character}${text.slice(5)}${character}`
 
 describe('an invisible character in pasted text', () => {
   for (const [name, character] of Object.entries(CHARACTERS)) {
     it(`has no effect in variables and files: ${name}`, () => {
-      const pasted = Object.entries(VALUES).map(([variable, value]) => [variable, around(value, character)] as const)
+      const pasted = Object.entries(VALUES).map(
+        ([variable, value]) => [variable, insertEverywhere(value, character)] as const,
+      )
       const env = normalizeValues(Object.fromEntries(pasted), assert.fail)
       assert.deepEqual(env, VALUES)
-      const files = createFileReader({ 'signers.txt': `# ours\n${around(ADDRESS, character)}\n` })
+      const files = createFileReader({ 'signers.txt': `# ours\n${insertEverywhere(ADDRESS, character)}\n` })
       const { settings } = requireConfig({ GP_SIGNERS: '@signers.txt', GP_MINIMUMSIGNERCOUNT: '1' }, files)
       assert.deepEqual(
         settings.signers.entries.map(({ address }) => address),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { NetworkSettings } from '../../../src/protocol/network.ts'
 import { RELEASE_DELAY_MS } from '../../../src/core/consensus/pending-rows.ts'
-import { attest, networkSettings, createDriver } from '../../helpers/core/test-driver.ts'
+import { attest, createSettings, createDriver } from '../../helpers/core/test-driver.ts'
 import { ENGINE_SETTINGS } from '../../helpers/core/test-engine.ts'
 import { PendingRowsInMemory } from '../../helpers/core/pending-rows-in-memory.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, price, statement } from '../../helpers/protocol/statements.ts'
@@ -10,7 +10,7 @@ import { INTERVAL_MS, alice, bob, carol, dave, price, statement } from '../../he
 const QUIET_MS = ENGINE_SETTINGS.quietPeriodMs
 const proposed = statement({ proposer: bob.address })
 const quorum = attest(proposed, bob, carol, dave)
-const SIGNERS = networkSettings([alice, bob, carol, dave])
+const SIGNERS = createSettings([alice, bob, carol, dave])
 
 /** Creates a driver that holds a second proposal, which puts `proposed` within the honest range and is not co-signed itself. */
 function createSupportedDriver() {
@@ -46,7 +46,7 @@ describe('a statement with a quorum', () => {
   })
 
   it('is stored on disk before its row is committed when the quiet period is 0', () => {
-    const { driver, onDisk, rows } = createDriver({ ...networkSettings([bob, carol, dave]), quietPeriodMs: 0 })
+    const { driver, onDisk, rows } = createDriver({ ...createSettings([bob, carol, dave]), quietPeriodMs: 0 })
     driver.handle({ kind: 'received', attestation: quorum, reemit: false })
     driver.handle({ kind: 'tick' })
     assert.equal(rows.length, 1)
@@ -54,7 +54,7 @@ describe('a statement with a quorum', () => {
   })
 
   it('is stored on disk in the same event-loop turn, in one write with other statements', async () => {
-    const { driver, clock, store } = createDriver(networkSettings([bob, carol, dave]))
+    const { driver, clock, store } = createDriver(createSettings([bob, carol, dave]))
     for (const proposer of [bob, carol, dave]) {
       const attestation = attest(statement({ proposer: proposer.address }), bob, carol, dave)
       driver.handle({ kind: 'received', attestation, reemit: false })
@@ -66,7 +66,7 @@ describe('a statement with a quorum', () => {
 
   for (const kind of ['written', 'present', 'slot-taken'] as const) {
     it(`is removed from the disk after the write outcome ${kind}`, async () => {
-      const { receive, settle, clock, store } = createDriver(networkSettings([bob, carol, dave]))
+      const { receive, settle, clock, store } = createDriver(createSettings([bob, carol, dave]))
       await receive(quorum)
       await clock.advance(QUIET_MS)
       assert.equal(store.loadWaiting().length, 1)
@@ -77,12 +77,12 @@ describe('a statement with a quorum', () => {
   }
 
   it('stays on disk when the database permanently rejects it, and is not written after a restart', async () => {
-    const first = createDriver(networkSettings([bob, carol, dave]))
+    const first = createDriver(createSettings([bob, carol, dave]))
     await first.receive(quorum)
     await first.clock.advance(QUIET_MS)
     first.settle(quorum.id, { kind: 'rejected', reason: 'price_range' })
     await first.clock.advance(0)
-    const second = createDriver(networkSettings([bob, carol, dave]), { store: first.store })
+    const second = createDriver(createSettings([bob, carol, dave]), { store: first.store })
     second.restore()
     await second.clock.advance(QUIET_MS)
     assert.deepEqual(second.rows, [])
@@ -93,7 +93,7 @@ describe('a statement with a quorum', () => {
   })
 
   it('is removed from the disk when the write outcome arrives after the driver has stopped', async () => {
-    const { driver, receive, settle, clock, pendingRows, store } = createDriver(networkSettings([bob, carol, dave]))
+    const { driver, receive, settle, clock, pendingRows, store } = createDriver(createSettings([bob, carol, dave]))
     await receive(quorum)
     await clock.advance(QUIET_MS)
     await driver.stop()
@@ -156,7 +156,7 @@ describe('a restarted driver', () => {
     const store = new PendingRowsInMemory()
     const attestation = attest(proposed, alice, bob, carol, dave)
     store.write({ keep: [{ attestation, lastSignedAtMs: 1 }], release: [], reject: new Map() })
-    const { clock, rows, restore } = createDriver(networkSettings([bob, carol, dave]), { store: store })
+    const { clock, rows, restore } = createDriver(createSettings([bob, carol, dave]), { store: store })
     restore()
     await clock.advance(QUIET_MS)
     assert.deepEqual(
@@ -170,7 +170,7 @@ describe('a restarted driver', () => {
     ['pairs', { pairs: ['BTC-USD'] }, 'GP_PAIRS'],
     ['source', { source: 'elsewhere' }, 'GP_SOURCE'],
     ['interval', { intervalMs: 60_000 }, 'GP_FETCHPRICEINTERVAL'],
-    ['signers', { signers: networkSettings([alice, bob]).signers }, 'GP_SIGNERS'],
+    ['signers', { signers: createSettings([alice, bob]).signers }, 'GP_SIGNERS'],
   ]
   for (const [what, changed, variable] of changes) {
     it(`keeps the row on disk and logs a warning when the configured ${what} changed`, async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { BATCH_PAUSE_MS } from '../../../src/core/consensus/statement-batcher.ts'
 import { REFUSAL_REASONS, type SignedRefusal } from '../../../src/protocol/refusal.ts'
-import { attest, networkSettings, createDriver, observe } from '../../helpers/core/test-driver.ts'
+import { attest, createSettings, createDriver, observe } from '../../helpers/core/test-driver.ts'
 import { ENGINE_SETTINGS, createSignedRefusal } from '../../helpers/core/test-engine.ts'
 import {
   INTERVAL_MS,
@@ -58,7 +58,7 @@ describe('engine driver', () => {
   it('forgets what it signed more than 100 rounds ago', async () => {
     const { driver, clock, memory } = createDriver()
     const { network, round: first } = statement()
-    const roundsAfter = async (round: number): Promise<readonly number[]> => {
+    const listRoundsAfter = async (round: number): Promise<readonly number[]> => {
       clock.jumpWall((first + round) * INTERVAL_MS - clock.now().wallMs)
       const proposing = driver.propose(observe('3000', clock))
       await clock.advance(2_000)
@@ -66,13 +66,13 @@ describe('engine driver', () => {
       return memory.loadSince(network, first).map((signed) => signed.statement.round - first)
     }
     assert.deepEqual(
-      [await roundsAfter(0), await roundsAfter(100), await roundsAfter(101)],
+      [await listRoundsAfter(0), await listRoundsAfter(100), await listRoundsAfter(101)],
       [[0], [0, 100], [100, 101]],
     )
   })
 
   it('proposes nothing as an observer', async () => {
-    const { driver, clock, published } = createDriver(networkSettings([bob, carol]))
+    const { driver, clock, published } = createDriver(createSettings([bob, carol]))
     await driver.propose(observe('3000', clock))
     assert.deepEqual(published, [])
   })
@@ -91,7 +91,7 @@ describe('engine driver', () => {
   })
 
   it('republishes its signed statements after a restart, without signers that are no longer allowed', () => {
-    const { memory, engine, published, republish } = createDriver(networkSettings([alice, bob]))
+    const { memory, engine, published, republish } = createDriver(createSettings([alice, bob]))
     const signed = attest(statement({ proposer: alice.address }), alice, bob, carol)
     memory.record([signed])
     republish()
@@ -111,7 +111,7 @@ describe('engine driver', () => {
 
   it('does not republish statements whose pair or source is no longer configured', () => {
     for (const change of [{ source: 'elsewhere' }, { pairs: ['BTC-USD'] }]) {
-      const { memory, published, republish } = createDriver({ ...networkSettings([alice, bob, carol]), ...change })
+      const { memory, published, republish } = createDriver({ ...createSettings([alice, bob, carol]), ...change })
       memory.record([attest(statement({ proposer: alice.address }), alice)])
       republish()
       assert.deepEqual(published, [])
@@ -159,8 +159,8 @@ describe('engine driver', () => {
   })
 
   it('logs a warning with both prices when it does not co-sign a statement', async () => {
-    const { driver, clock, logger, sees, published } = createDriver()
-    sees('2900')
+    const { driver, clock, logger, setLocalPrice, published } = createDriver()
+    setLocalPrice('2900')
     driver.handle({ kind: 'received', attestation: attest(statement({ proposer: bob.address }), bob), reemit: false })
     await clock.advance(BATCH_PAUSE_MS)
     assert.deepEqual(published, [])
@@ -179,8 +179,8 @@ describe('an engine driver that does not co-sign a statement', () => {
       [undefined, '3021.455', 0],
     ] as const) {
       const near = reason === undefined ? undefined : async () => ({ reason })
-      const { receive, sees, logger } = createDriver(undefined, near && { near })
-      sees(text)
+      const { receive, setLocalPrice, logger } = createDriver(undefined, near && { near })
+      setLocalPrice(text)
       await receive(attest(statement({ proposer: bob.address, price: price('3000') }), bob))
       if (warnings === 0) await receive(attest(proposed, bob))
       assert.equal(logger.at('warn').length, warnings)
@@ -188,8 +188,8 @@ describe('an engine driver that does not co-sign a statement', () => {
   })
 
   it('publishes a refusal with the local price, and stores it', async () => {
-    const { receive, sees, refusals, engine, clock, counters } = createDriver()
-    sees('2900')
+    const { receive, setLocalPrice, refusals, engine, clock, counters } = createDriver()
+    setLocalPrice('2900')
     const received = attest(proposed, bob)
     await receive(received)
     const [signed, ...more] = refusals
@@ -208,7 +208,7 @@ describe('an engine driver that does not co-sign a statement', () => {
   })
 
   it('publishes no refusal when it is not an allowed signer', async () => {
-    const { receive, refusals, engine } = createDriver(networkSettings([bob, carol]))
+    const { receive, refusals, engine } = createDriver(createSettings([bob, carol]))
     const received = attest(proposed, bob)
     await receive(received)
     assert.deepEqual(refusals, [])
@@ -216,8 +216,8 @@ describe('an engine driver that does not co-sign a statement', () => {
   })
 
   it('publishes no refusal when the statement has expired in the meantime', async () => {
-    const { driver, sees, refusals, clock } = createDriver()
-    sees('2900')
+    const { driver, setLocalPrice, refusals, clock } = createDriver()
+    setLocalPrice('2900')
     driver.handle({ kind: 'received', attestation: attest(proposed, bob), reemit: false })
     clock.jumpWall(2 * INTERVAL_MS)
     driver.handle({ kind: 'tick' })
@@ -226,8 +226,8 @@ describe('an engine driver that does not co-sign a statement', () => {
   })
 
   it('publishes no refusal for a statement that already has its signature', async () => {
-    const { receive, sees, refusals } = createDriver()
-    sees('2900')
+    const { receive, setLocalPrice, refusals } = createDriver()
+    setLocalPrice('2900')
     await receive(attest(proposed, bob, alice))
     assert.deepEqual(refusals, [])
   })
@@ -238,7 +238,7 @@ describe('the warning for an expired statement', () => {
   const received = attest(proposed, bob)
 
   async function expire(refused: readonly SignedRefusal[]): Promise<string> {
-    const { driver, logger, clock } = createDriver(networkSettings([bob, carol, dave]))
+    const { driver, logger, clock } = createDriver(createSettings([bob, carol, dave]))
     driver.handle({ kind: 'received', attestation: received, reemit: false })
     for (const refusal of refused) driver.handle({ kind: 'refused', refusal })
     await clock.advance(2 * INTERVAL_MS)
@@ -277,8 +277,8 @@ describe('the warning for an expired statement', () => {
 
 describe('a statement with the maximum number of refusals', () => {
   it('gets no refusal from this node, which only logs the price difference', async () => {
-    const { driver, clock, engine, refusals, sees, logger } = createDriver()
-    sees('2000')
+    const { driver, clock, engine, refusals, setLocalPrice, logger } = createDriver()
+    setLocalPrice('2000')
     const received = attest(statement({ proposer: bob.address }), bob)
     driver.handle({ kind: 'received', attestation: received, reemit: false })
     for (let number = 10; number < 10 + ENGINE_SETTINGS.maximumSigners; number++) {
@@ -398,7 +398,7 @@ describe('a signature with this node’s key that this node did not create', () 
 
   it('prevents this node from proposing another statement in the same slot', async () => {
     const node = createDriver()
-    node.sees('1')
+    node.setLocalPrice('1')
     await node.receive(attest(own, alice))
     const proposing = node.driver.propose(observe('3000', node.clock))
     await node.clock.advance(0)

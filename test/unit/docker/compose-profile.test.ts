@@ -25,7 +25,7 @@ interface Container {
 }
 
 /** Runs docker/compose.sh as containers of one cluster do, with volume and program in a directory of the test. */
-async function cluster(t: TestContext): Promise<(command: string, env?: NodeJS.ProcessEnv) => Container> {
+async function createCluster(t: TestContext): Promise<(command: string, env?: NodeJS.ProcessEnv) => Container> {
   const directory = await temporaryDirectory(t)
   const [script, program, volume] = [join(directory, 'run'), join(directory, 'program'), join(directory, 'signers')]
   await mkdir(volume)
@@ -56,7 +56,7 @@ function endGroup({ pid = 0 }: ChildProcessByStdio<null, Readable, null>): void 
 
 describe('the simulate profile of Docker Compose', () => {
   it('applies to all nodes, including running ones, until Compose is started without it', async (t) => {
-    const run = await cluster(t)
+    const run = await createCluster(t)
     const own = { GP_NETWORK: 'mine', GP_PRICEURL: 'http://127.0.0.1:1' }
     assert.equal(await run('keys').ended, 0)
     const real = run('node', own)
@@ -75,7 +75,7 @@ describe('the simulate profile of Docker Compose', () => {
   })
 
   it('starts the simulated price server, which stops when Compose is started without the profile', async (t) => {
-    const run = await cluster(t)
+    const run = await createCluster(t)
     const events: string[] = []
     const server = run('simulate-prices')
     const served = server.line.then(() => events.push('served'))

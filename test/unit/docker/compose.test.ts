@@ -43,10 +43,10 @@ const NOT_FOR_ALL = new Set([
 ])
 
 /** The services that always run before this one. */
-function requiredBy(name: string): readonly string[] {
+function listDependencies(name: string): readonly string[] {
   const dependencies = Object.entries(getService(name).depends_on ?? {})
   const required = dependencies.filter(([, { required: isRequired }]) => isRequired !== false).map(([other]) => other)
-  return [...required, ...required.flatMap(requiredBy)]
+  return [...required, ...required.flatMap(listDependencies)]
 }
 
 describe('docker-compose.yaml', () => {
@@ -86,7 +86,7 @@ describe('docker-compose.yaml', () => {
       const { image, pull_policy: pullPolicy } = getService(name)
       assert.deepEqual([image, pullPolicy], [getService('keys').image, 'never'], name)
       // The services that run before `keys` cannot depend on it.
-      if (name !== 'keys' && name !== 'simulate') assert.ok(requiredBy(name).includes('keys'), name)
+      if (name !== 'keys' && name !== 'simulate') assert.ok(listDependencies(name).includes('keys'), name)
     }
   })
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { compiledContract } from '../../helpers/chain/compiled-contract.ts'
+import { readCompiledContract } from '../../helpers/chain/compiled-contract.ts'
 import { readRepositoryFile } from '../../helpers/documents.ts'
 
 const MANUAL = readRepositoryFile('docs/contracts.md')
 
-function listFunctions(contract: Parameters<typeof compiledContract>[0]) {
-  return compiledContract(contract).abi.flatMap((entry) => (entry.type === 'function' ? [entry.name] : []))
+function listFunctions(contract: Parameters<typeof readCompiledContract>[0]) {
+  return readCompiledContract(contract).abi.flatMap((entry) => (entry.type === 'function' ? [entry.name] : []))
 }
 
 describe('docs/contracts.md', () => {

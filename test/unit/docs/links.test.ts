@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, it } from 'node:test'
-import { ROOT, documents, findLinks, listAnchors, readRepositoryFile } from '../../helpers/documents.ts'
+import { ROOT, listDocuments, findLinks, listAnchors, readRepositoryFile } from '../../helpers/documents.ts'
 
 describe('links in documents', () => {
-  for (const document of documents()) {
+  for (const document of listDocuments()) {
     it(`point to existing files and headings: ${document}`, () => {
       for (const link of findLinks(readRepositoryFile(document))) {
         const [path = '', anchor] = link.split('#')
@@ -21,7 +21,7 @@ describe('links in documents', () => {
 
 describe('README.md', () => {
   it('links to every page', () => {
-    const pages = documents().filter((name) => name !== 'README.md')
+    const pages = listDocuments().filter((name) => name !== 'README.md')
     for (const page of pages) assert.ok(readRepositoryFile('README.md').includes(`](${page})`), page)
   })
 })

@@ -11,7 +11,7 @@ import { fillTemplate } from '../../../src/core/sources/exchange-response.ts'
 import { EXCHANGES } from '../../../src/core/sources/exchanges.ts'
 import { fromHex } from '../../../src/protocol/hex.ts'
 import { getRefusalDataToSign, computeStatementId, getStatusDataToSign } from '../../../src/protocol/typed-data.ts'
-import { Document, readRepositoryFile, unquoted } from '../../helpers/documents.ts'
+import { Document, readRepositoryFile, stripBackticks } from '../../helpers/documents.ts'
 
 interface MessageVector {
   readonly kind: 'price' | 'status' | 'refusal'
@@ -89,8 +89,8 @@ describe('docs/protocol.md', () => {
 
   it('contains the first test vector as an example', () => {
     const [example] = vectors.messages
-    assert.equal(unquoted(protocol.table('The hashes of the first statement').at(-1)?.[1]), example?.digest)
-    const lines = protocol.block('Its message with three signatures').split('\n')
+    assert.equal(stripBackticks(protocol.getTable('The hashes of the first statement').at(-1)?.[1]), example?.digest)
+    const lines = protocol.getBlock('Its message with three signatures').split('\n')
     assert.equal(`0x${lines.map((line) => line.replace(/ {2}.*$/, '').replaceAll(' ', '')).join('')}`, example?.bytes)
   })
 })

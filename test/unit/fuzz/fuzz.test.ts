@@ -16,7 +16,7 @@ describe('decoders do not throw, violate a rule or exceed the time limit', () =>
 
 describe('fuzzing finds', () => {
   it('a violated rule, and reproduces it', async () => {
-    const target = flawed(() => (input) => {
+    const target = createFlawedTarget(() => (input) => {
       assertRule(!input.includes(0x2e) || input.length % 7 !== 0, 'a planted rule')
       return 'read'
     })
@@ -28,7 +28,7 @@ describe('fuzzing finds', () => {
   })
 
   it('a slow input', async () => {
-    const target = flawed(() => () => {
+    const target = createFlawedTarget(() => () => {
       const untilMs = performance.now() + 5
       while (performance.now() < untilMs);
       return 'read'
@@ -37,7 +37,7 @@ describe('fuzzing finds', () => {
   })
 })
 
-function flawed(createDecoder: Target['createDecoder']): Target {
+function createFlawedTarget(createDecoder: Target['createDecoder']): Target {
   return {
     name: 'flawed',
     description: 'a decoder with a bug',

@@ -31,14 +31,14 @@ it('manual clock: timers run in order, each at its own time, including timers st
 it('manual clock: promises settled by a timer are processed before the next timer runs', async () => {
   const clock = new ManualClock({ monoMs: 0 })
   const ran: string[] = []
-  const chain = async (): Promise<void> => {
+  const runChain = async (): Promise<void> => {
     for (let step = 1; step <= 3; step++) {
       await clock.sleep(10)
       await Promise.resolve()
       ran.push(`step ${step}@${clock.now().monoMs}`)
     }
   }
-  const running = chain()
+  const running = runChain()
   clock.after(15, () => ran.push('between'))
   await clock.advance(30)
   await running

@@ -14,15 +14,15 @@ describe('a time slice', () => {
       return Promise.resolve()
     }
     const yieldToEventLoop = createTimeSlice(clock, nextTurn)
-    const turnsAfter = async (ms: number): Promise<number> => {
+    const countTurnsAfter = async (ms: number): Promise<number> => {
       clock.compute(ms)
       await yieldToEventLoop()
       return turns
     }
-    assert.equal(await turnsAfter(7.9), 0)
-    assert.equal(await turnsAfter(0.1), 1)
-    assert.equal(await turnsAfter(7.9), 1)
-    assert.equal(await turnsAfter(0.2), 2)
+    assert.equal(await countTurnsAfter(7.9), 0)
+    assert.equal(await countTurnsAfter(0.1), 1)
+    assert.equal(await countTurnsAfter(7.9), 1)
+    assert.equal(await countTurnsAfter(0.2), 2)
   })
 
   it('runs for as long as the other tasks did, up to a second', async () => {

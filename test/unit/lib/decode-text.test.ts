@@ -9,8 +9,8 @@ import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 const TEXT = 'GP_NETWORK=zürich\n0xaa\n'
 
-const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le')
-const bigEndian = (text: string): Buffer => utf16(text).swap16()
+const encodeUtf16Le = (text: string): Buffer => Buffer.from(text, 'utf16le')
+const encodeUtf16Be = (text: string): Buffer => encodeUtf16Le(text).swap16()
 
 function getErrorReason(bytes: Uint8Array): string {
   try {
@@ -27,8 +27,8 @@ describe('text decoding', () => {
   for (const [title, bytes] of [
     ['UTF-8', Buffer.from(TEXT)],
     ['UTF-8 with a byte-order mark (Notepad)', Buffer.from(`\uFEFF${TEXT}`)],
-    ['UTF-16LE with a byte-order mark (PowerShell)', utf16(`\uFEFF${TEXT}`)],
-    ['UTF-16BE with a byte-order mark', bigEndian(`\uFEFF${TEXT}`)],
+    ['UTF-16LE with a byte-order mark (PowerShell)', encodeUtf16Le(`\uFEFF${TEXT}`)],
+    ['UTF-16BE with a byte-order mark', encodeUtf16Be(`\uFEFF${TEXT}`)],
     ['UTF-8 with CRLF line endings', Buffer.from(TEXT.replaceAll('\n', '\r\n'))],
     ['UTF-8 with CR line endings', Buffer.from(TEXT.replaceAll('\n', '\r'))],
     ['concatenated files with byte-order marks', Buffer.from(TEXT.replaceAll(/^(?=.)/gm, '\uFEFF'))],
@@ -39,11 +39,11 @@ describe('text decoding', () => {
   }
 
   for (const [title, bytes, encoding] of [
-    ['UTF-16LE without a byte-order mark', utf16(TEXT), 'UTF-16'],
-    ['UTF-16BE without a byte-order mark', bigEndian(TEXT), 'UTF-16'],
+    ['UTF-16LE without a byte-order mark', encodeUtf16Le(TEXT), 'UTF-16'],
+    ['UTF-16BE without a byte-order mark', encodeUtf16Be(TEXT), 'UTF-16'],
     ['Windows-1252', Buffer.from(TEXT, 'latin1'), 'Windows-1252'],
     ['binary data', Buffer.from([1, 0, 0, 0, 200]), undefined],
-    ['UTF-16 with an incomplete character', utf16(`\uFEFF${TEXT}`).subarray(0, -1), 'UTF-16LE'],
+    ['UTF-16 with an incomplete character', encodeUtf16Le(`\uFEFF${TEXT}`).subarray(0, -1), 'UTF-16LE'],
   ] as const) {
     it(`rejects ${title}, and reports the encoding`, () => {
       assert.equal(/ (UTF-16(?:LE)?|Windows-\d+)\b/.exec(getErrorReason(bytes))?.[1], encoding)
@@ -65,7 +65,7 @@ describe('text decoding', () => {
   })
 
   it('decodes text from a stream', async () => {
-    const bytes = utf16(`\uFEFF${TEXT}`)
+    const bytes = encodeUtf16Le(`\uFEFF${TEXT}`)
     const stream = Readable.from([bytes.subarray(0, 3), bytes.subarray(3)])
     assert.equal(await readTextStream(stream, 'standard input'), TEXT)
   })

@@ -63,25 +63,25 @@ describe('parsing a date or time argument', () => {
   })
 })
 
-function shown(text: string, timeZone: string): string[] {
+function parseToIsoTimes(text: string, timeZone: string): string[] {
   return parseLocalTime(text, timeZone).map((ms) => new Date(ms).toISOString())
 }
 
 describe('a time without an offset', () => {
   it('is resolved in the given time zone', () => {
-    assert.deepEqual(shown('2025-01-31 12:00', 'Europe/Berlin'), ['2025-01-31T11:00:00.000Z'])
-    assert.deepEqual(shown('2025-07-31T12:00:01', 'Europe/Berlin'), ['2025-07-31T10:00:01.000Z'])
-    assert.deepEqual(shown('2025-01-31', 'Asia/Tokyo'), ['2025-01-30T15:00:00.000Z'])
+    assert.deepEqual(parseToIsoTimes('2025-01-31 12:00', 'Europe/Berlin'), ['2025-01-31T11:00:00.000Z'])
+    assert.deepEqual(parseToIsoTimes('2025-07-31T12:00:01', 'Europe/Berlin'), ['2025-07-31T10:00:01.000Z'])
+    assert.deepEqual(parseToIsoTimes('2025-01-31', 'Asia/Tokyo'), ['2025-01-30T15:00:00.000Z'])
   })
 
   it('matches no timestamp or two timestamps when the clocks change', () => {
-    assert.deepEqual(shown('2025-03-30 02:30', 'Europe/Berlin'), [])
-    assert.deepEqual(shown('2025-10-26 02:30', 'Europe/Berlin'), [
+    assert.deepEqual(parseToIsoTimes('2025-03-30 02:30', 'Europe/Berlin'), [])
+    assert.deepEqual(parseToIsoTimes('2025-10-26 02:30', 'Europe/Berlin'), [
       '2025-10-26T00:30:00.000Z',
       '2025-10-26T01:30:00.000Z',
     ])
-    assert.deepEqual(shown('2025-02-30 12:00', 'UTC'), [])
-    assert.deepEqual(shown('12:00', 'UTC'), [])
+    assert.deepEqual(parseToIsoTimes('2025-02-30 12:00', 'UTC'), [])
+    assert.deepEqual(parseToIsoTimes('12:00', 'UTC'), [])
   })
 })
 

@@ -7,7 +7,7 @@ import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { HistoryInMemory } from '../../helpers/db/history-in-memory.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
-import { SETTINGS, committed } from '../../helpers/p2p/test-sync.ts'
+import { SETTINGS, createCommittedAttestation } from '../../helpers/p2p/test-sync.ts'
 
 const settings = createFixedSettings(SETTINGS)
 const WHOLE = { settings, historyMs: Infinity }
@@ -41,7 +41,7 @@ describe('history root in the status of a node', () => {
     const { history, root, isCurrent, reads } = createRoot({ isInMemory: true })
     const before = root()
     assert.ok(isCurrent())
-    await history.write([{ attestation: committed(10), lastSignedAtMs: 0 }])
+    await history.write([{ attestation: createCommittedAttestation(10), lastSignedAtMs: 0 }])
     assert.ok(isCurrent())
     assert.notEqual(root(), before)
     assert.deepEqual(reads, [])

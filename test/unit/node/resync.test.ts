@@ -5,7 +5,7 @@ import { ManualClock } from '../../helpers/manual-clock.ts'
 
 type Outcome = PeerResult['outcome']
 
-function result(outcome: Outcome, written = 0): PeerResult {
+function createResult(outcome: Outcome, written = 0): PeerResult {
   const reason = outcome === 'stopped' ? 'timeout' : undefined
   return { outcome, reason, written, present: 0, disputed: 0, rejected: 0, leftOut: 0 }
 }
@@ -48,7 +48,7 @@ describe('syncWithPeers', () => {
   it('syncs once with each peer that completes', async () => {
     const { found, queried } = await collect({
       peers: ['a', 'b', 'c'],
-      results: { a: [result('complete', 7)], b: [result('same')], c: [result('shared')] },
+      results: { a: [createResult('complete', 7)], b: [createResult('same')], c: [createResult('shared')] },
     })
     assert.deepEqual(queried, ['a', 'b', 'c'])
     assert.deepEqual(
@@ -59,7 +59,7 @@ describe('syncWithPeers', () => {
 
   it('syncs with peers that connect during the resync', async () => {
     const peers = ['a']
-    const results = { a: [result('same')], b: [result('complete', 1)] }
+    const results = { a: [createResult('same')], b: [createResult('complete', 1)] }
     setImmediate(() => peers.push('b'))
     assert.deepEqual((await collect({ peers, results })).queried, ['a', 'b'])
   })
@@ -67,23 +67,23 @@ describe('syncWithPeers', () => {
   it('retries an interrupted peer after the others and gives up if no rows are received', async () => {
     const { found, queried } = await collect({
       peers: ['a', 'b'],
-      results: { a: [result('stopped')], b: [result('same')] },
+      results: { a: [createResult('stopped')], b: [createResult('same')] },
     })
     assert.deepEqual(queried, ['a', 'b', 'a', 'a'])
     assert.equal(found.get('a')?.outcome, 'stopped')
   })
 
   it('continues as long as rows are received and adds up their number', async () => {
-    const pieces = Array.from({ length: 9 }, () => result('stopped', 10))
-    const { found, queried } = await collect({ peers: ['a'], results: { a: [...pieces, result('complete', 5)] } })
+    const pieces = Array.from({ length: 9 }, () => createResult('stopped', 10))
+    const { found, queried } = await collect({ peers: ['a'], results: { a: [...pieces, createResult('complete', 5)] } })
     assert.equal(queried.length, 10)
-    assert.deepEqual(found.get('a'), result('complete', 95))
+    assert.deepEqual(found.get('a'), createResult('complete', 95))
   })
 
   it('does not retry a peer that sent invalid data', async () => {
     const { queried } = await collect({
       peers: ['a', 'b'],
-      results: { a: [result('lied', 3)], b: [result('same')] },
+      results: { a: [createResult('lied', 3)], b: [createResult('same')] },
     })
     assert.deepEqual(queried, ['a', 'b'])
   })

@@ -8,7 +8,7 @@ const RELAY = '/ip4/203.0.113.7/tcp/8000/p2p/12D3KooWQYhTNQdmr3ArTeUHRYzFg94BKyT
 const RELAYED = `${RELAY}/p2p-circuit`
 const DIRECT = '/ip4/198.51.100.4/tcp/8000'
 
-function connection(peerId: string, remote: string, open: number): Connection {
+function createConnection(peerId: string, remote: string, open: number): Connection {
   const remoteAddr = multiaddr(remote)
   const direct = remote !== RELAYED
   return { remotePeer: peerId, remoteAddr, direct, direction: 'outbound', timeline: { open } } as unknown as Connection
@@ -29,7 +29,7 @@ function createPeers(...connections: readonly Connection[]) {
 
 describe('the connected peers', () => {
   it('are reported as relayed or direct', () => {
-    const { peers } = createPeers(connection('a', RELAYED, 1), connection('b', DIRECT, 2))
+    const { peers } = createPeers(createConnection('a', RELAYED, 1), createConnection('b', DIRECT, 2))
     const expected = [
       ['a', 'relayed'],
       ['b', 'direct'],
@@ -42,7 +42,7 @@ describe('the connected peers', () => {
   })
 
   it('are listed once, as direct when they also have a relayed connection', () => {
-    const both = [connection('a', RELAYED, 1), connection('a', DIRECT, 2)]
+    const both = [createConnection('a', RELAYED, 1), createConnection('a', DIRECT, 2)]
     for (const connections of [both, both.toReversed()]) {
       const { peers } = createPeers(...connections)
       const [peer, ...others] = peers.peers()

@@ -28,7 +28,7 @@ function createAccessPolicy(): TestAccessPolicy {
 }
 
 /** Whether a peer is denied: before it is dialled, on an outbound connection, and on an inbound connection. */
-async function denied(gater: ConnectionGater, peer: PeerId): Promise<boolean[]> {
+async function checkDenied(gater: ConnectionGater, peer: PeerId): Promise<boolean[]> {
   // The gater does not use the connection.
   const connection = {} as Parameters<NonNullable<ConnectionGater['denyInboundEncryptedConnection']>>[1]
   return [
@@ -40,38 +40,38 @@ async function denied(gater: ConnectionGater, peer: PeerId): Promise<boolean[]> 
 
 describe('the connection gater', () => {
   it('allows all peers when nothing is configured', async () => {
-    assert.deepEqual(await denied(createConnectionGater([]), ONE), [false, false, false])
+    assert.deepEqual(await checkDenied(createConnectionGater([]), ONE), [false, false, false])
   })
 
   it('denies all but the allowed peers', async () => {
     const gater = createConnectionGater([ONE.toString()])
-    assert.deepEqual(await denied(gater, ONE), [false, false, false])
-    assert.deepEqual(await denied(gater, OTHER), [true, true, true])
+    assert.deepEqual(await checkDenied(gater, ONE), [false, false, false])
+    assert.deepEqual(await checkDenied(gater, OTHER), [true, true, true])
   })
 
   it('denies a banned peer, in both directions, until the ban ends', async () => {
     const access = createAccessPolicy()
     const gater = createConnectionGater([], access)
     access.banned.add(ONE.toString())
-    assert.deepEqual(await denied(gater, ONE), [true, true, true])
-    assert.deepEqual(await denied(gater, OTHER), [false, false, false])
+    assert.deepEqual(await checkDenied(gater, ONE), [true, true, true])
+    assert.deepEqual(await checkDenied(gater, OTHER), [false, false, false])
     access.banned.clear()
-    assert.deepEqual(await denied(gater, ONE), [false, false, false])
+    assert.deepEqual(await checkDenied(gater, ONE), [false, false, false])
   })
 
   it('checks the connection limit for inbound peers, but not for those that this node dials', async () => {
     const access = createAccessPolicy()
     access.limit = 1
     const gater = createConnectionGater([], access)
-    assert.deepEqual(await denied(gater, ONE), [false, false, false])
-    assert.deepEqual(await denied(gater, OTHER), [false, false, true])
+    assert.deepEqual(await checkDenied(gater, ONE), [false, false, false])
+    assert.deepEqual(await checkDenied(gater, OTHER), [false, false, true])
     assert.deepEqual(access.checked, [ONE.toString(), OTHER.toString()])
   })
 
   it('does not check the connection limit for a peer that is denied anyway', async () => {
     const access = createAccessPolicy()
     const gater = createConnectionGater([OTHER.toString()], access)
-    await denied(gater, ONE)
+    await checkDenied(gater, ONE)
     assert.deepEqual(access.checked, [])
   })
 })

@@ -19,14 +19,14 @@ function connect(): Pair {
   return { clock: new ManualClock(), client, server }
 }
 
-function muxerOn(connection: MultiaddrConnection, clock: ManualClock) {
+function createTestMuxer(connection: MultiaddrConnection, clock: ManualClock) {
   return createMuxer({ clock }, {})().createStreamMuxer(connection)
 }
 
 describe('the stream muxer', () => {
   it('disconnects a peer that sends nothing and does not respond to a ping', async () => {
     const { clock, client } = connect()
-    muxerOn(client, clock)
+    createTestMuxer(client, clock)
     await clock.advance(24_999)
     assert.equal(client.status, 'open')
     await clock.advance(1)
@@ -35,8 +35,8 @@ describe('the stream muxer', () => {
 
   it('keeps an idle connection to a responsive peer, with one ping per period of silence', async () => {
     const { clock, client, server } = connect()
-    muxerOn(client, clock)
-    muxerOn(server, new ManualClock())
+    createTestMuxer(client, clock)
+    createTestMuxer(server, new ManualClock())
     let pings = 0
     server.addEventListener('message', () => void pings++)
     // The mock connections deliver messages in later turns of the event loop.
@@ -50,13 +50,13 @@ describe('the stream muxer', () => {
 
   it('transfers more than one window, and sends a window update only after half of the window is used', async () => {
     const { clock, client, server } = connect()
-    const sender = muxerOn(client, clock)
+    const sender = createTestMuxer(client, clock)
     let frames = 0
     client.addEventListener('message', () => void frames++)
     let receivedBytes = 0
     const { promise: isComplete, resolve } = Promise.withResolvers<void>()
     const total = 1_024 * KIBIBYTE
-    muxerOn(server, clock).addEventListener('stream', ({ detail }: CustomEvent<Stream>) => {
+    createTestMuxer(server, clock).addEventListener('stream', ({ detail }: CustomEvent<Stream>) => {
       detail.addEventListener('message', ({ data }) => {
         receivedBytes += data.byteLength
         if (receivedBytes === total) resolve()

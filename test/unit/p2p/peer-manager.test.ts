@@ -13,7 +13,7 @@ import { MAX_DIAL_FAILURES, PeerManager, type PeerManagerOptions } from '../../.
 import type { PeerGoal } from '../../../src/p2p/peer-selection.ts'
 import { BROWSER_AGENT } from '../../../src/version.ts'
 import { defer } from '../../helpers/defer.ts'
-import { savedInMemory } from '../../helpers/p2p/libp2p-network.ts'
+import { createPeerStoreInMemory } from '../../helpers/p2p/libp2p-network.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
 
@@ -218,7 +218,7 @@ describe('PeerManager: bootstrap addresses', () => {
   })
 
   it('dials an address shared by a bootstrap node and a saved peer once, then the saved peer separately if that fails', async (t) => {
-    const savedPeers = savedInMemory({ peerId: BOOT, addresses: [BOOTSTRAP, getAddress(BOOT)] })
+    const savedPeers = createPeerStoreInMemory({ peerId: BOOT, addresses: [BOOTSTRAP, getAddress(BOOT)] })
     const { host, clock, counters } = startManager(t, { savedPeers })
     assert.deepEqual(host.dials, [BOOTSTRAP])
     await clock.advance(1_000)
@@ -231,7 +231,10 @@ describe('PeerManager: other peers', () => {
   it('dials saved peers while the bootstrap node is down', async (t) => {
     const host = new FakeHost()
     host.online.set(getAddress(A), A)
-    const { clock } = startManager(t, { host, savedPeers: savedInMemory({ peerId: A, addresses: [getAddress(A)] }) })
+    const { clock } = startManager(t, {
+      host,
+      savedPeers: createPeerStoreInMemory({ peerId: A, addresses: [getAddress(A)] }),
+    })
     await clock.settle()
     assert.deepEqual(host.connected, [A])
   })
@@ -279,7 +282,7 @@ describe('PeerManager: other peers', () => {
   })
 
   it('dials previously connected peers first', async (t) => {
-    const savedPeers = savedInMemory({ peerId: B, addresses: [getAddress(B)] })
+    const savedPeers = createPeerStoreInMemory({ peerId: B, addresses: [getAddress(B)] })
     const host = new FakeHost()
     const { clock } = startManager(t, { host, savedPeers, bootstrapAddresses: [], targetPeers: 1 })
     host.discover(A)
@@ -288,7 +291,7 @@ describe('PeerManager: other peers', () => {
   })
 
   it('deletes a saved peer after repeated dial failures, but only while another peer is connected', async (t) => {
-    const savedPeers = savedInMemory({ peerId: A, addresses: [getAddress(A)] })
+    const savedPeers = createPeerStoreInMemory({ peerId: A, addresses: [getAddress(A)] })
     const { host, clock } = startManager(t, { savedPeers, bootstrapAddresses: [] })
     await clock.advance(3 * MAX_DIAL_FAILURES * 60_000)
     assert.equal(savedPeers.load().length, 1)
@@ -302,7 +305,9 @@ describe('PeerManager: other peers', () => {
 
   it('saves a connected peer once for each change of its addresses', (t) => {
     const saved: PeerAddresses[] = []
-    const { host } = startManager(t, { savedPeers: { ...savedInMemory(), save: (peer) => void saved.push(peer) } })
+    const { host } = startManager(t, {
+      savedPeers: { ...createPeerStoreInMemory(), save: (peer) => void saved.push(peer) },
+    })
     host.discover(A)
     host.connect(A)
     for (const port of [1, 1, 2]) host.identify(A, `/ip4/10.0.0.7/tcp/${port}`)
@@ -314,7 +319,7 @@ describe('PeerManager: other peers', () => {
   })
 
   it('saves a connected peer even if discovery has filled the list of known peers', async (t) => {
-    const savedPeers = savedInMemory()
+    const savedPeers = createPeerStoreInMemory()
     const { host } = startManager(t, { savedPeers })
     host.discover(...Array.from({ length: MAX_KNOWN_PEERS + 1 }, (_, index) => `invented-${index}`))
     host.connect(A)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MAX_FULL_MESH_SIZE, getSignerPeerGoal, selectPeersToDial } from '../../../src/p2p/peer-selection.ts'
 
-const candidate = (peerId: string, consecutiveFailures = 0, wasConnected = false) => ({
+const createCandidate = (peerId: string, consecutiveFailures = 0, wasConnected = false) => ({
   peerId,
   dials: { consecutiveFailures },
   wasConnected,
@@ -28,7 +28,12 @@ describe('getSignerPeerGoal', () => {
 })
 
 describe('selectPeersToDial', () => {
-  const candidates = [candidate('failing signer', 3), candidate('new'), candidate('old', 0, true), candidate('signer')]
+  const candidates = [
+    createCandidate('failing signer', 3),
+    createCandidate('new'),
+    createCandidate('old', 0, true),
+    createCandidate('signer'),
+  ]
   const select = (missingPeers: number) =>
     selectPeersToDial(candidates, { missingPeers, requiredPeers: ['signer', 'failing signer'] }, () => 0).map(
       ({ peerId }) => peerId,

@@ -12,8 +12,8 @@ it('createCachingCurve recovers each recent signature only once per digest', () 
     Uint8Array,
     Uint8Array,
   ]
-  const recovered = (): readonly unknown[] => [recover(one, ofAlice), recover(one, ofBob)]
-  for (let time = 0; time < 2; time++) assert.deepEqual(recovered(), [alice.address, bob.address])
+  const recoverBoth = (): readonly unknown[] => [recover(one, ofAlice), recover(one, ofBob)]
+  for (let time = 0; time < 2; time++) assert.deepEqual(recoverBoth(), [alice.address, bob.address])
   assert.equal(curve.recoveries, 2)
   assert.notEqual(recover(other, ofBob), bob.address)
   assert.deepEqual([recover(one, ofBob), curve.recoveries], [bob.address, 3])

@@ -54,16 +54,16 @@ describe('findPriceProblems', () => {
     )
     const change = { source: 'kraken', minimum: 2, firstRound: valid.round + 1 }
     const getRulesAt = createRulesByRound([first, nextVersion(first, change, [alice, bob, carol])])
-    const codesIn = (age: number, source: string): readonly string[] => {
+    const findCodesAt = (age: number, source: string): readonly string[] => {
       const observedAt = valid.observedAt - age * INTERVAL_MS
       const changes = { observedAt, round: round(valid.round - age), source }
       return findProblemCodes(changes, [alice, bob], getRulesAt(changes.round))
     }
-    assert.deepEqual(codesIn(-1, 'kraken'), [])
-    assert.deepEqual(codesIn(-1, 'coinbase'), ['other-feed'])
-    assert.deepEqual(codesIn(0, 'kraken'), ['other-feed', 'below-threshold'])
+    assert.deepEqual(findCodesAt(-1, 'kraken'), [])
+    assert.deepEqual(findCodesAt(-1, 'coinbase'), ['other-feed'])
+    assert.deepEqual(findCodesAt(0, 'kraken'), ['other-feed', 'below-threshold'])
     // Nobody has signed what the network had before its first version.
-    assert.deepEqual(codesIn(1, 'kraken'), ['below-threshold'])
+    assert.deepEqual(findCodesAt(1, 'kraken'), ['below-threshold'])
   })
 })
 

@@ -9,11 +9,11 @@ import { toHex } from '../../../src/protocol/hex.ts'
 import type { Refusal } from '../../../src/protocol/refusal.ts'
 import { REFUSAL_STRUCT, getRefusalDataToSign } from '../../../src/protocol/typed-data.ts'
 import * as fc from '../../helpers/fast-check.ts'
-import { anyRefusal, refusal } from '../../helpers/p2p/signed-notices.ts'
+import { anyRefusal, createRefusal } from '../../helpers/p2p/signed-notices.ts'
 import { carol, testCurve } from '../../helpers/protocol/statements.ts'
 
 /** A refusal in the EIP-712 format that viem expects. */
-function forWallets({ network, statement, reason, ownPrice, signedInstead, refusedAt }: Refusal) {
+function toTypedData({ network, statement, reason, ownPrice, signedInstead, refusedAt }: Refusal) {
   return {
     domain: getDomain(network),
     types: REFUSAL_STRUCT.types,
@@ -41,7 +41,7 @@ describe('refusalData', () => {
   it('matches the EIP-712 hash computed by viem', () => {
     fc.assert(
       fc.property(anyRefusal, (sample) => {
-        assert.equal(getRefusalDataToSign(sample).digest, hashTypedData(forWallets(sample)))
+        assert.equal(getRefusalDataToSign(sample).digest, hashTypedData(toTypedData(sample)))
         assert.equal(
           getRefusalDataToSign(sample).digest,
           hashTypedData(getRefusalDataToSign(sample).typedData() as TypedDataDefinition),
@@ -53,10 +53,10 @@ describe('refusalData', () => {
 
   it('depends on the network', () => {
     assert.notEqual(
-      getRefusalDataToSign(refusal({ network: 'another' })).digest,
-      getRefusalDataToSign(refusal()).digest,
+      getRefusalDataToSign(createRefusal({ network: 'another' })).digest,
+      getRefusalDataToSign(createRefusal()).digest,
     )
-    assert.equal(getRefusalDataToSign(refusal()).digest, hashTypedData(forWallets(refusal())))
+    assert.equal(getRefusalDataToSign(createRefusal()).digest, hashTypedData(toTypedData(createRefusal())))
   })
 })
 
@@ -68,7 +68,7 @@ describe('a signed refusal', () => {
         const signed = await signer.signRefusal(sample)
         assert.equal(signed.refusal, sample)
         assert.equal(signed.signer, carol.address)
-        const recovered = await recoverTypedDataAddress({ ...forWallets(sample), signature: toHex(signed.signature) })
+        const recovered = await recoverTypedDataAddress({ ...toTypedData(sample), signature: toHex(signed.signature) })
         assert.equal(recovered, toChecksumAddress(carol.address))
       }),
       { numRuns: 20 },

@@ -24,7 +24,7 @@ function requireAddress(text: string): Address {
   return address
 }
 
-function entry(address: Address, from?: number, to?: number): SignerEntry {
+function createEntry(address: Address, from?: number, to?: number): SignerEntry {
   return { address, fromRound: from as Round | undefined, toRound: to as Round | undefined }
 }
 
@@ -46,7 +46,7 @@ describe('SignerSet', () => {
   })
 
   it('allows only the listed signers', () => {
-    const signers = createSignerSet([entry(A), entry(B)])
+    const signers = createSignerSet([createEntry(A), createEntry(B)])
     assert.deepEqual(
       [A, B, C].map((address) => signers.allows(address, round(7))),
       [true, true, false],
@@ -55,7 +55,7 @@ describe('SignerSet', () => {
   })
 
   it('allows a signer from its first to its last round, inclusive', () => {
-    const signers = createSignerSet([entry(A, 5, 7)])
+    const signers = createSignerSet([createEntry(A, 5, 7)])
     assert.deepEqual(
       [4, 5, 7, 8].map((number) => signers.allows(A, round(number))),
       [false, true, true, false],
@@ -63,7 +63,7 @@ describe('SignerSet', () => {
   })
 
   it('allows a range without a first or last round', () => {
-    const signers = createSignerSet([entry(A, 5), entry(B, undefined, 5)])
+    const signers = createSignerSet([createEntry(A, 5), createEntry(B, undefined, 5)])
     assert.deepEqual(
       [0, 5, 10 ** 12].map((number) => signers.allows(A, round(number))),
       [false, true, true],
@@ -75,7 +75,7 @@ describe('SignerSet', () => {
   })
 
   it('supports several ranges for one signer and counts it once', () => {
-    const signers = createSignerSet([entry(A, 0, 3), entry(A, 6, 9), entry(B)])
+    const signers = createSignerSet([createEntry(A, 0, 3), createEntry(A, 6, 9), createEntry(B)])
     assert.deepEqual(
       [3, 4, 6].map((number) => signers.getSizeAt(round(number))),
       [2, 1, 2],
@@ -83,10 +83,19 @@ describe('SignerSet', () => {
   })
 
   it('getMaxSignerCount returns the highest number of signers allowed in the same round', () => {
-    assert.equal(getMaxSignerCount(createSignerSet([entry(A, 0, 3), entry(B, 4, 6), entry(C, 6, 9)])), 2)
-    assert.equal(getMaxSignerCount(createSignerSet([entry(A, 0, 3), entry(B, 4, 5), entry(C, 6, 9)])), 1)
-    assert.equal(getMaxSignerCount(createSignerSet([entry(A, 0, 3), entry(B, 0, 9), entry(C, 6, 9)]), 4), 2)
-    assert.equal(getMaxSignerCount(createSignerSet([entry(A, 0, 3), entry(B, 0, 9)]), 4), 1)
+    assert.equal(
+      getMaxSignerCount(createSignerSet([createEntry(A, 0, 3), createEntry(B, 4, 6), createEntry(C, 6, 9)])),
+      2,
+    )
+    assert.equal(
+      getMaxSignerCount(createSignerSet([createEntry(A, 0, 3), createEntry(B, 4, 5), createEntry(C, 6, 9)])),
+      1,
+    )
+    assert.equal(
+      getMaxSignerCount(createSignerSet([createEntry(A, 0, 3), createEntry(B, 0, 9), createEntry(C, 6, 9)]), 4),
+      2,
+    )
+    assert.equal(getMaxSignerCount(createSignerSet([createEntry(A, 0, 3), createEntry(B, 0, 9)]), 4), 1)
   })
 })
 
@@ -100,7 +109,7 @@ describe('parseSignerEntry', () => {
   }
 
   it('converts a checksummed address to lower case', () => {
-    assert.deepEqual(parseSignerEntry(CHECKSUMMED), entry(requireAddress(CHECKSUMMED.toLowerCase())))
+    assert.deepEqual(parseSignerEntry(CHECKSUMMED), createEntry(requireAddress(CHECKSUMMED.toLowerCase())))
   })
 
   it('rejects an address with an invalid checksum', () => {

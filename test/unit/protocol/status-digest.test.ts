@@ -9,11 +9,11 @@ import { toHex } from '../../../src/protocol/hex.ts'
 import type { StatusSettings, NodeReport, NodeStatus } from '../../../src/protocol/status.ts'
 import { STATUS_STRUCT, computeSettingsDigest, getStatusDataToSign } from '../../../src/protocol/typed-data.ts'
 import * as fc from '../../helpers/fast-check.ts'
-import { anyStatusSettings, anyStatus, statusSettings, status } from '../../helpers/p2p/signed-notices.ts'
+import { anyStatusSettings, anyStatus, createAgreedSettings, createStatus } from '../../helpers/p2p/signed-notices.ts'
 import { bob, testCurve } from '../../helpers/protocol/statements.ts'
 
 /** The constants in the EIP-712 format that viem expects. */
-function constantsForWallets(agreed: StatusSettings) {
+function toTypedSettings(agreed: StatusSettings) {
   return {
     network: agreed.network,
     pairs: agreed.pairs,
@@ -46,7 +46,7 @@ function reportForWallets(reported: NodeReport) {
   }
 }
 
-function forWallets(nodeStatus: NodeStatus) {
+function toTypedData(nodeStatus: NodeStatus) {
   return {
     domain: getDomain(nodeStatus.constants.network),
     types: STATUS_STRUCT.types,
@@ -55,7 +55,7 @@ function forWallets(nodeStatus: NodeStatus) {
       ...nodeStatus,
       sequence: BigInt(nodeStatus.sequence),
       sentAt: BigInt(nodeStatus.sentAt),
-      constants: constantsForWallets(nodeStatus.constants),
+      constants: toTypedSettings(nodeStatus.constants),
       report: reportForWallets(nodeStatus.report),
     },
   } as const
@@ -79,7 +79,7 @@ describe('statusData', () => {
   it('matches the EIP-712 hash computed by viem', () => {
     fc.assert(
       fc.property(anyStatus, (nodeStatus) => {
-        assert.equal(getStatusDataToSign(nodeStatus).digest, hashTypedData(forWallets(nodeStatus)))
+        assert.equal(getStatusDataToSign(nodeStatus).digest, hashTypedData(toTypedData(nodeStatus)))
         assert.equal(
           getStatusDataToSign(nodeStatus).digest,
           hashTypedData(getStatusDataToSign(nodeStatus).typedData() as TypedDataDefinition),
@@ -89,9 +89,9 @@ describe('statusData', () => {
   })
 
   it('depends on the network', () => {
-    const otherNetwork = status({ constants: statusSettings({ network: 'another' }) })
-    assert.notEqual(getStatusDataToSign(otherNetwork).digest, getStatusDataToSign(status()).digest)
-    assert.equal(getStatusDataToSign(status()).digest, hashTypedData(forWallets(status())))
+    const otherNetwork = createStatus({ constants: createAgreedSettings({ network: 'another' }) })
+    assert.notEqual(getStatusDataToSign(otherNetwork).digest, getStatusDataToSign(createStatus()).digest)
+    assert.equal(getStatusDataToSign(createStatus()).digest, hashTypedData(toTypedData(createStatus())))
   })
 })
 
@@ -99,7 +99,7 @@ describe('constantsDigest', () => {
   it('matches the hash of the Constants struct computed by viem', () => {
     fc.assert(
       fc.property(anyStatusSettings, (agreed) => {
-        const data = constantsForWallets(agreed)
+        const data = toTypedSettings(agreed)
         assert.equal(
           computeSettingsDigest(agreed),
           hashStruct({ data, types: STATUS_STRUCT.types, primaryType: 'Constants' }),
@@ -118,7 +118,7 @@ describe('a signed status', () => {
         assert.equal(signed.status, nodeStatus)
         assert.equal(signed.signer, bob.address)
         const recovered = await recoverTypedDataAddress({
-          ...forWallets(nodeStatus),
+          ...toTypedData(nodeStatus),
           signature: toHex(signed.signature),
         })
         assert.equal(recovered, toChecksumAddress(bob.address))

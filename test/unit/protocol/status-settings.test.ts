@@ -13,7 +13,7 @@ import { type SignerEntry, createSignerSet } from '../../../src/protocol/signer-
 import type { StatusSettings } from '../../../src/protocol/status.ts'
 import { computeSettingsDigest } from '../../../src/protocol/typed-data.ts'
 import * as fc from '../../helpers/fast-check.ts'
-import { anyStatusSettings, statusSettings } from '../../helpers/p2p/signed-notices.ts'
+import { anyStatusSettings, createAgreedSettings } from '../../helpers/p2p/signed-notices.ts'
 import { round, testSigners } from '../../helpers/protocol/statements.ts'
 
 const entries: readonly SignerEntry[] = testSigners(4).map(({ address }, index) => ({
@@ -109,22 +109,22 @@ const phrases: Readonly<Record<string, readonly [remote: Partial<StatusSettings>
 describe('differences', () => {
   for (const [name, [remote, phrase]] of Object.entries(phrases)) {
     it(`names the variable and both values: ${name}`, () => {
-      assert.deepEqual(describeSettingDifferences(statusSettings(), statusSettings(remote)), [phrase])
+      assert.deepEqual(describeSettingDifferences(createAgreedSettings(), createAgreedSettings(remote)), [phrase])
       assert.ok(VARIABLE_NAMES.includes(phrase.split(' ')[0] ?? ''))
     })
   }
 
   it('reports that this network is open', () => {
-    const open = statusSettings({ signerCount: 0, signersHash: OPEN_SIGNERS_HASH })
+    const open = createAgreedSettings({ signerCount: 0, signersHash: OPEN_SIGNERS_HASH })
     assert.match(
-      describeSettingDifferences(open, statusSettings()).join('\n'),
+      describeSettingDifferences(open, createAgreedSettings()).join('\n'),
       /^GP_SIGNERS .* 4 signers there, .* empty .* here$/,
     )
   })
 
   it('returns one phrase per constant', () => {
-    const remote = statusSettings({ source: 'kraken', minimumSigners: 4, maximumSigners: 5 })
-    assert.equal(describeSettingDifferences(statusSettings(), remote).length, 3)
+    const remote = createAgreedSettings({ source: 'kraken', minimumSigners: 4, maximumSigners: 5 })
+    assert.equal(describeSettingDifferences(createAgreedSettings(), remote).length, 3)
   })
 
   it('returns an empty list if and only if the digests are equal', () => {
@@ -132,7 +132,7 @@ describe('differences', () => {
       fc.property(
         anyStatusSettings,
         anyStatusSettings,
-        fc.subarray(Object.keys(statusSettings())),
+        fc.subarray(Object.keys(createAgreedSettings())),
         (local, other, keys) => {
           const replaced = Object.entries(other).filter(([key]) => keys.includes(key))
           const remote: StatusSettings = { ...local, ...Object.fromEntries(replaced) }
@@ -150,8 +150,9 @@ describe('differences', () => {
 
   it('reports large numbers that differ only in the last digit', () => {
     const [a, b] = [Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER - 1]
-    assert.deepEqual(describeSettingDifferences(statusSettings({ intervalMs: a }), statusSettings({ intervalMs: b })), [
-      'GP_FETCHPRICEINTERVAL is 9007199254740.99 s there, 9007199254740.991 s here',
-    ])
+    assert.deepEqual(
+      describeSettingDifferences(createAgreedSettings({ intervalMs: a }), createAgreedSettings({ intervalMs: b })),
+      ['GP_FETCHPRICEINTERVAL is 9007199254740.99 s there, 9007199254740.991 s here'],
+    )
   })
 })

@@ -5,11 +5,11 @@ import { SLOT0_CALL, encodeObservations } from '../../../src/core/sources/chain/
 import { PoolReader } from '../../../src/core/sources/chain/pool-reader.ts'
 import { computePriceAtTick } from '../../../src/protocol/uniswap-v3.ts'
 import { DAY_MS } from '../../../src/lib/time.ts'
-import { exactPrice } from '../../helpers/chain/uniswap-chain.ts'
+import { computeExactPrice } from '../../helpers/chain/uniswap-chain.ts'
 
 it('computes the same price at a tick as exact rational arithmetic', () => {
   for (const tick of [-138_000, -12_345, -8, -7, -1, 0, 1, 2, 99, 60_001, 196_256, 230_270]) {
-    assert.equal(computePriceAtTick(tick), exactPrice(tick), `${tick}`)
+    assert.equal(computePriceAtTick(tick), computeExactPrice(tick), `${tick}`)
   }
 })
 
@@ -25,7 +25,7 @@ describe('requests for past prices', () => {
   }
 
   /** Each block has a swap, so that the pool reaches back the shortest time. */
-  async function requestsFor(starts: readonly number[]): Promise<number> {
+  async function countRequests(starts: readonly number[]): Promise<number> {
     let requests = 0
     const call = async (method: string, first?: unknown, second?: unknown): Promise<unknown> => {
       requests++
@@ -54,19 +54,19 @@ describe('requests for past prices', () => {
 
   it('number at most 8 for a time in the last year, including two that check that the endpoint is an archive node', async (t) => {
     const counts: number[] = []
-    for (let day = 0; day < 365; day++) counts.push(await requestsFor([FIRST + day * (DAY_MS + 60_000)]))
+    for (let day = 0; day < 365; day++) counts.push(await countRequests([FIRST + day * (DAY_MS + 60_000)]))
     t.diagnostic(`${counts.reduce((sum, count) => sum + count) / counts.length} on average`)
     assert.ok(Math.max(...counts) <= 8, counts.join())
   })
 
   it('number at most 1,301 for the daily closes of a year', async (t) => {
-    const count = await requestsFor(Array.from({ length: 365 }, (_, day) => FIRST + (day + 1) * DAY_MS - 600_000))
+    const count = await countRequests(Array.from({ length: 365 }, (_, day) => FIRST + (day + 1) * DAY_MS - 600_000))
     t.diagnostic(`${count}`)
     assert.ok(count <= 1_301, `${count}`)
   })
 
   it('number at most 8,764 for all rounds of a year', async (t) => {
-    const count = await requestsFor(Array.from({ length: 52_560 }, (_, round) => FIRST + round * 600_000))
+    const count = await countRequests(Array.from({ length: 52_560 }, (_, round) => FIRST + round * 600_000))
     t.diagnostic(`${count}`)
     assert.ok(count <= 8_764, `${count}`)
   })

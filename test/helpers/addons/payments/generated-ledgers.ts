@@ -31,11 +31,11 @@ export interface Ledger {
   readonly payments: ReadonlyMap<number, string>
 }
 
-const signed = ({ amount, isOutgoing }: Entry) => (isOutgoing ? `-${amount}` : amount)
+const formatSignedAmount = ({ amount, isOutgoing }: Entry) => (isOutgoing ? `-${amount}` : amount)
 
 export const LAYOUTS = {
   unsigned: { header: 'Amount,Asset', formatAmounts: ({ amount }) => `${amount},ETH`, columns: {} },
-  signed: { header: 'Amount,Asset', formatAmounts: (entry) => `${signed(entry)},ETH`, columns: {} },
+  signed: { header: 'Amount,Asset', formatAmounts: (entry) => `${formatSignedAmount(entry)},ETH`, columns: {} },
   debitAndCredit: {
     header: 'Amount Debited,Debit Currency,Amount Credited,Credit Currency',
     formatAmounts: ({ amount, isOutgoing }) => (isOutgoing ? `${amount},ETH,1815,CAD` : `7400,CAD,${amount},ETH`),
@@ -46,14 +46,14 @@ export const LAYOUTS = {
     // Incoming rows with an unfamiliar type are purchases, whose ether is on the other side.
     formatAmounts: (entry) =>
       entry.isOutgoing || entry.type === 'deposit'
-        ? `ETH,${signed(entry)},ETH,${entry.amount},approved`
+        ? `ETH,${formatSignedAmount(entry)},ETH,${entry.amount},approved`
         : `EURX,-1400,ETH,${entry.amount},approved`,
     columns: { amount: ['Input Amount'], out: ['none'], otherSide: ['Output Amount', 'none'] },
     otherAsset: 'NEXO,3.1,NEXO,3.1,approved / 0.001 ETH',
   },
   balanceDelta: {
     header: 'Currency,Balance delta,Value currency,Value amount',
-    formatAmounts: (entry) => `ETH,${signed(entry)},ZAR,93000`,
+    formatAmounts: (entry) => `ETH,${formatSignedAmount(entry)},ZAR,93000`,
     columns: { amount: ['Balance delta'] },
   },
 } satisfies Record<string, Layout>
@@ -120,7 +120,7 @@ export function arbitraryLedger({
       const fee = hasFees && index === 1 ? '0.001' : '-'
       lines.push(`${day} 1${index}:05:00,${words.join()},${layout.formatAmounts(entry)},${fee},`)
       if (meanings.type[type] !== 'skip' && meanings.status[status] !== 'skip')
-        payments.set(lines.length, signed(entry))
+        payments.set(lines.length, formatSignedAmount(entry))
     }
     if (layout.otherAsset !== undefined) lines.push(`${day} 20:05:00,interest,completed,${layout.otherAsset},-,`)
     return { name, text: lines.join('\n'), layout, meanings, payments }

@@ -14,7 +14,7 @@ import {
 import type { MomentsProof } from '../../../../src/protocol/proofs/verify-moments.ts'
 import { type Attestation, type StatementId, listSignatures } from '../../../../src/protocol/statement.ts'
 import { createClosesPage, createMomentsPage, createReceipt } from '../../../../src/addons/receipts/write-file.ts'
-import { sampleDays } from '../../db/verify/sample-archive.ts'
+import { createSampleDays } from '../../db/verify/sample-archive.ts'
 import { proveByDay, signDay } from '../../protocol/signed-days.ts'
 import {
   INTERVAL_MS,
@@ -90,7 +90,7 @@ export function proveCloses(
 
 /** Proves every round of some consecutive UTC days. */
 export function proveWholeDays(startMs: number, count: number): Omit<MomentsProof, 'timeZone' | 'moments'> {
-  const { days, statements } = sampleDays({ first: startMs / DAY_MS, count, proposers: SIGNERS })
+  const { days, statements } = createSampleDays({ first: startMs / DAY_MS, count, proposers: SIGNERS })
   return {
     network: 'test-network',
     pair: 'ETH-USD',
@@ -114,7 +114,7 @@ export function proveWholeDays(startMs: number, count: number): Omit<MomentsProo
 }
 
 /** Proves the prices of two payments: one on 30 June 2025, which is signed, and one on a later day, which is not. */
-export function paymentsOfDay(timeZone = 'Europe/Berlin'): MomentsProof {
+export function createPaymentsProof(timeZone = 'Europe/Berlin'): MomentsProof {
   const start = Date.UTC(2025, 5, 30)
   const single = attest(statement({ observedAt: start + 5 * DAY_MS }), ...SIGNERS)
   return {
@@ -174,9 +174,10 @@ const SAMPLE_FILES = {
   closes: () => createClosesPage(proveCloses('p'.repeat(6), { startMs: Date.UTC(2025, 0, 29) }), { nowMs, versions }),
   'closes-of-first-year': () => createClosesPage(proveCloses('---oppr-opp'), { nowMs }),
   'closes-simulated': () => createClosesPage(proveCloses('-ppp', { network: 'test-simulated' }), { nowMs }),
-  payments: () => createMomentsPage(paymentsOfDay(), { nowMs }),
-  'payments-in-utc': () => createMomentsPage(paymentsOfDay('UTC'), { nowMs, versions }),
-  'payments-by-day': () => createMomentsPage({ ...paymentsOfDay('UTC'), moments: WHOLE_DAYS }, { nowMs, versions }),
+  payments: () => createMomentsPage(createPaymentsProof(), { nowMs }),
+  'payments-in-utc': () => createMomentsPage(createPaymentsProof('UTC'), { nowMs, versions }),
+  'payments-by-day': () =>
+    createMomentsPage({ ...createPaymentsProof('UTC'), moments: WHOLE_DAYS }, { nowMs, versions }),
   'payments-when-clocks-change': () => {
     // In London, this day has only 23 hours, all of which lie within the same UTC day.
     const start = Date.UTC(2025, 2, 30)

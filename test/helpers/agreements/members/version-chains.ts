@@ -60,7 +60,7 @@ export function nextVersion(
 }
 
 /** The approval of a change after `parent` in attempt 5, which alice leads. Its signature is not valid. */
-export function approvalBy(
+export function createApproval(
   { address: signer }: TestSigner,
   {
     parent,

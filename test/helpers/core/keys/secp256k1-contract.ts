@@ -9,10 +9,10 @@ import {
   GENERATOR_X,
   LARGEST,
   ORDER,
-  bytes32,
+  toBytes32,
   splitSignature,
   joinSignature,
-  signatureOfInfinity,
+  createInfinitySignature,
   negateS,
 } from './secp256k1-numbers.ts'
 
@@ -32,7 +32,7 @@ const keys = vectors.keys.map(({ privateKey, address }) => {
 })
 
 const DIGEST = fromHex('0x8ec250c4e39ada6ad68b1805f1874bdb1eb0f0ec1ea6361010fba97aa4068d71')
-const KEY = bytes32(0xc0ffeen)
+const KEY = toBytes32(0xc0ffeen)
 /** Well-known addresses, since the keys are 1 and n − 1: the y of one is the −y of the other. */
 const EXTREME_KEYS = [
   { name: '1', key: 1n, address: '0x7e5f4552091a69125d5dfcb7b8c2659029395bdf' },
@@ -75,29 +75,29 @@ function describeSigning(curve: Secp256k1): void {
 
   for (const { name, digest } of EXTREME_DIGESTS) {
     it(`signs the digest ${name} as specified by RFC 6979, and recovers the signer`, async () => {
-      const signature = curve.sign(bytes32(digest), KEY)
-      const expected = await signWithViem({ hash: toHex(bytes32(digest)), privateKey: toHex(KEY), to: 'hex' })
+      const signature = curve.sign(toBytes32(digest), KEY)
+      const expected = await signWithViem({ hash: toHex(toBytes32(digest)), privateKey: toHex(KEY), to: 'hex' })
       assert.equal(toHex(signature), expected)
-      assert.deepEqual(recoverFromDigest(curve, bytes32(digest), signature), { signer: curve.getAddress(KEY) })
+      assert.deepEqual(recoverFromDigest(curve, toBytes32(digest), signature), { signer: curve.getAddress(KEY) })
     })
   }
 
   for (const { name, key, address } of EXTREME_KEYS) {
     it(`signs with the key ${name}`, () => {
-      assert.deepEqual(recoverFromDigest(curve, DIGEST, curve.sign(DIGEST, bytes32(key))), { signer: address })
+      assert.deepEqual(recoverFromDigest(curve, DIGEST, curve.sign(DIGEST, toBytes32(key))), { signer: address })
     })
   }
 
   for (const { name, key } of IMPOSSIBLE_KEYS) {
     it(`throws when signing with the invalid key ${name}`, () => {
-      assert.throws(() => curve.sign(DIGEST, bytes32(key)))
+      assert.throws(() => curve.sign(DIGEST, toBytes32(key)))
     })
   }
 
   it('returns a new array of 65 bytes with low s and v 27 or 28 for any digest', () => {
     const seen = new Set<number>()
     for (let digest = 1n; digest <= 20n; digest++) {
-      const signature = curve.sign(bytes32(digest), KEY)
+      const signature = curve.sign(toBytes32(digest), KEY)
       const { s, v } = splitSignature(signature)
       assert.equal(signature.length, 65)
       assert.equal(signature.buffer.byteLength, 65)
@@ -173,7 +173,7 @@ function describeRecovery(curve: Secp256k1): void {
 
   it('recovers no signer if the public key is the point at infinity', () => {
     for (const k of [1n, 2n, 3n, 0xc0ffeen, ORDER - 2n]) {
-      const signature = signatureOfInfinity(DIGEST, k)
+      const signature = createInfinitySignature(DIGEST, k)
       assert.deepEqual(recoverFromDigest(curve, DIGEST, signature), { error: 'unrecoverable' }, `nonce ${k}`)
     }
   })
@@ -187,7 +187,7 @@ function describeRecovery(curve: Secp256k1): void {
   }
 
   it('accepts the smallest and the largest s, also for the digest 0', () => {
-    for (const digest of [bytes32(0n), DIGEST]) {
+    for (const digest of [toBytes32(0n), DIGEST]) {
       for (const end of [1n, ORDER / 2n]) {
         const result = recoverFromDigest(curve, digest, joinSignature({ r: GENERATOR_X, s: end, v: 27 }))
         assert.ok('signer' in result, JSON.stringify(result))
@@ -207,12 +207,12 @@ function describeRecovery(curve: Secp256k1): void {
 function describeAddresses(curve: Secp256k1): void {
   it('returns the same addresses as an independent library', () => {
     for (const { privateKey, address } of keys) assert.equal(curve.getAddress(privateKey), address)
-    for (const { key, address } of EXTREME_KEYS) assert.equal(curve.getAddress(bytes32(key)), address)
+    for (const { key, address } of EXTREME_KEYS) assert.equal(curve.getAddress(toBytes32(key)), address)
   })
 
   for (const { name, key } of IMPOSSIBLE_KEYS) {
     it(`returns no address for ${name}`, () => {
-      assert.equal(curve.getAddress(bytes32(key)), undefined)
+      assert.equal(curve.getAddress(toBytes32(key)), undefined)
     })
   }
 

@@ -11,7 +11,7 @@ export const GENERATOR_X = 0x79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f
 export const LARGEST = 2n ** 256n - 1n
 
 /** 32 bytes, big-endian. */
-export function bytes32(value: bigint): Uint8Array {
+export function toBytes32(value: bigint): Uint8Array {
   return fromHex(`0x${value.toString(16).padStart(64, '0')}`)
 }
 
@@ -20,7 +20,7 @@ export function toBigInt(bytes: Uint8Array): bigint {
 }
 
 export function joinSignature(parts: { readonly r: bigint; readonly s: bigint; readonly v: number }): Signature {
-  return Uint8Array.of(...bytes32(parts.r), ...bytes32(parts.s), parts.v)
+  return Uint8Array.of(...toBytes32(parts.r), ...toBytes32(parts.s), parts.v)
 }
 
 /** r, s and v of 65 bytes. */
@@ -39,16 +39,16 @@ export function negateS(signature: Signature): Signature {
  * A well-formed signature without a public key. Recovery computes the point r⁻¹(sR − zG), which is infinity for R = kG
  * and s = z/k.
  */
-export function signatureOfInfinity(digest: Uint8Array, k: bigint): Signature {
-  const point = getPublicKey(bytes32(k), false)
-  const s = (toBigInt(digest) * inverse(k)) % ORDER
+export function createInfinitySignature(digest: Uint8Array, k: bigint): Signature {
+  const point = getPublicKey(toBytes32(k), false)
+  const s = (toBigInt(digest) * invert(k)) % ORDER
   const isOdd = ((point[64] ?? 0) & 1) === 1
   const signature = joinSignature({ r: toBigInt(point.subarray(1, 33)), s, v: isOdd ? 28 : 27 })
   return s > ORDER / 2n ? negateS(signature) : signature
 }
 
 /** The modular inverse by Fermat’s little theorem: k^(n − 2) mod n. */
-function inverse(k: bigint): bigint {
+function invert(k: bigint): bigint {
   let result = 1n
   for (let base = k % ORDER, exponent = ORDER - 2n; exponent > 0n; exponent >>= 1n) {
     if (exponent & 1n) result = (result * base) % ORDER

@@ -39,7 +39,7 @@ export interface CoinbaseMock {
   /** The answer to every request without a scripted one; initially `answers.ok()`. */
   always(responder: Responder): void
   /** Resolves when this many requests have been received since the start. */
-  requested(count: number): Promise<void>
+  waitForRequests(count: number): Promise<void>
   close(): Promise<void>
 }
 
@@ -94,7 +94,7 @@ export async function startCoinbaseMock(): Promise<CoinbaseMock> {
     always(responder) {
       always = responder
     },
-    requested(count) {
+    waitForRequests(count) {
       if (requests.length >= count) return Promise.resolve()
       return new Promise((arrived) => awaited.push({ count, arrived }))
     },

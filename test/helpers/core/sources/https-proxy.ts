@@ -6,7 +6,7 @@ import type { Duplex } from 'node:stream'
 import type { TestContext } from 'node:test'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { defer } from '../../defer.ts'
-import { selfSigned } from '../../self-signed.ts'
+import { createSelfSignedCertificate } from '../../self-signed.ts'
 
 /**
  * Terminates TLS on a free port of 127.0.0.1 and forwards WebSocket connections to `port`, as nginx would. This process
@@ -15,7 +15,7 @@ import { selfSigned } from '../../self-signed.ts'
  * @returns its port
  */
 export async function startHttpsProxy(t: TestContext, port: number): Promise<number> {
-  const { key, certificate } = selfSigned()
+  const { key, certificate } = createSelfSignedCertificate()
   const trusted = getCACertificates('default')
   setDefaultCACertificates([...trusted, certificate])
   const sockets = new Set<Duplex>()

@@ -23,7 +23,7 @@ export class ScriptedFeed implements PriceSource {
   readonly #clock: Clock
   readonly #script: Step[] = []
   /** The behaviour in calls without a scripted step. */
-  always: Step = priced()
+  always: Step = returnPrices()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -48,7 +48,7 @@ export function createObservation(pair: string, price: string, observedAtMs: num
 }
 
 /** Every pair has a price, except the named ones, which have a fault. */
-export function priced(options: { readonly price?: string; readonly without?: readonly string[] } = {}): Step {
+export function returnPrices(options: { readonly price?: string; readonly without?: readonly string[] } = {}): Step {
   return async ({ pairs }, clock) => {
     const { wallMs } = clock.now()
     const without = options.without ?? []
@@ -61,18 +61,18 @@ export function priced(options: { readonly price?: string; readonly without?: re
   }
 }
 
-export function failing(code: SourceErrorCode = 'unreachable', retryAfterMs?: number): Step {
+export function failWith(code: SourceErrorCode = 'unreachable', retryAfterMs?: number): Step {
   return () => Promise.reject(new SourceError(code, `the source is ${code}`, { retryAfterMs }))
 }
 
 /** Answers like `step` when it is released; ignores an abort. */
-export function held(step: Step): { readonly step: Step; readonly release: () => void } {
+export function holdUntilReleased(step: Step): { readonly step: Step; readonly release: () => void } {
   const { promise, resolve } = Promise.withResolvers<void>()
   return { step: (call, clock) => promise.then(() => step(call, clock)), release: resolve }
 }
 
 /** Never answers, and rejects when aborted. */
-export function hanging(): Step {
+export function hangUntilAborted(): Step {
   return ({ signal }) =>
     new Promise((_resolve, reject) => {
       signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true })

@@ -230,7 +230,7 @@ export const INSERTED_FALSE_ROWS: readonly InsertedFalseRow[] = [
 export const APART_MS = 2 * INTERVAL_MS
 
 /** Inserts a row for each manipulation, and one that stays valid. */
-export function rowsToFalsify(count = FALSE_ROW_CASES.length): PriceRow[] {
+export function createRowsToFalsify(count = FALSE_ROW_CASES.length): PriceRow[] {
   return Array.from({ length: count + 1 }, (_, index) =>
     priceRow({ price: price(`${index + 1}`), observedAt: OBSERVED_AT + index * APART_MS }),
   )

@@ -17,7 +17,7 @@ export function rawRow(
   changes: Partial<RawRow> = {},
 ): RawRow {
   const { id, statement: said, signatures } = attestation
-  const [whole, places] = decimals(said.price)
+  const [whole, places] = splitDecimal(said.price)
   const signData = Array.from(signatures, ([signer, signature]) => ({ signer, signature: toHex(signature) }))
   return {
     table: 'prices',
@@ -44,7 +44,7 @@ export function findProblemCodes(row: RawRow, expected?: PriceRulesLookup): RowP
   return [...new Set(findRowProblems(row, { curve, expected }).map(({ code }) => code))]
 }
 
-function decimals(value: bigint): [string, string] {
+function splitDecimal(value: bigint): [string, string] {
   const digits = value.toString().padStart(19, '0')
   return [digits.slice(0, -18), digits.slice(-18)]
 }

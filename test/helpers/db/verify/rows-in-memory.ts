@@ -70,13 +70,13 @@ export class RowsInMemory {
   async findChanges({ since, from, limit }: ChangesQuery): Promise<RowChanges> {
     this.#note('changes')
     const sinceVersion = since === undefined ? Number.POSITIVE_INFINITY : Number(since)
-    const version = (row: RawRow): number => this.#versions.get(row) ?? 0
+    const getVersion = (row: RawRow): number => this.#versions.get(row) ?? 0
     const rows = (['prices', 'equivocations'] as const).flatMap((table) =>
       this.#blocks[table]
         .slice(from[table])
         .flat()
-        .filter((row) => version(row) > sinceVersion)
-        .toSorted((a, b) => version(b) - version(a))
+        .filter((row) => getVersion(row) > sinceVersion)
+        .toSorted((a, b) => getVersion(b) - getVersion(a))
         .slice(0, limit),
     )
     const { prices, equivocations } = this.#blocks

@@ -51,7 +51,7 @@ export interface SampleDays {
   readonly statements: ReadonlyMap<StatementId, PriceStatement>
 }
 
-export function sampleDays({
+export function createSampleDays({
   first,
   count,
   pairs = ['ETH-USD'],
@@ -89,7 +89,7 @@ export function sampleDays({
 }
 
 /** The files of an archive by their paths, as a node serves them. @param versions - JSON of the versions of the network */
-export function archiveFiles({ days, statements }: SampleDays, versions = '[]'): Map<string, string> {
+export function createArchiveFiles({ days, statements }: SampleDays, versions = '[]'): Map<string, string> {
   const pairs = [...new Set(days.flatMap(({ rounds }) => rounds.map(({ pair }) => pair)))]
   const index = createDayIndex(days, { ...SETTINGS, pairs })
   if (index === undefined) throw new Error('there are no days')

@@ -15,7 +15,7 @@ import type { VersionChain } from '../../../../src/protocol/members/version-chai
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import { keepSixteenRounds, reverseRounds, writeFiles } from '../../../helpers/db/verify/archive-files.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
-import { archiveFiles, sampleDays, serveFiles } from '../../../helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays, serveFiles } from '../../../helpers/db/verify/sample-archive.ts'
 import { INTERVAL_MS, type TestSigner, alice, bob, carol, testSigner } from '../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
@@ -70,8 +70,8 @@ describe('an archive whose signers have all been replaced', () => {
     signers: (day: number) => readonly TestSigner[] = getSigners,
     chain = versions,
   ) {
-    const days = sampleDays({ first: FIRST, count: lastDay + 1 - FIRST, signers })
-    return archiveFiles(days, JSON.stringify(chain.map(toSignedVersionJson)))
+    const days = createSampleDays({ first: FIRST, count: lastDay + 1 - FIRST, signers })
+    return createArchiveFiles(days, JSON.stringify(chain.map(toSignedVersionJson)))
   }
 
   /** The history of the newest record doesn't cover the last two days of the former signers yet. */
@@ -167,7 +167,7 @@ describe('an archive whose signers have all been replaced', () => {
 })
 
 describe('a well-formed day file with wrong content', () => {
-  const files = archiveFiles(sampleDays({ first: TODAY - 4, count: 4, pairs: ['ETH-EUR', 'ETH-USD'] }))
+  const files = createArchiveFiles(createSampleDays({ first: TODAY - 4, count: 4, pairs: ['ETH-EUR', 'ETH-USD'] }))
   const path = getDayPath(TODAY - 2)
   const text = files.get(path) ?? ''
   const partial = new Map([...files, [path, keepSixteenRounds(text, 'ETH-USD')]])

@@ -15,9 +15,9 @@ import { toSignedVersionJson } from '../../../../src/protocol/members/version-js
 import { prices } from '../../../../src/client/index.ts'
 import { keepSixteenRounds, reverseRounds, writeFiles } from '../../../helpers/db/verify/archive-files.ts'
 import { freePorts } from '../../../helpers/ports.ts'
-import { missingPython, runPython } from '../../../helpers/client/python.ts'
+import { getPythonSkipReason, runPython } from '../../../helpers/client/python.ts'
 import { type CliResult, runCli } from '../../../helpers/cli/run-cli.ts'
-import { archiveFiles, sampleDays, serveFiles } from '../../../helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays, serveFiles } from '../../../helpers/db/verify/sample-archive.ts'
 import { seededRandom } from '../../../helpers/seeded-random.ts'
 import {
   alice,
@@ -38,14 +38,17 @@ const PIN = ['--pin', TEST_CHAIN[0]?.id ?? '']
 const VERSIONS_TEXT = JSON.stringify(TEST_CHAIN.map(toSignedVersionJson))
 const FIRST = TODAY - 12
 
-const sample = (count: number, options: Partial<Parameters<typeof sampleDays>[0]> = {}): ReadonlyMap<string, string> =>
-  archiveFiles(sampleDays({ first: FIRST, count, unsigned: [FIRST + 3], ...options }), VERSIONS_TEXT)
-const files = sample(12)
+const createSampleArchive = (
+  count: number,
+  options: Partial<Parameters<typeof createSampleDays>[0]> = {},
+): ReadonlyMap<string, string> =>
+  createArchiveFiles(createSampleDays({ first: FIRST, count, unsigned: [FIRST + 3], ...options }), VERSIONS_TEXT)
+const files = createSampleArchive(12)
 
 type Files = ReadonlyMap<string, string | Buffer>
 
 /** The paths of the files that are invalid. */
-function invalidIn({ stdout }: CliResult, directory: string): readonly string[] {
+function findInvalidPaths({ stdout }: CliResult, directory: string): readonly string[] {
   return Array.from(stdout.matchAll(/^(.*): INVALID: /gm), ([, file = '']) => file.slice(directory.length + 1))
 }
 
@@ -54,8 +57,8 @@ describe('gossip-price publish', () => {
     const directory = await temporaryDirectory(t)
     const pairs = ['ETH-EUR', 'ETH-USD']
     for (const [served, count] of [
-      [sample(11, { pairs }), 20],
-      [sample(12, { pairs }), 2],
+      [createSampleArchive(11, { pairs }), 20],
+      [createSampleArchive(12, { pairs }), 2],
     ] as const) {
       const { url, requested } = await serveFiles(t, served)
       const result = await runCli(['publish', 'prices', '--url', url, ...SIGNERS], { directory })
@@ -76,7 +79,7 @@ describe('gossip-price publish', () => {
     incomplete.delete(missing)
     incomplete.set(damaged, files.get(damaged)?.replace('"coinbase"', '"coinbasf"') ?? '')
     for (const [served, messages] of [
-      [sample(9), [/newest signed day/]],
+      [createSampleArchive(9), [/newest signed day/]],
       [incomplete, [/coinbas|not what was signed/, /is missing prices of/]],
     ] as const) {
       const { url } = await serveFiles(t, served)
@@ -97,11 +100,11 @@ describe('gossip-price publish', () => {
     const { url } = await serveFiles(t, files)
     const publish = (): Promise<CliResult> => runCli(['publish', 'prices', '--url', url, ...PIN], { directory })
     const days = [...files].filter(([path]) => path.includes('ETH-USD'))
-    const damaged = ([, text]: (typeof days)[number], index: number): string =>
+    const corruptFile = ([, text]: (typeof days)[number], index: number): string =>
       ['', text.slice(0, 1_000), `${text}\n`, '\0'.repeat(text.length)][index % 4] ?? ''
     await writeFiles(
       join(directory, 'prices'),
-      new Map([...files, ...days.map((file, index) => [file[0], damaged(file, index)] as const)]),
+      new Map([...files, ...days.map((file, index) => [file[0], corruptFile(file, index)] as const)]),
     )
     const results = await Promise.all([publish(), publish()])
     for (const { exitCode, stderr } of results) assert.deepEqual([exitCode, stderr], [0, ''])
@@ -127,7 +130,7 @@ describe('gossip-price publish', () => {
     const directory = await temporaryDirectory(t)
     const change = FIRST + 10
     const signers = (day: number): readonly TestSigner[] => (day < change ? [alice, bob, carol] : [dave])
-    const changed = sample(12, { unsigned: [], signers })
+    const changed = createSampleArchive(12, { unsigned: [], signers })
     const { url } = await serveFiles(t, changed)
     const firstRound = (change * DAY_MS) / INTERVAL_MS + 1
     const former = [alice, bob, carol].map(({ address }) => `${address}@0-${firstRound - 1}`)
@@ -144,7 +147,7 @@ describe('gossip-price publish', () => {
   it('writes nothing if untrusted signers have signed, or the directory contains newer days or another network', async (t) => {
     const directory = await temporaryDirectory(t)
     const { url } = await serveFiles(t, files)
-    const older = await serveFiles(t, sample(11))
+    const older = await serveFiles(t, createSampleArchive(11))
     const others = ['--signers', [alice, dave].map(({ address }) => address).join(','), '--threshold', '2']
     const refused = await runCli(['publish', 'prices', '--url', url, ...others], { directory })
     assert.equal(refused.exitCode, 1)
@@ -176,7 +179,7 @@ describe('gossip-price verify DIRECTORY', () => {
       await writeFiles(directory, damaged)
       const result = await runCli(['verify', directory, ...PIN], { directory })
       assert.equal(result.exitCode, 1, `${changed.join()} at ${places.join()}`)
-      assert.deepEqual(invalidIn(result, directory), changed.toSorted(), `at ${places.join()}`)
+      assert.deepEqual(findInvalidPaths(result, directory), changed.toSorted(), `at ${places.join()}`)
     }
   })
 
@@ -185,7 +188,7 @@ describe('gossip-price verify DIRECTORY', () => {
     const [path = '', text] = [...files].find(([name]) => name.includes('ETH-USD')) ?? []
     await writeFiles(directory, new Map([...files, [path, `${text}\r\n`]]))
     const result = await runCli(['verify', directory, ...PIN], { directory })
-    assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [path]])
+    assert.deepEqual([result.exitCode, findInvalidPaths(result, directory)], [1, [path]])
     assert.match(result.stdout, /its content is correct/)
     assert.doesNotMatch(result.stderr, /delete/i)
   })
@@ -197,7 +200,7 @@ describe('gossip-price verify DIRECTORY', () => {
       withIndex(files, (text) => JSON.stringify({ ...JSON.parse(text), days: null })),
     )
     const result = await runCli(['verify', directory, ...SIGNERS], { directory })
-    assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [DAY_INDEX_PATH]])
+    assert.deepEqual([result.exitCode, findInvalidPaths(result, directory)], [1, [DAY_INDEX_PATH]])
   })
 
   it('reports files that are missing or do not belong in an archive', async (t) => {
@@ -207,13 +210,13 @@ describe('gossip-price verify DIRECTORY', () => {
     await writeFiles(directory, new Map([...files, [other, files.get(missing) ?? '']]))
     await rm(join(directory, missing))
     const result = await runCli(['verify', directory, ...SIGNERS], { directory })
-    assert.deepEqual([result.exitCode, invalidIn(result, directory)], [1, [other, missing]])
+    assert.deepEqual([result.exitCode, findInvalidPaths(result, directory)], [1, [other, missing]])
   })
 })
 
 const PAIRS = ['ETH-EUR', 'ETH-USD']
 /** One pair is added at noon of the second day, removed two days later, and added again after five days. */
-const changing = sample(12, {
+const changing = createSampleArchive(12, {
   unsigned: [],
   pairs: PAIRS,
   hasPair: (pair, round) => {
@@ -235,7 +238,7 @@ async function verify(t: TestContext, archive: Files): Promise<readonly [number 
   const directory = await temporaryDirectory(t)
   await writeFiles(directory, archive)
   const result = await runCli(['verify', directory, ...PIN], { directory })
-  return [result.exitCode, invalidIn(result, directory)]
+  return [result.exitCode, findInvalidPaths(result, directory)]
 }
 
 describe('a day in an archive', () => {
@@ -262,7 +265,7 @@ describe('a day in an archive', () => {
   })
 
   it('is valid without a pair that never had a price, which older indexes omit', async (t) => {
-    const unpriced = sample(12, { pairs: PAIRS, unpriced: ['ETH-EUR'] })
+    const unpriced = createSampleArchive(12, { pairs: PAIRS, unpriced: ['ETH-EUR'] })
     const earlier = without(
       withIndex(unpriced, (text) => text.replace('"ETH-EUR",', '')),
       'v1/days/ETH-EUR',
@@ -300,15 +303,15 @@ print(json.dumps({"found": found, "closes": closes, "first": price_at("ETH-USD",
 `
 
 describe('an archive on a web server', () => {
-  const skip = missingPython('eth_account')
-  const complete = sample(12, { unsigned: [] })
+  const skip = getPythonSkipReason('eth_account')
+  const complete = createSampleArchive(12, { unsigned: [] })
   const someDay = [...complete.keys()].findLast((path) => path.includes('ETH-USD')) ?? ''
 
   it('serves clients when all nodes are stopped', { skip }, async (t) => {
     const incomplete = new Map(complete)
     incomplete.delete(someDay)
-    const older = sample(11, { unsigned: [] })
-    const ofOthers = sample(12, { unsigned: [], proposers: [dave], signers: [dave] })
+    const older = createSampleArchive(11, { unsigned: [] })
+    const ofOthers = createSampleArchive(12, { unsigned: [], proposers: [dave], signers: [dave] })
     const changed = new Map(
       [...complete].map(([path, text]) => [path, text.replace('"observedAt":"1', '"observedAt":"2')]),
     )
@@ -379,7 +382,7 @@ print(json.dumps({"found": ids, "told": [[problem.code, problem.message] for pro
     const row = toProvedPriceJson({ attestation, excluded: false, lastSignedAtMs: 0, createdAtMs: 0 })
     const newest = ['v1/prices', JSON.stringify({ prices: [row], next: null })] as const
     const nodes = [{ hasPair }, {}].map(
-      (options) => new Map([...sample(4, { unsigned: [], pairs: PAIRS, ...options }), newest]),
+      (options) => new Map([...createSampleArchive(4, { unsigned: [], pairs: PAIRS, ...options }), newest]),
     )
     const urls = await Promise.all(nodes.map(async (nodeFiles) => (await serveFiles(t, nodeFiles)).url))
     const period = [FIRST, FIRST + 4].map((day) => new Date(day * DAY_MS).toISOString())

@@ -7,10 +7,10 @@ import { createPushRegistry } from '../../../../src/addons/push/health-server.ts
 import { requestNode } from '../../../../src/addons/push/node-requests.ts'
 import { lookUpPrice } from '../../../../src/addons/push/signed-price-lookup.ts'
 import { parseReportedSigners } from '../../../../src/protocol/signer-set.ts'
-import { compiledContract } from '../../../helpers/chain/compiled-contract.ts'
+import { readCompiledContract } from '../../../helpers/chain/compiled-contract.ts'
 import { readRepositoryFile } from '../../../helpers/documents.ts'
 import { THIEF, forgePrice, sendAsOwner } from '../../../helpers/chain/forge-price.ts'
-import { SIGNERS, proposal, serve, stoppedServer } from '../../../helpers/client/price-nodes.ts'
+import { SIGNERS, createProposal, serve, getClosedServerUrl } from '../../../helpers/client/price-nodes.ts'
 import { PushWorld, type TestPusher, deployFeed, setSigners } from '../../../helpers/chain/push-world.ts'
 import {
   INTERVAL_MS,
@@ -34,14 +34,14 @@ const FIRST_ROUND = getRoundAt(OBSERVED_AT, INTERVAL_MS)
 const VERSION = firstVersion([alice, bob, carol, dave].map((signer) => [signer, '']))
 /** This release emits no `AnswerUpdated`. */
 const RELEASE_0_4 = {
-  ...compiledContract('GossipPriceFeed'),
+  ...readCompiledContract('GossipPriceFeed'),
   bytecode: readRepositoryFile('test/helpers/chain/feed-of-release-0.4.hex').trim() as Hex,
 }
 
 /** A feed that has the price of round 0, at a time when round 1 has been written. */
 async function prepare(
   t: TestContext,
-  { hasLiar = false, pin = false, contract = compiledContract('GossipPriceFeed') } = {},
+  { hasLiar = false, pin = false, contract = readCompiledContract('GossipPriceFeed') } = {},
 ) {
   const world = await PushWorld.start(t)
   const [honest = assert.fail('the world has no node')] = world.nodes
@@ -84,7 +84,7 @@ describe('the audit of gossip-price push', () => {
       assert.match(sender.alarms.join(), new RegExp(`set the feed's signers to ${THIEF.address}`))
 
       await world.run(INTERVAL_MS - 2 * MINUTE_MS)
-      assert.equal((await world.stored(feed))?.price, world.getPrice(2))
+      assert.equal((await world.readStoredPrice(feed))?.price, world.getPrice(2))
       assert.equal(sender.errors.length, 1)
       assert.match(sender.pusher.status.problems.join(), new RegExp(`--acknowledge ${FIRST_ROUND + 1}$`))
       assert.match(await createPushRegistry(sender.feeds).metrics(), /^gp_push_unsigned_prices\{.*\} 1$/m)
@@ -112,10 +112,10 @@ describe('the audit of gossip-price push', () => {
     await forge(1)
     await submit(world.getProposal(2))
     await world.run(3 * MINUTE_MS)
-    assert.equal((await world.stored(feed))?.price, world.getPrice(2))
+    assert.equal((await world.readStoredPrice(feed))?.price, world.getPrice(2))
     assert.deepEqual([sender, backup].map(getUnsigned), [[1], [1]])
     assert.match(sender.errors.join(), /in transaction 0x/)
-    assert.deepEqual([world.paidBy(sender), world.paidBy(backup)], [1, 0])
+    assert.deepEqual([world.countPaidTransactions(sender), world.countPaidTransactions(backup)], [1, 0])
   })
 
   it('rereads events that a lagging RPC endpoint omitted', async (t) => {
@@ -246,7 +246,7 @@ describe('the audit of gossip-price push', () => {
 })
 
 describe('lookUpPrice', () => {
-  const row = proposal('3021.455')
+  const row = createProposal('3021.455')
   const { round, observedAt } = row.attestation.statement
   const lookup = {
     feed: { network: 'test-network', pair: 'ETH-USD', source: 'coinbase', intervalMs: INTERVAL_MS, maxAgeMs: 0 },
@@ -260,7 +260,7 @@ describe('lookUpPrice', () => {
   })
 
   it('draws no conclusion from a node that is down or returns garbage', async () => {
-    assert.equal(await lookUpPrice(requestNode, await stoppedServer(), lookup), 'unknown')
+    assert.equal(await lookUpPrice(requestNode, await getClosedServerUrl(), lookup), 'unknown')
     for (const response of [null, { prices: [null] }, { prices: [{ proof: { typedData: { message: {} } } }] }]) {
       assert.equal(await lookUpPrice(async () => response, 'node', lookup), 'unknown')
     }

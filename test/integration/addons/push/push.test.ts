@@ -17,7 +17,7 @@ import { defer } from '../../../helpers/defer.ts'
 import { startDevChain } from '../../../helpers/chain/dev-chain.ts'
 import { readRepositoryFile } from '../../../helpers/documents.ts'
 import { forgePrice } from '../../../helpers/chain/forge-price.ts'
-import { SIGNERS, nodeWith, proposal, stoppedServer } from '../../../helpers/client/price-nodes.ts'
+import { SIGNERS, startNodeWithRows, createProposal, getClosedServerUrl } from '../../../helpers/client/price-nodes.ts'
 import {
   DEFAULT_WINDOW_MS,
   ETHER,
@@ -54,14 +54,14 @@ describe('gossip-price push', () => {
     const prices: (bigint | undefined)[] = []
     for (let round = 0; round < 4; round++) {
       await world.run(10 * MINUTE_MS)
-      prices.push((await world.stored(feed))?.price)
+      prices.push((await world.readStoredPrice(feed))?.price)
     }
     // 0.5 % of 3,000 are 15; the last difference is smaller than 0.5 % of 3,015.
     assert.deepEqual(
       prices,
       [3_000n, 3_000n, 3_015n, 3_015n].map((price) => price * ETHER),
     )
-    assert.equal(world.paidBy(sender), 2)
+    assert.equal(world.countPaidTransactions(sender), 2)
   })
 
   it('replaces a pending price with the newest one, and pays only for the newest', async (t) => {
@@ -77,7 +77,7 @@ describe('gossip-price push', () => {
     world.chain.isRunning = true
     // The network has the second price while the first one is pending.
     await world.run(MINUTE_MS)
-    assert.equal(world.paidBy(sender), 0)
+    assert.equal(world.countPaidTransactions(sender), 0)
     fees.gwei = 10
     await world.run(MINUTE_MS)
     assert.deepEqual(
@@ -95,7 +95,7 @@ describe('gossip-price push', () => {
     await world.run(5 * SECOND_MS)
     fees.gwei = 100
     await world.run(2 * MINUTE_MS)
-    assert.deepEqual([sender.pusher.status.transactions.replaced, world.paidBy(sender)], [1, 1])
+    assert.deepEqual([sender.pusher.status.transactions.replaced, world.countPaidTransactions(sender)], [1, 1])
 
     fees.gwei = 1_000
     await world.run(HEARTBEAT_MS)
@@ -104,7 +104,7 @@ describe('gossip-price push', () => {
     fees.gwei = 10
     await world.run(MINUTE_MS)
     assert.deepEqual([sender.pusher.status.isFeeLimited, sender.pusher.status.problems], [false, []])
-    assert.equal(world.paidBy(sender), 2)
+    assert.equal(world.countPaidTransactions(sender), 2)
     world.assertNothingPaidTwice()
   })
 
@@ -115,10 +115,10 @@ describe('gossip-price push', () => {
     // The heartbeat falls due when the price of round 1 has seconds left, and the feed has to wait for round 3.
     const sender = await world.addPusher(feed, { heartbeatMs: INTERVAL_MS + DEFAULT_WINDOW_MS + 10 * SECOND_MS })
     await world.run(2 * INTERVAL_MS + 2 * MINUTE_MS)
-    assert.deepEqual([world.paidBy(sender), sender.alarms], [1, []])
+    assert.deepEqual([world.countPaidTransactions(sender), sender.alarms], [1, []])
     await world.run(INTERVAL_MS)
-    assert.equal((await world.stored(feed))?.price, world.getPrice(3))
-    assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [2, []])
+    assert.equal((await world.readStoredPrice(feed))?.price, world.getPrice(3))
+    assert.deepEqual([world.countPaidTransactions(sender), sender.pusher.status.problems], [2, []])
   })
 
   it('continues after the chain has halted', async (t) => {
@@ -130,7 +130,7 @@ describe('gossip-price push', () => {
     assert.match(sender.pusher.status.problems.join(), / 2025-01-01T00:01:31Z: .*chain has halted/)
     world.chain.isRunning = true
     await world.run(MINUTE_MS)
-    assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [2, []])
+    assert.deepEqual([world.countPaidTransactions(sender), sender.pusher.status.problems], [2, []])
   })
 
   it('keeps the heartbeat and reports the cause when its clock is slow', async (t) => {
@@ -150,13 +150,16 @@ describe('gossip-price push', () => {
     const first = await world.addPusher(feed)
     const second = await world.addPusher(feed, { delayMs: 2 * MINUTE_MS })
     await world.run(HOUR_MS / 2)
-    assert.deepEqual([world.paidBy(second), second.pusher.status.problems, first.pusher.status.problems], [0, [], []])
+    assert.deepEqual(
+      [world.countPaidTransactions(second), second.pusher.status.problems, first.pusher.status.problems],
+      [0, [], []],
+    )
 
     first.stop()
     await world.run(HOUR_MS / 2)
-    const { timeMs = 0 } = (await world.stored(feed)) ?? {}
+    const { timeMs = 0 } = (await world.readStoredPrice(feed)) ?? {}
     assert.ok(world.clock.now().wallMs - timeMs <= HEARTBEAT_MS + 3 * MINUTE_MS)
-    assert.ok(world.paidBy(second) >= 1)
+    assert.ok(world.countPaidTransactions(second) >= 1)
     world.assertNothingPaidTwice()
   })
 
@@ -173,7 +176,7 @@ describe('gossip-price push', () => {
     world.hasNodes = true
     await world.run(2 * MINUTE_MS)
     assert.deepEqual([first.pusher.dueForMs, second.pusher.dueForMs], [0, 0])
-    assert.deepEqual([world.paidBy(first), world.paidBy(second)], [2, 0])
+    assert.deepEqual([world.countPaidTransactions(first), world.countPaidTransactions(second)], [2, 0])
   })
 
   it('reports an empty balance, and continues once the account is funded', async (t) => {
@@ -183,7 +186,7 @@ describe('gossip-price push', () => {
     assert.match(sender.pusher.status.problems.join(), /balance of 0x[0-9a-f]{40} /)
     await world.chain.setBalance(sender.key.address, ETHER)
     await world.run(MINUTE_MS)
-    assert.deepEqual([sender.pusher.status.problems, world.paidBy(sender)], [[], 1])
+    assert.deepEqual([sender.pusher.status.problems, world.countPaidTransactions(sender)], [[], 1])
   })
 
   it("rejects a signer's key, and a heartbeat that is too short for the network", async (t) => {
@@ -234,7 +237,7 @@ describe('gossip-price push --pin', () => {
       while (world.clock.now().wallMs < OBSERVED_AT + 5 * INTERVAL_MS) {
         await world.run(12 * SECOND_MS)
         // As a contract does that reads the feed in each block.
-        const { price = 0n, round = 0, timeMs = 0 } = (await world.stored(feed)) ?? {}
+        const { price = 0n, round = 0, timeMs = 0 } = (await world.readStoredPrice(feed)) ?? {}
         assert.equal(price, world.getPrice(round - firstRound))
         ages.push(world.clock.now().wallMs - timeMs)
       }
@@ -394,7 +397,7 @@ describe('gossip-price push, when it recovers from an obstacle,', () => {
     world.getSigners = (round) => (round < 2 ? [alice, bob, carol] : [bob, carol, testSigner(9)])
     await setSigners(world.chain, feed, { signers: [bob, carol, dave, testSigner(9)], minimum: 3 })
     await world.run(HOUR_MS / 2)
-    assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [2, []])
+    assert.deepEqual([world.countPaidTransactions(sender), sender.pusher.status.problems], [2, []])
     assert.equal(sender.pusher.status.transactions.reverted, 0)
   })
 
@@ -408,7 +411,7 @@ describe('gossip-price push, when it recovers from an obstacle,', () => {
     await world.run(HEARTBEAT_MS - 2 * MINUTE_MS)
     await setSigners(world.chain, feed, { signers: [...signers.slice(1), testSigner(9)], minimum: 3 })
     await world.run(100 * SECOND_MS)
-    assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [2, []])
+    assert.deepEqual([world.countPaidTransactions(sender), sender.pusher.status.problems], [2, []])
     assert.match(sender.alarms.join(), /would reject .* TooFewSigners/)
   })
 
@@ -454,11 +457,11 @@ describe('gossip-price push, when it recovers from an obstacle,', () => {
     const feed = await deployFeed(world.chain.dev)
     const sender = await world.addPusher(feed, { heartbeatMs: 2 * HOUR_MS })
     await world.run(30 * SECOND_MS)
-    assert.equal(world.paidBy(sender), 1)
+    assert.equal(world.countPaidTransactions(sender), 1)
     await world.chain.removeBlocks(3)
-    assert.equal(await world.stored(feed), undefined)
+    assert.equal(await world.readStoredPrice(feed), undefined)
     await world.run(2 * MINUTE_MS)
-    assert.equal((await world.stored(feed))?.price, world.getPrice(0))
+    assert.equal((await world.readStoredPrice(feed))?.price, world.getPrice(0))
     assert.match(sender.alarms.join(), /chain reorg removed a price/)
     world.assertNothingPaidTwice()
   })
@@ -470,10 +473,10 @@ describe('gossip-price push, when it recovers from an obstacle,', () => {
       const world = await PushWorld.start(t, {}, behaviour)
       const sender = await world.addPusher(await deployFeed(world.chain.dev))
       await world.run(2 * MINUTE_MS)
-      assert.equal(world.paidBy(sender), 1, `${limitStatus}`)
+      assert.equal(world.countPaidTransactions(sender), 1, `${limitStatus}`)
       assert.ok(world.server.refusals < 10, `${world.server.refusals} of requests were refused`)
       await world.run(HOUR_MS / 2)
-      assert.deepEqual([world.paidBy(sender), sender.pusher.status.problems], [3, []])
+      assert.deepEqual([world.countPaidTransactions(sender), sender.pusher.status.problems], [3, []])
     }
   })
 })
@@ -494,7 +497,7 @@ describe('a transaction of gossip-price push', () => {
     await world.run(HOUR_MS / 2)
     world.assertNothingPaidTwice()
     assert.deepEqual(sender.pusher.status.problems, [])
-    assert.ok(world.paidBy(sender) >= 2)
+    assert.ok(world.countPaidTransactions(sender) >= 2)
   })
 
   it('is paid for once if two processes share a key', async (t) => {
@@ -504,7 +507,7 @@ describe('a transaction of gossip-price push', () => {
     const second = await world.addPusher(feed, { key: first.key })
     await world.run(HOUR_MS / 2)
     world.assertNothingPaidTwice()
-    assert.ok(world.paidBy(first) >= 2)
+    assert.ok(world.countPaidTransactions(first) >= 2)
     assert.deepEqual([first.pusher.status.problems, second.pusher.status.problems], [[], []])
   })
 
@@ -518,8 +521,8 @@ describe('a transaction of gossip-price push', () => {
     await world.run(5 * MINUTE_MS)
     world.assertNothingPaidTwice()
     assert.deepEqual(sender.pusher.status.problems, [])
-    assert.equal(world.paidBy(sender), sender.pusher.status.transactions.taken)
-    assert.ok(world.paidBy(sender) >= 4, `${world.paidBy(sender)}`)
+    assert.equal(world.countPaidTransactions(sender), sender.pusher.status.transactions.taken)
+    assert.ok(world.countPaidTransactions(sender) >= 4, `${world.countPaidTransactions(sender)}`)
   })
 
   it('stays within the daily fee limit with an RPC endpoint that invents nonces and receipts', async (t) => {
@@ -540,7 +543,7 @@ describe('a transaction of gossip-price push', () => {
     sender.stop()
     world.chain.isRunning = true
     await world.run(MINUTE_MS)
-    assert.equal(world.paidBy(sender), signed.size)
+    assert.equal(world.countPaidTransactions(sender), signed.size)
     assert.ok(signed.size >= 2, `${signed.size}`)
     world.assertNothingPaidTwice()
     const balance = await world.chain.dev.callForNumber('eth_getBalance', sender.key.address, 'latest')
@@ -577,7 +580,7 @@ describe('the RPC endpoints of gossip-price push', () => {
     while (feeds.length < 4) feeds.push(await deployFeed(world.chain.dev))
     const sender = await world.addPusher(feeds)
     await world.run(3 * MINUTE_MS)
-    assert.equal(world.paidBy(sender), 4)
+    assert.equal(world.countPaidTransactions(sender), 4)
     await world.run(HOUR_MS / 2)
     assert.deepEqual(
       sender.feeds.map(({ status }) => [...status.problems, ...status.warnings]),
@@ -599,7 +602,7 @@ async function prepareCommand(t: TestContext) {
   const chain = await startDevChain(t)
   // A new feed accepts a price for little more than a round, so the price must be fresh when the test starts.
   const observedAt = Date.now() - 10_000
-  const node = await nodeWith(t, proposal('3021.455', { atMs: observedAt }))
+  const node = await startNodeWithRows(t, createProposal('3021.455', { atMs: observedAt }))
   const { address, privateKey } = testSigner(10)
   const password = new SecretValue('of the test')
   await writeFile(join(directory, 'key.json'), await encryptKeystore(privateKey, { password, cost: 'light' }))
@@ -612,7 +615,7 @@ async function prepareCommand(t: TestContext) {
 describe('the command gossip-price deploy', { concurrency: true }, () => {
   it('deploys a feed with the signers that the user specifies, and prints a command that submits a price', async (t) => {
     const { directory, chain, node, key } = await prepareCommand(t)
-    const args = ['deploy', '--rpc', chain.url, '--node', await stoppedServer(), '--node', node.server.url, ...key]
+    const args = ['deploy', '--rpc', chain.url, '--node', await getClosedServerUrl(), '--node', node.server.url, ...key]
     const untrusted = await runProcess(args, { directory })
     const [advice = ''] = /--signers \S+/.exec(untrusted.stderr) ?? []
     assert.deepEqual([untrusted.exitCode, advice], [1, `--signers ${SIGNERS.join()}`])
@@ -726,7 +729,7 @@ describe('the command gossip-price push', () => {
   it("submits a node's newest price, and pays with a separate key", async (t) => {
     const { directory, chain, node, key } = await prepareCommand(t)
     const feed = await deployFeed(chain)
-    const down = await stoppedServer()
+    const down = await getClosedServerUrl()
     const urls = `${down},${chain.url}`.replaceAll('//', '//user-of-rpc:password-of-rpc@')
     const servers = ['--rpc', urls, '--chain-id', '31337']
     const args = ['push', '--feed', feed, ...servers, '--node', node.server.url, '--node', down, ...key, ...LISTEN]
@@ -766,9 +769,9 @@ describe('the command gossip-price push, with a forged price,', () => {
 
 describe('fetchPriceSigners', () => {
   it('finds the signers of a price, even when a node is down', async (t) => {
-    const row = proposal('3021.455')
-    const node = await nodeWith(t, row)
-    const signers = await fetchPriceSigners([await stoppedServer(), node.server.url], row.attestation.id)
+    const row = createProposal('3021.455')
+    const node = await startNodeWithRows(t, row)
+    const signers = await fetchPriceSigners([await getClosedServerUrl(), node.server.url], row.attestation.id)
     assert.deepEqual(signers.toSorted(), [alice.address, bob.address, carol.address].toSorted())
   })
 })

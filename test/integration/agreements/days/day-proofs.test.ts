@@ -100,7 +100,7 @@ async function manipulate(database: TestDatabase, sql: string): Promise<void> {
 }
 
 /** What the proof says of the price; undefined without one. */
-function verdict(attestation: Attestation, signedDay: PriceDayProof | undefined): string | undefined {
+function getVerdict(attestation: Attestation, signedDay: PriceDayProof | undefined): string | undefined {
   return signedDay && readRole(attestation, signedDay, RULES)
 }
 
@@ -157,18 +157,18 @@ describe('a price of a signed day', () => {
       for (const [index, expected] of ['price', 'proposal', 'price'].entries()) {
         const attestation = attestations[index] ?? assert.fail()
         const { proof } = (await request(`/v1/prices/${attestation.id}`)).json() as ProofResponse
-        assert.equal(verdict(attestation, proof.signedDay), expected)
+        assert.equal(getVerdict(attestation, proof.signedDay), expected)
       }
       const [first = assert.fail()] = attestations
       const time = new Date(first.statement.observedAt).toISOString()
       const { proof } = (await request(`/v1/prices/at?pair=ETH-USD&time=${time}`)).json() as ProofResponse
-      assert.equal(verdict(first, proof.signedDay), 'price')
+      assert.equal(getVerdict(first, proof.signedDay), 'price')
     }
     const [, { attestation }] = ROWS[3] ?? assert.fail()
     const options = { directory: await temporaryDirectory(t), env: { GP_DATABASEURL: database.url } }
     const { stdout, stderr } = await runCli(['prove', attestation.id], options)
     assert.equal(stderr, '')
-    assert.equal(verdict(attestation, JSON.parse(stdout).signedDay), 'proposal')
+    assert.equal(getVerdict(attestation, JSON.parse(stdout).signedDay), 'proposal')
     assert.deepEqual(log.lines, [])
   })
 
@@ -261,11 +261,11 @@ describe('the rounds of signed days', () => {
     const [from, before] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
     const signed = signDay(day, [...createDayRounds(day), { pair: 'ETH-USDD', round: from, ids: [] }])
     await openPriceTable(database).saveDay(signed, { from, before })
-    const pairsNow = async (): Promise<readonly string[]> =>
+    const fetchPairs = async (): Promise<readonly string[]> =>
       ((await request('/v1/days/index.json')).json() as DayIndex).pairs
-    assert.deepEqual(await pairsNow(), ['BTC-USD', 'ETH-USD'])
+    assert.deepEqual(await fetchPairs(), ['BTC-USD', 'ETH-USD'])
     node.days = [...node.days, signed]
-    assert.deepEqual(await pairsNow(), ['BTC-USD', 'ETH-USD', 'ETH-USDD'])
+    assert.deepEqual(await fetchPairs(), ['BTC-USD', 'ETH-USD', 'ETH-USDD'])
     const { rounds } = (await request('/v1/days/ETH-USDD/2025-01-02.json')).json() as DayFile
     assert.deepEqual(rounds, [{ round: from, ids: [], price: null }])
   })

@@ -10,10 +10,10 @@ import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, round } from '../../../helpers/protocol/statements.ts'
-import { networkSettings } from '../../../helpers/core/test-driver.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { until } from '../../../helpers/until.ts'
 
-const SETTINGS = { ...createFixedSettings(networkSettings([alice])), intervalMs: INTERVAL_MS }
+const SETTINGS = { ...createFixedSettings(createSettings([alice])), intervalMs: INTERVAL_MS }
 const DAY = (OBSERVED_AT / 86_400_000) as DayNumber
 const DAY_AFTER = (DAY + 1) as DayNumber
 

@@ -14,7 +14,7 @@ import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { OBSERVED_AT, price } from '../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
-import { FakeTable, committed, committedRound, startApi } from '../../../helpers/api/test-api.ts'
+import { FakeTable, createCommittedRow, createCommittedRound, startApi } from '../../../helpers/api/test-api.ts'
 import { until } from '../../../helpers/until.ts'
 
 type Rows = readonly (readonly unknown[])[]
@@ -48,11 +48,11 @@ class LongTable extends FakeTable {
   override async listRounds({
     after,
   }: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
-    const age = after === undefined ? 0 : committed().attestation.statement.round - after.round + 1
+    const age = after === undefined ? 0 : createCommittedRow().attestation.statement.round - after.round + 1
     // Databases do not answer at once.
     await setImmediate()
     if (this.isDown) await this.getLatestRounds({})
-    const round = committedRound(committed(age))
+    const round = createCommittedRound(createCommittedRow(age))
     return {
       rounds: Array.from({ length: PAGE }, () => round),
       next: age + 1 < this.#count ? { round: round.round, pair: round.pair } : undefined,

@@ -8,10 +8,10 @@ import { SourceError } from '../../../../src/core/fetch/price-source.ts'
 import { createCoinbaseFeed } from '../../../helpers/core/sources/coinbase-feed.ts'
 import { type CoinbaseMock, startCoinbaseMock } from '../../../helpers/core/sources/coinbase-mock.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { selfSigned } from '../../../helpers/self-signed.ts'
+import { createSelfSignedCertificate } from '../../../helpers/self-signed.ts'
 
 describe('the Coinbase source over TLS', () => {
-  const { key, certificate } = selfSigned()
+  const { key, certificate } = createSelfSignedCertificate()
   const trusted = getCACertificates('default')
   let plain: CoinbaseMock
   let secure: Server

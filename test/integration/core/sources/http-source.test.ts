@@ -38,7 +38,7 @@ function withHeaders(headers: { age?: string; date?: string }): Responder {
   }
 }
 
-function dateBefore(clock: ManualClock, ms: number): string {
+function formatDateBefore(clock: ManualClock, ms: number): string {
   return new Date(clock.now().wallMs - ms).toUTCString()
 }
 
@@ -61,7 +61,7 @@ describe('the Coinbase source', () => {
     const HOUR_MS = 3_600_000
 
     it('rejects a response whose Age is more than five minutes', async () => {
-      coinbase.next(withHeaders({ age: '10800', date: dateBefore(clock, 3 * HOUR_MS) }))
+      coinbase.next(withHeaders({ age: '10800', date: formatDateBefore(clock, 3 * HOUR_MS) }))
       const { observations, failures: faults } = await fetchUsd()
       assert.deepEqual(observations, [])
       assert.match(faults[0]?.reason ?? '', /cached ETH-USD price that is 180 min old.*caching proxy/)
@@ -75,7 +75,7 @@ describe('the Coinbase source', () => {
 
     it('accepts a fresh response although the local clock is hours off', async () => {
       for (const offsetMs of [3 * HOUR_MS, -3 * HOUR_MS]) {
-        coinbase.next(withHeaders({ age: '2', date: dateBefore(clock, offsetMs) }))
+        coinbase.next(withHeaders({ age: '2', date: formatDateBefore(clock, offsetMs) }))
         assert.equal((await fetchUsd()).observations.length, 1)
       }
     })
@@ -84,7 +84,7 @@ describe('the Coinbase source', () => {
       const logger = new RecordingLogger()
       const exchange = { ...EXCHANGES.coinbase, url: `${coinbase.url}/v2/exchange-rates?currency={BASE}` }
       const feed = createHttpSource({ clock, logger }, { source: 'coinbase', exchange, intervalMs: 600_000 })
-      coinbase.always(withHeaders({ date: dateBefore(clock, 3 * HOUR_MS) }))
+      coinbase.always(withHeaders({ date: formatDateBefore(clock, 3 * HOUR_MS) }))
       for (const round of [1, 2]) {
         assert.equal((await feed.fetch(['ETH-USD'], never)).observations.length, 1, `round ${round}`)
       }
@@ -124,7 +124,7 @@ describe('the Coinbase source', () => {
     coinbase.next(responders.hang())
     const hanging = new AbortController()
     const aborted = assert.rejects(createFeed().fetch(['ETH-USD'], hanging.signal))
-    await coinbase.requested(1)
+    await coinbase.waitForRequests(1)
     await clock.advance(1_234)
     hanging.abort()
     await aborted
@@ -223,7 +223,7 @@ describe('the Coinbase source', () => {
     it('times out after 5 s without a response, and closes the connection', async () => {
       coinbase.next(responders.hang())
       const failing = expectSourceError(fetchUsd())
-      await coinbase.requested(1)
+      await coinbase.waitForRequests(1)
       await clock.advance(4_999)
       assert.equal(counters.count('gp_feed_requests_total', { base: 'ETH', outcome: 'timeout' }), 0)
       await clock.advance(1)
@@ -250,7 +250,7 @@ describe('the Coinbase source', () => {
       coinbase.next(responders.hang())
       const abort = new AbortController()
       const fetching = createFeed().fetch(['ETH-USD'], abort.signal)
-      await coinbase.requested(1)
+      await coinbase.waitForRequests(1)
       const reason = new Error('the round is over')
       abort.abort(reason)
       await assert.rejects(fetching, reason)

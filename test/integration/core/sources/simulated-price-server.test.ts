@@ -11,7 +11,7 @@ interface RatesBody {
   readonly data: { readonly currency: string; readonly rates: Readonly<Record<string, string>> }
 }
 
-const rates = async (priceServer: HttpServer, base: string) => {
+const fetchRates = async (priceServer: HttpServer, base: string) => {
   const response = await fetch(`${priceServer.url}/v2/exchange-rates?currency=${base}`)
   return ((await response.json()) as RatesBody).data.rates
 }
@@ -43,7 +43,7 @@ describe('the simulated price server', () => {
     const feed = createCoinbaseFeed({ clock }, { url: server.url, source: 'simulated' })
     const { observations, failures: faults } = await feed.fetch(['ETH-USD', 'ETH-EUR'], new AbortController().signal)
     assert.deepEqual(faults, [])
-    const expected = await rates(server, 'ETH')
+    const expected = await fetchRates(server, 'ETH')
     assert.deepEqual(
       observations.map(({ price }) => Number(formatPrice(price))),
       [Number(expected['USD']), Number(expected['EUR'])],
@@ -52,18 +52,18 @@ describe('the simulated price server', () => {
 
   it('serves the same prices as another server with the same seed', async () => {
     const other = await start()
-    assert.deepEqual(await rates(other, 'BTC'), await rates(server, 'BTC'))
+    assert.deepEqual(await fetchRates(other, 'BTC'), await fetchRates(server, 'BTC'))
     await other.close()
   })
 
   it('changes prices over time', async () => {
-    const earlier = await rates(server, 'ETH')
+    const earlier = await fetchRates(server, 'ETH')
     await clock.advance(60_000)
-    assert.notDeepEqual(await rates(server, 'ETH'), earlier)
+    assert.notDeepEqual(await fetchRates(server, 'ETH'), earlier)
   })
 
   it('has a price for any base currency', async () => {
-    assert.ok(Number((await rates(server, 'MADEUP42'))['USD']) > 0)
+    assert.ok(Number((await fetchRates(server, 'MADEUP42'))['USD']) > 0)
   })
 
   for (const query of [

@@ -105,15 +105,15 @@ describe('the exchanges of a network', () => {
       { clock, logger: new RecordingLogger() },
       { sources: ['kraken', 'bitstamp'], priceUrl: await startServer(t, clock), settings },
     )
-    const used = async (): Promise<readonly string[]> => {
+    const fetchUsedSources = async (): Promise<readonly string[]> => {
       assert.equal((await prices.fetch(['BTC-USD'], never)).observations.length, 1)
       return prices
         .getLatestPrices()
         .map(({ name, pair, price }) => `${name} ${pair} ${price === undefined ? '-' : 'price'}`)
     }
-    assert.deepEqual(await used(), ['kraken BTC-USD price', 'bitstamp BTC-USD price'])
+    assert.deepEqual(await fetchUsedSources(), ['kraken BTC-USD price', 'bitstamp BTC-USD price'])
     await clock.advance(SETTINGS.intervalMs)
-    assert.deepEqual(await used(), ['gemini BTC-USD price', 'kraken BTC-USD price'])
+    assert.deepEqual(await fetchUsedSources(), ['gemini BTC-USD price', 'kraken BTC-USD price'])
   })
 
   it('are reported when this release does not support them', async () => {

@@ -24,22 +24,22 @@ describe('nodes with the source uniswap-v3', () => {
     const { url: databaseUrl } = await createTestDatabase(t)
     const clocks = new Map([...NAMES, 'bootstrap'].map((name) => [name, clock]))
     const network = await NodeNetwork.open(t, { databaseUrl, signers: 4, env: ENV, clocks })
-    await network.bootstrap()
+    await network.startBootstrap()
     const nodes = await Promise.all(
       NAMES.map(async (name) => {
         const provider = await Provider.start(t, chain)
         provider.lie = name === 'node1' ? 1 : 0
-        return network.node(name, { GP_RPC: provider.url, GP_HTTPADDR: '127.0.0.1:0' })
+        return network.startNode(name, { GP_RPC: provider.url, GP_HTTPADDR: '127.0.0.1:0' })
       }),
     )
     // The proposal of the last node to start may be left out as late.
-    await network.committed(nodes, 2)
+    await network.waitForCommits(nodes, 2)
 
     const rows = await query<{ price: string; signer_count: number }>(
       databaseUrl,
       'SELECT price, signer_count FROM prices',
     )
-    const right = [chain.priceAt(startMs), 3]
+    const right = [chain.getPriceAt(startMs), 3]
     assert.ok(rows.length === 2 || rows.length === 3, `${rows.length} rows`)
     for (const row of rows) assert.deepEqual([parsePrice(row.price), row.signer_count], right)
     await network.until(() => nodes[0]?.line('warn', /0\.01% apart, more than 0%/) ?? false, 'node1 has refused')
@@ -62,6 +62,6 @@ describe('nodes with the source uniswap-v3', () => {
     provider.chainId = 8_453
     const network = await NodeNetwork.open(t, { databaseUrl: 'postgres://127.0.0.1:1/none', signers: 3, env: ENV })
     const message = /^the GP_RPC endpoint serves chain 8453 instead of .*expected another URL in GP_RPC$/
-    await assert.rejects(network.node('node1', { GP_RPC: provider.url }), { name: 'ConfigError', message })
+    await assert.rejects(network.startNode('node1', { GP_RPC: provider.url }), { name: 'ConfigError', message })
   })
 })

@@ -26,7 +26,7 @@ async function createDatabaseWithUrlParts(t: TestContext) {
   return { database, user, password, port, name: pathname.slice(1), directory: await temporaryDirectory(t) }
 }
 
-async function databaseNameAt(url: string): Promise<string | undefined> {
+async function readDatabaseName(url: string): Promise<string | undefined> {
   const client = await connectDatabase({ logger }, url)
   const { rows } = await client.query<{ name: string }>('SELECT current_database() AS name')
   await closeClient(client)
@@ -44,22 +44,25 @@ describe('a connection string', () => {
     await once(server, 'listening')
     defer(t, () => server.close())
     assert.equal(
-      await databaseNameAt(`postgres://${user}:${password}@/${name}?host=${directory}&sslmode=require`),
+      await readDatabaseName(`postgres://${user}:${password}@/${name}?host=${directory}&sslmode=require`),
       name,
     )
-    assert.equal(await databaseNameAt(`host=${directory} user=${user} password='${password}' dbname=${name}`), name)
+    assert.equal(await readDatabaseName(`host=${directory} user=${user} password='${password}' dbname=${name}`), name)
   })
 
   it('connects to the first reachable host that satisfies target_session_attrs', async (t) => {
     const { database, user, password, port, name } = await createDatabaseWithUrlParts(t)
     const url = `postgres://${user}:${password}@127.0.0.1:${await freePorts(1)},127.0.0.1:${port}/${name}`
-    assert.equal(await databaseNameAt(url), name)
-    assert.equal(await databaseNameAt(`${url}?target_session_attrs=read-write&connect_timeout=-1`), name)
-    assert.equal(await databaseNameAt(`${url}?target_session_attrs=prefer-standby`), name)
-    await assert.rejects(databaseNameAt(`${database.url}?target_session_attrs=standby`), /target_session_attrs=standby/)
+    assert.equal(await readDatabaseName(url), name)
+    assert.equal(await readDatabaseName(`${url}?target_session_attrs=read-write&connect_timeout=-1`), name)
+    assert.equal(await readDatabaseName(`${url}?target_session_attrs=prefer-standby`), name)
+    await assert.rejects(
+      readDatabaseName(`${database.url}?target_session_attrs=standby`),
+      /target_session_attrs=standby/,
+    )
     await database.query(`ALTER DATABASE ${name} SET default_transaction_read_only = on`)
     await assert.rejects(
-      databaseNameAt(`${database.url}?target_session_attrs=read-write`),
+      readDatabaseName(`${database.url}?target_session_attrs=read-write`),
       /target_session_attrs=read-write/,
     )
   })
@@ -93,7 +96,7 @@ describe('a connection string', () => {
 it('commands use the database and network of the local node, without a password in a file', async (t) => {
   const { database, directory } = await createDatabaseWithUrlParts(t)
   await openPriceTable(database, { network: 'other' }).write([priceRow({ network: 'other' })])
-  const prices = async (...args: string[]): Promise<readonly string[]> => {
+  const runPrices = async (...args: string[]): Promise<readonly string[]> => {
     const { stdout, stderr } = await runCli(['prices', '--json', ...args], { directory })
     assert.equal(stderr, '')
     return stdout
@@ -106,9 +109,9 @@ it('commands use the database and network of the local node, without a password 
   const connection = { network: 'other', databaseUrl: database.url }
   const server = await startControlServer({ logger }, { directory: node, control: new TestControl(), connection })
   defer(t, () => server.close())
-  assert.deepEqual(await prices(), ['other'])
-  assert.deepEqual(await prices('--network', 'test-network'), ['test-network'])
-  assert.equal((await prices('--database', database.url)).length, 2)
+  assert.deepEqual(await runPrices(), ['other'])
+  assert.deepEqual(await runPrices('--network', 'test-network'), ['test-network'])
+  assert.equal((await runPrices('--database', database.url)).length, 2)
   const proof = await runCli(['prove', 'latest'], { directory })
   assert.equal(JSON.parse(proof.stdout).network, 'other', proof.stderr)
   const elsewhere = await createTestDatabase(t)

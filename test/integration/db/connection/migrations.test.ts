@@ -20,7 +20,7 @@ const MIGRATOR = fileURLToPath(new URL('../../../helpers/db/migrate-once.ts', im
 const MIGRATIONS = fileURLToPath(new URL('../../../../migrations', import.meta.url))
 const NAMES = readdirSync(MIGRATIONS).map((file) => basename(file, '.sql'))
 
-const appliedIn = (database: TestDatabase): Promise<{ name: string }[]> =>
+const listApplied = (database: TestDatabase): Promise<{ name: string }[]> =>
   database.query('SELECT name FROM pgmigrations ORDER BY id')
 
 it('five concurrent processes apply the migrations once', async (t) => {
@@ -34,14 +34,14 @@ it('five concurrent processes apply the migrations once', async (t) => {
     [NAMES],
   )
   assert.deepEqual(
-    await appliedIn(database),
+    await listApplied(database),
     NAMES.map((name) => ({ name })),
   )
 })
 
 it('migrations can run concurrently with earlier releases, which use a session-level lock', async (t) => {
   const database = await createTestDatabase(t, { migrated: false })
-  const earlier = (): Promise<readonly unknown[]> =>
+  const runEarlierMigrations = (): Promise<readonly unknown[]> =>
     runner({
       databaseUrl: database.url,
       dir: MIGRATIONS,
@@ -53,16 +53,23 @@ it('migrations can run concurrently with earlier releases, which use a session-l
       log: () => undefined,
     })
   const now = (): Promise<readonly unknown[]> => migrate({ logger: new RecordingLogger() }, { url: database.url })
-  const applied = await Promise.all([earlier(), now(), earlier(), now(), earlier(), now()])
+  const applied = await Promise.all([
+    runEarlierMigrations(),
+    now(),
+    runEarlierMigrations(),
+    now(),
+    runEarlierMigrations(),
+    now(),
+  ])
   assert.deepEqual(
     applied.map(({ length }) => length).toSorted((a, b) => b - a),
     [NAMES.length, 0, 0, 0, 0, 0],
   )
   assert.deepEqual(
-    await appliedIn(database),
+    await listApplied(database),
     NAMES.map((name) => ({ name })),
   )
-  assert.deepEqual(await earlier(), [])
+  assert.deepEqual(await runEarlierMigrations(), [])
 })
 
 it('a database that is up to date is not changed', async (t) => {
@@ -88,7 +95,7 @@ it('another program that uses the table pgmigrations can still migrate', async (
   const now = (): Promise<readonly string[]> => migrate({ logger: new RecordingLogger() }, { url: database.url })
   await migrateOther(database, ['1_first'])
   assert.deepEqual(await now(), NAMES)
-  assert.deepEqual(await appliedIn(database), [{ name: '1_first' }])
+  assert.deepEqual(await listApplied(database), [{ name: '1_first' }])
   assert.equal(await migrateOther(database, ['1_first', '2_second']), 1)
   // As released versions have left it.
   await database.query('DROP TABLE gossip_price_migrations')
@@ -126,7 +133,7 @@ it('pgmigrations is kept up to date for nodes of earlier releases, which read it
   await database.query('DELETE FROM pgmigrations WHERE name = $1', [NAMES.at(-1)])
   assert.deepEqual(await now(), NAMES.slice(-1))
   assert.deepEqual(
-    await appliedIn(database),
+    await listApplied(database),
     NAMES.map((name) => ({ name })),
   )
   await database.query('DROP TABLE pgmigrations')
@@ -181,11 +188,11 @@ it('the first migration causes no error in the server log', async (t) => {
 
 it('the down migrations remove everything that the up migrations created', async (t) => {
   const database = await createTestDatabase(t)
-  const remaining = (): Promise<object[]> =>
+  const listRemaining = (): Promise<object[]> =>
     database.query(`
       SELECT relname FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relname !~ 'migrations'
       UNION ALL SELECT proname FROM pg_proc WHERE pronamespace = 'public'::regnamespace`)
-  assert.notEqual((await remaining()).length, 0)
+  assert.notEqual((await listRemaining()).length, 0)
   await runner({
     databaseUrl: database.url,
     dir: MIGRATIONS,
@@ -194,7 +201,7 @@ it('the down migrations remove everything that the up migrations created', async
     direction: 'down',
     log: () => undefined,
   })
-  assert.deepEqual(await remaining(), [])
+  assert.deepEqual(await listRemaining(), [])
 })
 
 it('a role without the privilege to migrate can use a migrated database', async (t) => {

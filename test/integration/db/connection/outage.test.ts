@@ -12,7 +12,7 @@ import { INTERVAL_MS, round } from '../../../helpers/protocol/statements.ts'
 import { until } from '../../../helpers/until.ts'
 
 /** A table at `url`, closed when the test ends, and its logger. */
-function tableAt(t: TestContext, url: string): { table: PostgresPriceTable; logger: RecordingLogger } {
+function openTableAt(t: TestContext, url: string): { table: PostgresPriceTable; logger: RecordingLogger } {
   const logger = new RecordingLogger()
   const table = new PostgresPriceTable(
     { logger, counters: new RecordingCounters() },
@@ -26,12 +26,17 @@ describe('writing to an unavailable database', () => {
   const SECRET = 'a-secret-password'
 
   /** Expects reads and writes to fail with `code`, without the password in the error or the log. */
-  async function failsWith(t: TestContext, change: (url: URL) => void, code: string, expected: RegExp): Promise<void> {
+  async function expectFailure(
+    t: TestContext,
+    change: (url: URL) => void,
+    code: string,
+    expected: RegExp,
+  ): Promise<void> {
     const database = await createTestDatabase(t)
     const url = new URL(database.url)
     url.password = SECRET
     change(url)
-    const { table, logger } = tableAt(t, url.href)
+    const { table, logger } = openTableAt(t, url.href)
     for (const attempt of [
       () => table.write([priceRow()]),
       () => table.readContents({ from: round(0), before: round(1) }),
@@ -47,10 +52,11 @@ describe('writing to an unavailable database', () => {
     assert.doesNotMatch(inspect(logger.lines, { depth: 10 }), new RegExp(SECRET))
   }
 
-  it('reports a wrong password', (t) => failsWith(t, () => undefined, 'wrong-password', /^Cannot log in to Postgres/))
+  it('reports a wrong password', (t) =>
+    expectFailure(t, () => undefined, 'wrong-password', /^Cannot log in to Postgres/))
 
   it('reports a refused connection', (t) =>
-    failsWith(
+    expectFailure(
       t,
       (url) => (url.port = '1'),
       'unreachable',
@@ -58,7 +64,7 @@ describe('writing to an unavailable database', () => {
     ))
 
   it('reports an unknown host', (t) =>
-    failsWith(
+    expectFailure(
       t,
       (url) => (url.hostname = 'nowhere.invalid'),
       'unreachable',
@@ -67,7 +73,7 @@ describe('writing to an unavailable database', () => {
 
   it('reports a missing database', async (t) => {
     const { url } = await createTestDatabase(t)
-    const { table } = tableAt(t, url.replace(/[^/]*$/, 'no_such_database'))
+    const { table } = openTableAt(t, url.replace(/[^/]*$/, 'no_such_database'))
     await assert.rejects(table.write([priceRow()]), {
       code: 'no-database',
       message: /no_such_database does not exist\. Create it/,
@@ -86,7 +92,7 @@ describe('writing to an unavailable database', () => {
 
 it('reconnects when the server becomes read-only, since another server may now be the primary', async (t) => {
   const database = await createTestDatabase(t)
-  const { table } = tableAt(t, database.url)
+  const { table } = openTableAt(t, database.url)
   const name = new URL(database.url).pathname.slice(1)
   await database.query(`ALTER DATABASE ${name} SET default_transaction_read_only = on`)
   await assert.rejects(table.write([priceRow()]), /is read-only\. .*GP_DATABASEURL/)
@@ -97,7 +103,7 @@ it('reconnects when the server becomes read-only, since another server may now b
 describe('a server that stops and restarts', () => {
   it('causes one failed write, and later writes succeed', async (t) => {
     const server = await startOwnPostgres(t)
-    const { table } = tableAt(t, server.url)
+    const { table } = openTableAt(t, server.url)
     const rows = [priceRow(), priceRow({ pair: 'BTC-USD' })]
     await table.write(rows.slice(0, 1))
     await server.stop()
@@ -108,15 +114,15 @@ describe('a server that stops and restarts', () => {
 
   it('does not crash the process when it stops during a query', async (t) => {
     const server = await startOwnPostgres(t)
-    const { table } = tableAt(t, server.url)
+    const { table } = openTableAt(t, server.url)
     await table.write([priceRow()])
     const blocker = query(server.url, 'BEGIN; LOCK networks IN ACCESS EXCLUSIVE MODE; SELECT pg_sleep(60)')
     const ended = assert.rejects(blocker, { code: '57P01' })
-    const waits = (event: string): Promise<boolean> =>
+    const isWaitingFor = (event: string): Promise<boolean> =>
       query(server.url, 'SELECT FROM pg_stat_activity WHERE wait_event = $1', [event]).then(({ length }) => length > 0)
-    await until(() => waits('PgSleep'), 'the lock is held')
+    await until(() => isWaitingFor('PgSleep'), 'the lock is held')
     const blocked = assert.rejects(table.write([priceRow({ pair: 'BTC-USD' })]), { code: 'unreachable' })
-    await until(() => waits('relation'), 'the write waits for the lock')
+    await until(() => isWaitingFor('relation'), 'the write waits for the lock')
     // Ended before the session that holds the lock: the order in which a stopping server ends sessions is undefined.
     await query(server.url, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'relation'")
     await blocked

@@ -5,7 +5,7 @@ import { WITHOUT_POOLER, startPooler } from '../../../helpers/db/pgbouncer.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { tableRows } from '../../../helpers/protocol/row-proof.ts'
+import { readTableRows } from '../../../helpers/protocol/row-proof.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { NodeNetwork } from '../../../helpers/cluster/running-node.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -35,9 +35,9 @@ describe('behind pgbouncer with its default settings', { skip: WITHOUT_POOLER, t
 
       const env = { GP_FETCHPRICEINTERVAL: '2', GP_MINIMUMSIGNERCOUNT: '1', GP_QUIETPERIOD: '0.1' }
       const network = await NodeNetwork.open(t, { databaseUrl: url, signers: 2, env })
-      const nodes = await network.nodes('node1', 'node2')
-      await network.committed(nodes, 2)
-      const rows = await tableRows(database.url)
+      const nodes = await network.startNodes('node1', 'node2')
+      await network.waitForCommits(nodes, 2)
+      const rows = await readTableRows(database.url)
       assert.ok(rows.length >= 4)
       assert.deepEqual(
         nodes.flatMap((node) => node.line('error', /./) ?? []),

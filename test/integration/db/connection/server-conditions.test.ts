@@ -85,16 +85,16 @@ describe('the clock of a database', () => {
   it("is compared with the node's clock", async (t) => {
     const table = openPriceTable(await createTestDatabase(t))
     /** The difference that is reported, in minutes; positive when the database is ahead. */
-    const differenceTo = async (wallMs: number): Promise<number | undefined> => {
+    const getReportedDifference = async (wallMs: number): Promise<number | undefined> => {
       const recorder = new RecordingLogger()
       const clock = { ...systemClock, now: () => ({ monoMs: 0, wallMs }) }
       await compareClocks({ clock, logger: recorder }, table)
       const [, seconds, direction] = /(\d+) s (ahead|behind)/.exec(recorder.at('warn').join()) ?? []
       return seconds === undefined ? undefined : Math.round(Number(seconds) / 60) * (direction === 'ahead' ? 1 : -1)
     }
-    assert.equal(await differenceTo(Date.now()), undefined)
-    assert.equal(await differenceTo(Date.now() - 3_600_000), 60)
-    assert.equal(await differenceTo(Date.now() + 3_600_000), -60)
+    assert.equal(await getReportedDifference(Date.now()), undefined)
+    assert.equal(await getReportedDifference(Date.now() - 3_600_000), 60)
+    assert.equal(await getReportedDifference(Date.now() + 3_600_000), -60)
   })
 })
 
@@ -143,9 +143,9 @@ describe('a database that was moved to another server', () => {
   it('returns daily prices for time zones that are given by their former names', async (t) => {
     const database = await createTestDatabase(t)
     await openPriceTable(database).write([priceRow()])
-    const daysIn = (timezone: string) =>
+    const listDaysIn = (timezone: string) =>
       openPriceReader(database).listDailyPrices({ timezone, from: '2025-01-01', to: '2025-01-02' })
-    assert.ok((await daysIn('Asia/Calcutta')).length > 0)
-    assert.deepEqual(await daysIn('Asia/Calcutta'), await daysIn('Asia/Kolkata'))
+    assert.ok((await listDaysIn('Asia/Calcutta')).length > 0)
+    assert.deepEqual(await listDaysIn('Asia/Calcutta'), await listDaysIn('Asia/Kolkata'))
   })
 })

@@ -6,7 +6,7 @@ import { closeClient, connectDatabase } from '../../../../src/db/connection/conn
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
-import { selfSigned } from '../../../helpers/self-signed.ts'
+import { createSelfSignedCertificate } from '../../../helpers/self-signed.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 import { startTlsPostgres } from '../../../helpers/db/tls-postgres.ts'
 
@@ -38,7 +38,7 @@ it('sslmode, sslrootcert, sslcert and sslkey behave as they do in psql', async (
   const server = await startTlsPostgres(t)
   const { url, certificate, key } = server
   const unrelated = join(dirname(certificate), 'unrelated.crt')
-  await writeFile(unrelated, selfSigned().certificate)
+  await writeFile(unrelated, createSelfSignedCertificate().certificate)
   const unknown = /is not signed by (a trusted|an) authority.*\. Set sslrootcert to the file/
   await check(url, [
     ['', true],
@@ -92,7 +92,7 @@ it('renewed certificates and a rotated password are used for the next connection
     sslkey: join(directory, 'client.key'),
     passfile: join(directory, 'passwords'),
   }
-  const outdated = selfSigned()
+  const outdated = createSelfSignedCertificate()
   await writeFile(files.sslrootcert, outdated.certificate)
   await writeFile(files.sslcert, outdated.certificate)
   await writeFile(files.sslkey, outdated.key)

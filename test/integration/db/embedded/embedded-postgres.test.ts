@@ -32,7 +32,7 @@ import { defer } from '../../../helpers/defer.ts'
 import { prepareData, query } from '../../../helpers/db/postgres-server.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
-import { processesNaming } from '../../../helpers/cli/processes.ts'
+import { findProcesses } from '../../../helpers/cli/processes.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { price } from '../../../helpers/protocol/statements.ts'
 import { until } from '../../../helpers/until.ts'
@@ -46,21 +46,21 @@ async function temporaryDirectory(t: TestContext, mode = 0o755): Promise<string>
   const directory = await mkdtemp(join(tmpdir(), 'gossip-price-embedded-'))
   await chmod(directory, mode)
   defer(t, async () => {
-    await noServerLeft(directory)
+    await waitForServersToExit(directory)
     await rm(directory, { recursive: true, force: true })
   })
   return directory
 }
 
 /** A temporary directory with an initialised data directory. */
-async function preparedDirectory(t: TestContext, mode = 0o755): Promise<string> {
+async function createPreparedDirectory(t: TestContext, mode = 0o755): Promise<string> {
   const directory = await temporaryDirectory(t, mode)
   await prepareData(directory)
   return directory
 }
 
-function noServerLeft(directory: string): Promise<boolean> {
-  return until(async () => (await processesNaming(directory)).length === 0, `no process uses ${directory}`)
+function waitForServersToExit(directory: string): Promise<boolean> {
+  return until(async () => (await findProcesses(directory)).length === 0, `no process uses ${directory}`)
 }
 
 async function start(
@@ -148,7 +148,7 @@ describe('the embedded Postgres', () => {
   })
 
   it('keeps its data after a restart on the given port, even with the permissions of a restored backup', async (t) => {
-    const directory = await preparedDirectory(t)
+    const directory = await createPreparedDirectory(t)
     const first = await start(t, directory)
     await query(first.url, 'CREATE TABLE kept AS SELECT 42 AS answer')
     await first.stop()
@@ -161,7 +161,7 @@ describe('the embedded Postgres', () => {
   })
 
   it('is shared with processes that start later, survives the first one being killed, and stops with the last one', async (t) => {
-    const directory = await preparedDirectory(t)
+    const directory = await createPreparedDirectory(t)
     const owner = await startOwner(t, directory)
     const second = await start(t, directory)
     const third = await start(t, directory, { port: 1, database: 'other' })
@@ -175,25 +175,25 @@ describe('the embedded Postgres', () => {
     assert.ok(await isUp(third.url))
     await third.stop()
     assert.ok(!(await isUp(third.url)))
-    await noServerLeft(directory)
+    await waitForServersToExit(directory)
   })
 
   it('stops when the only process that uses it is killed', async (t) => {
-    const directory = await preparedDirectory(t)
+    const directory = await createPreparedDirectory(t)
     const owner = await startOwner(t, directory)
-    assert.notEqual((await processesNaming(directory)).length, 1)
+    assert.notEqual((await findProcesses(directory)).length, 1)
     owner.process.kill('SIGKILL')
-    await noServerLeft(directory)
+    await waitForServersToExit(directory)
     assert.match(await readFile(join(directory, 'postgres.log'), 'utf8'), /database system is shut down\n$/)
   })
 
   it('stays available while the processes that use it shut down after Ctrl-C', async (t) => {
-    const directory = await preparedDirectory(t)
+    const directory = await createPreparedDirectory(t)
     const owner = await startOwner(t, directory)
     process.kill(-(owner.process.pid ?? assert.fail()), 'SIGINT')
     assert.equal(await owner.nextLine(), 'flushed')
     await once(owner.process, 'exit')
-    await noServerLeft(directory)
+    await waitForServersToExit(directory)
   })
 
   it('reports that the port is in use', async (t) => {
@@ -209,7 +209,7 @@ describe('the embedded Postgres', () => {
   })
 
   it('reports the log output of Postgres when it fails to start', async (t) => {
-    const directory = await preparedDirectory(t)
+    const directory = await createPreparedDirectory(t)
     await writeFile(join(directory, 'data', 'postgresql.conf'), 'no_such_setting = 1\n')
     await assert.rejects(start(t, directory), {
       code: 'start-failed',
@@ -218,7 +218,7 @@ describe('the embedded Postgres', () => {
   })
 
   it('keeps no files in /dev/shm, even if the data directory is configured to', async (t) => {
-    const directory = await preparedDirectory(t)
+    const directory = await createPreparedDirectory(t)
     // What initdb wrote for existing data directories.
     await appendFile(join(directory, 'data', 'postgresql.conf'), 'dynamic_shared_memory_type = posix\n')
     const { url } = await start(t, directory)
@@ -227,7 +227,7 @@ describe('the embedded Postgres', () => {
   })
 
   it('prints the command needed to upgrade data from another major version, and copies the rows once it has been run', async (t) => {
-    const directory = await preparedDirectory(t)
+    const directory = await createPreparedDirectory(t)
     const first = await start(t, directory)
     const [row, other] = [priceRow(), priceRow({ price: price('77') })]
     const table = openPriceTable({ url: first.url, defer: (release) => defer(t, release) })
@@ -270,7 +270,7 @@ describe('the embedded Postgres', () => {
   })
 
   it('reports a missing or wrong password file without changing the data', async (t) => {
-    const directory = await preparedDirectory(t)
+    const directory = await createPreparedDirectory(t)
     await rm(join(directory, 'password'))
     await assert.rejects(start(t, directory), { code: 'password-lost', message: /is missing\. Restore .*password, / })
     await writeFile(join(directory, 'password'), 'another\n')
@@ -278,7 +278,7 @@ describe('the embedded Postgres', () => {
   })
 
   it('uses a server that was started manually, and leaves it running', async (t) => {
-    const directory = await preparedDirectory(t)
+    const directory = await createPreparedDirectory(t)
     const first = await start(t, directory)
     await first.stop()
     const data = join(directory, 'data')
@@ -313,7 +313,7 @@ describe('the embedded Postgres', () => {
   })
 
   it('starts when the process id in a stale postmaster.pid now belongs to another program or Postgres', async (t) => {
-    const [directory, elsewhere] = [await preparedDirectory(t), await preparedDirectory(t)]
+    const [directory, elsewhere] = [await createPreparedDirectory(t), await createPreparedDirectory(t)]
     const other = await start(t, elsewhere)
     const server = await readServerPid(elsewhere)
     const [{ helper }] = (await query(
@@ -332,7 +332,7 @@ describe('the embedded Postgres', () => {
   })
 
   it('is started only once by concurrent processes, even with a stale postmaster.pid', async (t) => {
-    const [directory, elsewhere] = [await preparedDirectory(t), await preparedDirectory(t)]
+    const [directory, elsewhere] = [await createPreparedDirectory(t), await createPreparedDirectory(t)]
     const other = await start(t, elsewhere)
     await leavePidFile(directory, await readServerPid(elsewhere), other.port)
     const [first, second] = await Promise.all([startOwner(t, directory), startOwner(t, directory)])
@@ -359,7 +359,7 @@ async function readServerUid(directory: string): Promise<number> {
 
 describe('the system user of an embedded Postgres that is started by root', { skip: onlyForRoot }, () => {
   it('is the unprivileged user "nobody", who can access the directory even if other users cannot', async (t) => {
-    const directory = await preparedDirectory(t, 0o755)
+    const directory = await createPreparedDirectory(t, 0o755)
     for (const mode of [0o755, 0o700, 0o755]) {
       await chmod(directory, mode)
       const postgres = await start(t, directory)
@@ -373,7 +373,7 @@ describe('the system user of an embedded Postgres that is started by root', { sk
   })
 
   it('can run the binaries from a private directory, for example one under /root', async (t) => {
-    const directory = await preparedDirectory(t, 0o700)
+    const directory = await createPreparedDirectory(t, 0o700)
     const { postgres } = await findBinaries(join(directory, 'programs'))
     await promisify(execFile)('cp', ['-a', join(postgres, '..', '..'), join(directory, 'native')])
     const copy = join(directory, 'native', 'bin', 'postgres')
@@ -384,13 +384,13 @@ describe('the system user of an embedded Postgres that is started by root', { sk
   })
 
   it('is unprivileged even if the data directory belongs to root, as it did in earlier releases', async (t) => {
-    const directory = await preparedDirectory(t, 0o700)
+    const directory = await createPreparedDirectory(t, 0o700)
     await promisify(execFile)('chown', ['-R', '0:0', join(directory, 'data')])
     assert.ok(await isUp((await start(t, directory)).url))
   })
 
   it('cannot be changed without the required tools, and the error suggests an alternative', async (t) => {
-    const directory = await preparedDirectory(t, 0o700)
+    const directory = await createPreparedDirectory(t, 0o700)
     await symlink('/usr/bin/id', join(directory, 'id'))
     const path = process.env['PATH'] ?? ''
     defer(t, () => (process.env['PATH'] = path))
@@ -402,7 +402,7 @@ describe('the system user of an embedded Postgres that is started by root', { sk
   })
 
   it("is the directory's owner if that is not root", async (t) => {
-    const directory = await preparedDirectory(t, 0o700)
+    const directory = await createPreparedDirectory(t, 0o700)
     await promisify(execFile)('chown', ['-R', `${NOBODY}:${NOBODY}`, directory])
     await start(t, directory)
     assert.equal(await readServerUid(directory), NOBODY)
@@ -423,7 +423,7 @@ it(
 )
 
 it('data that belongs to another user is not touched', { skip: onlyForRoot }, async (t) => {
-  const directory = await preparedDirectory(t)
+  const directory = await createPreparedDirectory(t)
   const { uid } = await stat(join(directory, 'data'))
   await chmod(directory, 0o777)
   const child = spawn(process.execPath, [OWNER, directory], { uid: 12_345, gid: 12_345 })
@@ -453,5 +453,5 @@ it('an unprivileged user runs the embedded Postgres as itself', { skip: onlyForR
   assert.ok(await isUp(owner.url))
   assert.equal((await stat(join(directory, 'data'))).uid, NOBODY)
   owner.process.kill('SIGKILL')
-  await noServerLeft(directory)
+  await waitForServersToExit(directory)
 })

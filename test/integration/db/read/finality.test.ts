@@ -160,10 +160,10 @@ describe('registering the quiet period', () => {
     const database = await createTestDatabase(t)
     const env = { GP_MINIMUMSIGNERCOUNT: '1', GP_QUIETPERIOD: '2.5' }
     const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 1, env })
-    await network.node('node1')
+    await network.startNode('node1')
     const read = (): Promise<object[]> => database.query('SELECT signer, seconds FROM signer_quiet_periods')
     await network.until(async () => (await read()).length > 0, 'the quiet period is registered')
-    assert.deepEqual(await read(), [{ signer: network.signer('node1'), seconds: '2.5' }])
+    assert.deepEqual(await read(), [{ signer: network.getSigner('node1'), seconds: '2.5' }])
   })
 
   it('causes a warning but no outage if the role is missing the privilege', async (t) => {

@@ -17,19 +17,19 @@ const SETTINGS = { network: 'test-network', intervalMs: INTERVAL_MS }
 const START = Date.parse('2025-03-01T12:00:00Z')
 
 /** One row in the round `after` rounds after START, observed `ms` after its start. */
-function row(after: number, ms: number, overrides: Partial<PriceStatement> = {}): ReturnType<typeof priceRow> {
+function createRow(after: number, ms: number, overrides: Partial<PriceStatement> = {}): ReturnType<typeof priceRow> {
   return priceRow({ observedAt: START + after * INTERVAL_MS + ms, ...overrides })
 }
 
-function rowAt(time: string, text: string, overrides: Partial<PriceStatement> = {}): ReturnType<typeof priceRow> {
+function createRowAt(time: string, text: string, overrides: Partial<PriceStatement> = {}): ReturnType<typeof priceRow> {
   return priceRow({ observedAt: Date.parse(time), price: price(text), ...overrides })
 }
 
-async function readerWith(t: TestContext, rows: readonly ReturnType<typeof priceRow>[]): Promise<PriceReader> {
-  return openPriceReader(await databaseWith(t, rows))
+async function openReaderWith(t: TestContext, rows: readonly ReturnType<typeof priceRow>[]): Promise<PriceReader> {
+  return openPriceReader(await createDatabaseWith(t, rows))
 }
 
-async function databaseWith(t: TestContext, rows: readonly ReturnType<typeof priceRow>[]): Promise<TestDatabase> {
+async function createDatabaseWith(t: TestContext, rows: readonly ReturnType<typeof priceRow>[]): Promise<TestDatabase> {
   const database = await createTestDatabase(t)
   await openPriceTable(database).write(rows)
   return database
@@ -41,24 +41,28 @@ describe('the price at a given time', () => {
   it('is the last price observed at or before that time', async (t) => {
     // The median of the second round is observed last.
     const second = [
-      row(1, 100, { price: price('1'), proposer: alice.address }),
-      row(1, 900, { price: price('2'), proposer: bob.address }),
-      row(1, 200, { price: price('3'), proposer: carol.address }),
+      createRow(1, 100, { price: price('1'), proposer: alice.address }),
+      createRow(1, 900, { price: price('2'), proposer: bob.address }),
+      createRow(1, 200, { price: price('3'), proposer: carol.address }),
     ]
-    const reader = await readerWith(t, [row(0, 50, { price: price('9') }), ...second, row(1, 0, { pair: 'BTC-USD' })])
-    const at = async (ms: number): Promise<string | undefined> =>
+    const reader = await openReaderWith(t, [
+      createRow(0, 50, { price: price('9') }),
+      ...second,
+      createRow(1, 0, { pair: 'BTC-USD' }),
+    ])
+    const getMedianAt = async (ms: number): Promise<string | undefined> =>
       (await reader.getPriceAt({ pair, timeMs: START + ms })).price?.median
-    assert.equal(await at(49), undefined)
-    assert.equal(await at(50), '9')
-    assert.equal(await at(INTERVAL_MS + 899), '9')
-    assert.equal(await at(INTERVAL_MS + 900), '2')
-    assert.equal(await at(3 * INTERVAL_MS + 900), '2')
-    assert.equal(await at(3 * INTERVAL_MS + 901), undefined)
+    assert.equal(await getMedianAt(49), undefined)
+    assert.equal(await getMedianAt(50), '9')
+    assert.equal(await getMedianAt(INTERVAL_MS + 899), '9')
+    assert.equal(await getMedianAt(INTERVAL_MS + 900), '2')
+    assert.equal(await getMedianAt(3 * INTERVAL_MS + 900), '2')
+    assert.equal(await getMedianAt(3 * INTERVAL_MS + 901), undefined)
   })
 
   it('is missing during a gap, whose start and end are reported', async (t) => {
-    const disputed = [row(2, 0), row(2, 0, { price: price('5') })]
-    const reader = await readerWith(t, [row(0, 10), ...disputed, row(9, 20)])
+    const disputed = [createRow(2, 0), createRow(2, 0, { price: price('5') })]
+    const reader = await openReaderWith(t, [createRow(0, 10), ...disputed, createRow(9, 20)])
     const times = { beforeMs: START + 10, afterMs: START + 9 * INTERVAL_MS + 20 }
     const lookup = { pair, timeMs: START + 5 * INTERVAL_MS }
     const moment = { ...lookup, price: undefined, isFinal: true, isFuture: false }
@@ -71,7 +75,7 @@ describe('the price at a given time', () => {
 
   it('is final once no other price can be observed before that time, and unknown for the future', async (t) => {
     const now = Date.now()
-    const reader = await readerWith(t, [priceRow({ observedAt: now - 3 * INTERVAL_MS })])
+    const reader = await openReaderWith(t, [priceRow({ observedAt: now - 3 * INTERVAL_MS })])
     const recent = await reader.getPriceAt({ pair, timeMs: now, maxAgeMs: 4 * INTERVAL_MS })
     // Its own round is final, but not that of the moment.
     assert.deepEqual([recent.price?.isFinal, recent.isFinal], [true, false])
@@ -81,8 +85,8 @@ describe('the price at a given time', () => {
 })
 
 /** Runs the command on a database with these rows. */
-async function commandOn(t: TestContext, rows: readonly ReturnType<typeof priceRow>[]) {
-  const { url } = await databaseWith(t, rows)
+async function prepareCommand(t: TestContext, rows: readonly ReturnType<typeof priceRow>[]) {
+  const { url } = await createDatabaseWith(t, rows)
   const directory = await temporaryDirectory(t)
   return (args: readonly string[], stdin = ''): Promise<CliResult> =>
     runCli(['prices', '--database', url, '--csv', ...args], { directory, stdin })
@@ -92,8 +96,8 @@ describe('gossip-price prices', () => {
   const PAIR = ['--pair', 'ETH-USD']
 
   it('--at prints the price at each time in a list, and reports the times without a price', async (t) => {
-    const rows = [rowAt('2025-03-01T12:00:00Z', '3021.455'), rowAt('2025-03-01T13:00:00Z', '7')]
-    const run = await commandOn(t, [...rows, rowAt('2025-03-01T13:00:00Z', '1', { pair: 'BTC-USD' })])
+    const rows = [createRowAt('2025-03-01T12:00:00Z', '3021.455'), createRowAt('2025-03-01T13:00:00Z', '7')]
+    const run = await prepareCommand(t, [...rows, createRowAt('2025-03-01T13:00:00Z', '1', { pair: 'BTC-USD' })])
     // A column of a German spreadsheet, in local time.
     const { exitCode, stdout, stderr } = await run(
       [...PAIR, '--at', '-', '--timezone', 'Europe/Berlin'],
@@ -127,7 +131,10 @@ describe('gossip-price prices', () => {
   })
 
   it('--daily prints days in a time zone', async (t) => {
-    const run = await commandOn(t, [rowAt('2025-02-28T15:00:00Z', '1'), rowAt('2025-03-01T14:50:00Z', '2')])
+    const run = await prepareCommand(t, [
+      createRowAt('2025-02-28T15:00:00Z', '1'),
+      createRowAt('2025-03-01T14:50:00Z', '2'),
+    ])
     const range = ['--daily', '--timezone', 'Asia/Tokyo', '--from', '2025-03-01', '--to', '2025-03-03']
     const { stdout, stderr } = await run(range)
     const days = stdout.split('\r\n').map((line) => line.split(',').toSpliced(10, 1).join())
@@ -148,16 +155,16 @@ describe('daily prices', () => {
   it('cover the rounds that start on each day, and include days without prices', async (t) => {
     const rows = [
       // Observed on the next day, in a round of this one.
-      rowAt('2025-03-01T23:59:59.999Z', '3'),
-      rowAt('2025-03-01T00:10:00Z', '7', { proposer: alice.address }),
+      createRowAt('2025-03-01T23:59:59.999Z', '3'),
+      createRowAt('2025-03-01T00:10:00Z', '7', { proposer: alice.address }),
       // The price of its round is the lower one of two.
-      rowAt('2025-03-01T00:10:01Z', '9', { proposer: bob.address }),
-      rowAt('2025-03-01T12:00:00Z', '0.000000000000000001'),
-      rowAt('2025-03-01T12:10:00Z', '100', { source: 'elsewhere' }),
-      rowAt('2025-03-03T00:00:00Z', '5'),
-      rowAt('2025-03-02T05:00:00Z', '6', { pair: 'BTC-USD' }),
+      createRowAt('2025-03-01T00:10:01Z', '9', { proposer: bob.address }),
+      createRowAt('2025-03-01T12:00:00Z', '0.000000000000000001'),
+      createRowAt('2025-03-01T12:10:00Z', '100', { source: 'elsewhere' }),
+      createRowAt('2025-03-03T00:00:00Z', '5'),
+      createRowAt('2025-03-02T05:00:00Z', '6', { pair: 'BTC-USD' }),
     ]
-    const database = await databaseWith(t, rows)
+    const database = await createDatabaseWith(t, rows)
     const reader = openPriceReader(database)
     const days = await reader.listDailyPrices({ pair: 'ETH-USD', timezone: 'UTC', to: '2025-03-04' })
     const common = { pair: 'ETH-USD', final: true, signed: false }
@@ -189,10 +196,10 @@ describe('daily prices', () => {
         ['2025-03-02', 'ETH-USD', 0],
       ],
     )
-    const sorted = (source: string): Promise<object[]> =>
+    const readSorted = (source: string): Promise<object[]> =>
       database.query(`SELECT * FROM ${source} WHERE day < '2025-03-04' ORDER BY day, pair`)
-    assert.deepEqual(await sorted('daily_prices'), await sorted(`daily_prices('UTC')`))
-    assert.deepEqual(await sorted('daily_prices'), await sorted(`daily_prices('UTC', '00:00', '24:00')`))
+    assert.deepEqual(await readSorted('daily_prices'), await readSorted(`daily_prices('UTC')`))
+    assert.deepEqual(await readSorted('daily_prices'), await readSorted(`daily_prices('UTC', '00:00', '24:00')`))
     // 12:00 and 12:10 in UTC.
     const hours = ['13:00', '13:20'] as const
     const [part] = await reader.listDailyPrices({ pair: 'ETH-USD', timezone: 'Europe/Berlin', hours, to: '2025-03-02' })
@@ -200,16 +207,16 @@ describe('daily prices', () => {
   })
 
   it('exclude disputed slots', async (t) => {
-    const disputed = [rowAt('2025-03-01T12:10:00Z', '8'), rowAt('2025-03-01T12:10:00Z', '9')]
-    const reader = await readerWith(t, [rowAt('2025-03-01T12:00:00Z', '2'), ...disputed])
+    const disputed = [createRowAt('2025-03-01T12:10:00Z', '8'), createRowAt('2025-03-01T12:10:00Z', '9')]
+    const reader = await openReaderWith(t, [createRowAt('2025-03-01T12:00:00Z', '2'), ...disputed])
     const [day] = await reader.listDailyPrices({ timezone: 'UTC', to: '2025-03-02' })
     assert.deepEqual([day?.high, day?.close, day?.rounds, day?.missing], ['2', '2', 1, 143])
   })
 
   it('are marked as signed if records cover all rounds of the day, even for a role that may not read the records', async (t) => {
     const times = ['2025-03-01T12:00:00Z', '2025-03-02T12:00:00Z', '2025-03-04T12:00:00Z']
-    const rows = times.map((time) => rowAt(time, '1'))
-    const database = await databaseWith(t, rows)
+    const rows = times.map((time) => createRowAt(time, '1'))
+    const database = await createDatabaseWith(t, rows)
     for (const { attestation } of rows) {
       const { pair, round } = attestation.statement
       const day = getDayOfRound(round, SETTINGS)
@@ -220,13 +227,13 @@ describe('daily prices', () => {
     await database.query(
       `GRANT SELECT ON prices, equivocations, networks, undisputed_prices, price_rounds, daily_prices TO ${role}`,
     )
-    const signedIn = async (source: string): Promise<readonly string[]> =>
+    const listSignedDays = async (source: string): Promise<readonly string[]> =>
       (await query<{ day: string }>(url, `SELECT day::text FROM ${source} WHERE signed ORDER BY day`)).map(
         ({ day }) => day,
       )
-    assert.deepEqual(await signedIn('daily_prices'), ['2025-03-01', '2025-03-02', '2025-03-04'])
+    assert.deepEqual(await listSignedDays('daily_prices'), ['2025-03-01', '2025-03-02', '2025-03-04'])
     // It has the end of a day, and the beginning of the next one.
-    assert.deepEqual(await signedIn(`daily_prices('Asia/Tokyo')`), ['2025-03-02'])
+    assert.deepEqual(await listSignedDays(`daily_prices('Asia/Tokyo')`), ['2025-03-02'])
     const days = await openPriceReader({ ...database, url }).listDailyPrices({ timezone: 'UTC', to: '2025-03-05' })
     assert.deepEqual(
       days.map(({ signed }) => signed),
@@ -236,14 +243,14 @@ describe('daily prices', () => {
 
   it('start at midnight in the given time zone, even across daylight saving changes', async (t) => {
     const rows = [
-      rowAt('2024-12-31T15:00:00Z', '1'),
-      rowAt('2024-12-31T14:50:00Z', '2'),
-      rowAt('2025-10-26T00:00:00Z', '3'),
+      createRowAt('2024-12-31T15:00:00Z', '1'),
+      createRowAt('2024-12-31T14:50:00Z', '2'),
+      createRowAt('2025-10-26T00:00:00Z', '3'),
     ]
-    const reader = await readerWith(t, rows)
-    const daysIn = (timezone: string, from: string, to: string): Promise<readonly DailyPrices[]> =>
+    const reader = await openReaderWith(t, rows)
+    const listDaysIn = (timezone: string, from: string, to: string): Promise<readonly DailyPrices[]> =>
       reader.listDailyPrices({ timezone, from, to })
-    const tokyo = await daysIn('Asia/Tokyo', '2024-12-31', '2025-01-02')
+    const tokyo = await listDaysIn('Asia/Tokyo', '2024-12-31', '2025-01-02')
     assert.deepEqual(
       tokyo.map(({ day, close }) => [day, close]),
       [
@@ -259,16 +266,16 @@ describe('daily prices', () => {
       ['Atlantic/Azores', '2025-10-26', '2025-10-27', 25],
     ]
     for (const [timezone, from, to, hours] of HOURS) {
-      const [day, ...others] = await daysIn(timezone, from, to)
+      const [day, ...others] = await listDaysIn(timezone, from, to)
       assert.deepEqual([others.length, (day?.rounds ?? 0) + (day?.missing ?? 0)], [0, hours * 6], `${timezone} ${from}`)
     }
-    const [azores] = await daysIn('Atlantic/Azores', '2025-10-26', '2025-10-27')
+    const [azores] = await listDaysIn('Atlantic/Azores', '2025-10-26', '2025-10-27')
     assert.equal(azores?.open, '3')
   })
 
   it('end with today, which is not final', async (t) => {
     const now = Date.now()
-    const reader = await readerWith(t, [priceRow({ observedAt: now - 400 * 86_400_000 })])
+    const reader = await openReaderWith(t, [priceRow({ observedAt: now - 400 * 86_400_000 })])
     const days = await reader.listDailyPrices({ timezone: 'UTC' })
     const [today, ...others] = days
     // It may be midnight.

@@ -20,7 +20,7 @@ function createRow(round: number, signer: number, priceText: string) {
 /** The waits of the follower are shorter than in a real one. */
 const quickSleep: Clock['sleep'] = (ms, signal) => systemClock.sleep(ms / 10, signal)
 
-async function followerOn(database: TestDatabase, { sleep = quickSleep } = {}) {
+async function createFollower(database: TestDatabase, { sleep = quickSleep } = {}) {
   const reported: string[] = []
   const logger = new RecordingLogger()
   const prices = await MultiNetworkReader.open({ logger }, { url: database.url })
@@ -47,11 +47,11 @@ async function followerOn(database: TestDatabase, { sleep = quickSleep } = {}) {
     onReset: (reason) => void reported.push(reason),
   })
   database.defer(async () => follower.stop())
-  async function* existing() {
+  async function* streamExisting() {
     for await (const { price: median } of prices.streamRounds({ limit: 2 })) yield median.attestation
   }
   const untilReported = (count: number) => until(() => reported.length >= count, `${count} rounds are reported`)
-  return { start: () => follower.start(existing()), reported, logger, untilReported }
+  return { start: () => follower.start(streamExisting()), reported, logger, untilReported }
 }
 
 describe('following rounds', () => {
@@ -59,7 +59,7 @@ describe('following rounds', () => {
     const database = await createTestDatabase(t)
     const table = openPriceTable(database)
     await table.write([createRow(1, 1, '1'), createRow(2, 1, '1'), createRow(3, 1, '1')])
-    const { start, reported, untilReported } = await followerOn(database)
+    const { start, reported, untilReported } = await createFollower(database)
     await start()
     assert.deepEqual(reported, ['2: 1 of 1', '3: 1 of 1'])
 
@@ -85,7 +85,7 @@ describe('following rounds', () => {
     const database = await createTestDatabase(t)
     const table = openPriceTable(database)
     let written = 0
-    const { start, reported, untilReported } = await followerOn(database, {
+    const { start, reported, untilReported } = await createFollower(database, {
       // Whenever it looks, it finds another round.
       async sleep(ms, signal) {
         if (ms > 50) await table.write([createRow(++written, 1, '1')])

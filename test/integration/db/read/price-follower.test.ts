@@ -32,7 +32,7 @@ interface Options extends Partial<FollowerOptions> {
   readonly network?: string
 }
 
-async function followerOn(database: TestDatabase, { url = database.url, network, ...others }: Options = {}) {
+async function createFollower(database: TestDatabase, { url = database.url, network, ...others }: Options = {}) {
   const reported: string[] = []
   const logger = new RecordingLogger()
   const prices = await MultiNetworkReader.open({ logger }, { url, network })
@@ -47,11 +47,11 @@ async function followerOn(database: TestDatabase, { url = database.url, network,
     ...others,
   })
   database.defer(async () => follower.stop())
-  async function* newest(limit: number): AsyncGenerator<Attestation> {
+  async function* streamNewest(limit: number): AsyncGenerator<Attestation> {
     for await (const { attestation } of prices.streamRows({ limit })) yield attestation
   }
   const untilReported = (count: number) => until(() => reported.length >= count, `${count} rows are reported`)
-  return { follower, reported, logger, untilReported, newest, prices }
+  return { follower, reported, logger, untilReported, streamNewest, prices }
 }
 
 describe('following the prices table', () => {
@@ -59,8 +59,8 @@ describe('following the prices table', () => {
     const database = await createTestDatabase(t)
     const table = openPriceTable(database)
     await table.write(ROWS.slice(0, 3))
-    const { follower, reported, untilReported, newest } = await followerOn(database)
-    await follower.start(newest(2))
+    const { follower, reported, untilReported, streamNewest } = await createFollower(database)
+    await follower.start(streamNewest(2))
     assert.deepEqual(reported, IDS.slice(1, 3))
     await table.write(ROWS.slice(2, 4))
     await untilReported(3)
@@ -72,8 +72,8 @@ describe('following the prices table', () => {
   it('reports the rows written while the connection was lost, without repeating earlier ones', async (t) => {
     const database = await createTestDatabase(t)
     await openPriceTable(database).write(ROWS.slice(0, 2))
-    const { follower, reported, untilReported, newest } = await followerOn(database)
-    await follower.start(newest(1))
+    const { follower, reported, untilReported, streamNewest } = await createFollower(database)
+    await follower.start(streamNewest(1))
     await database.endOthers()
     await openPriceTable(database).write(ROWS.slice(2, 3))
     await untilReported(2)
@@ -84,7 +84,7 @@ describe('following the prices table', () => {
 
   it('handles a row whose created_time is in the future', async (t) => {
     const database = await createTestDatabase(t)
-    const { follower, reported, untilReported } = await followerOn(database)
+    const { follower, reported, untilReported } = await createFollower(database)
     await follower.start()
     await database.query(`ALTER TABLE prices ALTER COLUMN created_time SET DEFAULT 'infinity'`)
     await openPriceTable(database).write(ROWS.slice(0, 1))
@@ -98,12 +98,12 @@ describe('following the prices table', () => {
   it('reports a row that is committed between reading the existing rows and the first poll', async (t) => {
     const database = await createTestDatabase(t)
     await openPriceTable(database).write(ROWS.slice(0, 1))
-    const { follower, reported, untilReported, newest } = await followerOn(database)
-    async function* existing(): AsyncGenerator<Attestation> {
-      yield* newest(1)
+    const { follower, reported, untilReported, streamNewest } = await createFollower(database)
+    async function* streamExisting(): AsyncGenerator<Attestation> {
+      yield* streamNewest(1)
       await openPriceTable(database).write(ROWS.slice(1, 2))
     }
-    await follower.start(existing())
+    await follower.start(streamExisting())
     await untilReported(2)
     assert.deepEqual(reported, IDS.slice(0, 2))
   })
@@ -111,7 +111,7 @@ describe('following the prices table', () => {
   it('can be stopped while the database is not responding', async (t) => {
     const database = await createTestDatabase(t)
     const server = await startSilentServer(t, database.url)
-    const { follower, reported, prices } = await followerOn(database, { url: server.url })
+    const { follower, reported, prices } = await createFollower(database, { url: server.url })
     await follower.start()
     server.fallSilent()
     await server.tried
@@ -122,8 +122,8 @@ describe('following the prices table', () => {
 
   it('reports either one network or all networks, including new ones', async (t) => {
     const database = await createTestDatabase(t)
-    const one = await followerOn(database, { network: 'test-network' })
-    const all = await followerOn(database)
+    const one = await createFollower(database, { network: 'test-network' })
+    const all = await createFollower(database)
     await Promise.all([one.follower.start(), all.follower.start()])
     const foreign = priceRow({ network: 'another' })
     await openPriceTable(database, { network: 'another' }).write([foreign])
@@ -136,7 +136,7 @@ describe('following the prices table', () => {
 
   it('skips an invalid row with a warning, and continues', async (t) => {
     const database = await createTestDatabase(t)
-    const { follower, reported, logger, untilReported } = await followerOn(database)
+    const { follower, reported, logger, untilReported } = await createFollower(database)
     await follower.start()
     await database.query('ALTER TABLE prices DROP CONSTRAINT sign_data_format, DROP CONSTRAINT signer_count_exact')
     await database.query('ALTER TABLE prices DROP CONSTRAINT first_signer_signed')
@@ -155,8 +155,8 @@ describe('following the prices table', () => {
     const database = await createTestDatabase(t)
     await openPriceTable(database).write(ROWS.slice(0, 1))
     const url = await startPooler(t, database.url, { mode: 'transaction' })
-    const { follower, reported, logger, untilReported, newest } = await followerOn(database, { url })
-    await follower.start(newest(1))
+    const { follower, reported, logger, untilReported, streamNewest } = await createFollower(database, { url })
+    await follower.start(streamNewest(1))
     await openPriceTable(database).write(ROWS.slice(1))
     await untilReported(ROWS.length)
     assert.deepEqual(reported.toSorted(), IDS.toSorted())
@@ -170,7 +170,7 @@ describe('following the prices table', () => {
     const pool = new ConnectionPool({ logger }, { url: server.url, size: 1, statementTimeoutMs: 500 })
     database.defer(() => pool.close())
     const prices = new PostgresPriceReader({ logger, pool, network: 'test-network', canReadAllTables: true })
-    const { follower, reported, untilReported } = await followerOn(database, { prices, logger })
+    const { follower, reported, untilReported } = await createFollower(database, { prices, logger })
     await follower.start()
     await openPriceTable(database).write(ROWS.slice(0, 1))
     await untilReported(1)
@@ -182,7 +182,7 @@ describe('following the prices table', () => {
   })
 })
 
-async function commandOn(t: TestContext, database: TestDatabase, ...args: string[]) {
+async function startFollowCommand(t: TestContext, database: TestDatabase, ...args: string[]) {
   const directory = await temporaryDirectory(t)
   return startCommand(t, ['prices', '--follow', ...args], { directory, env: { GP_DATABASEURL: database.url } })
 }
@@ -191,7 +191,7 @@ describe('gossip-price prices --follow', () => {
   it('prints rows under a single header as they are committed, and exits with 0 on Ctrl-C', async (t) => {
     const database = await createTestDatabase(t)
     await openPriceTable(database).write(ROWS.slice(0, 2))
-    const command = await commandOn(t, database, '--limit', '1')
+    const command = await startFollowCommand(t, database, '--limit', '1')
     await command.printed(/3021\.455/)
     await openPriceTable(database).write(ROWS.slice(2, 4))
     await command.printed(/3021\.455/, 3)
@@ -221,7 +221,7 @@ describe('gossip-price prices --follow', () => {
 
   it('prints one verifiable JSON line per row, and waits for the first row', async (t) => {
     const database = await createTestDatabase(t)
-    const command = await commandOn(t, database, '--json')
+    const command = await startFollowCommand(t, database, '--json')
     await command.printed(/^no prices yet: waiting for the first$/)
     await openPriceTable(database).write(ROWS.slice(0, 1))
     const [line] = await command.printed(/^\{.*$/)

@@ -13,9 +13,9 @@ import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postg
 import {
   describePriceHistory,
   getRowId,
-  manyRows,
-  rowsOfOneSlot,
-  rootIn,
+  createRows,
+  createRowsInOneSlot,
+  readHistoryRoot,
 } from '../../../helpers/db/price-history-contract.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
@@ -25,8 +25,8 @@ import { INTERVAL_MS, OBSERVED_AT, price } from '../../../helpers/protocol/state
 const ALL: HistoryRange = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT + 10 * DAY_MS }
 const TODAY = getUtcDay(OBSERVED_AT)
 
-const knownRow = ({ attestation }: PriceRow): KnownRow => ({ id: attestation.id, attestation })
-const unknownRow = ({ attestation }: PriceRow): KnownRow => ({ id: attestation.id, attestation: undefined })
+const toKnownRow = ({ attestation }: PriceRow): KnownRow => ({ id: attestation.id, attestation })
+const toUnknownRow = ({ attestation }: PriceRow): KnownRow => ({ id: attestation.id, attestation: undefined })
 
 interface HistoryOnDatabase {
   readonly history: PostgresPriceHistory
@@ -61,8 +61,8 @@ function openHistory(
         const { disputed = [], committed = [] } = Object.groupBy(rows, (row) =>
           isDisputed(row) ? 'disputed' : 'committed',
         )
-        history.handle({ kind: 'disputed', rows: disputed.map(knownRow) })
-        history.handle({ kind: 'committed', rows: committed.map(knownRow) })
+        history.handle({ kind: 'disputed', rows: disputed.map(toKnownRow) })
+        history.handle({ kind: 'committed', rows: committed.map(toKnownRow) })
         return outcomes
       },
     },
@@ -79,9 +79,9 @@ describePriceHistory('in Postgres', async (t, options) => openHistory(await crea
 describe('the price history in Postgres', { timeout: 300_000 }, () => {
   it('is read on first use, once for concurrent callers', async (t) => {
     const { history, table, statements } = openHistory(await createTestDatabase(t), { clock: new ManualClock() })
-    await table.write(manyRows(3))
+    await table.write(createRows(3))
     assert.deepEqual([history.getCachedDays(ALL), statements()], [undefined, []])
-    const roots = await Promise.all(Array.from({ length: 5 }, () => rootIn(history, ALL)))
+    const roots = await Promise.all(Array.from({ length: 5 }, () => readHistoryRoot(history, ALL)))
     assert.deepEqual([new Set(roots).size, statements()], [1, ['root_days']])
     assert.equal(computeHistoryRoot(history.getCachedDays({ ...ALL, fromDay: TODAY }) ?? []), roots[0])
     assert.equal(history.newestObservedMs, OBSERVED_AT + 2 * INTERVAL_MS)
@@ -90,14 +90,14 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
   it('includes a row that was committed during the first read but missed by it', async (t) => {
     const database = await createTestDatabase(t)
     const { history, statements } = openHistory(database, { clock: new ManualClock() })
-    const rows = manyRows(1)
+    const rows = createRows(1)
     const reading = history.readDays(ALL)
     await nextTurn()
     assert.deepEqual(statements(), ['root_days'])
-    history.handle({ kind: 'committed', rows: rows.map(knownRow) })
+    history.handle({ kind: 'committed', rows: rows.map(toKnownRow) })
     assert.deepEqual(await reading, [])
     await openPriceTable(database).write(rows)
-    assert.equal(await rootIn(history, ALL), await rootIn(openHistory(database).history, ALL))
+    assert.equal(await readHistoryRoot(history, ALL), await readHistoryRoot(openHistory(database).history, ALL))
   })
 
   it('needs no query for new rows from any writer', async (t) => {
@@ -106,10 +106,10 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const { history, table, statements } = openHistory(database, { clock })
     await history.readDays(ALL)
     statements()
-    const [own, others] = [manyRows(5).slice(0, 2), manyRows(5).slice(2)]
+    const [own, others] = [createRows(5).slice(0, 2), createRows(5).slice(2)]
     await table.write(own)
     await openPriceTable(database).write(others)
-    history.handle({ kind: 'committed', rows: others.map(knownRow) })
+    history.handle({ kind: 'committed', rows: others.map(toKnownRow) })
     for (const untilMs of [OBSERVED_AT + INTERVAL_MS + 1, ALL.untilMs]) {
       const range = { ...ALL, untilMs }
       assert.deepEqual(history.getCachedDays(range), await openHistory(database).history.readDays(range))
@@ -130,18 +130,18 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
   it('is read again after an unknown row or dispute, and after a switch to another server', async (t) => {
     const database = await createTestDatabase(t)
     const { history } = openHistory(database, { clock: new ManualClock() })
-    const rows = rowsOfOneSlot(2)
+    const rows = createRowsInOneSlot(2)
     const events = [
-      () => history.handle({ kind: 'committed', rows: rows.slice(0, 1).map(unknownRow) }),
-      () => history.handle({ kind: 'disputed', rows: rows.slice(1).map(unknownRow) }),
+      () => history.handle({ kind: 'committed', rows: rows.slice(0, 1).map(toUnknownRow) }),
+      () => history.handle({ kind: 'disputed', rows: rows.slice(1).map(toUnknownRow) }),
       () => history.handle({ kind: 'invalidated' }),
     ]
     for (const [index, announce] of events.entries()) {
-      const before = await rootIn(history, ALL)
+      const before = await readHistoryRoot(history, ALL)
       await openPriceTable(database).write([rows[index] ?? priceRow({ observedAt: OBSERVED_AT - 300 * DAY_MS })])
-      assert.equal(await rootIn(history, ALL), before)
+      assert.equal(await readHistoryRoot(history, ALL), before)
       announce()
-      assert.notEqual(await rootIn(history, ALL), before)
+      assert.notEqual(await readHistoryRoot(history, ALL), before)
     }
   })
 
@@ -153,7 +153,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     await history.readDays(ALL)
     statements()
     await openPriceTable(database).write(old.slice(0, 2))
-    history.handle({ kind: 'committed', rows: old.slice(0, 2).map(unknownRow) })
+    history.handle({ kind: 'committed', rows: old.slice(0, 2).map(toUnknownRow) })
     assert.equal(history.getCachedDays(ALL), undefined)
     assert.deepEqual(await history.readDays(ALL), await openHistory(database).history.readDays(ALL))
     // Reading everything takes a statement for each year.
@@ -188,7 +188,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
       const written = isOwn ? table.write([row]) : other.write([row])
       if (step % 3 === 0) reads.push(history.readDays(ALL))
       const kind = (await written).get(getRowId(row))?.kind
-      const known = daysAgo === 0 ? unknownRow(row) : knownRow(row)
+      const known = daysAgo === 0 ? toUnknownRow(row) : toKnownRow(row)
       if (!isOwn) history.handle({ kind: kind === 'slot-taken' ? 'disputed' : 'committed', rows: [known] })
       if (step % 10 === 9)
         assert.deepEqual(await history.readDays(ALL), await openHistory(database).history.readDays(ALL), `${step}`)
@@ -199,12 +199,12 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
   it('contains only the rows of its network', async (t) => {
     const database = await createTestDatabase(t)
     const { history, table } = openHistory(database)
-    await table.write(manyRows(2))
-    const before = await rootIn(history, ALL)
+    await table.write(createRows(2))
+    const before = await readHistoryRoot(history, ALL)
     const other = priceRow({ network: 'another', observedAt: OBSERVED_AT + 1 })
     const elsewhere = openHistory(database, { network: 'another' })
     await openPriceTable(database, { network: 'another' }).write([other])
-    assert.equal(await rootIn(openHistory(database).history, ALL), before)
+    assert.equal(await readHistoryRoot(openHistory(database).history, ALL), before)
     assert.deepEqual(await history.readAttestations([getRowId(other)]), [])
     assert.equal((await elsewhere.history.readDays(ALL))[0]?.leaves, 1)
   })
@@ -212,7 +212,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
   it('counts an id that is in both tables once, as disputed', async (t) => {
     const database = await createTestDatabase(t)
     const { history, table } = openHistory(database)
-    const [row] = rowsOfOneSlot(1)
+    const [row] = createRowsInOneSlot(1)
     assert.ok(row)
     await table.write([row])
     await database.query('INSERT INTO equivocations SELECT * FROM prices')
@@ -228,7 +228,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const old = [0, 1, 364, 365, 366, 1_200].map((days) =>
       priceRow({ observedAt: OBSERVED_AT + 5_000 - days * DAY_MS }),
     )
-    await table.write([...old, ...rowsOfOneSlot(2), priceRow({ observedAt: OBSERVED_AT + DAY_MS / 2 + 123 })])
+    await table.write([...old, ...createRowsInOneSlot(2), priceRow({ observedAt: OBSERVED_AT + DAY_MS / 2 + 123 })])
     await openPriceTable(database, { network: 'another' }).write([priceRow({ network: 'another' })])
     for (const [fromDay, reads] of [
       [0, 3],
@@ -257,7 +257,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const { history, table } = openHistory(database)
     await database.query('ALTER TABLE prices DROP CONSTRAINT observed_time_exact')
     const times = ['-infinity', 'infinity', '294276-12-31 23:59:59.999999Z']
-    const rows = manyRows(times.length + 1)
+    const rows = createRows(times.length + 1)
     await table.write(rows)
     await database.query('ALTER TABLE prices DISABLE TRIGGER prices_append_only')
     for (const [index, time] of times.entries()) {
@@ -284,18 +284,18 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
   it('reports why it is unavailable while its tables are missing, and works once they exist', async (t) => {
     const database = await createTestDatabase(t, { migrated: false })
     const { history, table } = openHistory(database)
-    await assert.rejects(rootIn(history, ALL), { name: 'TableUnavailableError', code: 'not-migrated' })
+    await assert.rejects(readHistoryRoot(history, ALL), { name: 'TableUnavailableError', code: 'not-migrated' })
     await table.write([])
-    assert.equal(await rootIn(history, ALL), computeHistoryRoot([]))
+    assert.equal(await readHistoryRoot(history, ALL), computeHistoryRoot([]))
   })
 
   it('is read again after a write with an unknown outcome', async (t) => {
     const database = await createTestDatabase(t)
     const { history } = openHistory(database)
-    const before = await rootIn(history, ALL)
-    const rows = manyRows(1)
+    const before = await readHistoryRoot(history, ALL)
+    const rows = createRows(1)
     await openPriceTable(database).write(rows)
     history.handle({ kind: 'unanswered', rows })
-    assert.notEqual(await rootIn(history, ALL), before)
+    assert.notEqual(await readHistoryRoot(history, ALL), before)
   })
 })

@@ -19,7 +19,12 @@ import { createPostgresPriceReader } from '../../../../src/db/read/postgres-pric
 import type { CommittedRound, PricePosition, PriceReader, RoundPosition } from '../../../../src/db/read/price-reader.ts'
 import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
 import { defer } from '../../../helpers/defer.ts'
-import { FALSE_ROW_CASES, addRow, rowsToFalsify, dropConstraints } from '../../../helpers/db/verify/invalid-rows.ts'
+import {
+  FALSE_ROW_CASES,
+  addRow,
+  createRowsToFalsify,
+  dropConstraints,
+} from '../../../helpers/db/verify/invalid-rows.ts'
 import { freePorts } from '../../../helpers/ports.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
@@ -48,7 +53,7 @@ async function startReader(t: TestContext, network = 'test-network'): Promise<Te
 const getRowId = (row: PriceRow): StatementId => row.attestation.id
 const getRowIds = (rows: readonly { attestation: { id: StatementId } }[]): StatementId[] =>
   rows.map((row) => row.attestation.id)
-const at = (row: PriceRow | undefined): number => row?.attestation.statement.observedAt ?? 0
+const getObservedAt = (row: PriceRow | undefined): number => row?.attestation.statement.observedAt ?? 0
 const SIGNERS = [alice, bob, carol]
 
 /** The rows of the round `age` rounds ago: one for each of `prices`, each of another proposer. */
@@ -67,7 +72,7 @@ function createRoundRows(
   )
 }
 
-async function allPages(reader: PriceReader, limit: number): Promise<StatementId[]> {
+async function readAllPages(reader: PriceReader, limit: number): Promise<StatementId[]> {
   const ids: StatementId[] = []
   let after: PricePosition | undefined
   for (;;) {
@@ -120,7 +125,7 @@ describe('reading prices', () => {
         return difference === 0 ? (getRowId(a) < getRowId(b) ? -1 : 1) : difference
       })
       .map(getRowId)
-    for (const limit of [1, 2, 3, 100]) assert.deepEqual(await allPages(reader, limit), expected, `limit ${limit}`)
+    for (const limit of [1, 2, 3, 100]) assert.deepEqual(await readAllPages(reader, limit), expected, `limit ${limit}`)
   })
 
   it('filters by pair, proposer and half-open time range', async (t) => {
@@ -138,7 +143,7 @@ describe('reading prices', () => {
       [third, second, first].map((rows) => rows[1]).map((row) => row && getRowId(row)),
     )
     assert.deepEqual(
-      await read({ pair: 'ETH-USD', fromMs: at(second[0]), toMs: at(third[0]) }),
+      await read({ pair: 'ETH-USD', fromMs: getObservedAt(second[0]), toMs: getObservedAt(third[0]) }),
       second.toReversed().map(getRowId),
     )
   })
@@ -166,7 +171,7 @@ describe('reading prices', () => {
     await write(valid, broken, older)
     await database.query('ALTER TABLE prices DISABLE TRIGGER ALL; ALTER TABLE prices DROP CONSTRAINT price_range')
     await database.query(`UPDATE prices SET price = 'NaN' WHERE id = '${getRowId(broken)}'`)
-    assert.deepEqual(await allPages(reader, 1), [getRowId(valid), getRowId(older)])
+    assert.deepEqual(await readAllPages(reader, 1), [getRowId(valid), getRowId(older)])
     assert.equal(await reader.findPrice(getRowId(broken)), undefined)
     assert.deepEqual(getRowIds(await reader.getPricesByIds([getRowId(broken), getRowId(older)])), [getRowId(older)])
     assert.equal(logger.at('warn').length, 1)
@@ -187,7 +192,7 @@ describe('reading prices', () => {
     const { database, reader } = await startReader(t)
     await openPriceTable(database).write([])
     await dropConstraints(database)
-    const rows = rowsToFalsify()
+    const rows = createRowsToFalsify()
     for (const row of rows) await addRow(database, 'prices', row)
     for (const [index, { sql }] of FALSE_ROW_CASES.entries()) {
       const row = rows[index] ?? assert.fail()
@@ -201,7 +206,7 @@ describe('reading prices', () => {
       `UPDATE prices SET id = '0x' || repeat('f', 64), observed_time = observed_time + interval '1 microsecond' WHERE id = $1`,
       [getRowId(neighbour)],
     )
-    const listed = await allPages(reader, 1)
+    const listed = await readAllPages(reader, 1)
     assert.ok(listed.includes(getRowId(last)))
     assert.equal(new Set(listed).size, listed.length)
   })

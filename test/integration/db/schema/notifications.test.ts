@@ -20,7 +20,7 @@ interface Committed {
 const parse = (payload: string): Committed => JSON.parse(payload) as Committed
 
 /** Returns all payloads received while `task` runs. */
-async function payloadsDuring(database: TestDatabase, task: () => Promise<unknown>): Promise<string[]> {
+async function collectPayloads(database: TestDatabase, task: () => Promise<unknown>): Promise<string[]> {
   const payloads: string[] = []
   const client = new Client({ connectionString: database.url })
   client.on('notification', ({ channel, payload = '' }) => {
@@ -49,13 +49,13 @@ describe('notifications of new rows', () => {
     const rows = Array.from({ length: 5 }, (_, index) => priceRow({ round: round(index) }))
     const conflicting = priceRow({ round: round(0), price: price('1') })
     await table.write(rows.slice(0, 2))
-    const payloads = await payloadsDuring(database, () => table.write([...rows, conflicting]))
+    const payloads = await collectPayloads(database, () => table.write([...rows, conflicting]))
     const [reported, disputed, ...more] = payloads.map(parse)
     assert.equal(reported?.network, 'test-network')
     assert.deepEqual(reported.ids.toSorted(), rows.slice(2).map(getRowId).toSorted())
     assert.deepEqual(disputed, { network: 'test-network', ids: [], equivocations: [getRowId(conflicting)] })
     assert.deepEqual(more, [])
-    assert.deepEqual(await payloadsDuring(database, () => table.write([...rows, conflicting])), [])
+    assert.deepEqual(await collectPayloads(database, () => table.write([...rows, conflicting])), [])
   })
 
   it('contain up to 100 ids each because of the payload limit', async (t) => {
@@ -63,7 +63,7 @@ describe('notifications of new rows', () => {
     const network = 'n'.repeat(64)
     await database.query('INSERT INTO networks VALUES ($1, 600)', [network])
     for (const table of ['prices', 'equivocations'] as const) {
-      const payloads = await payloadsDuring(database, () => database.query(insertMany(table), [[network], 250]))
+      const payloads = await collectPayloads(database, () => database.query(insertMany(table), [[network], 250]))
       const reported = payloads.map(parse)
       const ids = reported.map((committed) => (table === 'prices' ? committed.ids : committed.equivocations) ?? [])
       assert.deepEqual(
@@ -78,7 +78,7 @@ describe('notifications of new rows', () => {
   it('are sent per network', async (t) => {
     const database = await createTestDatabase(t)
     await database.query("INSERT INTO networks VALUES ('one', 600), ('two', 600)")
-    const payloads = await payloadsDuring(database, () => database.query(insertMany('prices'), [['one', 'two'], 3]))
+    const payloads = await collectPayloads(database, () => database.query(insertMany('prices'), [['one', 'two'], 3]))
     const reported = payloads.map(parse)
     assert.deepEqual(new Set(reported.map((committed) => committed.network)), new Set(['one', 'two']))
     assert.equal(reported.length, 2)
@@ -90,7 +90,7 @@ describe('notifications of new rows', () => {
     await database.query("INSERT INTO networks VALUES ('one', 600)")
     const { role, url } = await database.createRole()
     await database.query(`GRANT INSERT ON prices, equivocations TO ${role}`)
-    const payloads = await payloadsDuring(database, async () => {
+    const payloads = await collectPayloads(database, async () => {
       const client = new Client({ connectionString: url })
       await client.connect()
       await client.query(insertMany('prices'), [['one'], 1])
@@ -103,7 +103,7 @@ describe('notifications of new rows', () => {
   it('are not sent when the transaction is rolled back', async (t) => {
     const database = await createTestDatabase(t)
     await database.query("INSERT INTO networks VALUES ('one', 600)")
-    const payloads = await payloadsDuring(database, async () => {
+    const payloads = await collectPayloads(database, async () => {
       const client = new Client({ connectionString: database.url })
       await client.connect()
       await client.query('BEGIN')

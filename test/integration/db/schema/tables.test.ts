@@ -35,14 +35,14 @@ async function insert(database: TestDatabase, overrides: Row = {}, table = 'pric
   )
 }
 
-async function databaseWithNetwork(t: TestContext): Promise<TestDatabase> {
+async function createDatabaseWithNetwork(t: TestContext): Promise<TestDatabase> {
   const database = await createTestDatabase(t)
   await database.query(`INSERT INTO networks VALUES ('test-network', 600)`)
   return database
 }
 
 /** Expects the statement to violate the named constraint. */
-async function refusedBy(constraint: string, attempt: Promise<unknown>): Promise<void> {
+async function expectViolation(constraint: string, attempt: Promise<unknown>): Promise<void> {
   await assert.rejects(attempt, (error: { constraint?: string; message: string }) => {
     assert.equal(error.constraint, constraint, error.message)
     return true
@@ -104,23 +104,23 @@ const REFUSED: readonly (readonly [what: string, constraint: string, overrides: 
 
 describe('the prices table', () => {
   it('rejects invalid rows and reports the violated constraint', async (t) => {
-    const database = await databaseWithNetwork(t)
+    const database = await createDatabaseWithNetwork(t)
     await insert(database)
     for (const [what, constraint, overrides] of REFUSED) {
       const elsewhere = /^prices_(?:slot|pkey)$/.test(constraint) ? {} : { id: `0x${'2d'.repeat(32)}`, round: 9 }
-      await t.test(what, () => refusedBy(constraint, insert(database, { ...elsewhere, ...overrides })))
+      await t.test(what, () => expectViolation(constraint, insert(database, { ...elsewhere, ...overrides })))
     }
   })
 
   it('rejects rows with a missing column', async (t) => {
-    const database = await databaseWithNetwork(t)
+    const database = await createDatabaseWithNetwork(t)
     for (const column of Object.keys(VALID_ROW)) {
       await assert.rejects(insert(database, { [column]: null }), { code: '23502', column }, column)
     }
   })
 
   it('accepts rows with minimum and maximum values', async (t) => {
-    const database = await databaseWithNetwork(t)
+    const database = await createDatabaseWithNetwork(t)
     await insert(database, { id: `0x${'01'.repeat(32)}`, round: 0, price: '0.000000000000000001' })
     await insert(database, { id: `0x${'02'.repeat(32)}`, round: 1, price: '999999999999999999.999999999999999999' })
     await insert(database, { id: `0x${'03'.repeat(32)}`, round: '9223372036854775807', ...signData(alice) })
@@ -131,7 +131,7 @@ describe('the prices table', () => {
   })
 
   it('sets created_time to the time of the database', async (t) => {
-    const database = await databaseWithNetwork(t)
+    const database = await createDatabaseWithNetwork(t)
     await insert(database)
     const [row] = await database.query<{ near: boolean }>(
       `SELECT created_time BETWEEN now() - interval '1 minute' AND now() AS near FROM prices`,
@@ -144,7 +144,7 @@ describe('append-only tables', () => {
   for (const table of ['prices', 'equivocations']) {
     for (const change of [`UPDATE ${table} SET price = 1`, `DELETE FROM ${table}`, `TRUNCATE ${table}`]) {
       it(`reject ${change}`, async (t) => {
-        const database = await databaseWithNetwork(t)
+        const database = await createDatabaseWithNetwork(t)
         await insert(database, {}, table)
         const verb = change.split(' ')[0]
         await assert.rejects(database.query(change), {
@@ -159,12 +159,12 @@ describe('append-only tables', () => {
 
 describe('the equivocations table', () => {
   it('has the constraints of prices, but accepts several rows per slot', async (t) => {
-    const database = await databaseWithNetwork(t)
+    const database = await createDatabaseWithNetwork(t)
     await insert(database, {}, 'equivocations')
     await insert(database, { id: `0x${'1d'.repeat(32)}` }, 'equivocations')
-    await refusedBy('equivocations_pkey', insert(database, {}, 'equivocations'))
-    await refusedBy('price_range', insert(database, { price: 0 }, 'equivocations'))
-    await refusedBy(
+    await expectViolation('equivocations_pkey', insert(database, {}, 'equivocations'))
+    await expectViolation('price_range', insert(database, { price: 0 }, 'equivocations'))
+    await expectViolation(
       'equivocations_network_known',
       insert(database, { id: `0x${'2d'.repeat(32)}`, network: 'elsewhere' }, 'equivocations'),
     )
@@ -173,7 +173,7 @@ describe('the equivocations table', () => {
 
 describe('the networks table', () => {
   it('allows changing the interval only while the network has no prices', async (t) => {
-    const database = await databaseWithNetwork(t)
+    const database = await createDatabaseWithNetwork(t)
     const change = (seconds: number): Promise<object[]> =>
       database.query('UPDATE networks SET interval_seconds = $1', [seconds])
     await change(30)
@@ -187,8 +187,8 @@ describe('the networks table', () => {
 
   it('rejects an interval of zero and an empty name', async (t) => {
     const database = await createTestDatabase(t)
-    await refusedBy('networks_interval_positive', database.query(`INSERT INTO networks VALUES ('a', 0)`))
-    await refusedBy('networks_network_format', database.query(`INSERT INTO networks VALUES ('', 1)`))
+    await expectViolation('networks_interval_positive', database.query(`INSERT INTO networks VALUES ('a', 0)`))
+    await expectViolation('networks_network_format', database.query(`INSERT INTO networks VALUES ('', 1)`))
   })
 })
 

@@ -124,9 +124,10 @@ it('a disputed slot is excluded from all views, but its row remains in the table
   const database = await createTestDatabase(t)
   await writeRound(database, ['1', '2', '6'])
   await writeRound(database, ['9'], { observedAt: OBSERVED_AT + 1 })
-  const prices = (view: string): Promise<object[]> => database.query(`SELECT price::float8 FROM ${view} ORDER BY price`)
-  assert.deepEqual(await prices('undisputed_prices'), [{ price: 2 }, { price: 6 }])
-  assert.deepEqual(await prices('prices'), [{ price: 1 }, { price: 2 }, { price: 6 }])
+  const readPrices = (view: string): Promise<object[]> =>
+    database.query(`SELECT price::float8 FROM ${view} ORDER BY price`)
+  assert.deepEqual(await readPrices('undisputed_prices'), [{ price: 2 }, { price: 6 }])
+  assert.deepEqual(await readPrices('prices'), [{ price: 1 }, { price: 2 }, { price: 6 }])
   const [disputed] = await database.query('SELECT median::float8, rows::int, lowest::float8 FROM price_rounds')
   assert.deepEqual(disputed, { median: 4, rows: 2, lowest: 2 })
   const latest = await database.query<{ price: number }>('SELECT price::float8 FROM latest_price')
@@ -158,7 +159,7 @@ it('views read only the part of the table that a query needs', async (t) => {
     const [plan] = await database.query<{ 'QUERY PLAN': [{ Plan: Plan }] }>(
       `EXPLAIN (ANALYZE, FORMAT JSON) SELECT * FROM ${text}`,
     )
-    const rows = rowsRead((plan ?? assert.fail())['QUERY PLAN'][0].Plan)
+    const rows = countRowsRead((plan ?? assert.fail())['QUERY PLAN'][0].Plan)
     assert.ok(rows < most, `${rows} rows of prices were read for ${text}`)
   }
 })
@@ -180,7 +181,7 @@ interface Plan {
   readonly Plans?: readonly Plan[]
 }
 
-function rowsRead(plan: Plan): number {
+function countRowsRead(plan: Plan): number {
   const own = plan['Relation Name'] === 'prices' ? plan['Actual Rows'] * plan['Actual Loops'] : 0
-  return (plan.Plans ?? []).reduce((sum, part) => sum + rowsRead(part), own)
+  return (plan.Plans ?? []).reduce((sum, part) => sum + countRowsRead(part), own)
 }

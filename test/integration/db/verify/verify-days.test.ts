@@ -74,7 +74,7 @@ function signDays({
   return records
 }
 
-async function databaseWith(t: TestContext, records: readonly StoredDay[]): Promise<TestDatabase> {
+async function createDatabaseWith(t: TestContext, records: readonly StoredDay[]): Promise<TestDatabase> {
   const database = await createTestDatabase(t)
   const table = openPriceTable(database)
   await table.write(DAYS.flatMap(createDayRows))
@@ -120,19 +120,19 @@ async function verify(database: TestDatabase, options: Partial<DayVerificationOp
 }
 
 const getDayIds = (day: DayNumber) => createDayRows(day).map(({ attestation }) => attestation.id)
-const at = (index: number) => (FIRST + index) as DayNumber
+const getDay = (index: number) => (FIRST + index) as DayNumber
 
 /** From the day after the last one on, a quorum takes four. */
 const FOURTH_SIGNER = {
   members: [...SIGNERS, testSigner(24)].map(({ address }) => ({ signer: address, name: '' })),
   minimum: 4,
-  firstRound: getFirstRoundOfDay(at(12), SETTINGS),
+  firstRound: getFirstRoundOfDay(getDay(12), SETTINGS),
 }
 
 describe('verifying signed days', () => {
   it('finds no problem in an unmodified table, and counts late rows and unsigned days', async (t) => {
-    const database = await databaseWith(t, signDays({ unsigned: at(5) }))
-    const late = priceRow({ ...createDayRows(at(2))[0].attestation.statement, proposer: carol.address })
+    const database = await createDatabaseWith(t, signDays({ unsigned: getDay(5) }))
+    const late = priceRow({ ...createDayRows(getDay(2))[0].attestation.statement, proposer: carol.address })
     await openPriceTable(database).write([late])
     const { networks, faults } = await verify(database)
     assert.deepEqual(faults, [])
@@ -140,14 +140,14 @@ describe('verifying signed days', () => {
     const fourSigners = nextVersion(TEST_CHAIN[0] as SignedVersion, FOURTH_SIGNER, SIGNERS)
     const later = await verify(database, { expected: { versions: [...TEST_CHAIN, fourSigners] } })
     assert.deepEqual(later.found, [['false-record', 11]])
-    const signed = DAYS.filter((day) => day !== at(5))
-    assert.deepEqual(networks, [{ network: NETWORK, signed, unsigned: [at(5)], lateRows: 1 }])
+    const signed = DAYS.filter((day) => day !== getDay(5))
+    assert.deepEqual(networks, [{ network: NETWORK, signed, unsigned: [getDay(5)], lateRows: 1 }])
   })
 
   it('reports the rounds whose rows were deleted, added, replaced, changed or hidden', async (t) => {
-    const database = await databaseWith(t, signDays())
-    const added = priceRow({ ...createDayRows(at(1))[0].attestation.statement, proposer: carol.address })
-    const [[deleted], [changed], [hidden]] = [getDayIds(at(3)), getDayIds(at(4)), getDayIds(at(6))]
+    const database = await createDatabaseWith(t, signDays())
+    const added = priceRow({ ...createDayRows(getDay(1))[0].attestation.statement, proposer: carol.address })
+    const [[deleted], [changed], [hidden]] = [getDayIds(getDay(3)), getDayIds(getDay(4)), getDayIds(getDay(6))]
     await openPriceTable(database).write([added])
     await manipulate(
       database,
@@ -164,7 +164,7 @@ describe('verifying signed days', () => {
       ['changed-rows', 4, [changed]],
       ['excluded-rows', 6, [hidden]],
     ])
-    const { pair, round } = createDayRows(at(3))[0].attestation.statement
+    const { pair, round } = createDayRows(getDay(3))[0].attestation.statement
     assert.deepEqual(faults[1]?.content, { pair, round, ids: [deleted], startMs: round * INTERVAL_MS })
     const fromMs = round * INTERVAL_MS
     assert.deepEqual((await verify(database, { range: { fromMs, toMs: fromMs + 1 } })).found, [found[1]])
@@ -172,18 +172,21 @@ describe('verifying signed days', () => {
 
   it('detects a deleted or changed record, even if later records were adjusted to match', async (t) => {
     const records = signDays()
-    const deleted = await databaseWith(t, records)
-    await manipulate(deleted, `DELETE FROM signed_days WHERE day = ${at(2)}`)
+    const deleted = await createDatabaseWith(t, records)
+    await manipulate(deleted, `DELETE FROM signed_days WHERE day = ${getDay(2)}`)
     assert.deepEqual((await verify(deleted)).found, [['missing-record', 2]])
-    await manipulate(deleted, `UPDATE signed_days SET history_days = (history_days::jsonb - 2) WHERE day >= ${at(10)}`)
+    await manipulate(
+      deleted,
+      `UPDATE signed_days SET history_days = (history_days::jsonb - 2) WHERE day >= ${getDay(10)}`,
+    )
     assert.deepEqual((await verify(deleted)).found, [['false-record', 10]])
 
-    const changed = await databaseWith(t, records)
+    const changed = await createDatabaseWith(t, records)
     await manipulate(
       changed,
-      `UPDATE signed_days SET rounds = rounds - 1 WHERE day = ${at(1)};
-       UPDATE signed_days SET signatures = signatures - 0 WHERE day = ${at(9)};
-       UPDATE signed_days SET end_round = end_round - 1 WHERE day = ${at(11)}`,
+      `UPDATE signed_days SET rounds = rounds - 1 WHERE day = ${getDay(1)};
+       UPDATE signed_days SET signatures = signatures - 0 WHERE day = ${getDay(9)};
+       UPDATE signed_days SET end_round = end_round - 1 WHERE day = ${getDay(11)}`,
     )
     assert.deepEqual((await verify(changed)).found, [
       ['false-record', 9],
@@ -193,35 +196,38 @@ describe('verifying signed days', () => {
   })
 
   it('rejects days that former signers signed after they left', async (t) => {
-    const left = getFirstRoundOfDay(at(4), SETTINGS)
+    const left = getFirstRoundOfDay(getDay(4), SETTINGS)
     const signers = [
       ...FORMER.map(({ address }) => ({ address, fromRound: undefined, toRound: (left - 1) as Round })),
       ...SIGNERS.map(({ address }) => ({ address, fromRound: left, toRound: undefined })),
     ]
     const options = { expected: { signers, minimumSigners: 3 } }
-    const getSigners = (day: DayNumber) => (day < at(3) ? FORMER : SIGNERS)
-    const database = await databaseWith(t, signDays({ unsigned: at(2), getSigners }))
+    const getSigners = (day: DayNumber) => (day < getDay(3) ? FORMER : SIGNERS)
+    const database = await createDatabaseWith(t, signDays({ unsigned: getDay(2), getSigners }))
     assert.deepEqual((await verify(database, options)).found, [])
 
     const forge = (day: DayNumber) =>
       save(openPriceTable(database), signDay(day, toRoundContents([createDayRows(day)[1]]), { signers: FORMER }))
-    await forge(at(2))
+    await forge(getDay(2))
     assert.deepEqual((await verify(database, options)).found, [['false-record', 2]])
-    await manipulate(database, `DELETE FROM signed_days WHERE day IN (${at(1)}, ${at(2)})`)
-    await forge(at(1))
+    await manipulate(database, `DELETE FROM signed_days WHERE day IN (${getDay(1)}, ${getDay(2)})`)
+    await forge(getDay(1))
     const { found, faults } = await verify(database, options)
     assert.deepEqual(found, [['false-record', 9]])
     assert.match(faults[0]?.message ?? '', /up to 2025-01-02: .* replaced/)
   })
 
   it('accepts records by former signers only if a record by current signers contains them', async (t) => {
-    const getSigners = (day: DayNumber) => (day < at(3) ? FORMER : SIGNERS)
-    const database = await databaseWith(t, signDays({ getSigners }))
+    const getSigners = (day: DayNumber) => (day < getDay(3) ? FORMER : SIGNERS)
+    const database = await createDatabaseWith(t, signDays({ getSigners }))
     assert.deepEqual((await verify(database)).found, [])
 
     // The newest ones are deleted, and retired keys sign one in their place.
-    await manipulate(database, `DELETE FROM signed_days WHERE day > ${at(1)}`)
-    await save(openPriceTable(database), signDay(at(9), toRoundContents(createDayRows(at(9))), { signers: FORMER }))
+    await manipulate(database, `DELETE FROM signed_days WHERE day > ${getDay(1)}`)
+    await save(
+      openPriceTable(database),
+      signDay(getDay(9), toRoundContents(createDayRows(getDay(9))), { signers: FORMER }),
+    )
     const { found, faults } = await verify(database)
     assert.deepEqual(
       found,
@@ -231,16 +237,16 @@ describe('verifying signed days', () => {
   })
 
   it('accepts rows by former signers only if a signed day contains them', async (t) => {
-    const [signed, unsigned] = [at(0), at(1)].map((day) => {
+    const [signed, unsigned] = [getDay(0), getDay(1)].map((day) => {
       const { observedAt } = createDayRows(day)[0].attestation.statement
       return priceRow({ observedAt, proposer: FORMER[0]?.address ?? assert.fail() }, FORMER)
     }) as [PriceRow, PriceRow]
-    const first = signDay(at(0), toRoundContents([signed]), { signers: FORMER })
-    const database = await databaseWith(t, [])
+    const first = signDay(getDay(0), toRoundContents([signed]), { signers: FORMER })
+    const database = await createDatabaseWith(t, [])
     await manipulate(database, 'DELETE FROM prices')
     const table = openPriceTable(database)
-    await table.write([signed, unsigned, ...createDayRows(at(8))])
-    for (const day of [first, signDay(at(8), toRoundContents(createDayRows(at(8))), { history: [first] })])
+    await table.write([signed, unsigned, ...createDayRows(getDay(8))])
+    for (const day of [first, signDay(getDay(8), toRoundContents(createDayRows(getDay(8))), { history: [first] })])
       await save(table, day)
     const directory = await temporaryDirectory(t)
     const signers = SIGNERS.map(({ address }) => address).join()
@@ -256,8 +262,8 @@ describe('verifying signed days', () => {
   })
 
   it('summarizes the oldest days if they have no rows, and still lists each round that is missing later', async (t) => {
-    const database = await databaseWith(t, signDays())
-    const deleted = [0, 1, 2, 5].flatMap((index) => getDayIds(at(index)))
+    const database = await createDatabaseWith(t, signDays())
+    const deleted = [0, 1, 2, 5].flatMap((index) => getDayIds(getDay(index)))
     await manipulate(database, `DELETE FROM prices WHERE id IN ('${deleted.join("', '")}')`)
     const directory = await temporaryDirectory(t)
     const cli = (...args: string[]) => runCli(['verify', ...args], { directory, env: { GP_DATABASEURL: database.url } })
@@ -276,10 +282,10 @@ describe('verifying signed days', () => {
 
   it('detects that the newest records and their rows were deleted, by comparing with a node', async (t) => {
     const records = signDays()
-    const database = await databaseWith(t, records)
+    const database = await createDatabaseWith(t, records)
     await manipulate(
       database,
-      `DELETE FROM signed_days WHERE day > ${at(8)}; DELETE FROM prices WHERE round >= ${getFirstRoundOfDay(at(9), SETTINGS)}`,
+      `DELETE FROM signed_days WHERE day > ${getDay(8)}; DELETE FROM prices WHERE round >= ${getFirstRoundOfDay(getDay(9), SETTINGS)}`,
     )
     const directory = await temporaryDirectory(t)
     const cli = (...args: string[]) => runCli(['verify', ...args], { directory, env: { GP_DATABASEURL: database.url } })

@@ -12,7 +12,7 @@ import {
   APART_MS,
   FALSE_ROW_CASES,
   addRow,
-  rowsToFalsify,
+  createRowsToFalsify,
   dropConstraints,
 } from '../../../helpers/db/verify/invalid-rows.ts'
 import { startSilentServer } from '../../../helpers/db/silent-server.ts'
@@ -39,10 +39,10 @@ function openRowReader(database: TestDatabase, { url = database.url }: { readonl
 
 async function verify(source: RowReader, { expected, range }: { expected?: PriceRulesLookup; range?: RowRange } = {}) {
   const found: InvalidRow[] = []
-  const falseRows = (rows: readonly RawRow[]) => findInvalidRows(rows, { ...loadSecp256k1(), expected })
+  const findInvalid = (rows: readonly RawRow[]) => findInvalidRows(rows, { ...loadSecp256k1(), expected })
   const result = await verifyTables({
     source,
-    validate: async (rows) => falseRows(rows),
+    validate: async (rows) => findInvalid(rows),
     concurrency: 2,
     range: range ?? {},
     onInvalidRow: (invalidRow) => found.push(invalidRow),
@@ -50,9 +50,9 @@ async function verify(source: RowReader, { expected, range }: { expected?: Price
   return { found, result }
 }
 
-async function databaseWith(
+async function createDatabaseWith(
   t: TestContext,
-  rows = rowsToFalsify(),
+  rows = createRowsToFalsify(),
 ): Promise<{ database: TestDatabase; reader: RowReader }> {
   const database = await createTestDatabase(t)
   await openPriceTable(database).write(rows)
@@ -61,15 +61,15 @@ async function databaseWith(
 
 describe('verifying the tables', () => {
   it('finds no invalid row in tables written by nodes, including a disputed slot', async (t) => {
-    const { reader } = await databaseWith(t, [...rowsToFalsify(), priceRow({ price: price('77') })])
+    const { reader } = await createDatabaseWith(t, [...createRowsToFalsify(), priceRow({ price: price('77') })])
     const { found, result } = await verify(reader, { expected: EXPECTED })
     assert.deepEqual(found, [])
     assert.deepEqual(result.rows, { prices: FALSE_ROW_CASES.length + 1, equivocations: 1 })
   })
 
   it('finds every kind of invalid row in a table without constraints, and reports no valid row', async (t) => {
-    const rows = rowsToFalsify()
-    const { database, reader } = await databaseWith(t, rows)
+    const rows = createRowsToFalsify()
+    const { database, reader } = await createDatabaseWith(t, rows)
     await dropConstraints(database)
     const places = new Map<string, (typeof FALSE_ROW_CASES)[number]>()
     for (const [index, falseRowCase] of FALSE_ROW_CASES.entries()) {
@@ -89,7 +89,7 @@ describe('verifying the tables', () => {
   })
 
   it('finds invalid rows in the equivocations table', async (t) => {
-    const { database, reader } = await databaseWith(t, [priceRow(), priceRow({ price: price('77') })])
+    const { database, reader } = await createDatabaseWith(t, [priceRow(), priceRow({ price: price('77') })])
     await dropConstraints(database)
     await database.query('UPDATE equivocations SET price = price + 1')
     const { found } = await verify(reader)
@@ -101,7 +101,7 @@ describe('verifying the tables', () => {
 
   it('finds rows that are invalid because of other rows', async (t) => {
     const duplicate = priceRow({ price: price('5') })
-    const { database, reader } = await databaseWith(t, [priceRow()])
+    const { database, reader } = await createDatabaseWith(t, [priceRow()])
     await dropConstraints(database)
     const copy = 'INSERT INTO prices SELECT * FROM prices'
     await database.query(copy)
@@ -125,7 +125,7 @@ describe('verifying the tables', () => {
 
   it('finds rows of unsigned days that excluded_statements wrongly hides or shows', async (t) => {
     const disputed = priceRow({ pair: 'BTC-USD' })
-    const { database, reader } = await databaseWith(t, [
+    const { database, reader } = await createDatabaseWith(t, [
       priceRow(),
       disputed,
       priceRow({ pair: 'BTC-USD', price: price('77') }),
@@ -145,7 +145,7 @@ describe('verifying the tables', () => {
   })
 
   it('reports a network with two intervals, and one without an interval', async (t) => {
-    const { database, reader } = await databaseWith(t, [priceRow()])
+    const { database, reader } = await createDatabaseWith(t, [priceRow()])
     await dropConstraints(database)
     await database.query(`INSERT INTO networks VALUES ('test-network', 300)`)
     assert.deepEqual(
@@ -160,8 +160,8 @@ describe('verifying the tables', () => {
   })
 
   it('filters by time range or network, and always includes rows without these values', async (t) => {
-    const rows = rowsToFalsify().slice(0, 3)
-    const { database, reader } = await databaseWith(t, rows)
+    const rows = createRowsToFalsify().slice(0, 3)
+    const { database, reader } = await createDatabaseWith(t, rows)
     const count = async (range: RowRange): Promise<number> => (await verify(reader, { range })).result.rows.prices
     const second = OBSERVED_AT + APART_MS
     assert.equal(await count({ fromMs: second }), 2)
@@ -178,15 +178,15 @@ describe('verifying the tables', () => {
   })
 
   it('finds rows regardless of the state of indexes', async (t) => {
-    const { database, reader } = await databaseWith(t, [priceRow()])
+    const { database, reader } = await createDatabaseWith(t, [priceRow()])
     await database.query(`UPDATE pg_index SET indisvalid = false WHERE indrelid = 'prices'::regclass`)
     assert.equal((await verify(reader)).result.rows.prices, 1)
   })
 
   it("finds rows that were changed since the last check, no matter how the table's owner changes them", async (t) => {
-    const rows = rowsToFalsify().slice(0, 4)
+    const rows = createRowsToFalsify().slice(0, 4)
     const ids = rows.map(({ attestation }) => attestation.id)
-    const { database, reader } = await databaseWith(t, rows)
+    const { database, reader } = await createDatabaseWith(t, rows)
     const query = { from: { prices: 0, equivocations: 0 }, limit: 10 }
     // Rows count as changed while an older transaction is open, also one of another test in another database.
     const { mark, origin } = await until(async () => {
@@ -194,7 +194,7 @@ describe('verifying the tables', () => {
       const found = await reader.read('prices', { from: 0, to: 10 }, { since: look.mark, limit: 1 })
       return found.length === 0 && look
     }, 'all older transactions have ended')
-    const changed = async (limit = 10): Promise<ReadonlySet<string | null>> => {
+    const readChangedIds = async (limit = 10): Promise<ReadonlySet<string | null>> => {
       const found = await reader.read('prices', { from: 0, to: 10 }, { since: mark, limit })
       return new Set(found.map(({ id }) => id))
     }
@@ -203,11 +203,11 @@ describe('verifying the tables', () => {
     await database.query(`DO $$ BEGIN BEGIN UPDATE prices SET price = 2 WHERE id = '${ids[1]}';
       EXCEPTION WHEN division_by_zero THEN END; END $$`)
     const expected = new Set(ids.slice(0, 2))
-    assert.deepEqual(await changed(), expected)
-    assert.equal((await changed(1)).size, 1)
+    assert.deepEqual(await readChangedIds(), expected)
+    assert.equal((await readChangedIds(1)).size, 1)
     for (const command of ['VACUUM FREEZE prices', 'VACUUM FULL prices']) {
       await database.query(command)
-      assert.deepEqual(await changed(), expected, command)
+      assert.deepEqual(await readChangedIds(), expected, command)
     }
     assert.equal((await reader.findChanges(query)).origin, origin)
     await database.query('CREATE TABLE other (LIKE prices)')
@@ -217,7 +217,7 @@ describe('verifying the tables', () => {
   })
 
   it('fails when rows may be hidden by row-level security, a view or table inheritance', async (t) => {
-    const { database } = await databaseWith(t, [priceRow()])
+    const { database } = await createDatabaseWith(t, [priceRow()])
     const { role, url } = await database.createRole()
     await database.query(`GRANT SELECT ON prices, equivocations, networks TO ${role}`)
     assert.equal((await verify(openRowReader(database, { url }))).result.rows.prices, 1)
@@ -235,7 +235,7 @@ describe('verifying the tables', () => {
     const rows = Array.from({ length: 40 }, (_, index) =>
       priceRow({ observedAt: OBSERVED_AT + index * 600_000, price: price(`${index + 1}`) }),
     )
-    const { database, reader } = await databaseWith(t, rows)
+    const { database, reader } = await createDatabaseWith(t, rows)
     await dropConstraints(database)
     await database.query('UPDATE prices SET price = price + 1 WHERE price::integer % 3 = 0')
     const pool = new ValidationPool({ threads: 2, trusted: DATA })
@@ -256,9 +256,9 @@ describe('verifying the tables', () => {
   })
 
   it('does not report valid rows that are written during the verification', async (t) => {
-    const [first, ...later] = rowsToFalsify(40)
+    const [first, ...later] = createRowsToFalsify(40)
     assert.ok(first)
-    const { database, reader } = await databaseWith(t, [first])
+    const { database, reader } = await createDatabaseWith(t, [first])
     let written = false
     const source: RowReader = {
       ...reader,
@@ -275,7 +275,7 @@ describe('verifying the tables', () => {
 
   it('closes the connection to a server that does not respond, with or without a pending query', async (t) => {
     for (const hasQuery of [false, true]) {
-      const { database } = await databaseWith(t, [priceRow()])
+      const { database } = await createDatabaseWith(t, [priceRow()])
       const server = await startSilentServer(t, database.url)
       const reader = openRowReader(database, { url: server.url })
       await reader.countBlocks()
@@ -287,7 +287,7 @@ describe('verifying the tables', () => {
   })
 
   it('reconnects after a lost connection', async (t) => {
-    const { database, reader } = await databaseWith(t, [priceRow()])
+    const { database, reader } = await createDatabaseWith(t, [priceRow()])
     await reader.countBlocks()
     await database.endOthers()
     assert.equal((await verify(reader)).result.rows.prices, 1)

@@ -20,7 +20,7 @@ import { INTERVAL_MS, alice, bob, carol, dave, price, round } from '../../../hel
 const getRowIds = (rows: readonly PriceRow[]): StatementId[] => rows.map(({ attestation }) => attestation.id)
 
 /** Returns `count` rows, each for a different slot. */
-const manyRows = (count: number): PriceRow[] =>
+const createRows = (count: number): PriceRow[] =>
   Array.from({ length: count }, (_, index) => priceRow({ round: round(index), proposer: alice.address }))
 
 /** What the name of a server has in common with those of its physical copies. */
@@ -37,7 +37,7 @@ describe('reading the statement ids in a range of rounds', () => {
   it("returns the network's ids, with disputed ones listed separately", async (t) => {
     const database = await createTestDatabase(t)
     const table = openPriceTable(database)
-    const rows = manyRows(5)
+    const rows = createRows(5)
     const second = priceRow({ round: round(2), proposer: alice.address, price: price('1') })
     await table.write([...rows, second])
     await openPriceTable(database, { network: 'other' }).write([priceRow({ network: 'other', round: round(2) })])
@@ -75,7 +75,7 @@ describe('reading the statement ids in a range of rounds', () => {
 
   it('fails when the table has a different round length', async (t) => {
     const database = await createTestDatabase(t)
-    await openPriceTable(database).write(manyRows(1))
+    await openPriceTable(database).write(createRows(1))
     const other = openPriceTable(database, { intervalMs: INTERVAL_MS / 2 })
     await assert.rejects(other.readContents(ALL), { code: 'other-interval' })
   })
@@ -135,7 +135,7 @@ describe('writing rows', () => {
 
   it('reports the rows that the database rejects, and writes all others', async (t) => {
     const database = await createTestDatabase(t)
-    const rows = manyRows(9)
+    const rows = createRows(9)
     const invalidate = (at: number, change: Partial<PriceStatement>): void => {
       const { attestation, lastSignedAtMs } = rows[at] ?? assert.fail()
       const invalid: Attestation = { ...attestation, statement: { ...attestation.statement, ...change } }
@@ -210,7 +210,7 @@ describe('writing rows', () => {
     const database = await createTestDatabase(t)
     const counters = new RecordingCounters()
     const table = openPriceTable(database, { counters })
-    await table.write(manyRows(50))
+    await table.write(createRows(50))
     assert.equal(counters.count('gp_sql_statements_total', { statement: 'insert_prices' }), 1)
     assert.equal(counters.count('gp_sql_statements_total', { statement: 'find_holders' }), 0)
   })
@@ -236,7 +236,7 @@ describe('writing rows', () => {
 describe('concurrent writers', () => {
   it('insert every row exactly once, and only one writer reports it as written', async (t) => {
     const database = await createTestDatabase(t)
-    const rows = manyRows(120)
+    const rows = createRows(120)
     const writers = Array.from({ length: 8 }, () => openPriceTable(database))
     const written: StatementId[] = []
     await Promise.all(

@@ -4,7 +4,7 @@ import { ROW_CONSTRAINTS } from '../../../../src/db/write/row-errors.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { getOutcomeKinds, openPriceTable } from '../../../helpers/db/price-tables.ts'
-import { roundThatLasts } from '../../../helpers/cluster/round-length.ts'
+import { chooseLongRoundLength } from '../../../helpers/cluster/round-length.ts'
 import { NodeNetwork, type ObservedNode } from '../../../helpers/cluster/running-node.ts'
 import { price } from '../../../helpers/protocol/statements.ts'
 
@@ -116,19 +116,19 @@ describe('a node whose row needs a missing partition', { timeout: 480_000, concu
       const env = {
         GP_MINIMUMSIGNERCOUNT: '1',
         GP_QUIETPERIOD: '0.1',
-        GP_FETCHPRICEINTERVAL: `${roundThatLasts()}`,
+        GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}`,
         GP_PAIRS: 'ETH-USD,BTC-USD',
         GP_HTTPADDR: '127.0.0.1:0',
       }
       const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 1, env })
       network.coinbase.setPrice('BTC-USD', '60123.45')
       const startRejectedNode = async (): Promise<ObservedNode> => {
-        const started = await network.node('node1')
+        const started = await network.startNode('node1')
         await network.until(() => started.line('warn', /rejects rows: no partition/) ?? false, 'a row is rejected')
         return started
       }
       let node = await startRejectedNode()
-      await network.committed([node], 1)
+      await network.waitForCommits([node], 1)
       if (shouldRestart) {
         await node.stop()
         node = await startRejectedNode()

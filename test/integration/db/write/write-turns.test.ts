@@ -38,7 +38,7 @@ function startWriting(t: TestContext, url: string, { address }: TestSigner): Wri
   return { writer, counters }
 }
 
-function total(nodes: readonly WritingNode[], statement: string): number {
+function countStatements(nodes: readonly WritingNode[], statement: string): number {
   return nodes.reduce((sum, { counters }) => sum + counters.count('gp_sql_statements_total', { statement }), 0)
 }
 
@@ -65,7 +65,7 @@ describe('nodes that share a database', { timeout: 480_000 }, () => {
     const few = rows.slice(0, 5)
     for (const row of few) await settle(nodes, [row])
     assert.equal(await countRows(database), few.length)
-    const writes = total(nodes, 'insert_prices')
+    const writes = countStatements(nodes, 'insert_prices')
     // One per row, or more where a write takes longer than a turn; without write turns, every node would write.
     assert.ok(writes <= (nodes.length * few.length) / 2, `${writes} writes for ${few.length} rows`)
   })
@@ -83,7 +83,7 @@ describe('nodes that share a database', { timeout: 480_000 }, () => {
     const nodes = signers.map((signer) => startWriting(t, url, signer))
     await settle(nodes, rows)
     assert.equal(await countRows(database), rows.length)
-    const writes = total(nodes, 'insert_prices')
+    const writes = countStatements(nodes, 'insert_prices')
     // About one per node; without the check it would be one for each turn of a node, which are 64.
     assert.ok(writes <= 2 * rows.length, `${writes} writes for ${rows.length} rows`)
   })

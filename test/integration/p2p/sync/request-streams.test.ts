@@ -25,7 +25,7 @@ interface SyncNode {
 }
 
 /** A stream of the sync protocol on which a test sends arbitrary data. */
-const rawStream = async ({ node }: SyncNode, to: SyncNode) => {
+const openRawStream = async ({ node }: SyncNode, to: SyncNode) => {
   const [connection] = node.host.getConnections(to.node.host.peerId)
   assert.ok(connection)
   return connection.newStream(SYNC_PROTOCOL.name)
@@ -36,7 +36,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   after(() => network.stop())
 
   async function syncNode(): Promise<SyncNode> {
-    const node = await network.node({ idle: true })
+    const node = await network.startNode({ idle: true })
     const clock = new ManualClock()
     const counters = new RecordingCounters()
     const logger = new RecordingLogger()
@@ -44,7 +44,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   }
 
   /** Two connected nodes; the second responds to requests. */
-  async function pair(handler: RequestHandler): Promise<readonly [SyncNode, SyncNode]> {
+  async function startPair(handler: RequestHandler): Promise<readonly [SyncNode, SyncNode]> {
     const [client, server] = await Promise.all([syncNode(), syncNode()])
     server.streams.serve(handler)
     const connected = new Promise((resolve) => client.streams.onPeer(resolve))
@@ -55,7 +55,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
 
   it('return responses up to the maximum size, and leave no stream open', async () => {
     const response = new Uint8Array(SYNC_PROTOCOL.responseLimit).fill(7)
-    const [client, server] = await pair(async (request, peerId) => {
+    const [client, server] = await startPair(async (request, peerId) => {
       assert.deepEqual([request, peerId], [REQUEST, client.node.peerId])
       return response
     })
@@ -77,7 +77,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   })
 
   it('fail when the peer refuses them, does not support the protocol or is not connected', async () => {
-    const [client, server] = await pair(async () => undefined)
+    const [client, server] = await startPair(async () => undefined)
     await assert.rejects(client.streams.request(server.node.peerId, REQUEST, NO_ABORT), { code: 'broken' })
     assert.equal(server.counters.count('gp_sync_streams_failed_total', { code: 'refused' }), 1)
     const silent = await syncNode()
@@ -90,7 +90,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   })
 
   it('are rejected by their length prefix when too long, and so are responses', async () => {
-    const [client, server] = await pair(async () => new Uint8Array(SYNC_PROTOCOL.responseLimit + 1))
+    const [client, server] = await startPair(async () => new Uint8Array(SYNC_PROTOCOL.responseLimit + 1))
     await assert.rejects(client.streams.request(server.node.peerId, REQUEST, NO_ABORT), { code: 'too-long' })
     const tooLong = new Uint8Array(SYNC_PROTOCOL.requestLimit + 1)
     await assert.rejects(client.streams.request(server.node.peerId, tooLong, NO_ABORT), { code: 'broken' })
@@ -98,8 +98,8 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   })
 
   it('time out when the request is missing or incomplete', async () => {
-    const [client, server] = await pair(async () => REQUEST)
-    const [silent, dripping] = await Promise.all([rawStream(client, server), rawStream(client, server)])
+    const [client, server] = await startPair(async () => REQUEST)
+    const [silent, dripping] = await Promise.all([openRawStream(client, server), openRawStream(client, server)])
     dripping.send(Uint8Array.of(REQUEST.length, 1))
     silent.send(new Uint8Array(0))
     await until(() => server.clock.pending === 2, 'both timeouts are set')
@@ -109,9 +109,9 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   })
 
   it('are limited to a few concurrent streams per connection', async () => {
-    const [client, server] = await pair(async () => REQUEST)
+    const [client, server] = await startPair(async () => REQUEST)
     const streams = await Promise.all(
-      Array.from({ length: 4 * MAX_STREAMS_PER_CONNECTION }, () => rawStream(client, server)).map((opening) =>
+      Array.from({ length: 4 * MAX_STREAMS_PER_CONNECTION }, () => openRawStream(client, server)).map((opening) =>
         opening.catch(() => undefined),
       ),
     )
@@ -122,8 +122,8 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   })
 
   it('time out when the other side does not close its stream after the response', async () => {
-    const [client, server] = await pair(async () => REQUEST)
-    const stream = await rawStream(client, server)
+    const [client, server] = await startPair(async () => REQUEST)
+    const stream = await openRawStream(client, server)
     const messages = createMessageStream(stream, 10)
     await messages.write(REQUEST)
     assert.deepEqual((await messages.read()).slice(), REQUEST)
@@ -134,7 +134,7 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
   })
 
   it('end when the caller aborts them', async () => {
-    const [client, server] = await pair(() => new Promise(() => undefined))
+    const [client, server] = await startPair(() => new Promise(() => undefined))
     const controller = new AbortController()
     const response = client.streams.request(server.node.peerId, REQUEST, controller.signal)
     const reason = new Error('enough')

@@ -6,12 +6,12 @@ import type { SeenNode } from '../../../../src/api/web/dashboard/state/api-types
 import { openStream } from '../../../helpers/api/event-reader.ts'
 import { freePorts } from '../../../helpers/ports.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
-import { rowsOfOneSlot } from '../../../helpers/db/price-history-contract.ts'
+import { createRowsInOneSlot } from '../../../helpers/db/price-history-contract.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { requestWithRetry } from '../../../helpers/api/request-with-retry.ts'
-import { roundThatLasts } from '../../../helpers/cluster/round-length.ts'
-import { prove, tableRows } from '../../../helpers/protocol/row-proof.ts'
+import { chooseLongRoundLength } from '../../../helpers/cluster/round-length.ts'
+import { prove, readTableRows } from '../../../helpers/protocol/row-proof.ts'
 import { type ObservedNode, NodeNetwork } from '../../../helpers/cluster/running-node.ts'
 import { OBSERVED_AT, alice, bob, carol } from '../../../helpers/protocol/statements.ts'
 
@@ -19,7 +19,7 @@ import { OBSERVED_AT, alice, bob, carol } from '../../../helpers/protocol/statem
 const HISTORY = Array.from({ length: 60 }, (_, index) =>
   priceRow({ observedAt: OBSERVED_AT + (index + 1) * 3_600_000 }),
 )
-const SLOT = rowsOfOneSlot(3)
+const SLOT = createRowsInOneSlot(3)
 const SIGNERS = [alice, bob, carol].map(({ address }) => address)
 /** The root of an empty history. */
 const EMPTY_ROOT = '0xe3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'
@@ -29,7 +29,7 @@ async function write(database: TestDatabase, rows: readonly PriceRow[]): Promise
 }
 
 /** How often a comparison of histories with a peer had this outcome. */
-function outcomes({ counters }: ObservedNode, outcome: string): number {
+function countOutcomes({ counters }: ObservedNode, outcome: string): number {
   return counters.count('gp_sync_history_total', { outcome, reason: '' })
 }
 
@@ -49,18 +49,18 @@ describe('synchronization between running nodes', { timeout: 480_000, concurrenc
       // Three of six signers run: two others are enough to check the clock.
       GP_MINIMUMSIGNERCOUNT: '2',
     }
-    await network.bootstrap(env)
-    const late = await network.node('node3', { ...env, GP_DATABASEURL: empty.url, GP_HTTPADDR: '127.0.0.1:0' })
+    await network.startBootstrap(env)
+    const late = await network.startNode('node3', { ...env, GP_DATABASEURL: empty.url, GP_HTTPADDR: '127.0.0.1:0' })
     const url = late.httpUrl ?? assert.fail('the node has no HTTP server')
     const stream = await openStream(t, { url })
     const running = [
-      await network.node('node1', env),
-      await network.node('node2', { ...env, GP_DATABASEURL: there.url }),
+      await network.startNode('node1', env),
+      await network.startNode('node2', { ...env, GP_DATABASEURL: there.url }),
       late,
     ]
-    await network.committed(running, 3)
+    await network.waitForCommits(running, 3)
 
-    const peerIds = new Map(running.map((node) => [network.signer(node.name), node.peerId]))
+    const peerIds = new Map(running.map((node) => [network.getSigner(node.name), node.peerId]))
     const isComplete = ({
       signer,
       received,
@@ -97,10 +97,10 @@ describe('synchronization between running nodes', { timeout: 480_000, concurrenc
       assert.equal(await count('equivocations'), SLOT.length - 1)
       assert.equal(await count('undisputed_prices'), HISTORY.length)
     }
-    const streamed = (): number =>
+    const countStreamed = (): number =>
       stream.events.filter(({ event, data }) => event === 'price' && data.includes(`"proposer":"${alice.address}"`))
         .length
-    await stream.until(() => streamed() === HISTORY.length + 1)
+    await stream.until(() => countStreamed() === HISTORY.length + 1)
     // Rows are read in pages instead of one by one.
     assert.ok(late.counters.count('gp_sql_statements_total', { statement: 'read_prices_of' }) < 10)
   })
@@ -111,22 +111,22 @@ describe('synchronization between running nodes', { timeout: 480_000, concurrenc
       databaseUrl: shared.url,
       signers: 2,
       env: {
-        GP_FETCHPRICEINTERVAL: `${roundThatLasts()}`,
+        GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}`,
         GP_MINIMUMSIGNERCOUNT: '1',
         GP_HISTORY: 'off',
         GP_SYNCINTERVAL: '1',
       },
     })
-    const first = await network.node('node1')
-    await network.committed([first], 1)
+    const first = await network.startNode('node1')
+    await network.waitForCommits([first], 1)
     // Without a price source it publishes nothing that would cause others to publish this round again.
-    const late = await network.node('node2', {
+    const late = await network.startNode('node2', {
       GP_BOOTSTRAPADDR: first.address,
       GP_DATABASEURL: own.url,
       GP_PRICEURL: `http://127.0.0.1:${await freePorts(1)}/`,
     })
-    await network.committed([late], 1)
-    const [rows, expected] = [await tableRows(own.url), await tableRows(shared.url)]
+    await network.waitForCommits([late], 1)
+    const [rows, expected] = [await readTableRows(own.url), await readTableRows(shared.url)]
     assert.deepEqual(
       rows.map(({ id }) => id),
       expected.map(({ id }) => id),
@@ -140,9 +140,12 @@ describe('synchronization between running nodes', { timeout: 480_000, concurrenc
     await write(database, HISTORY.slice(0, 10))
     const env = { GP_SIGNERS: SIGNERS.join(','), GP_SYNCINTERVAL: '1' }
     const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env })
-    const first = await network.node('one')
-    const nodes = [first, await network.node('two', { GP_BOOTSTRAPADDR: first.address })]
-    await network.until(() => nodes.every((node) => outcomes(node, 'shared') >= 2), 'each has compared its history')
+    const first = await network.startNode('one')
+    const nodes = [first, await network.startNode('two', { GP_BOOTSTRAPADDR: first.address })]
+    await network.until(
+      () => nodes.every((node) => countOutcomes(node, 'shared') >= 2),
+      'each has compared its history',
+    )
     for (const { counters } of nodes) {
       for (const statement of ['history_leaves', 'history_attestations'])
         assert.equal(counters.count('gp_sql_statements_total', { statement }), 0, statement)

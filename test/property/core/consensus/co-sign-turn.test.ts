@@ -7,15 +7,15 @@ import type { StatementId } from '../../../../src/protocol/statement.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 import { round } from '../../../helpers/protocol/statements.ts'
 
-const hex = (bytes: number): fc.Arbitrary<string> =>
+const arbitraryHex = (bytes: number): fc.Arbitrary<string> =>
   fc.uint8Array({ minLength: bytes, maxLength: bytes }).map((value) => `0x${Buffer.from(value).toString('hex')}`)
 
 describe('co-sign turns', () => {
   it('let as many signers as fit in the set sign immediately, and all others later, for any signer set and statement', () => {
     fc.assert(
       fc.property(
-        hex(32),
-        fc.uniqueArray(hex(20), { minLength: 1, maxLength: 80 }),
+        arbitraryHex(32),
+        fc.uniqueArray(arbitraryHex(20), { minLength: 1, maxLength: 80 }),
         fc.integer({ min: 1, max: 64 }),
         (id, addresses, maximumSigners) => {
           const entries = addresses.map((address) => {

@@ -18,9 +18,9 @@ describe('the deadline queue', () => {
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const queue = new DeadlineQueue<string>()
         const expected = new Map<string, number>()
-        const earliestMs = () => (expected.size === 0 ? undefined : Math.min(...expected.values()))
+        const getEarliestMs = () => (expected.size === 0 ? undefined : Math.min(...expected.values()))
         const takeDue = (nowMs: number): boolean => {
-          const dueMs = earliestMs()
+          const dueMs = getEarliestMs()
           const taken = queue.popDue(nowMs)
           if (dueMs === undefined || dueMs > nowMs) {
             assert.equal(taken, undefined)
@@ -42,9 +42,9 @@ describe('the deadline queue', () => {
           } else {
             takeDue(one.atMs)
           }
-          assert.equal(queue.getNextDeadlineMs(), earliestMs())
+          assert.equal(queue.getNextDeadlineMs(), getEarliestMs())
         }
-        while (takeDue(Number.POSITIVE_INFINITY)) assert.equal(queue.getNextDeadlineMs(), earliestMs())
+        while (takeDue(Number.POSITIVE_INFINITY)) assert.equal(queue.getNextDeadlineMs(), getEarliestMs())
         assert.equal(queue.getNextDeadlineMs(), undefined)
       }),
       { numRuns: 500 },

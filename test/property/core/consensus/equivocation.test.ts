@@ -29,10 +29,10 @@ describe('equivocation detection', () => {
           node.receive(attestation)
           for (const signer of attestation.signatures.keys()) signers.add(signer)
           await node.until(index * waitMs)
-          for (const { row } of node.commits()) node.settle(row.attestation.id)
+          for (const { row } of node.getCommits()) node.settle(row.attestation.id)
         }
         const [first = new Set<string>(), second = new Set<string>()] = signed
-        const found = node.equivocations()
+        const found = node.getEquivocations()
         const both = [...first].filter((signer) => second.has(signer))
         assert.deepEqual(found.map((proof): string => proof.signer).toSorted(), both.toSorted())
         const ids = statements.map(digest).toSorted()

@@ -6,7 +6,7 @@ import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { PriceStatement } from '../../../../src/protocol/statement.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 import { OBSERVED_AT, statement, testSigners } from '../../../helpers/protocol/statements.ts'
-import { networkSettings } from '../../../helpers/core/test-driver.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 
 const OPTIONS = { numRuns: 300 }
 /** The guarantee assumes that honest proposals arrive within this time. */
@@ -24,7 +24,7 @@ const rounds = fc
   .integer({ min: 4, max: SIGNERS.length })
   .chain((size) => fc.record({ size: fc.constant(size), quorum: fc.integer({ min: 3, max: size - 1 }) }))
   .chain(({ size, quorum }) => {
-    const settings = { ...networkSettings(SIGNERS.slice(0, size)), minimumSigners: quorum }
+    const settings = { ...createSettings(SIGNERS.slice(0, size)), minimumSigners: quorum }
     const faulty = countToleratedFaults(settings, round)
     const toStatement = (index: number, { price, delayMs }: { price: bigint; delayMs: number }) =>
       statement({
@@ -103,11 +103,11 @@ describe('the range check', () => {
   })
 
   it('tolerates the documented number of faulty signers', () => {
-    const tolerated = (quorum: number, size: number) =>
-      countToleratedFaults({ ...networkSettings(SIGNERS.slice(0, size)), minimumSigners: quorum }, round)
-    assert.deepEqual([tolerated(1, 1), tolerated(2, 3), tolerated(3, 3)], [0, 0, 0])
-    assert.deepEqual([tolerated(3, 4), tolerated(3, 6), tolerated(4, 5)], [1, 1, 1])
-    assert.deepEqual([tolerated(5, 7), tolerated(9, 13)], [2, 4])
+    const countTolerated = (quorum: number, size: number) =>
+      countToleratedFaults({ ...createSettings(SIGNERS.slice(0, size)), minimumSigners: quorum }, round)
+    assert.deepEqual([countTolerated(1, 1), countTolerated(2, 3), countTolerated(3, 3)], [0, 0, 0])
+    assert.deepEqual([countTolerated(3, 4), countTolerated(3, 6), countTolerated(4, 5)], [1, 1, 1])
+    assert.deepEqual([countTolerated(5, 7), countTolerated(9, 13)], [2, 4])
     assert.equal(countToleratedFaults({ minimumSigners: 3, signers: createSignerSet([]) }, round), 1)
   })
 })

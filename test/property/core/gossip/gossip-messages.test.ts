@@ -29,7 +29,7 @@ import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
 import { MAX_PAIRS } from '../../../../src/protocol/network.ts'
 import { MAX_REPORTED_PEERS, MAX_REPORTED_SIGNERS } from '../../../../src/protocol/status.ts'
 import { loadReferenceType, readSchema } from '../../../helpers/p2p/message-schemas.ts'
-import { cpuTimeMs } from '../../../helpers/cpu-time.ts'
+import { getCpuTimeMs } from '../../../helpers/cpu-time.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 })
@@ -43,8 +43,8 @@ const text = fc.oneof(
   fc.string({ unit: fc.anyCharacter, maxLength: 64 }),
   fc.constant('\uFEFFETH-USD'),
 )
-const bytes = (maxLength: number) => fc.uint8Array({ maxLength })
-const hex = (maxLength: number) => bytes(maxLength).map(toHex)
+const arbitraryBytes = (maxLength: number) => fc.uint8Array({ maxLength })
+const arbitraryHex = (maxLength: number) => arbitraryBytes(maxLength).map(toHex)
 /** Numbers of a status; status-message.test.ts has larger ones. */
 const whole = fc.oneof(
   fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
@@ -59,12 +59,12 @@ const plain = { noNullPrototype: true } as const
 const anyAttestation: fc.Arbitrary<WireAttestation> = fc.record(
   {
     pair: text,
-    price: bytes(16),
+    price: arbitraryBytes(16),
     round: uint64,
     observedAt: uint64,
     source: text,
-    proposer: bytes(20),
-    signatures: fc.array(bytes(65), { maxLength: 4 }),
+    proposer: arbitraryBytes(20),
+    signatures: fc.array(arbitraryBytes(65), { maxLength: 4 }),
   },
   plain,
 )
@@ -82,7 +82,7 @@ const anyWireConstants: fc.Arbitrary<WireConstants> = fc.record(
     maximumSigners: uint32,
     maxDeviation: uint64,
     signerCount: uint32,
-    signersHash: hex(40),
+    signersHash: arbitraryHex(40),
   },
   plain,
 )
@@ -93,14 +93,14 @@ const anyWireReport: fc.Arbitrary<WireReport> = fc.record(
     clockKnown: fc.boolean(),
     clockOffsetMs: signedWhole,
     received: fc.array(
-      fc.record({ signer: hex(24) as fc.Arbitrary<Address>, statements: whole, signatures: whole }, plain),
+      fc.record({ signer: arbitraryHex(24) as fc.Arbitrary<Address>, statements: whole, signatures: whole }, plain),
       {
         maxLength: 4,
       },
     ),
     outbox: whole,
     lastCommittedAtMs: whole,
-    historyRoot: hex(40),
+    historyRoot: arbitraryHex(40),
   },
   plain,
 )
@@ -109,24 +109,24 @@ const anyWireStatus: fc.Arbitrary<WireStatus> = fc.record(
     version: uint32,
     network: text,
     peerId: text,
-    instance: hex(20),
+    instance: arbitraryHex(20),
     sequence: whole,
     sentAt: whole,
     agent: text,
     constants: anyWireConstants,
-    signature: bytes(70),
+    signature: arbitraryBytes(70),
     report: anyWireReport,
   },
   plain,
 )
 const anyWireRefusal: fc.Arbitrary<WireRefusal> = fc.record(
   {
-    statement: bytes(40),
+    statement: arbitraryBytes(40),
     reason: text,
-    ownPrice: bytes(20),
-    signedInstead: bytes(40),
+    ownPrice: arbitraryBytes(20),
+    signedInstead: arbitraryBytes(40),
     refusedAt: uint64,
-    signature: bytes(70),
+    signature: arbitraryBytes(70),
   },
   plain,
 )
@@ -295,7 +295,7 @@ const group = (field: number): number => (field << 3) | 3
 /** Decoding the longest message takes a few milliseconds; this limit detects quadratic or worse behaviour. */
 const TIME_LIMIT_MS = 2_000
 
-function suite<T>(name: string, codec: Codec<T>): void {
+function testCodec<T>(name: string, codec: Codec<T>): void {
   const { any, full, encode, decode, limit, fields, inner, kept, type, asInSchema = (message) => message } = codec
 
   /** The message, or undefined when the bytes are malformed; any other exception fails the test. */
@@ -337,14 +337,18 @@ function suite<T>(name: string, codec: Codec<T>): void {
   describe(`decoding untrusted bytes as ${name}`, () => {
     it('returns a message or a malformed-message error for random bytes', () => {
       fc.assert(
-        fc.property(bytes(2_048), (data) => void decodeIfValid(data)),
+        fc.property(arbitraryBytes(2_048), (data) => void decodeIfValid(data)),
         { numRuns: 200 },
       )
     })
 
     it('returns a message or a malformed-message error for modified messages', () => {
       const data = encode(full)
-      const edit = fc.record({ at: fc.nat({ max: data.length }), deleteCount: fc.nat({ max: 3 }), inserted: bytes(3) })
+      const edit = fc.record({
+        at: fc.nat({ max: data.length }),
+        deleteCount: fc.nat({ max: 3 }),
+        inserted: arbitraryBytes(3),
+      })
       fc.assert(
         fc.property(fc.array(edit, { minLength: 1, maxLength: 6 }), (edits) => {
           const mutated = [...data]
@@ -365,31 +369,35 @@ function suite<T>(name: string, codec: Codec<T>): void {
       assert.equal(cutBetweenFields.length, fields)
     })
 
-    const inside = (...data: readonly number[]) => Uint8Array.of((inner.message << 3) | 2, data.length, ...data)
+    const wrapInInnerMessage = (...data: readonly number[]) =>
+      Uint8Array.of((inner.message << 3) | 2, data.length, ...data)
     const malformed: Readonly<Record<string, Uint8Array>> = {
       'nested groups': new Uint8Array(limit).fill(group(15)),
-      'a group inside': inside(group(12), group(12) + 1),
+      'a group inside': wrapInInnerMessage(group(12), group(12) + 1),
       'an end-group tag without a start': Uint8Array.of(group(15) + 1),
       'field number 0': Uint8Array.of(0, 0),
-      'field number 0 inside': inside(0, 0),
+      'field number 0 inside': wrapInInnerMessage(0, 0),
       'wire type 6': Uint8Array.of((15 << 3) | 6, 0),
       'wire type 7': Uint8Array.of((15 << 3) | 7, 0),
       'a length beyond the end': Uint8Array.of((15 << 3) | 2, 0xff, 0xff, 0xff, 0xff, 0x0f),
       'a string of 4 GB': Uint8Array.of((2 << 3) | 2, 0xff, 0xff, 0xff, 0xff, 0x0f, 65),
       'an unterminated varint': new Uint8Array(limit).fill(0xff),
       'an unterminated varint in an unknown field': new Uint8Array(limit).fill(0xff).fill(15 << 3, 0, 1),
-      'a 64-bit number cut off after one byte': inside(inner.uint64 << 3, 0xff),
-      'a 64-bit number cut off after four bytes': inside(inner.uint64 << 3, 0xff, 0xff, 0xff, 0xff),
-      'a 64-bit number cut off after nine bytes': inside(inner.uint64 << 3, ...new Uint8Array(9).fill(0xff)),
+      'a 64-bit number cut off after one byte': wrapInInnerMessage(inner.uint64 << 3, 0xff),
+      'a 64-bit number cut off after four bytes': wrapInInnerMessage(inner.uint64 << 3, 0xff, 0xff, 0xff, 0xff),
+      'a 64-bit number cut off after nine bytes': wrapInInnerMessage(
+        inner.uint64 << 3,
+        ...new Uint8Array(9).fill(0xff),
+      ),
       'an overlong UTF-8 encoding': Uint8Array.of((2 << 3) | 2, 2, 0xc1, 0x85),
-      'an unpaired surrogate': inside((inner.text << 3) | 2, 3, 0xed, 0xa0, 0x80),
+      'an unpaired surrogate': wrapInInnerMessage((inner.text << 3) | 2, 3, 0xed, 0xa0, 0x80),
     }
 
     for (const [what, data] of Object.entries(malformed)) {
       it(`rejects ${what}`, () => {
-        const startedMs = cpuTimeMs()
+        const startedMs = getCpuTimeMs()
         assert.ok(decodeIfValid(data) === undefined, 'was decoded')
-        assert.ok(cpuTimeMs() - startedMs < TIME_LIMIT_MS)
+        assert.ok(getCpuTimeMs() - startedMs < TIME_LIMIT_MS)
       })
     }
 
@@ -399,9 +407,9 @@ function suite<T>(name: string, codec: Codec<T>): void {
         [(2 << 3) | 2, 0],
         [(15 << 3) | 2, 0],
       ].map((fieldBytes) => Uint8Array.from(fieldBytes))) {
-        const startedMs = cpuTimeMs()
+        const startedMs = getCpuTimeMs()
         assert.ok(decodeIfValid(Buffer.alloc(limit, field)))
-        assert.ok(cpuTimeMs() - startedMs < TIME_LIMIT_MS)
+        assert.ok(getCpuTimeMs() - startedMs < TIME_LIMIT_MS)
       }
     })
   })
@@ -477,9 +485,9 @@ function withMore(value: unknown, more: object): unknown {
   return { ...(Object.fromEntries(fields) as object), ...more }
 }
 
-suite('prices', prices)
-suite('status', status)
-suite('refusals', refusals)
+testCodec('prices', prices)
+testCodec('status', status)
+testCodec('refusals', refusals)
 
 function withPairs(count: number): WireStatus {
   const pairs = Array.from({ length: count }, () => 'A-B')

@@ -6,10 +6,10 @@ import type { MessageType } from '../../../../src/lib/protobuf.ts'
 import { RefusalMessage, encodeRefusalMessage } from '../../../../src/p2p/notices/refusal-message.ts'
 import { StatusMessage, encodeStatusMessage } from '../../../../src/p2p/notices/status-message.ts'
 import { loadReferenceType } from '../../../helpers/p2p/message-schemas.ts'
-import { cpuTimeMs } from '../../../helpers/cpu-time.ts'
+import { getCpuTimeMs } from '../../../helpers/cpu-time.ts'
 import { attestFake as attest } from '../../../helpers/core/test-engine.ts'
 import * as fc from '../../../helpers/fast-check.ts'
-import { SIGNER_PEER, message } from '../../../helpers/core/test-inbox.ts'
+import { SIGNER_PEER, encodeMessage } from '../../../helpers/core/test-inbox.ts'
 import {
   type TestNotices,
   REFUSED,
@@ -34,7 +34,7 @@ const CASES: Readonly<Record<string, Case>> = {
   prices: {
     type: 'PriceMessage',
     encoding: PriceMessage,
-    valid: message([attest(statement(), alice, bob), attest(statement({ pair: 'BTC-USD' }), carol)].slice(0, 1), {
+    valid: encodeMessage([attest(statement(), alice, bob), attest(statement({ pair: 'BTC-USD' }), carol)].slice(0, 1), {
       attempt: 3,
     }),
     receive: ({ inbox }, data) => inbox.receive(data),
@@ -107,40 +107,43 @@ for (const [what, testCase] of Object.entries(CASES)) {
   })
 }
 
-const VALID = message([attest(statement(), alice)])
+const VALID = encodeMessage([attest(statement(), alice)])
 
 function group(field: number): readonly number[] {
   return [(field << 3) | 3, (field << 3) | 4]
 }
 
-function nested(depth: number): readonly number[] {
+function createNestedGroups(depth: number): readonly number[] {
   return [...new Uint8Array(depth).fill((15 << 3) | 3), ...new Uint8Array(depth).fill((15 << 3) | 4)]
 }
 
 /** The validation code of a message with these bytes appended. */
-async function codeWith(wire: Uint8Array, groups: readonly number[] | Uint8Array): Promise<string> {
+async function validateWithSuffix(wire: Uint8Array, groups: readonly number[] | Uint8Array): Promise<string> {
   const result = await createTestNotices().inbox.receive(Uint8Array.from([...wire, ...groups]))
   return result.kind === 'accept' ? 'new' : result.code
 }
 
 describe('a price message with a protobuf group', () => {
   it('has the same validation code as without the group if it is invalid anyway', async () => {
-    assert.equal(await codeWith(VALID, group(15)), 'encoding')
-    assert.equal(await codeWith(message([]), group(15)), 'malformed')
-    assert.equal(await codeWith(VALID, group(15).slice(0, 1)), 'malformed')
-    assert.equal(await codeWith(VALID, group(15).slice(1)), 'malformed')
-    assert.equal(await codeWith(VALID, [(15 << 3) | 3, (14 << 3) | 4]), 'malformed')
-    assert.equal(await codeWith(message([attest(statement(), alice)], { version: 2 }), group(15)), 'version')
+    assert.equal(await validateWithSuffix(VALID, group(15)), 'encoding')
+    assert.equal(await validateWithSuffix(encodeMessage([]), group(15)), 'malformed')
+    assert.equal(await validateWithSuffix(VALID, group(15).slice(0, 1)), 'malformed')
+    assert.equal(await validateWithSuffix(VALID, group(15).slice(1)), 'malformed')
+    assert.equal(await validateWithSuffix(VALID, [(15 << 3) | 3, (14 << 3) | 4]), 'malformed')
+    assert.equal(
+      await validateWithSuffix(encodeMessage([attest(statement(), alice)], { version: 2 }), group(15)),
+      'version',
+    )
   })
 
   it('is validated quickly for any depth and number of groups', async () => {
     const room = MAX_PRICE_MESSAGE_BYTES - VALID.length
-    const startedMs = cpuTimeMs()
-    assert.equal(await codeWith(VALID, nested(100)), 'encoding')
-    assert.equal(await codeWith(VALID, nested(101)), 'malformed')
+    const startedMs = getCpuTimeMs()
+    assert.equal(await validateWithSuffix(VALID, createNestedGroups(100)), 'encoding')
+    assert.equal(await validateWithSuffix(VALID, createNestedGroups(101)), 'malformed')
     const many = Array.from({ length: Math.floor(room / 2) }, () => group(15)).flat()
-    assert.equal(await codeWith(VALID, many), 'encoding')
-    assert.equal(await codeWith(VALID, new Uint8Array(room).fill((15 << 3) | 3)), 'malformed')
-    assert.ok(cpuTimeMs() - startedMs < 2_000)
+    assert.equal(await validateWithSuffix(VALID, many), 'encoding')
+    assert.equal(await validateWithSuffix(VALID, new Uint8Array(room).fill((15 << 3) | 3)), 'malformed')
+    assert.ok(getCpuTimeMs() - startedMs < 2_000)
   })
 })

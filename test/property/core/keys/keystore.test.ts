@@ -5,7 +5,7 @@ import { KeyError } from '../../../../src/core/keys/key-error.ts'
 import { type PrivateKey, decryptKeystore } from '../../../../src/core/keys/keystore.ts'
 import { SecretValue } from '../../../../src/lib/secret-value.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
-import { cpuTimeMs } from '../../../helpers/cpu-time.ts'
+import { getCpuTimeMs } from '../../../helpers/cpu-time.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 
 /** Much weaker than a secure setting, so that a hundred keystores are fast. */
@@ -34,7 +34,7 @@ async function expectKeyError(keystore: unknown, secret: string): Promise<KeyErr
 }
 
 /** Hexadecimal bytes with the lowest bit of one byte flipped. */
-function flipped(hex: string, at: number): string {
+function flipBit(hex: string, at: number): string {
   const bytes = Buffer.from(hex, 'hex')
   const place = at % bytes.length
   bytes.writeUInt8(bytes.readUInt8(place) ^ 1, place)
@@ -69,8 +69,8 @@ describe('keystores', () => {
     const { crypto } = sealed
     await fc.assert(
       fc.asyncProperty(fc.constantFrom('ciphertext', 'mac', 'salt'), fc.nat({ max: 31 }), async (part, at) => {
-        const kdfparams = { ...crypto.kdfparams, salt: flipped(crypto.kdfparams.salt, at) }
-        const modified = part === 'salt' ? { ...crypto, kdfparams } : { ...crypto, [part]: flipped(crypto[part], at) }
+        const kdfparams = { ...crypto.kdfparams, salt: flipBit(crypto.kdfparams.salt, at) }
+        const modified = part === 'salt' ? { ...crypto, kdfparams } : { ...crypto, [part]: flipBit(crypto[part], at) }
         assert.equal((await expectKeyError({ ...sealed, crypto: modified }, 'right')).code, 'wrong-password')
       }),
       { numRuns: 25 },
@@ -119,10 +119,10 @@ describe('keystores', () => {
     await fc.assert(
       fc.asyncProperty(excessive, async (cost) => {
         const kdfparams = { ...crypto.kdfparams, ...cost }
-        const startMs = cpuTimeMs()
+        const startMs = getCpuTimeMs()
         const { code } = await expectKeyError({ ...sealed, crypto: { ...crypto, kdfparams } }, 'right')
         assert.equal(code, 'damaged')
-        assert.ok(cpuTimeMs() - startMs < TIME_LIMIT_MS)
+        assert.ok(getCpuTimeMs() - startMs < TIME_LIMIT_MS)
       }),
       { numRuns: 100 },
     )

@@ -59,7 +59,7 @@ describe('row validation', () => {
         fc.pre(text[place] !== character)
         const changed = `${text.slice(0, place)}${character}${text.slice(place + 1)}`
         // Another encoding of the same JSON is the same value, which the database prints in one way only.
-        fc.pre(column !== 'signData' || !sameJson(text, changed))
+        fc.pre(column !== 'signData' || !isSameJson(text, changed))
         assert.notDeepEqual(findProblemCodes({ ...row, [column]: changed }), [])
       }),
       { numRuns: 100 },
@@ -114,7 +114,7 @@ describe('row validation', () => {
   })
 })
 
-function sameJson(a: string, b: string): boolean {
+function isSameJson(a: string, b: string): boolean {
   try {
     return JSON.stringify(JSON.parse(a)) === JSON.stringify(JSON.parse(b))
   } catch {

@@ -25,9 +25,9 @@ import { encodeUnusually } from '../../../helpers/core/unusual-encodings.ts'
 import { seededRandom } from '../../../helpers/seeded-random.ts'
 
 const plain = { noNullPrototype: true } as const
-const hex = (length: number) => fc.uint8Array({ minLength: length, maxLength: length }).map(toHex)
-const id = hex(32) as fc.Arbitrary<StatementId>
-const address = hex(20) as fc.Arbitrary<Address>
+const arbitraryHex = (length: number) => fc.uint8Array({ minLength: length, maxLength: length }).map(toHex)
+const id = arbitraryHex(32) as fc.Arbitrary<StatementId>
+const address = arbitraryHex(20) as fc.Arbitrary<Address>
 const day = fc.integer({ min: 0, max: 2 ** 32 - 1 }).map((number) => number as UtcDay)
 const untilMs = fc.oneof(
   fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
@@ -38,7 +38,7 @@ const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: 
 const kind = <const Kind extends string>(name: Kind) => fc.constant(name)
 
 const anyRequest: fc.Arbitrary<SyncRequest> = fc.oneof(
-  fc.record({ kind: kind('summary'), range: optional(range), mark: optional(hex(16)) }, plain),
+  fc.record({ kind: kind('summary'), range: optional(range), mark: optional(arbitraryHex(16)) }, plain),
   fc.record({ kind: kind('pending'), after: optional(id) }, plain),
   fc.record({ kind: kind('content'), ids: fc.array(id, { maxLength: MAX_IDS_PER_REQUEST }) }, plain),
   fc.record({ kind: kind('days'), range }, plain),
@@ -49,8 +49,11 @@ const anyResponse: fc.Arbitrary<SyncResponse> = fc.oneof(
   fc.record({ kind: kind('refused'), code: fc.string({ maxLength: 20 }) }, plain),
   fc
     .tuple(
-      fc.record({ kind: kind('summary'), pending: hex(32), shared: fc.boolean(), mark: optional(hex(16)) }, plain),
-      optional(fc.record({ range, root: hex(32) }, plain)),
+      fc.record(
+        { kind: kind('summary'), pending: arbitraryHex(32), shared: fc.boolean(), mark: optional(arbitraryHex(16)) },
+        plain,
+      ),
+      optional(fc.record({ range, root: arbitraryHex(32) }, plain)),
     )
     .map(([summary, history]) => Object.assign(summary, { range: history?.range, root: history?.root })),
   fc.record(
@@ -70,7 +73,7 @@ const anyResponse: fc.Arbitrary<SyncResponse> = fc.oneof(
   fc.record(
     {
       kind: kind('days'),
-      days: fc.array(fc.record({ day, hash: hex(32), leaves: day.map(Number) }, plain), { maxLength: 5 }),
+      days: fc.array(fc.record({ day, hash: arbitraryHex(32), leaves: day.map(Number) }, plain), { maxLength: 5 }),
       more: fc.boolean(),
     },
     plain,
@@ -103,10 +106,10 @@ const codecs = [
   },
 ]
 
-const ids = (count: number) =>
+const createIds = (count: number) =>
   Array.from({ length: count }, (_, index) => `0x${index.toString(16).padStart(64, '0')}` as StatementId)
 
-const encodeRequestFor = (count: number) => encodeSyncRequest({ kind: 'attestations', ids: ids(count) }, NETWORK)
+const encodeRequestFor = (count: number) => encodeSyncRequest({ kind: 'attestations', ids: createIds(count) }, NETWORK)
 
 describe('sync messages', () => {
   it('round-trip requests through encoding and decoding', () => {
@@ -185,22 +188,22 @@ describe('sync messages', () => {
   const whole: Readonly<Record<string, (count: number) => SyncResponse>> = {
     [`pending ${MAX_PENDING_PER_PAGE}`]: (count) => ({
       kind: 'pending',
-      entries: ids(count).map((one) => ({ id: one, signers })),
+      entries: createIds(count).map((one) => ({ id: one, signers })),
       more: true,
     }),
     [`days ${MAX_DAYS_PER_PAGE}`]: (count) => ({
       kind: 'days',
-      days: ids(count).map((hash, index) => ({ day: (2 ** 31 + index) as UtcDay, hash, leaves: 2 ** 31 })),
+      days: createIds(count).map((hash, index) => ({ day: (2 ** 31 + index) as UtcDay, hash, leaves: 2 ** 31 })),
       more: true,
     }),
     [`leaves ${MAX_LEAVES_PER_PAGE}`]: (count) => ({
       kind: 'leaves',
-      leaves: ids(count).map((one) => ({ id: one, disputed: true })),
+      leaves: createIds(count).map((one) => ({ id: one, disputed: true })),
       more: true,
     }),
     [`statements ${MAX_IDS_PER_REQUEST}`]: (count) => ({
       kind: 'statements',
-      messages: ids(count).map(() => new Uint8Array(4_608)),
+      messages: createIds(count).map(() => new Uint8Array(4_608)),
     }),
   }
   for (const [name, response] of Object.entries(whole)) {
@@ -218,7 +221,7 @@ describe('sync messages', () => {
     assert.ok(encodeRequestFor(MAX_IDS_PER_REQUEST).length <= SYNC_PROTOCOL.requestLimit)
     assert.deepEqual(decodeRequest(encodeRequestFor(MAX_IDS_PER_REQUEST)), {
       kind: 'attestations',
-      ids: ids(MAX_IDS_PER_REQUEST),
+      ids: createIds(MAX_IDS_PER_REQUEST),
     })
     assert.equal(decodeRequest(encodeRequestFor(MAX_IDS_PER_REQUEST + 1)), 'malformed')
   })

@@ -72,9 +72,9 @@ describe('a browser peer', () => {
     const change = { members: [...staying, { signer: dave.address, name: 'lima' }], firstRound: 10 }
     const versions = [first, nextVersion(first, change, founders)].map(toSignedVersionJson)
     const { settings } = new TrustedNetwork({ pin: first.id, network: known, versions })
-    const linesAt = (round: number): ReadonlySet<string> => new Set(formatSignerList(settings, round as Round))
-    assert.deepEqual(linesAt(9), new Set([alice.address, bob.address, carol.address]))
-    assert.deepEqual(linesAt(10), new Set([bob.address, carol.address, `${dave.address} lima`]))
+    const getLinesAt = (round: number): ReadonlySet<string> => new Set(formatSignerList(settings, round as Round))
+    assert.deepEqual(getLinesAt(9), new Set([alice.address, bob.address, carol.address]))
+    assert.deepEqual(getLinesAt(10), new Set([bob.address, carol.address, `${dave.address} lima`]))
   })
 
   it('trusts settings that match the pinned hash, and later versions that their signers agree on', () => {

@@ -82,7 +82,7 @@ describe('a table of payments', () => {
 
   it('is read in every encoding', async () => {
     const text = 'Datum;Menge;Währung\r\n03.11.2026 14:05;1,5;ETH\r\n14.11.2026 09:30;-0,25;ETH\r\n'
-    const wide = (isLittle: boolean): Uint8Array => {
+    const encodeUtf16 = (isLittle: boolean): Uint8Array => {
       const view = new DataView(new ArrayBuffer(2 * text.length + 2))
       Array.from(`\u{feff}${text}`, (character, index) => view.setUint16(2 * index, character.charCodeAt(0), isLittle))
       return new Uint8Array(view.buffer)
@@ -91,9 +91,9 @@ describe('a table of payments', () => {
       Buffer.from(`\u{feff}${text}`),
       Buffer.from(text, 'latin1'),
       Buffer.from(text.replace('ä', '\x8a'), 'latin1'),
-      wide(true),
-      wide(false),
-      wide(true).subarray(2),
+      encodeUtf16(true),
+      encodeUtf16(false),
+      encodeUtf16(true).subarray(2),
     ]
     for (const file of files) {
       const { payments, columns } = await read(file, berlin)

@@ -11,7 +11,7 @@ import {
   type SampleFileName,
   VERSION,
   getSampleFile,
-  paymentsOfDay,
+  createPaymentsProof,
 } from '../../../helpers/addons/receipts/price-files.ts'
 import {
   alice,
@@ -232,7 +232,7 @@ describe('the inputs that nobody signs', () => {
       /2026-01-05.* \(not signed\)\n.*UTC\+01:00 \(not signed\)$/,
     )
 
-    const winterInJune = { ...paymentsOfDay('Europe/Berlin'), offsets: [{ from: 0, offset: HOUR_MS }] }
+    const winterInJune = { ...createPaymentsProof('Europe/Berlin'), offsets: [{ from: 0, offset: HOUR_MS }] }
     const shifted = createMomentsPage(winterInJune, { nowMs: 0 })
     assert.match(shifted, />2025-06-30 13:00:05<\/span> <small[^>]*>UTC\+01:00</)
     assert.match(await listUnsigned(shifted), /differs from this computer's time zone data/)
@@ -248,7 +248,7 @@ describe('the inputs that nobody signs', () => {
     ]
     for (const change of changes) {
       assert.throws(
-        () => createMomentsPage({ ...paymentsOfDay(), ...change }, { nowMs: 0 }),
+        () => createMomentsPage({ ...createPaymentsProof(), ...change }, { nowMs: 0 }),
         /time zone|offsets|never|date/,
       )
     }

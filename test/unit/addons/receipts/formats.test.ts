@@ -14,7 +14,7 @@ import {
   SAMPLE_FILE_NAMES,
   VERSION,
   getSampleFile,
-  paymentsOfDay,
+  createPaymentsProof,
 } from '../../../helpers/addons/receipts/price-files.ts'
 import { alice, attest, bob, carol, dave, price, statement } from '../../../helpers/protocol/statements.ts'
 
@@ -78,7 +78,7 @@ describe('a new proof file', () => {
   })
 
   it('carries fields of a proof that the template does not know, without displaying them', async () => {
-    const proof = { ...paymentsOfDay(), future: 'invisible </script> data' }
+    const proof = { ...createPaymentsProof(), future: 'invisible </script> data' }
     const html = createMomentsPage(proof, { nowMs: 0 })
     assert.deepEqual(JSON.parse(findBlocks(html).get('moments') ?? ''), JSON.parse(JSON.stringify(proof)))
     assert.equal(html.split('invisible').length, 2)
@@ -94,7 +94,7 @@ describe('a new proof file', () => {
   })
 
   it('leaves out an invalid signature that a dishonest node appended to a record', async () => {
-    const proof = paymentsOfDay()
+    const proof = createPaymentsProof()
     const invalid = listSignatures(attest(statement(), dave).signatures)
     const signed = proof.signed.map(({ record, signatures }) => ({ record, signatures: signatures.concat(invalid) }))
     const html = createMomentsPage({ ...proof, signed }, { nowMs: 0 })

@@ -8,7 +8,7 @@ import { getVerdict } from '../../../helpers/addons/receipts/check-files.ts'
 import { VERSION } from '../../../helpers/addons/receipts/price-files.ts'
 import { proveByDay } from '../../../helpers/protocol/signed-days.ts'
 import { alice, attest, bob, carol, dave, price, statement, testSigner } from '../../../helpers/protocol/statements.ts'
-import { committed, startApi } from '../../../helpers/api/test-api.ts'
+import { createCommittedRow, startApi } from '../../../helpers/api/test-api.ts'
 import { nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 
 interface StoredData {
@@ -24,7 +24,7 @@ const SIGNED = attest(statement(), ...SIGNERS)
 async function requestReceipt(t: TestContext, data: StoredData) {
   const { attestation = SIGNED, excluded = false, signedDay, versions = [] } = data
   const { request, table } = await startApi(t)
-  table.rows = [committed(0, { attestation, excluded })]
+  table.rows = [createCommittedRow(0, { attestation, excluded })]
   table.findDayProof = async () => signedDay
   table.listVersions = async () => versions.map(toSignedVersionJson)
   return request(`/v1/prices/${attestation.id}/receipt`)

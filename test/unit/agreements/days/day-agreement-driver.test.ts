@@ -82,11 +82,11 @@ class DayNode implements DayTable, DaySigningHistory {
       getSigningHistoryStartMs: () => this.signingHistoryStartMs,
       settings: this.#settings,
     })
-    this.driver.start(this.#streams())
+    this.driver.start(this.#createStreams())
     return this.driver
   }
 
-  #streams(): RequestStreams {
+  #createStreams(): RequestStreams {
     const find = (peerId: string): DayNode | undefined => this.#others.find(({ signer }) => signer.address === peerId)
     return {
       peers: () => this.#others.filter((node) => node !== this && node.handler).map(({ signer }) => signer.address),
@@ -157,7 +157,7 @@ const SETTINGS: SettingsByRound = createFixedSettings({
 })
 
 /** A complete record with a single round. */
-function signedDay(
+function createSignedDay(
   day: number,
   signers: readonly TestSigner[],
   history: readonly UnsignedDay[] = [],
@@ -201,12 +201,12 @@ const MINUTE_MS = 60_000
 
 /** Runs nodes until this time. Before the last hour they work for a minute in each quarter of an hour, and are busy otherwise. */
 async function runTo(clock: ManualClock, day: number): Promise<void> {
-  const leftMs = (): number => (FIRST_DAY + day) * DAY_MS - clock.now().wallMs
-  while (leftMs() > 90 * MINUTE_MS) {
+  const getRemainingMs = (): number => (FIRST_DAY + day) * DAY_MS - clock.now().wallMs
+  while (getRemainingMs() > 90 * MINUTE_MS) {
     clock.compute(59 * MINUTE_MS)
     await clock.advance(MINUTE_MS)
   }
-  await clock.advance(leftMs())
+  await clock.advance(getRemainingMs())
   // Signatures are exchanged in several steps.
   for (let turn = 0; turn < 20; turn++) await clock.settle()
 }
@@ -314,9 +314,9 @@ describe('DayAgreementDriver', () => {
     }
     const computeRecord = async (node: DayNode) => {
       const statements = await node.readStatementsBetween(FIRST_ROUND, (FIRST_ROUND + DAY_MS / INTERVAL_MS) as Round)
-      const ids = (round: number) => statements.find((statement) => statement.round === round)?.ids ?? []
+      const getIds = (round: number) => statements.find((statement) => statement.round === round)?.ids ?? []
       const rounds = Array.from({ length: DAY_MS / INTERVAL_MS }, (_, index) => (FIRST_ROUND + index) as Round)
-      const contents = rounds.map((round) => ({ pair: 'ETH-USD', round, ids: ids(round) }))
+      const contents = rounds.map((round) => ({ pair: 'ETH-USD', round, ids: getIds(round) }))
       return createUnsignedDay({ network: 'test-network', day }, contents, []).id
     }
 
@@ -431,10 +431,10 @@ describe('DayAgreementDriver', () => {
 
   it('replaces records by former signers that later records do not contain, and signs nothing until then', async (t) => {
     const { nodes, clock } = startNodes(t, 4, 9.5)
-    const first = signedDay(FIRST_DAY - 2, RETIRED)
-    const newest = signedDay(FIRST_DAY + 8, SIGNERS, [first])
+    const first = createSignedDay(FIRST_DAY - 2, RETIRED)
+    const newest = createSignedDay(FIRST_DAY + 8, SIGNERS, [first])
     const rounds = [{ pair: 'ETH-USD', round: 1 as Round, ids: [createStatementId(7)] }]
-    const forged = signedDay(FIRST_DAY - 2, RETIRED, [], rounds)
+    const forged = createSignedDay(FIRST_DAY - 2, RETIRED, [], rounds)
     for (const node of nodes) {
       await node.driver.stop()
       for (const day of [forged, newest]) node.stored.set(day.record.day, day)
@@ -464,7 +464,7 @@ describe('DayAgreementDriver', () => {
   ]) {
     it(`keeps signing when ${having} of ${count} signers have a record whose signers have all left`, async (t) => {
       const { nodes, clock } = startNodes(t, count, 9.5)
-      const former = signedDay(FIRST_DAY - 2, RETIRED)
+      const former = createSignedDay(FIRST_DAY - 2, RETIRED)
       const first = former.record.day
       nodes.push(new DayNode(clock, RETIRED[0] as TestSigner, nodes))
       for (const node of [...nodes.slice(0, having), ...nodes.slice(-1)]) {
@@ -537,7 +537,7 @@ describe('DayAgreementDriver', () => {
     const [node] = nodes as [DayNode]
     await node.driver.stop()
     const days: StoredDay[] = []
-    for (let day = FIRST_DAY; day < FIRST_DAY + 40; day++) days.push(signedDay(day, SIGNERS, days.slice(0, -7)))
+    for (let day = FIRST_DAY; day < FIRST_DAY + 40; day++) days.push(createSignedDay(day, SIGNERS, days.slice(0, -7)))
     for (const day of days) node.stored.set(day.record.day, day)
     node.start()
     await runTo(clock, 40.51)
@@ -625,8 +625,9 @@ describe('DayAgreementDriver', () => {
     const { nodes, clock } = startNodes(t, 1)
     const [node] = nodes as [DayNode]
     await runTo(clock, 1.5)
-    const size = async (): Promise<number> => (await node.handler?.(encodeMessage({}), 'peer'))?.length ?? assert.fail()
-    const before = await size()
+    const measureResponseSize = async (): Promise<number> =>
+      (await node.handler?.(encodeMessage({}), 'peer'))?.length ?? assert.fail()
+    const before = await measureResponseSize()
     const [, member] = SIGNERS as [TestSigner, TestSigner]
     const [stranger] = RETIRED as [TestSigner]
     const id = createStatementId(1) as string as DayRecordId
@@ -637,12 +638,12 @@ describe('DayAgreementDriver', () => {
     const days = Array.from({ length: 100 }, (_, index) => FIRST_DAY + 1 + index)
     const announcements = [...days.map((day) => announce(member, day)), announce(stranger, FIRST_DAY)]
     await node.handler?.(encodeMessage({ announcements }), 'peer')
-    assert.equal(await size(), before)
+    assert.equal(await measureResponseSize(), before)
     // As many as the largest network can have.
     const one = announce(member, FIRST_DAY)
     const most = Array.from({ length: 64 * 32 * 7 }, () => one)
     await node.handler?.(encodeMessage({ announcements: most }), 'peer')
-    assert.ok((await size()) > before)
+    assert.ok((await measureResponseSize()) > before)
   })
 
   it('rejects a past record that former signers sign today', async (t) => {
@@ -653,17 +654,17 @@ describe('DayAgreementDriver', () => {
       await clock.advance(1_000)
       await clock.settle()
     }
-    await send(signedDay(FIRST_DAY - 100, RETIRED))
+    await send(createSignedDay(FIRST_DAY - 100, RETIRED))
     assert.deepEqual(listStoredDays(node), [])
     // A day that can still be signed, in two parts.
-    const recent = signedDay(FIRST_DAY - 2, RETIRED)
+    const recent = createSignedDay(FIRST_DAY - 2, RETIRED)
     for (const signer of RETIRED) {
-      const part = toSignedDayJson(signedDay(FIRST_DAY - 2, [signer]))
+      const part = toSignedDayJson(createSignedDay(FIRST_DAY - 2, [signer]))
       await node.handler?.(encodeMessage({ incomplete: [part] }), 'peer')
     }
     await send(recent)
     assert.deepEqual([listStoredDays(node), node.driver.getSignedDays()], [[], []])
-    await send(signedDay(FIRST_DAY - 1, SIGNERS.slice(1)))
+    await send(createSignedDay(FIRST_DAY - 1, SIGNERS.slice(1)))
     assert.deepEqual(listStoredDays(node), [-1])
   })
 

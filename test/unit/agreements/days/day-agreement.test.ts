@@ -17,7 +17,7 @@ const SIGNATURE = new Uint8Array(65)
 /** How long four signers take to choose a record. */
 const CHOICE_MS = 2 * STEP_MS
 
-function dayWith(day: number, statement: number, history: readonly UnsignedDay[] = []): UnsignedDay {
+function createDay(day: number, statement: number, history: readonly UnsignedDay[] = []): UnsignedDay {
   const id = `0x${statement.toString(16).padStart(64, '0')}` as StatementId
   const contents = [{ pair: 'ETH-USD', round: 1 as Round, ids: [id] }]
   return createUnsignedDay(
@@ -82,7 +82,7 @@ function announce(agreement: DayAgreement, { id, record }: UnsignedDay, ...signe
 describe('DayAgreement', () => {
   it('accepts up to 32 distinct announcements per signer and day, until the day is complete', () => {
     const agreement = createAgreement()
-    const records = Array.from({ length: 33 }, (_, index) => dayWith(100, index))
+    const records = Array.from({ length: 33 }, (_, index) => createDay(100, index))
     const [first, last] = [records[0] ?? assert.fail(), records[32] ?? assert.fail()]
     assert.equal(announce(agreement, first, STRANGER), false)
     for (const record of records.slice(0, 32)) assert.equal(announce(agreement, record, BOB), true)
@@ -96,7 +96,7 @@ describe('DayAgreement', () => {
 
   it('signs a record that enough signers have announced, choosing the lowest id if there are several', () => {
     const agreement = createAgreement()
-    const records = [dayWith(100, 1), dayWith(100, 2)] as const
+    const records = [createDay(100, 1), createDay(100, 2)] as const
     for (const record of records) {
       assert.deepEqual(agreement.getNextTask([record], 0), { kind: 'announce', day: record })
       announce(agreement, record, OWN, BOB)
@@ -113,34 +113,34 @@ describe('DayAgreement', () => {
   })
 
   it('signs a record without waiting only if that record is permitted and no other can be completed', () => {
-    const [own, other] = [dayWith(100, 1), dayWith(100, 2)]
-    const taskAfter = (announcers: readonly Address[], signers: readonly Address[], signed: UnsignedDay[] = []) => {
+    const [own, other] = [createDay(100, 1), createDay(100, 2)]
+    const getTaskAfter = (announcers: readonly Address[], signers: readonly Address[], signed: UnsignedDay[] = []) => {
       const agreement = createAgreement(signed)
       perform(agreement, [own])
       announce(agreement, other, ...announcers)
       agreement.addSignatures(complete(other, signers))
       return agreement.getNextTask([own], 0)
     }
-    assert.deepEqual(taskAfter(OTHERS, [BOB, CAROL]), { kind: 'sign', day: other })
-    assert.equal(taskAfter(OTHERS, [BOB]), undefined)
-    assert.equal(taskAfter([BOB, CAROL], [BOB, CAROL]), undefined, 'two dishonest signers cannot make a record up')
-    assert.equal(taskAfter(OTHERS, [BOB, CAROL], [own]), undefined, 'it never signs two records')
+    assert.deepEqual(getTaskAfter(OTHERS, [BOB, CAROL]), { kind: 'sign', day: other })
+    assert.equal(getTaskAfter(OTHERS, [BOB]), undefined)
+    assert.equal(getTaskAfter([BOB, CAROL], [BOB, CAROL]), undefined, 'two dishonest signers cannot make a record up')
+    assert.equal(getTaskAfter(OTHERS, [BOB, CAROL], [own]), undefined, 'it never signs two records')
   })
 
   it('signs nothing for a day on which it is not a signer, or that others have completed', () => {
-    const day = dayWith(100, 1)
+    const day = createDay(100, 1)
     const observer = createAgreement([], STRANGER)
     announce(observer, day, BOB, CAROL, DAVE)
     assert.equal(observer.getNextTask([day], 0), undefined)
     const agreement = createAgreement()
     agreement.addSignatures(complete(day))
-    assert.equal(agreement.getNextTask([dayWith(100, 2)], 0), undefined)
+    assert.equal(agreement.getNextTask([createDay(100, 2)], 0), undefined)
   })
 
   it('accepts signatures only from signers, once each, and for at most four records per day', () => {
     const agreement = createAgreement()
     const sign = (statement: number, ...signers: readonly Address[]): boolean =>
-      agreement.addSignatures(complete(dayWith(100, statement), signers))
+      agreement.addSignatures(complete(createDay(100, statement), signers))
     assert.deepEqual([sign(1, STRANGER), sign(1, BOB), sign(1, BOB), sign(1, BOB, CAROL)], [false, true, false, true])
     assert.deepEqual(
       [2, 3, 4, 5].map((statement) => sign(statement, BOB)),
@@ -156,7 +156,7 @@ describe('DayAgreement', () => {
 
   it('sorts earlier records by day, regardless of when they were completed', () => {
     const agreement = createAgreement()
-    for (const day of [3, 1, 2]) agreement.addSignatures(complete(dayWith(day, day)))
+    for (const day of [3, 1, 2]) agreement.addSignatures(complete(createDay(day, day)))
     assert.deepEqual(
       agreement.getAncestors(10 as DayNumber)?.map(({ day }) => day),
       [1, 2],
@@ -165,30 +165,30 @@ describe('DayAgreement', () => {
 
   it('reports silent signers, and signers whose record differs from the majority', () => {
     const agreement = createAgreement()
-    announce(agreement, dayWith(100, 1), OWN)
-    announce(agreement, dayWith(100, 2), BOB)
-    agreement.addSignatures(complete(dayWith(100, 2), [CAROL]))
+    announce(agreement, createDay(100, 1), OWN)
+    announce(agreement, createDay(100, 2), BOB)
+    agreement.addSignatures(complete(createDay(100, 2), [CAROL]))
     assert.deepEqual(agreement.getMissingSigners(100 as DayNumber, SIGNERS), { silent: [DAVE], differing: [OWN] })
     assert.deepEqual(agreement.getMissingSigners(99 as DayNumber, SIGNERS), { silent: SIGNERS, differing: [] })
   })
 
   it('still signs other days when disputes keep changing the rows of one day', () => {
     const agreement = createAgreement()
-    const other = dayWith(101, 0)
-    for (let change = 0; change < 50; change++) perform(agreement, [dayWith(100, change)])
+    const other = createDay(101, 0)
+    for (let change = 0; change < 50; change++) perform(agreement, [createDay(100, change)])
     for (const signer of OTHERS) {
       agreement.addAnnouncement({ day: other.record.day, id: other.id, signer, signature: SIGNATURE })
     }
-    perform(agreement, [dayWith(100, 50), other])
+    perform(agreement, [createDay(100, 50), other])
     assert.deepEqual([agreement.hasSigned(100 as DayNumber), agreement.hasSigned(101 as DayNumber)], [false, true])
   })
 
   it('postpones recreating a lost signature while earlier records are also missing', () => {
-    const first = complete(dayWith(1, 1))
-    const signed = dayWith(9, 2, [first])
+    const first = complete(createDay(1, 1))
+    const signed = createDay(9, 2, [first])
     const agreement = createAgreement()
     agreement.recordSigned(signed)
-    perform(agreement, [dayWith(9, 3)])
+    perform(agreement, [createDay(9, 3)])
     assert.deepEqual(agreement.getPending(10 as DayNumber).days, [])
     agreement.addSignatures(first)
     perform(agreement, [signed])
@@ -199,7 +199,7 @@ describe('DayAgreement', () => {
   })
 
   it('abandons a record that was completed only on this node when a later record omits it', () => {
-    const [late, later, newest] = [dayWith(1, 1), dayWith(9, 2), dayWith(10, 3, [dayWith(1, 1)])].map((day) =>
+    const [late, later, newest] = [createDay(1, 1), createDay(9, 2), createDay(10, 3, [createDay(1, 1)])].map((day) =>
       complete(day),
     ) as [SignedDay, SignedDay, SignedDay]
     const agreement = createAgreement()
@@ -218,9 +218,9 @@ describe('DayAgreement', () => {
   })
 
   it('replaces a record by former signers that the newest record does not contain', () => {
-    const [first, forged] = [complete(dayWith(1, 1), OTHERS), complete(dayWith(1, 7), OTHERS)]
-    const second = complete(dayWith(2, 2))
-    const newest = complete(dayWith(10, 3, [first, second]))
+    const [first, forged] = [complete(createDay(1, 1), OTHERS), complete(createDay(1, 7), OTHERS)]
+    const second = complete(createDay(2, 2))
+    const newest = complete(createDay(10, 3, [first, second]))
     const table = [forged, second, newest]
     const agreement = createAgreement()
     assert.equal(agreement.restore(table), false)
@@ -235,9 +235,9 @@ describe('DayAgreement', () => {
   })
 
   it('restores the records that the newest one contains without computing each history', () => {
-    const first = complete(dayWith(1, 1))
-    const second = complete(dayWith(9, 2, [first]))
-    const newest = complete(dayWith(17, 3, [first, second]))
+    const first = complete(createDay(1, 1))
+    const second = complete(createDay(9, 2, [first]))
+    const newest = complete(createDay(17, 3, [first, second]))
     const agreement = createAgreement()
     const unread = {
       ...second,
@@ -250,8 +250,8 @@ describe('DayAgreement', () => {
   })
 
   it('accepts a record signed only by former signers once a later record contains it', () => {
-    const [first, later] = [complete(dayWith(1, 1), OTHERS), complete(dayWith(8, 2))]
-    const newest = complete(dayWith(9, 3, [first]))
+    const [first, later] = [complete(createDay(1, 1), OTHERS), complete(createDay(8, 2))]
+    const newest = complete(createDay(9, 3, [first]))
     const agreement = createAgreement()
     agreement.addSignatures(later)
     agreement.addSignatures(first)
@@ -262,18 +262,18 @@ describe('DayAgreement', () => {
   })
 
   it('waits for a record signed only by former signers, and accepts it once current signers confirm it', () => {
-    const former = complete(dayWith(1, 1), OTHERS)
+    const former = complete(createDay(1, 1), OTHERS)
     const { day } = former.record
-    const confirmedBy = (signer: Address) => ({ day, id: former.id, signer, signature: SIGNATURE })
+    const createConfirmation = (signer: Address) => ({ day, id: former.id, signer, signature: SIGNATURE })
     const agreement = createAgreement()
     assert.equal(agreement.addSignatures(former), false)
     assert.deepEqual([agreement.getCompleteDays(), agreement.getUnconfirmedDays(9 as DayNumber)], [[], [1]])
     assert.deepEqual([agreement.getAncestors(8 as DayNumber), agreement.getAncestors(9 as DayNumber)], [[], undefined])
     assert.deepEqual(agreement.getConfirmedAncestors(9 as DayNumber), [])
-    assert.equal(agreement.addConfirmation(confirmedBy(OTHERS[0] as Address)), false)
+    assert.equal(agreement.addConfirmation(createConfirmation(OTHERS[0] as Address)), false)
     assert.equal(agreement.addSignatures(former), false)
-    assert.equal(agreement.addConfirmation(confirmedBy(OWN)), true)
-    assert.equal(agreement.addConfirmation(confirmedBy(OWN)), false)
+    assert.equal(agreement.addConfirmation(createConfirmation(OWN)), true)
+    assert.equal(agreement.addConfirmation(createConfirmation(OWN)), false)
     assert.equal(agreement.addSignatures(former), true)
     for (const history of [agreement.getAncestors(9 as DayNumber), agreement.getConfirmedAncestors(9 as DayNumber)]) {
       assert.deepEqual(history, [former.record])
@@ -281,8 +281,8 @@ describe('DayAgreement', () => {
   })
 
   it('needs only the ids of earlier records, which it gets from its disk or from peers', () => {
-    const [first, second] = [dayWith(1, 1), dayWith(2, 2)]
-    const newest = complete(dayWith(10, 3, [first, second]))
+    const [first, second] = [createDay(1, 1), createDay(2, 2)]
+    const newest = complete(createDay(10, 3, [first, second]))
     const peer = createAgreement()
     assert.equal(peer.restore([complete(second), newest]), false)
     assert.deepEqual(peer.getUnknownDays(), [1])
@@ -299,20 +299,20 @@ describe('DayAgreement', () => {
   })
 
   it("sends a peer only the earlier records that the peer's own records do not prove", () => {
-    const days = [dayWith(1, 1)]
-    for (let day = 2; day <= 20; day++) days.push(dayWith(day, day, days.slice(0, Math.max(0, day - 8))))
+    const days = [createDay(1, 1)]
+    for (let day = 2; day <= 20; day++) days.push(createDay(day, day, days.slice(0, Math.max(0, day - 8))))
     const agreement = createAgreement()
     assert.equal(agreement.restore(days.map((day) => complete(day))), true)
-    const sent = (has: readonly number[]): unknown =>
+    const getSentHistory = (has: readonly number[]): unknown =>
       agreement.getAncestorsForPeer([19, 20] as DayNumber[], has as DayNumber[]).map(({ day }) => day)
-    assert.deepEqual(sent([]), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
-    assert.deepEqual(sent([3, 17]), [10, 11, 12])
+    assert.deepEqual(getSentHistory([]), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
+    assert.deepEqual(getSentHistory([3, 17]), [10, 11, 12])
   })
 
   it('requests earlier records from nodes that do not send them automatically', () => {
-    const former = complete(dayWith(1, 1), OTHERS)
-    const second = complete(dayWith(2, 2))
-    const newest = complete(dayWith(10, 3, [former, second]))
+    const former = complete(createDay(1, 1), OTHERS)
+    const second = complete(createDay(2, 2))
+    const newest = complete(createDay(10, 3, [former, second]))
     const agreement = createAgreement()
     assert.equal(agreement.addSignatures(newest), true)
     assert.deepEqual([agreement.getCompleteDays(), agreement.getUnknownDays()], [[], [1, 2]])
@@ -325,8 +325,8 @@ describe('DayAgreement', () => {
   })
 
   it('rejects a record whose list of history days differs from the one it was signed with', () => {
-    const [first, second] = [complete(dayWith(1, 1)), complete(dayWith(2, 2))]
-    const newest = complete(dayWith(10, 3, [first]))
+    const [first, second] = [complete(createDay(1, 1)), complete(createDay(2, 2))]
+    const newest = complete(createDay(10, 3, [first]))
     for (const historyDays of [[], [2], [1, 2]] as DayNumber[][]) {
       const agreement = createAgreement()
       assert.equal(agreement.restore([first, second]), true)

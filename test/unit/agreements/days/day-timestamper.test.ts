@@ -9,7 +9,7 @@ import { encodeTimestampRequest } from '../../../../src/protocol/timestamps/time
 import { defer } from '../../../helpers/defer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { sampleDays } from '../../../helpers/db/verify/sample-archive.ts'
+import { createSampleDays } from '../../../helpers/db/verify/sample-archive.ts'
 import {
   type TimeStampAuthority,
   WITHOUT_OPENSSL,
@@ -19,7 +19,7 @@ import {
 import { until } from '../../../helpers/until.ts'
 
 const FIRST = 20_000
-const { days: DAYS } = sampleDays({ first: FIRST, count: 14, hasPair: (_, round) => round % 144 === 0 })
+const { days: DAYS } = createSampleDays({ first: FIRST, count: 14, hasPair: (_, round) => round % 144 === 0 })
 const CURVE = { curve: 'P-256' }
 
 /** Pauses are over at once. */
@@ -33,7 +33,7 @@ class ImpatientClock extends ManualClock {
 }
 
 /** Changes a byte of a request, counted from its end. */
-const changed = (place: number) => (request: Uint8Array) => request.with(-place, (request.at(-place) ?? 0) ^ 1)
+const changeByte = (place: number) => (request: Uint8Array) => request.with(-place, (request.at(-place) ?? 0) ^ 1)
 
 interface Setting {
   readonly servers: readonly string[]
@@ -133,8 +133,8 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
   })
 
   const FAULTS = {
-    'the wrong nonce': { change: changed(4), reason: /another request/ },
-    'the wrong hash': { change: changed(20), reason: /different data/ },
+    'the wrong nonce': { change: changeByte(4), reason: /another request/ },
+    'the wrong hash': { change: changeByte(20), reason: /different data/ },
     'an unknown root': { isUnknown: true, reason: /Local Trust GmbH is not a trusted authority.*GP_TIMESTAMPROOTS/ },
     'an expired certificate': { days: -1, reason: /expired/ },
     'a clock that is an hour ahead': { behindMs: HOUR_MS, reason: /clocks is wrong/ },

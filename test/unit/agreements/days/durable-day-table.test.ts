@@ -18,11 +18,11 @@ import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.t
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { alice, round, testCurve } from '../../../helpers/protocol/statements.ts'
-import { networkSettings } from '../../../helpers/core/test-driver.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 
-const settings = createFixedSettings(networkSettings([alice]))
+const settings = createFixedSettings(createSettings([alice]))
 
-async function signedDay(number: number): Promise<StoredDay> {
+async function createSignedDay(number: number): Promise<StoredDay> {
   const day = number as DayNumber
   const rounds = [{ pair: 'ETH-USD', round: getFirstRoundOfDay(day, settings), ids: [] }]
   const computed = createUnsignedDay({ network: settings.network, day }, rounds, [])
@@ -56,7 +56,7 @@ it('rewrites signed days that the database has lost, and computes no record whil
     countMissing: async () => missing,
     settings,
   })
-  const known = await Promise.all([20_000, 20_001, 20_020].map(signedDay))
+  const known = await Promise.all([20_000, 20_001, 20_020].map(createSignedDay))
   for (const day of known) await days.saveDay(day, { from: round(0), before: round(1) })
   saved.clear()
   completeDays.save(20_019 as DayNumber, { record: 'damaged' })

@@ -52,19 +52,19 @@ it('the record of a day is computed one quiet period and one minute after its la
 it('the record of a day on which the pairs change matches the one that earlier releases sign', async () => {
   const day = (Date.UTC(2025, 0, 2) / DAY_MS) as DayNumber
   const [added, removed] = [day * 144 + 50, day * 144 + 100]
-  const pairsAt = (round: number): readonly string[] => {
+  const getPairsAt = (round: number): readonly string[] => {
     return round < added ? ['ETH-USD'] : round < removed ? ['ETH-USD', 'BTC-USD'] : ['BTC-USD']
   }
   const settings = {
     ...createFixedSettings(SETTINGS),
-    at: (round: Round) => ({ ...SETTINGS, network: 'mixed', pairs: pairsAt(round) }),
+    at: (round: Round) => ({ ...SETTINGS, network: 'mixed', pairs: getPairsAt(round) }),
     network: 'mixed',
   }
   const table = {
     async readStatementsBetween(from: Round, before: Round) {
       const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
       return rounds.flatMap((round) =>
-        pairsAt(round).map((pair) => ({ pair, source: 'coinbase', round, ids: [createStatementId(round, pair)] })),
+        getPairsAt(round).map((pair) => ({ pair, source: 'coinbase', round, ids: [createStatementId(round, pair)] })),
       )
     },
   }

@@ -89,15 +89,15 @@ async function runAttack(seed: number, signerCount: number, dishonestCount: numb
   const lastSent = new Map<Signer, string>()
   const attacked = new Set<Signer>()
   const getNowMs = () => scheduler.nowUs / 1_000
-  const after = (delayMs: number, task: () => void) => scheduler.after(Math.ceil(delayMs * 1_000), task)
+  const schedule = (delayMs: number, task: () => void) => scheduler.after(Math.ceil(delayMs * 1_000), task)
 
   function update(node: Signer): void {
     node.act(getNowMs())
     const choiceInMs = node.agreement.getNextChoiceTimeMs(getNowMs()) - getNowMs()
     if (choiceInMs < Infinity && !attacked.has(node)) {
       attacked.add(node)
-      after(choiceInMs + 1, () => update(node))
-      for (let delayMs = choiceInMs; delayMs > 1; delayMs -= STEP_MS) after(delayMs - 1, () => lie(node))
+      schedule(choiceInMs + 1, () => update(node))
+      for (let delayMs = choiceInMs; delayMs > 1; delayMs -= STEP_MS) schedule(delayMs - 1, () => lie(node))
     }
 
     const { announcements, endorsements, days } = node.agreement.getPending(TODAY)
@@ -106,7 +106,7 @@ async function runAttack(seed: number, signerCount: number, dishonestCount: numb
     if (lastSent.get(node) === state) return
     lastSent.set(node, state)
     for (const peer of nodes) {
-      after((random() * STEP_MS) / 2.1, () => {
+      schedule((random() * STEP_MS) / 2.1, () => {
         for (const announcement of announcements) peer.agreement.addAnnouncement(announcement)
         for (const endorsement of endorsements) peer.agreement.addEndorsement(endorsement)
         for (const record of complete === undefined ? days : [complete]) peer.agreement.addSignatures(record)
@@ -128,12 +128,12 @@ async function runAttack(seed: number, signerCount: number, dishonestCount: numb
   for (const node of nodes) {
     const records = [...RECORDS.filter(() => random() < 0.7), HIGH]
     for (const [index, record] of records.entries()) {
-      after((index + random()) * STEP_MS, () => {
+      schedule((index + random()) * STEP_MS, () => {
         node.computed = record
         update(node)
       })
     }
-    after(drawInteger(random, 0, 6 * STEP_MS), () => lie(node))
+    schedule(drawInteger(random, 0, 6 * STEP_MS), () => lie(node))
   }
 
   await scheduler.run(20 * STEP_MS * 1_000)

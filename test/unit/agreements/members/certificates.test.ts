@@ -22,7 +22,7 @@ import {
   approveAsDave,
 } from '../../../helpers/agreements/members/attacked-drivers.ts'
 import { alice, bob, testCurve } from '../../../helpers/protocol/statements.ts'
-import { approvalBy, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { createApproval, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 
 const [second, repeat] = [2, 3].map((number) =>
   nextVersion(FIRST, { deviation: 9, number, firstRound: number }, HONEST),
@@ -30,7 +30,7 @@ const [second, repeat] = [2, 3].map((number) =>
 
 function certify(parent: SignedVersion, { number = 5, deviation = 1 } = {}): Certificate {
   const change = { ...getVersionChange(parent.version), deviation }
-  const approvals = HONEST.map((signer) => approvalBy(signer, { parent, change, number }))
+  const approvals = HONEST.map((signer) => createApproval(signer, { parent, change, number }))
   return { ...nextVersion(parent, { ...change, number, firstRound: 100 }, []), approvals, ancestors: [] }
 }
 

@@ -11,21 +11,21 @@ const signers = testSigners(12)
 const founders = signers.slice(0, 4)
 const first = firstVersion(founders.map((signer) => [signer, '']))
 const ROUNDS_PER_DAY = DAY_MS / first.version.interval
-const dayRound = (day: number): Round => (day * ROUNDS_PER_DAY) as Round
+const getFirstRound = (day: number): Round => (day * ROUNDS_PER_DAY) as Round
 
 /** A version from the given day on that has these members, signed by all founders. */
-function versionWith(members: readonly TestSigner[], { day, number }: { day: number; number: number }) {
+function createVersion(members: readonly TestSigner[], { day, number }: { day: number; number: number }) {
   const change = { members: members.map(({ address }) => ({ signer: address, name: '' })) }
-  return nextVersion(first, { ...change, firstRound: dayRound(day), number }, founders)
+  return nextVersion(first, { ...change, firstRound: getFirstRound(day), number }, founders)
 }
 
 function acceptsRepeat(
   members: readonly TestSigner[],
   { repeatDay, today }: { repeatDay: number; today: number },
 ): boolean {
-  const known = [first, versionWith(members, { day: 1, number: 2 })]
-  const offered = [first, versionWith(members, { day: repeatDay, number: 3 })]
-  return chooseChain(known, offered, dayRound(today)) === offered
+  const known = [first, createVersion(members, { day: 1, number: 2 })]
+  const offered = [first, createVersion(members, { day: repeatDay, number: 3 })]
+  return chooseChain(known, offered, getFirstRound(today)) === offered
 }
 
 test('former members can repeat their removal only during its first week, and by at most a week', () => {
@@ -46,16 +46,16 @@ test('a late repeat requires signatures from more current members than can be di
 
 test('a longer chain with the same changes wins at any age, and an older repeat is not an error', () => {
   const members = signers.slice(3, 7)
-  const [early, late] = [versionWith(members, { day: 1, number: 2 }), versionWith(members, { day: 30, number: 3 })]
+  const [early, late] = [createVersion(members, { day: 1, number: 2 }), createVersion(members, { day: 30, number: 3 })]
   const known = [first, late]
-  const longer = [first, early, nextVersion(early, { deviation: 1, firstRound: dayRound(40) }, members)]
-  assert.equal(chooseChain(known, [first, early], dayRound(40)), known)
-  assert.equal(chooseChain(known, longer, dayRound(40)), longer)
+  const longer = [first, early, nextVersion(early, { deviation: 1, firstRound: getFirstRound(40) }, members)]
+  assert.equal(chooseChain(known, [first, early], getFirstRound(40)), known)
+  assert.equal(chooseChain(known, longer, getFirstRound(40)), longer)
 })
 
 test('a chain with a different change is rejected regardless of its length', () => {
-  const known = [first, versionWith(signers.slice(1, 4), { day: 1, number: 2 })]
-  const rival = versionWith(signers.slice(0, 3), { day: 1, number: 3 })
-  const longer = [first, rival, nextVersion(rival, { deviation: 1, firstRound: dayRound(2) }, founders)]
-  assert.ok(isErr(chooseChain(known, longer, dayRound(2))))
+  const known = [first, createVersion(signers.slice(1, 4), { day: 1, number: 2 })]
+  const rival = createVersion(signers.slice(0, 3), { day: 1, number: 3 })
+  const longer = [first, rival, nextVersion(rival, { deviation: 1, firstRound: getFirstRound(2) }, founders)]
+  assert.ok(isErr(chooseChain(known, longer, getFirstRound(2))))
 })

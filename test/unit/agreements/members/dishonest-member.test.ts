@@ -32,11 +32,11 @@ function findApproval(member: TestSigner, { approvals }: Pending): Approval | un
   return approvals.find(({ signer }) => signer === member.address)?.approval
 }
 
-async function currentAttempt(network: AttackedDrivers, member: TestSigner): Promise<Approval> {
+async function getCurrentAttempt(network: AttackedDrivers, member: TestSigner): Promise<Approval> {
   return findApproval(member, await network.send(member)) ?? assert.fail('the member has approved nothing')
 }
 
-function latestVersion({ proposed }: Pending): ProposedVersion | undefined {
+function getLatestVersion({ proposed }: Pending): ProposedVersion | undefined {
   return proposed.toSorted((a, b) => b.version.number - a.version.number)[0]
 }
 
@@ -81,7 +81,7 @@ function cooperate(network: AttackedDrivers, lie: (attempt: Approval) => Partial
 async function leadOwnRemoval(network: AttackedDrivers): Promise<(firstRound: number) => ProposedVersion> {
   await network.isolate(...HONEST)
   await network.approve(REMOVAL, ...HONEST)
-  const leading = approveAsDave(await currentAttempt(network, alice), { number: 50, leader: dave.address })
+  const leading = approveAsDave(await getCurrentAttempt(network, alice), { number: 50, leader: dave.address })
   const approvals = [leading]
   for (const member of HONEST) {
     const pending = await network.send(member, { approvals: [leading] })
@@ -96,8 +96,8 @@ async function signAlone(network: AttackedDrivers, leader: TestSigner, change: N
   await network.isolate(leader === alice ? bob : alice)
   await network.approve(change, leader, carol)
   await network.isolate(...HONEST)
-  const pending = await network.send(leader, { approvals: [approveAsDave(await currentAttempt(network, leader))] })
-  assert.deepEqual([...(latestVersion(pending)?.signatures.keys() ?? [])], [leader.address])
+  const pending = await network.send(leader, { approvals: [approveAsDave(await getCurrentAttempt(network, leader))] })
+  assert.deepEqual([...(getLatestVersion(pending)?.signatures.keys() ?? [])], [leader.address])
 }
 
 /** Checks that within 20 rounds, all nodes have the same chain, and that `change` is its last one and in effect. */
@@ -174,7 +174,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
   test('even if it leads one node to ever higher numbers and then goes silent', async () => {
     const network = new AttackedDrivers()
     await network.approve(REMOVAL, alice)
-    const attempt = await currentAttempt(network, alice)
+    const attempt = await getCurrentAttempt(network, alice)
     for (const step of [1, 2, 3]) {
       const number = attempt.number + step * 1_000_000
       await network.send(alice, { approvals: [approveAsDave(attempt, { number, leader: dave.address })] })
@@ -226,7 +226,7 @@ describe('one dishonest member of four is removed within 20 rounds', () => {
   test('even if it produces so many updates that honest nodes would exceed the rate limits of their peers', async () => {
     const network = new AttackedDrivers()
     await network.approve(OTHER, alice)
-    const attempt = await currentAttempt(network, alice)
+    const attempt = await getCurrentAttempt(network, alice)
     let number = 2 ** 40
     const flood = async (durationMs: number): Promise<void> => {
       for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += 50) {
@@ -297,7 +297,10 @@ describe('when two nodes have signed different changes and the fourth member is 
 test('a change does not come first just because a member claims to have signed it', async () => {
   const network = new AttackedDrivers()
   await network.approve(REMOVAL, alice)
-  const lie = approveAsDave(await currentAttempt(network, alice), { signedNumber: 7, signedChange: getChangeId(OTHER) })
+  const lie = approveAsDave(await getCurrentAttempt(network, alice), {
+    signedNumber: 7,
+    signedChange: getChangeId(OTHER),
+  })
   await network.send(alice, { changes: [OTHER], approvals: [lie] })
   const { pending } = await network.getDriver(alice).getMembership()
   const claimed = pending.find(({ id }) => id === getChangeId(OTHER))

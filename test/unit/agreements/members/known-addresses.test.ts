@@ -7,8 +7,8 @@ import {
 } from '../../../../src/agreements/members/known-addresses.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 
-const at = (name: string): string => `/dns4/${name}.example.com/tcp/8000`
-const [OLD, OSLO, LIMA] = [at('old'), at('oslo'), at('lima')]
+const getAddress = (name: string): string => `/dns4/${name}.example.com/tcp/8000`
+const [OLD, OSLO, LIMA] = [getAddress('old'), getAddress('oslo'), getAddress('lima')]
 const PRIVATE = '/ip4/10.0.0.7/tcp/8000'
 
 /** A node that was invited with `OLD` and `OSLO`, where only `OLD` does not answer. */

@@ -84,7 +84,7 @@ class Members {
     const name = `peer${index}`
     this.#handlers.delete(name)
     driver.connect({
-      streams: this.#streams(name),
+      streams: this.#createStreams(name),
       addresses: [`/ip4/10.0.0.${index}/tcp/8000`],
       getOnlineSigners: () => new Map(),
       dialer: {
@@ -119,14 +119,14 @@ class Members {
     if (isErr(read)) assert.fail(read.error)
     for (const index of [1, 2, 3]) this.start(index, acceptInvitation(read, `city${index}`))
     await this.clock.advance(1_000)
-    const { current, requests } = await this.membership(0)
+    const { current, requests } = await this.getMembership(0)
     if (away !== undefined) this.disconnect(away)
     await this.drivers[0]?.approve({ ...current, members: [...current.members, ...requests] })
     await this.clock.advance(1_000)
   }
 
   /** The membership as a member knows it, which has settings to start from. */
-  async membership(index: number) {
+  async getMembership(index: number) {
     const membership = (await this.drivers[index]?.getMembership()) ?? assert.fail('the node has not started')
     return { ...membership, current: membership.current ?? assert.fail('the node waits for the founder') }
   }
@@ -137,7 +137,7 @@ class Members {
     await this.clock.advance(30_000)
   }
 
-  #streams(name: string): RequestStreams {
+  #createStreams(name: string): RequestStreams {
     return {
       peers: () => [...this.#handlers.keys()].filter((other) => other !== name),
       onPeer: (listener) => {
@@ -162,12 +162,12 @@ describe('NetworkAgreementDriver', () => {
     const members = new Members()
     await members.createNetwork()
     const [version, ...others] = await Promise.all(
-      [0, 1, 2, 3].map(async (index) => (await members.membership(index)).version),
+      [0, 1, 2, 3].map(async (index) => (await members.getMembership(index)).version),
     )
     assert.ok(version !== undefined)
     for (const other of others) assert.deepEqual(other, version)
     assert.deepEqual(
-      new Set((await members.membership(2)).members.map(({ name }) => name)),
+      new Set((await members.getMembership(2)).members.map(({ name }) => name)),
       new Set(['oslo', 'city1', 'city2', 'city3']),
     )
   })
@@ -177,24 +177,24 @@ describe('NetworkAgreementDriver', () => {
     await members.createNetwork()
     await members.drivers[1]?.waitForVersion()
     const otherMembers = [0, 2, 3].map((index) => members.getAddress(index))
-    assert.deepEqual(new Set((await members.membership(1)).online), new Set(otherMembers))
+    assert.deepEqual(new Set((await members.getMembership(1)).online), new Set(otherMembers))
 
     await members.clock.advance(45_000)
-    assert.deepEqual((await members.membership(1)).online, [])
+    assert.deepEqual((await members.getMembership(1)).online, [])
   })
 
   for (const moment of ['before it became a member', 'as a member']) {
     test(`does not request to join again after its removal if it was started with join ${moment}`, async () => {
       const members = new Members()
       await members.createNetwork()
-      const { current, invitation } = await members.membership(0)
+      const { current, invitation } = await members.getMembership(0)
       const read = parseInvitation(invitation)
       if (isErr(read)) assert.fail(read.error)
       const isNewcomer = moment === 'before it became a member'
       const index = isNewcomer ? 4 : 3
       members.start(index, isNewcomer ? acceptInvitation(read, 'city4') : undefined, { isJoining: true })
       await members.clock.advance(30_000)
-      const { requests } = await members.membership(0)
+      const { requests } = await members.getMembership(0)
       assert.equal(requests.length, isNewcomer ? 1 : 0)
       if (isNewcomer) await members.approve({ ...current, members: [...current.members, ...requests] }, 0, 1, 2)
       await members.clock.advance(5 * SETTINGS.intervalMs)
@@ -202,7 +202,7 @@ describe('NetworkAgreementDriver', () => {
       const others = current.members.filter(({ signer }) => signer !== members.getAddress(index))
       await members.approve({ ...current, members: others }, 0, 1, 2)
       await members.clock.advance(5 * SETTINGS.intervalMs)
-      const after = await members.membership(0)
+      const after = await members.getMembership(0)
       assert.equal(after.current.members.length, others.length)
       assert.deepEqual(after.requests, [])
     })
@@ -211,24 +211,24 @@ describe('NetworkAgreementDriver', () => {
   test('sends no join request after its removal until its operator runs join again', async () => {
     const members = new Members()
     await members.createNetwork()
-    const { current } = await members.membership(0)
+    const { current } = await members.getMembership(0)
     const present = current.members.filter(({ signer }) => signer !== members.getAddress(3))
     await members.approve({ ...current, members: present }, 0, 1, 2)
     await members.clock.advance(5 * SETTINGS.intervalMs)
-    const requestsAfter = async (isJoining: boolean): Promise<readonly string[]> => {
+    const listRequestsAfter = async (isJoining: boolean): Promise<readonly string[]> => {
       members.start(3, undefined, { isJoining })
       await members.clock.advance(30_000)
-      return (await members.membership(0)).requests.map(({ name }) => name)
+      return (await members.getMembership(0)).requests.map(({ name }) => name)
     }
-    assert.deepEqual(await requestsAfter(false), [])
+    assert.deepEqual(await listRequestsAfter(false), [])
     assert.match(members.loggers[3]?.at('warn').join() ?? '', / gossip-price join /)
-    assert.deepEqual(await requestsAfter(true), ['city3'])
+    assert.deepEqual(await listRequestsAfter(true), ['city3'])
   })
 
   test('receives a new join request from a node that rejoins after being removed while offline', async () => {
     const members = new Members()
     await members.createNetwork()
-    const { current } = await members.membership(0)
+    const { current } = await members.getMembership(0)
     const present = current.members.filter(({ signer }) => signer !== members.getAddress(3))
     members.disconnect(3)
     await members.approve({ ...current, members: present }, 0, 1, 2)
@@ -236,7 +236,7 @@ describe('NetworkAgreementDriver', () => {
     members.start(3, undefined, { isJoining: true })
     await members.clock.advance(30_000)
     assert.deepEqual(
-      (await members.membership(0)).requests.map(({ name }) => name),
+      (await members.getMembership(0)).requests.map(({ name }) => name),
       ['city3'],
     )
   })
@@ -245,13 +245,13 @@ describe('NetworkAgreementDriver', () => {
     const signers = [0, 1, 2, 3].map((index) => toPrivateKey(createKey(index)))
     const first = firstVersion(signers.map((signer) => [signer, '']))
     const present = [0, 4, 5].map((index) => ({ signer: toPrivateKey(createKey(index)).address, name: '' }))
-    const versionFrom = (firstRound: number, number: number): SignedVersion =>
+    const createVersionFrom = (firstRound: number, number: number): SignedVersion =>
       nextVersion(first, { minimum: 2, members: present, firstRound, number }, signers)
-    const changed = async (daysAgo: number): Promise<boolean> => {
+    const hasChanged = async (daysAgo: number): Promise<boolean> => {
       const members = new Members()
       const now = Math.floor(members.clock.now().wallMs / SETTINGS.intervalMs)
-      const known = versionFrom(now - 144 * daysAgo, 2)
-      const repeated = versionFrom(known.version.firstRound + 144, 3)
+      const known = createVersionFrom(now - 144 * daysAgo, 2)
+      const repeated = createVersionFrom(known.version.firstRound + 144, 3)
       for (const [index, last] of [known, repeated].entries()) {
         const root = { kind: 'version', id: first.id } as const
         const origin = { network: 'test-network', name: '', addresses: [], networkKey: undefined }
@@ -261,25 +261,25 @@ describe('NetworkAgreementDriver', () => {
       assert.equal(members.loggers[0]?.at('warn').length !== 0, daysAgo > 7)
       return members.drivers[0]?.chain.at(-1)?.id === repeated.id
     }
-    assert.deepEqual([await changed(6), await changed(8)], [true, false])
+    assert.deepEqual([await hasChanged(6), await hasChanged(8)], [true, false])
   })
 
   test('creates the network without a member that never signs, once the founder has removed that member', async () => {
     const members = new Members()
     await members.createNetwork({ away: 3 })
-    const { current, version, pending } = await members.membership(0)
+    const { current, version, pending } = await members.getMembership(0)
     assert.equal(version, undefined)
     assert.deepEqual(new Set(pending[0]?.signedBy), new Set([0, 1, 2].map((index) => members.getAddress(index))))
     assert.deepEqual((await members.drivers[1]?.getMembership())?.pending[0]?.signedBy?.length, 3)
     const present = current.members.filter(({ signer }) => signer !== members.getAddress(3))
     await members.approve({ ...current, members: present }, 0)
-    const founded = (await members.membership(2)).version
+    const founded = (await members.getMembership(2)).version
     assert.ok(founded !== undefined)
     const returned = members.start(3)
     await members.clock.advance(1_000)
     assert.deepEqual((await returned.getMembership()).version, founded)
     assert.deepEqual(
-      (await members.membership(0)).requests.map(({ name }) => name),
+      (await members.getMembership(0)).requests.map(({ name }) => name),
       ['city3'],
     )
   })
@@ -287,7 +287,7 @@ describe('NetworkAgreementDriver', () => {
   test('receives a real join request even after fake requests have filled the list', async () => {
     const members = new Members()
     await members.createNetwork()
-    const { network, invitation: text } = await members.membership(0)
+    const { network, invitation: text } = await members.getMembership(0)
     const invitation = parseInvitation(text)
     if (isErr(invitation)) assert.fail(invitation.error)
     const [name, requestedAt] = ['invented', members.clock.now().wallMs]
@@ -301,7 +301,7 @@ describe('NetworkAgreementDriver', () => {
     members.start(4, acceptInvitation(invitation, 'lagos'))
     await members.clock.advance(1_000)
     for (const index of [0, 1, 2, 3]) {
-      const names = (await members.membership(index)).requests.map((request) => request.name)
+      const names = (await members.getMembership(index)).requests.map((request) => request.name)
       assert.deepEqual([names.length, names.includes('lagos')], [64, true])
     }
   })
@@ -309,35 +309,35 @@ describe('NetworkAgreementDriver', () => {
   test('ignores a dismissed join request until the signer sends a new one', async () => {
     const members = new Members()
     await members.createNetwork()
-    const invitation = parseInvitation((await members.membership(0)).invitation)
+    const invitation = parseInvitation((await members.getMembership(0)).invitation)
     if (isErr(invitation)) assert.fail(invitation.error)
     members.start(4, acceptInvitation(invitation, 'lagos'))
     await members.clock.advance(1_000)
-    const requests = async () => (await members.membership(0)).requests.length
-    assert.equal(await requests(), 1)
+    const countRequests = async () => (await members.getMembership(0)).requests.length
+    assert.equal(await countRequests(), 1)
     await members.drivers[0]?.dismiss([members.getAddress(4)])
     members.start(0)
     await members.clock.advance(1_000)
-    assert.equal(await requests(), 0)
+    assert.equal(await countRequests(), 0)
     members.start(4)
     await members.clock.advance(1_000)
-    assert.equal(await requests(), 1)
+    assert.equal(await countRequests(), 1)
   })
 
   test('applies a change once enough members have approved it, and an offline node learns of it later', async () => {
     const members = new Members()
     await members.createNetwork()
     members.disconnect(3)
-    const { current, version } = await members.membership(0)
+    const { current, version } = await members.getMembership(0)
     const change = { ...current, minimum: 4, pairs: ['BTC-USD', 'ETH-USD'] }
     await members.approve(change, 0, 1)
-    assert.deepEqual((await members.membership(1)).version, version)
-    assert.deepEqual((await members.membership(2)).pending[0]?.approvedBy.length, 2)
+    assert.deepEqual((await members.getMembership(1)).version, version)
+    assert.deepEqual((await members.getMembership(2)).pending[0]?.approvedBy.length, 2)
     await members.approve(change, 2)
-    assert.equal((await members.membership(1)).current.minimum, 4)
+    assert.equal((await members.getMembership(1)).current.minimum, 4)
     // As when two operators run the same command, and one of them is late.
     await assert.rejects(members.approve(change, 1), /already has this change/)
-    assert.deepEqual((await members.membership(1)).pending, [])
+    assert.deepEqual((await members.getMembership(1)).pending, [])
 
     const returned = members.start(3)
     assert.equal((await returned.getMembership()).current?.minimum, 3)
@@ -345,14 +345,14 @@ describe('NetworkAgreementDriver', () => {
     void returned.waitForFirstSync().then(() => (isCurrent = true))
     await members.clock.advance(1_000)
     assert.equal(isCurrent, true)
-    assert.deepEqual((await returned.getMembership()).version, (await members.membership(0)).version)
+    assert.deepEqual((await returned.getMembership()).version, (await members.getMembership(0)).version)
     assert.equal(getVersionSettings(returned.chain.at(-1)?.version ?? assert.fail()).minimumSigners, 4)
   })
 
   test('logs open decisions, completed changes and the removal of the local node', async () => {
     const members = new Members()
     await members.createNetwork()
-    const { current, invitation: text } = await members.membership(0)
+    const { current, invitation: text } = await members.getMembership(0)
     const invitation = parseInvitation(text)
     if (isErr(invitation)) assert.fail(invitation.error)
     members.start(4, acceptInvitation(invitation, 'lagos'))
@@ -363,12 +363,12 @@ describe('NetworkAgreementDriver', () => {
     assert.match(log(1), /0x\w+ "lagos" asks/)
     assert.match(log(1), /- city3 0x\w+; members: 4 → 3/)
     assert.doesNotMatch(log(0) + log(4), /- city3/)
-    const counts = (): readonly (readonly number[])[] =>
+    const getCounts = (): readonly (readonly number[])[] =>
       members.drivers.map((driver) => {
         const { requests, changes } = driver.getOpenDecisions()
         return [requests.length, changes.length]
       })
-    assert.deepEqual(counts(), [
+    assert.deepEqual(getCounts(), [
       [1, 0],
       [1, 1],
       [1, 1],
@@ -377,7 +377,7 @@ describe('NetworkAgreementDriver', () => {
     ])
 
     await members.approve({ ...current, members: without3 }, 1, 2)
-    assert.deepEqual(counts(), [
+    assert.deepEqual(getCounts(), [
       [1, 0],
       [1, 0],
       [1, 0],
@@ -395,26 +395,26 @@ describe('NetworkAgreementDriver', () => {
   test('lets a node join by a version hash, and shows its request to the members', async () => {
     const members = new Members()
     await members.createNetwork()
-    const invitation = parseInvitation((await members.membership(1)).invitation)
+    const invitation = parseInvitation((await members.getMembership(1)).invitation)
     if (isErr(invitation)) assert.fail(invitation.error)
     assert.equal(invitation.pin.kind, 'version')
     const joined = members.start(4, acceptInvitation(invitation, 'lagos'))
     await members.clock.advance(1_000)
-    assert.deepEqual((await joined.getMembership()).version, (await members.membership(0)).version)
-    assert.deepEqual((await members.membership(2)).requests, [
+    assert.deepEqual((await joined.getMembership()).version, (await members.getMembership(0)).version)
+    assert.deepEqual((await members.getMembership(2)).requests, [
       {
         signer: members.getAddress(4),
         name: 'lagos',
-        requestedAt: (await members.membership(2)).requests[0]?.requestedAt,
+        requestedAt: (await members.getMembership(2)).requests[0]?.requestedAt,
       },
     ])
-    await assert.rejects(joined.approve((await members.membership(0)).current), /a member has to add /)
+    await assert.rejects(joined.approve((await members.getMembership(0)).current), /a member has to add /)
   })
 
   test('restores a member from an invitation, including what it has signed', async () => {
     const members = new Members()
     await members.createNetwork()
-    const { current, invitation: text } = await members.membership(0)
+    const { current, invitation: text } = await members.getMembership(0)
     await members.approve({ ...current, minimum: 4 }, 2)
     const invitation = parseInvitation(text)
     if (isErr(invitation)) assert.fail(invitation.error)
@@ -423,21 +423,21 @@ describe('NetworkAgreementDriver', () => {
 
     const other = { ...current, pairs: ['BTC-USD', 'ETH-USD'] }
     await members.approve(other, 2)
-    const { pending } = await members.membership(1)
+    const { pending } = await members.getMembership(1)
     assert.deepEqual(
       pending.filter(({ approvedBy }) => approvedBy.includes(members.getAddress(2))).map(({ change }) => change),
       [other],
     )
     await members.approve(other, 0, 1)
-    assert.deepEqual((await members.membership(2)).current.pairs, other.pairs)
-    assert.deepEqual((await members.membership(3)).version, (await members.membership(2)).version)
+    assert.deepEqual((await members.getMembership(2)).current.pairs, other.pairs)
+    assert.deepEqual((await members.getMembership(3)).version, (await members.getMembership(2)).version)
     for (const [attempt, changes] of members.approvals) assert.equal(changes.size, 1, attempt)
   })
 
   test('reports an invitation to a different network with the same name', async () => {
     const members = new Members()
     await members.createNetwork()
-    const { version = assert.fail(), network } = await members.membership(0)
+    const { version = assert.fail(), network } = await members.getMembership(0)
     const first = firstVersion([[alice, 'alice']], { network, minimum: 1 })
     const invitation = {
       network,
@@ -471,8 +471,8 @@ describe('NetworkAgreementDriver', () => {
     const signers = createSignerSet([earlier, later, ...others])
     for (const index of [0, 1, 2, 3]) members.start(index, createConfiguredNetwork({ ...SETTINGS, signers }, undefined))
     await members.clock.advance(1_000)
-    await members.approve((await members.membership(0)).current, 0, 1, 2)
-    const { state, members: named } = await members.membership(3)
+    await members.approve((await members.getMembership(0)).current, 0, 1, 2)
+    const { state, members: named } = await members.getMembership(3)
     assert.equal(state, 'agreed')
     assert.deepEqual(
       named.filter(({ signer }) => signer === first.address).map(({ fromRound, toRound }) => [fromRound, toRound]),
@@ -496,7 +496,7 @@ test('a full disk is logged with its actual cause', async () => {
       key: undefined,
       save: () => Promise.reject(new Error('no space is left')),
     },
-    { ...createConfiguredNetwork(SETTINGS, undefined), addresses: [addressAt('10.0.0.8')] },
+    { ...createConfiguredNetwork(SETTINGS, undefined), addresses: [getHostAddress('10.0.0.8')] },
   )
   driver.connect({
     streams: {
@@ -508,8 +508,8 @@ test('a full disk is logged with its actual cause', async () => {
     addresses: [],
     getOnlineSigners: () => new Map(),
     dialer: {
-      getUnreachableAddresses: () => [addressAt('10.0.0.8')],
-      getReachedAddresses: () => [addressAt('10.0.0.1'), addressAt('10.0.0.2')],
+      getUnreachableAddresses: () => [getHostAddress('10.0.0.8')],
+      getReachedAddresses: () => [getHostAddress('10.0.0.1'), getHostAddress('10.0.0.2')],
       removeBootstrapAddress: () => undefined,
     },
   })
@@ -564,20 +564,25 @@ test('join requests from connected nodes replace fake ones when the list is full
   )
 })
 
-function addressAt(host: string): string {
+function getHostAddress(host: string): string {
   return `/ip4/${host}/tcp/8000`
 }
 
 test('an invitation lists several connected members, and no unreachable address', () => {
   const known = {
-    own: [addressAt('127.0.0.1'), addressAt('10.0.0.1'), addressAt('198.18.0.1')],
-    members: [[addressAt('10.0.0.2'), '/dns4/oslo.example.com/tcp/8000'], [], [addressAt('10.0.0.3')]],
-    unreachable: [addressAt('10.0.0.8')],
+    own: [getHostAddress('127.0.0.1'), getHostAddress('10.0.0.1'), getHostAddress('198.18.0.1')],
+    members: [[getHostAddress('10.0.0.2'), '/dns4/oslo.example.com/tcp/8000'], [], [getHostAddress('10.0.0.3')]],
+    unreachable: [getHostAddress('10.0.0.8')],
   }
   assert.deepEqual(
-    new Set(selectInvitationAddresses(known, [addressAt('10.0.0.8'), addressAt('10.0.0.9')], known.unreachable)),
-    new Set(['/dns4/oslo.example.com/tcp/8000', ...['10.0.0.1', '10.0.0.3', '10.0.0.9', '198.18.0.1'].map(addressAt)]),
+    new Set(
+      selectInvitationAddresses(known, [getHostAddress('10.0.0.8'), getHostAddress('10.0.0.9')], known.unreachable),
+    ),
+    new Set([
+      '/dns4/oslo.example.com/tcp/8000',
+      ...['10.0.0.1', '10.0.0.3', '10.0.0.9', '198.18.0.1'].map(getHostAddress),
+    ]),
   )
-  const local = { own: [addressAt('127.0.0.1')], members: [] }
+  const local = { own: [getHostAddress('127.0.0.1')], members: [] }
   assert.deepEqual(new Set(selectInvitationAddresses(local, [], [])), new Set(local.own))
 })

@@ -15,7 +15,7 @@ import { validateChain } from '../../../../src/protocol/members/version-chain.ts
 import type { Round } from '../../../../src/protocol/statement.ts'
 import { type TestSigner, alice, bob, carol, dave, testSigner } from '../../../helpers/protocol/statements.ts'
 import {
-  approvalBy,
+  createApproval,
   firstVersion,
   nextVersion,
   signVersion,
@@ -54,39 +54,43 @@ function signNext(agreement: NetworkAgreement, nowMs: number): Approval | undefi
 }
 
 /** The version that alice has created of {@link CHANGE}, in an attempt that three members approved. */
-function proposal(number = 5) {
-  const approvals = [alice, bob, carol].map((signer) => approvalBy(signer, { ...subject, number }))
+function createProposal(number = 5) {
+  const approvals = [alice, bob, carol].map((signer) => createApproval(signer, { ...subject, number }))
   return { ...nextVersion(first, { ...CHANGE, firstRound: ROUND + 3, number }, [alice]), approvals }
 }
 
 test('the newest approval of each member counts, if its change is known and possible', () => {
   const agreement = createAgreement()
-  const takes = (signed: SignedApproval, changes = [CHANGE]): boolean =>
+  const accepts = (signed: SignedApproval, changes = [CHANGE]): boolean =>
     agreement.receivePending({ changes, approvals: [signed], proposed: [] })
   const impossible = { ...CHANGE, minimum: 5 }
-  assert.equal(takes(approvalBy(alice, subject), []), false, 'nobody has sent the change')
-  assert.equal(takes(approvalBy(alice, { parent: first, change: impossible }), [impossible]), false)
-  assert.equal(takes(approvalBy(testSigner(9), subject)), false)
-  assert.equal(takes(approvalBy(alice, { ...subject, parent: proposal() })), false, 'it is for another place')
+  assert.equal(accepts(createApproval(alice, subject), []), false, 'nobody has sent the change')
+  assert.equal(accepts(createApproval(alice, { parent: first, change: impossible }), [impossible]), false)
+  assert.equal(accepts(createApproval(testSigner(9), subject)), false)
+  assert.equal(
+    accepts(createApproval(alice, { ...subject, parent: createProposal() })),
+    false,
+    'it is for another place',
+  )
   for (const [number, isTaken] of [
     [5, true],
     [5, false],
     [4, false],
     [6, true],
   ] as const) {
-    assert.equal(takes(approvalBy(alice, { ...subject, number })), isTaken, `${number}`)
+    assert.equal(accepts(createApproval(alice, { ...subject, number })), isTaken, `${number}`)
   }
   assert.deepEqual(
     agreement.pending.approvals.map(({ approval }) => approval.number),
     [6],
   )
-  assert.equal(takes(approvalBy(alice, { parent: first, change: OTHER, number: 7 }), [OTHER]), true)
+  assert.equal(accepts(createApproval(alice, { parent: first, change: OTHER, number: 7 }), [OTHER]), true)
   assert.deepEqual(agreement.pending.changes, [OTHER], 'nobody approves the other one any more')
 })
 
 test('a node signs the version of a change that its operator approved, unless it has promised or signed something newer', () => {
-  const version = proposal()
-  const { approval } = approvalBy(bob, { ...subject, number: 6, leader: carol.address })
+  const version = createProposal()
+  const { approval } = createApproval(bob, { ...subject, number: 6, leader: carol.address })
   const newer = nextVersion(first, { ...CHANGE, firstRound: ROUND + 3, number: 6 }, [])
   const cases: Readonly<Record<string, readonly [decisions: Partial<LocalDecisions>, round: number, signs: boolean]>> =
     {
@@ -121,47 +125,47 @@ test('a node joins the newest attempt for its change, and leads its own if there
     assert.equal(agreement.getNextTask(findTurnStartMs(dave)), undefined, 'it has approved')
     return [task.approval.leader, task.approval.number]
   }
-  const byCarol = approvalBy(carol, { ...subject, leader: carol.address, number: 7 })
+  const byCarol = createApproval(carol, { ...subject, leader: carol.address, number: 7 })
   assert.deepEqual(attemptAfter(), [bob.address, 2])
-  assert.deepEqual(attemptAfter(approvalBy(alice, subject)), [alice.address, 5])
-  assert.deepEqual(attemptAfter(approvalBy(alice, subject), byCarol), [carol.address, 7])
-  assert.deepEqual(attemptAfter(approvalBy(carol, subject)), [bob.address, 2], 'its leader has not approved it')
-  assert.deepEqual(attemptAfter(approvalBy(alice, { parent: first, change: OTHER })), [bob.address, 2])
+  assert.deepEqual(attemptAfter(createApproval(alice, subject)), [alice.address, 5])
+  assert.deepEqual(attemptAfter(createApproval(alice, subject), byCarol), [carol.address, 7])
+  assert.deepEqual(attemptAfter(createApproval(carol, subject)), [bob.address, 2], 'its leader has not approved it')
+  assert.deepEqual(attemptAfter(createApproval(alice, { parent: first, change: OTHER })), [bob.address, 2])
   const limit = getNumberLimit(createAgreement().next, findTurnStartMs(dave))
-  assert.deepEqual(attemptAfter(approvalBy(alice, { ...subject, number: limit })), [alice.address, limit])
+  assert.deepEqual(attemptAfter(createApproval(alice, { ...subject, number: limit })), [alice.address, limit])
   assert.deepEqual(
-    attemptAfter(approvalBy(alice, { ...subject, number: limit + 1 })),
+    attemptAfter(createApproval(alice, { ...subject, number: limit + 1 })),
     [bob.address, 2],
     'it uses up numbers',
   )
 })
 
 test('the member that leads an attempt creates the version once enough others have approved the same attempt', () => {
-  const taskAfter = (...numbers: readonly number[]): SigningTask | undefined => {
-    const own = approvalBy(bob, { ...subject, leader: bob.address })
+  const getTaskAfter = (...numbers: readonly number[]): SigningTask | undefined => {
+    const own = createApproval(bob, { ...subject, leader: bob.address })
     const agreement = createAgreement({ change: CHANGE, approval: own.approval })
     const others = numbers.map((number, index) =>
-      approvalBy([alice, carol][index] ?? dave, { ...subject, leader: bob.address, number }),
+      createApproval([alice, carol][index] ?? dave, { ...subject, leader: bob.address, number }),
     )
     agreement.receivePending({ changes: [CHANGE], approvals: [own, ...others], proposed: [] })
     return agreement.getNextTask(findTurnStartMs(dave))
   }
-  const task = taskAfter(5, 5)
+  const task = getTaskAfter(5, 5)
   assert.ok(task?.kind === 'version')
   assert.deepEqual(
     [task.version.number, task.version.firstRound, getVersionChange(task.version)],
     [5, ROUND + 3, CHANGE],
   )
   assert.equal(task.approvals.length, 3)
-  assert.equal(taskAfter(5), undefined)
-  assert.equal(taskAfter(5, 4), undefined)
+  assert.equal(getTaskAfter(5), undefined)
+  assert.equal(getTaskAfter(5, 4), undefined)
 })
 
 test('a new attempt begins when an approved attempt produced no version, or the member has signed a version since', () => {
-  const own = approvalBy(bob, { ...subject, leader: bob.address })
-  const others = [alice, carol].map((signer) => approvalBy(signer, { ...subject, leader: bob.address }))
+  const own = createApproval(bob, { ...subject, leader: bob.address })
+  const others = [alice, carol].map((signer) => createApproval(signer, { ...subject, leader: bob.address }))
   const { version: signed } = nextVersion(first, { ...CHANGE, firstRound: ROUND + 1, number: 5 }, [])
-  const version = proposal()
+  const version = createProposal()
   for (const [approvals, proposed, decisions, number] of [
     [others, [], { signed }, 6],
     [others.slice(1), [], {}, undefined],
@@ -179,7 +183,7 @@ test('a new attempt begins when an approved attempt produced no version, or the 
 test('a node follows each leader once, and then only in its turn', () => {
   const agreement = createAgreement({ change: CHANGE })
   const follows = (leader: TestSigner, number: number, nowMs: number): boolean => {
-    const approvals = [approvalBy(leader, { ...subject, leader: leader.address, number })]
+    const approvals = [createApproval(leader, { ...subject, leader: leader.address, number })]
     agreement.receivePending({ changes: [CHANGE], approvals, proposed: [] })
     return signNext(agreement, nowMs)?.number === number
   }
@@ -194,11 +198,11 @@ test('in its turn, a node outbids all attempts within the limit, and does not wa
   const agreement = createAgreement({ change: CHANGE })
   signNext(agreement, findTurnStartMs(dave))
   const approvals = [
-    approvalBy(alice, subject),
-    approvalBy(carol, { ...subject, number: 9 }),
-    approvalBy(dave, { ...subject, number: 2 ** 40 }),
+    createApproval(alice, subject),
+    createApproval(carol, { ...subject, number: 9 }),
+    createApproval(dave, { ...subject, number: 2 ** 40 }),
   ]
-  agreement.receivePending({ changes: [CHANGE], approvals, proposed: [proposal()] })
+  agreement.receivePending({ changes: [CHANGE], approvals, proposed: [createProposal()] })
   signNext(agreement, findTurnStartMs(dave))
   agreement.retry(findTurnStartMs(dave))
   assert.equal(signNext(agreement, findTurnStartMs(dave)), undefined)
@@ -207,12 +211,12 @@ test('in its turn, a node outbids all attempts within the limit, and does not wa
 })
 
 test('a leader does not count the approvals of another leader with the same number', () => {
-  const own = approvalBy(bob, { ...subject, leader: bob.address })
+  const own = createApproval(bob, { ...subject, leader: bob.address })
   const agreement = createAgreement({ change: CHANGE, approval: own.approval })
   const approvals = [
     own,
-    approvalBy(alice, { ...subject, leader: bob.address }),
-    approvalBy(dave, { ...subject, leader: dave.address }),
+    createApproval(alice, { ...subject, leader: bob.address }),
+    createApproval(dave, { ...subject, leader: dave.address }),
   ]
   agreement.receivePending({ changes: [CHANGE], approvals, proposed: [] })
   assert.equal(agreement.getNextTask(NOW_MS), undefined)
@@ -220,7 +224,7 @@ test('a leader does not count the approvals of another leader with the same numb
 
 test('a peer cannot replace the approvals of a known version', () => {
   const agreement = createAgreement()
-  const known = proposal()
+  const known = createProposal()
   const stripped = { ...signVersion(known.version, [dave]), approvals: [] }
   for (const proposed of [known, stripped])
     agreement.receivePending({ changes: [], approvals: [], proposed: [proposed] })
@@ -236,7 +240,7 @@ test('a node reports the change that it signed until a later attempt at another 
       changes: [],
       approvals: [],
       proposed: [],
-      certificates: [{ ...proposal(number), ancestors: [] }],
+      certificates: [{ ...createProposal(number), ancestors: [] }],
     })
     return [signNext(agreement, NOW_MS)?.signedNumber, getSignatureClaims(agreement, getChangeId(OTHER)).comesFirst]
   }
@@ -246,14 +250,14 @@ test('a node reports the change that it signed until a later attempt at another 
 
 test('a node is a witness for members of release 0.5 that stay locked, without becoming locked itself', () => {
   const agreement = createAgreement({ change: CHANGE })
-  const locked = approvalBy(carol, {
+  const locked = createApproval(carol, {
     ...subject,
     number: 6,
     leader: carol.address,
     signedNumber: 3,
     signedChange: getChangeId(OTHER),
   })
-  const certificates = [{ ...proposal(), ancestors: [] }]
+  const certificates = [{ ...createProposal(), ancestors: [] }]
   agreement.receivePending({ changes: [CHANGE], approvals: [locked], proposed: [], certificates })
   const witness = signNext(agreement, NOW_MS)
   assert.deepEqual([witness?.signedNumber, witness?.signedChange], [5, getChangeId(CHANGE)])
@@ -262,7 +266,7 @@ test('a node is a witness for members of release 0.5 that stay locked, without b
 
 test('a node stays locked even if it learns what it has signed only from its own approval', () => {
   const report = { signedNumber: 4, signedChange: getChangeId(OTHER) }
-  const returned = approvalBy(bob, { ...subject, ...report })
+  const returned = createApproval(bob, { ...subject, ...report })
   assert.deepEqual(createAgreement({ approval: returned.approval }).lock, report, 'saved by release 0.5')
 
   const afterDiskLoss = createAgreement()
@@ -278,7 +282,11 @@ test('a longer chain resets the decisions of the node, and an equally long chain
   })
   assert.ok(second && replacing)
   const agreement = createAgreement({ change: CHANGE })
-  agreement.receivePending({ changes: [CHANGE], approvals: [approvalBy(alice, subject)], proposed: [proposal()] })
+  agreement.receivePending({
+    changes: [CHANGE],
+    approvals: [createApproval(alice, subject)],
+    proposed: [createProposal()],
+  })
   assert.equal(agreement.receiveChain([first, second], NOW_MS), undefined)
   assert.deepEqual(agreement.pending, { changes: [], approvals: [], proposed: [], certificates: [] })
   assert.deepEqual([agreement.decisions, agreement.next.parentId], [NO_DECISIONS, second.id])
@@ -297,7 +305,7 @@ test('a longer chain resets the decisions of the node, and an equally long chain
 test('only the sixteen proposed versions with the highest numbers are kept', () => {
   const agreement = createAgreement()
   for (let number = 20; number > 2; number--) {
-    agreement.receivePending({ changes: [CHANGE], approvals: [], proposed: [proposal(number)] })
+    agreement.receivePending({ changes: [CHANGE], approvals: [], proposed: [createProposal(number)] })
   }
   const numbers = agreement.pending.proposed.map(({ version }) => version.number)
   assert.deepEqual([numbers.length, Math.min(...numbers)], [16, 5])
@@ -311,11 +319,11 @@ test('a proposed version drops signatures from non-members, who can create any n
     chain: [],
     decisions: NO_DECISIONS,
   })
-  const takes = (...signers: readonly TestSigner[]): boolean => {
+  const accepts = (...signers: readonly TestSigner[]): boolean => {
     const proposed = [{ ...signVersion(version, signers), approvals: [] }]
     return agreement.receivePending({ changes: [], approvals: [], proposed })
   }
-  assert.deepEqual([takes(alice, dave), takes(alice, dave), takes(carol)], [true, false, true])
+  assert.deepEqual([accepts(alice, dave), accepts(alice, dave), accepts(carol)], [true, false, true])
   assert.deepEqual([...(agreement.pending.proposed[0]?.signatures.keys() ?? [])], [alice.address, carol.address])
 })
 
@@ -323,11 +331,11 @@ test('members refuse a version that begins so late that it would block later cha
   const change = { ...getVersionChange(first.version), quietPeriod: 10_000 }
   const now = 100 as Round
   /** What bob has to sign after alice has led this change to a version that begins then. */
-  const taskFor = (firstRound: number): SigningTask | undefined => {
+  const getTaskFor = (firstRound: number): SigningTask | undefined => {
     const root = { kind: 'version', id: first.id } as const
     const agreement = new NetworkAgreement({ root, localSigner: bob.address, chain: [first], decisions: NO_DECISIONS })
     const approvals = [alice, bob, carol, dave].map((signer) =>
-      approvalBy(signer, { parent: first, change, number: 2 }),
+      createApproval(signer, { parent: first, change, number: 2 }),
     )
     const proposed = { ...nextVersion(first, { ...change, firstRound }, [alice]), approvals }
     agreement.approve(change)
@@ -336,9 +344,9 @@ test('members refuse a version that begins so late that it would block later cha
     return agreement.getNextTask(NOW_MS)
   }
   const slackRounds = Math.ceil(60_000 / first.version.interval)
-  assert.equal(taskFor(now + 3 + slackRounds)?.kind, 'version')
+  assert.equal(getTaskFor(now + 3 + slackRounds)?.kind, 'version')
   for (const firstRound of [now + 4 + slackRounds, 9e15]) {
-    const task = taskFor(firstRound)
+    const task = getTaskFor(firstRound)
     assert.ok(task?.kind === 'approval')
     assert.deepEqual([task.approval.leader, task.approval.number], [bob.address, 3])
   }

@@ -6,7 +6,7 @@ import { type VersionId, getChangeId, getVersionChange } from '../../../../src/p
 import type { Round } from '../../../../src/protocol/statement.ts'
 import { type TestSigner, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
 import {
-  approvalBy,
+  createApproval,
   firstVersion,
   nextVersion,
   signVersion,
@@ -18,7 +18,7 @@ const OTHER = `0x${'5'.repeat(64)}` as VersionId
 const CHANGE = { ...getVersionChange(first.version), quietPeriod: 10_000 }
 /** The approval of {@link CHANGE}, but for what differs. */
 const approve = (signer: TestSigner, changed: Partial<Approval> = {}): SignedApproval => {
-  const { approval, ...signed } = approvalBy(signer, { parent: first, change: CHANGE })
+  const { approval, ...signed } = createApproval(signer, { parent: first, change: CHANGE })
   return { ...signed, approval: { ...approval, ...changed } }
 }
 const afterFirst = new NextVersion({ root: { kind: 'version', id: first.id } }, [first])
@@ -50,16 +50,16 @@ test('a version may be signed once enough members have approved exactly its chan
   const permits = (changed: Partial<ProposedVersion>): boolean =>
     afterFirst.permits({ ...proposed, approvals, ...changed })
   assert.equal(permits({}), true)
-  const lastApproves = (changed: Partial<Approval>) => ({
+  const changeLastApproval = (changed: Partial<Approval>) => ({
     approvals: [...approvals.slice(0, 2), approve(carol, changed)],
   })
   const wrong: Readonly<Record<string, Partial<ProposedVersion>>> = {
     'no approvals': { approvals: [] },
     'too few': { approvals: approvals.slice(1) },
-    'one in another place': lastApproves({ parent: OTHER }),
-    'one in another attempt': lastApproves({ number: 6 }),
-    'one of another change': lastApproves({ change: OTHER }),
-    'one in the attempt of another member': lastApproves({ leader: bob.address }),
+    'one in another place': changeLastApproval({ parent: OTHER }),
+    'one in another attempt': changeLastApproval({ number: 6 }),
+    'one of another change': changeLastApproval({ change: OTHER }),
+    'one in the attempt of another member': changeLastApproval({ leader: bob.address }),
     'no signature of its leader': signVersion(proposed.version, [bob]),
     'a change of what members cannot change': signVersion({ ...proposed.version, interval: 1_000 }, [alice]),
     'a first round that is not after its parent': signVersion({ ...proposed.version, firstRound: 0 as Round }, [alice]),

@@ -28,7 +28,7 @@ const third = nextVersion(second, { quietPeriod: 20_000, firstRound: 20 }, QUORU
 const { network } = first.version
 const PINNED: TrustRoot = { kind: 'version', id: second.id }
 
-function signedBy({ version }: SignedVersion, ...signers: TestSigner[]): SignedVersion {
+function signAgain({ version }: SignedVersion, ...signers: TestSigner[]): SignedVersion {
   return signVersion(version, signers)
 }
 
@@ -102,9 +102,9 @@ function countSignatures(chain: VersionChain): number[] {
 
 describe('signatures of the versions up to the pinned one', () => {
   const strippedChains = {
-    'no signatures': [signedBy(first), signedBy(second)],
-    'too few signatures on the first version': [signedBy(first, alice, bob), second],
-    'too few signatures on the pinned version': [first, signedBy(second, alice, bob)],
+    'no signatures': [signAgain(first), signAgain(second)],
+    'too few signatures on the first version': [signAgain(first, alice, bob), second],
+    'too few signatures on the pinned version': [first, signAgain(second, alice, bob)],
   }
 
   for (const [name, stripped] of Object.entries(strippedChains)) {
@@ -138,13 +138,13 @@ describe('signatures of the versions up to the pinned one', () => {
 
   test('a joining node completes a first version that only a majority has signed', async () => {
     const node = startNode(PINNED, [])
-    await node.send([signedBy(first, ...QUORUM), second])
+    await node.send([signAgain(first, ...QUORUM), second])
     await node.syncWith([first, second])
     assert.deepEqual(countSignatures(node.saved), [4, 3])
   })
 
   test('a node with unsigned versions follows changes, even if its peers have no signatures either', async () => {
-    const unsigned = [signedBy(first), signedBy(second)]
+    const unsigned = [signAgain(first), signAgain(second)]
     const node = startNode(PINNED, unsigned)
     await node.syncWith([...unsigned, third])
     assert.deepEqual(countSignatures(node.saved), [0, 0, 3])
@@ -152,7 +152,7 @@ describe('signatures of the versions up to the pinned one', () => {
 
   test('a node sends a new version to a peer, even if both keep requesting the first version', async () => {
     // In a network that was statically configured, the remaining members never sign the first version.
-    const chain = [signedBy(first, ...QUORUM), second]
+    const chain = [signAgain(first, ...QUORUM), second]
     const node = startNode(PINNED, [...chain, third])
     const peer = startNode(PINNED, chain)
 
@@ -162,14 +162,14 @@ describe('signatures of the versions up to the pinned one', () => {
 
   test('a longer chain does not remove signatures that the node has', async () => {
     const node = startNode(PINNED, [first, second])
-    await node.send([signedBy(first), signedBy(second), third])
+    await node.send([signAgain(first), signAgain(second), third])
     assert.deepEqual(countSignatures(node.saved), [4, 3, 3])
   })
 
   test('a stripped chain does not convince a member that its new invitation is for another network', async () => {
     const invitation = { network, pin: PINNED, addresses: [], networkKey: undefined }
     const node = startNode({ kind: 'founder', founder: alice.address }, [first], invitation)
-    await node.send([first, signedBy(second)])
+    await node.send([first, signAgain(second)])
     assert.equal(node.otherNetworkReports, 0)
   })
 })

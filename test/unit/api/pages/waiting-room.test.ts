@@ -25,14 +25,14 @@ it('the waiting room shows the founder the command that adds the connected nodes
 })
 
 it('the waiting room hides the key of a private network, and escapes names', () => {
-  const invitation = (networkKey?: Uint8Array): string =>
+  const createInvitation = (networkKey?: Uint8Array): string =>
     formatInvitation({
       network: 'acme-eth',
       pin: { kind: 'founder', founder: own },
       addresses: ['/ip4/8.8.8.8/tcp/8000'],
       networkKey,
     })
-  const [open, secret] = [invitation(), invitation(new Uint8Array(32))]
+  const [open, secret] = [createInvitation(), createInvitation(new Uint8Array(32))]
   assert.ok(renderWaitingRoomPage({ ...founder, invitation: open }).includes(open))
   assert.ok(!renderWaitingRoomPage({ ...founder, invitation: secret }).includes(secret))
   const requests = [{ signer: own, name: '<script>', requestedAt: 0 }]

@@ -15,7 +15,7 @@ for (const [path, { type, headers, body }] of await loadAssets()) {
 }
 
 /** Returns the name and content of each source file of the web pages with this extension. */
-function sources(extension: string): readonly (readonly [string, string])[] {
+function readSources(extension: string): readonly (readonly [string, string])[] {
   const names = globSync(
     PAGE_FOLDERS.map((folder) => `${folder}/**/*${extension}`),
     { cwd: SOURCE },
@@ -26,7 +26,7 @@ function sources(extension: string): readonly (readonly [string, string])[] {
 
 describe("the dashboard's static files", () => {
   it('include every file that they refer to', () => {
-    const links = [...texts('text/html'), ...texts('text/css')].flatMap(([path, text]) =>
+    const links = [...getAssetTexts('text/html'), ...getAssetTexts('text/css')].flatMap(([path, text]) =>
       Array.from(text.matchAll(/(?:src="|href="|url\(["']?)([^"'#)]+)/g), ([, name = '']) => ({ path, name })),
     )
     assert.ok(links.length > 5)
@@ -37,14 +37,14 @@ describe("the dashboard's static files", () => {
   })
 
   it('use no root-relative URLs, since a proxy may serve them under a path prefix', () => {
-    for (const [path, text] of [...texts('text/html'), ...texts('text/css')])
+    for (const [path, text] of [...getAssetTexts('text/html'), ...getAssetTexts('text/css')])
       assert.doesNotMatch(text, /(?:src|href)="\/|url\(['"]?\//, path)
-    for (const [path, text] of sources('.ts'))
+    for (const [path, text] of readSources('.ts'))
       assert.doesNotMatch(text, /(?:fetch|EventSource|Worker|URL)\(['"`]\//, path)
   })
 
   it('contain no inline scripts or styles, which their content security policy forbids', () => {
-    for (const [path, text] of texts('text/html')) {
+    for (const [path, text] of getAssetTexts('text/html')) {
       assert.doesNotMatch(text, /<script(?![^>]* src=)/, path)
       assert.doesNotMatch(text, /<style|\sstyle=|\son[a-z]+=|javascript:/i, path)
     }
@@ -57,12 +57,12 @@ describe("the dashboard's static files", () => {
   })
 
   it('load nothing from other hosts', () => {
-    for (const [path, text] of [...texts('text/html'), ...texts('text/css')])
+    for (const [path, text] of [...getAssetTexts('text/html'), ...getAssetTexts('text/css')])
       assert.doesNotMatch(text, /https?:|["'(]\/\//, path)
   })
 
   it('define every color once for both themes', () => {
-    const sheets = sources('.css')
+    const sheets = readSources('.css')
     const coloured = sheets.filter(([, text]) => /#[0-9a-f]{3,8}\b/i.test(text)).map(([path]) => path)
     assert.deepEqual(coloured, ['api/web/page/common.css'])
     const [, style = ''] = sheets.find(([path]) => path === 'api/web/page/common.css') ?? []
@@ -73,7 +73,7 @@ describe("the dashboard's static files", () => {
   })
 
   it('never insert data as HTML or evaluate it as code', () => {
-    for (const [path, text] of sources('.ts'))
+    for (const [path, text] of readSources('.ts'))
       assert.doesNotMatch(
         text,
         /innerHTML|outerHTML =|insertAdjacentHTML|document\.write|\beval\b|new Function|createContextualFragment/,
@@ -87,7 +87,7 @@ describe("the dashboard's static files", () => {
   })
 })
 
-function texts(type: string): readonly (readonly [string, string])[] {
+function getAssetTexts(type: string): readonly (readonly [string, string])[] {
   const found = [...assets].filter(([, asset]) => asset.type.startsWith(type))
   assert.ok(found.length > 0, type)
   return found.map(([path, { text }]) => [path, text] as const)

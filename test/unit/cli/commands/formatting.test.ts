@@ -191,7 +191,7 @@ const EXPLANATION: ApiJson<'Story'> = {
 }
 const PLAIN = { paint: pc.createColors(false), width: Infinity }
 
-function falseDay(day: number): DayProblem {
+function createDayProblem(day: number): DayProblem {
   const content = { pair: 'ETH-USD', round: (day * 144) as Round, ids: [] }
   const place = { network: 'gossip-price', day: day as DayNumber, content: { ...content, startMs: day * 86_400_000 } }
   return { code: 'missing-rows', message: '4 rows missing', ...place }
@@ -200,7 +200,7 @@ function falseDay(day: number): DayProblem {
 describe('list of invalid signed days', () => {
   it('identifies the rounds, and summarizes the findings after the first twenty', () => {
     const list = new FindingFormatter({ json: false, width: Infinity })
-    const lines = Array.from({ length: 50 }, (_, day) => list.formatDayProblem(falseDay(day)))
+    const lines = Array.from({ length: 50 }, (_, day) => list.formatDayProblem(createDayProblem(day)))
     assert.equal(lines[1], 'gossip-price, ETH-USD, round 144 at 1970-01-02T00:00:00Z: 4 rows missing\n')
     assert.equal(lines.filter((line) => line !== '').length, 20)
     assert.match(list.finish(), /^30 .* 1970-01-21T00:00:00Z .* 1970-02-19T00:00:00Z: --json .*\n$/)

@@ -8,7 +8,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 const [ENTER, LEAVE] = ['\u001b[?1049h\u001b[?25l', '\u001b[?25h\u001b[?1049l']
 
 /** Creates a mocked interactive terminal. */
-function terminal({ columns = 40, rows = 5 } = {}) {
+function createTerminal({ columns = 40, rows = 5 } = {}) {
   const written: string[] = []
   const modes: boolean[] = []
   const input = Object.assign(new EventEmitter(), {
@@ -37,24 +37,24 @@ function terminal({ columns = 40, rows = 5 } = {}) {
       return content.lines
     },
   })
-  const listeners = (): number =>
+  const countListeners = (): number =>
     [input, output, process].reduce(
       (sum, emitter) => sum + emitter.eventNames().reduce((count, name) => count + emitter.listenerCount(name), 0),
       0,
     )
-  return { screen, written, modes, input, output, process, listeners, clock, content, widths }
+  return { screen, written, modes, input, output, process, countListeners, clock, content, widths }
 }
 
 describe('full-screen terminal output', () => {
   it('redraws in place, and clears the rest of each line and of the screen', () => {
-    const { screen, written } = terminal()
+    const { screen, written } = createTerminal()
     assert.equal(written[0], ENTER)
     assert.equal(written[1], '\u001b[?2026h\u001b[Hone\u001b[K\r\ntwo\u001b[K\u001b[J\u001b[?2026l')
     screen.close()
   })
 
   it('draws nothing while the terminal is paused, and then draws the newest content', () => {
-    const { screen, written, output, content } = terminal()
+    const { screen, written, output, content } = createTerminal()
     output.writableLength = 10
     content.lines = ['old']
     screen.draw()
@@ -67,7 +67,7 @@ describe('full-screen terminal output', () => {
   })
 
   it('omits lines that do not fit the terminal height', () => {
-    const { screen, written, content } = terminal({ rows: 3 })
+    const { screen, written, content } = createTerminal({ rows: 3 })
     content.lines = ['one', 'two', 'three', 'four', 'five']
     screen.draw()
     assert.match(written[2] ?? '', /two.*… 3 more/s)
@@ -77,7 +77,7 @@ describe('full-screen terminal output', () => {
 
   for (const [name, key] of Object.entries({ q: 'q', Q: 'Q', 'Ctrl-C': '\u0003', 'Ctrl-D': '\u0004' })) {
     it(`aborts its signal on ${name}, and not on other keys`, () => {
-      const { screen, input } = terminal()
+      const { screen, input } = createTerminal()
       input.emit('data', Buffer.from('x'))
       assert.equal(screen.signal.aborted, false)
       input.emit('data', Buffer.from(key))
@@ -88,7 +88,7 @@ describe('full-screen terminal output', () => {
 
   it('aborts its signal on SIGINT, SIGTERM and SIGHUP', () => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
-      const { screen, process } = terminal()
+      const { screen, process } = createTerminal()
       process.emit(signal)
       assert.equal(screen.signal.aborted, true, signal)
       screen.close()
@@ -96,23 +96,23 @@ describe('full-screen terminal output', () => {
   })
 
   it('restores the terminal once when it is closed, and removes all listeners', () => {
-    const { screen, written, modes, listeners } = terminal()
+    const { screen, written, modes, countListeners } = createTerminal()
     screen.close()
     screen.close()
     screen.draw()
     assert.deepEqual([written.length, written[0], written[2]], [3, ENTER, LEAVE])
     assert.deepEqual(modes, [true, false])
-    assert.equal(listeners(), 0)
+    assert.equal(countListeners(), 0)
   })
 
   it('restores the terminal when the process exits', () => {
-    const { written, process } = terminal()
+    const { written, process } = createTerminal()
     process.emit('exit')
     assert.equal(written.at(-1), LEAVE)
   })
 
   it('redraws when the terminal is resized, and uses 80 columns when its width is unknown', () => {
-    const { screen, output, widths } = terminal({ columns: 0 })
+    const { screen, output, widths } = createTerminal({ columns: 0 })
     output.columns = 50
     output.emit('resize')
     assert.deepEqual(widths, [80, 50])
@@ -120,7 +120,7 @@ describe('full-screen terminal output', () => {
   })
 
   it('updates and redraws at intervals until it is closed', async () => {
-    const { screen, clock, content, written } = terminal()
+    const { screen, clock, content, written } = createTerminal()
     let updates = 0
     const refreshed = screen.refreshEvery(1_000, () => {
       updates += 1

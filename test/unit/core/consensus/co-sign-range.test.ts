@@ -8,7 +8,7 @@ import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { ScriptedFeed, priced } from '../../../helpers/core/sources/scripted-feed.ts'
+import { ScriptedFeed, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -19,17 +19,17 @@ import {
   price,
   statement,
 } from '../../../helpers/protocol/statements.ts'
-import { attest, networkSettings, createDriver, observe } from '../../../helpers/core/test-driver.ts'
+import { attest, createSettings, createDriver, observe } from '../../../helpers/core/test-driver.ts'
 
 const PATIENCE_MS = 20_000
 const ABSENT_AFTER_MS = 40_000
 const DEADLINE_MS = 57_000
 
 /** Alice's node in a network of four, at the start of a round. Her source returns 3000. */
-function createNode(settings = networkSettings([alice, bob, carol, dave])) {
+function createNode(settings = createSettings([alice, bob, carol, dave])) {
   const clock = new ManualClock()
   const feed = new ScriptedFeed(clock)
-  feed.always = priced({ price: '3000' })
+  feed.always = returnPrices({ price: '3000' })
   const components = { priceSource: feed, clock, logger: new RecordingLogger(), random: () => 0 }
   const prices = new LocalPrices(components, createFixedSettings(settings))
   const node = createDriver(settings, {
@@ -49,7 +49,7 @@ function createNode(settings = networkSettings([alice, bob, carol, dave])) {
   return { ...node, feed, propose, getDecision }
 }
 
-function proposal(proposer: typeof bob, amount: string, delayMs = 0): Attestation {
+function createProposal(proposer: typeof bob, amount: string, delayMs = 0): Attestation {
   const fields = { proposer: proposer.address, price: price(amount), observedAt: OBSERVED_AT + delayMs }
   return attest(statement(fields), proposer)
 }
@@ -58,8 +58,8 @@ function proposal(proposer: typeof bob, amount: string, delayMs = 0): Attestatio
 async function createPricedRound() {
   const node = createNode()
   await node.propose()
-  await node.receive(proposal(carol, '3000'))
-  await node.receive(attest(proposal(bob, '3000').statement, bob, carol))
+  await node.receive(createProposal(carol, '3000'))
+  await node.receive(attest(createProposal(bob, '3000').statement, bob, carol))
   return node
 }
 
@@ -67,7 +67,7 @@ describe('co-signing in a calm market', () => {
   it('signs every proposal as soon as it arrives, with one request to the source', async () => {
     const node = createNode()
     await node.propose()
-    for (const other of [proposal(bob, '2997'), proposal(carol, '3003'), proposal(dave, '3001')]) {
+    for (const other of [createProposal(bob, '2997'), createProposal(carol, '3003'), createProposal(dave, '3001')]) {
       await node.receive(other)
       assert.equal(node.getDecision(other), 'signed')
     }
@@ -80,7 +80,7 @@ describe('a proposal outside the range of the others', () => {
   for (const amount of ['2996.999999999999999999', '3003.000000000000000001']) {
     it(`is refused just beyond the tolerance, at ${amount}`, async () => {
       const node = await createPricedRound()
-      const outlier = proposal(dave, amount)
+      const outlier = createProposal(dave, amount)
       await node.receive(outlier)
       await node.clock.advance(STRAGGLER_MS - 1)
       assert.equal(node.getDecision(outlier), 'undecided')
@@ -92,11 +92,11 @@ describe('a proposal outside the range of the others', () => {
   it('is signed as soon as another proposal puts it within the range', async () => {
     const node = createNode()
     await node.propose()
-    const low = proposal(bob, '2985')
+    const low = createProposal(bob, '2985')
     await node.receive(low)
     await node.clock.advance(7_001)
     assert.equal(node.getDecision(low), 'undecided')
-    node.driver.handle({ kind: 'received', attestation: proposal(carol, '2980'), reemit: false })
+    node.driver.handle({ kind: 'received', attestation: createProposal(carol, '2980'), reemit: false })
     await node.clock.advance(0)
     assert.equal(node.getDecision(low), 'signed')
   })
@@ -104,7 +104,7 @@ describe('a proposal outside the range of the others', () => {
   it('is not supported by a second proposal from the same signer', async () => {
     const node = createNode()
     await node.propose()
-    const [first, second] = [proposal(dave, '2985'), proposal(dave, '2980')]
+    const [first, second] = [createProposal(dave, '2985'), createProposal(dave, '2980')]
     await node.receive(first)
     await node.receive(second)
     assert.deepEqual([node.getDecision(first), node.getDecision(second)], ['slot-contested', 'slot-contested'])
@@ -113,8 +113,8 @@ describe('a proposal outside the range of the others', () => {
   it('is not signed in a calm market while a quorum of signers has proposed, even if the round gets no price', async () => {
     const node = createNode()
     await node.propose()
-    await node.receive(proposal(bob, '3000'))
-    const outlier = proposal(dave, '2973')
+    await node.receive(createProposal(bob, '3000'))
+    const outlier = createProposal(dave, '2973')
     await node.receive(outlier)
     await node.clock.advance(DEADLINE_MS)
     assert.equal(node.getDecision(outlier), 'deviation')
@@ -122,9 +122,9 @@ describe('a proposal outside the range of the others', () => {
 
   it('causes no warning in a round that has a price, when it is refused or when it expires', async () => {
     const node = await createPricedRound()
-    await node.receive(attest(proposal(carol, '3000').statement, carol, bob))
-    await node.receive(attest(proposal(alice, '3000').statement, alice, bob, carol))
-    await node.receive(proposal(dave, '2973'))
+    await node.receive(attest(createProposal(carol, '3000').statement, carol, bob))
+    await node.receive(attest(createProposal(alice, '3000').statement, alice, bob, carol))
+    await node.receive(createProposal(dave, '2973'))
     await node.clock.advance(2 * INTERVAL_MS)
     assert.deepEqual(node.logger.at('warn'), [])
     assert.ok(node.logger.at('debug').some((line) => line.startsWith('left out of a round that has a price')))
@@ -132,7 +132,7 @@ describe('a proposal outside the range of the others', () => {
 
   it("is refused with a warning if it is far from the round's price", async () => {
     const node = await createPricedRound()
-    await node.receive(proposal(dave, '1'))
+    await node.receive(createProposal(dave, '1'))
     await node.clock.advance(2 * INTERVAL_MS)
     const warnings = node.logger.at('warn').join('\n')
     assert.match(warnings, /^not co-signed: proposed 1, observed here 3000/m)
@@ -141,8 +141,8 @@ describe('a proposal outside the range of the others', () => {
   })
 
   it('is signed if the quorum has no signer to spare', async () => {
-    const node = createNode(networkSettings([alice, bob, carol]))
-    const lone = proposal(bob, '2973')
+    const node = createNode(createSettings([alice, bob, carol]))
+    const lone = createProposal(bob, '2973')
     await node.receive(lone)
     assert.equal(node.getDecision(lone), 'signed')
   })
@@ -151,7 +151,7 @@ describe('a proposal outside the range of the others', () => {
 describe('a lone proposal', () => {
   it('is signed after 20 s, so that a round survives the restart of a needed signer', async () => {
     const node = createNode()
-    const lone = proposal(bob, '2973')
+    const lone = createProposal(bob, '2973')
     await node.receive(lone)
     await node.clock.advance(PATIENCE_MS - 1)
     assert.equal(node.getDecision(lone), 'undecided')
@@ -162,7 +162,7 @@ describe('a lone proposal', () => {
   it('is not signed any sooner if it arrives before its round', async () => {
     const node = createNode()
     node.clock.jumpWall(-9_000)
-    const early = proposal(bob, '2973')
+    const early = createProposal(bob, '2973')
     await node.receive(early)
     await node.clock.advance(9_000 - BATCH_PAUSE_MS + PATIENCE_MS - 1)
     assert.equal(node.getDecision(early), 'undecided')
@@ -172,7 +172,7 @@ describe('a lone proposal', () => {
 
   it('is not signed after the node stops', async () => {
     const node = createNode()
-    await node.receive(proposal(bob, '2973'))
+    await node.receive(createProposal(bob, '2973'))
     await node.driver.stop()
     await node.clock.advance(PATIENCE_MS)
     assert.deepEqual([node.memory.writes, node.logger.at('error')], [[], []])
@@ -188,7 +188,7 @@ describe('a late proposal in a round that has a price', () => {
     it(`after ${delayMs} ms: ${expected}, without a request to the source`, async () => {
       const node = await createPricedRound()
       await node.clock.advance(delayMs)
-      const late = proposal(dave, '3000', delayMs)
+      const late = createProposal(dave, '3000', delayMs)
       await node.receive(late)
       assert.deepEqual([node.getDecision(late), node.feed.calls.length], [expected, 1])
     })
@@ -198,9 +198,9 @@ describe('a late proposal in a round that has a price', () => {
 async function receiveFallenPrices() {
   const node = createNode()
   await node.propose()
-  const middle = proposal(bob, '2955')
+  const middle = createProposal(bob, '2955')
   await node.receive(middle)
-  await node.receive(proposal(carol, '2940'))
+  await node.receive(createProposal(carol, '2940'))
   return { node, middle }
 }
 
@@ -209,7 +209,7 @@ describe('a supported proposal that is far from the local price', () => {
     const { node, middle } = await receiveFallenPrices()
     await node.clock.advance(PAIR_INTERVAL_MS)
     assert.equal(node.getDecision(middle), 'undecided')
-    node.feed.always = priced({ price: '2950' })
+    node.feed.always = returnPrices({ price: '2950' })
     await node.clock.advance(PAIR_INTERVAL_MS)
     assert.equal(node.getDecision(middle), 'signed')
     await node.receive(attest(middle.statement, bob, carol))
@@ -239,10 +239,10 @@ describe('a supported proposal that is far from the local price', () => {
 async function receiveFreshPrice(laterLocalPrice = '2955') {
   const node = createNode()
   await node.propose()
-  await node.receive(proposal(bob, '3000'))
-  const fresh = proposal(carol, '2955')
+  await node.receive(createProposal(bob, '3000'))
+  const fresh = createProposal(carol, '2955')
   await node.receive(fresh)
-  node.feed.always = priced({ price: laterLocalPrice })
+  node.feed.always = returnPrices({ price: laterLocalPrice })
   return { node, fresh }
 }
 
@@ -258,7 +258,7 @@ describe('the only proposal from after a sharp move', () => {
   it('is signed if the local source confirmed it during the wait, and has moved on since', async () => {
     const { node, fresh } = await receiveFreshPrice()
     await node.clock.advance(PAIR_INTERVAL_MS)
-    node.feed.always = priced({ price: '2900' })
+    node.feed.always = returnPrices({ price: '2900' })
     await node.clock.advance(ABSENT_AFTER_MS)
     assert.equal(node.getDecision(fresh), 'signed')
   })
@@ -278,7 +278,7 @@ describe('the only proposal from after a sharp move', () => {
   it('is refused if the fourth signer was only slow, because its proposer may then be dishonest', async () => {
     const { node, fresh } = await receiveFreshPrice()
     await node.clock.advance(ABSENT_AFTER_MS - 1_000)
-    await node.receive(proposal(dave, '3000'))
+    await node.receive(createProposal(dave, '3000'))
     await node.clock.advance(DEADLINE_MS)
     assert.equal(node.getDecision(fresh), 'deviation')
   })
@@ -286,7 +286,7 @@ describe('the only proposal from after a sharp move', () => {
   it('is refused if the round gets a price in the meantime', async () => {
     const { node, fresh } = await receiveFreshPrice()
     await node.clock.advance(PATIENCE_MS)
-    await node.receive(attest(proposal(bob, '3000').statement, bob, carol))
+    await node.receive(attest(createProposal(bob, '3000').statement, bob, carol))
     await node.clock.advance(DEADLINE_MS)
     assert.equal(node.getDecision(fresh), 'deviation')
   })

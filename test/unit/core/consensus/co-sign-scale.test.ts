@@ -9,11 +9,11 @@ const { maximumSigners } = ENGINE_SETTINGS
 /** Surplus signatures and refusals, sent before their signer receives the last one that is needed. */
 const SURPLUS_LIMIT = 8
 
-function signaturesHeld({ nodes, proposed }: CoSigningNetwork): number[] {
+function countSignatures({ nodes, proposed }: CoSigningNetwork): number[] {
   return nodes.map(({ engine }) => engine.pool.get(proposed.id)?.signatures.size ?? 0)
 }
 
-function refusalsHeld({ nodes, proposed }: CoSigningNetwork): number[] {
+function countRefusals({ nodes, proposed }: CoSigningNetwork): number[] {
   return nodes.map(({ engine }) => engine.pool.get(proposed.id)?.refusals.size ?? 0)
 }
 
@@ -22,7 +22,7 @@ describe('co-signing a statement', () => {
     it(`happens immediately on all of ${signers} signers`, async () => {
       const network = createCoSigningNetwork({ signers })
       await network.clock.advance(1_000)
-      assert.deepEqual(new Set(signaturesHeld(network)), new Set([signers]))
+      assert.deepEqual(new Set(countSignatures(network)), new Set([signers]))
       assert.equal(network.counts.signatures, signers - 1)
     })
   }
@@ -31,7 +31,7 @@ describe('co-signing a statement', () => {
     it(`among ${signers} signers happens immediately on as many as fit in the set, and no other node requests a price`, async () => {
       const network = createCoSigningNetwork({ signers })
       await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
-      assert.deepEqual(new Set(signaturesHeld(network)), new Set([maximumSigners]))
+      assert.deepEqual(new Set(countSignatures(network)), new Set([maximumSigners]))
       assert.deepEqual(network.counts, { signatures: maximumSigners - 1, refusals: 0, prices: maximumSigners - 1 })
       assert.ok((network.quorumAfterMs() ?? Infinity) < 1_000)
       const skipped = network.logger.at('debug').filter((line) => line.endsWith('has enough signatures'))
@@ -41,7 +41,7 @@ describe('co-signing a statement', () => {
     it(`among ${signers} signers, with ten of the first ones offline, creates only a few surplus signatures`, async () => {
       const network = createCoSigningNetwork({ signers, dead: 10 })
       await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
-      assert.deepEqual(new Set(signaturesHeld(network)), new Set([Math.min(maximumSigners, signers - 10)]))
+      assert.deepEqual(new Set(countSignatures(network)), new Set([Math.min(maximumSigners, signers - 10)]))
       const { signatures, prices } = network.counts
       assert.ok(
         signatures <= maximumSigners + SURPLUS_LIMIT && prices <= maximumSigners + SURPLUS_LIMIT,
@@ -55,13 +55,13 @@ describe('co-signing a statement', () => {
     await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
     assert.ok((network.quorumAfterMs() ?? Infinity) < 2_600, `${network.quorumAfterMs()}`)
     assert.ok(network.counts.signatures <= maximumSigners + SURPLUS_LIMIT, `${network.counts.signatures}`)
-    assert.deepEqual(new Set(signaturesHeld(network)), new Set([maximumSigners]))
+    assert.deepEqual(new Set(countSignatures(network)), new Set([maximumSigners]))
   })
 
   it('reaches quorum when only the proposer and two other signers are online', async () => {
     const network = createCoSigningNetwork({ signers: 100, dead: 97 })
     await network.clock.advance(MAX_CO_SIGN_DELAY_MS)
-    assert.deepEqual(signaturesHeld(network), [3, 3])
+    assert.deepEqual(countSignatures(network), [3, 3])
   })
 
   it('fills the set with honest signers after dishonest ones have signed first', async () => {
@@ -86,7 +86,7 @@ describe('co-signing a statement', () => {
           Promise.resolve({ pair, price: price('2000'), observedAtMs }),
     })
     await network.clock.advance(60_000)
-    assert.deepEqual(new Set(refusalsHeld(network)), new Set([maximumSigners]))
+    assert.deepEqual(new Set(countRefusals(network)), new Set([maximumSigners]))
     assert.ok(network.counts.refusals <= 2 * maximumSigners, `${network.counts.refusals}`)
     await network.clock.advance(2 * ENGINE_SETTINGS.intervalMs)
     const proposer = network.proposed.statement.proposer.slice(0, 8)
@@ -111,7 +111,7 @@ describe('co-signing a statement', () => {
         },
     })
     await recovering.clock.advance(60_000)
-    assert.deepEqual(new Set(signaturesHeld(recovering)), new Set([maximumSigners]))
+    assert.deepEqual(new Set(countSignatures(recovering)), new Set([maximumSigners]))
     assert.ok(recovering.counts.signatures <= maximumSigners + SURPLUS_LIMIT, `${recovering.counts.signatures}`)
 
     const failing = createCoSigningNetwork({
@@ -124,7 +124,7 @@ describe('co-signing a statement', () => {
         },
     })
     await failing.clock.advance(90_000)
-    assert.deepEqual(new Set(refusalsHeld(failing)), new Set([maximumSigners]))
+    assert.deepEqual(new Set(countRefusals(failing)), new Set([maximumSigners]))
     assert.ok(failing.counts.refusals <= 2 * maximumSigners, `${failing.counts.refusals}`)
   })
 })

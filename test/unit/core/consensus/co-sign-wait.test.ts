@@ -35,13 +35,13 @@ const [first = assert.fail(), second = assert.fail()] = inTurn.slice(ENGINE_SETT
 const last = inTurn.at(-1) ?? assert.fail()
 
 const FEED_MS = 200
-const observation = (pair: string) => ({ pair, price: proposed.price, observedAtMs: OBSERVED_AT })
+const createObservation = (pair: string) => ({ pair, price: proposed.price, observedAtMs: OBSERVED_AT })
 
 /** A node with the key `own` that has received the statement and considers signing it. */
 function consider(
   own: TestSigner,
   {
-    near = (pair) => Promise.resolve(observation(pair)),
+    near = (pair) => Promise.resolve(createObservation(pair)),
     arrivesAfterMs = 0,
     proposal = proposed,
     engine = new TestEngine(),
@@ -86,7 +86,7 @@ function consider(
   return { engine, clock, history, requests, results }
 }
 
-function full(): Attestation {
+function attestByQuorum(): Attestation {
   return attest(proposed, proposer, ...atOnce)
 }
 
@@ -128,7 +128,7 @@ describe('a signer', () => {
   it('neither signs, refuses nor requests a price when the set is full after its delay', async () => {
     const node = consider(first)
     await node.clock.advance(getDelayMs(first) - 1)
-    node.engine.receive(full())
+    node.engine.receive(attestByQuorum())
     await node.clock.advance(1)
     assert.deepEqual(node.results, [{ atMs: getDelayMs(first), result: { notNeeded: true } }])
     assert.deepEqual([node.requests, node.history.writes], [[], []])
@@ -232,12 +232,12 @@ describe("a signer's delay", () => {
     const node = consider(first, {
       near: async (pair) => {
         await node.clock.sleep(CO_SIGN_WAIT_MS + 1)
-        return observation(pair)
+        return createObservation(pair)
       },
     })
     await node.clock.advance(getDelayMs(first) + CO_SIGN_WAIT_MS + 1)
     assert.equal(node.results.length, 0)
-    node.engine.receive(full())
+    node.engine.receive(attestByQuorum())
     await node.clock.advance(getDelayMs(first))
     assert.deepEqual(
       node.results.map(({ result }) => result),
@@ -250,7 +250,7 @@ describe("a signer's delay", () => {
     const node = consider(last, {
       near: async (pair) => {
         await node.clock.sleep(RECOVERED_MS - getDelayMs(last))
-        return observation(pair)
+        return createObservation(pair)
       },
     })
     await node.clock.advance(60_000 - 1)
@@ -265,8 +265,8 @@ describe("a signer's delay", () => {
       const node = consider(first, {
         near: async (pair) => {
           await node.clock.sleep(FEED_MS)
-          if (isFull) node.engine.receive(full())
-          return observation(pair)
+          if (isFull) node.engine.receive(attestByQuorum())
+          return createObservation(pair)
         },
       })
       await node.clock.advance(getDelayMs(first) + FEED_MS)
@@ -321,7 +321,7 @@ describe('a signer without a local price', () => {
       const node = consider(own, {
         near: async () => {
           node.engine.receive(
-            isFull ? full() : attest(proposed, proposer, ...atOnce.slice(0, ENGINE_SETTINGS.minimumSigners)),
+            isFull ? attestByQuorum() : attest(proposed, proposer, ...atOnce.slice(0, ENGINE_SETTINGS.minimumSigners)),
           )
           await node.clock.sleep(3 * ENGINE_SETTINGS.quietPeriodMs)
           assert.equal(node.engine.engine.pool.get(id)?.isOpen, false)

@@ -45,7 +45,7 @@ interface PriceRequest {
 }
 
 /** Bob's node, which observes a price of 3000 for every pair by default. */
-function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Promise.resolve(observation(pair))) {
+function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Promise.resolve(createObservation(pair))) {
   const clock = new ManualClock()
   const history = new SigningHistoryInMemory()
   const logger = new RecordingLogger()
@@ -70,13 +70,13 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   }
   let signatures: SignatureSet = new Map()
   let contested = false
-  const decide = async (one: PriceStatement, others = settings): Promise<ReturnType<typeof reported>> => {
+  const decide = async (one: PriceStatement, others = settings): Promise<ReturnType<typeof getOutcome>> => {
     const pool = { ...POOL, get: () => ({ isOpen: true, signatures }), isContested: () => contested }
     const components = { signer, observations, clock, pool, changes: new ProposalChanges(clock) }
     const result = coSign(components, { id: digest(one), statement: one, settings: others })
     await clock.settle()
     await clock.advance(0)
-    return reported(await result)
+    return getOutcome(await result)
   }
   const hold = (attestation: Attestation): void => {
     signatures = attestation.signatures
@@ -87,12 +87,12 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   return { clock, history, signer, requests, settings, decide, hold, contest }
 }
 
-function reported(result: CoSignResult): Objection['code'] | 'signed' | 'not needed' {
+function getOutcome(result: CoSignResult): Objection['code'] | 'signed' | 'not needed' {
   if ('notNeeded' in result) return 'not needed'
   return 'objection' in result ? result.objection.code : 'signed'
 }
 
-function observation(pair: string, own: Price = OWN_PRICE): Observation {
+function createObservation(pair: string, own: Price = OWN_PRICE): Observation {
   return { pair, price: own, observedAtMs: OBSERVED_AT }
 }
 
@@ -132,7 +132,7 @@ describe('the co-sign window', () => {
   it('prevents a signature if it closes while the node waits for the local price', async () => {
     const { clock, decide, history } = createCoSigner((pair) => {
       clock.jumpWall(60_001)
-      return Promise.resolve(observation(pair))
+      return Promise.resolve(createObservation(pair))
     })
     assert.equal(await decide(proposed), 'outside-window')
     assert.deepEqual(history.writes, [])
@@ -141,7 +141,7 @@ describe('the co-sign window', () => {
   it('allows a signature when it is still open after the price arrives', async () => {
     const { clock, decide } = createCoSigner((pair) => {
       clock.jumpWall(60_000)
-      return Promise.resolve(observation(pair))
+      return Promise.resolve(createObservation(pair))
     })
     assert.equal(await decide(proposed), 'signed')
   })
@@ -174,10 +174,10 @@ describe('the deviation', () => {
   })
 
   it('is calculated exactly, relative to the local price', async () => {
-    const { decide } = createCoSigner((pair) => Promise.resolve(observation(pair, 199n as Price)))
+    const { decide } = createCoSigner((pair) => Promise.resolve(createObservation(pair, 199n as Price)))
     assert.equal(await decide(statement({ price: 200n as Price })), 'signed')
     assert.equal(await decide(statement({ price: 201n as Price, pair: 'BTC-USD' })), 'deviation')
-    const other = createCoSigner((pair) => Promise.resolve(observation(pair, 99n as Price)))
+    const other = createCoSigner((pair) => Promise.resolve(createObservation(pair, 99n as Price)))
     assert.equal(await other.decide(statement({ price: 100n as Price })), 'deviation')
   })
 })
@@ -207,7 +207,7 @@ describe('the published refusal', () => {
 
   it('contains the observed price for a deviation, and the signed statement for a signed slot', async () => {
     const { signer, clock, settings } = createCoSigner()
-    const observations = { getNearest: (pair: string) => Promise.resolve(observation(pair)), recheck: lookAgain }
+    const observations = { getNearest: (pair: string) => Promise.resolve(createObservation(pair)), recheck: lookAgain }
     const changes = new ProposalChanges(clock)
     const requestSignature = async (one: PriceStatement) => {
       const result = coSign(
@@ -262,7 +262,7 @@ describe('a node refuses', () => {
       const first = signer.sign({ id: digest(rival), statement: rival, held: new Map() })
       await clock.advance(0)
       await first
-      return observation(pair)
+      return createObservation(pair)
     })
     assert.equal(await decide(proposed), 'slot-signed')
     assert.equal(history.writes.flat().length, 1)
@@ -278,7 +278,7 @@ describe('a node refuses', () => {
   it('a statement whose slot became contested while it waited for a price', async () => {
     const { decide, contest, history } = createCoSigner((pair) => {
       contest()
-      return Promise.resolve(observation(pair))
+      return Promise.resolve(createObservation(pair))
     })
     assert.equal(await decide(proposed), 'slot-contested')
     assert.deepEqual(history.writes, [])

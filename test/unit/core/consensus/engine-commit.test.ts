@@ -26,13 +26,13 @@ describe('the commit of a statement with a quorum', () => {
     await node.until(12_345)
     node.receive(attest(proposed, alice, dave))
     await node.until(12_345 + QUIET_MS - 1)
-    assert.deepEqual(node.commits(), [])
+    assert.deepEqual(node.getCommits(), [])
     await node.until(12_345 + QUIET_MS)
     assert.deepEqual(
-      node.commits().map(({ atMs }) => atMs),
+      node.getCommits().map(({ atMs }) => atMs),
       [12_345 + QUIET_MS],
     )
-    assert.deepEqual(node.moves(id), ['quorum@0', 'closed@42345'])
+    assert.deepEqual(node.getTransitions(id), ['quorum@0', 'closed@42345'])
   })
 
   for (const byMs of [-3_600_000, 3_600_000]) {
@@ -42,9 +42,9 @@ describe('the commit of a statement with a quorum', () => {
       await node.until(QUIET_MS / 2)
       node.clock.jumpWall(byMs)
       await node.until(QUIET_MS - 1)
-      assert.deepEqual(node.commits(), [])
+      assert.deepEqual(node.getCommits(), [])
       await node.until(QUIET_MS)
-      assert.equal(node.commits().length, 1)
+      assert.equal(node.getCommits().length, 1)
     })
   }
 
@@ -55,7 +55,7 @@ describe('the commit of a statement with a quorum', () => {
     node.receive(attest(proposed, alice, carol))
     await node.until(200_000)
     assert.deepEqual(
-      node.commits().map(({ atMs }) => atMs),
+      node.getCommits().map(({ atMs }) => atMs),
       [130_000],
     )
   })
@@ -70,7 +70,7 @@ describe('the commit of a statement with a quorum', () => {
     node.receive(quorum)
     await node.until(COLLECT_END_MS)
     assert.deepEqual(
-      node.commits().map(({ row }) => row),
+      node.getCommits().map(({ row }) => row),
       [{ attestation: attest(proposed, alice, bob, carol, dave), lastSignedAtMs: wallMs }],
     )
   })
@@ -83,7 +83,7 @@ describe('the commit of a statement with a quorum', () => {
       node.receive(quorum, { reemit: true })
     }
     await node.until(QUIET_MS)
-    assert.equal(node.commits().length, 1)
+    assert.equal(node.getCommits().length, 1)
   })
 
   for (const everyMs of [1, 7_000, 14_999, 29_999]) {
@@ -100,7 +100,7 @@ describe('the commit of a statement with a quorum', () => {
         if (node.engine.pool.get(id)?.signatures.size !== before) lastAddedMs = atMs
       }
       await node.until(200_000)
-      const [commit, ...more] = node.commits()
+      const [commit, ...more] = node.getCommits()
       assert.deepEqual(more, [])
       assert.ok(lastAddedMs > 0 && lastAddedMs < 2 * QUIET_MS)
       assert.equal(commit?.atMs, lastAddedMs + QUIET_MS)
@@ -112,7 +112,7 @@ describe('the commit of a statement with a quorum', () => {
     const node = new TestEngine()
     node.receive(quorum)
     await node.until(COLLECT_END_MS + 3 * INTERVAL_MS)
-    assert.equal(node.commits().length, 1)
+    assert.equal(node.getCommits().length, 1)
     assert.equal(node.engine.pool.get(id)?.phase, 'closed')
     assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
@@ -128,9 +128,9 @@ describe('the commit of a statement with a quorum', () => {
     assert.equal(node.engine.pool.findNotAddedReason(attest(observed).id, observed, node.clock.now()), 'stale')
     node.receive(attest(observed, alice, dave))
     await node.until(2 * intervalMs - 1 + QUIET_MS - 1)
-    assert.deepEqual(node.commits(), [])
+    assert.deepEqual(node.getCommits(), [])
     await node.until(2 * intervalMs - 1 + QUIET_MS)
-    const [commit] = node.commits()
+    const [commit] = node.getCommits()
     assert.deepEqual(commit?.row.attestation, attest(observed, alice, bob, carol))
     node.settle(attest(observed).id)
     assert.equal(node.engine.pool.get(attest(observed).id)?.phase, undefined)
@@ -152,7 +152,7 @@ describe('write outcome', () => {
       node.receive(quorum)
       await node.until(QUIET_MS)
       node.settle(id, outcome)
-      assert.equal(node.moves(id).at(-1), `${phase}@30000`)
+      assert.equal(node.getTransitions(id).at(-1), `${phase}@30000`)
       assert.equal(node.engine.pool.countByPhase()[phase], 1)
       assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), 'settled')
 
@@ -166,8 +166,8 @@ describe('write outcome', () => {
       node.receive(quorum, { reemit: true })
       node.handle({ kind: 'restored', attestation: quorum })
       assert.equal(node.engine.pool.get(id)?.phase, undefined)
-      assert.equal(node.commits().length, 1)
-      assert.deepEqual(node.published(id), [])
+      assert.equal(node.getCommits().length, 1)
+      assert.deepEqual(node.getPublications(id), [])
       assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
     })
   }
@@ -192,7 +192,7 @@ describe('write outcome', () => {
     await node.until(COLLECT_END_MS + INTERVAL_MS)
     assert.equal(node.engine.pool.get(id)?.phase, 'closed')
     node.settle(id)
-    assert.equal(node.moves(id).at(-1), `committed@${COLLECT_END_MS + INTERVAL_MS}`)
+    assert.equal(node.getTransitions(id).at(-1), `committed@${COLLECT_END_MS + INTERVAL_MS}`)
     assert.equal(node.engine.pool.get(id)?.phase, undefined)
   })
 

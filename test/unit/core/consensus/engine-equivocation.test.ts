@@ -26,11 +26,11 @@ const eve = testSigner(5)
 const ids = [digest(proposed), digest(rival)].toSorted()
 
 /** Returns the signers that equivocated, in order of detection. */
-function reportedSigners(node: TestEngine): string[] {
-  return node.equivocations().map(({ signer }) => signer)
+function getReportedSigners(node: TestEngine): string[] {
+  return node.getEquivocations().map(({ signer }) => signer)
 }
 
-function addresses(...signers: readonly TestSigner[]): string[] {
+function getAddresses(...signers: readonly TestSigner[]): string[] {
   return signers.map(({ address }) => address)
 }
 
@@ -42,9 +42,9 @@ describe('a proposer of two statements in one slot', () => {
     it(`is reported with the same proof when the statements arrive ${name}`, () => {
       const node = new TestEngine()
       node.receive(attest(first, alice, bob))
-      assert.deepEqual(node.equivocations(), [])
+      assert.deepEqual(node.getEquivocations(), [])
       node.receive(attest(second, alice, carol))
-      const [equivocation, ...more] = node.equivocations()
+      const [equivocation, ...more] = node.getEquivocations()
       assert.ok(equivocation)
       assert.deepEqual(more, [])
       const { network, pair, round, proposer } = proposed
@@ -61,7 +61,7 @@ describe('a proposer of two statements in one slot', () => {
   it('is reported once when the statements are received repeatedly or a third one arrives', () => {
     const node = new TestEngine()
     for (let i = 0; i < 3; i++) for (const one of [proposed, rival, third]) node.receive(attest(one, alice))
-    assert.deepEqual(reportedSigners(node), addresses(alice))
+    assert.deepEqual(getReportedSigners(node), getAddresses(alice))
   })
 
   it('is reported before the co-sign policy is consulted about the second statement', () => {
@@ -82,7 +82,7 @@ describe('a proposer of two statements in one slot', () => {
       const node = new TestEngine()
       node.receive(attest(proposed, alice, bob))
       node.receive(attest(other, alice, bob))
-      assert.deepEqual(node.equivocations(), [])
+      assert.deepEqual(node.getEquivocations(), [])
       assert.equal(node.engine.pool.isContested(proposed), false)
     })
   }
@@ -119,8 +119,8 @@ describe('a co-signer of two statements in one slot', () => {
     it(`is reported in addition to the proposer when its signatures are ${order}`, () => {
       const node = new TestEngine()
       run(node)
-      assert.deepEqual(reportedSigners(node).toSorted(), addresses(alice, bob).toSorted())
-      const proof = node.equivocations().find(({ signer }) => signer === bob.address)
+      assert.deepEqual(getReportedSigners(node).toSorted(), getAddresses(alice, bob).toSorted())
+      const proof = node.getEquivocations().find(({ signer }) => signer === bob.address)
       assert.ok(proof)
       assert.equal(validateEquivocation(createKeyedHashCurve(), proof), undefined)
     })
@@ -132,7 +132,7 @@ describe('a co-signer of two statements in one slot', () => {
     node.receive(attest(rival, alice, bob))
     node.receive(attest(rival, alice, carol))
     node.receive(attest(rival, alice, bob, carol))
-    assert.deepEqual(reportedSigners(node), addresses(alice, bob, carol))
+    assert.deepEqual(getReportedSigners(node), getAddresses(alice, bob, carol))
   })
 })
 
@@ -148,19 +148,19 @@ describe('a signature for a statement that no longer collects signatures', () =>
         node.settle(quorum.id, phase === 'parked' ? { kind: 'rejected', reason: 'too large' } : { kind })
       }
       node.receive(attest(rival, alice, eve))
-      const rows = node.commits().length
+      const rows = node.getCommits().length
       assert.deepEqual(
         node.receive(attest(proposed, eve), { reemit: true }).map(({ kind }) => kind),
         ['equivocation'],
       )
-      assert.deepEqual(reportedSigners(node), addresses(alice, eve))
+      assert.deepEqual(getReportedSigners(node), getAddresses(alice, eve))
       assert.equal(node.engine.pool.get(quorum.id)?.phase, phase)
       assert.deepEqual(node.engine.pool.get(quorum.id)?.signatures, quorum.signatures)
       assert.deepEqual(node.engine.pool.get(quorum.id)?.toAttestation(), quorum)
-      assert.deepEqual([...(node.engine.pool.get(quorum.id)?.setAside.keys() ?? [])], addresses(eve))
+      assert.deepEqual([...(node.engine.pool.get(quorum.id)?.setAside.keys() ?? [])], getAddresses(eve))
       await node.until(QUIET_MS + 1)
-      assert.deepEqual(node.published(quorum.id), [])
-      assert.ok(node.commits().length - rows <= 1)
+      assert.deepEqual(node.getPublications(quorum.id), [])
+      assert.ok(node.getCommits().length - rows <= 1)
     })
   }
 
@@ -170,7 +170,7 @@ describe('a signature for a statement that no longer collects signatures', () =>
     node.receive(attest(rival, alice))
     node.receive(attest(proposed, eve))
     node.receive(attest(rival, eve))
-    assert.deepEqual(reportedSigners(node), addresses(alice, eve))
+    assert.deepEqual(getReportedSigners(node), getAddresses(alice, eve))
   })
 
   it('is checked for equivocation when this node created it', () => {
@@ -178,7 +178,7 @@ describe('a signature for a statement that no longer collects signatures', () =>
     node.receive(attest(proposed, alice, bob, carol))
     node.receive(attest(rival, alice, dave))
     node.sign(attest(proposed), dave)
-    assert.deepEqual(reportedSigners(node), addresses(alice, dave))
+    assert.deepEqual(getReportedSigners(node), getAddresses(alice, dave))
   })
 
   it('is not stored again when the statement already contains it', () => {
@@ -228,6 +228,6 @@ describe('a contested slot', () => {
       ({ id }) => (node.engine.pool.get(id)?.signatures.size ?? 0) + (node.engine.pool.get(id)?.setAside.size ?? 0),
     )
     assert.deepEqual(kept, [5, 5, 0])
-    assert.equal(node.equivocations().length, 5)
+    assert.equal(node.getEquivocations().length, 5)
   })
 })

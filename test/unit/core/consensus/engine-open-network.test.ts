@@ -102,9 +102,9 @@ describe('a round with a limit of three signers', () => {
     await node.until(INTERVAL_MS)
     const next = statement({ observedAt: proposed.observedAt + INTERVAL_MS, proposer: carol.address })
     node.receive(attest(next, carol, alice))
-    const around = (neighbor: typeof next): unknown => node.engine.pool.getRecentSigners(neighbor.round)
-    assert.deepEqual(around(next), [alice.address, bob.address, carol.address])
-    assert.deepEqual(around(proposed), [alice.address, bob.address])
+    const getRecentSigners = (neighbor: typeof next): unknown => node.engine.pool.getRecentSigners(neighbor.round)
+    assert.deepEqual(getRecentSigners(next), [alice.address, bob.address, carol.address])
+    assert.deepEqual(getRecentSigners(proposed), [alice.address, bob.address])
   })
 
   it('does not affect the limit of the next round, and is removed when its collect window ends', async () => {

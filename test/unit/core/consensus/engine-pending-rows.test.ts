@@ -20,22 +20,22 @@ const COLLECT_END_MS = 2 * INTERVAL_MS
 const proposed = statement()
 const quorum = attest(proposed, alice, bob, carol)
 const { id } = quorum
-const kinds = (effects: readonly { readonly kind: string }[]): string[] => effects.map(({ kind }) => kind)
+const getKinds = (effects: readonly { readonly kind: string }[]): string[] => effects.map(({ kind }) => kind)
 
 describe('a pending row', () => {
   it('is not created below quorum', () => {
     const node = new TestEngine()
     node.receive(attest(proposed, alice, bob), { reemit: true })
     node.sign(attest(statement({ proposer: dave.address })), dave)
-    assert.deepEqual(node.kept(), [])
+    assert.deepEqual(node.getDiskWrites(), [])
   })
 
   it('is created when quorum is reached, before the statement is published', () => {
     const node = new TestEngine()
     node.receive(attest(proposed, alice, bob))
-    assert.deepEqual(kinds(node.sign(quorum, carol)), ['moved', 'keep', 'publish'])
+    assert.deepEqual(getKinds(node.sign(quorum, carol)), ['moved', 'keep', 'publish'])
     assert.deepEqual(
-      node.kept().map(({ row }) => row),
+      node.getDiskWrites().map(({ row }) => row),
       [{ attestation: quorum, lastSignedAtMs: OBSERVED_AT }],
     )
   })
@@ -46,18 +46,20 @@ describe('a pending row', () => {
     await node.until(1_000)
     node.receive(attest(proposed, alice, dave))
     await node.until(2_000)
-    assert.deepEqual(kinds(node.receive(attest(proposed, testSigner(9)))), ['moved', 'keep'])
+    assert.deepEqual(getKinds(node.receive(attest(proposed, testSigner(9)))), ['moved', 'keep'])
     node.receive(attest(proposed, testSigner(10)))
     await node.until(COLLECT_END_MS)
     assert.deepEqual(
-      node.kept().map(({ atMs, row }) => [atMs, row.attestation.signatures.size, row.lastSignedAtMs - OBSERVED_AT]),
+      node
+        .getDiskWrites()
+        .map(({ atMs, row }) => [atMs, row.attestation.signatures.size, row.lastSignedAtMs - OBSERVED_AT]),
       [
         [0, 3, 0],
         [1_000, 4, 1_000],
         [2_000, 5, 2_000],
       ],
     )
-    assert.deepEqual(node.commits()[0]?.row, node.kept().at(-1)?.row)
+    assert.deepEqual(node.getCommits()[0]?.row, node.getDiskWrites().at(-1)?.row)
   })
 
   it('is not updated by known signatures or by signatures that arrive after the row was written', async () => {
@@ -67,7 +69,7 @@ describe('a pending row', () => {
     await node.until(QUIET_MS)
     node.settle(id)
     node.receive(attest(proposed, alice, dave))
-    assert.equal(node.kept().length, 1)
+    assert.equal(node.getDiskWrites().length, 1)
   })
 })
 
@@ -80,23 +82,23 @@ describe('a pending row restored after a restart', () => {
     it(`is accepted ${age}, and committed after one quiet period with the time of its last signature`, async () => {
       const node = new TestEngine()
       node.clock.jumpWall(late)
-      node.owe(quorum, OBSERVED_AT + 77)
-      assert.deepEqual(node.moves(id), ['quorum@0'])
+      node.restorePendingRow(quorum, OBSERVED_AT + 77)
+      assert.deepEqual(node.getTransitions(id), ['quorum@0'])
       assert.equal(node.engine.pool.countByPhase().quorum, 1)
       await node.until(QUIET_MS - 1)
-      assert.deepEqual(node.commits(), [])
+      assert.deepEqual(node.getCommits(), [])
       await node.until(QUIET_MS)
-      assert.deepEqual(node.commits(), [
+      assert.deepEqual(node.getCommits(), [
         { atMs: QUIET_MS, row: { attestation: quorum, lastSignedAtMs: OBSERVED_AT + 77 } },
       ])
-      assert.deepEqual([node.kept(), node.published(id), node.considered()], [[], [], []])
+      assert.deepEqual([node.getDiskWrites(), node.getPublications(id), node.getConsideredIds()], [[], [], []])
     })
   }
 
   it('is removed after the write outcome when its collect window has ended', async () => {
     const node = new TestEngine()
     node.clock.jumpWall(COLLECT_END_MS)
-    node.owe(quorum)
+    node.restorePendingRow(quorum)
     assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), QUIET_MS)
     await node.until(QUIET_MS)
     assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
@@ -108,7 +110,7 @@ describe('a pending row restored after a restart', () => {
 
   it('is kept after the write outcome until its collect window ends', async () => {
     const node = new TestEngine()
-    node.owe(quorum)
+    node.restorePendingRow(quorum)
     await node.until(QUIET_MS)
     node.settle(id)
     assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), 'settled')
@@ -118,19 +120,19 @@ describe('a pending row restored after a restart', () => {
 
   it('accepts signatures during its collect window, and none afterwards', async () => {
     const open = new TestEngine()
-    open.owe(quorum)
+    open.restorePendingRow(quorum)
     await open.until(1_000)
     open.receive(attest(proposed, alice, dave))
     await open.until(1_000 + QUIET_MS)
-    assert.equal(open.kept()[0]?.row.attestation.signatures.size, 4)
+    assert.equal(open.getDiskWrites()[0]?.row.attestation.signatures.size, 4)
     assert.deepEqual(
-      open.commits().map(({ atMs, row }) => [atMs, row.attestation.signatures.size]),
+      open.getCommits().map(({ atMs, row }) => [atMs, row.attestation.signatures.size]),
       [[31_000, 4]],
     )
 
     const ended = new TestEngine()
     ended.clock.jumpWall(COLLECT_END_MS)
-    ended.owe(quorum)
+    ended.restorePendingRow(quorum)
     ended.receive(attest(proposed, alice, dave), { reemit: true })
     ended.sign(attest(proposed), testSigner(9))
     ended.refuse(id, testSigner(10))
@@ -140,26 +142,26 @@ describe('a pending row restored after a restart', () => {
 
   it('is restored only once', async () => {
     const node = new TestEngine()
-    node.owe(quorum)
-    node.owe(quorum)
+    node.restorePendingRow(quorum)
+    node.restorePendingRow(quorum)
     node.handle({ kind: 'restored', attestation: quorum })
     await node.until(COLLECT_END_MS)
-    assert.equal(node.commits().length, 1)
+    assert.equal(node.getCommits().length, 1)
     node.settle(id)
     assert.equal(node.engine.pool.get(id)?.phase, undefined)
   })
 
   it('is ignored below quorum or without the signature of the proposer', () => {
     const node = new TestEngine()
-    assert.deepEqual(node.owe(attest(proposed, alice, bob)), [])
-    assert.deepEqual(node.owe(attest(proposed, bob, carol, dave)), [])
+    assert.deepEqual(node.restorePendingRow(attest(proposed, alice, bob)), [])
+    assert.deepEqual(node.restorePendingRow(attest(proposed, bob, carol, dave)), [])
     assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
 
   it('keeps all its signers when the round has reached its signer limit', () => {
     const node = new TestEngine({ signersPerRound: 3 })
     for (const signer of testSigners(9).slice(6)) node.receive(attest(statement({ proposer: signer.address }), signer))
-    node.owe(quorum)
+    node.restorePendingRow(quorum)
     assert.equal(node.engine.pool.get(id)?.signatures.size, 3)
     for (const { address } of [alice, bob, carol]) assert.ok(node.engine.pool.acceptsSigner(proposed.round, address))
     assert.ok(!node.engine.pool.acceptsSigner(proposed.round, dave.address))
@@ -171,18 +173,18 @@ describe('a pending row restored after a restart', () => {
     for (const late of [0, COLLECT_END_MS]) {
       const node = new TestEngine()
       node.clock.jumpWall(late)
-      node.owe(quorum)
-      node.owe(rival)
+      node.restorePendingRow(quorum)
+      node.restorePendingRow(rival)
       assert.equal(node.engine.pool.isContested(proposed), true)
       assert.deepEqual(
-        node.equivocations().map(({ signer }) => signer),
+        node.getEquivocations().map(({ signer }) => signer),
         [alice.address, bob.address],
       )
       await node.until(QUIET_MS)
-      assert.equal(node.commits().length, 2)
+      assert.equal(node.getCommits().length, 2)
       node.settle(id)
       node.settle(rival.id, { kind: 'slot-taken' })
-      assert.equal(node.moves(rival.id).at(-1), `disputed@${QUIET_MS}`)
+      assert.equal(node.getTransitions(rival.id).at(-1), `disputed@${QUIET_MS}`)
       await node.until(COLLECT_END_MS)
       assert.equal(node.engine.pool.countInSlot(proposed), 0)
     }
@@ -191,7 +193,7 @@ describe('a pending row restored after a restart', () => {
   it('is accepted when its slot already has two statements', () => {
     const node = new TestEngine()
     for (const text of ['1', '2']) node.receive(attest(statement({ price: price(text) }), alice))
-    node.owe(quorum)
+    node.restorePendingRow(quorum)
     assert.equal(node.engine.pool.get(id)?.phase, 'quorum')
   })
 
@@ -200,9 +202,9 @@ describe('a pending row restored after a restart', () => {
     const other = statement({ observedAt: OBSERVED_AT + INTERVAL_MS, proposer: dave.address })
     node.clock.jumpWall(INTERVAL_MS)
     node.receive(attest(other, dave))
-    node.owe(attest(statement({ round: round(0), observedAt: 0 }), alice, bob, carol))
+    node.restorePendingRow(attest(statement({ round: round(0), observedAt: 0 }), alice, bob, carol))
     await node.until(COLLECT_END_MS)
-    assert.deepEqual(node.moves(attest(other).id), [`expired@${COLLECT_END_MS}`])
+    assert.deepEqual(node.getTransitions(attest(other).id), [`expired@${COLLECT_END_MS}`])
     assert.ok(node.wakes <= 5, `${node.wakes} wakes`)
   })
 })

@@ -24,13 +24,13 @@ describe('quorum', () => {
     assert.equal(node.engine.pool.get(id)?.phase, 'collecting')
     node.receive(attest(proposed, alice, carol))
     assert.equal(node.engine.pool.get(id)?.phase, 'quorum')
-    assert.deepEqual(node.moves(id), ['quorum@0'])
+    assert.deepEqual(node.getTransitions(id), ['quorum@0'])
   })
 
   it('can be reached with a single message', () => {
     const node = new TestEngine()
     node.receive(attest(proposed, alice, bob, carol))
-    assert.deepEqual(node.moves(id), ['quorum@0'])
+    assert.deepEqual(node.getTransitions(id), ['quorum@0'])
   })
 
   it('includes the signature of this node', () => {
@@ -43,7 +43,7 @@ describe('quorum', () => {
   it('is reached by a proposal of this node when the minimum is one signer', () => {
     const node = new TestEngine({ minimumSigners: 1 })
     node.sign(attest(proposed), alice)
-    assert.deepEqual(node.moves(id), ['quorum@0'])
+    assert.deepEqual(node.getTransitions(id), ['quorum@0'])
   })
 
   it('counts each signer once', () => {
@@ -82,20 +82,20 @@ describe('the co-sign policy', () => {
     node.receive(attest(proposed, alice))
     node.receive(attest(proposed, alice, bob))
     node.receive(attest(proposed, alice, bob, carol))
-    assert.deepEqual(node.considered(), [id])
+    assert.deepEqual(node.getConsideredIds(), [id])
   })
 
   it('is consulted about a statement that is received with a quorum', () => {
     const node = new TestEngine()
     node.receive(attest(proposed, alice, bob, carol))
-    assert.deepEqual(node.considered(), [id])
+    assert.deepEqual(node.getConsideredIds(), [id])
   })
 
   it('is not consulted about statements that are closed or signed by this node', () => {
     const node = new TestEngine({ maximumSigners: 3 })
     node.receive(attest(proposed, alice, bob, carol))
     node.sign(attest(statement({ proposer: dave.address })), dave)
-    assert.deepEqual(node.considered(), [])
+    assert.deepEqual(node.getConsideredIds(), [])
   })
 })
 
@@ -105,13 +105,13 @@ describe('closing a statement', () => {
     node.receive(attest(proposed, alice, bob, carol))
     await node.until(1_000)
     node.receive(attest(proposed, alice, dave))
-    assert.deepEqual(node.moves(id), ['quorum@0', 'closed@1000'])
+    assert.deepEqual(node.getTransitions(id), ['quorum@0', 'closed@1000'])
   })
 
   it('follows the quorum phase when minimum and maximum are equal', () => {
     const node = new TestEngine({ minimumSigners: 3, maximumSigners: 3 })
     node.receive(attest(proposed, alice, bob, carol))
-    assert.deepEqual(node.moves(id), ['quorum@0', 'closed@0'])
+    assert.deepEqual(node.getTransitions(id), ['quorum@0', 'closed@0'])
   })
 
   it('limits signatures to the maximum, also within one attestation', () => {
@@ -132,7 +132,7 @@ describe('closing a statement', () => {
     await node.until(2 * QUIET_MS - 1)
     assert.equal(node.engine.pool.get(id)?.phase, 'quorum')
     await node.until(2 * QUIET_MS)
-    assert.deepEqual(node.moves(id), ['quorum@0', 'closed@60000'])
+    assert.deepEqual(node.getTransitions(id), ['quorum@0', 'closed@60000'])
   })
 
   it('accepts signatures until just before the closing time, and none at the closing time', async () => {
@@ -148,7 +148,7 @@ describe('closing a statement', () => {
     node.receive(attest(proposed, alice, frank), { reemit: true })
     assert.equal(node.engine.pool.get(id)?.signatures.has(eve.address), true)
     assert.equal(node.engine.pool.get(id)?.signatures.has(frank.address), false)
-    assert.deepEqual(node.published(id), [])
+    assert.deepEqual(node.getPublications(id), [])
   })
 
   it('makes further signatures late: they are not added or published, and do not delay the commit', async () => {
@@ -159,7 +159,7 @@ describe('closing a statement', () => {
     assert.deepEqual(node.receive(attest(proposed, alice, dave), { reemit: true }), [])
     assert.deepEqual(node.sign(attest(proposed), dave), [])
     await node.until(QUIET_MS)
-    const [commit, ...more] = node.commits()
+    const [commit, ...more] = node.getCommits()
     assert.deepEqual(more, [])
     assert.equal(commit?.atMs, QUIET_MS)
     assert.equal(commit.row.attestation.signatures.size, 3)
@@ -169,26 +169,26 @@ describe('closing a statement', () => {
 describe('the information about a statement', () => {
   it('includes how long signatures are still collected, and when the row is due', async () => {
     const node = new TestEngine({ maximumSigners: 5 })
-    const times = (lateMs = 0): unknown => {
+    const getDeadlines = (lateMs = 0): unknown => {
       const { wallMs, monoMs } = node.clock.now()
       const { quietEndsInMs, closesInMs } =
         node.engine.pool.get(id)?.snapshot({ wallMs, monoMs: monoMs + lateMs }) ?? {}
       return [quietEndsInMs, closesInMs]
     }
     node.receive(attest(proposed, alice, bob))
-    assert.deepEqual(times(), [undefined, undefined])
+    assert.deepEqual(getDeadlines(), [undefined, undefined])
     node.receive(attest(proposed, carol))
-    assert.deepEqual(times(), [QUIET_MS, 2 * QUIET_MS])
-    assert.deepEqual(times(2 * QUIET_MS + 1), [0, 0], 'the timer is late')
+    assert.deepEqual(getDeadlines(), [QUIET_MS, 2 * QUIET_MS])
+    assert.deepEqual(getDeadlines(2 * QUIET_MS + 1), [0, 0], 'the timer is late')
     await node.until(20_000)
     node.receive(attest(proposed, dave))
-    assert.deepEqual(times(), [QUIET_MS, 40_000])
+    assert.deepEqual(getDeadlines(), [QUIET_MS, 40_000])
     await node.until(25_000)
     node.receive(attest(proposed, ...testSigners(5)))
-    assert.deepEqual(times(), [QUIET_MS, 0], 'it is closed')
+    assert.deepEqual(getDeadlines(), [QUIET_MS, 0], 'it is closed')
     await node.until(25_000 + QUIET_MS)
     node.settle(id)
-    assert.deepEqual(times(), [undefined, undefined])
+    assert.deepEqual(getDeadlines(), [undefined, undefined])
   })
 
   it('includes who signed and when, whether in the set or too late for it, and reports each signer once', async () => {
@@ -267,7 +267,7 @@ describe('a slot', () => {
     node.receive(attest(second, alice, bob, carol))
     await node.until(QUIET_MS)
     assert.deepEqual(
-      node.commits().map(({ row }) => row.attestation.id),
+      node.getCommits().map(({ row }) => row.attestation.id),
       [id, attest(second).id],
     )
   })

@@ -8,7 +8,9 @@ const COLLECT_END_MS = 2 * INTERVAL_MS
 const proposed = statement()
 const { id } = attest(proposed, alice)
 
-function holding(...signers: Parameters<typeof attest> extends [unknown, ...infer Rest] ? Rest : never): TestEngine {
+function createEngineHolding(
+  ...signers: Parameters<typeof attest> extends [unknown, ...infer Rest] ? Rest : never
+): TestEngine {
   const node = new TestEngine()
   node.receive(attest(proposed, alice, ...signers))
   return node
@@ -16,7 +18,7 @@ function holding(...signers: Parameters<typeof attest> extends [unknown, ...infe
 
 describe('a refusal', () => {
   it('is stored with its statement, and reported once', () => {
-    const node = holding()
+    const node = createEngineHolding()
     const refusal = createSignedRefusal(id, { signer: bob, reason: 'feed-down' })
     assert.deepEqual(node.handle({ kind: 'refused', refusal }), [{ kind: 'refused', id, refusal }])
     assert.deepEqual(node.handle({ kind: 'refused', refusal }), [])
@@ -24,7 +26,7 @@ describe('a refusal', () => {
   })
 
   it('is not replaced by a later refusal from the same signer with another reason', () => {
-    const node = holding()
+    const node = createEngineHolding()
     node.refuse(id, bob, 'feed-down')
     assert.deepEqual(node.refuse(id, bob, 'deviation'), [])
     assert.equal(node.engine.pool.get(id)?.refusals.get(bob.address)?.refusal.reason, 'feed-down')
@@ -38,7 +40,7 @@ describe('a refusal', () => {
   })
 
   it('is ignored if its signer has signed the statement, and removed when its signer signs later', () => {
-    const node = holding(bob)
+    const node = createEngineHolding(bob)
     assert.deepEqual(node.refuse(id, bob), [])
     node.refuse(id, carol)
     node.receive(attest(proposed, alice, carol))
@@ -65,7 +67,7 @@ describe('a refusal', () => {
   })
 
   it('is accepted after the row was written, and removed with the statement', async () => {
-    const node = holding(bob, carol)
+    const node = createEngineHolding(bob, carol)
     await node.until(QUIET_MS)
     node.settle(id)
     node.refuse(id, dave)
@@ -75,28 +77,28 @@ describe('a refusal', () => {
   })
 
   it('is ignored after the collect window while the statement waits for its write outcome', async () => {
-    const node = holding(bob, carol)
+    const node = createEngineHolding(bob, carol)
     await node.until(COLLECT_END_MS)
     assert.deepEqual(node.refuse(id, dave), [])
     assert.equal(node.engine.pool.get(id)?.refusals.size, 0)
   })
 
   it('does not delay the commit or cause publishing', async () => {
-    const node = holding(bob, carol)
+    const node = createEngineHolding(bob, carol)
     await node.until(10_000)
     node.refuse(id, dave)
     await node.until(QUIET_MS)
     assert.deepEqual(
-      node.commits().map(({ atMs }) => atMs),
+      node.getCommits().map(({ atMs }) => atMs),
       [QUIET_MS],
     )
-    assert.deepEqual(node.published(id), [])
+    assert.deepEqual(node.getPublications(id), [])
   })
 })
 
 describe('an expired statement', () => {
   it('is reported with the refusals that it received', async () => {
-    const node = holding()
+    const node = createEngineHolding()
     node.refuse(id, bob, 'deviation')
     node.refuse(id, carol, 'no-memory')
     await node.until(COLLECT_END_MS)

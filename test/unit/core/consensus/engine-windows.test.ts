@@ -18,7 +18,7 @@ const COLLECT_END_MS = 2 * INTERVAL_MS
 const proposed = statement()
 const { id } = attest(proposed, alice)
 
-function noneStored(node: TestEngine): void {
+function assertNoneStored(node: TestEngine): void {
   assert.deepEqual(node.engine.pool.countByPhase(), {
     collecting: 0,
     quorum: 0,
@@ -39,8 +39,8 @@ describe('the collect window', () => {
     await node.until(COLLECT_END_MS - 1)
     assert.equal(node.engine.pool.get(id)?.phase, 'collecting')
     await node.until(COLLECT_END_MS)
-    assert.deepEqual(node.moves(id), [`expired@${COLLECT_END_MS}`])
-    noneStored(node)
+    assert.deepEqual(node.getTransitions(id), [`expired@${COLLECT_END_MS}`])
+    assertNoneStored(node)
   })
 
   it('accepts the signature that completes the quorum in its last millisecond', async () => {
@@ -49,8 +49,11 @@ describe('the collect window', () => {
     await node.until(COLLECT_END_MS - 1)
     node.receive(attest(proposed, alice, carol))
     await node.until(COLLECT_END_MS + QUIET_MS)
-    assert.deepEqual(node.moves(id), [`quorum@${COLLECT_END_MS - 1}`, `closed@${COLLECT_END_MS - 1 + QUIET_MS}`])
-    assert.equal(node.commits().length, 1)
+    assert.deepEqual(node.getTransitions(id), [
+      `quorum@${COLLECT_END_MS - 1}`,
+      `closed@${COLLECT_END_MS - 1 + QUIET_MS}`,
+    ])
+    assert.equal(node.getCommits().length, 1)
   })
 
   it('ends at the same time for a statement observed at the end of its round', async () => {
@@ -59,7 +62,7 @@ describe('the collect window', () => {
     await node.until(INTERVAL_MS - 1)
     node.receive(attest(last, alice))
     await node.until(COLLECT_END_MS)
-    assert.deepEqual(node.moves(attest(last).id), [`expired@${COLLECT_END_MS}`])
+    assert.deepEqual(node.getTransitions(attest(last).id), [`expired@${COLLECT_END_MS}`])
   })
 
   it('rejects statements as stale after it has ended', async () => {
@@ -70,7 +73,7 @@ describe('the collect window', () => {
     assert.equal(node.engine.pool.findNotAddedReason(id, proposed, node.clock.now()), 'stale')
     assert.deepEqual(node.receive(attest(proposed, alice)), [])
     assert.deepEqual(node.sign(attest(proposed), alice), [])
-    noneStored(node)
+    assertNoneStored(node)
   })
 
   it('accepts a statement observed 10 s in the future, and rejects a later one as early', () => {
@@ -92,7 +95,7 @@ describe('the collect window', () => {
     node.receive(attest(proposed, alice, dave), { reemit: true })
     node.sign(attest(proposed), dave)
     assert.equal(node.engine.pool.get(id)?.signatures.size, 3)
-    assert.deepEqual(node.published(id), [])
+    assert.deepEqual(node.getPublications(id), [])
   })
 
   it('ends separately for each round', async () => {
@@ -105,7 +108,7 @@ describe('the collect window', () => {
     assert.equal(node.engine.pool.get(id)?.phase, undefined)
     assert.equal(node.engine.pool.get(attest(next).id)?.phase, 'collecting')
     await node.until(COLLECT_END_MS + INTERVAL_MS)
-    noneStored(node)
+    assertNoneStored(node)
   })
 
   it('releases the slot when it ends', async () => {
@@ -127,9 +130,9 @@ describe('a statement with a quorum does not expire', () => {
       await node.until(COLLECT_END_MS + 1)
       assert.equal(node.engine.pool.get(id)?.phase, phase)
       await node.until(10 * COLLECT_END_MS)
-      assert.equal(node.commits().length, 1)
+      assert.equal(node.getCommits().length, 1)
       node.settle(id, { kind: 'present' })
-      noneStored(node)
+      assertNoneStored(node)
     })
   }
 })
@@ -158,7 +161,7 @@ describe('engine state', () => {
       expired: 0,
     })
     await node.until(COLLECT_END_MS)
-    noneStored(node)
+    assertNoneStored(node)
   })
 })
 
@@ -171,10 +174,10 @@ describe('a wall clock', () => {
     await node.until(1_000)
     node.clock.jumpWall(COLLECT_END_MS)
     node.handle({ kind: 'tick' })
-    assert.deepEqual(node.moves(attest(other).id), ['expired@1000'])
-    assert.deepEqual(node.commits(), [])
+    assert.deepEqual(node.getTransitions(attest(other).id), ['expired@1000'])
+    assert.deepEqual(node.getCommits(), [])
     await node.until(QUIET_MS)
-    assert.equal(node.commits().length, 1)
+    assert.equal(node.getCommits().length, 1)
   })
 
   for (const hours of [-24, 24]) {
@@ -186,10 +189,10 @@ describe('a wall clock', () => {
       const observed = hours < 0 ? node.sign(attest(long), carol) : node.receive(attest(long, alice, carol))
       assert.ok(observed.length > 0)
       await node.until(QUIET_MS - 1)
-      assert.deepEqual(node.commits(), [])
+      assert.deepEqual(node.getCommits(), [])
       await node.until(QUIET_MS)
-      assert.deepEqual(node.moves(attest(long).id), ['quorum@0', `closed@${QUIET_MS}`])
-      assert.equal(node.commits().length, 1)
+      assert.deepEqual(node.getTransitions(attest(long).id), ['quorum@0', `closed@${QUIET_MS}`])
+      assert.equal(node.getCommits().length, 1)
     })
   }
 
@@ -200,8 +203,8 @@ describe('a wall clock', () => {
     await node.until(COLLECT_END_MS)
     assert.equal(node.engine.pool.get(id)?.phase, 'collecting')
     await node.until(COLLECT_END_MS + 60_000)
-    assert.deepEqual(node.moves(id), [`expired@${COLLECT_END_MS + 60_000}`])
-    noneStored(node)
+    assert.deepEqual(node.getTransitions(id), [`expired@${COLLECT_END_MS + 60_000}`])
+    assertNoneStored(node)
   })
 
   it('set forward and back again leaves no state behind', async () => {
@@ -213,7 +216,7 @@ describe('a wall clock', () => {
     await node.until(QUIET_MS)
     node.settle(id)
     await node.until(COLLECT_END_MS)
-    noneStored(node)
+    assertNoneStored(node)
   })
 })
 

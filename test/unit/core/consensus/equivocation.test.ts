@@ -19,19 +19,19 @@ import {
 const proposed = statement()
 const rival = statement({ price: price('3021.456') })
 
-function signed(one = proposed, signer: TestSigner = bob) {
+function createSigned(one = proposed, signer: TestSigner = bob) {
   const { id, signatures } = attest(one, signer)
   const signature = signatures.get(signer.address)
   assert.ok(signature)
   return { id, statement: one, signature }
 }
 
-const valid = createEquivocation(bob.address, [signed(proposed), signed(rival)])
+const valid = createEquivocation(bob.address, [createSigned(proposed), createSigned(rival)])
 const [first, second] = valid.statements
 
 describe('equivocation proof', () => {
   it('does not depend on the order of its statements, which are sorted by id', () => {
-    assert.deepEqual(createEquivocation(bob.address, [signed(rival), signed(proposed)]), valid)
+    assert.deepEqual(createEquivocation(bob.address, [createSigned(rival), createSigned(proposed)]), valid)
     assert.ok(first.id < second.id)
   })
 
@@ -58,25 +58,25 @@ describe('equivocation proof', () => {
     },
     {
       name: 'with a statement for another pair',
-      proof: createEquivocation(bob.address, [signed(), signed(statement({ pair: 'BTC-USD' }))]),
+      proof: createEquivocation(bob.address, [createSigned(), createSigned(statement({ pair: 'BTC-USD' }))]),
       fault: 'other-slot',
     },
     {
       name: 'with a statement for another round',
       proof: createEquivocation(bob.address, [
-        signed(),
-        signed(statement({ observedAt: proposed.observedAt + 600_000 })),
+        createSigned(),
+        createSigned(statement({ observedAt: proposed.observedAt + 600_000 })),
       ]),
       fault: 'other-slot',
     },
     {
       name: 'with a statement for another network',
-      proof: createEquivocation(bob.address, [signed(), signed(statement({ network: 'another' }))]),
+      proof: createEquivocation(bob.address, [createSigned(), createSigned(statement({ network: 'another' }))]),
       fault: 'other-slot',
     },
     {
       name: 'with a statement by another proposer',
-      proof: createEquivocation(bob.address, [signed(), signed(statement({ proposer: bob.address }))]),
+      proof: createEquivocation(bob.address, [createSigned(), createSigned(statement({ proposer: bob.address }))]),
       fault: 'other-slot',
     },
     {
@@ -97,7 +97,7 @@ describe('equivocation proof', () => {
     { name: 'that names another signer', proof: { ...valid, signer: alice.address }, fault: 'other-signer' },
     {
       name: 'with a signature by another signer',
-      proof: createEquivocation(bob.address, [signed(), signed(rival, alice)]),
+      proof: createEquivocation(bob.address, [createSigned(), createSigned(rival, alice)]),
       fault: 'other-signer',
     },
     {

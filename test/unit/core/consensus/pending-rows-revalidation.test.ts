@@ -4,36 +4,36 @@ import { isErr } from '../../../../src/lib/result.ts'
 import { revalidatePendingRow } from '../../../../src/core/consensus/pending-rows.ts'
 import { type NetworkSettings, createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
-import { attest, networkSettings } from '../../../helpers/core/test-driver.ts'
+import { attest, createSettings } from '../../../helpers/core/test-driver.ts'
 import { alice, bob, carol, dave, price, round, statement } from '../../../helpers/protocol/statements.ts'
 
 const quorum = attest(statement(), bob, alice, carol)
 
-function pendingRow(attestation: Attestation, changed: Partial<NetworkSettings> = {}) {
-  const today = { ...networkSettings([alice, bob, carol, dave]), ...changed }
+function createPendingRow(attestation: Attestation, changed: Partial<NetworkSettings> = {}) {
+  const today = { ...createSettings([alice, bob, carol, dave]), ...changed }
   return revalidatePendingRow({ attestation, lastSignedAtMs: 7 }, createFixedSettings(today))
 }
 
 describe('revalidatePendingRow', () => {
   it('keeps a pending row unchanged if the configuration has not changed', () => {
-    assert.deepEqual(pendingRow(quorum), { attestation: quorum, lastSignedAtMs: 7 })
+    assert.deepEqual(createPendingRow(quorum), { attestation: quorum, lastSignedAtMs: 7 })
   })
 
   it('removes signers that are no longer allowed if a quorum remains', () => {
-    const row = pendingRow(attest(statement(), alice, bob, carol, dave), {
-      signers: networkSettings([alice, bob, dave]).signers,
+    const row = createPendingRow(attest(statement(), alice, bob, carol, dave), {
+      signers: createSettings([alice, bob, dave]).signers,
     })
     assert.ok(!isErr(row))
     assert.deepEqual(row.attestation, attest(statement(), alice, bob, dave))
   })
 
   it("puts the proposer's signature first, so that a lower maximum cannot remove it", () => {
-    const row = pendingRow(quorum)
+    const row = createPendingRow(quorum)
     assert.ok(!isErr(row))
     assert.equal([...row.attestation.signatures.keys()][0], alice.address)
   })
 
-  const { signers } = networkSettings([alice, bob])
+  const { signers } = createSettings([alice, bob])
   const named = {
     network: /GP_NETWORK/,
     pair: /GP_PAIRS/,
@@ -51,11 +51,11 @@ describe('revalidatePendingRow', () => {
     ['content', { ...quorum, statement: statement({ price: price('3021.456') }) }, {}],
     ['quorum', quorum, { signers }],
     ['quorum', quorum, { minimumSigners: 4 }],
-    ['quorum', quorum, { signers: networkSettings([bob, carol, dave]).signers }],
+    ['quorum', quorum, { signers: createSettings([bob, carol, dave]).signers }],
   ]
   for (const [fault, attestation, changed] of changes) {
     it(`rejects a row whose ${fault} does not match the current configuration: ${Object.keys(changed).join()}`, () => {
-      const result = pendingRow(attestation, changed)
+      const result = createPendingRow(attestation, changed)
       assert.ok(isErr(result))
       assert.match(result.error, named[fault])
     })

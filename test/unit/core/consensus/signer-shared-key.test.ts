@@ -25,11 +25,11 @@ class Machines {
   readonly #running = new Map<string, Signer>()
 
   /** Starts a process. Like a real node, it syncs with its peers before it signs. */
-  start(name: string, history = this.newHistory()): { readonly signer: Signer; readonly logger: RecordingLogger } {
+  start(name: string, history = this.createHistory()): { readonly signer: Signer; readonly logger: RecordingLogger } {
     const logger = new RecordingLogger()
     const key = createLocalSigner(createKeyedHashCurve(), alice)
     const signer = new Signer({ signingHistory: history, clock: this.clock, logger }, { key, intervalMs: INTERVAL_MS })
-    for (const attestation of this.#pending()) signer.checkSeenSignature(attestation)
+    for (const attestation of this.#getPending()) signer.checkSeenSignature(attestation)
     signer.recordFirstSync()
     this.#running.set(name, signer)
     return { signer, logger }
@@ -40,7 +40,7 @@ class Machines {
   }
 
   /** Creates an incomplete history, as `NodeDisk` does for an existing key. */
-  newHistory(): SigningHistoryInMemory {
+  createHistory(): SigningHistoryInMemory {
     const history = new SigningHistoryInMemory()
     history.completeFromMs = this.clock.now().wallMs + 10_000
     return history
@@ -61,7 +61,7 @@ class Machines {
     await this.clock.advance(1_000)
     const proposed = (await Promise.all(results)).flat()
     for (const signer of this.#running.values()) {
-      for (const attestation of this.#pending()) signer.checkSeenSignature(attestation)
+      for (const attestation of this.#getPending()) signer.checkSeenSignature(attestation)
     }
     await this.clock.advance(INTERVAL_MS / 2)
     return proposed
@@ -74,21 +74,21 @@ class Machines {
   }
 
   /** Returns the statements of the rounds in which the key signed more than one. */
-  signedTwice(): readonly StatementId[] {
+  findDoubleSigned(): readonly StatementId[] {
     return this.signed
       .filter(({ statement: { round }, id }) => this.signed.some((o) => o.statement.round === round && o.id !== id))
       .map(({ id }) => id)
   }
 
   /** Peers keep a round's statements until the end of the next round. */
-  #pending(): readonly Attestation[] {
+  #getPending(): readonly Attestation[] {
     const oldest = this.clock.now().wallMs / INTERVAL_MS - 2
     return this.signed.filter(({ statement: { round } }) => round > oldest)
   }
 }
 
 /** A key that has been in use since it was created. */
-async function runningOriginal() {
+async function startOriginal() {
   const machines = new Machines()
   const history = new SigningHistoryInMemory()
   const original = machines.start('original', history)
@@ -98,7 +98,7 @@ async function runningOriginal() {
 
 describe('a key on two machines', () => {
   it('signs only on the first machine, and the second logs how to proceed', async () => {
-    const { machines, original } = await runningOriginal()
+    const { machines, original } = await startOriginal()
     const copy = machines.start('copy')
     for (let round = 0; round < 4; round++) assert.deepEqual(await machines.nextRound(), ['original'])
     assert.match(copy.signer.getProblem() ?? '', /stop the other process and then restart/)
@@ -107,7 +107,7 @@ describe('a key on two machines', () => {
   })
 
   it('is also detected from a status, before the next round', async () => {
-    const { machines, original } = await runningOriginal()
+    const { machines, original } = await startOriginal()
     const copy = machines.start('copy')
     await machines.clock.advance(9_000)
     machines.sendStatus('original')
@@ -120,7 +120,7 @@ describe('a key on two machines', () => {
   })
 
   it('signs on the second machine after a full round without the first, which signs nothing when it returns', async () => {
-    const { machines, history } = await runningOriginal()
+    const { machines, history } = await startOriginal()
     machines.stop('original')
     const copy = machines.start('copy')
     assert.deepEqual(await machines.nextRound(), [], 'the original might still run')
@@ -129,11 +129,11 @@ describe('a key on two machines', () => {
     for (let round = 0; round < 3; round++) assert.deepEqual(await machines.nextRound(), ['copy'])
     assert.notEqual(original.signer.getProblem(), undefined)
     assert.equal(copy.signer.getProblem(), undefined)
-    assert.deepEqual(machines.signedTwice(), [])
+    assert.deepEqual(machines.findDoubleSigned(), [])
   })
 
   it('stops signing on both machines if both have a complete history, and resumes on the one that is restarted alone', async () => {
-    const { machines, history } = await runningOriginal()
+    const { machines, history } = await startOriginal()
     const copied = new SigningHistoryInMemory()
     copied.writes.push(...history.writes)
     machines.start('copy', copied)
@@ -143,13 +143,13 @@ describe('a key on two machines', () => {
     machines.start('original', history)
     await machines.nextRound()
     assert.deepEqual(await machines.nextRound(), ['original'])
-    assert.equal(machines.signedTwice().length, 2)
+    assert.equal(machines.findDoubleSigned().length, 2)
   })
 })
 
 describe('a key on one machine', () => {
   it('signs in the next round after a restart', async () => {
-    const { machines, history } = await runningOriginal()
+    const { machines, history } = await startOriginal()
     const again = machines.start('original', history)
     assert.deepEqual(await machines.nextRound(), ['original'])
     assert.deepEqual(again.logger.lines, [])
@@ -157,8 +157,8 @@ describe('a key on one machine', () => {
 
   it('signs again after its data directory was lost or replaced with an old copy, whatever peers resend', async () => {
     for (const isLost of [true, false]) {
-      const { machines } = await runningOriginal()
-      const { signer } = machines.start('original', isLost ? machines.newHistory() : new SigningHistoryInMemory())
+      const { machines } = await startOriginal()
+      const { signer } = machines.start('original', isLost ? machines.createHistory() : new SigningHistoryInMemory())
       assert.deepEqual(await machines.nextRound(), [])
       for (const attestation of machines.signed) signer.checkSeenSignature(attestation)
       assert.deepEqual(await machines.nextRound(), ['original'])
@@ -169,7 +169,7 @@ describe('a key on one machine', () => {
   it('signs nothing without a signing history until a peer has responded', async () => {
     const machines = new Machines()
     const { clock } = machines
-    const history = machines.newHistory()
+    const history = machines.createHistory()
     const key = createLocalSigner(createKeyedHashCurve(), alice)
     const signer = new Signer(
       { signingHistory: history, clock, logger: new RecordingLogger() },

@@ -89,16 +89,16 @@ describe('Signer', () => {
 
   it('signs again after a disk failure, including another statement for the same slot, and logs each change', async () => {
     const { clock, history, logger, sign } = createSigner()
-    const signedNow = async (one: PriceStatement): Promise<boolean> => {
+    const signsImmediately = async (one: PriceStatement): Promise<boolean> => {
       const result = sign(one)
       await clock.advance(0)
       return 'signature' in (await result)
     }
     history.refuses = new Error('disk full')
-    assert.deepEqual([await signedNow(proposed), await signedNow(proposed)], [false, false])
+    assert.deepEqual([await signsImmediately(proposed), await signsImmediately(proposed)], [false, false])
     history.refuses = undefined
     const other = statement({ pair: 'BTC-USD' })
-    assert.deepEqual([await signedNow(conflicting), await signedNow(other)], [true, true])
+    assert.deepEqual([await signsImmediately(conflicting), await signsImmediately(other)], [true, true])
     assert.deepEqual(
       logger.lines.map(({ level }) => level),
       ['error', 'info'],
@@ -250,7 +250,7 @@ describe('Signer: incomplete signing history', () => {
   })
 })
 
-function inRound(index: number): Pick<Attestation, 'id' | 'statement'> {
+function createStatementInRound(index: number): Pick<Attestation, 'id' | 'statement'> {
   const one = statement({ observedAt: OBSERVED_AT + index * INTERVAL_MS })
   return { id: digest(one), statement: one }
 }
@@ -258,16 +258,16 @@ function inRound(index: number): Pick<Attestation, 'id' | 'statement'> {
 describe('Signer: a signature from its key that is missing from its history', () => {
   it('is reported once, and nothing is signed until a full round passes without another such signature', () => {
     const { history, logger, signer } = createSigner()
-    signer.checkSeenSignature(inRound(-2))
+    signer.checkSeenSignature(createStatementInRound(-2))
     history.mark = round(proposed.round - 1)
-    signer.checkSeenSignature(inRound(-1))
+    signer.checkSeenSignature(createStatementInRound(-1))
     assert.deepEqual(logger.lines, [], 'nobody collects that round any more, or it was forgotten')
     history.mark = round(0)
     for (const index of [0, -1]) {
-      signer.checkSeenSignature(inRound(index))
+      signer.checkSeenSignature(createStatementInRound(index))
       assert.equal(logger.at('warn').length, 1)
     }
-    const [next, later] = [inRound(1), inRound(2)]
+    const [next, later] = [createStatementInRound(1), createStatementInRound(2)]
     assert.equal(signer.findObjection(next.id, next.statement)?.code, 'no-memory')
     assert.equal(signer.findObjection(later.id, later.statement), undefined)
   })
@@ -278,7 +278,7 @@ describe('Signer: a signature from its key that is missing from its history', ()
       [10_000, true],
     ] as const) {
       const { signer } = createSigner({ clock: new ManualClock({ wallMs: OBSERVED_AT - aheadMs }) })
-      signer.checkSeenSignature(inRound(0))
+      signer.checkSeenSignature(createStatementInRound(0))
       assert.equal(signer.getProblem() !== undefined, isProved)
     }
   })

@@ -21,7 +21,7 @@ const rows = Array.from({ length: ROWS }, (_, index) => attestFake(statement({ r
 const [row = assert.fail()] = rows
 
 /** The hash, computed by another library as a sortable hex string. */
-function orderKey({ statement: { round: number } }: Attestation, signer: Address): string {
+function computeOrderKey({ statement: { round: number } }: Attestation, signer: Address): string {
   const bytes = Buffer.from(`${number.toString(16).padStart(64, '0')}${signer.slice(2)}`, 'hex')
   return createHash('sha256').update(bytes).digest('hex')
 }
@@ -30,7 +30,7 @@ describe('computeWriteTurn', () => {
   it('orders the signers of a row by sha256(round ‖ signer)', () => {
     const ordered = signers
       .map(({ address }) => address)
-      .toSorted((a, b) => (orderKey(row, a) < orderKey(row, b) ? -1 : 1))
+      .toSorted((a, b) => (computeOrderKey(row, a) < computeOrderKey(row, b) ? -1 : 1))
     assert.deepEqual(
       ordered.map((address) => computeWriteTurn(row, address)),
       ordered.map((_, index) => index),
@@ -49,7 +49,7 @@ describe('computeWriteTurn', () => {
   it('puts nodes that did not sign after all signers, spread over a fixed number of turns', () => {
     const turns = otherNodes.map(({ address }) => computeWriteTurn(row, address))
     for (const [index, { address }] of otherNodes.entries()) {
-      const lastByte = Number.parseInt(orderKey(row, address).slice(-2), 16)
+      const lastByte = Number.parseInt(computeOrderKey(row, address).slice(-2), 16)
       assert.equal(turns[index], signers.length + (lastByte % NON_SIGNER_TURNS))
     }
     assert.ok(new Set(turns).size > NON_SIGNER_TURNS / 2)

@@ -8,11 +8,11 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import {
   ScriptedFeed,
-  failing,
-  hanging,
-  held,
+  failWith,
+  hangUntilAborted,
+  holdUntilReleased,
   createObservation,
-  priced,
+  returnPrices,
 } from '../../../helpers/core/sources/scripted-feed.ts'
 
 type Result = Awaited<ReturnType<LocalPrices['getNearest']>>
@@ -41,10 +41,10 @@ describe('LocalPrices', () => {
   })
 
   /** Requests a price with the same window as the co-sign policy. */
-  const near = (pair = 'ETH-USD', observedAtMs = NOW_MS): Promise<Result> =>
+  const getNearest = (pair = 'ETH-USD', observedAtMs = NOW_MS): Promise<Result> =>
     prices.getNearest(pair, { observedAtMs, withinMs: MINUTE_MS, untilMs: observedAtMs + MINUTE_MS })
   /** Returns only stored observations: there is no time left for a request. */
-  const kept = (observedAtMs: number, withinMs = MINUTE_MS): Promise<Result> =>
+  const getStored = (observedAtMs: number, withinMs = MINUTE_MS): Promise<Result> =>
     prices.getNearest('ETH-USD', { observedAtMs, withinMs, untilMs: 0 })
   /** Requests prices the way the round observer does. */
   const requestRoundPrices = async (): Promise<void> => {
@@ -62,59 +62,59 @@ describe('LocalPrices', () => {
       await add(createObservation('ETH-USD', '1', NOW_MS - 50_000))
       await add(createObservation('ETH-USD', '2', NOW_MS - 20_000))
       await add(createObservation('ETH-USD', '3', NOW_MS))
-      assert.equal(getPrice(await kept(NOW_MS - 40_000)), '1')
-      assert.equal(getPrice(await kept(NOW_MS - 30_000)), '2')
-      assert.equal(getPrice(await kept(NOW_MS - 9_000)), '3')
+      assert.equal(getPrice(await getStored(NOW_MS - 40_000)), '1')
+      assert.equal(getPrice(await getStored(NOW_MS - 30_000)), '2')
+      assert.equal(getPrice(await getStored(NOW_MS - 9_000)), '3')
     })
 
     it('returns an observation at the limit of the window, but not beyond it', async () => {
       await add(createObservation('ETH-USD', '1', NOW_MS))
-      assert.equal(getPrice(await kept(NOW_MS + MINUTE_MS)), '1')
-      assert.equal(getPrice(await kept(NOW_MS + MINUTE_MS + 1)), undefined)
-      assert.equal(getPrice(await kept(NOW_MS - MINUTE_MS - 1)), undefined)
+      assert.equal(getPrice(await getStored(NOW_MS + MINUTE_MS)), '1')
+      assert.equal(getPrice(await getStored(NOW_MS + MINUTE_MS + 1)), undefined)
+      assert.equal(getPrice(await getStored(NOW_MS - MINUTE_MS - 1)), undefined)
     })
 
     it('stores observations separately for each pair', async () => {
       await add(createObservation('ETH-EUR', '1', NOW_MS))
-      assert.equal(getPrice(await kept(NOW_MS)), undefined)
+      assert.equal(getPrice(await getStored(NOW_MS)), undefined)
     })
 
     it('deletes observations older than three minutes', async () => {
       await add(createObservation('ETH-USD', '1', NOW_MS))
       await clock.advance(3 * MINUTE_MS)
       await add(createObservation('ETH-USD', '2', clock.now().wallMs))
-      assert.equal(getPrice(await kept(NOW_MS)), '1')
+      assert.equal(getPrice(await getStored(NOW_MS)), '1')
       await clock.advance(1)
       await add(createObservation('ETH-USD', '3', clock.now().wallMs))
-      assert.equal(getPrice(await kept(NOW_MS)), undefined)
+      assert.equal(getPrice(await getStored(NOW_MS)), undefined)
     })
 
     it('stores at most 128 observations of a pair', async () => {
       for (let i = 0; i < 200; i++) await add(createObservation('ETH-USD', '1', NOW_MS + i))
-      assert.equal(getPrice(await kept(NOW_MS + 71, 0)), undefined)
-      assert.equal(getPrice(await kept(NOW_MS + 72, 0)), '1')
+      assert.equal(getPrice(await getStored(NOW_MS + 71, 0)), undefined)
+      assert.equal(getPrice(await getStored(NOW_MS + 72, 0)), '1')
     })
   })
 
   describe('requests to the price feed', () => {
     it('sends no request if a stored observation matches', async () => {
       await add(createObservation('ETH-USD', '3000', NOW_MS - 59_000))
-      assert.equal(getPrice(await near()), '3000')
+      assert.equal(getPrice(await getNearest()), '3000')
       assert.equal(feed.calls.length, 1)
     })
 
     it('requests a missing price immediately and stores it', async () => {
-      assert.equal(getPrice(await near()), '3021.455')
-      assert.equal(getPrice(await near()), '3021.455')
+      assert.equal(getPrice(await getNearest()), '3021.455')
+      assert.equal(getPrice(await getNearest()), '3021.455')
       assert.deepEqual(getRequestTimes(), [0])
     })
 
     it('sends one request per base currency for all waiting callers', async () => {
-      const slow = held(priced())
+      const slow = holdUntilReleased(returnPrices())
       feed.next(slow.step)
-      const waiting = [near(), near(), near('ETH-EUR'), near('ETH-USD', NOW_MS - 5_000)]
+      const waiting = [getNearest(), getNearest(), getNearest('ETH-EUR'), getNearest('ETH-USD', NOW_MS - 5_000)]
       await clock.settle()
-      const other = near('BTC-USD')
+      const other = getNearest('BTC-USD')
       await clock.settle()
       slow.release()
       assert.deepEqual((await Promise.all([...waiting, other])).map(getPrice), Array(5).fill('3021.455'))
@@ -125,9 +125,9 @@ describe('LocalPrices', () => {
     })
 
     it('shares a request with the start of a round, before and during a backoff', async () => {
-      const slow = held(failing())
+      const slow = holdUntilReleased(failWith())
       feed.next(slow.step)
-      const [round, waiting] = [requestRoundPrices(), near()]
+      const [round, waiting] = [requestRoundPrices(), getNearest()]
       await clock.settle()
       slow.release()
       await round
@@ -139,9 +139,9 @@ describe('LocalPrices', () => {
     })
 
     it('does not repeat a request when one of several callers times out', async () => {
-      const slow = held(priced())
+      const slow = holdUntilReleased(returnPrices())
       feed.next(slow.step)
-      const [leaving, other] = [near('ETH-USD', NOW_MS - MINUTE_MS + 1_000), near()]
+      const [leaving, other] = [getNearest('ETH-USD', NOW_MS - MINUTE_MS + 1_000), getNearest()]
       await clock.advance(1_000)
       assert.equal(getPrice(await leaving), undefined)
       slow.release()
@@ -160,28 +160,28 @@ describe('LocalPrices', () => {
     })
 
     it('rejects a pair that is not configured without a request', async () => {
-      assert.equal(getPrice(await near('ETH-GBP')), undefined)
+      assert.equal(getPrice(await getNearest('ETH-GBP')), undefined)
       assert.deepEqual(feed.calls, [])
     })
 
     it('sends no request if there is no time left', async () => {
-      assert.equal(getPrice(await near('ETH-USD', NOW_MS - MINUTE_MS)), undefined)
+      assert.equal(getPrice(await getNearest('ETH-USD', NOW_MS - MINUTE_MS)), undefined)
       assert.deepEqual(feed.calls, [])
     })
   })
 
   describe('when the price feed fails', () => {
     it('retries with backoff until the feed responds', async () => {
-      feed.next(failing(), failing())
-      const waiting = near()
+      feed.next(failWith(), failWith())
+      const waiting = getNearest()
       await clock.advance(10_000)
       assert.equal(getPrice(await waiting), '3021.455')
       assert.deepEqual(getRequestTimes(), [0, 2_000, 6_000])
     })
 
     it('retries a pair with an invalid rate and returns the other pairs', async () => {
-      feed.next(priced({ without: ['ETH-USD'] }))
-      const [usd, eur] = [near('ETH-USD'), near('ETH-EUR')]
+      feed.next(returnPrices({ without: ['ETH-USD'] }))
+      const [usd, eur] = [getNearest('ETH-USD'), getNearest('ETH-EUR')]
       await clock.settle()
       assert.equal(getPrice(await eur), '3021.455')
       await clock.advance(2_000)
@@ -189,8 +189,8 @@ describe('LocalPrices', () => {
     })
 
     it('returns the last failure reason at the end of the window and stops retrying', async () => {
-      feed.always = failing('timeout')
-      const waiting = near()
+      feed.always = failWith('timeout')
+      const waiting = getNearest()
       await clock.advance(MINUTE_MS - 1)
       let isSettled = false
       void waiting.finally(() => (isSettled = true))
@@ -206,45 +206,45 @@ describe('LocalPrices', () => {
     })
 
     it('returns the failure reason of the requested pair', async () => {
-      feed.always = priced({ without: ['ETH-USD'] })
-      const waiting = near()
+      feed.always = returnPrices({ without: ['ETH-USD'] })
+      const waiting = getNearest()
       await clock.advance(MINUTE_MS)
       assert.match(getReason(await waiting), /ETH-USD$/)
     })
 
     it('does not return the failure reason of an earlier request', async () => {
-      feed.always = failing('timeout')
-      const first = near()
+      feed.always = failWith('timeout')
+      const first = getNearest()
       await clock.advance(MINUTE_MS)
       await first
-      feed.always = hanging()
-      const second = near('ETH-USD', NOW_MS + MINUTE_MS)
+      feed.always = hangUntilAborted()
+      const second = getNearest('ETH-USD', NOW_MS + MINUTE_MS)
       await clock.advance(MINUTE_MS)
       assert.doesNotMatch(getReason(await second), /timeout/)
       await prices.stop()
     })
 
     it('returns at the end of the window even if a request is still pending', async () => {
-      feed.always = hanging()
-      const waiting = near()
+      feed.always = hangUntilAborted()
+      const waiting = getNearest()
       await clock.advance(MINUTE_MS)
       assert.equal(getPrice(await waiting), undefined)
       await prices.stop()
     })
 
     it('does not apply the backoff of earlier callers to a new caller', async () => {
-      feed.always = failing()
-      void near('ETH-USD', NOW_MS - 31_000)
+      feed.always = failWith()
+      void getNearest('ETH-USD', NOW_MS - 31_000)
       await clock.advance(29_500)
       assert.ok((getRequestTimes().at(-1) ?? 0) < 25_000)
-      feed.always = priced()
-      assert.equal(getPrice(await near()), '3021.455')
+      feed.always = returnPrices()
+      assert.equal(getPrice(await getNearest()), '3021.455')
       assert.equal(getRequestTimes().at(-1), 29_500)
     })
 
     it('logs an unexpected exception from the feed as an error and retries', async () => {
       feed.next(() => Promise.reject(new TypeError('a bug')))
-      const waiting = near()
+      const waiting = getNearest()
       await clock.advance(2_000)
       assert.equal(getPrice(await waiting), '3021.455')
       assert.equal(logger.at('error').length, 1)
@@ -253,8 +253,8 @@ describe('LocalPrices', () => {
 
   describe('rate limits', () => {
     it('does not send a request before the retry time given by the feed', async () => {
-      feed.next(failing('rate-limited', 45_000))
-      const waiting = near()
+      feed.next(failWith('rate-limited', 45_000))
+      const waiting = getNearest()
       await clock.advance(44_999)
       assert.deepEqual(getRequestTimes(), [0])
       await clock.advance(1)
@@ -263,11 +263,11 @@ describe('LocalPrices', () => {
     })
 
     it('respects the retry time after the callers have timed out', async () => {
-      feed.next(failing('rate-limited', 90_000))
-      const first = near()
+      feed.next(failWith('rate-limited', 90_000))
+      const first = getNearest()
       await clock.advance(MINUTE_MS)
       assert.match(getReason(await first), /rate-limited/)
-      const second = near('ETH-USD', NOW_MS + MINUTE_MS)
+      const second = getNearest('ETH-USD', NOW_MS + MINUTE_MS)
       await clock.advance(29_999)
       assert.deepEqual(getRequestTimes(), [0])
       await clock.advance(1)
@@ -295,8 +295,8 @@ describe('LocalPrices', () => {
 
   describe('stopping', () => {
     it('resolves all waiting callers, aborts the request and leaves no timer', async () => {
-      feed.always = hanging()
-      const waiting = near()
+      feed.always = hangUntilAborted()
+      const waiting = getNearest()
       await clock.settle()
       await prices.stop()
       await prices.stop()
@@ -306,8 +306,8 @@ describe('LocalPrices', () => {
     })
 
     it('cancels a backoff', async () => {
-      feed.always = failing()
-      const waiting = near()
+      feed.always = failWith()
+      const waiting = getNearest()
       await clock.settle()
       await prices.stop()
       assert.equal(getPrice(await waiting), undefined)
@@ -316,7 +316,7 @@ describe('LocalPrices', () => {
 
     it('sends no requests afterwards', async () => {
       await prices.stop()
-      assert.equal(getPrice(await near()), undefined)
+      assert.equal(getPrice(await getNearest()), undefined)
       assert.deepEqual(feed.calls, [])
     })
 

@@ -4,7 +4,7 @@ import { LocalPrices } from '../../../../src/core/fetch/local-prices.ts'
 import { PAIR_INTERVAL_MS } from '../../../../src/core/fetch/recheck-scheduler.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { ScriptedFeed, failing } from '../../../helpers/core/sources/scripted-feed.ts'
+import { ScriptedFeed, failWith } from '../../../helpers/core/sources/scripted-feed.ts'
 import { OBSERVED_AT } from '../../../helpers/protocol/statements.ts'
 
 function createPrices({ pairs = ['ETH-USD'], source = 'kraken' } = {}) {
@@ -51,7 +51,7 @@ describe('price rechecks', () => {
 
   it('respect Retry-After', async () => {
     const { clock, feed, lookInVain } = createPrices()
-    feed.next(failing('rate-limited', 22_000))
+    feed.next(failWith('rate-limited', 22_000))
     void lookInVain()
     await clock.advance(29_000)
     assert.deepEqual(

@@ -9,7 +9,7 @@ import type { SignedRefusal } from '../../../../src/protocol/refusal.ts'
 import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { silentTopic } from '../../../helpers/core/silent-topic.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
-import { SIGNER_PEER, createTestInbox, message, pad } from '../../../helpers/core/test-inbox.ts'
+import { SIGNER_PEER, createTestInbox, encodeMessage, pad } from '../../../helpers/core/test-inbox.ts'
 import { REFUSED, createTestNotices, signRefusal } from '../../../helpers/p2p/test-notices.ts'
 import { type TestSigner, alice, bob, carol, dave, price, statement } from '../../../helpers/protocol/statements.ts'
 
@@ -74,7 +74,7 @@ describe('a message that costs more tokens than it has new signatures', () => {
     const { inbox, deliveries } = createTestInbox()
     const proposal = attestFake(statement(), alice)
 
-    assert.deepEqual(await inbox.receive(pad(message([proposal]), 60_000)), PADDED)
+    assert.deepEqual(await inbox.receive(pad(encodeMessage([proposal]), 60_000)), PADDED)
     assert.deepEqual(deliveries, [{ attestations: [proposal], reemit: true }])
   })
 
@@ -91,14 +91,14 @@ describe('a message that costs more tokens than it has new signatures', () => {
     await node.receive(attestFake(statement(), alice, bob))
 
     const grown = attestFake(statement(), alice, bob, carol)
-    assert.deepEqual(await node.inbox.receive(pad(message([grown]), 10_000)), PADDED)
+    assert.deepEqual(await node.inbox.receive(pad(encodeMessage([grown]), 10_000)), PADDED)
   })
 
   it('leaves room for the unknown fields of later releases', async () => {
     const { inbox } = createTestInbox()
     const results = [
-      await inbox.receive(pad(message([attestFake(statement(), alice)]), 7_000)),
-      await inbox.receive(pad(message([attestFake(statement(), alice, bob, carol)]), 15_000)),
+      await inbox.receive(pad(encodeMessage([attestFake(statement(), alice)]), 7_000)),
+      await inbox.receive(pad(encodeMessage([attestFake(statement(), alice, bob, carol)]), 15_000)),
     ]
     assert.deepEqual(results, [{ kind: 'accept' }, { kind: 'accept' }])
   })
@@ -111,7 +111,7 @@ describe('the forwarding limit', () => {
     node.openInbox({ ...silentTopic, start: (validator) => void (validate = validator) }).start()
     const sendProposal = async (signer: TestSigner) => {
       const proposal = attestFake(statement({ proposer: signer.address }), signer)
-      const { kind } = await validate(message([proposal]), SIGNER_PEER)
+      const { kind } = await validate(encodeMessage([proposal]), SIGNER_PEER)
       return kind
     }
 

@@ -27,7 +27,7 @@ import {
   type InboxOptions,
   UNLISTED_SIGNER,
   createTestInbox,
-  message,
+  encodeMessage,
   pad,
 } from '../../../helpers/core/test-inbox.ts'
 import { UNRECOVERABLE } from '../../../helpers/core/keys/keyed-hash-curve.ts'
@@ -63,8 +63,8 @@ interface Case {
 const valid = attest(statement(), alice, bob)
 
 /** Encodes one attestation with changed wire fields. */
-function altered(changes: Partial<WireAttestation>): Uint8Array {
-  return message([{ ...toWireAttestation(valid), ...changes }])
+function encodeAltered(changes: Partial<WireAttestation>): Uint8Array {
+  return encodeMessage([{ ...toWireAttestation(valid), ...changes }])
 }
 
 /** Encodes the valid attestation with an additional signature, in which the given bytes are changed. */
@@ -72,20 +72,20 @@ function withSignature(changes: Readonly<Record<number, number>>): Uint8Array {
   const { signatures } = toWireAttestation(attest(statement(), carol))
   const signature = Uint8Array.from(signatures[0] ?? [])
   for (const [index, byte] of Object.entries(changes)) signature[Number(index)] = byte
-  return altered({ signatures: [...toWireAttestation(valid).signatures, signature] })
+  return encodeAltered({ signatures: [...toWireAttestation(valid).signatures, signature] })
 }
 
-function signatureWith(part: 'r' | 's', hex: `0x${string}`): Uint8Array {
+function encodeWithSignaturePart(part: 'r' | 's', hex: `0x${string}`): Uint8Array {
   const bytes = fromHex(hex)
   return withSignature(Object.fromEntries([...bytes].map((byte, index) => [index + (part === 'r' ? 0 : 32), byte])))
 }
 
-function signatureAgain({ curve }: TestInbox, signed: PriceStatement, { privateKey }: typeof alice): Uint8Array {
+function signAgain({ curve }: TestInbox, signed: PriceStatement, { privateKey }: typeof alice): Uint8Array {
   return curve.signAgain(fromHex(digest(signed)), privateKey.reveal())
 }
 
 const quorum = attest(statement(), alice, bob, carol)
-const withDave = message([attest(statement(), alice, dave)])
+const withDave = encodeMessage([attest(statement(), alice, dave)])
 
 const ZERO = `0x${'00'.repeat(32)}` as const
 const ORDER = '0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141'
@@ -94,21 +94,21 @@ const HALF_ORDER_AND_ONE = '0x7fffffffffffffffffffffffffffffff5d576e7357a4501ddf
 /** Cases for the prices topic. */
 const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>> = {
   known: [
-    { name: 'the same message again', before: (node) => node.receive(valid), bytes: message([valid]) },
+    { name: 'the same message again', before: (node) => node.receive(valid), bytes: encodeMessage([valid]) },
     {
       name: 'a known attestation with another attempt number',
       before: (node) => node.receive(valid),
-      bytes: message([valid], { attempt: 1 }),
+      bytes: encodeMessage([valid], { attempt: 1 }),
     },
     {
       name: 'a subset of the known signatures',
       before: (node) => node.receive(quorum),
-      bytes: message([valid]),
+      bytes: encodeMessage([valid]),
     },
     {
       name: 'known signatures in another order, with the proposer first',
       before: (node) => node.receive(quorum),
-      bytes: message([{ ...toWireAttestation(quorum), signatures: shuffled(quorum) }]),
+      bytes: encodeMessage([{ ...toWireAttestation(quorum), signatures: shuffleSignatures(quorum) }]),
     },
     {
       name: 'a statement that is already written',
@@ -116,70 +116,70 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
         await node.receive(quorum)
         node.engine.handle({ kind: 'outcome', id: quorum.id, outcome: { kind: 'written' } }, node.clock.now())
       },
-      bytes: message([quorum]),
+      bytes: encodeMessage([quorum]),
     },
   ],
   version: [
-    { name: 'a newer version', bytes: message([valid], { version: 2 }) },
-    { name: 'version 0', bytes: message([valid], { version: 0 }) },
+    { name: 'a newer version', bytes: encodeMessage([valid], { version: 2 }) },
+    { name: 'version 0', bytes: encodeMessage([valid], { version: 0 }) },
     {
       name: 'a newer version with more attestations than version 1 allows',
-      bytes: message(
+      bytes: encodeMessage(
         Array.from({ length: MAX_ATTESTATIONS_PER_MESSAGE + 1 }, () => valid),
         { version: 2 },
       ),
     },
-    { name: 'a newer version and another network', bytes: message([valid], { version: 2, network: 'another' }) },
+    { name: 'a newer version and another network', bytes: encodeMessage([valid], { version: 2, network: 'another' }) },
   ],
   encoding: [
     {
       name: 'a protobuf group as unknown field',
-      bytes: Uint8Array.from([...message([valid]), 0x7b, 0x7c]),
+      bytes: Uint8Array.from([...encodeMessage([valid]), 0x7b, 0x7c]),
       recoveries: 2,
       delivers: true,
     },
     {
       name: 'a varint of 6 bytes where 5 are sufficient',
-      bytes: Uint8Array.from([...message([valid]), 0x18, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00]),
+      bytes: Uint8Array.from([...encodeMessage([valid]), 0x18, 0x80, 0x80, 0x80, 0x80, 0x80, 0x00]),
       recoveries: 2,
       delivers: true,
     },
     {
       name: 'a protobuf group and no new signature',
       before: (node) => node.receive(valid),
-      bytes: Uint8Array.from([...message([valid]), 0x7b, 0x7c]),
+      bytes: Uint8Array.from([...encodeMessage([valid]), 0x7b, 0x7c]),
     },
   ],
   padded: [
     {
       name: 'more than 8 KiB for each new signature',
-      bytes: pad(message([valid]), 16_384),
+      bytes: pad(encodeMessage([valid]), 16_384),
       recoveries: 2,
       delivers: true,
     },
   ],
   'unknown-pair': [
-    { name: 'a pair that is not configured', bytes: message([attest(statement({ pair: 'LTC-USD' }), alice)]) },
+    { name: 'a pair that is not configured', bytes: encodeMessage([attest(statement({ pair: 'LTC-USD' }), alice)]) },
   ],
   'unknown-source': [
-    { name: 'a source that is not configured', bytes: message([attest(statement({ source: 'kraken' }), alice)]) },
+    { name: 'a source that is not configured', bytes: encodeMessage([attest(statement({ source: 'kraken' }), alice)]) },
   ],
   stale: [
     {
       name: 'a round whose collect window has ended',
       before: ({ clock }) => clock.advance(2 * INTERVAL_MS),
-      bytes: message([valid]),
+      bytes: encodeMessage([valid]),
     },
-    { name: 'an observation time in 1970', bytes: message([attest(statement({ observedAt: 0 }), alice)]) },
+    { name: 'an observation time in 1970', bytes: encodeMessage([attest(statement({ observedAt: 0 }), alice)]) },
   ],
   early: [
     {
       name: 'an observation time 10.001 s in the future',
-      bytes: message([attest(statement({ observedAt: OBSERVED_AT + 10_001 }), alice)]),
+      bytes: encodeMessage([attest(statement({ observedAt: OBSERVED_AT + 10_001 }), alice)]),
     },
     {
       name: 'the largest possible observation time',
-      bytes: message([attest(statement({ observedAt: Number.MAX_SAFE_INTEGER }), alice)]),
+      bytes: encodeMessage([attest(statement({ observedAt: Number.MAX_SAFE_INTEGER }), alice)]),
     },
   ],
   settled: [
@@ -209,7 +209,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
       async before(node) {
         await node.receive(valid, attest(statement({ price: price('1') }), alice))
       },
-      bytes: message([attest(statement({ price: price('2') }), alice)]),
+      bytes: encodeMessage([attest(statement({ price: price('2') }), alice)]),
     },
   ],
   'round-full': [
@@ -217,7 +217,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
       name: 'more signers than an open network accepts in a round',
       options: { open: true, settings: { signersPerRound: 2 } },
       before: (node) => node.receive(valid),
-      bytes: message([attest(statement(), alice, carol)]),
+      bytes: encodeMessage([attest(statement(), alice, carol)]),
       recoveries: 1,
     },
   ],
@@ -226,7 +226,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
       name: 'more messages from one peer than the limit allows',
       options: { limits: { messages: { capacity: 1, refillPerSecond: 0.001 } } },
       before: (node) => node.receive(attest(statement({ pair: 'BTC-USD' }), alice)),
-      bytes: message([valid]),
+      bytes: encodeMessage([valid]),
     },
   ],
   budget: [
@@ -234,17 +234,17 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
       name: 'an unknown peer after the time budget for unknown peers is used up',
       from: 'unknown peer',
       before: (node) => useUpTimeBudget(node),
-      bytes: message([valid]),
+      bytes: encodeMessage([valid]),
     },
   ],
   'signer-not-allowed': [
     {
       name: 'a proposer that is not allowed',
-      bytes: message([attest(statement({ proposer: UNLISTED_SIGNER.address }), UNLISTED_SIGNER, alice)]),
+      bytes: encodeMessage([attest(statement({ proposer: UNLISTED_SIGNER.address }), UNLISTED_SIGNER, alice)]),
     },
     {
       name: 'a signer that is not allowed',
-      bytes: message([attest(statement(), alice, UNLISTED_SIGNER)]),
+      bytes: encodeMessage([attest(statement(), alice, UNLISTED_SIGNER)]),
       recoveries: 2,
       delivers: true,
     },
@@ -259,7 +259,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
     {
       name: 'a different signature by the proposer',
       before: (node) => node.receive(valid),
-      bytes: (node) => altered({ signatures: [signatureAgain(node, statement(), alice)] }),
+      bytes: (node) => encodeAltered({ signatures: [signAgain(node, statement(), alice)] }),
       recoveries: 1,
     },
     {
@@ -267,7 +267,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
       before: (node) => node.receive(valid),
       bytes: (node) => {
         const [first = new Uint8Array()] = toWireAttestation(valid).signatures
-        return altered({ signatures: [first, signatureAgain(node, statement(), bob)] })
+        return encodeAltered({ signatures: [first, signAgain(node, statement(), bob)] })
       },
       recoveries: 1,
     },
@@ -276,9 +276,9 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
     {
       name: 'more messages than the queue can hold',
       before({ inbox }) {
-        for (let i = 0; i <= MAX_QUEUED_MESSAGES; i++) void inbox.receive(message([], { attempt: i }))
+        for (let i = 0; i <= MAX_QUEUED_MESSAGES; i++) void inbox.receive(encodeMessage([], { attempt: i }))
       },
-      bytes: message([valid]),
+      bytes: encodeMessage([valid]),
     },
   ],
   'internal-error': [
@@ -289,110 +289,125 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
           throw new TypeError('x is not a function')
         }
       },
-      bytes: message([valid]),
+      bytes: encodeMessage([valid]),
     },
   ],
 
   oversize: [{ name: 'one byte more than the limit', bytes: new Uint8Array(MAX_PRICE_MESSAGE_BYTES + 1) }],
   malformed: [
     { name: 'random bytes', bytes: fromHex('0x8f3b02c7ffffffffffffffffff01') },
-    { name: 'a truncated message', bytes: message([valid]).slice(0, -1) },
+    { name: 'a truncated message', bytes: encodeMessage([valid]).slice(0, -1) },
     { name: 'a varint of 6 bytes where 5 are sufficient', bytes: fromHex('0x0801188080808080000801') },
     { name: 'a length of 6 bytes', bytes: fromHex('0x08011286808080800061626364656565656565') },
     {
       name: 'a length of 6 bytes in an unknown field',
       bytes: fromHex('0x0801fa0186808080800061626364656565656565'),
     },
-    { name: 'more signatures than the wire format allows', bytes: altered({ signatures: many(MAX_SIGNATURES + 1) }) },
+    {
+      name: 'more signatures than the wire format allows',
+      bytes: encodeAltered({ signatures: createSignatures(MAX_SIGNATURES + 1) }),
+    },
   ],
-  'wrong-network': [{ name: 'the name of another network', bytes: message([valid], { network: 'another' }) }],
-  empty: [{ name: 'no attestations', bytes: message([]) }],
+  'wrong-network': [{ name: 'the name of another network', bytes: encodeMessage([valid], { network: 'another' }) }],
+  empty: [{ name: 'no attestations', bytes: encodeMessage([]) }],
   'bad-pair': [
-    { name: 'an empty pair', bytes: altered({ pair: '' }) },
-    { name: 'a pair in lower case', bytes: altered({ pair: 'eth-usd' }) },
-    { name: 'a pair with a trailing line break', bytes: altered({ pair: 'ETH-USD\n' }) },
+    { name: 'an empty pair', bytes: encodeAltered({ pair: '' }) },
+    { name: 'a pair in lower case', bytes: encodeAltered({ pair: 'eth-usd' }) },
+    { name: 'a pair with a trailing line break', bytes: encodeAltered({ pair: 'ETH-USD\n' }) },
   ],
   'bad-price': [
-    { name: 'an empty price', bytes: altered({ price: new Uint8Array() }) },
-    { name: 'a price of 0', bytes: altered({ price: Uint8Array.of(0) }) },
-    { name: 'a price with a leading zero byte', bytes: altered({ price: Uint8Array.of(0, 1) }) },
-    { name: 'a price of 10^18', bytes: altered({ price: fromHex(`0x${(10n ** 36n).toString(16)}`) }) },
-    { name: 'a price of 32 bytes', bytes: altered({ price: new Uint8Array(32).fill(0xff) }) },
+    { name: 'an empty price', bytes: encodeAltered({ price: new Uint8Array() }) },
+    { name: 'a price of 0', bytes: encodeAltered({ price: Uint8Array.of(0) }) },
+    { name: 'a price with a leading zero byte', bytes: encodeAltered({ price: Uint8Array.of(0, 1) }) },
+    { name: 'a price of 10^18', bytes: encodeAltered({ price: fromHex(`0x${(10n ** 36n).toString(16)}`) }) },
+    { name: 'a price of 32 bytes', bytes: encodeAltered({ price: new Uint8Array(32).fill(0xff) }) },
   ],
   'bad-round': [
-    { name: 'the round after that of the observation time', bytes: altered({ round: BigInt(statement().round) + 1n }) },
-    { name: 'the largest possible round', bytes: altered({ round: 2n ** 64n - 1n }) },
+    {
+      name: 'the round after that of the observation time',
+      bytes: encodeAltered({ round: BigInt(statement().round) + 1n }),
+    },
+    { name: 'the largest possible round', bytes: encodeAltered({ round: 2n ** 64n - 1n }) },
   ],
-  'bad-time': [{ name: 'an observation time of 2^53 ms', bytes: altered({ observedAt: 2n ** 53n }) }],
+  'bad-time': [{ name: 'an observation time of 2^53 ms', bytes: encodeAltered({ observedAt: 2n ** 53n }) }],
   'bad-source': [
-    { name: 'an empty source', bytes: altered({ source: '' }) },
-    { name: 'a source of 65 characters', bytes: altered({ source: 'x'.repeat(65) }) },
+    { name: 'an empty source', bytes: encodeAltered({ source: '' }) },
+    { name: 'a source of 65 characters', bytes: encodeAltered({ source: 'x'.repeat(65) }) },
   ],
   'bad-proposer': [
-    { name: 'an empty proposer', bytes: altered({ proposer: new Uint8Array() }) },
-    { name: 'a proposer of 21 bytes', bytes: altered({ proposer: new Uint8Array(21) }) },
+    { name: 'an empty proposer', bytes: encodeAltered({ proposer: new Uint8Array() }) },
+    { name: 'a proposer of 21 bytes', bytes: encodeAltered({ proposer: new Uint8Array(21) }) },
   ],
-  'too-many-signatures': [{ name: '17 signatures where 16 are allowed', bytes: altered({ signatures: many(17) }) }],
+  'too-many-signatures': [
+    { name: '17 signatures where 16 are allowed', bytes: encodeAltered({ signatures: createSignatures(17) }) },
+  ],
   'signature-length': [
-    { name: 'a signature of 64 bytes', bytes: altered({ signatures: [new Uint8Array(64).fill(1)] }) },
-    { name: 'a signature of 66 bytes', bytes: altered({ signatures: [new Uint8Array(66).fill(1)] }) },
-    { name: 'an empty signature', bytes: altered({ signatures: [new Uint8Array()] }) },
+    { name: 'a signature of 64 bytes', bytes: encodeAltered({ signatures: [new Uint8Array(64).fill(1)] }) },
+    { name: 'a signature of 66 bytes', bytes: encodeAltered({ signatures: [new Uint8Array(66).fill(1)] }) },
+    { name: 'an empty signature', bytes: encodeAltered({ signatures: [new Uint8Array()] }) },
   ],
   'signature-v': [0, 1, 26, 29].map((v) => ({ name: `v ${v}`, bytes: withSignature({ 64: v }) })),
   'signature-range': [
-    { name: 'r = 0', bytes: signatureWith('r', ZERO) },
-    { name: 'r = n', bytes: signatureWith('r', ORDER) },
-    { name: 's = 0', bytes: signatureWith('s', ZERO) },
-    { name: 's = n', bytes: signatureWith('s', ORDER) },
+    { name: 'r = 0', bytes: encodeWithSignaturePart('r', ZERO) },
+    { name: 'r = n', bytes: encodeWithSignaturePart('r', ORDER) },
+    { name: 's = 0', bytes: encodeWithSignaturePart('s', ZERO) },
+    { name: 's = n', bytes: encodeWithSignaturePart('s', ORDER) },
   ],
-  'high-s': [{ name: 's = floor(n / 2) + 1', bytes: signatureWith('s', HALF_ORDER_AND_ONE) }],
+  'high-s': [{ name: 's = floor(n / 2) + 1', bytes: encodeWithSignaturePart('s', HALF_ORDER_AND_ONE) }],
   unrecoverable: [
     {
       name: 'an r that is not on the curve',
-      bytes: altered({ signatures: [...toWireAttestation(valid).signatures, UNRECOVERABLE] }),
+      bytes: encodeAltered({ signatures: [...toWireAttestation(valid).signatures, UNRECOVERABLE] }),
       recoveries: 3,
     },
   ],
   'proposer-signature': [
-    { name: 'no signatures', bytes: altered({ signatures: [] }) },
-    { name: 'no signature of the proposer', bytes: message([attest(statement(), bob, carol)]), recoveries: 1 },
+    { name: 'no signatures', bytes: encodeAltered({ signatures: [] }) },
+    { name: 'no signature of the proposer', bytes: encodeMessage([attest(statement(), bob, carol)]), recoveries: 1 },
     {
       name: 'the signature of the proposer is not the first',
-      bytes: altered({ signatures: toWireAttestation(valid).signatures.toReversed() }),
+      bytes: encodeAltered({ signatures: toWireAttestation(valid).signatures.toReversed() }),
       recoveries: 1,
     },
     {
       name: 'no signature of the proposer, which is already known',
       before: (node) => node.receive(valid),
-      bytes: message([attest(statement(), carol)]),
+      bytes: encodeMessage([attest(statement(), carol)]),
       recoveries: 1,
     },
     {
       name: 'another known signature instead of that of the proposer',
       before: (node) => node.receive(quorum),
-      bytes: message([attest(statement(), bob, dave)]),
+      bytes: encodeMessage([attest(statement(), bob, dave)]),
     },
     {
       name: 'a proposer that differs from the signer',
-      bytes: altered({ proposer: fromHex(carol.address) }),
+      bytes: encodeAltered({ proposer: fromHex(carol.address) }),
       recoveries: 1,
     },
-    { name: 'a price that differs from the signed one', bytes: altered({ price: Uint8Array.of(1) }), recoveries: 1 },
+    {
+      name: 'a price that differs from the signed one',
+      bytes: encodeAltered({ price: Uint8Array.of(1) }),
+      recoveries: 1,
+    },
   ],
   'duplicate-statement': [
     {
       name: 'the same statement in two attestations',
-      bytes: message([valid, attest(statement(), alice, carol)]),
+      bytes: encodeMessage([valid, attest(statement(), alice, carol)]),
       recoveries: 2,
     },
   ],
   'duplicate-signer': [
-    { name: 'the same signature twice', bytes: altered({ signatures: twice(toWireAttestation(valid).signatures) }) },
+    {
+      name: 'the same signature twice',
+      bytes: encodeAltered({ signatures: duplicate(toWireAttestation(valid).signatures) }),
+    },
     {
       name: 'two different signatures by one signer',
       bytes: (node) => {
-        const again = signatureAgain(node, statement(), bob)
-        return altered({ signatures: [...toWireAttestation(valid).signatures, again] })
+        const again = signAgain(node, statement(), bob)
+        return encodeAltered({ signatures: [...toWireAttestation(valid).signatures, again] })
       },
       recoveries: 3,
     },
@@ -401,7 +416,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
       before: (node) => node.receive(valid),
       bytes: (node) => {
         const { signatures } = toWireAttestation(attest(statement(), alice, bob, carol))
-        return altered({ signatures: [...signatures, signatureAgain(node, statement(), bob)] })
+        return encodeAltered({ signatures: [...signatures, signAgain(node, statement(), bob)] })
       },
       recoveries: 2,
     },
@@ -409,7 +424,7 @@ const CASES: Readonly<Partial<Record<IgnoreCode | RejectCode, readonly Case[]>>>
 }
 
 /** Creates the given number of distinct, well-formed signatures that belong to no known signer. */
-function many(count: number): Uint8Array[] {
+function createSignatures(count: number): Uint8Array[] {
   return Array.from({ length: count }, (_, index) => {
     const signature = new Uint8Array(65).fill(1)
     signature[5] = index
@@ -418,11 +433,11 @@ function many(count: number): Uint8Array[] {
   })
 }
 
-function twice<T>(items: readonly T[]): T[] {
+function duplicate<T>(items: readonly T[]): T[] {
   return [...items, ...items]
 }
 
-function shuffled(attestation: Attestation): Uint8Array[] {
+function shuffleSignatures(attestation: Attestation): Uint8Array[] {
   const [first, ...others] = toWireAttestation(attestation).signatures
   return first === undefined ? [] : [first, ...others.toReversed()]
 }
@@ -433,7 +448,7 @@ const classifyCode = (code: IgnoreCode | RejectCode): 'ignore' | 'reject' =>
   REJECT_CODES.some((rejectCode) => rejectCode === code) ? 'reject' : 'ignore'
 
 /** Returns a validation result without its severity. */
-function plain(result: ValidationResult): unknown {
+function omitSeverity(result: ValidationResult): unknown {
   return result.kind === 'accept' ? result : { kind: result.kind, code: result.code }
 }
 
@@ -455,7 +470,7 @@ describe('validation result codes', () => {
           const recoveriesBefore = node.curve.recoveries
           const deliveriesBefore = node.deliveries.length
           const data = typeof bytes === 'function' ? bytes(node) : bytes
-          assert.deepEqual(plain(await node.inbox.receive(data, from)), { kind, code })
+          assert.deepEqual(omitSeverity(await node.inbox.receive(data, from)), { kind, code })
           assert.equal(node.curve.recoveries - recoveriesBefore, recoveries, 'recoveries')
           assert.equal(node.deliveries.length > deliveriesBefore, delivers, 'whether valid parts were delivered')
           const labels = { topic: 'prices', verdict: kind, code }
@@ -472,7 +487,7 @@ describe('validation result codes', () => {
           const recoveriesBefore = node.curve.recoveries
           const refusedBefore = node.refused.length
           const result = topic === 'status' ? node.receiveStatus(bytes, from) : node.receiveRefusals(bytes, from)
-          assert.deepEqual(plain(await result), { kind, code })
+          assert.deepEqual(omitSeverity(await result), { kind, code })
           assert.equal(node.curve.recoveries - recoveriesBefore, recoveries, 'recoveries')
           assert.equal(node.refused.length, refusedBefore)
           assert.ok(node.counters.count('gp_messages_received_total', { topic, verdict: kind, code }) >= 1)
@@ -485,7 +500,7 @@ describe('validation result codes', () => {
 describe('wasDroppedUnvalidated', () => {
   it('returns true only for messages that were dropped before validation and should be validated when another peer sends them', () => {
     const notValidated = [...IGNORE_CODES.map(ignore), ...REJECT_CODES.map(reject)].filter(wasDroppedUnvalidated)
-    assert.deepEqual(notValidated.map(plain), [ignore('flood'), ignore('overload'), ignore('budget')])
+    assert.deepEqual(notValidated.map(omitSeverity), [ignore('flood'), ignore('overload'), ignore('budget')])
     assert.equal(wasDroppedUnvalidated({ kind: 'accept' }), false)
   })
 })

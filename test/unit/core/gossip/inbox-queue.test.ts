@@ -7,7 +7,7 @@ import type { TrafficLimits } from '../../../../src/core/gossip/traffic-limits.t
 import { type ValidationResult, accept, ignore, reject } from '../../../../src/core/gossip/validation-result.ts'
 import type { Instant } from '../../../../src/lib/clock.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
-import { createTestInbox, message } from '../../../helpers/core/test-inbox.ts'
+import { createTestInbox, encodeMessage } from '../../../helpers/core/test-inbox.ts'
 import { createTestScores } from '../../../helpers/core/test-scores.ts'
 import { silentTopic } from '../../../helpers/core/silent-topic.ts'
 import { alice, statement } from '../../../helpers/protocol/statements.ts'
@@ -144,7 +144,7 @@ describe('a topic with an inbox', () => {
       publish: (data) => Promise.resolve(published.push(data)),
     })
     inbox.start()
-    const usual = message([attestFake(statement(), alice)])
+    const usual = encodeMessage([attestFake(statement(), alice)])
     const group = Uint8Array.of(0x7b, 0x7c)
     assert.equal((await receive?.(Uint8Array.of(...usual, ...group), 'peer'))?.kind, 'ignore')
     assert.deepEqual(
@@ -152,7 +152,7 @@ describe('a topic with an inbox', () => {
       [Buffer.from(usual)],
     )
     assert.equal((await receive?.(usual, 'peer'))?.kind, 'ignore')
-    const next = message([attestFake(statement({ pair: 'BTC-USD' }), alice)])
+    const next = encodeMessage([attestFake(statement({ pair: 'BTC-USD' }), alice)])
     assert.equal((await receive?.(next, 'peer'))?.kind, 'accept')
     assert.equal((await receive?.(usual.slice(1), 'peer'))?.kind, 'reject')
     for (let i = 0; i < 6; i++) work.scores.penalize('peer', { code: 'high-s', severity: 'grave' })

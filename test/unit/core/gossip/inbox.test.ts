@@ -10,7 +10,7 @@ import {
   SIGNER_PEER,
   UNLISTED_SIGNER,
   createTestInbox,
-  message,
+  encodeMessage,
 } from '../../../helpers/core/test-inbox.ts'
 import { UNRECOVERABLE } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import {
@@ -63,7 +63,7 @@ describe('an accepted message', () => {
   it('may have the maximum size', async () => {
     const node = createTestInbox()
     // Only a message with at least one new signature for every 8 KiB is forwarded.
-    const shorter = message([attest(eth, ...ALLOWED)])
+    const shorter = encodeMessage([attest(eth, ...ALLOWED)])
     // Pad the message with an unknown field, whose key and length take 4 bytes.
     const paddingBytes = MAX_PRICE_MESSAGE_BYTES - shorter.length - 4
     const padding = Buffer.concat([
@@ -194,7 +194,7 @@ describe('inbox queue', () => {
     })
     const node = createTestInbox({ yieldToEventLoop: () => held })
     const waiting = Array.from({ length: MAX_QUEUED_MESSAGES + 1 }, (_, attempt) =>
-      node.inbox.receive(message([attest(eth, alice)], { attempt })),
+      node.inbox.receive(encodeMessage([attest(eth, alice)], { attempt })),
     )
     assert.deepEqual(await node.receive(attest(btc, alice)), { kind: 'ignore', code: 'overload' })
     resume?.()
@@ -204,21 +204,21 @@ describe('inbox queue', () => {
   })
 })
 
-function broken(): never {
+function throwTypeError(): never {
   throw new TypeError('x is not a function')
 }
 
 const brokenPool = {
-  get: broken,
-  findNotAddedReason: broken,
-  countInSlot: broken,
-  isContested: broken,
-  acceptsSigner: broken,
+  get: throwTypeError,
+  findNotAddedReason: throwTypeError,
+  countInSlot: throwTypeError,
+  isContested: throwTypeError,
+  acceptsSigner: throwTypeError,
 }
 
 describe('an internal error', () => {
   const failures = [
-    { where: 'deliver', components: { deliver: broken } },
+    { where: 'deliver', components: { deliver: throwTypeError } },
     { where: 'pool', components: { pool: brokenPool } },
     {
       where: 'yieldToEventLoop',
@@ -252,7 +252,7 @@ describe('a message from a signer', () => {
     const node = createTestInbox({ getPeerSigners: (peerId) => (peerId === SIGNER_PEER ? [alice.address] : []) })
     const fromAuthor = { kind: 'accept', fromAuthor: true }
     assert.deepEqual(await node.receive(attest(eth, alice)), fromAuthor)
-    assert.deepEqual(await node.inbox.receive(message([attest(eth, alice, bob)]), 'another'), { kind: 'accept' })
+    assert.deepEqual(await node.inbox.receive(encodeMessage([attest(eth, alice, bob)]), 'another'), { kind: 'accept' })
     const others = [
       statement({ pair: 'BTC-USD', proposer: bob.address }),
       statement({ proposer: bob.address }),
@@ -262,7 +262,7 @@ describe('a message from a signer', () => {
 })
 
 /** Creates a node that has already written the statement with three signatures. */
-async function settled(components: Parameters<typeof createTestInbox>[0] = {}): Promise<TestInbox> {
+async function createSettledNode(components: Parameters<typeof createTestInbox>[0] = {}): Promise<TestInbox> {
   const node = createTestInbox(components)
   await node.receive(attest(eth, alice, bob, carol))
   node.engine.handle({ kind: 'outcome', id: attest(eth).id, outcome: { kind: 'written' } }, node.clock.now())
@@ -273,14 +273,14 @@ describe('a signature for a statement that was already written', () => {
   const rival = statement({ price: price('1') })
 
   it('is ignored without recovery when its slot has one statement', async () => {
-    const node = await settled()
+    const node = await createSettledNode()
     assert.deepEqual(await node.receive(attest(eth, alice, dave)), { kind: 'ignore', code: 'settled' })
     assert.equal(node.curve.recoveries, 3)
   })
 
   it('is reported with the peer that sent it, unless the signature is known', async () => {
     const late: string[][] = []
-    const node = await settled({ onLate: (id, peerId) => void late.push([id, peerId]) })
+    const node = await createSettledNode({ onLate: (id, peerId) => void late.push([id, peerId]) })
     await node.receive(attest(eth, alice, bob))
     assert.deepEqual(late, [])
     await node.receive(attest(eth, alice, dave))
@@ -290,7 +290,7 @@ describe('a signature for a statement that was already written', () => {
   })
 
   it('is accepted once when its slot has two statements, as it may prove equivocation', async () => {
-    const node = await settled()
+    const node = await createSettledNode()
     assert.deepEqual(await node.receive(attest(rival, alice, dave)), { kind: 'accept' })
     assert.deepEqual(await node.receive(attest(eth, alice, dave)), { kind: 'accept' })
     assert.equal(node.engine.pool.get(attest(eth).id)?.signatures.size, 3)
@@ -301,7 +301,7 @@ describe('a signature for a statement that was already written', () => {
 })
 
 /** Creates a node that holds the statement with three signatures in phase closed, before its row is written. */
-async function closed(): Promise<TestInbox> {
+async function createClosedNode(): Promise<TestInbox> {
   const node = createTestInbox()
   await node.receive(attest(eth, alice, bob, carol))
   await node.clock.advance(30_000)
@@ -313,14 +313,14 @@ describe('a late signature in a contested slot', () => {
   const rival = statement({ price: price('1') })
 
   it('is accepted while the row is not yet written', async () => {
-    const node = await closed()
+    const node = await createClosedNode()
     assert.deepEqual(await node.receive(attest(rival, alice)), { kind: 'accept' })
     assert.deepEqual(await node.receive(attest(eth, alice, dave)), { kind: 'accept' })
     assert.deepEqual([...(node.engine.pool.get(attest(eth).id)?.setAside.keys() ?? [])], [dave.address])
   })
 
   it('is ignored after the collect window', async () => {
-    const node = await closed()
+    const node = await createClosedNode()
     await node.receive(attest(rival, alice))
     await node.clock.advance(2 * INTERVAL_MS)
     const { recoveries } = node.curve
@@ -329,7 +329,7 @@ describe('a late signature in a contested slot', () => {
   })
 
   it('is stored once: another signature by the same signer is ignored as second-signature', async () => {
-    const node = await closed()
+    const node = await createClosedNode()
     await node.receive(attest(rival, alice))
     await node.receive(attest(eth, alice, dave))
     const again = node.curve.signAgain(Buffer.from(attest(eth).id.slice(2), 'hex'), dave.privateKey.reveal())
@@ -371,11 +371,11 @@ describe('a signature from a signer that is not allowed', () => {
     const node = createTestInbox({}, { limits: { wastedSignatures: { capacity: 2, refillPerSecond: 0.001 } } })
     const wire = toWireAttestation(attest(eth, alice))
     const [first = new Uint8Array()] = wire.signatures
-    const unknownSignature = (byte: number): Uint8Array =>
+    const createUnknownSignature = (byte: number): Uint8Array =>
       Uint8Array.from(first, (original, index) => (index === 40 ? byte : original))
-    for (const byte of [1, 2, 2, 2]) await node.receive({ ...wire, signatures: [first, unknownSignature(byte)] })
+    for (const byte of [1, 2, 2, 2]) await node.receive({ ...wire, signatures: [first, createUnknownSignature(byte)] })
     assert.deepEqual(node.hungUp, [])
-    await node.receive({ ...wire, signatures: [first, unknownSignature(3)] })
+    await node.receive({ ...wire, signatures: [first, createUnknownSignature(3)] })
     assert.deepEqual(node.hungUp, [SIGNER_PEER])
     assert.deepEqual(await node.receive(attest(btc, alice)), { kind: 'ignore', code: 'flood' })
   })
@@ -389,7 +389,7 @@ describe('a message from a peer that exceeds its validation time budget', () => 
       node.clock.compute(350)
       return recover(digest, signature)
     }
-    const both = message([attest(eth, alice, bob, carol), attest(btc, alice)])
+    const both = encodeMessage([attest(eth, alice, bob, carol), attest(btc, alice)])
     const result = await node.inbox.receive(both, 'unknown peer')
     assert.deepEqual(result, { kind: 'ignore', code: 'budget' })
     assert.equal(wasDroppedUnvalidated(result), true)
@@ -412,8 +412,11 @@ describe('the result code when the validation time budget is exceeded', () => {
     })
     assert.ok(alices && unlisted && bobs)
     const parts = { ...toWireAttestation(attest(eth, alice)), signatures: [alices, unlisted, bobs] }
-    assert.deepEqual(await node.inbox.receive(message([parts]), 'unknown peer'), { kind: 'ignore', code: 'budget' })
-    const late = message([unknownPair, attest(btc, alice)])
+    assert.deepEqual(await node.inbox.receive(encodeMessage([parts]), 'unknown peer'), {
+      kind: 'ignore',
+      code: 'budget',
+    })
+    const late = encodeMessage([unknownPair, attest(btc, alice)])
     assert.deepEqual(await node.inbox.receive(late, 'unknown peer'), { kind: 'ignore', code: 'budget' })
   })
 })

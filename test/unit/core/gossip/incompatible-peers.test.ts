@@ -4,7 +4,7 @@ import { IncompatiblePeers, type PeerSummary } from '../../../../src/core/gossip
 import { SYNC_VIOLATIONS } from '../../../../src/p2p/sync/sync-peer.ts'
 import { IGNORE_CODES, REJECT_CODES, accept, ignore, reject } from '../../../../src/core/gossip/validation-result.ts'
 import { ENGINE_SETTINGS, attestFake as attest } from '../../../helpers/core/test-engine.ts'
-import { message } from '../../../helpers/core/test-inbox.ts'
+import { encodeMessage } from '../../../helpers/core/test-inbox.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { alice, statement } from '../../../helpers/protocol/statements.ts'
@@ -36,10 +36,10 @@ describe('a peer with invalid or unsupported messages', () => {
     const { logger, watch, connect, signerPeer } = createWatch()
     connect('12D3KooWone', 'gossip-go/2.0')
     signerPeer.add('12D3KooWone')
-    const data = message([VALID], { version: 2 })
+    const data = encodeMessage([VALID], { version: 2 })
     for (let i = 0; i < 3; i++)
       watch.recordValidation('12D3KooWone', { source: 'prices', data, verdict: ignore('version') })
-    const otherNetwork = message([VALID], { network: 'another' })
+    const otherNetwork = encodeMessage([VALID], { network: 'another' })
     watch.recordValidation('12D3KooWone', { source: 'prices', data: otherNetwork, verdict: reject('wrong-network') })
     const [version = '', network = '', ...others] = logger.at('warn')
     assert.match(version, /^peer 12D3KooWone \("gossip-go\/2\.0"\) .* 2, .* 1: update this node$/)
@@ -48,7 +48,7 @@ describe('a peer with invalid or unsupported messages', () => {
   })
 
   it('is logged for every code that indicates a configuration or software error, and for no other', () => {
-    const data = message([VALID])
+    const data = encodeMessage([VALID])
     const warned = [...IGNORE_CODES.map(ignore), ...REJECT_CODES.map(reject)].filter((verdict) => {
       const { logger, watch, connect } = createWatch()
       connect('peer')
@@ -81,30 +81,30 @@ describe('a peer with invalid or unsupported messages', () => {
 
   it('cannot inject control characters into the log', () => {
     const { logger, watch } = createWatch()
-    const data = message([VALID], { network: 'evil\n\u001b[31m' })
+    const data = encodeMessage([VALID], { network: 'evil\n\u001b[31m' })
     watch.recordValidation('peer', { source: 'prices', data, verdict: reject('wrong-network') })
     assert.match(logger.at('warn').join(), /^[ -~]+$/)
   })
 
   it('is listed until it disconnects or sends a valid message on the same topic', async () => {
     const { clock, watch, connected, connect } = createWatch()
-    const data = message([VALID])
+    const data = encodeMessage([VALID])
     for (const peerId of ['one', 'two']) {
       connect(peerId)
       watch.recordValidation(peerId, { source: 'prices', data, verdict: reject('bad-round') })
     }
-    const named = (): string[] => watch.describeProblems().map((sentence) => sentence.split(' ')[1] ?? '')
-    assert.deepEqual(named(), ['one', 'two'])
+    const getReportedPeers = (): string[] => watch.describeProblems().map((sentence) => sentence.split(' ')[1] ?? '')
+    assert.deepEqual(getReportedPeers(), ['one', 'two'])
     watch.recordValidation('one', { source: 'status', data, verdict: accept })
     watch.recordValidation('one', { source: 'prices', data, verdict: ignore('overload') })
-    assert.deepEqual(named(), ['one', 'two'])
+    assert.deepEqual(getReportedPeers(), ['one', 'two'])
     watch.recordValidation('one', { source: 'prices', data, verdict: accept })
-    assert.deepEqual(named(), ['two'])
+    assert.deepEqual(getReportedPeers(), ['two'])
     connected.delete('two')
-    assert.deepEqual(named(), [])
+    assert.deepEqual(getReportedPeers(), [])
     await clock.advance(1)
     connect('two')
-    assert.deepEqual(named(), [], 'messages from before the disconnection are ignored')
+    assert.deepEqual(getReportedPeers(), [], 'messages from before the disconnection are ignored')
   })
 
   it("is one of at most five listed peers, with signers' peers first", () => {
@@ -112,7 +112,7 @@ describe('a peer with invalid or unsupported messages', () => {
     signerPeer.add('signer')
     for (const peerId of ['signer', ...Array.from({ length: 20 }, (_, index) => `unknown${index}`)]) {
       connect(peerId)
-      watch.recordValidation(peerId, { source: 'prices', data: message([]), verdict: reject('empty') })
+      watch.recordValidation(peerId, { source: 'prices', data: encodeMessage([]), verdict: reject('empty') })
     }
     assert.equal(watch.describeProblems().length, 5)
     assert.match(watch.describeProblems()[0] ?? '', /^Peer signer sends prices .*: /)
@@ -121,7 +121,7 @@ describe('a peer with invalid or unsupported messages', () => {
   it("cannot flood the log with new peer ids, or suppress warnings about signers' peers", async () => {
     const { clock, logger, watch, signerPeer } = createWatch()
     signerPeer.add('signer')
-    const fault = { source: 'prices', data: message([]), verdict: reject('empty') } as const
+    const fault = { source: 'prices', data: encodeMessage([]), verdict: reject('empty') } as const
     for (let peer = 0; peer < 5_000; peer++) watch.recordValidation(`unknown${peer}`, fault)
     assert.equal(logger.lines.length, 16)
     watch.recordValidation('signer', fault)

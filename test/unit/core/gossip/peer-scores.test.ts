@@ -8,7 +8,7 @@ const SMALL = { bytes: 100, isShared: true }
 const GRAVE = { code: 'high-s', severity: 'grave' } as const
 const MILD = { code: 'bad-round', severity: 'mild' } as const
 
-const times = (count: number, act: (index: number) => void): void => {
+const repeat = (count: number, act: (index: number) => void): void => {
   for (let index = 0; index < count; index++) act(index)
 }
 
@@ -16,7 +16,7 @@ describe('PeerScores: flooding peers', () => {
   it('bans only the peer that exceeds the message limit', () => {
     const { scores, hungUp, signerPeers, counters, logger } = createTestScores({}, { messages: SCARCE })
     for (const peer of ['honest', 'flooder']) signerPeers.add(peer)
-    times(10, () => assert.equal(scores.admitsMessage('flooder', SMALL), true))
+    repeat(10, () => assert.equal(scores.admitsMessage('flooder', SMALL), true))
     assert.equal(scores.admitsMessage('flooder', SMALL), false)
     assert.deepEqual([scores.isBanned('flooder'), scores.admitsConnection('flooder')], [true, false])
     assert.ok(scores.getScore('flooder') < -80)
@@ -35,8 +35,8 @@ describe('PeerScores: flooding peers', () => {
 
   it('bans a peer for too many refused requests or too many wasted signatures', () => {
     const { scores, counters } = createTestScores({}, { wastedSignatures: SCARCE })
-    times(128, () => scores.penalizeRequest('curious'))
-    times(10, () => scores.createSender('wasteful').recordWastedSignature())
+    repeat(128, () => scores.penalizeRequest('curious'))
+    repeat(10, () => scores.createSender('wasteful').recordWastedSignature())
     assert.deepEqual([scores.isBanned('curious'), scores.isBanned('wasteful')], [false, false])
     scores.penalizeRequest('curious')
     scores.createSender('wasteful').recordWastedSignature()
@@ -48,23 +48,23 @@ describe('PeerScores: flooding peers', () => {
 describe('PeerScores: invalid messages', () => {
   it('bans a peer on the fifth grave or eleventh mild violation within a few minutes', async () => {
     const { scores, hungUp, clock } = createTestScores()
-    times(4, () => scores.penalize('faulty', GRAVE))
-    times(10, () => scores.penalize('outdated', MILD))
-    times(4, () => scores.penalize('careless', GRAVE))
+    repeat(4, () => scores.penalize('faulty', GRAVE))
+    repeat(10, () => scores.penalize('outdated', MILD))
+    repeat(4, () => scores.penalize('careless', GRAVE))
     assert.deepEqual(hungUp, [])
     scores.penalize('faulty', GRAVE)
     scores.penalize('outdated', MILD)
     assert.deepEqual(hungUp, ['faulty', 'outdated'])
     await clock.advance(10 * MINUTE_MS)
-    times(4, () => scores.penalize('careless', GRAVE))
+    repeat(4, () => scores.penalize('careless', GRAVE))
     assert.equal(scores.isBanned('careless'), false)
   })
 
   it('doubles the ban duration each time, up to four hours', () => {
     const { scores, clock } = createTestScores()
     const minutes: number[] = []
-    times(7, () => {
-      times(5, () => scores.penalize('faulty', GRAVE))
+    repeat(7, () => {
+      repeat(5, () => scores.penalize('faulty', GRAVE))
       let minute = 0
       for (; scores.isBanned('faulty'); minute++) clock.compute(MINUTE_MS)
       minutes.push(minute)
@@ -74,9 +74,9 @@ describe('PeerScores: invalid messages', () => {
 
   it('limits log messages when many new peer IDs are banned', async () => {
     const { scores, clock, logger } = createTestScores()
-    times(50, (index) => times(5, () => scores.penalize(`peer ${index}`, GRAVE)))
+    repeat(50, (index) => repeat(5, () => scores.penalize(`peer ${index}`, GRAVE)))
     await clock.advance(10_000)
-    times(5, () => scores.penalize('last', GRAVE))
+    repeat(5, () => scores.penalize('last', GRAVE))
     const [first = '', last = '', ...others] = logger.at('warn')
     assert.match(first, /peer 0 .* \(high-s\)$/)
     assert.match(last, / last .* \(high-s\); 49 /)
@@ -89,7 +89,7 @@ describe('PeerScores: unknown peers', () => {
     const { scores, signerPeers, hungUp } = createTestScores({}, { messages: SCARCE })
     signerPeers.add('honest')
     let admitted = 0
-    times(100, (peer) => (admitted += Number(scores.admitsMessage(`peer ${peer}`, SMALL))))
+    repeat(100, (peer) => (admitted += Number(scores.admitsMessage(`peer ${peer}`, SMALL))))
     assert.equal(admitted, 10)
     assert.deepEqual(hungUp, [])
     assert.equal(scores.admitsMessage('honest', SMALL), true)
@@ -116,7 +116,7 @@ describe('PeerScores: unknown peers', () => {
   it('are admitted immediately at network start, and at a limited rate while peers are being banned', async () => {
     const { scores, clock, signerPeers } = createTestScores()
     signerPeers.add('honest')
-    times(60, (peer) => assert.equal(scores.admitsConnection(`node ${peer}`), true))
+    repeat(60, (peer) => assert.equal(scores.admitsConnection(`node ${peer}`), true))
     await clock.advance(MINUTE_MS)
     let admitted = 0
     for (let second = 0; second < 600; second++) {
@@ -124,7 +124,7 @@ describe('PeerScores: unknown peers', () => {
         const id = `peer ${second} ${peer}`
         if (!scores.admitsConnection(id)) continue
         admitted += 1
-        times(5, () => scores.penalize(id, GRAVE))
+        repeat(5, () => scores.penalize(id, GRAVE))
       }
       assert.equal(scores.admitsConnection('honest'), true)
       await clock.advance(1_000)
@@ -134,7 +134,7 @@ describe('PeerScores: unknown peers', () => {
 
   it('cannot use the connection slots reserved for current and former signer peers', () => {
     const { scores, connected, signerPeers, formerPeers } = createTestScores()
-    times(200, (peer) => connected.push(`peer ${peer}`))
+    repeat(200, (peer) => connected.push(`peer ${peer}`))
     signerPeers.add('honest')
     formerPeers.add('back again')
     const admits = (peer: string): boolean => scores.admitsConnection(peer)
@@ -148,7 +148,7 @@ describe('PeerScores: signers', () => {
   it('accumulates penalties across all peer IDs of one signer', () => {
     let current = ''
     const { scores, hungUp } = createTestScores({ getPeerSigners: (peerId) => (peerId === current ? ['signer'] : []) })
-    times(5, (index) => {
+    repeat(5, (index) => {
       current = `peer ${index}`
       scores.penalize(current, GRAVE)
     })
@@ -159,8 +159,8 @@ describe('PeerScores: signers', () => {
     const { scores, hungUp } = createTestScores({
       getPeerSigners: (peerId) => (peerId === 'faulty' ? ['faulty signer'] : ['faulty signer', 'honest signer']),
     })
-    times(5, () => scores.penalize('faulty', GRAVE))
-    times(4, () => scores.penalize('honest', MILD))
+    repeat(5, () => scores.penalize('faulty', GRAVE))
+    repeat(4, () => scores.penalize('honest', MILD))
     assert.deepEqual(hungUp, ['faulty'])
   })
 })

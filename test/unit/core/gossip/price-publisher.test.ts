@@ -85,10 +85,13 @@ function createPublisher({ network = statement().network } = {}) {
   }
 }
 
-const ofPair = (pair: string) => attest(statement({ pair }), alice)
+const attestPair = (pair: string) => attest(statement({ pair }), alice)
 
 /** An attestation with the given number of dummy signatures; with `long`, every field has its maximum length. */
-function sized(number: number, size: { readonly signatures: number; readonly long: boolean }): Attestation {
+function createSizedAttestation(
+  number: number,
+  size: { readonly signatures: number; readonly long: boolean },
+): Attestation {
   const short = statement({ pair: `P${number}-USD` })
   const long = statement({
     network: LONGEST_NAME,
@@ -121,14 +124,14 @@ describe('PricePublisher: statements', () => {
 
   it('stores pending rows first, so that any quorum that others learn of is on disk', async () => {
     const node = createPublisher()
-    node.publish(ofPair('ETH-USD'))
+    node.publish(attestPair('ETH-USD'))
     await node.clock.advance(0)
     assert.deepEqual([node.sentBeforeStored, node.sent.length], [[0], 1])
   })
 
   it('publishes the current state of a statement once when it is queued several times', async () => {
     const node = createPublisher()
-    node.publish(ofPair('ETH-USD'))
+    node.publish(attestPair('ETH-USD'))
     node.publish(attest(statement(), alice, bob))
     await node.clock.advance(0)
     assert.deepEqual(
@@ -139,7 +142,7 @@ describe('PricePublisher: statements', () => {
 
   it('publishes nothing if the queued statement has been removed', async () => {
     const node = createPublisher()
-    node.publish(ofPair('ETH-USD'))
+    node.publish(attestPair('ETH-USD'))
     node.held.clear()
     await node.clock.advance(0)
     assert.deepEqual(node.sent, [])
@@ -181,10 +184,10 @@ describe('PricePublisher: on a busy node', () => {
   it('announces new signatures immediately, and sends the repeats in one message once the load is gone', async () => {
     const node = createPublisher()
     node.state.isBusy = true
-    node.publish(ofPair('BTC-USD'), 1)
-    node.announce(ofPair('ETH-USD'), alice.address)
+    node.publish(attestPair('BTC-USD'), 1)
+    node.announce(attestPair('ETH-USD'), alice.address)
     await node.clock.advance(3_000)
-    node.publish(ofPair('LTC-USD'), 1)
+    node.publish(attestPair('LTC-USD'), 1)
     await node.clock.advance(3_000)
     assert.deepEqual(node.pairsSent(), [['ETH-USD']])
     node.state.isBusy = false
@@ -196,7 +199,7 @@ describe('PricePublisher: on a busy node', () => {
   it('drops a postponed repeat when the statement reaches its quorum', async () => {
     const node = createPublisher()
     node.state.isBusy = true
-    node.publish(ofPair('ETH-USD'), 1)
+    node.publish(attestPair('ETH-USD'), 1)
     await node.clock.advance(3_000)
     Object.assign(node.state, { isBusy: false, phase: 'quorum' })
     await node.clock.advance(MAX_POSTPONEMENT_MS)
@@ -206,11 +209,11 @@ describe('PricePublisher: on a busy node', () => {
   it('resends eventually even if the load never ends, and before it stops', async () => {
     const node = createPublisher()
     node.state.isBusy = true
-    node.publish(ofPair('ETH-USD'), 1)
+    node.publish(attestPair('ETH-USD'), 1)
     await node.clock.advance(MAX_POSTPONEMENT_MS - 1)
     assert.deepEqual(node.sent, [])
     await node.clock.advance(1)
-    node.publish(ofPair('BTC-USD'), 1)
+    node.publish(attestPair('BTC-USD'), 1)
     await node.publisher.flush()
     assert.deepEqual(node.pairsSent(), [['ETH-USD'], ['BTC-USD']])
   })
@@ -219,30 +222,30 @@ describe('PricePublisher: on a busy node', () => {
 describe('PricePublisher: batching', () => {
   it('batches statements queued at the same time into one message, in order', async () => {
     const node = createPublisher()
-    for (const pair of ['ETH-USD', 'BTC-USD', 'LTC-USD']) node.publish(ofPair(pair))
+    for (const pair of ['ETH-USD', 'BTC-USD', 'LTC-USD']) node.publish(attestPair(pair))
     await node.clock.advance(0)
     assert.deepEqual(node.pairsSent(), [['ETH-USD', 'BTC-USD', 'LTC-USD']])
   })
 
   it(`batches statements queued within ${PUBLISH_DELAY_MS} ms of the last message into the next message`, async () => {
     const node = createPublisher()
-    node.publish(ofPair('ETH-USD'))
+    node.publish(attestPair('ETH-USD'))
     await node.clock.advance(0)
-    node.publish(ofPair('BTC-USD'))
+    node.publish(attestPair('BTC-USD'))
     await node.clock.advance(PUBLISH_DELAY_MS - 1)
-    node.publish(ofPair('LTC-USD'))
+    node.publish(attestPair('LTC-USD'))
     assert.equal(node.sent.length, 1)
     await node.clock.advance(1)
     assert.deepEqual(node.pairsSent(), [['ETH-USD'], ['BTC-USD', 'LTC-USD']])
     await node.clock.advance(PUBLISH_DELAY_MS)
-    node.publish(ofPair('ETH-USD'))
+    node.publish(attestPair('ETH-USD'))
     await node.clock.advance(0)
     assert.equal(node.sent.length, 3)
   })
 
   it('leaves no pending timer', async () => {
     const node = createPublisher()
-    node.publish(ofPair('ETH-USD'))
+    node.publish(attestPair('ETH-USD'))
     await node.clock.advance(PUBLISH_DELAY_MS)
     assert.equal(node.clock.pending, 0)
   })
@@ -251,7 +254,8 @@ describe('PricePublisher: batching', () => {
 describe('PricePublisher: messages', () => {
   it(`puts at most ${MAX_ATTESTATIONS_PER_MESSAGE} attestations into a message`, async () => {
     const node = createPublisher()
-    for (let i = 0; i <= MAX_ATTESTATIONS_PER_MESSAGE; i++) node.publish(sized(i, { signatures: 1, long: false }))
+    for (let i = 0; i <= MAX_ATTESTATIONS_PER_MESSAGE; i++)
+      node.publish(createSizedAttestation(i, { signatures: 1, long: false }))
     await node.clock.advance(0)
     assert.deepEqual(
       node.messages().map(({ attestations }) => attestations.length),
@@ -262,7 +266,8 @@ describe('PricePublisher: messages', () => {
   it('does not exceed the message size limit with fields and signature sets of maximum size', async () => {
     const node = createPublisher({ network: LONGEST_NAME })
     const count = 50
-    for (let i = 0; i < count; i++) node.publish(sized(i, { signatures: MAX_SIGNATURES, long: true }), 2 ** 32 - 1)
+    for (let i = 0; i < count; i++)
+      node.publish(createSizedAttestation(i, { signatures: MAX_SIGNATURES, long: true }), 2 ** 32 - 1)
     await node.clock.advance(0)
     for (const data of node.sent) assert.ok(data.length <= MAX_PRICE_MESSAGE_BYTES, `${data.length} bytes`)
     assert.equal(node.messages().flatMap(({ attestations }) => attestations).length, count)
@@ -275,7 +280,7 @@ describe('PricePublisher: messages', () => {
     await fc.assert(
       fc.asyncProperty(fc.array(size, { maxLength: 80 }), async (sizes) => {
         const node = createPublisher({ network: LONGEST_NAME })
-        const gathered = sizes.map((one, index) => sized(index, one))
+        const gathered = sizes.map((one, index) => createSizedAttestation(index, one))
         for (const attestation of gathered) node.publish(attestation)
         await node.clock.advance(0)
         for (const data of node.sent) assert.ok(data.length <= MAX_PRICE_MESSAGE_BYTES, `${data.length} bytes`)
@@ -290,7 +295,7 @@ describe('PricePublisher: messages', () => {
 
   it('sets the highest attempt number of its statements so that repeated messages have different bytes', async () => {
     const node = createPublisher()
-    const [eth, btc] = [ofPair('ETH-USD'), ofPair('BTC-USD')]
+    const [eth, btc] = [attestPair('ETH-USD'), attestPair('BTC-USD')]
     for (const attempt of [0, 1, 2, 3]) {
       node.publish(eth, attempt)
       node.publish(btc, 0)
@@ -306,8 +311,9 @@ describe('PricePublisher: messages', () => {
 
   it('sets the attempt number for each message separately', async () => {
     const node = createPublisher()
-    for (let i = 0; i < MAX_ATTESTATIONS_PER_MESSAGE; i++) node.publish(sized(i, { signatures: 1, long: false }), 2)
-    node.publish(ofPair('ETH-USD'), 1)
+    for (let i = 0; i < MAX_ATTESTATIONS_PER_MESSAGE; i++)
+      node.publish(createSizedAttestation(i, { signatures: 1, long: false }), 2)
+    node.publish(attestPair('ETH-USD'), 1)
     await node.clock.advance(0)
     assert.deepEqual(
       node.messages().map(({ attempt }) => attempt),
@@ -317,7 +323,8 @@ describe('PricePublisher: messages', () => {
 
   it('counts published messages, attestations and bytes', async () => {
     const node = createPublisher()
-    for (let i = 0; i <= MAX_ATTESTATIONS_PER_MESSAGE; i++) node.publish(sized(i, { signatures: 1, long: false }))
+    for (let i = 0; i <= MAX_ATTESTATIONS_PER_MESSAGE; i++)
+      node.publish(createSizedAttestation(i, { signatures: 1, long: false }))
     await node.clock.advance(0)
     assert.equal(node.counters.count('gp_messages_published_total'), 2)
     assert.equal(node.counters.count('gp_attestations_published_total'), MAX_ATTESTATIONS_PER_MESSAGE + 1)
@@ -328,9 +335,9 @@ describe('PricePublisher: messages', () => {
 describe('PricePublisher.flush', () => {
   it('publishes queued statements immediately, and only once', async () => {
     const node = createPublisher()
-    node.publish(ofPair('ETH-USD'))
+    node.publish(attestPair('ETH-USD'))
     await node.clock.advance(0)
-    node.publish(ofPair('BTC-USD'))
+    node.publish(attestPair('BTC-USD'))
     await node.publisher.flush()
     assert.deepEqual(node.pairsSent(), [['ETH-USD'], ['BTC-USD']])
     assert.equal(node.clock.pending, 0)
@@ -342,9 +349,9 @@ describe('PricePublisher.flush', () => {
     const node = createPublisher()
     const handOver: (() => void)[] = []
     node.topic.publish = () => new Promise((resolve) => handOver.push(() => resolve(1)))
-    node.publish(ofPair('ETH-USD'))
+    node.publish(attestPair('ETH-USD'))
     await node.clock.advance(0)
-    node.publish(ofPair('BTC-USD'))
+    node.publish(attestPair('BTC-USD'))
     let flushed = false
     const flushing = node.publisher.flush().finally(() => {
       flushed = true
@@ -362,11 +369,11 @@ describe('PricePublisher: failures', () => {
   it('logs a warning when publishing fails and publishes the next message', async () => {
     const node = createPublisher()
     node.refuse(new Error('no peers'))
-    node.publish(ofPair('ETH-USD'))
+    node.publish(attestPair('ETH-USD'))
     await node.publisher.flush()
     assert.equal(node.logger.at('warn').length, 1)
     node.refuse(undefined)
-    node.publish(ofPair('BTC-USD'))
+    node.publish(attestPair('BTC-USD'))
     await node.publisher.flush()
     assert.deepEqual(node.pairsSent(), [['BTC-USD']])
   })

@@ -5,7 +5,7 @@ import type { PeerScores } from '../../../../src/core/gossip/peer-scores.ts'
 import { PriceMessage } from '../../../../src/core/gossip/price-message.ts'
 import { accept } from '../../../../src/core/gossip/validation-result.ts'
 import { silentTopic } from '../../../helpers/core/silent-topic.ts'
-import { message } from '../../../helpers/core/test-inbox.ts'
+import { encodeMessage } from '../../../helpers/core/test-inbox.ts'
 import { createTestScores } from '../../../helpers/core/test-scores.ts'
 
 const MINUTE_MS = 60_000
@@ -106,7 +106,7 @@ describe('a probation', () => {
       const endMs = clock.now().monoMs + durationMs
       let spentMs = 0
       while (clock.now().monoMs < endMs) {
-        const { kind } = await inbox.receive(message([]), 'peer')
+        const { kind } = await inbox.receive(encodeMessage([]), 'peer')
         if (kind === 'accept') spentMs += validationMs
         else clock.compute(validationMs)
       }

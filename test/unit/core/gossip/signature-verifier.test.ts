@@ -18,7 +18,7 @@ function createVerifier(yieldToEventLoop = (): Promise<void> => Promise.resolve(
   return { verifier: new SignatureVerifier({ curve, yieldToEventLoop }), curve }
 }
 
-function signedBy(signer: typeof alice, text = '1'): { id: Hex; signature: Signature } {
+function createSignature(signer: typeof alice, text = '1'): { id: Hex; signature: Signature } {
   const { id, signatures } = attestFake(statement({ price: price(text) }), signer)
   const signature = signatures.get(signer.address)
   assert.ok(signature)
@@ -27,7 +27,7 @@ function signedBy(signer: typeof alice, text = '1'): { id: Hex; signature: Signa
 
 /** Creates distinct dummy signatures by number. */
 function createNumbered(): (number: number) => { id: Hex; signature: Signature } {
-  const { id, signature } = signedBy(alice)
+  const { id, signature } = createSignature(alice)
   return (number) => {
     const bytes = Uint8Array.from(signature)
     new DataView(bytes.buffer).setUint32(40, number)
@@ -45,8 +45,8 @@ describe('SignatureVerifier.recover', () => {
       return recover(...signed)
     }
     const budget = new TimeBudget({ clock }, { burstMs: 9, share: 0.001 })
-    assert.deepEqual(await verifier.recover(signedBy(alice), budget), { signer: alice.address })
-    assert.deepEqual(await verifier.recover(signedBy(bob), budget), { error: 'budget' })
+    assert.deepEqual(await verifier.recover(createSignature(alice), budget), { signer: alice.address })
+    assert.deepEqual(await verifier.recover(createSignature(bob), budget), { error: 'budget' })
     assert.equal(curve.recoveries, 1)
   })
 
@@ -57,9 +57,9 @@ describe('SignatureVerifier.recover', () => {
       yields += 1
       return others.promise
     })
-    assert.deepEqual(await verifier.recover(signedBy(alice), NONE), { error: 'budget' })
+    assert.deepEqual(await verifier.recover(createSignature(alice), NONE), { error: 'budget' })
     assert.equal(yields, 0)
-    const recovering = verifier.recover(signedBy(alice))
+    const recovering = verifier.recover(createSignature(alice))
     await new Promise((resolve) => setImmediate(resolve))
     assert.deepEqual([yields, curve.recoveries], [1, 0])
     others.resolve()
@@ -70,16 +70,16 @@ describe('SignatureVerifier.recover', () => {
 describe('SignatureVerifier cache', () => {
   it('returns the signer of a cached signature without a recovery', async () => {
     const { verifier, curve } = createVerifier()
-    verifier.remember(signedBy(bob), bob.address)
-    assert.deepEqual(await verifier.recover(signedBy(bob), NONE), { signer: bob.address })
+    verifier.remember(createSignature(bob), bob.address)
+    assert.deepEqual(await verifier.recover(createSignature(bob), NONE), { signer: bob.address })
     assert.equal(curve.recoveries, 0)
   })
 
   it('does not match another statement or a signature that differs in one bit', async () => {
     const { verifier } = createVerifier()
-    const known = signedBy(bob)
+    const known = createSignature(bob)
     verifier.remember(known, bob.address)
-    const { id } = signedBy(bob, '2')
+    const { id } = createSignature(bob, '2')
     assert.deepEqual(await verifier.recover({ ...known, id }, NONE), { error: 'budget' })
     for (let bit = 0; bit < 8; bit++) {
       const signature = Uint8Array.from(known.signature, (byte, index) => (index === 50 ? byte ^ (1 << bit) : byte))

@@ -52,13 +52,16 @@ function isKeyError(code: KeyErrorCode, message?: RegExp) {
 }
 
 /** Key files of a new key, with the weakest possible encryption, which is fast. */
-async function written(test: TestContext): Promise<KeyFiles & { readonly privateKey: SecretValue<Uint8Array> }> {
-  const { files, privateKey } = await foreign(test, { password: 'right', saved: Buffer.from('right\n') })
+async function writeNewKey(test: TestContext): Promise<KeyFiles & { readonly privateKey: SecretValue<Uint8Array> }> {
+  const { files, privateKey } = await writeForeignKeystore(test, { password: 'right', saved: Buffer.from('right\n') })
   return { ...files, privateKey }
 }
 
 /** Creates a keystore with another library at minimal cost, and a password file with the given bytes. */
-async function foreign(test: TestContext, { password, saved }: { readonly password: string; readonly saved: Buffer }) {
+async function writeForeignKeystore(
+  test: TestContext,
+  { password, saved }: { readonly password: string; readonly saved: Buffer },
+) {
   const directory = await temporaryDirectory(test)
   const files = { file: join(directory, 'key.json'), passwordFile: join(directory, 'key.password') }
   const { privateKey } = generatePrivateKey()
@@ -91,7 +94,7 @@ describe('a private key', () => {
 })
 
 /** Creates a keystore with arbitrary key bytes, for the default password of {@link open}. */
-function sealedByHand(bytes: Uint8Array): object {
+function createKeystore(bytes: Uint8Array): object {
   const [salt, iv] = [Buffer.alloc(32, 1), Buffer.alloc(16, 2)]
   const derived = scryptSync('right', salt, 32, { N: 2, r: 8, p: 1 })
   const cipher = createCipheriv('aes-128-ctr', derived.subarray(0, 16), iv)
@@ -145,7 +148,7 @@ describe('a keystore', () => {
   })
 
   it('cannot be opened with a wrong password, and the error contains no password', async () => {
-    const keystore = sealedByHand(new Uint8Array(32).fill(1))
+    const keystore = createKeystore(new Uint8Array(32).fill(1))
     await assert.rejects(open(keystore, 'wr0ng'), (error) => {
       assert.ok(isKeyError('wrong-password', /key\.json/)(error))
       return !inspect(error).includes('wr0ng')
@@ -170,7 +173,7 @@ describe('a keystore', () => {
   })
 
   it('with an address that does not match its key is reported as corrupt', async () => {
-    const keystore = sealedByHand(new Uint8Array(32).fill(1))
+    const keystore = createKeystore(new Uint8Array(32).fill(1))
     await assert.rejects(open({ ...keystore, address: '0'.repeat(40) }), isKeyError('damaged', /0x0{40} /))
     const forged = '\u001b[2J'
     const invalid = { ...keystore, address: forged }
@@ -181,7 +184,7 @@ describe('a keystore', () => {
   })
 
   it('may contain its address with or without 0x, in upper or lower case', async () => {
-    const keystore = sealedByHand(new Uint8Array(32).fill(1))
+    const keystore = createKeystore(new Uint8Array(32).fill(1))
     const address = toChecksumAddress((await open(keystore)).address)
     const swapped = address.replaceAll(/[a-f]/gi, (digit) => (digit < 'a' ? digit.toLowerCase() : digit.toUpperCase()))
     for (const spelled of [address, address.slice(2), address.toUpperCase(), swapped.slice(2)]) {
@@ -191,7 +194,7 @@ describe('a keystore', () => {
 
   it('with an invalid private key is reported as corrupt', async () => {
     for (const bytes of [new Uint8Array(32), new Uint8Array(32).fill(0xff)]) {
-      await assert.rejects(open(sealedByHand(bytes)), isKeyError('damaged'))
+      await assert.rejects(open(createKeystore(bytes)), isKeyError('damaged'))
     }
   })
 })
@@ -209,7 +212,7 @@ describe('key files', () => {
   })
 
   it('are never overwritten', async (test) => {
-    const { file, passwordFile } = await written(test)
+    const { file, passwordFile } = await writeNewKey(test)
     const before = await readFile(file, 'utf8')
     const { privateKey } = generatePrivateKey()
     const again = writeKeyFiles({ file, passwordFile }, { privateKey, cost: 'light' }, logger)
@@ -218,14 +221,14 @@ describe('key files', () => {
   })
 
   it('prevent a new password file from being created if they already exist', async (test) => {
-    const { file, passwordFile, privateKey } = await written(test)
+    const { file, passwordFile, privateKey } = await writeNewKey(test)
     await rm(passwordFile)
     await assert.rejects(writeKeyFiles({ file, passwordFile }, { privateKey, cost: 'light' }, logger))
     await assert.rejects(stat(passwordFile), { code: 'ENOENT' })
   })
 
   it('use the first line of an existing password file', async (test) => {
-    const { file, passwordFile, privateKey } = await written(test)
+    const { file, passwordFile, privateKey } = await writeNewKey(test)
     await rm(file)
     await writeFile(passwordFile, 'hunter2\r\nnot this\n', { mode: 0o600 })
     await writeKeyFiles({ file, passwordFile }, { privateKey, cost: 'light' }, logger)
@@ -242,7 +245,7 @@ describe('key files', () => {
     ['a password that an earlier version read with its byte-order mark', '\uFEFFhunter2', '\uFEFFhunter2\n'],
   ] as const) {
     it(`can be opened with different forms of the password: ${title}`, async (test) => {
-      const { files, privateKey } = await foreign(test, { password, saved: Buffer.from(saved) })
+      const { files, privateKey } = await writeForeignKeystore(test, { password, saved: Buffer.from(saved) })
       const opened = await readKeyFiles(files, logger)
       assert.deepEqual(opened?.privateKey.reveal(), privateKey.reveal())
     })
@@ -251,7 +254,7 @@ describe('key files', () => {
   it('can be opened with a UTF-16 password file, even if an older release used its undecoded bytes', async (test) => {
     const saved = Buffer.from('\uFEFFgeheim\r\n', 'utf16le')
     for (const password of ['geheim', /^[^\r]*/.exec(saved.toString())?.[0] ?? '']) {
-      const { files, privateKey } = await foreign(test, { password, saved })
+      const { files, privateKey } = await writeForeignKeystore(test, { password, saved })
       assert.deepEqual((await readKeyFiles(files, logger))?.privateKey.reveal(), privateKey.reveal())
     }
   })
@@ -266,18 +269,18 @@ describe('key files', () => {
     ],
   ] as const) {
     it(`cannot be opened with ${title}, and the error describes the problem`, async (test) => {
-      const { files } = await foreign(test, { password: 'hunter2', saved })
+      const { files } = await writeForeignKeystore(test, { password: 'hunter2', saved })
       await assert.rejects(readKeyFiles(files, logger), isKeyError(code, message))
     })
   }
 
   it('cannot be opened with a password in Windows-1252, and the error describes the problem', async (test) => {
-    const { files } = await foreign(test, { password: 'hunter2', saved: Buffer.from('hünter2', 'latin1') })
+    const { files } = await writeForeignKeystore(test, { password: 'hunter2', saved: Buffer.from('hünter2', 'latin1') })
     await assert.rejects(readKeyFiles(files, logger), { name: 'TextFileError', message: /password .*Windows-1252/ })
   })
 
   it('are not created with an empty password', async (test) => {
-    const { file, passwordFile, privateKey } = await written(test)
+    const { file, passwordFile, privateKey } = await writeNewKey(test)
     await rm(file)
     await writeFile(passwordFile, '')
     await assert.rejects(
@@ -288,7 +291,7 @@ describe('key files', () => {
   })
 
   it('may start with a byte-order mark', async (test) => {
-    const { file, passwordFile, privateKey } = await written(test)
+    const { file, passwordFile, privateKey } = await writeNewKey(test)
     const text = await readFile(file, 'utf8')
     await writeFile(file, Buffer.from(`\uFEFF${text}`, 'utf16le'))
     const opened = await readKeyFiles({ file, passwordFile }, logger)
@@ -296,7 +299,7 @@ describe('key files', () => {
   })
 
   it('without a password file cause an error that says where to put the password', async (test) => {
-    const { file, passwordFile } = await written(test)
+    const { file, passwordFile } = await writeNewKey(test)
     await rm(passwordFile)
     await assert.rejects(
       readKeyFiles({ file, passwordFile }, logger),
@@ -305,7 +308,7 @@ describe('key files', () => {
   })
 
   it('that other users can read cause a warning with the command that fixes it', async (test) => {
-    const { file, passwordFile } = await written(test)
+    const { file, passwordFile } = await writeNewKey(test)
     const quiet = new RecordingLogger()
     await readKeyFiles({ file, passwordFile }, quiet)
     assert.deepEqual(quiet.at('warn'), [])
@@ -316,7 +319,7 @@ describe('key files', () => {
   })
 
   it('of another user, like a mounted Secret, cause a warning only if everybody can read them', async (test) => {
-    const { file, passwordFile } = await written(test)
+    const { file, passwordFile } = await writeNewKey(test)
     test.mock.method(process as Required<typeof process>, 'geteuid', () => 54_321)
     const warned = new RecordingLogger()
     await chmod(file, 0o440)
@@ -336,7 +339,7 @@ describe('key files', () => {
   })
 
   it('that cannot be written cause an error with the system error code', async (test) => {
-    const { file, passwordFile, privateKey } = await written(test)
+    const { file, passwordFile, privateKey } = await writeNewKey(test)
     const impossible = { file: join(file, 'below', 'key.json'), passwordFile }
     await assert.rejects(
       writeKeyFiles(impossible, { privateKey, cost: 'light' }, logger),
@@ -353,13 +356,13 @@ describe('signing key', () => {
   })
 
   it('is read from the configured key file', async (test) => {
-    const { privateKey, ...files } = await written(test)
+    const { privateKey, ...files } = await writeNewKey(test)
     const key = await loadSigningKey({ kind: 'key-file', ...files }, logger)
     assert.deepEqual([key.privateKey.reveal(), key.isNew, key.file], [privateKey.reveal(), false, files.file])
   })
 
   it('is not created when the configured key file does not exist', async (test) => {
-    const { file, passwordFile } = await written(test)
+    const { file, passwordFile } = await writeNewKey(test)
     await rm(file)
     const source = { kind: 'key-file', file, passwordFile } as const
     await assert.rejects(

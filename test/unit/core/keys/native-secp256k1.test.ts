@@ -12,7 +12,7 @@ import {
 } from '../../../../src/core/keys/native-secp256k1.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
-import { bytes32, joinSignature } from '../../../helpers/core/keys/secp256k1-numbers.ts'
+import { toBytes32, joinSignature } from '../../../helpers/core/keys/secp256k1-numbers.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
 const run = promisify(execFile)
@@ -32,7 +32,7 @@ const REFUSAL = 'Public key could not be recover'
 
 /** A mock with the behaviour of the library that also runs on platforms without a binary. */
 const mockLibrary: Libsecp256k1 = {
-  ecdsaSign: (digest, key) => signed(digest, key),
+  ecdsaSign: (digest, key) => signDigest(digest, key),
   ecdsaRecover(signature, recid, digest) {
     try {
       const recovered = Uint8Array.of(recid, ...signature)
@@ -44,13 +44,13 @@ const mockLibrary: Libsecp256k1 = {
   publicKeyCreate: (key, compressed) => getPublicKey(key, compressed),
 }
 
-function signed(digest: Uint8Array, key: Uint8Array, entropy?: Uint8Array): ReturnType<Libsecp256k1['ecdsaSign']> {
+function signDigest(digest: Uint8Array, key: Uint8Array, entropy?: Uint8Array): ReturnType<Libsecp256k1['ecdsaSign']> {
   const options = { prehash: false, lowS: true, format: 'recovered' } as const
   const bytes = sign(digest, key, entropy === undefined ? options : { ...options, extraEntropy: entropy })
   return { signature: bytes.slice(1), recid: bytes[0] ?? 0 }
 }
 
-function fails(message: string): () => never {
+function createThrower(message: string): () => never {
   return () => {
     throw new Error(message)
   }
@@ -90,7 +90,7 @@ describe('loadSecp256k1', () => {
 
   it('returns @noble/secp256k1 and the first line of the error if no binary can be loaded', () => {
     const reason = 'No native build was found for platform=plan9'
-    const load = fails(`${reason}\n    loaded from: somewhere\n`)
+    const load = createThrower(`${reason}\n    loaded from: somewhere\n`)
     assert.deepEqual(loadSecp256k1({ load }), {
       curve: nobleSecp256k1,
       fallback: { code: 'not-loaded', reason },
@@ -122,12 +122,12 @@ describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
     { name: 'derives another key', overrides: { publicKeyCreate: () => POINT }, reason: /wrong address/ },
     {
       name: 'creates valid signatures, but not with the nonce of RFC 6979',
-      overrides: { ecdsaSign: (digest, key) => signed(digest, key, new Uint8Array(32).fill(7)) },
+      overrides: { ecdsaSign: (digest, key) => signDigest(digest, key, new Uint8Array(32).fill(7)) },
       reason: /created the wrong signature/,
     },
     {
       name: 'always returns the recovery id 0',
-      overrides: { ecdsaSign: (digest, key) => ({ ...signed(digest, key), recid: 0 }) },
+      overrides: { ecdsaSign: (digest, key) => ({ ...signDigest(digest, key), recid: 0 }) },
       reason: /created the wrong signature/,
     },
     { name: 'recovers another key', overrides: { ecdsaRecover: () => POINT }, reason: /wrong signer/ },
@@ -136,7 +136,7 @@ describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
       overrides: { ecdsaRecover: (signature, _, digest) => mockLibrary.ecdsaRecover(signature, 0, digest, false) },
       reason: /wrong signer/,
     },
-    { name: 'recovers nothing', overrides: { ecdsaRecover: fails(REFUSAL) }, reason: /wrong signer/ },
+    { name: 'recovers nothing', overrides: { ecdsaRecover: createThrower(REFUSAL) }, reason: /wrong signer/ },
     {
       name: 'recovers a key from an unrecoverable signature',
       overrides: { ecdsaRecover: recoverOr(() => POINT) },
@@ -144,7 +144,7 @@ describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
     },
     {
       name: 'throws an unknown error message',
-      overrides: { ecdsaRecover: recoverOr(fails('Signature of nobody\n')) },
+      overrides: { ecdsaRecover: recoverOr(createThrower('Signature of nobody\n')) },
       reason: /^Signature of nobody$/,
     },
   ]
@@ -159,18 +159,18 @@ describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
 })
 
 describe('createNativeSecp256k1', () => {
-  const digest = bytes32(1n)
-  const key = bytes32(2n)
+  const digest = toBytes32(1n)
+  const key = toBytes32(2n)
 
   for (const recid of [2, 3]) {
     it(`rejects a signature with recovery id ${recid}, which v cannot represent`, () => {
-      const library = { ...mockLibrary, ecdsaSign: () => ({ ...signed(digest, key), recid }) }
+      const library = { ...mockLibrary, ecdsaSign: () => ({ ...signDigest(digest, key), recid }) }
       assert.throws(() => createNativeSecp256k1(library).sign(digest, key), RangeError)
     })
   }
 
   it('throws an internal error of the library instead of reporting an unrecoverable signature', () => {
-    const failing = fails('out of memory')
+    const failing = createThrower('out of memory')
     const curve = createNativeSecp256k1({ ...mockLibrary, ecdsaRecover: failing, publicKeyCreate: failing })
     assert.throws(() => curve.recover(digest, joinSignature({ r: 1n, s: 1n, v: 27 })), /out of memory/)
     assert.throws(() => curve.getAddress(key), /out of memory/)
@@ -180,7 +180,7 @@ describe('createNativeSecp256k1', () => {
     const seen: Uint8Array[] = []
     const ecdsaSign: Libsecp256k1['ecdsaSign'] = (signedDigest) => {
       seen.push(signedDigest)
-      return signed(signedDigest, key)
+      return signDigest(signedDigest, key)
     }
     const curve = createNativeSecp256k1({ ...mockLibrary, ecdsaSign })
     curve.sign(new Uint8Array(32).fill(0xff), key)

@@ -16,7 +16,7 @@ import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
 import { toPriceTypedData } from '../../../../src/protocol/typed-data.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { selfSigned } from '../../../helpers/self-signed.ts'
+import { createSelfSignedCertificate } from '../../../helpers/self-signed.ts'
 import { alice, bob, digest, statement, testCurve } from '../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 import { type Web3signerMock, reply, startWeb3signerMock } from '../../../helpers/core/keys/web3signer-mock.ts'
@@ -60,7 +60,7 @@ interface SigningFault {
   readonly message?: RegExp
 }
 
-const unavailable = (response: ServerResponse): void => void response.writeHead(503).end()
+const respondUnavailable = (response: ServerResponse): void => void response.writeHead(503).end()
 
 describe('a remote signer', () => {
   it('finds the address of the only key and signs typed data with it', async (t) => {
@@ -155,7 +155,7 @@ describe('a remote signer', () => {
   it('retries failed requests with growing delays for as long as the signature is useful', async (t) => {
     const mock = await startWeb3signerMock(t, [alice])
     const { signer, clock } = await open(mock)
-    mock.responders.push(...Array.from({ length: 10 }, () => unavailable))
+    mock.responders.push(...Array.from({ length: 10 }, () => respondUnavailable))
     assert.deepEqual(await signer.sign(DATA, { retryForMs: 60_000 }), EXPECTED)
     assert.equal(clock.nowMs, 250 + 500 + 1_000 + 7 * 2_000)
     mock.isAway = true
@@ -196,7 +196,7 @@ describe('a remote signer', () => {
     const errors: unknown[] = []
     for (const isAway of [false, true]) {
       mock.isAway = isAway
-      mock.responders.push(unavailable)
+      mock.responders.push(respondUnavailable)
       await signer.sign(DATA).catch((error: unknown) => errors.push(error))
     }
     assert.equal(errors.length, 2)
@@ -206,7 +206,7 @@ describe('a remote signer', () => {
   })
 
   it('presents a TLS client certificate', async (t) => {
-    const [server, client] = [selfSigned(), selfSigned()]
+    const [server, client] = [createSelfSignedCertificate(), createSelfSignedCertificate()]
     const trusted = getCACertificates('default')
     const tls = { key: server.key, cert: server.certificate, ca: client.certificate, requestCert: true }
     const mock = await startWeb3signerMock(t, [alice], { ...tls, rejectUnauthorized: true })
@@ -222,7 +222,11 @@ describe('a remote signer', () => {
   })
 
   it('uses a renewed client certificate without a restart, and keeps the old one while the file is unusable', async (t) => {
-    const [server, first, renewed] = [selfSigned(), selfSigned(), selfSigned()]
+    const [server, first, renewed] = [
+      createSelfSignedCertificate(),
+      createSelfSignedCertificate(),
+      createSelfSignedCertificate(),
+    ]
     const trusted = getCACertificates('default')
     setDefaultCACertificates([...trusted, server.certificate])
     defer(t, () => setDefaultCACertificates(trusted))
@@ -249,7 +253,7 @@ describe('a remote signer', () => {
   })
 
   it('explains what is wrong with the client certificate file', async (t) => {
-    const [client, other] = [selfSigned(), selfSigned()]
+    const [client, other] = [createSelfSignedCertificate(), createSelfSignedCertificate()]
     const encrypted = createPrivateKey(client.key).export({
       type: 'pkcs8',
       format: 'pem',

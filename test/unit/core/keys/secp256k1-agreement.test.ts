@@ -11,7 +11,7 @@ import {
   FIELD,
   LARGEST,
   ORDER,
-  bytes32,
+  toBytes32,
   splitSignature,
   joinSignature,
   negateS,
@@ -40,7 +40,7 @@ const lowNumber = number.map((value) => value % (ORDER / 2n))
 const key = fc.bigInt({ min: 1n, max: ORDER - 1n })
 
 type Modification = (signature: Signature) => Signature
-const changed = (change: Partial<ReturnType<typeof splitSignature>>): Modification => {
+const changeParts = (change: Partial<ReturnType<typeof splitSignature>>): Modification => {
   return (signature) => joinSignature({ ...splitSignature(signature), ...change })
 }
 const modification: fc.Arbitrary<Modification> = fc.oneof(
@@ -51,16 +51,16 @@ const modification: fc.Arbitrary<Modification> = fc.oneof(
       (signature) =>
         flip(signature, bit),
   ),
-  number.map((r) => changed({ r })),
-  number.map((s) => changed({ s })),
-  lowNumber.map((s) => changed({ s })),
-  fc.constantFrom(27, 28, 29, 30).map((v) => changed({ v })),
-  fc.nat({ max: 255 }).map((v) => changed({ v })),
-  fc.record({ r: fc.bigInt({ min: 1n, max: 2n ** 128n }), v: fc.constantFrom(29, 30) }).map(changed),
+  number.map((r) => changeParts({ r })),
+  number.map((s) => changeParts({ s })),
+  lowNumber.map((s) => changeParts({ s })),
+  fc.constantFrom(27, 28, 29, 30).map((v) => changeParts({ v })),
+  fc.nat({ max: 255 }).map((v) => changeParts({ v })),
+  fc.record({ r: fc.bigInt({ min: 1n, max: 2n ** 128n }), v: fc.constantFrom(29, 30) }).map(changeParts),
   fc.constantFrom(0, 1, 64, 66, 130).map(
     (length): Modification =>
       (signature) =>
-        resized(signature, length),
+        resize(signature, length),
   ),
 )
 
@@ -68,7 +68,7 @@ function flip(signature: Signature, bit: number): Signature {
   return signature.map((byte, index) => (index === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte))
 }
 
-function resized(signature: Signature, length: number): Signature {
+function resize(signature: Signature, length: number): Signature {
   const bytes = new Uint8Array(length)
   bytes.set(signature.subarray(0, length))
   return bytes
@@ -85,9 +85,9 @@ describe('libsecp256k1 and @noble/secp256k1', { skip: fault?.reason ?? false }, 
     const seen = new Set<string>()
     fc.assert(
       fc.property(number, key, modification, (digest, privateKey, modify) => {
-        const signature = modify(native.sign(bytes32(digest), bytes32(privateKey)))
-        const results = recoverBothWays(native, bytes32(digest), signature)
-        assert.deepEqual(results, recoverBothWays(nobleSecp256k1, bytes32(digest), signature), toHex(signature))
+        const signature = modify(native.sign(toBytes32(digest), toBytes32(privateKey)))
+        const results = recoverBothWays(native, toBytes32(digest), signature)
+        assert.deepEqual(results, recoverBothWays(nobleSecp256k1, toBytes32(digest), signature), toHex(signature))
         seen.add(isErr(results.checked) ? results.checked.error : 'signer')
       }),
       { numRuns: 100 },
@@ -99,11 +99,11 @@ describe('libsecp256k1 and @noble/secp256k1', { skip: fault?.reason ?? false }, 
   it('create identical signatures and addresses', () => {
     fc.assert(
       fc.property(number, number, (digest, privateKey) => {
-        const address = nobleSecp256k1.getAddress(bytes32(privateKey))
-        assert.equal(native.getAddress(bytes32(privateKey)), address)
+        const address = nobleSecp256k1.getAddress(toBytes32(privateKey))
+        assert.equal(native.getAddress(toBytes32(privateKey)), address)
         if (address === undefined) return
-        const signature = native.sign(bytes32(digest), bytes32(privateKey))
-        assert.deepEqual(signature, nobleSecp256k1.sign(bytes32(digest), bytes32(privateKey)))
+        const signature = native.sign(toBytes32(digest), toBytes32(privateKey))
+        assert.deepEqual(signature, nobleSecp256k1.sign(toBytes32(digest), toBytes32(privateKey)))
       }),
       { numRuns: 30 },
     )

@@ -250,14 +250,14 @@ describe('exchange responses', () => {
 
   it("blame the local clock when a price is current according to the exchange's clock", () => {
     const serverMs = REQUEST.observedAtMs - 3_600_000
-    const reasonFor = (tradeMs: number) => {
+    const getFailureReason = (tradeMs: number) => {
       const request = { ...REQUEST, exchange: EXCHANGES.gemini, times: { dateMs: serverMs, cacheAgeMs: undefined } }
       return (
         parseExchangeResponse(JSON.stringify([{ price: '1', timestampms: tradeMs }]), request).failures[0]?.reason ?? ''
       )
     }
-    assert.match(reasonFor(serverMs - 1_000), /current by its own clock.*check the clock of this machine/)
-    assert.match(reasonFor(serverMs - 600_000), /that is 70 min old$/)
+    assert.match(getFailureReason(serverMs - 1_000), /current by its own clock.*check the clock of this machine/)
+    assert.match(getFailureReason(serverMs - 600_000), /that is 70 min old$/)
   })
 
   it('are rejected when the time of the price is missing or not a Unix time', () => {

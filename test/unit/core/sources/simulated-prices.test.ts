@@ -7,7 +7,7 @@ import * as fc from '../../../helpers/fast-check.ts'
 const START_MS = Date.UTC(2025, 0, 1)
 const DAY_MS = 86_400_000
 
-const rate = (base: string, quote: string, timeMs: number, seed = 'walk'): number =>
+const getRate = (base: string, quote: string, timeMs: number, seed = 'walk'): number =>
   Number(computeSimulatedRates(base, { seed, timeMs })[quote])
 
 const PAIRS = [
@@ -32,16 +32,16 @@ describe('computeSimulatedRates', () => {
   })
 
   it('returns different rates for different seeds', () => {
-    const prices = new Set(Array.from({ length: 20 }, (_, seed) => rate('ETH', 'USD', START_MS, `${seed}`)))
+    const prices = new Set(Array.from({ length: 20 }, (_, seed) => getRate('ETH', 'USD', START_MS, `${seed}`)))
     assert.ok(prices.size > 15)
   })
 
   for (const [base, quote] of PAIRS) {
     it(`changes ${base}-${quote} by at most 0.02 % per second`, () => {
       let moved = 0
-      let previous = rate(base, quote, START_MS)
+      let previous = getRate(base, quote, START_MS)
       for (let second = 1; second <= 3_600; second++) {
-        const next = rate(base, quote, START_MS + second * 1_000)
+        const next = getRate(base, quote, START_MS + second * 1_000)
         const step = Math.abs(next / previous - 1)
         assert.ok(step <= 0.000_2, `${step} at second ${second}`)
         if (step > 0) moved++
@@ -53,7 +53,7 @@ describe('computeSimulatedRates', () => {
 
   it('keeps ETH near 3000 USD over a year, with changes of more than 2 %', () => {
     const prices = Array.from({ length: 365 * 4 }, (_, quarter) =>
-      rate('ETH', 'USD', START_MS + (quarter * DAY_MS) / 4),
+      getRate('ETH', 'USD', START_MS + (quarter * DAY_MS) / 4),
     )
     const [lowest, highest] = [Math.min(...prices), Math.max(...prices)]
     assert.ok(lowest > 2_840 && highest < 3_160, `${lowest} to ${highest}`)
@@ -69,8 +69,8 @@ describe('computeSimulatedRates', () => {
   })
 
   it('returns consistent cross rates', () => {
-    const direct = rate('ETH', 'USD', START_MS)
-    const around = rate('ETH', 'EUR', START_MS) * rate('EUR', 'USD', START_MS)
+    const direct = getRate('ETH', 'USD', START_MS)
+    const around = getRate('ETH', 'EUR', START_MS) * getRate('EUR', 'USD', START_MS)
     assert.ok(Math.abs(around / direct - 1) < 0.000_05)
   })
 

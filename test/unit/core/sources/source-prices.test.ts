@@ -4,7 +4,7 @@ import { combineSources } from '../../../../src/core/sources/source-prices.ts'
 import { formatPrice } from '../../../../src/protocol/price.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { ScriptedFeed, failing, priced } from '../../../helpers/core/sources/scripted-feed.ts'
+import { ScriptedFeed, failWith, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
 
 const NAMES = ['coinbase', 'kraken', 'bitstamp', 'gemini']
 const never = new AbortController().signal
@@ -23,7 +23,7 @@ describe('the prices of several exchanges', () => {
     const give = (next: typeof prices): void => {
       for (const [index, feed] of [...feeds.values()].entries()) {
         const price = next[index]
-        feed.always = price === undefined ? failing() : priced({ price })
+        feed.always = price === undefined ? failWith() : returnPrices({ price })
       }
     }
     give(prices)
@@ -93,7 +93,7 @@ describe('the price of a single exchange', () => {
     const logger = new RecordingLogger()
     const feeds = new Map([['coinbase', feed]])
     const sources = combineSources({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 0n })
-    feed.next(failing('rate-limited', 30_000))
+    feed.next(failWith('rate-limited', 30_000))
     const { failures: faults, retryAfterMs } = await sources.fetch(['ETH-USD'], never)
     assert.deepEqual(faults, [{ pair: 'ETH-USD', reason: 'the source is rate-limited' }])
     assert.equal(retryAfterMs, 30_000)

@@ -32,7 +32,7 @@ function lose({ table }: TestWriter, rows: readonly PriceRow[]): void {
   for (const id of getRowIds(rows)) table.committed.delete(id)
 }
 
-const sorted = (ids: readonly StatementId[]): readonly StatementId[] => ids.toSorted()
+const sortIds = (ids: readonly StatementId[]): readonly StatementId[] => ids.toSorted()
 
 describe('rows that a database has lost', () => {
   it('are rewritten after a failover, including rows that are two weeks old', async () => {
@@ -45,7 +45,7 @@ describe('rows that a database has lost', () => {
     lose(node, [recent, ...old])
     table.server = '0x02'
     await clock.advance(POLL_INTERVAL_MS + 1_000)
-    assert.deepEqual(sorted(table.writes.flat()), sorted(getRowIds([recent, ...old])))
+    assert.deepEqual(sortIds(table.writes.flat()), sortIds(getRowIds([recent, ...old])))
     assert.equal(logger.at('warn').length, 1)
     assert.equal(logger.lines.find(({ level }) => level === 'warn')?.facts['rows'], 3)
     assert.equal(node.store.written.size, 3)
@@ -56,7 +56,7 @@ describe('rows that a database has lost', () => {
     lose(node, old)
     node.writer.start()
     await node.clock.advance(1_000)
-    assert.deepEqual(sorted(node.table.writes.flat()), sorted(getRowIds(old)))
+    assert.deepEqual(sortIds(node.table.writes.flat()), sortIds(getRowIds(old)))
   })
 
   it('are written by the node that has the first turn', async () => {
@@ -127,7 +127,7 @@ describe('rows that a database has lost', () => {
     table.server = '0x02'
     table.loseConnection()
     await clock.advance(1_000)
-    assert.deepEqual(sorted(table.writes.flat()), sorted(getRowIds(old)))
+    assert.deepEqual(sortIds(table.writes.flat()), sortIds(getRowIds(old)))
   })
 
   it('are written in several batches when there are thousands', async () => {

@@ -15,7 +15,7 @@ const rows = Array.from({ length: 6 }, (_, index) => priceRow({ round: round(NOW
 const [first = assert.fail(), second = assert.fail(), third = assert.fail()] = rows
 const unreachable = new TableUnavailableError('unreachable', 'The database is unreachable.')
 
-const known = (priceRows: readonly PriceRow[]): KnownRow[] =>
+const toKnownRows = (priceRows: readonly PriceRow[]): KnownRow[] =>
   priceRows.map(({ attestation }) => ({ id: attestation.id, attestation }))
 
 /** Starts a writer, and waits until its initial reconciliation has finished. */
@@ -151,8 +151,8 @@ describe("a writer's events", () => {
     writer.enqueue(third)
     await clock.advance(60_000)
     assert.deepEqual(events, [
-      { kind: 'committed', rows: known([first, third]) },
-      { kind: 'committed', rows: known([second]) },
+      { kind: 'committed', rows: toKnownRows([first, third]) },
+      { kind: 'committed', rows: toKnownRows([second]) },
       { kind: 'committed', rows: [{ id: other, attestation: undefined }] },
     ])
   })
@@ -164,7 +164,7 @@ describe("a writer's events", () => {
     table.fault = unreachable
     await assert.rejects(writer.write([third]), unreachable)
     assert.deepEqual(events, [
-      { kind: 'disputed', rows: known([first]) },
+      { kind: 'disputed', rows: toKnownRows([first]) },
       { kind: 'unanswered', rows: [third] },
     ])
   })

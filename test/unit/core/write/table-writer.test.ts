@@ -15,7 +15,7 @@ const MINUTE_MS = 60_000
 
 const rows = Array.from({ length: 6 }, (_, index) => priceRow({ round: round(index) }))
 const [first = assert.fail(), second = assert.fail(), third = assert.fail()] = rows
-const unreachable = (reason = 'The database is away.'): TableUnavailableError =>
+const createUnreachableError = (reason = 'The database is away.'): TableUnavailableError =>
   new TableUnavailableError('unreachable', reason)
 
 describe('a table writer', () => {
@@ -164,7 +164,7 @@ describe('a table writer', () => {
 describe('while the table is unavailable', () => {
   it('rows stay pending, retry intervals grow up to 15 s, and all rows are written after recovery', async () => {
     const { writer, table, clock, outcomes } = createTestWriter()
-    table.fault = unreachable()
+    table.fault = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     const attemptsAt: number[] = []
@@ -186,7 +186,7 @@ describe('while the table is unavailable', () => {
 
   it('up to half of each retry interval is random', async () => {
     const { writer, table, clock } = createTestWriter({ random: () => 1 })
-    table.fault = unreachable()
+    table.fault = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     await clock.advance(100)
@@ -199,13 +199,13 @@ describe('while the table is unavailable', () => {
     const { writer, table, clock } = createTestWriter()
     writer.start()
     for (const row of [first, second]) {
-      table.fault = unreachable()
+      table.fault = createUnreachableError()
       writer.enqueue(row)
       await clock.advance(MINUTE_MS)
       table.fault = undefined
       await clock.advance(MINUTE_MS)
     }
-    table.fault = unreachable()
+    table.fault = createUnreachableError()
     writer.enqueue(third)
     await clock.advance(100)
     assert.equal(clock.nextInMs, 500)
@@ -213,7 +213,7 @@ describe('while the table is unavailable', () => {
 
   it('the log contains a warning, a reminder every minute, and the recovery', async () => {
     const { writer, table, clock, logger, counters } = createTestWriter()
-    table.fault = unreachable()
+    table.fault = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     await clock.advance(MINUTE_MS / 2)
@@ -232,11 +232,11 @@ describe('while the table is unavailable', () => {
 
   it('a different error is logged without delay', async () => {
     const { writer, table, clock, logger } = createTestWriter()
-    table.fault = unreachable()
+    table.fault = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     await clock.advance(200)
-    table.fault = unreachable('The password is wrong.')
+    table.fault = createUnreachableError('The password is wrong.')
     await clock.advance(1_000)
     assert.equal(logger.at('warn').length, 2)
   })
@@ -305,7 +305,7 @@ describe('stop', () => {
     const { writer, table, clock, logger } = createTestWriter()
     const gate = Promise.withResolvers<void>()
     table.gate = gate.promise
-    table.fault = unreachable()
+    table.fault = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     await clock.advance(200)
@@ -320,7 +320,7 @@ describe('stop', () => {
 
   it('does not wait for an unavailable table, and logs that rows remain', async () => {
     const { writer, table, clock, logger } = createTestWriter()
-    table.fault = unreachable()
+    table.fault = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     await clock.advance(10_000)

@@ -7,87 +7,102 @@ import { isRowError } from '../../../../src/db/write/row-errors.ts'
 
 const DATABASE = 'postgres://postgres:s3cret@db.example/prices'
 
-function databaseError(code: string, message = 'an error message'): DatabaseError {
+function createDatabaseError(code: string, message = 'an error message'): DatabaseError {
   const error = new DatabaseError(message, message.length, 'error')
   error.code = code
   return error
 }
 
-function systemError(code: string, message = `connect ${code} 127.0.0.1:5432`): Error {
+function createSystemError(code: string, message = `connect ${code} 127.0.0.1:5432`): Error {
   return Object.assign(new Error(message), { code })
 }
 
 describe('a database or connection error', () => {
   const CASES: readonly (readonly [what: string, error: unknown, code: string, message: RegExp])[] = [
-    ['a wrong password', databaseError('28P01'), 'wrong-password', /Check the user and password in GP_DATABASEURL/],
+    [
+      'a wrong password',
+      createDatabaseError('28P01'),
+      'wrong-password',
+      /Check the user and password in GP_DATABASEURL/,
+    ],
     [
       'no entry in pg_hba.conf',
-      databaseError('28000'),
+      createDatabaseError('28000'),
       'wrong-password',
       /Check the user and password in GP_DATABASEURL/,
     ],
     ['a missing password', new Error('SASL: SCRAM-SERVER-FIRST-MESSAGE: …'), 'wrong-password', /GP_DATABASEURL/],
     [
       'a pooler that refuses a password',
-      databaseError('08P01', 'SASL authentication failed'),
+      createDatabaseError('08P01', 'SASL authentication failed'),
       'wrong-password',
       /Check the user and password/,
     ],
     [
       'a pooler without the database',
-      databaseError('08P01', 'database "x" does not exist'),
+      createDatabaseError('08P01', 'database "x" does not exist'),
       'no-database',
       /Create it/,
     ],
     [
       'a pooler without free connections',
-      databaseError('08P01', 'no more connections allowed (max_client_conn)'),
+      createDatabaseError('08P01', 'no more connections allowed (max_client_conn)'),
       'other',
       /: no more .*max_client_conn/,
     ],
     [
       'the connection limit of a role',
-      databaseError('53300', 'too many connections for role "writer"'),
+      createDatabaseError('53300', 'too many connections for role "writer"'),
       'other',
       /role "writer".* CONNECTION LIMIT of the role/,
     ],
     [
       'the connection limit of a database',
-      databaseError('53300', 'too many connections for database "prices"'),
+      createDatabaseError('53300', 'too many connections for database "prices"'),
       'other',
       /database "prices".* CONNECTION LIMIT/,
     ],
     [
       'a parameter that a pooler does not support',
-      databaseError('08P01', 'unsupported startup parameter: options'),
+      createDatabaseError('08P01', 'unsupported startup parameter: options'),
       'other',
       /\(unsupported startup parameter: options\)\. Remove it from GP_DATABASEURL/,
     ],
-    ['a server that requires TLS', databaseError('28000', 'connection is insecure'), 'other', /Set sslmode=require/],
+    [
+      'a server that requires TLS',
+      createDatabaseError('28000', 'connection is insecure'),
+      'other',
+      /Set sslmode=require/,
+    ],
     [
       'a server without a matching pg_hba.conf rule',
-      databaseError('28000', 'no pg_hba.conf entry for x'),
+      createDatabaseError('28000', 'no pg_hba.conf entry for x'),
       'wrong-password',
       /pg_hba\.conf/,
     ],
     [
       'a missing database',
-      databaseError('3D000'),
+      createDatabaseError('3D000'),
       'no-database',
       /The database postgres@db\.example:5432\/prices does not exist\. Create it/,
     ],
-    ['a missing permission', databaseError('42501'), 'no-permission', /Grant the role SELECT and INSERT/],
-    ['a missing table', databaseError('42P01'), 'not-migrated', /`gossip-price migrate`/],
-    ['a table of another program', databaseError('42P07'), 'foreign-table', /CREATE DATABASE/],
-    ['a missing column', databaseError('42703'), 'not-migrated', /`npm run migrate`/],
+    ['a missing permission', createDatabaseError('42501'), 'no-permission', /Grant the role SELECT and INSERT/],
+    ['a missing table', createDatabaseError('42P01'), 'not-migrated', /`gossip-price migrate`/],
+    ['a table of another program', createDatabaseError('42P07'), 'foreign-table', /CREATE DATABASE/],
+    ['a missing column', createDatabaseError('42703'), 'not-migrated', /`npm run migrate`/],
     [
       'a refused connection',
-      systemError('ECONNREFUSED'),
+      createSystemError('ECONNREFUSED'),
       'unreachable',
       /: connect ECONNREFUSED 127\.0\.0\.1:5432\. Start Postgres/,
     ],
-    ['refused connections to several addresses', systemError('ECONNREFUSED', ''), 'unreachable', /: ECONNREFUSED\./],
-    ['a host name without an address', systemError('ENOTFOUND'), 'unreachable', /^Cannot connect to Postgres/],
+    [
+      'refused connections to several addresses',
+      createSystemError('ECONNREFUSED', ''),
+      'unreachable',
+      /: ECONNREFUSED\./,
+    ],
+    ['a host name without an address', createSystemError('ENOTFOUND'), 'unreachable', /^Cannot connect to Postgres/],
     [
       'a connection timeout',
       new Error('Connection terminated due to connection timeout'),
@@ -101,12 +116,12 @@ describe('a database or connection error', () => {
       /^Cannot connect to Postgres/,
     ],
     ['a query timeout', new Error('Query read timeout'), 'unreachable', /^Timed out waiting for Postgres/],
-    ['a server that is shutting down', databaseError('57P01'), 'unreachable', /^Cannot connect to Postgres/],
-    ['a server that is starting', databaseError('57P03'), 'unreachable', /^Cannot connect to Postgres/],
-    ['a standby', databaseError('25006'), 'other', /read-only\. Point GP_DATABASEURL at the primary/],
-    ['a full disk', databaseError('53100'), 'other', /Free some space/],
-    ['too many clients', databaseError('53300', 'sorry, too many clients already'), 'other', /max_connections/],
-    ['any other database error', databaseError('XX000'), 'other', /Check the Postgres log/],
+    ['a server that is shutting down', createDatabaseError('57P01'), 'unreachable', /^Cannot connect to Postgres/],
+    ['a server that is starting', createDatabaseError('57P03'), 'unreachable', /^Cannot connect to Postgres/],
+    ['a standby', createDatabaseError('25006'), 'other', /read-only\. Point GP_DATABASEURL at the primary/],
+    ['a full disk', createDatabaseError('53100'), 'other', /Free some space/],
+    ['too many clients', createDatabaseError('53300', 'sorry, too many clients already'), 'other', /max_connections/],
+    ['any other database error', createDatabaseError('XX000'), 'other', /Check the Postgres log/],
     ['a thrown value that is not an Error', 'a text', 'other', /Check the Postgres log/],
   ]
   for (const [what, error, code, message] of CASES) {
@@ -119,14 +134,15 @@ describe('a database or connection error', () => {
   }
 
   it('is not wrapped twice', () => {
-    const once = toUnavailableError(databaseError('3D000'), DATABASE)
+    const once = toUnavailableError(createDatabaseError('3D000'), DATABASE)
     assert.equal(toUnavailableError(once, DATABASE), once)
   })
 
   it('is attributed to a row only for SQLSTATE classes 22 and 23, unless a trigger raised it', () => {
-    for (const code of ['22001', '22P02', '23505', '23514']) assert.ok(isRowError(databaseError(code)), code)
-    for (const code of ['40P01', '42P01', '53100', '08006', '02200']) assert.ok(!isRowError(databaseError(code)), code)
-    assert.ok(!isRowError(systemError('23505')))
+    for (const code of ['22001', '22P02', '23505', '23514']) assert.ok(isRowError(createDatabaseError(code)), code)
+    for (const code of ['40P01', '42P01', '53100', '08006', '02200'])
+      assert.ok(!isRowError(createDatabaseError(code)), code)
+    assert.ok(!isRowError(createSystemError('23505')))
   })
 })
 

@@ -19,7 +19,7 @@ import { attest, bob, price, statement, testCurve } from '../../../helpers/proto
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
 /** Creates a proof with two signatures by bob for conflicting prices by alice in one slot. */
-function equivocationOver(...prices: readonly [string, string]) {
+function createProof(...prices: readonly [string, string]) {
   const [first, second] = prices.map((text) => {
     const { id, statement: signed, signatures } = attest(statement({ price: price(text) }), bob)
     const signature = signatures.get(bob.address)
@@ -30,7 +30,7 @@ function equivocationOver(...prices: readonly [string, string]) {
   return createEquivocation(bob.address, [first, second])
 }
 
-const equivocation = equivocationOver('3021.455', '3021.456')
+const equivocation = createProof('3021.455', '3021.456')
 const text = formatEvidence(equivocation)
 const name = getEvidenceFileName(equivocation)
 
@@ -72,7 +72,7 @@ describe('evidence file', () => {
     const { round, proposer } = equivocation.slot
     const start = `${round}-ETH-USD-${proposer.slice(2, 10)}-${bob.address.slice(2, 10)}-`
     assert.match(name, new RegExp(`^${start}[0-9a-f]{8}\\.json$`))
-    assert.notEqual(getEvidenceFileName(equivocationOver('3021.455', '3000')), name)
+    assert.notEqual(getEvidenceFileName(createProof('3021.455', '3000')), name)
   })
 
   type Evidence = Record<string, unknown>
@@ -120,7 +120,7 @@ async function createFolder(test: TestContext) {
 describe('evidence folder', () => {
   it('contains one file per equivocation', async (test) => {
     const { directory, folder } = await createFolder(test)
-    const other = equivocationOver('3021.455', '3000')
+    const other = createProof('3021.455', '3000')
     await Promise.all([folder.save(equivocation), folder.save(other), folder.save(equivocation)])
     assert.deepEqual((await readdir(directory)).toSorted(), [name, getEvidenceFileName(other)].toSorted())
     assert.equal(await readFile(join(directory, name), 'utf8'), text)
@@ -150,8 +150,8 @@ describe('evidence folder', () => {
     await Promise.all(files.map((file) => writeFile(file, '')))
     await folder.save(equivocation)
     assert.equal((await listEvidenceFiles(directory)).length, 1_000)
-    await folder.save(equivocationOver('1', '2'))
-    await folder.save(equivocationOver('1', '3'))
+    await folder.save(createProof('1', '2'))
+    await folder.save(createProof('1', '3'))
     await folder.save(equivocation)
     assert.equal((await listEvidenceFiles(directory)).length, 1_000)
     assert.equal(counters.count('gp_evidence_dropped_total'), 2)

@@ -54,8 +54,8 @@ function write(changes: Partial<PendingRowChanges>): void {
   disk.pendingRows.write({ keep: [], release: [], reject: new Map(), ...changes })
 }
 
-const later = (rounds: number): PriceRow => priceRow({ observedAt: OBSERVED_AT + rounds * INTERVAL_MS })
-const [first, second, third] = [later(0), later(1), later(2)]
+const createLaterRow = (rounds: number): PriceRow => priceRow({ observedAt: OBSERVED_AT + rounds * INTERVAL_MS })
+const [first, second, third] = [createLaterRow(0), createLaterRow(1), createLaterRow(2)]
 
 describe('pending rows on disk', () => {
   it('restores complete rows after a restart, ordered by observation time', () => {
@@ -133,7 +133,7 @@ describe('pending rows on disk', () => {
   })
 })
 
-const ids = (rows: readonly PriceRow[]): StatementId[] => rows.map(({ attestation }) => attestation.id)
+const getRowIds = (rows: readonly PriceRow[]): StatementId[] => rows.map(({ attestation }) => attestation.id)
 
 describe('rows that were written to the database', () => {
   const all = { network: 'test-network', fromMs: 0, untilMs: Number.MAX_SAFE_INTEGER }
@@ -144,14 +144,14 @@ describe('rows that were written to the database', () => {
     const { pendingRows } = reopen()
     assert.deepEqual(pendingRows.loadWaiting(), [])
     assert.deepEqual(pendingRows.findLost(all, new Set(), 10), [first, second, third])
-    assert.deepEqual(pendingRows.findLost(all, new Set(ids([first])), 1), [second])
+    assert.deepEqual(pendingRows.findLost(all, new Set(getRowIds([first])), 1), [second])
     const time = { ...all, fromMs: OBSERVED_AT + 1, untilMs: OBSERVED_AT + 2 * INTERVAL_MS }
     assert.deepEqual(pendingRows.findLost(time, new Set(), 10), [second])
     assert.deepEqual(pendingRows.findLost({ ...all, network: 'other' }, new Set(), 10), [])
   })
 
   it('are deleted once a row that was observed two weeks later is stored', () => {
-    const later14 = later((14 * 86_400_000) / INTERVAL_MS + 1)
+    const later14 = createLaterRow((14 * 86_400_000) / INTERVAL_MS + 1)
     write({ keep: [first, second], release: [first, second] })
     write({ keep: [later14], release: [later14] })
     assert.deepEqual(disk.pendingRows.findLost(all, new Set(), 10), [second, later14])
@@ -214,7 +214,7 @@ describe('a database file from a release without pending rows', () => {
       assert.deepEqual(history.loadSince(signed.network, round(0)), [{ ...first.attestation, signatures: new Map() }])
       assert.equal(history.getLowWaterMark({ ...signed, proposer: carol.address }), 5)
       assert.deepEqual(disk.peers.load(), [{ peerId: '12D3KooWA', addresses: ['/ip4/10.0.0.1/tcp/8000'] }])
-      write({ keep: [later(start)] })
+      write({ keep: [createLaterRow(start)] })
       disk.close()
     }
     assert.deepEqual(reopen().pendingRows.loadWaiting(), [second, third])
@@ -222,7 +222,7 @@ describe('a database file from a release without pending rows', () => {
 })
 
 /** Returns the database of the node, limited to three additional pages. */
-function nearlyFull(): SqliteDatabase {
+function openNearlyFullDatabase(): SqliteDatabase {
   disk.openSigningHistory(bob.address, { isNew: true })
   disk.close()
   const database = new SqliteDatabase(join(directory, 'node.sqlite'))
@@ -233,9 +233,9 @@ function nearlyFull(): SqliteDatabase {
 
 describe('a full disk', () => {
   it('rejects further rows, keeps stored ones, and accepts rows again when there is space', () => {
-    const database = nearlyFull()
+    const database = openNearlyFullDatabase()
     const store = createPendingRowStore(database)
-    const keep = (rounds: number): void => store.write({ keep: [later(rounds)], release: [], reject: new Map() })
+    const keep = (rounds: number): void => store.write({ keep: [createLaterRow(rounds)], release: [], reject: new Map() })
     let kept = 0
     assert.throws(
       () => {
@@ -250,12 +250,12 @@ describe('a full disk', () => {
     database.close()
     assert.deepEqual(
       reopen().pendingRows.loadWaiting(),
-      Array.from({ length: kept + 1 }, (_, rounds) => later(rounds)),
+      Array.from({ length: kept + 1 }, (_, rounds) => createLaterRow(rounds)),
     )
   })
 
   it('prevents signing, logs an error, and leaves no unsigned statements in the signing history', async () => {
-    const database = nearlyFull()
+    const database = openNearlyFullDatabase()
     const history = createSigningHistory(database, bob.address)
     const clock = new ManualClock()
     const logger = new RecordingLogger()
@@ -264,7 +264,7 @@ describe('a full disk', () => {
       { key: createLocalSigner(createKeyedHashCurve(), bob), intervalMs: INTERVAL_MS },
     )
     const sign = async (rounds: number): Promise<SignResult> => {
-      const { attestation } = later(rounds)
+      const { attestation } = createLaterRow(rounds)
       const result = signer.sign({ ...attestation, held: attestation.signatures })
       await clock.advance(0)
       return result

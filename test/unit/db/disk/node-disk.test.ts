@@ -70,16 +70,16 @@ function openHistory() {
 /** Puts a copy of the file in its place, and opens the history of bob in it. */
 function openCopy(): SigningHistory {
   for (const disk of open.splice(0)) disk.close()
-  copyFileSync(file(), `${file()}.copy`)
-  renameSync(`${file()}.copy`, file())
+  copyFileSync(getFilePath(), `${getFilePath()}.copy`)
+  renameSync(`${getFilePath()}.copy`, getFilePath())
   return openDisk().openSigningHistory(bob.address, { isNew: false })
 }
 
-const file = (): string => join(directory, 'node.sqlite')
+const getFilePath = (): string => join(directory, 'node.sqlite')
 
 /** Runs SQL on the database file while no node has it open. */
 function runSql(sql: string): void {
-  const database = new DatabaseSync(file())
+  const database = new DatabaseSync(getFilePath())
   database.exec(sql)
   database.close()
 }
@@ -190,39 +190,39 @@ describe('a failed write to the signing history', () => {
 })
 
 /** Creates an attestation for a round that is later by the given number. */
-function at(rounds: number, pair = 'ETH-USD') {
+function attestLater(rounds: number, pair = 'ETH-USD') {
   return attest(statement({ observedAt: OBSERVED_AT + rounds * INTERVAL_MS, pair }), alice, bob)
 }
 
 describe('deleting old rounds from the signing history', () => {
   it('sets the low-water mark to the last deleted round', () => {
     const { history } = openHistory()
-    history.record([at(0), at(1), at(2)])
-    history.forgetBefore(proposed.network, at(2).statement.round)
-    assert.deepEqual(history.loadSince(proposed.network, round(0)), [at(2)])
-    assert.equal(history.findSignedInSlot(at(1).statement), undefined)
-    assert.equal(history.getLowWaterMark(at(0).statement), at(1).statement.round)
+    history.record([attestLater(0), attestLater(1), attestLater(2)])
+    history.forgetBefore(proposed.network, attestLater(2).statement.round)
+    assert.deepEqual(history.loadSince(proposed.network, round(0)), [attestLater(2)])
+    assert.equal(history.findSignedInSlot(attestLater(1).statement), undefined)
+    assert.equal(history.getLowWaterMark(attestLater(0).statement), attestLater(1).statement.round)
   })
 
   it('sets a separate low-water mark for each proposer and pair, and none where nothing was signed', () => {
     const { history } = openHistory()
-    history.record([at(0), at(1, 'BTC-USD')])
-    history.forgetBefore(proposed.network, at(5).statement.round)
-    assert.equal(history.getLowWaterMark(at(0).statement), at(0).statement.round)
-    assert.equal(history.getLowWaterMark(at(0, 'BTC-USD').statement), at(1).statement.round)
+    history.record([attestLater(0), attestLater(1, 'BTC-USD')])
+    history.forgetBefore(proposed.network, attestLater(5).statement.round)
+    assert.equal(history.getLowWaterMark(attestLater(0).statement), attestLater(0).statement.round)
+    assert.equal(history.getLowWaterMark(attestLater(0, 'BTC-USD').statement), attestLater(1).statement.round)
     assert.equal(history.getLowWaterMark(statement({ proposer: carol.address })), -1)
     assert.equal(history.getLowWaterMark(statement({ pair: 'LTC-USD' })), -1)
   })
 
   it('never lowers a low-water mark, which is kept after a restart', () => {
     const { disk, history } = openHistory()
-    history.record([at(3)])
-    history.forgetBefore(proposed.network, at(4).statement.round)
-    history.record([at(1)])
-    history.forgetBefore(proposed.network, at(2).statement.round)
+    history.record([attestLater(3)])
+    history.forgetBefore(proposed.network, attestLater(4).statement.round)
+    history.record([attestLater(1)])
+    history.forgetBefore(proposed.network, attestLater(2).statement.round)
     history.forgetBefore(proposed.network, round(0))
     disk.close()
-    assert.equal(openHistory().history.getLowWaterMark(proposed), at(3).statement.round)
+    assert.equal(openHistory().history.getLowWaterMark(proposed), attestLater(3).statement.round)
   })
 
   it('does not affect other networks or signers', () => {
@@ -232,7 +232,7 @@ describe('deleting old rounds from the signing history', () => {
     const signedByCarol = attest(proposed, alice, carol)
     history.record([attested, otherNetwork])
     others.record([signedByCarol])
-    history.forgetBefore(proposed.network, at(5).statement.round)
+    history.forgetBefore(proposed.network, attestLater(5).statement.round)
     assert.deepEqual(history.loadSince('another', round(0)), [otherNetwork])
     assert.equal(history.getLowWaterMark(otherNetwork.statement), -1)
     assert.deepEqual(others.loadSince(proposed.network, round(0)), [signedByCarol])
@@ -269,11 +269,11 @@ describe('a new signing history', () => {
     openHistory()
     const unused = openCopy()
     assert.equal(unused.completeFromMs, 0)
-    unused.record([attested, at(1)])
-    unused.forgetBefore(proposed.network, at(1).statement.round)
+    unused.record([attested, attestLater(1)])
+    unused.forgetBefore(proposed.network, attestLater(1).statement.round)
     const copied = openCopy()
     assert.ok(copied.completeFromMs > 0)
-    assert.equal(copied.findSignedInSlot(at(1).statement), undefined)
+    assert.equal(copied.findSignedInSlot(attestLater(1).statement), undefined)
     assert.equal(copied.getLowWaterMark(proposed), -1)
     assert.match(logger.at('warn').join(), /was copied from another location/)
   })
@@ -319,7 +319,7 @@ describe('node database', () => {
 
   it('uses WAL mode', () => {
     openDisk().close()
-    const database = new DatabaseSync(file())
+    const database = new DatabaseSync(getFilePath())
     const mode = { ...database.prepare('PRAGMA journal_mode').get() }
     database.close()
     assert.deepEqual(mode, { journal_mode: 'wal' })
@@ -328,9 +328,9 @@ describe('node database', () => {
   it('is rejected and left unchanged if a newer release wrote it', () => {
     openDisk().close()
     runSql('PRAGMA journal_mode = DELETE; PRAGMA user_version = 4')
-    const before = readFileSync(file())
+    const before = readFileSync(getFilePath())
     assertOpenFails('newer', /newer release of gossip-price/)
-    assert.deepEqual(readFileSync(file()), before)
+    assert.deepEqual(readFileSync(getFilePath()), before)
   })
 
   it('reports the path of a lock file that cannot be created', () => {
@@ -344,7 +344,7 @@ describe('node database', () => {
 })
 
 /** Returns the files in the data directory that start with the given prefix, without that prefix. */
-function namesAfter(beginning: string): string[] {
+function listNameSuffixes(beginning: string): string[] {
   const names = readdirSync(directory).filter((name) => name.startsWith(beginning))
   return names.map((name) => name.slice(beginning.length)).toSorted()
 }
@@ -358,9 +358,14 @@ describe('an unusable database file', () => {
       suffix: 'damaged',
       message:
         /is corrupt: it contains this node's signing history and the rows that are not in Postgres yet\. It was moved to .+\. The node waits a full round before it signs, and rows that were pending in the old file are lost unless/,
-      damage: () => writeFileSync(file(), Buffer.alloc(8_192, 'not a database ')),
+      damage: () => writeFileSync(getFilePath(), Buffer.alloc(8_192, 'not a database ')),
     },
-    { name: 'that is truncated', suffix: 'damaged', message: /damaged/, damage: () => truncateSync(file(), 4_096) },
+    {
+      name: 'that is truncated',
+      suffix: 'damaged',
+      message: /damaged/,
+      damage: () => truncateSync(getFilePath(), 4_096),
+    },
     {
       name: 'with an overwritten page that is not read when opening',
       suffix: 'damaged',
@@ -381,10 +386,10 @@ describe('an unusable database file', () => {
       history.record([attested])
       disk.close()
       damage()
-      const before = readFileSync(file())
+      const before = readFileSync(getFilePath())
       const clock = new ManualClock()
       const again = openDisk(clock)
-      assert.deepEqual(readFileSync(`${file()}.${suffix}-${TIME}`), before)
+      assert.deepEqual(readFileSync(`${getFilePath()}.${suffix}-${TIME}`), before)
       assert.match(logger.at('error').join('\n'), message)
       const { completeFromMs } = again.openSigningHistory(bob.address, { isNew: false })
       assert.equal(completeFromMs, clock.now().wallMs + 10_000)
@@ -395,32 +400,32 @@ describe('an unusable database file', () => {
   it('is renamed without overwriting earlier ones', () => {
     for (let number = 1; number <= 3; number++) {
       openDisk().close()
-      writeFileSync(file(), Buffer.alloc(8_192, `damage number ${number} `))
+      writeFileSync(getFilePath(), Buffer.alloc(8_192, `damage number ${number} `))
     }
     openDisk()
-    const names = namesAfter(`node.sqlite.damaged-${TIME}`)
+    const names = listNameSuffixes(`node.sqlite.damaged-${TIME}`)
     assert.deepEqual(names, ['', '-2', '-3'])
-    const contents = names.map((name) => readFileSync(`${file()}.damaged-${TIME}${name}`, 'latin1').slice(0, 15))
+    const contents = names.map((name) => readFileSync(`${getFilePath()}.damaged-${TIME}${name}`, 'latin1').slice(0, 15))
     assert.deepEqual(contents, ['damage number 1', 'damage number 2', 'damage number 3'])
   })
 
   it('has its journal renamed too, so that a new database does not use it', () => {
     openDisk().close()
-    rmSync(file())
-    writeFileSync(`${file()}-wal`, 'what was signed last')
+    rmSync(getFilePath())
+    writeFileSync(`${getFilePath()}-wal`, 'what was signed last')
     openDisk()
-    assert.equal(readFileSync(`${file()}.damaged-${TIME}-wal`, 'utf8'), 'what was signed last')
+    assert.equal(readFileSync(`${getFilePath()}.damaged-${TIME}-wal`, 'utf8'), 'what was signed last')
     assert.equal(logger.at('error').length, 1)
   })
 
   it('is not renamed while another process holds the lock', () => {
     openDisk().close()
     const garbage = Buffer.alloc(8_192, 'not a database ')
-    writeFileSync(file(), garbage)
-    const other = new DatabaseSync(`${file()}.lock`)
+    writeFileSync(getFilePath(), garbage)
+    const other = new DatabaseSync(`${getFilePath()}.lock`)
     other.exec('PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE')
     assertOpenFails('in-use', /another process/)
-    assert.deepEqual(readFileSync(file()), garbage)
+    assert.deepEqual(readFileSync(getFilePath()), garbage)
     other.close()
     openDisk()
   })
@@ -428,9 +433,9 @@ describe('an unusable database file', () => {
 
 /** Damages the file in a way that neither the header nor the schema shows. */
 function overwriteLastPage(): void {
-  const bytes = readFileSync(file())
+  const bytes = readFileSync(getFilePath())
   bytes.fill(0xff, bytes.length - 4_096)
-  writeFileSync(file(), bytes)
+  writeFileSync(getFilePath(), bytes)
 }
 
 describe('stored peers', () => {

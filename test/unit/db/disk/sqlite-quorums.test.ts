@@ -9,7 +9,7 @@ import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 const intervalMs = 600_000
 const ROUND_100 = 100 * intervalMs
 
-function starts(...all: readonly (readonly [minimumSigners: number, round: number])[]): readonly QuorumChange[] {
+function recordStarts(...all: readonly (readonly [minimumSigners: number, round: number])[]): readonly QuorumChange[] {
   return all.reduce<readonly QuorumChange[]>(
     (history, [minimumSigners, round]) =>
       addQuorumChange(history, { minimumSigners, nowMs: round * intervalMs, intervalMs }),
@@ -19,26 +19,26 @@ function starts(...all: readonly (readonly [minimumSigners: number, round: numbe
 
 describe('the quorum history', () => {
   it('applies the first configured quorum to all earlier rounds', () => {
-    assert.equal(getQuorumAt(starts([3, 100], [3, 200]), 0), 3)
+    assert.equal(getQuorumAt(recordStarts([3, 100], [3, 200]), 0), 3)
     assert.equal(getQuorumAt([], ROUND_100), 1)
   })
 
   it('applies a higher quorum only from the second round after the change', () => {
-    const history = starts([3, 50], [4, 100])
-    const at = (round: number): number => getQuorumAt(history, round * intervalMs)
-    assert.deepEqual([0, 99, 100, 101, 102, 500].map(at), [3, 3, 3, 3, 4, 4])
+    const history = recordStarts([3, 50], [4, 100])
+    const getQuorum = (round: number): number => getQuorumAt(history, round * intervalMs)
+    assert.deepEqual([0, 99, 100, 101, 102, 500].map(getQuorum), [3, 3, 3, 3, 4, 4])
   })
 
   it('applies a lower quorum from two rounds before the change', () => {
-    const history = starts([4, 50], [3, 100])
-    const at = (round: number): number => getQuorumAt(history, round * intervalMs)
-    assert.deepEqual([0, 97, 98, 100, 500].map(at), [4, 4, 3, 3, 3])
+    const history = recordStarts([4, 50], [3, 100])
+    const getQuorum = (round: number): number => getQuorumAt(history, round * intervalMs)
+    assert.deepEqual([0, 97, 98, 100, 500].map(getQuorum), [4, 4, 3, 3, 3])
   })
 
   it('discards a change that was reverted before it took effect', () => {
-    assert.deepEqual(starts([3, 50], [4, 100], [3, 101]), [{ fromMs: 0, minimumSigners: 3 }])
+    assert.deepEqual(recordStarts([3, 50], [4, 100], [3, 101]), [{ fromMs: 0, minimumSigners: 3 }])
     assert.deepEqual(
-      starts([3, 50], [4, 100], [5, 200]).map(({ minimumSigners }) => minimumSigners),
+      recordStarts([3, 50], [4, 100], [5, 200]).map(({ minimumSigners }) => minimumSigners),
       [3, 4, 5],
     )
   })
@@ -49,13 +49,13 @@ describe('the quorum history', () => {
       new NodeDisk({ clock: new ManualClock(), logger: new RecordingLogger() }, { directory })
     const disk = open()
     assert.deepEqual(disk.quorums.load('a'), [])
-    disk.quorums.replace('a', starts([3, 50]))
-    disk.quorums.replace('b', starts([2, 50]))
-    disk.quorums.replace('a', starts([3, 50], [4, 100]))
+    disk.quorums.replace('a', recordStarts([3, 50]))
+    disk.quorums.replace('b', recordStarts([2, 50]))
+    disk.quorums.replace('a', recordStarts([3, 50], [4, 100]))
     disk.close()
     const again = open()
-    assert.deepEqual(again.quorums.load('a'), starts([3, 50], [4, 100]))
-    assert.deepEqual(again.quorums.load('b'), starts([2, 50]))
+    assert.deepEqual(again.quorums.load('a'), recordStarts([3, 50], [4, 100]))
+    assert.deepEqual(again.quorums.load('b'), recordStarts([2, 50]))
     again.close()
   })
 })

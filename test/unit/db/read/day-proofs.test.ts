@@ -27,7 +27,7 @@ function sign(day: number, rounds: readonly RoundContent[], history: readonly St
 }
 
 /** What a client finds out about a statement of ETH-USD in the round 0; undefined without a proof. */
-function verdict(day: StoredDay, id: StatementId, by = day, history: readonly StoredDay[] = []): string | undefined {
+function getVerdict(day: StoredDay, id: StatementId, by = day, history: readonly StoredDay[] = []): string | undefined {
   const price = { id, statement: statement({ round: round(0) }) }
   const proving = createProvingDay(
     by,
@@ -49,9 +49,9 @@ describe("a proof from a day's record", () => {
     const others = [1, 2, 3, 4].map((number) => ({ pair: 'ETH-USD', round: round(number), ids: [THIRD] }))
     for (const rounds of [[ETHER], [ETHER, ...others], [ETHER, ...OTHERS], [...OTHERS, ...others, ETHER]]) {
       const day = sign(0, rounds)
-      assert.equal(verdict(day, FIRST), 'price')
-      assert.equal(verdict(day, SECOND), 'proposal')
-      assert.equal(verdict(day, THIRD), undefined)
+      assert.equal(getVerdict(day, FIRST), 'price')
+      assert.equal(getVerdict(day, SECOND), 'proposal')
+      assert.equal(getVerdict(day, THIRD), undefined)
     }
   })
 
@@ -61,8 +61,8 @@ describe("a proof from a day's record", () => {
     for (const count of [1, 2, 5, 7]) {
       const contained = history.slice(0, count)
       const newest = sign(20, LATER, contained)
-      assert.equal(verdict(day, FIRST, newest, contained), 'price')
-      assert.equal(verdict(day, FIRST, newest, contained.toReversed()), 'price')
+      assert.equal(getVerdict(day, FIRST, newest, contained), 'price')
+      assert.equal(getVerdict(day, FIRST, newest, contained.toReversed()), 'price')
     }
   })
 
@@ -70,8 +70,8 @@ describe("a proof from a day's record", () => {
     const day = sign(0, [ETHER, ...OTHERS])
     const history = [day, sign(1, LATER)]
     const newest = sign(20, LATER, history)
-    assert.throws(() => verdict(day, FIRST, newest, [day]), /missing or was replaced/)
-    assert.throws(() => verdict(sign(2, [ETHER]), FIRST, newest, history), /does not include the record for /)
+    assert.throws(() => getVerdict(day, FIRST, newest, [day]), /missing or was replaced/)
+    assert.throws(() => getVerdict(sign(2, [ETHER]), FIRST, newest, history), /does not include the record for /)
     const rounds = [{ ...ETHER, ids: [FIRST] }]
     assert.throws(
       () => proveRounds(rounds, computePairRoots(day.rounds), proveDay(day.record, createProvingDay(day, []))),

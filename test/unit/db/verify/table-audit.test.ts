@@ -27,13 +27,13 @@ const curve = createKeyedHashCurve()
 const attest = attestBy(curve)
 
 let made = 0
-function trueRow(changes: Partial<RawRow> = {}): RawRow {
+function createValidRow(changes: Partial<RawRow> = {}): RawRow {
   const observedAt = OBSERVED_AT + INTERVAL_MS * made++
   return rawRow(attest(statement({ observedAt }), alice, bob, carol), changes)
 }
 
-function falseRow(changes: Partial<RawRow> = {}): RawRow {
-  return trueRow({ price: '1.000000000000000000', ...changes })
+function createInvalidRow(changes: Partial<RawRow> = {}): RawRow {
+  return createValidRow({ price: '1.000000000000000000', ...changes })
 }
 
 function createAudit(t: TestContext, source: RowsInMemory, options: TableAuditOptions = {}, isBusy = () => false) {
@@ -60,15 +60,16 @@ function createAudit(t: TestContext, source: RowsInMemory, options: TableAuditOp
 }
 
 /** Creates `count` blocks with `each` rows per block. */
-function rowsInBlocks(count: number, rowsPerBlock: number): RowsInMemory {
+function createRowsInBlocks(count: number, rowsPerBlock: number): RowsInMemory {
   const source = new RowsInMemory()
-  for (let block = 0; block < count; block++) source.add(...Array.from({ length: rowsPerBlock }, () => trueRow()))
+  for (let block = 0; block < count; block++)
+    source.add(...Array.from({ length: rowsPerBlock }, () => createValidRow()))
   return source
 }
 
 describe('TableAudit', () => {
   it('limits the number of rows verified per second', async (t) => {
-    const source = rowsInBlocks(20, 10)
+    const source = createRowsInBlocks(20, 10)
     const { audit, clock } = createAudit(t, source, { rowsPerSecond: 10 })
     audit.start()
     await clock.advance(10_000)
@@ -84,7 +85,7 @@ describe('TableAudit', () => {
 
   it('slows down while the node is busy, and catches up afterwards', async (t) => {
     let isBusy = true
-    const { audit, clock } = createAudit(t, rowsInBlocks(20, 10), {}, () => isBusy)
+    const { audit, clock } = createAudit(t, createRowsInBlocks(20, 10), {}, () => isBusy)
     audit.start()
     await clock.advance(9_000)
     assert.equal(audit.validatedRowCount, 20)
@@ -98,8 +99,8 @@ describe('TableAudit', () => {
     const expected = () => ({ signers: createSignerSet(entries), minimumSigners: 3 })
     const tooFewSigners = rawRow(attest(statement(), alice, bob))
     const cases = [
-      { row: trueRow(), pointsToSigners: true },
-      { row: falseRow(), pointsToSigners: false },
+      { row: createValidRow(), pointsToSigners: true },
+      { row: createInvalidRow(), pointsToSigners: false },
       { row: tooFewSigners, pointsToSigners: false },
     ]
     for (const { row, pointsToSigners } of cases) {
@@ -119,9 +120,9 @@ describe('TableAudit', () => {
 
   it('reports each invalid row once, newest first', async (t) => {
     const source = new RowsInMemory()
-    const [oldest] = source.add(falseRow(), trueRow())
-    for (let block = 0; block < 40; block++) source.add(trueRow())
-    const [older, newest] = source.add(falseRow(), falseRow(), trueRow())
+    const [oldest] = source.add(createInvalidRow(), createValidRow())
+    for (let block = 0; block < 40; block++) source.add(createValidRow())
+    const [older, newest] = source.add(createInvalidRow(), createInvalidRow(), createValidRow())
     const { audit, clock, found, logger } = createAudit(t, source, { passIntervalMs: HOUR_MS })
     audit.start()
     await clock.advance(3 * HOUR_MS)
@@ -135,7 +136,7 @@ describe('TableAudit', () => {
   })
 
   it('validates a large table within 16 hours', async (t) => {
-    const { audit, clock } = createAudit(t, rowsInBlocks(40, 2), { rowsPerSecond: 1 / 3_600 })
+    const { audit, clock } = createAudit(t, createRowsInBlocks(40, 2), { rowsPerSecond: 1 / 3_600 })
     audit.start()
     await clock.advance(8 * HOUR_MS)
     assert.ok(
@@ -147,8 +148,8 @@ describe('TableAudit', () => {
   })
 
   it('validates only changed rows in later passes, but all rows if the server or table has changed', async (t) => {
-    const source = rowsInBlocks(3, 10)
-    const [row] = source.add(trueRow())
+    const source = createRowsInBlocks(3, 10)
+    const [row] = source.add(createValidRow())
     const { audit, clock, found } = createAudit(t, source, { passIntervalMs: HOUR_MS })
     audit.start()
     await clock.advance(MINUTE_MS)
@@ -166,44 +167,44 @@ describe('TableAudit', () => {
 
   it('finds added and changed rows within about a minute, even during a pass through a large table', async (t) => {
     const source = new RowsInMemory()
-    source.add(falseRow())
-    const [row] = source.add(trueRow())
-    for (let block = 0; block < 298; block++) source.add(trueRow())
+    source.add(createInvalidRow())
+    const [row] = source.add(createValidRow())
+    for (let block = 0; block < 298; block++) source.add(createValidRow())
     const { audit, clock, found } = createAudit(t, source, { rowsPerSecond: 2 })
-    const places = (): string[] => found.map((invalidRow) => invalidRow.row.place)
+    const getRowLocations = (): string[] => found.map((invalidRow) => invalidRow.row.place)
     audit.start()
     await clock.advance(1_000)
-    source.fill(falseRow({ place: '(299,2)' }))
-    source.add(falseRow())
+    source.fill(createInvalidRow({ place: '(299,2)' }))
+    source.add(createInvalidRow())
     source.change(row ?? assert.fail(), { price: '2.000000000000000000' })
     await clock.advance(MINUTE_MS + 20_000)
-    assert.deepEqual(places(), ['(1,1)', '(300,1)', '(299,2)'])
+    assert.deepEqual(getRowLocations(), ['(1,1)', '(300,1)', '(299,2)'])
     assert.ok(audit.validatedRowCount < 200)
     await clock.advance(2 * MINUTE_MS)
-    assert.deepEqual(places().slice(3), ['(0,1)'])
-    source.fill(falseRow({ place: '(300,2)' }))
+    assert.deepEqual(getRowLocations().slice(3), ['(0,1)'])
+    source.fill(createInvalidRow({ place: '(300,2)' }))
     await clock.advance(MINUTE_MS + 1_000)
-    assert.deepEqual(places().slice(4), ['(300,2)'])
+    assert.deepEqual(getRowLocations().slice(4), ['(300,2)'])
   })
 
   it('verifies all added rows, even if they exceed the limit of one check', async (t) => {
-    const source = rowsInBlocks(2, 10)
+    const source = createRowsInBlocks(2, 10)
     const { audit, clock, found } = createAudit(t, source)
     audit.start()
     await clock.advance(10_000)
-    source.add(falseRow())
-    for (let block = 0; block < 80; block++) source.add(...Array.from({ length: 10 }, () => trueRow()))
+    source.add(createInvalidRow())
+    for (let block = 0; block < 80; block++) source.add(...Array.from({ length: 10 }, () => createValidRow()))
     await clock.advance(5 * MINUTE_MS)
     assert.equal(found.length, 1)
   })
 
   it('does not read rows again if a check has verified all added rows', async (t) => {
-    const source = rowsInBlocks(2, 10)
+    const source = createRowsInBlocks(2, 10)
     const { audit, clock } = createAudit(t, source)
     audit.start()
     await clock.advance(10_000)
     source.queries.length = 0
-    source.add(trueRow(), trueRow())
+    source.add(createValidRow(), createValidRow())
     await clock.advance(MINUTE_MS)
     assert.deepEqual(source.queries, ['changes'])
     assert.equal(audit.validatedRowCount, 22)
@@ -216,12 +217,12 @@ describe('TableAudit', () => {
 
   it('finds invalid equivocations and conflicting rows in each pass', async (t) => {
     const source = new RowsInMemory()
-    source.add(trueRow())
+    source.add(createValidRow())
     const { audit, clock, codes } = createAudit(t, source, { passIntervalMs: HOUR_MS })
     audit.start()
     await clock.advance(MINUTE_MS)
     assert.deepEqual(codes(), [])
-    source.add(falseRow({ table: 'equivocations' }))
+    source.add(createInvalidRow({ table: 'equivocations' }))
     source.clashing = [
       { row: { table: 'prices', place: '(0,1)', id: null }, faults: [{ code: 'slot-taken', message: 'taken' }] },
     ]
@@ -231,7 +232,7 @@ describe('TableAudit', () => {
 
   it('verifies rows against the configured network and quorum', async (t) => {
     const source = new RowsInMemory()
-    source.add(trueRow())
+    source.add(createValidRow())
     const { audit, clock, codes } = createAudit(t, source, { expected: () => ({ minimumSigners: 4 }) })
     audit.start()
     await clock.advance(MINUTE_MS)
@@ -239,7 +240,7 @@ describe('TableAudit', () => {
   })
 
   it('pauses while the database is unavailable and continues at the same position', async (t) => {
-    const source = rowsInBlocks(64, 1)
+    const source = createRowsInBlocks(64, 1)
     const { audit, clock, found } = createAudit(t, source, { rowsPerSecond: 1 })
     audit.start()
     await clock.advance(20_000)
@@ -258,7 +259,7 @@ describe('TableAudit', () => {
   })
 
   it('logs one warning for a database error that requires operator action', async (t) => {
-    const source = rowsInBlocks(1, 1)
+    const source = createRowsInBlocks(1, 1)
     const { audit, clock, logger } = createAudit(t, source)
     source.away = true
     audit.start()
@@ -270,20 +271,20 @@ describe('TableAudit', () => {
   })
 
   it('restarts when the table has been replaced', async (t) => {
-    const source = rowsInBlocks(5, 1)
+    const source = createRowsInBlocks(5, 1)
     const { audit, clock, found } = createAudit(t, source)
     audit.start()
     await clock.advance(MINUTE_MS)
     source.clear()
-    source.add(falseRow())
-    source.add(trueRow())
+    source.add(createInvalidRow())
+    source.add(createValidRow())
     await clock.advance(2 * MINUTE_MS)
     assert.equal(found.length, 1)
   })
 
   it('logs at most 100 invalid rows individually, then one summary', async (t) => {
     const source = new RowsInMemory()
-    for (let block = 0; block < 15; block++) source.add(...Array.from({ length: 10 }, () => falseRow()))
+    for (let block = 0; block < 15; block++) source.add(...Array.from({ length: 10 }, () => createInvalidRow()))
     const { audit, clock, found, logger } = createAudit(t, source)
     audit.start()
     await clock.advance(MINUTE_MS)
@@ -293,7 +294,7 @@ describe('TableAudit', () => {
   })
 
   it('does not wait for a pending query on stop', async (t) => {
-    const source = rowsInBlocks(1, 1)
+    const source = createRowsInBlocks(1, 1)
     source.read = () => new Promise(() => undefined)
     const { audit, clock, logger } = createAudit(t, source)
     audit.start()
@@ -303,7 +304,7 @@ describe('TableAudit', () => {
   })
 
   it('sends no queries after stop, and can be stopped twice or before the start', async (t) => {
-    const source = rowsInBlocks(3, 100)
+    const source = createRowsInBlocks(3, 100)
     const { audit, clock } = createAudit(t, source, { rowsPerSecond: 1 })
     audit.start()
     audit.start()
@@ -317,7 +318,7 @@ describe('TableAudit', () => {
   })
 
   it('sends at most one query per minute to an idle database', async (t) => {
-    const source = rowsInBlocks(2, 10)
+    const source = createRowsInBlocks(2, 10)
     const { audit, clock } = createAudit(t, source)
     audit.start()
     await clock.advance(HOUR_MS)

@@ -5,7 +5,7 @@ import { listSettingsMismatches } from '../../../../src/node/monitoring/settings
 import { type TestSigner, bob, carol, dave, round } from '../../../helpers/protocol/statements.ts'
 import { SETTINGS, LOCAL_SETTINGS, signStatus } from '../../../helpers/p2p/test-notices.ts'
 
-function gapsWith(writtenRounds: readonly number[]): RoundGaps {
+function createGaps(writtenRounds: readonly number[]): RoundGaps {
   const gaps = new RoundGaps()
   for (const number of writtenRounds) gaps.recordRow({ pair: 'ETH-USD', round: round(number) })
   return gaps
@@ -13,27 +13,27 @@ function gapsWith(writtenRounds: readonly number[]): RoundGaps {
 
 describe('the warning about missed rounds', () => {
   it('appears when every other round has no price, and ends when the gaps are no longer recent', () => {
-    const gaps = gapsWith([100, 102, 104, 106, 108, 110])
+    const gaps = createGaps([100, 102, 104, 106, 108, 110])
     assert.match(gaps.getWarnings(round(111)).join(), /^ETH-USD keeps missing rounds: it had 5 gaps .* why 109"/)
     assert.deepEqual(gaps.getWarnings(round(121)), [])
   })
 
   it('does not appear for one long outage, or for rows that are confirmed out of order', () => {
-    assert.deepEqual(gapsWith([100, 101, 115, 116]).getWarnings(round(117)), [])
-    assert.deepEqual(gapsWith([100, 102, 104, 106, 108, 110, 101, 103, 105, 107, 109]).getWarnings(round(111)), [])
+    assert.deepEqual(createGaps([100, 101, 115, 116]).getWarnings(round(117)), [])
+    assert.deepEqual(createGaps([100, 102, 104, 106, 108, 110, 101, 103, 105, 107, 109]).getWarnings(round(111)), [])
   })
 })
 
-function nodeWithPairs(signer: TestSigner, pairs: readonly string[], listed = true) {
+function createNodeWithPairs(signer: TestSigner, pairs: readonly string[], listed = true) {
   return { ...signStatus(signer, { constants: { ...SETTINGS, pairs } }), listed, receivedAtMs: 0 }
 }
 
 describe('the warning about different settings', () => {
   it('lists the signers that share a difference, with the variable and both values', () => {
     const nodes = [
-      nodeWithPairs(bob, ['BTC-USD']),
-      nodeWithPairs(carol, ['BTC-USD']),
-      nodeWithPairs(dave, SETTINGS.pairs),
+      createNodeWithPairs(bob, ['BTC-USD']),
+      createNodeWithPairs(carol, ['BTC-USD']),
+      createNodeWithPairs(dave, SETTINGS.pairs),
     ]
     assert.deepEqual(listSettingsMismatches(nodes, LOCAL_SETTINGS), [
       `The network settings of ${bob.address} and ${carol.address} differ from this node's: ` +
@@ -42,6 +42,6 @@ describe('the warning about different settings', () => {
   })
 
   it('ignores nodes that are not signers', () => {
-    assert.deepEqual(listSettingsMismatches([nodeWithPairs(bob, ['BTC-USD'], false)], LOCAL_SETTINGS), [])
+    assert.deepEqual(listSettingsMismatches([createNodeWithPairs(bob, ['BTC-USD'], false)], LOCAL_SETTINGS), [])
   })
 })

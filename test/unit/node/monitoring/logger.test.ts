@@ -5,20 +5,20 @@ import { SecretValue } from '../../../../src/lib/secret-value.ts'
 import { type LoggerOptions, createLogger } from '../../../../src/node/monitoring/logger.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 
-function logging(options: Partial<LoggerOptions> = {}) {
+function createTestLogger(options: Partial<LoggerOptions> = {}) {
   const stream = new PassThrough()
   const logger = createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'json', ...options })
-  const text = (): string => String(stream.read() ?? '')
-  const records = (): Record<string, unknown>[] =>
-    text()
+  const readText = (): string => String(stream.read() ?? '')
+  const readRecords = (): Record<string, unknown>[] =>
+    readText()
       .split('\n')
       .filter((line) => line !== '')
       .map((line) => JSON.parse(line) as Record<string, unknown>)
-  return { logger, stream, text, records }
+  return { logger, stream, readText, readRecords }
 }
 
 /** Creates a stream that accepts the next chunk only after `take` is called. */
-function stalled() {
+function createStalledStream() {
   const taken: string[] = []
   let done: (() => void) | undefined
   const stream = new Writable({
@@ -34,9 +34,9 @@ function stalled() {
 
 describe('a log record', () => {
   it('in JSON contains level, time, component, message and fields', () => {
-    const { logger, records } = logging()
+    const { logger, readRecords } = createTestLogger()
     logger.child('gossip').info('received a price', { pair: 'ETH-USD', round: 7 })
-    assert.deepEqual(records(), [
+    assert.deepEqual(readRecords(), [
       {
         level: 'info',
         time: '2025-01-01T00:00:00.000Z',
@@ -49,41 +49,41 @@ describe('a log record', () => {
   })
 
   it('contains only the name of the innermost component', () => {
-    const { logger, text } = logging()
+    const { logger, readText } = createTestLogger()
     logger.child('gossip').child('inbox').warn('x')
-    assert.equal(text().match(/"part"/g)?.length, 1)
+    assert.equal(readText().match(/"part"/g)?.length, 1)
   })
 
   it('is written only at or above the configured level', () => {
-    const { logger, records } = logging({ level: 'warn' })
+    const { logger, readRecords } = createTestLogger({ level: 'warn' })
     logger.debug('a')
     logger.info('b')
     logger.warn('c')
     logger.error('d')
     assert.deepEqual(
-      records().map(({ msg }) => msg),
+      readRecords().map(({ msg }) => msg),
       ['c', 'd'],
     )
   })
 
   it('keeps its standard fields when additional fields have the same names', () => {
-    const { logger, records } = logging()
+    const { logger, readRecords } = createTestLogger()
     logger.info('sentence', { msg: 1, time: 2, level: 3, part: 4 })
-    const [record] = records()
+    const [record] = readRecords()
     assert.deepEqual([record?.['msg'], record?.['level'], record?.['msg_']], ['sentence', 'info', 1])
   })
 
   it('is text on a terminal and JSON otherwise when the format is auto', () => {
-    const piped = logging({ format: 'auto' })
+    const piped = createTestLogger({ format: 'auto' })
     piped.logger.info('x')
-    assert.match(piped.text(), /^\{/)
+    assert.match(piped.readText(), /^\{/)
     const stream = Object.assign(new PassThrough(), { isTTY: true })
     createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'auto' }).info('x', { a: 1 })
     assert.match(String(stream.read()), /^\d\d:\d\d:\d\d INFO {2}x {2}a=1\n$/)
   })
 
   it('can contain values that JSON does not support', () => {
-    const { logger, records } = logging()
+    const { logger, readRecords } = createTestLogger()
     const round: Record<string, unknown> = {
       big: 10n,
       no: undefined,
@@ -106,7 +106,7 @@ describe('a log record', () => {
     }
     logger.info('one', fields)
     logger.info('two', { throwing })
-    const [one, two] = records()
+    const [one, two] = readRecords()
     assert.deepEqual(
       [one?.['big'], one?.['nan'], one?.['map'], one?.['set'], one?.['bytes']],
       ['10', 'NaN', { k: '1' }, [1], '0x01ff'],
@@ -116,16 +116,16 @@ describe('a log record', () => {
 
   it('contains message, code and causes of an error, and its stack trace only at level debug', () => {
     const error = Object.assign(new Error('outer', { cause: new Error('inner') }), { code: 'E' })
-    const quiet = logging()
+    const quiet = createTestLogger()
     quiet.logger.error('x', { error })
-    assert.deepEqual(quiet.records()[0]?.['error'], { message: 'outer', code: 'E', cause: { message: 'inner' } })
-    const verbose = logging({ level: 'debug' })
+    assert.deepEqual(quiet.readRecords()[0]?.['error'], { message: 'outer', code: 'E', cause: { message: 'inner' } })
+    const verbose = createTestLogger({ level: 'debug' })
     verbose.logger.error('x', { error })
-    assert.match(verbose.text(), /logger\.test\.ts/)
+    assert.match(verbose.readText(), /logger\.test\.ts/)
   })
 
   it('contains no secrets', () => {
-    const { logger, text } = logging()
+    const { logger, readText } = createTestLogger()
     const url = 'postgres://user:hunter2@host/db'
     logger.error(`cannot reach ${url}`, {
       url,
@@ -135,7 +135,7 @@ describe('a log record', () => {
       wrapped: new SecretValue('hunter2'),
       error: new Error(`refused by ${url}`, { cause: new Error(url) }),
     })
-    const line = text()
+    const line = readText()
     assert.ok(!line.includes('hunter2'), line)
     assert.ok(line.includes('postgres://user:[redacted]@host/db'), line)
   })
@@ -143,7 +143,7 @@ describe('a log record', () => {
 
 describe('a logger with a troubled output stream', () => {
   it('drops lines if the stream is slow, and logs how many it dropped', async () => {
-    const { stream, taken, take } = stalled()
+    const { stream, taken, take } = createStalledStream()
     const logger = createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'json' })
     for (let line = 0; line < 10; line++) logger.info(`line ${line} ${'x'.repeat(2 ** 20)}`)
     for (let line = 0; line < 9; line++) {
@@ -169,7 +169,7 @@ describe('a logger with a troubled output stream', () => {
   })
 
   it('waits at most two seconds in flush if the stream is blocked', async () => {
-    const { stream } = stalled()
+    const { stream } = createStalledStream()
     const clock = new ManualClock()
     const logger = createLogger({ stream, clock }, { level: 'info', format: 'json' })
     logger.info('one')
@@ -179,7 +179,7 @@ describe('a logger with a troubled output stream', () => {
   })
 
   it('writes all lines before flush resolves if the stream is working', async () => {
-    const { stream, taken, take } = stalled()
+    const { stream, taken, take } = createStalledStream()
     const logger = createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'json' })
     logger.info('one')
     logger.info('two')

@@ -22,7 +22,7 @@ import { RecordingLogger } from '../../../helpers/recorders.ts'
 const INTERVAL_MS = 10_000
 const COLLECT_WINDOW_MS = 2 * INTERVAL_MS
 const SIGNERS = { alice, bob, carol, dave }
-const SETTINGS = { ...networkSettings(Object.values(SIGNERS)), intervalMs: INTERVAL_MS }
+const SETTINGS = { ...createSettings(Object.values(SIGNERS)), intervalMs: INTERVAL_MS }
 
 /** Alice's node at the start of a round. Her source returns 3000, and dave is the dishonest signer. */
 function createNode() {

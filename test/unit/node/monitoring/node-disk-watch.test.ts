@@ -19,33 +19,33 @@ async function startWatch(t: TestContext, disk: { tryToWrite(): void }) {
   defer(t, () => watch.stop())
   await clock.advance(getBeatDelayMs(clock))
   watch.start()
-  const checks = (count: number): Promise<void> => clock.advance(count * BEAT_INTERVAL_MS)
-  return { watch, logger, checks }
+  const runChecks = (count: number): Promise<void> => clock.advance(count * BEAT_INTERVAL_MS)
+  return { watch, logger, runChecks }
 }
 
 describe('disk watch', () => {
   it('writes to the disk once a minute', async (t) => {
     let writes = 0
-    const { watch, checks } = await startWatch(t, { tryToWrite: () => void writes++ })
+    const { watch, runChecks } = await startWatch(t, { tryToWrite: () => void writes++ })
     assert.equal(writes, 1)
-    await checks(3)
+    await runChecks(3)
     assert.equal(writes, 1)
-    await checks(1)
+    await runChecks(1)
     assert.equal(writes, 2)
     assert.equal(watch.getProblem(), undefined)
   })
 
   it('retries at every check while writing fails, and logs the failure and the recovery once each', async (t) => {
     let isBroken = true
-    const { watch, logger, checks } = await startWatch(t, {
+    const { watch, logger, runChecks } = await startWatch(t, {
       tryToWrite() {
         if (isBroken) throw new Error('disk I/O error')
       },
     })
-    await checks(2)
+    await runChecks(2)
     assert.match(watch.getProblem() ?? '', /disk I\/O error/)
     isBroken = false
-    await checks(1)
+    await runChecks(1)
     assert.equal(watch.getProblem(), undefined)
     assert.equal(logger.at('error').length, 1)
     assert.match(logger.at('info').join('\n'), /^.* GP_DATADIR .* again$/)

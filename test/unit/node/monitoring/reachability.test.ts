@@ -3,15 +3,15 @@ import { describe, it } from 'node:test'
 import { createReachCheck } from '../../../../src/node/monitoring/reachability.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
-import { networkSettings } from '../../../helpers/core/test-driver.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { FIRST_REPORT } from '../../../helpers/p2p/signed-notices.ts'
 import { type TestSigner, alice, bob, carol, dave, testSigner } from '../../../helpers/protocol/statements.ts'
 
 const BOOTSTRAP = 'bootstrap'
-const SETTINGS = networkSettings([alice, bob, carol, dave])
-const brief = ({ address }: TestSigner): string => address.slice(0, 10)
+const SETTINGS = createSettings([alice, bob, carol, dave])
+const shortenAddress = ({ address }: TestSigner): string => address.slice(0, 10)
 
 interface Received {
   readonly signer: TestSigner
@@ -69,7 +69,7 @@ describe('createReachCheck', () => {
     assert.match(
       findProblem(received, { connected: [BOOTSTRAP], topicPeers: 0 }) ?? '',
       new RegExp(
-        ` any other signer: ${brief(bob)}, ${brief(carol)} and ${brief(dave)} are known .*; .*GP_ANNOUNCEADDR`,
+        ` any other signer: ${shortenAddress(bob)}, ${shortenAddress(carol)} and ${shortenAddress(dave)} are known .*; .*GP_ANNOUNCEADDR`,
       ),
     )
   })
@@ -91,7 +91,7 @@ describe('createReachCheck', () => {
 
   it('lists both the signers that are not connected and those that are offline', () => {
     const received = [{ signer: bob, peers: [BOOTSTRAP] }]
-    const expected = `: ${brief(bob)} is known but not connected, and ${brief(carol)} and ${brief(dave)} are not online; open`
+    const expected = `: ${shortenAddress(bob)} is known but not connected, and ${shortenAddress(carol)} and ${shortenAddress(dave)} are not online; open`
     assert.ok(findProblem(received, { connected: [BOOTSTRAP], topicPeers: 0 })?.includes(expected))
   })
 
@@ -99,21 +99,19 @@ describe('createReachCheck', () => {
     const received = [{ signer: bob }, { signer: carol, peers: [BOOTSTRAP] }]
     assert.match(
       findProblem(received, { connected: [BOOTSTRAP, bob.address], topicPeers: 1 }) ?? '',
-      new RegExp(` only 1 other signer: ${brief(carol)} is known but not connected; open`),
+      new RegExp(` only 1 other signer: ${shortenAddress(carol)} is known but not connected; open`),
     )
     assert.match(
       findProblem([{ signer: bob }], { connected: [bob.address], topicPeers: 1 }) ?? '',
-      new RegExp(` only 1 other signer: ${brief(carol)} and ${brief(dave)} are not online; check [^;]*$`),
+      new RegExp(
+        ` only 1 other signer: ${shortenAddress(carol)} and ${shortenAddress(dave)} are not online; check [^;]*$`,
+      ),
     )
   })
 
   it('reports a problem if no status has been received', () => {
     const many = Array.from({ length: 9 }, (_, at) => testSigner(at + 10))
-    const fault = findProblem([], {
-      connected: [BOOTSTRAP],
-      topicPeers: 0,
-      settings: networkSettings([alice, ...many]),
-    })
+    const fault = findProblem([], { connected: [BOOTSTRAP], topicPeers: 0, settings: createSettings([alice, ...many]) })
     assert.match(fault ?? '', / any other signer: 0x\w{8}, 0x\w{8}, 0x\w{8} and 6 more .* online; .*; if /)
     const open = findProblem([], { connected: [BOOTSTRAP], settings: { ...SETTINGS, signers: createSignerSet([]) } })
     assert.match(open ?? '', / any other signer: check /)
@@ -129,13 +127,13 @@ describe('createReachCheck', () => {
   })
 
   it('does not count an observer as a signer', () => {
-    const settings = networkSettings([bob, carol, dave])
+    const settings = createSettings([bob, carol, dave])
     const all = [bob, carol, dave].map((signer) => ({ signer }))
     const connected = [bob, carol, dave].map(({ address }) => address)
     assert.equal(findProblem(all, { connected, settings }), undefined)
     assert.match(
       findProblem(all.slice(1), { connected, settings }) ?? '',
-      new RegExp(`: ${brief(bob)} is not online; `),
+      new RegExp(`: ${shortenAddress(bob)} is not online; `),
     )
   })
 })

@@ -6,7 +6,7 @@ import {
   findSigningDelay,
 } from '../../../../src/node/monitoring/readiness.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
-import { networkSettings } from '../../../helpers/core/test-driver.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, bob, carol, INTERVAL_MS } from '../../../helpers/protocol/statements.ts'
 
@@ -53,12 +53,12 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     ],
     hasSourceProbeSucceeded: () => found.hasProbeSucceeded,
     clock,
-    settings: createFixedSettings({ ...networkSettings([alice, bob, carol]), intervalMs, source }),
+    settings: createFixedSettings({ ...createSettings([alice, bob, carol]), intervalMs, source }),
   })
   return { clock, found, faults, readiness: () => faults().map(({ code }) => code) }
 }
 
-function since(clock: ManualClock, ms: number): string {
+function formatTimeAgo(clock: ManualClock, ms: number): string {
   return `${new Date(clock.now().wallMs - ms).toISOString().slice(0, 19)}Z`
 }
 
@@ -115,7 +115,7 @@ describe('the readiness check', () => {
     await clock.advance(1_000)
     const [fault, ...others] = faults()
     assert.deepEqual([fault?.code, others], ['price', []])
-    assert.ok(fault?.reason.endsWith(` ${since(clock, 61_000)}`), fault?.reason)
+    assert.ok(fault?.reason.endsWith(` ${formatTimeAgo(clock, 61_000)}`), fault?.reason)
     await clock.advance(60_000)
     assert.deepEqual(faults(), [fault], 'the time does not change while the fault persists')
     found.priceAtMs = clock.now().monoMs
@@ -165,13 +165,13 @@ describe('the readiness check', () => {
     found.oldestMs = 301_000
     const { code, reason } = faults().at(-1) ?? assert.fail()
     assert.equal(code, 'waiting-row')
-    assert.ok(reason.endsWith(` ${since(clock, 301_000)}`), reason)
+    assert.ok(reason.endsWith(` ${formatTimeAgo(clock, 301_000)}`), reason)
   })
 })
 
 function checkSigning({ address = alice.address, completeFromMs = 0, hasProposed = true }, clock = new ManualClock()) {
   const node = { signer: { address, completeFromMs }, hasProposed: () => hasProposed }
-  return findSigningDelay(node, { clock, settings: createFixedSettings(networkSettings([alice, bob])) })
+  return findSigningDelay(node, { clock, settings: createFixedSettings(createSettings([alice, bob])) })
 }
 
 describe('the signing check', () => {
@@ -189,7 +189,7 @@ describe('the signing check', () => {
     const completeFromMs = clock.now().wallMs + 1
     const untilNextRoundMs = INTERVAL_MS - (clock.now().wallMs % INTERVAL_MS)
     await clock.advance(untilNextRoundMs - 1)
-    assert.ok(checkSigning({ completeFromMs }, clock)?.endsWith(since(clock, -1)))
+    assert.ok(checkSigning({ completeFromMs }, clock)?.endsWith(formatTimeAgo(clock, -1)))
     await clock.advance(1)
     assert.equal(checkSigning({ completeFromMs }, clock), undefined)
   })

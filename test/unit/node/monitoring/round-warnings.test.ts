@@ -5,7 +5,7 @@ import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { INTERVAL_MS, statement, testSigners } from '../../../helpers/protocol/statements.ts'
-import { attest, networkSettings, createDriver } from '../../../helpers/core/test-driver.ts'
+import { attest, createSettings, createDriver } from '../../../helpers/core/test-driver.ts'
 
 for (const size of [4, 31]) {
   describe(`a failed round of ${size} signers`, () => {
@@ -25,7 +25,7 @@ for (const size of [4, 31]) {
     }
 
     it('causes one warning that names the round, the silent signers and what to do', async () => {
-      const node = createDriver(networkSettings(signers), { own })
+      const node = createDriver(createSettings(signers), { own })
       const round = await receiveProposals(node)
       const [warning = '', ...more] = node.logger.at('warn')
       assert.deepEqual(more, [])
@@ -40,8 +40,8 @@ for (const size of [4, 31]) {
     })
 
     it('causes one more warning in each round in which the local price differs', async () => {
-      const node = createDriver(networkSettings(signers), { own })
-      node.sees('2000')
+      const node = createDriver(createSettings(signers), { own })
+      node.setLocalPrice('2000')
       await receiveProposals(node)
       const [refusal = '', summary = '', ...more] = node.logger.at('warn')
       assert.deepEqual(more, [])
@@ -53,7 +53,7 @@ for (const size of [4, 31]) {
     })
 
     it('causes one more warning if the local price source is down', async () => {
-      const node = createDriver(networkSettings(signers), { own, near: async () => ({ reason: 'the source is down' }) })
+      const node = createDriver(createSettings(signers), { own, near: async () => ({ reason: 'the source is down' }) })
       await receiveProposals(node)
       const [refusal = '', summary = '', ...more] = node.logger.at('warn')
       assert.deepEqual(more, [])

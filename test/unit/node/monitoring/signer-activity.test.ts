@@ -27,9 +27,9 @@ function createNetwork(size: number) {
       }
     }
   }
-  const reported = () =>
+  const listReported = () =>
     Array.from(activity.findInactiveSigners(), ([signer, missed]) => [signer, missed.map(({ pair }) => pair)])
-  return { signers, first, others, activity, play, reported }
+  return { signers, first, others, activity, play, listReported }
 }
 
 function draw(random: SeededRandom, signers: readonly Address[], count: number): readonly Address[] {
@@ -39,37 +39,37 @@ function draw(random: SeededRandom, signers: readonly Address[], count: number):
 
 describe('a signer that is online', () => {
   it('is reported after five rounds in which the other three sign without it, until it signs again', () => {
-    const { signers, first, others, play, reported } = createNetwork(4)
+    const { signers, first, others, play, listReported } = createNetwork(4)
     const withoutFirst = () => [others, others, others]
     play(MIN_MISSED_ROUNDS - 1, withoutFirst)
-    assert.deepEqual(reported(), [])
+    assert.deepEqual(listReported(), [])
     play(1, withoutFirst)
-    assert.deepEqual(reported(), [[first, ['ETH-USD']]])
+    assert.deepEqual(listReported(), [[first, ['ETH-USD']]])
     play(1, () => [signers])
-    assert.deepEqual(reported(), [])
+    assert.deepEqual(listReported(), [])
   })
 
   it('is reported for one pair even if it signs the others', () => {
-    const { signers, first, others, play, reported } = createNetwork(4)
+    const { signers, first, others, play, listReported } = createNetwork(4)
     for (let rounds = 0; rounds < MIN_MISSED_ROUNDS; rounds++) {
       play(1, () => [others, others, others], 'ETH-EUR')
       play(1, () => [signers], 'ETH-USD')
     }
-    assert.deepEqual(reported(), [[first, ['ETH-EUR']]])
+    assert.deepEqual(listReported(), [[first, ['ETH-EUR']]])
   })
 
   it('is not reported while its signature is on one row of each round, although never on its own proposal', () => {
-    const { signers, others, play, reported } = createNetwork(4)
+    const { signers, others, play, listReported } = createNetwork(4)
     play(100, () => [signers, others, others])
-    assert.deepEqual(reported(), [])
+    assert.deepEqual(listReported(), [])
   })
 
   it('is not reported after a run of volatile rounds, each with a single row that has just a quorum', () => {
-    const { first, others, play, reported } = createNetwork(4)
+    const { first, others, play, listReported } = createNetwork(4)
     play(9, () => [others])
-    assert.deepEqual(reported(), [])
+    assert.deepEqual(listReported(), [])
     play(1, () => [others])
-    assert.deepEqual(reported(), [[first, ['ETH-USD']]], 'but this cannot go on forever')
+    assert.deepEqual(listReported(), [[first, ['ETH-USD']]], 'but this cannot go on forever')
   })
 
   it('is not reported for waiting its turn where a row has room for only some of the signers', () => {
@@ -79,33 +79,33 @@ describe('a signer that is online', () => {
       [20, 16],
       [50, 4],
     ] as const) {
-      const { signers, play, reported } = createNetwork(size)
+      const { signers, play, listReported } = createNetwork(size)
       for (let rounds = 0; rounds < 1_000; rounds++) {
         play(1, () => [draw(random, signers, maximum)])
-        assert.deepEqual(reported(), [], `${maximum} of ${size} signers`)
+        assert.deepEqual(listReported(), [], `${maximum} of ${size} signers`)
       }
     }
   })
 
   it('is reported in such a network too, if its turn never comes', () => {
     const random = seededRandom(2)
-    const { first, others, play, reported } = createNetwork(50)
+    const { first, others, play, listReported } = createNetwork(50)
     play(MIN_MISSED_ROUNDS, () => others.map((proposer) => draw(random, others, 3).concat(proposer)))
-    assert.deepEqual(reported(), [[first, ['ETH-USD']]])
+    assert.deepEqual(listReported(), [[first, ['ETH-USD']]])
   })
 
   it('starts afresh after it was offline, and is not reported for a pair that was removed', () => {
-    const { signers, others, activity, play, reported } = createNetwork(4)
+    const { signers, others, activity, play, listReported } = createNetwork(4)
     const withoutFirst = () => [others, others, others]
     play(MIN_MISSED_ROUNDS, withoutFirst)
     activity.watch(signers, PAIRS)
-    assert.equal(reported().length, 1)
+    assert.equal(listReported().length, 1)
     activity.watch(others, PAIRS)
     play(MIN_MISSED_ROUNDS, withoutFirst)
     activity.watch(signers, PAIRS)
-    assert.deepEqual(reported(), [])
+    assert.deepEqual(listReported(), [])
     play(MIN_MISSED_ROUNDS, withoutFirst)
     activity.watch(signers, ['ETH-EUR'])
-    assert.deepEqual(reported(), [])
+    assert.deepEqual(listReported(), [])
   })
 })

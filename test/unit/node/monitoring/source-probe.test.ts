@@ -4,7 +4,7 @@ import { type PriceSource, SourceError } from '../../../../src/core/fetch/price-
 import { startSourceProbe } from '../../../../src/node/monitoring/source-probe.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { Price } from '../../../../src/protocol/price.ts'
-import { networkSettings } from '../../../helpers/core/test-driver.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, INTERVAL_MS } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -25,7 +25,7 @@ async function runProbe({ source = 'coinbase', isObserving = false, isSourceDown
     clock,
     logger: new RecordingLogger(),
     priceSource,
-    settings: createFixedSettings({ ...networkSettings([alice]), source }),
+    settings: createFixedSettings({ ...createSettings([alice]), source }),
     isObserving: () => isObserving,
   })
   await clock.advance(10_000)

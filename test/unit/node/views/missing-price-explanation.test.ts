@@ -21,7 +21,7 @@ function describeFailure(
   })
 }
 
-function ended(
+function createEndedStory(
   phase: ApiJson<'Story'>['phase'],
   ...missing: readonly (readonly [typeof bob, string])[]
 ): ApiJson<'Story'> {
@@ -31,10 +31,10 @@ function ended(
 
 describe('the explanation of why a pair has no price in a round', () => {
   it('lists the signers that are missing from the statement with the most signatures, and what they did', () => {
-    const nearest = ended('expired', [bob, 'not-connected'], [carol, 'never-heard'])
-    const other = ended('expired', [alice, 'silent'], [bob, 'silent'], [carol, 'silent'])
+    const nearest = createEndedStory('expired', [bob, 'not-connected'], [carol, 'never-heard'])
+    const other = createEndedStory('expired', [alice, 'silent'], [bob, 'silent'], [carol, 'silent'])
     assert.equal(describeFailure([other, nearest]), 'too few signatures; no response: bob and carol')
-    const refused = ended('expired', [bob, 'deviation'], [carol, 'feed-down'])
+    const refused = createEndedStory('expired', [bob, 'deviation'], [carol, 'feed-down'])
     assert.equal(
       describeFailure([refused]),
       'too few signatures; observed another price: bob; had no price of its own: carol',
@@ -50,8 +50,14 @@ describe('the explanation of why a pair has no price in a round', () => {
   })
 
   it('does not blame missing signatures when there are enough', () => {
-    assert.match(describeFailure([ended('expired', [bob, 'silent']), ended('quorum')]), /will be written soon/)
-    assert.match(describeFailure([ended('closed')], undefined, true), /written when the database is available/)
-    assert.match(describeFailure([ended('parked')]), /the database rejected the price/)
+    assert.match(
+      describeFailure([createEndedStory('expired', [bob, 'silent']), createEndedStory('quorum')]),
+      /will be written soon/,
+    )
+    assert.match(
+      describeFailure([createEndedStory('closed')], undefined, true),
+      /written when the database is available/,
+    )
+    assert.match(describeFailure([createEndedStory('parked')]), /the database rejected the price/)
   })
 })

@@ -7,7 +7,7 @@ import { getNonMemberWarnings } from '../../../../src/agreements/members/network
 import { createSettingsByRound } from '../../../../src/protocol/members/version-chain.ts'
 import { computeSettingsDigest } from '../../../../src/protocol/typed-data.ts'
 import type { ReadinessProblem } from '../../../../src/node/monitoring/readiness.ts'
-import { PEER, seenNode } from '../../../helpers/api/test-api.ts'
+import { PEER, createSeenNode } from '../../../helpers/api/test-api.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
 import { SETTINGS, LOCAL_SETTINGS } from '../../../helpers/p2p/test-notices.ts'
@@ -22,8 +22,12 @@ import {
 const CHECK_MS = 5_000
 const PRICE: ReadinessProblem = { code: 'price', reason: 'no price has come' }
 
-const clockOff = (reason: string): ReadinessProblem => ({ code: 'clock', reason })
-const peers = (about: number): ReadinessProblem => ({ code: 'peers', about, reason: `connected to ${about}` })
+const createClockProblem = (reason: string): ReadinessProblem => ({ code: 'clock', reason })
+const createPeersProblem = (about: number): ReadinessProblem => ({
+  code: 'peers',
+  about,
+  reason: `connected to ${about}`,
+})
 
 function createHealthEvent(...faults: readonly ReadinessProblem[]): NodeEvent {
   const [codes, sentences] = [faults.map(({ code }) => code), faults.map(({ reason }) => toSentence(reason))]
@@ -55,19 +59,19 @@ describe('node readiness', () => {
   it('is not published again when only a measured value in the same problem changes', async () => {
     const { clock, view, published } = createView()
     view.start()
-    const eventsAfter = async (...faults: readonly ReadinessProblem[]): Promise<number> => {
+    const countEventsAfter = async (...faults: readonly ReadinessProblem[]): Promise<number> => {
       view.faults = () => faults
       const before = published.length
       await clock.advance(CHECK_MS)
       return published.length - before
     }
-    assert.equal(await eventsAfter(clockOff('12.1 s behind')), 1)
-    assert.equal(await eventsAfter(clockOff('12.2 s behind')), 0)
-    assert.equal(await eventsAfter(peers(1), clockOff('12.3 s behind')), 1)
-    assert.deepEqual(published.at(-1), createHealthEvent(peers(1), clockOff('12.3 s behind')))
-    assert.equal(await eventsAfter(peers(0), clockOff('12.3 s behind')), 1)
-    assert.equal(await eventsAfter(peers(0)), 1)
-    assert.equal(await eventsAfter(), 1)
+    assert.equal(await countEventsAfter(createClockProblem('12.1 s behind')), 1)
+    assert.equal(await countEventsAfter(createClockProblem('12.2 s behind')), 0)
+    assert.equal(await countEventsAfter(createPeersProblem(1), createClockProblem('12.3 s behind')), 1)
+    assert.deepEqual(published.at(-1), createHealthEvent(createPeersProblem(1), createClockProblem('12.3 s behind')))
+    assert.equal(await countEventsAfter(createPeersProblem(0), createClockProblem('12.3 s behind')), 1)
+    assert.equal(await countEventsAfter(createPeersProblem(0)), 1)
+    assert.equal(await countEventsAfter(), 1)
   })
 
   it('is not affected by an overdue price, which makes the node unhealthy and is published once', async () => {
@@ -91,7 +95,7 @@ describe('nodes of a network', () => {
     view.start()
     const states: readonly ApiJson<'Node'>['state'][] = ['here', 'behind', 'behind', 'gone', 'here', 'gone']
     for (const state of states) {
-      view.shown = () => [seenNode({ signer: alice.address }), seenNode({ state })]
+      view.shown = () => [createSeenNode({ signer: alice.address }), createSeenNode({ state })]
       await clock.advance(CHECK_MS)
     }
     assert.deepEqual(
@@ -103,7 +107,7 @@ describe('nodes of a network', () => {
   it('are not published when they are new or forgotten', async () => {
     const { clock, view, published } = createView()
     view.start()
-    view.shown = () => [seenNode({ state: 'gone' })]
+    view.shown = () => [createSeenNode({ state: 'gone' })]
     await clock.advance(CHECK_MS)
     view.shown = () => []
     await clock.advance(CHECK_MS)
@@ -126,7 +130,7 @@ describe('network view', () => {
 
   it('describes a private network by its newest version, with the connections that other nodes report', () => {
     const view = createTestView(new ManualClock(), { versions: () => TEST_CHAIN, isPrivate: true })
-    view.shown = () => [seenNode({ peers: ['other'] }), seenNode({ peerId: 'gone', state: 'gone' })]
+    view.shown = () => [createSeenNode({ peers: ['other'] }), createSeenNode({ peerId: 'gone', state: 'gone' })]
     const { pin, private: isPrivate, version, names, links } = view.describe()
     const newest = TEST_CHAIN.at(-1) ?? assert.fail()
     assert.deepEqual(

@@ -6,7 +6,7 @@ import type { KnownNode } from '../../../../src/p2p/notices/node-directory.ts'
 import { ZERO_HASH } from '../../../../src/protocol/hex.ts'
 import { createFixedSettings, toStatusSettings } from '../../../../src/protocol/network.ts'
 import { PriceHealth, type PriceHealthOptions } from '../../../../src/node/views/price-health.ts'
-import { seenNode } from '../../../helpers/api/test-api.ts'
+import { createSeenNode } from '../../../helpers/api/test-api.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
@@ -34,7 +34,7 @@ function getProblemCodes(proposers: readonly string[], { nodesWithOtherList }: {
     writer: { getProblem: () => undefined },
     hasReachedDatabase: () => true,
     prices: { getLatestRounds: () => Promise.resolve([]) },
-    nodes: () => SIGNERS.map((signer) => seenNode({ signer })),
+    nodes: () => SIGNERS.map((signer) => createSeenNode({ signer })),
   } as unknown as PriceHealthOptions)
   health.tick()
 

@@ -7,8 +7,8 @@ import { describeRoundFailure } from '../../../../src/node/views/explanation-tex
 import { RoundExplainer } from '../../../../src/node/views/round-explainer.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { type Round, type StatementId, getRoundAt } from '../../../../src/protocol/statement.ts'
-import { committed, idleWriter } from '../../../helpers/api/test-api.ts'
-import { networkSettings } from '../../../helpers/core/test-driver.ts'
+import { createCommittedRow, createIdleWriter } from '../../../helpers/api/test-api.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { INTERVAL_MS, alice, attest, bob, statement, testSigner } from '../../../helpers/protocol/statements.ts'
 
@@ -37,9 +37,9 @@ function createRounds(
       }),
     },
     incompleteRounds: { getRounds: () => incomplete },
-    node: { writer: idleWriter() },
+    node: { writer: createIdleWriter() },
     clock,
-    settings: createFixedSettings({ ...networkSettings([alice, bob]), source }),
+    settings: createFixedSettings({ ...createSettings([alice, bob]), source }),
     localSigner: own.address,
   })
   const receive = (round: Round, by = bob): void => {
@@ -50,97 +50,102 @@ function createRounds(
   const explain = (round: number = now(), prices: readonly CommittedRow[] = []) =>
     rounds.explain(round as Round, { prices, next: undefined })
   /** Without the sentence about the table, which is the last one. */
-  const why = (round?: number): string => explain(round).sentences.slice(0, -1).join(' ')
+  const getExplanation = (round?: number): string => explain(round).sentences.slice(0, -1).join(' ')
   const isKnown = (round?: number): boolean => explain(round).known
-  return { clock, rounds, remembered, receive, now, explain, why, isKnown }
+  return { clock, rounds, remembered, receive, now, explain, getExplanation, isKnown }
 }
 
 describe('RoundExplainer', () => {
   it('reports that no price was proposed and why this node did not propose one', () => {
-    const { rounds, now, why } = createRounds()
+    const { rounds, now, getExplanation } = createRounds()
     rounds.recordConnections(now(), 0, undefined)
     rounds.recordNotProposed(now(), 'ETH-USD', 'coinbase answers with status 500')
-    assert.match(why(), /^Round \d+ runs from \S+Z to \S+Z\. No statements arrived for this round: /)
-    assert.match(why(), /This node did not propose a price for ETH-USD: coinbase answers with status 500\./)
-    assert.match(why(), /This node was connected to no other node during the round\.$/)
+    assert.match(getExplanation(), /^Round \d+ runs from \S+Z to \S+Z\. No statements arrived for this round: /)
+    assert.match(getExplanation(), /This node did not propose a price for ETH-USD: coinbase answers with status 500\./)
+    assert.match(getExplanation(), /This node was connected to no other node during the round\.$/)
   })
 
   it('reports that an on-chain price is not confirmed yet, which is not a failure', async () => {
-    const { clock, rounds, now, why } = createRounds(alice, new ManualClock(), [], 'uniswap-v3')
+    const { clock, rounds, now, getExplanation } = createRounds(alice, new ManualClock(), [], 'uniswap-v3')
     rounds.recordConnections(now(), 1, undefined)
-    assert.match(why(), /Z\. The chain has not confirmed its price yet\. This node was connected/)
+    assert.match(getExplanation(), /Z\. The chain has not confirmed its price yet\. This node was connected/)
     await clock.advance(60_000)
-    assert.match(why(), /No statements arrived for this round/)
+    assert.match(getExplanation(), /No statements arrived for this round/)
   })
 
   it('reports why a quorum was out of reach, if this lasted the whole round and no statement was received', () => {
-    const { rounds, receive, now, why } = createRounds()
+    const { rounds, receive, now, getExplanation } = createRounds()
     rounds.recordConnections(now(), 0, 'this node is connected to no other')
     rounds.recordConnections(now(), 1, 'this node can exchange messages with 1 other')
-    assert.match(why(), /proposed a price\. This node can exchange messages with 1 other\./)
+    assert.match(getExplanation(), /proposed a price\. This node can exchange messages with 1 other\./)
     receive(now())
-    assert.doesNotMatch(why(), /exchange messages/)
+    assert.doesNotMatch(getExplanation(), /exchange messages/)
     const improved = createRounds()
     improved.rounds.recordConnections(now(), 1, 'this node can exchange messages with 1 other')
     improved.rounds.recordConnections(now(), 2, undefined)
     improved.rounds.recordConnections(now(), 0, 'this node is connected to no other')
-    assert.doesNotMatch(improved.why(), /exchange messages|connected to no other\./)
+    assert.doesNotMatch(improved.getExplanation(), /exchange messages|connected to no other\./)
   })
 
   it('gives the reason for each pair without a price once the round has ended', async () => {
     const { clock, rounds, receive, now, explain } = createRounds()
     const first = now()
-    const failures = (): unknown => explain(first).failures
+    const getFailures = (): unknown => explain(first).failures
     rounds.recordNotProposed(first, 'ETH-USD', 'coinbase answers with status 500')
-    assert.deepEqual(failures(), [])
+    assert.deepEqual(getFailures(), [])
     await clock.advance(INTERVAL_MS)
     const reason = describeRoundFailure([], {
       localFailure: 'coinbase answers with status 500',
       formatSigner: String,
       isDatabaseDown: false,
     })
-    assert.deepEqual(failures(), [{ pair: 'ETH-USD', reason }])
+    assert.deepEqual(getFailures(), [{ pair: 'ETH-USD', reason }])
     receive(first)
-    assert.deepEqual(failures(), [{ pair: 'ETH-USD', reason: 'too few signatures' }])
-    assert.deepEqual(explain(first, [committed()]).failures, [])
+    assert.deepEqual(getFailures(), [{ pair: 'ETH-USD', reason: 'too few signatures' }])
+    assert.deepEqual(explain(first, [createCommittedRow()]).failures, [])
     const [before] = explain(first - 1).failures
     assert.equal(before?.reason, 'the reason is unknown, because this node was started later')
   })
 
   it('gives no reason when it has forgotten the outcome of the statements', async () => {
-    const { clock, remembered, receive, now, explain, why } = createRounds()
+    const { clock, remembered, receive, now, explain, getExplanation } = createRounds()
     const first = now()
     receive(first)
     await clock.advance(INTERVAL_MS)
     remembered.clear()
     const reason = 'the reason is unknown, because this node only remembers more recent rounds'
     assert.deepEqual(explain(first).failures, [{ pair: 'ETH-USD', reason }])
-    assert.match(why(first), /1 statement arrived for this round: 1 no longer in memory\./)
+    assert.match(getExplanation(first), /1 statement arrived for this round: 1 no longer in memory\./)
   })
 
   it('reports that the table is missing signed prices, even for rounds that this node knows nothing else about', () => {
     const { now } = createRounds()
     const before = (now() - 1) as Round
-    const { why, isKnown, explain } = createRounds(alice, new ManualClock(), [{ pair: 'ETH-USD', round: before }])
-    assert.match(why(before), /missing ETH-USD prices/)
+    const { getExplanation, isKnown, explain } = createRounds(alice, new ManualClock(), [
+      { pair: 'ETH-USD', round: before },
+    ])
+    assert.match(getExplanation(before), /missing ETH-USD prices/)
     assert.match(explain(before).failures[0]?.reason ?? '', /was signed/)
     assert.deepEqual([before, before - 1].map(isKnown), [true, false])
   })
 
   it('removes a proposal failure once the price is proposed', () => {
-    const { rounds, receive, now, why } = createRounds()
+    const { rounds, receive, now, getExplanation } = createRounds()
     rounds.recordNotProposed(now(), 'ETH-USD', 'connection refused')
     assert.match(why(), /connection refused/)
     receive(now(), alice)
-    assert.doesNotMatch(why(), /connection refused/)
-    assert.match(why(), /1 statement arrived for this round: 1 expired\./)
+    assert.doesNotMatch(getExplanation(), /connection refused/)
+    assert.match(getExplanation(), /1 statement arrived for this round: 1 expired\./)
   })
 
   it('reports that an observer does not propose prices, and its maximum number of connected nodes', () => {
-    const { rounds, now, why } = createRounds(testSigner(9))
+    const { rounds, now, getExplanation } = createRounds(testSigner(9))
     rounds.recordConnections(now(), 2, undefined)
     rounds.recordConnections(now(), 1, undefined)
-    assert.match(why(), /This node is an observer, .* connected to at most 2 other nodes during the round\.$/)
+    assert.match(
+      getExplanation(),
+      /This node is an observer, .* connected to at most 2 other nodes during the round\.$/,
+    )
   })
 
   it('reports that the node was started during or after the round', async () => {
@@ -150,18 +155,18 @@ describe('RoundExplainer', () => {
     const late = createRounds(alice, clock)
     await clock.advance(INTERVAL_MS)
     assert.match(
-      late.why(first),
+      late.getExplanation(first),
       /was started during the round, at \S+Z\. This node received nothing for this round\.$/,
     )
-    assert.match(late.why(first - 1), /ran from .* This node was started later, at \S+Z\.$/)
+    assert.match(late.getExplanation(first - 1), /ran from .* This node was started later, at \S+Z\.$/)
     assert.deepEqual([late.isKnown(first), isKnown(first)], [false, false])
   })
 
   it('reports that a round has not begun or is no longer stored', async () => {
-    const { clock, rounds, now, why, isKnown } = createRounds()
+    const { clock, rounds, now, getExplanation, isKnown } = createRounds()
     const first = now()
-    assert.match(why(first + 1), /^Round \d+ has not started yet\. It starts at \S+Z\.$/)
-    assert.match(why(9_999_999_999), /^Round 9999999999 has not started/)
+    assert.match(getExplanation(first + 1), /^Round \d+ has not started yet\. It starts at \S+Z\.$/)
+    assert.match(getExplanation(9_999_999_999), /^Round 9999999999 has not started/)
     assert.ok(isKnown(first + 1))
     rounds.recordConnections(first, 1, undefined)
     assert.ok(isKnown(first))
@@ -169,15 +174,15 @@ describe('RoundExplainer', () => {
       await clock.advance(INTERVAL_MS)
       rounds.recordConnections(now(), 1, undefined)
     }
-    assert.match(why(first), /This node only remembers more recent rounds\.$/)
+    assert.match(getExplanation(first), /This node only remembers more recent rounds\.$/)
     assert.ok(!isKnown(first))
   })
 
   it('lists each statement once, whether it arrived at this node or is only in the table', () => {
     const { rounds, receive, now, explain } = createRounds()
     receive(now())
-    const other = committed(0, { attestation: attest(statement({ proposer: bob.address }), alice, bob) })
-    const { statements, sentences } = explain(now(), [committed(), other])
+    const other = createCommittedRow(0, { attestation: attest(statement({ proposer: bob.address }), alice, bob) })
+    const { statements, sentences } = explain(now(), [createCommittedRow(), other])
     assert.deepEqual(
       statements.map((story) => [story.id, story.phase]),
       [

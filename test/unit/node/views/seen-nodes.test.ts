@@ -38,10 +38,10 @@ function createSeen(timing = SETTINGS) {
     nodes.record(signed, { listed })
     return nodes.describe(signed, { listed })
   }
-  const shown = ({ address } = bob): ApiJson<'Node'> | undefined =>
+  const findNode = ({ address } = bob): ApiJson<'Node'> | undefined =>
     nodes.listRecent().find(({ signer }) => signer === address)
-  const getState = (signer = bob): string | undefined => shown(signer)?.state
-  return { clock, directory, connections, nodes, view, receive, shown, getState, own }
+  const getState = (signer = bob): string | undefined => findNode(signer)?.state
+  return { clock, directory, connections, nodes, view, receive, findNode, getState, own }
 }
 
 /** How often the view checks what changes without an event. */
@@ -49,13 +49,13 @@ const CHECK_MS = 5_000
 
 describe('SeenNodes', () => {
   it('marks a node as behind after a missed status, then as offline, and deletes it after a day', async () => {
-    const { clock, nodes, receive, shown, getState } = createSeen()
-    assert.equal(shown(), undefined)
+    const { clock, nodes, receive, findNode, getState } = createSeen()
+    assert.equal(findNode(), undefined)
     receive()
     assert.equal(getState(), 'here')
     await clock.advance(1.5 * STATUS_INTERVAL_MS + 1)
     assert.equal(getState(), 'behind')
-    assert.match(shown()?.behindBecause ?? '', / status .* 23 s ago, .* 15 s\.$/)
+    assert.match(findNode()?.behindBecause ?? '', / status .* 23 s ago, .* 15 s\.$/)
     await clock.advance(1.5 * STATUS_INTERVAL_MS)
     assert.equal(getState(), 'gone')
     await clock.advance(24 * 3_600_000)
@@ -65,29 +65,29 @@ describe('SeenNodes', () => {
   })
 
   it('keeps a node online when more nodes are seen than can be stored', async () => {
-    const { clock, directory, receive, shown } = createSeen()
+    const { clock, directory, receive, findNode } = createSeen()
     receive(bob)
     await clock.advance(1_000)
     for (const signer of testSigners(264).slice(4)) receive(signer)
     assert.ok(directory.getNodes().some(({ signer }) => signer === bob.address))
-    assert.deepEqual([shown(bob)?.state, shown(bob)?.heardAgoMs], ['here', 1_000])
+    assert.deepEqual([findNode(bob)?.state, findNode(bob)?.heardAgoMs], ['here', 1_000])
   })
 
   it('marks a node as lost on disconnect until a status is received or it reconnects', async () => {
-    const { clock, nodes, receive, shown } = createSeen()
-    const lostTime = () => shown()?.lostTime
+    const { clock, nodes, receive, findNode } = createSeen()
+    const getLostTime = () => findNode()?.lostTime
     nodes.recordConnection(bob.address, true)
     receive()
-    assert.equal(lostTime(), null)
+    assert.equal(getLostTime(), null)
     await clock.advance(1_000)
     nodes.recordConnection(bob.address, false)
-    assert.equal(lostTime(), formatApiTime(clock.now().wallMs))
+    assert.equal(getLostTime(), formatApiTime(clock.now().wallMs))
     await clock.advance(STATUS_INTERVAL_MS)
     receive()
-    assert.equal(lostTime(), null)
+    assert.equal(getLostTime(), null)
     nodes.recordConnection(bob.address, false)
     nodes.recordConnection(bob.address, true)
-    assert.equal(lostTime(), null)
+    assert.equal(getLostTime(), null)
   })
 
   it('marks a node as offline when its connection has ended and its next status is overdue', async () => {
@@ -103,14 +103,14 @@ describe('SeenNodes', () => {
   })
 
   it('keeps the disconnect time of a node when many unknown peers connect and disconnect', () => {
-    const { clock, nodes, receive, shown } = createSeen()
+    const { clock, nodes, receive, findNode } = createSeen()
     receive()
     nodes.recordConnection(bob.address, false)
     for (let index = 0; index < 1_000; index++) {
       nodes.recordConnection(`unknown${index}`, true)
       nodes.recordConnection(`unknown${index}`, false)
     }
-    assert.equal(shown()?.lostTime, formatApiTime(clock.now().wallMs))
+    assert.equal(findNode()?.lostTime, formatApiTime(clock.now().wallMs))
   })
 
   it('lists this node first and only once', () => {
@@ -140,36 +140,36 @@ describe('SeenNodes', () => {
 })
 
 /** A report whose newest row was observed the given number of rounds before {@link OBSERVED_AT}. */
-const reached = (rounds: number): NodeReport => report({ lastCommittedAtMs: OBSERVED_AT - rounds * INTERVAL_MS })
+const createReport = (rounds: number): NodeReport => report({ lastCommittedAtMs: OBSERVED_AT - rounds * INTERVAL_MS })
 
 /** Why a node without any row is behind two nodes that have the newest row. */
-function behindReasonAfter(uptimeMs: number): string | null | undefined {
-  const { receive, shown } = createSeen()
-  for (const signer of [carol, dave]) receive(signer, reached(0))
+function getBehindReasonAfter(uptimeMs: number): string | null | undefined {
+  const { receive, findNode } = createSeen()
+  for (const signer of [carol, dave]) receive(signer, createReport(0))
   receive(bob, { ...FIRST_REPORT, uptimeMs })
-  return shown()?.behindBecause
+  return findNode()?.behindBecause
 }
 
 describe('SeenNodes: state of a node', () => {
   it('contains all values of the status report', () => {
-    const { receive, shown } = createSeen()
+    const { receive, findNode } = createSeen()
     const expected = report()
     receive(bob, expected)
     const { uptimeMs, peers, clockOffsetMs, received, outbox, lastCommittedTime, historyRoot } =
-      shown() ?? assert.fail()
+      findNode() ?? assert.fail()
     const lastCommittedAtMs = Date.parse(lastCommittedTime ?? '')
     assert.deepEqual({ uptimeMs, peers, clockOffsetMs, received, outbox, lastCommittedAtMs, historyRoot }, expected)
   })
 
   it('has a direct, relayed, indirect or no connection', () => {
-    const { connections, receive, shown, nodes } = createSeen()
+    const { connections, receive, findNode, nodes } = createSeen()
     connections.set(bob.address, 'direct').set(carol.address, 'relayed').set('bootstrap', 'direct')
     receive(bob)
     receive(carol)
     assert.equal(receive(dave, report({ peers: ['bootstrap'] }))?.connection, 'none')
-    assert.deepEqual([shown(bob)?.connection, shown(carol)?.connection], ['direct', 'relayed'])
+    assert.deepEqual([findNode(bob)?.connection, findNode(carol)?.connection], ['direct', 'relayed'])
     assert.equal(nodes.listRecent()[0]?.connection, null, 'this node itself')
-    const { connections: others, receive: receiveAgain, shown: shownAnew } = createSeen()
+    const { connections: others, receive: receiveAgain, findNode: shownAnew } = createSeen()
     others.set(bob.address, 'direct')
     receiveAgain(bob, report({ peers: [carol.address] }))
     receiveAgain(carol)
@@ -178,25 +178,25 @@ describe('SeenNodes: state of a node', () => {
   })
 
   it('is behind if its newest row is more than one round older than the newest row that half of the other nodes have', () => {
-    const { receive, shown, getState } = createSeen()
-    receive(carol, reached(0))
-    receive(dave, reached(0))
-    assert.equal(receive(bob, reached(1))?.state, 'here', 'nodes receive rows at different times')
+    const { receive, findNode, getState } = createSeen()
+    receive(carol, createReport(0))
+    receive(dave, createReport(0))
+    assert.equal(receive(bob, createReport(1))?.state, 'here', 'nodes receive rows at different times')
     const late = createSeen()
-    late.receive(carol, reached(0))
-    late.receive(dave, reached(0))
-    const received = late.receive(bob, reached(2))
+    late.receive(carol, createReport(0))
+    late.receive(dave, createReport(0))
+    const received = late.receive(bob, createReport(2))
     assert.equal(received?.state, 'behind')
     assert.match(received.behindBecause ?? '', / 2 /)
-    assert.deepEqual(late.shown(), received)
-    assert.deepEqual([getState(carol), shown(carol)?.behindBecause], ['here', null])
+    assert.deepEqual(late.findNode(), received)
+    assert.deepEqual([getState(carol), findNode(carol)?.behindBecause], ['here', null])
   })
 
   it('is not behind when rounds are so short that the status interval explains the missing rows', () => {
     // A round, three quiet periods and one and a half intervals of statuses: 29 s.
     const states = [5, 6].map((rounds) => {
       const { receive } = createSeen({ ...SETTINGS, intervalMs: 5_000, quietPeriodMs: 500 })
-      for (const signer of [carol, dave]) receive(signer, reached(0))
+      for (const signer of [carol, dave]) receive(signer, createReport(0))
       return receive(bob, report({ lastCommittedAtMs: OBSERVED_AT - rounds * 5_000 }))?.state
     })
     assert.deepEqual(states, ['here', 'behind'])
@@ -204,37 +204,37 @@ describe('SeenNodes: state of a node', () => {
 
   it('does not mark other nodes as behind because of rows that are rare, in the future or from unlisted signers', () => {
     const { receive, getState } = createSeen()
-    for (const signer of [bob, carol]) receive(signer, reached(9))
-    receive(dave, reached(0))
+    for (const signer of [bob, carol]) receive(signer, createReport(9))
+    receive(dave, createReport(0))
     assert.deepEqual([bob, carol, dave].map(getState), ['here', 'here', 'here'])
     const futureRows = createSeen()
-    futureRows.receive(bob, reached(9))
-    for (const signer of [carol, dave]) futureRows.receive(signer, reached(-2))
+    futureRows.receive(bob, createReport(9))
+    for (const signer of [carol, dave]) futureRows.receive(signer, createReport(-2))
     assert.equal(futureRows.getState(bob), 'here')
     const unlisted = createSeen()
-    unlisted.receive(bob, reached(9))
-    for (const signer of [carol, dave]) unlisted.receive(signer, reached(0), false)
+    unlisted.receive(bob, createReport(9))
+    for (const signer of [carol, dave]) unlisted.receive(signer, createReport(0), false)
     assert.equal(unlisted.getState(bob), 'here', 'anyone can create keys')
     const withoutRows = createSeen()
     const longRunning = { ...FIRST_REPORT, uptimeMs: 9 * INTERVAL_MS }
     for (const signer of [bob, carol]) withoutRows.receive(signer, longRunning)
-    withoutRows.receive(dave, reached(0))
+    withoutRows.receive(dave, createReport(0))
     assert.deepEqual([bob, carol].map(withoutRows.getState), ['here', 'here'], 'only one node reports a row')
   })
 
   it("is evaluated with this node's round length, not the reported one", () => {
-    const { clock, directory, receive, shown } = createSeen()
-    receive(carol, reached(0))
-    receive(dave, reached(0))
+    const { clock, directory, receive, findNode } = createSeen()
+    receive(carol, createReport(0))
+    receive(dave, createReport(0))
     const constants = { ...SETTINGS, intervalMs: 1, quietPeriodMs: 1 }
     const { wallMs } = clock.now()
-    directory.add(signStatus(bob, { report: reached(1), constants, sentAt: wallMs }), { listed: true })
-    assert.equal(shown(bob)?.state, 'here')
+    directory.add(signStatus(bob, { report: createReport(1), constants, sentAt: wallMs }), { listed: true })
+    assert.equal(findNode(bob)?.state, 'here')
   })
 
   it('is behind without any rows only if other nodes have committed rows long after it started', () => {
-    assert.equal(behindReasonAfter(60_000), null)
-    assert.match(behindReasonAfter(2 * INTERVAL_MS + 1) ?? '', / 3 /)
+    assert.equal(getBehindReasonAfter(60_000), null)
+    assert.match(getBehindReasonAfter(2 * INTERVAL_MS + 1) ?? '', / 3 /)
   })
 })
 
@@ -245,7 +245,7 @@ describe('SeenNodes of a node that publishes no status', () => {
     const nodes = new SeenNodes({ directory, peerList: { connections: () => new Map() }, clock })
     const rounds = [0, 0, 3]
     for (const [index, signer] of [bob, carol, dave].entries()) {
-      const signed = signStatus(signer, { report: reached(rounds[index] ?? 0), peerId: signer.address })
+      const signed = signStatus(signer, { report: createReport(rounds[index] ?? 0), peerId: signer.address })
       directory.add(signed, { listed: false })
     }
     const states = new Map(nodes.listRecent().map(({ signer, state }) => [signer, state]))
@@ -260,15 +260,15 @@ describe('SeenNodes of a node that publishes no status', () => {
 describe('SeenNodes: this node', () => {
   it('publishes an event when its table is behind and another when it has caught up', async () => {
     const { clock, own, receive, nodes, view } = createSeen()
-    own.report = reached(0)
-    for (const signer of [bob, carol, dave]) receive(signer, reached(0))
+    own.report = createReport(0)
+    for (const signer of [bob, carol, dave]) receive(signer, createReport(0))
     view.start()
-    own.report = reached(3)
+    own.report = createReport(3)
     await clock.advance(CHECK_MS)
     const [self] = nodes.listRecent()
     assert.deepEqual([self?.signer, self?.state], [alice.address, 'behind'])
     assert.match(self?.behindBecause ?? '', / 3 /)
-    own.report = reached(0)
+    own.report = createReport(0)
     await clock.advance(CHECK_MS)
     view.stop()
     const states = view.published.flatMap((event) => (event.kind === 'node' ? event.data.state : []))

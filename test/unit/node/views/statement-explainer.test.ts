@@ -18,7 +18,7 @@ import { createSettingsByRound } from '../../../../src/protocol/members/version-
 import { createMetrics } from '../../../../src/node/monitoring/metrics.ts'
 import { attest, networkSettings } from '../../../helpers/core/test-driver.ts'
 import { createSignedRefusal } from '../../../helpers/core/test-engine.ts'
-import { FakeNode, committed, idleWriter, seenNode } from '../../../helpers/api/test-api.ts'
+import { FakeNode, createCommittedRow, createIdleWriter, createSeenNode } from '../../../helpers/api/test-api.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import {
@@ -35,9 +35,9 @@ import {
 } from '../../../helpers/protocol/statements.ts'
 import { HOSTILE_NAMES, TEST_CHAIN } from '../../../helpers/agreements/members/version-chains.ts'
 
-const SETTINGS = networkSettings([alice, bob, carol, dave, testSigner(5)])
+const SETTINGS = createSettings([alice, bob, carol, dave, testSigner(5)])
 
-function late(at: string): string {
+function formatLateReason(at: string): string {
   return `late: it signed late: its signature arrived at ${at}, after the statement had stopped accepting signatures.`
 }
 
@@ -53,7 +53,7 @@ function createExplained(settings = SETTINGS, explained = statement(), byRound =
   measureStatements({ events, localSigner: alice.address }, { clock, ...metrics, settings: byRound })
   const nodes = new Map<string, ApiJson<'Node'>>()
   const set = ({ address: signer }: TestSigner, overrides: Partial<ApiJson<'Node'>> = {}): void =>
-    void nodes.set(signer, seenNode({ signer, heardAgoMs: 0, received: null, ...overrides }))
+    void nodes.set(signer, createSeenNode({ signer, heardAgoMs: 0, received: null, ...overrides }))
   set(dave)
   const network: { fault: string | undefined; incompatible: readonly string[] } = { fault: undefined, incompatible: [] }
   /** The peer ID of each signer is its address. */
@@ -62,7 +62,7 @@ function createExplained(settings = SETTINGS, explained = statement(), byRound =
     pool,
     node: {
       lateSignatures,
-      writer: idleWriter('nobody answers there.'),
+      writer: createIdleWriter('nobody answers there.'),
       findReachProblem: () => (network.fault === undefined ? undefined : { about: '', reason: network.fault }),
       incompatiblePeers: () => network.incompatible,
     },
@@ -76,8 +76,20 @@ function createExplained(settings = SETTINGS, explained = statement(), byRound =
     events.emit({ kind: 'engine', event, effects: engine.handle(event, clock.now()) })
   const receive = (...signers: readonly TestSigner[]): void =>
     handle({ kind: 'received', attestation: attest(explained, ...signers), reemit: false })
-  const why = (row: RowLookupResult = 'no table') => explanations.explain(attest(explained, alice).id, row)
-  return { explanations, clock, engine, lateSignatures, activities, metrics, handle, receive, why, set, network }
+  const getExplanation = (row: RowLookupResult = 'no table') => explanations.explain(attest(explained, alice).id, row)
+  return {
+    explanations,
+    clock,
+    engine,
+    lateSignatures,
+    activities,
+    metrics,
+    handle,
+    receive,
+    getExplanation,
+    set,
+    network,
+  }
 }
 
 const { id } = attest(statement(), alice)
@@ -85,14 +97,14 @@ const { id } = attest(statement(), alice)
 describe('StatementExplainer and statement metrics', () => {
   it("shows the signers' member names in quotes after their addresses", async () => {
     const byRound = createSettingsByRound({ chain: () => TEST_CHAIN })
-    const { engine, clock, metrics, receive, why } = createExplained(SETTINGS, statement(), byRound)
+    const { engine, clock, metrics, receive, getExplanation } = createExplained(SETTINGS, statement(), byRound)
     const names = Object.entries(HOSTILE_NAMES)
     receive(alice)
-    const { sentences, missing } = why()
+    const { sentences, missing } = getExplanation()
     const text = [...sentences, ...missing.map(({ sentence }) => sentence)].join('\n')
     for (const [signer, name] of names) assert.ok(text.includes(`${signer} ${JSON.stringify(name)}`), name)
 
-    const node = { engine, writer: idleWriter() }
+    const node = { engine, writer: createIdleWriter() }
     measureGossipNode(node, new FakeNode(), { clock, ...metrics, settings: byRound })
     // In the text format of Prometheus, quotes and backslashes are escaped as in JSON.
     for (const [signer, name] of names) {
@@ -138,11 +150,11 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('explains why a statement has no quorum while it is collecting and after it has expired', async () => {
-    const { clock, handle, receive, why } = createExplained()
-    assert.equal(why().phase, 'unknown')
+    const { clock, handle, receive, getExplanation } = createExplained()
+    assert.equal(getExplanation().phase, 'unknown')
     receive(alice)
     handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: carol, reason: 'feed-down' }) })
-    const { phase, missing, wouldPass } = why()
+    const { phase, missing, wouldPass } = getExplanation()
     assert.equal(phase, 'collecting')
     const reasons = new Map(missing.map(({ signer, reason }) => [signer, reason]))
     assert.deepEqual(
@@ -152,23 +164,23 @@ describe('StatementExplainer and statement metrics', () => {
     assert.match(wouldPass ?? '', /^2 more signatures: 3 signers can sign for another 60 s\.$/)
     await clock.advance(2 * INTERVAL_MS)
     handle({ kind: 'tick' })
-    assert.equal(why().phase, 'expired')
-    assert.equal(why().wouldPass, null)
-    assert.equal(why().missing.length, 4)
+    assert.equal(getExplanation().phase, 'expired')
+    assert.equal(getExplanation().wouldPass, null)
+    assert.equal(getExplanation().missing.length, 4)
   })
 
   it('returns the same explanation an hour later, regardless of later connections', async () => {
-    const { clock, engine, handle, receive, why, set } = createExplained()
+    const { clock, engine, handle, receive, getExplanation, set } = createExplained()
     receive(alice)
     handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: carol, reason: 'outside-window' }) })
     await clock.advance(2 * INTERVAL_MS)
     handle({ kind: 'tick' })
-    const then = why()
+    const then = getExplanation()
     set(bob)
     await clock.advance(3_600_000)
     handle({ kind: 'tick' })
     assert.equal(engine.pool.get(id)?.phase, undefined)
-    assert.deepEqual(why(), then)
+    assert.deepEqual(getExplanation(), then)
     assert.equal(then.missing.find(({ signer }) => signer === bob.address)?.reason, 'never-heard')
     const refused = then.missing.find(({ signer }) => signer === carol.address)
     assert.equal(
@@ -181,14 +193,14 @@ describe('StatementExplainer and statement metrics', () => {
   it('reports the remaining time for signatures, limited by the end of the collect window', () => {
     const intervalMs = 10_000
     const short = statement({ round: getRoundAt(OBSERVED_AT, intervalMs) })
-    const { receive, why } = createExplained({ ...SETTINGS, intervalMs }, short)
+    const { receive, getExplanation } = createExplained({ ...SETTINGS, intervalMs }, short)
     receive(alice)
-    assert.match(why().wouldPass ?? '', / can sign for another 20 s\.$/)
+    assert.match(getExplanation().wouldPass ?? '', / can sign for another 20 s\.$/)
   })
 
   it('does not call a signer silent if the proposer may have kept the statement from it', () => {
-    const { receive, why } = createExplained(SETTINGS, statement({ proposer: bob.address }))
-    const getReasonOfDave = () => why().missing.find(({ signer }) => signer === dave.address)?.reason
+    const { receive, getExplanation } = createExplained(SETTINGS, statement({ proposer: bob.address }))
+    const getReasonOfDave = () => getExplanation().missing.find(({ signer }) => signer === dave.address)?.reason
     receive(bob)
     assert.equal(getReasonOfDave(), 'maybe-not-received')
     receive(bob, alice)
@@ -204,40 +216,43 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('includes a refusal that is received after the row is committed', () => {
-    const { handle, receive, why } = createExplained()
+    const { handle, receive, getExplanation } = createExplained()
     receive(alice, bob, carol)
     handle({ kind: 'outcome', id, outcome: { kind: 'present' } })
-    const reasonOfDave = () => why().missing.find(({ signer }) => signer === dave.address)?.reason
-    assert.deepEqual([why().phase, reasonOfDave()], ['committed', 'silent'])
+    const getDaveReason = () => getExplanation().missing.find(({ signer }) => signer === dave.address)?.reason
+    assert.deepEqual([getExplanation().phase, getDaveReason()], ['committed', 'silent'])
     handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: dave, reason: 'feed-down' }) })
-    assert.equal(reasonOfDave(), 'feed-down')
+    assert.equal(getDaveReason(), 'feed-down')
   })
 
   it('reports late signatures and their time before and after the row is committed', async () => {
-    const { clock, handle, receive, lateSignatures, why, activities } = createExplained()
-    const missingReasons = () =>
-      why().missing.map(({ signer, reason, sentence }) => `${reason}: ${sentence.replaceAll(signer, 'it')}`)
+    const { clock, handle, receive, lateSignatures, getExplanation, activities } = createExplained()
+    const getMissingReasons = () =>
+      getExplanation().missing.map(({ signer, reason, sentence }) => `${reason}: ${sentence.replaceAll(signer, 'it')}`)
     receive(alice, bob, carol)
     await clock.advance(SETTINGS.quietPeriodMs)
     handle({ kind: 'tick' })
     lateSignatures.recordUnverified(id, dave.address)
     assert.equal(
-      missingReasons().filter((reason) => reason === late('2025-01-01T00:00:30Z')).length,
+      getMissingReasons().filter((reason) => reason === formatLateReason('2025-01-01T00:00:30Z')).length,
       1,
-      missingReasons().join('\n'),
+      getMissingReasons().join('\n'),
     )
     await clock.advance(1_000)
     receive(alice, bob, carol, dave)
     assert.equal(activities.filter(({ kind }) => kind === 'late-signature').length, 1, 'one event per signer')
     handle({ kind: 'outcome', id, outcome: { kind: 'written' } })
     receive(testSigner(5))
-    assert.deepEqual(missingReasons().toSorted(), [late('2025-01-01T00:00:30Z'), late('2025-01-01T00:00:31Z')])
+    assert.deepEqual(getMissingReasons().toSorted(), [
+      formatLateReason('2025-01-01T00:00:30Z'),
+      formatLateReason('2025-01-01T00:00:31Z'),
+    ])
   })
 
   it('keeps the refusal of a signer when an unverified late signature is received from it', async () => {
-    const { clock, handle, receive, lateSignatures, why } = createExplained()
+    const { clock, handle, receive, lateSignatures, getExplanation } = createExplained()
     const getMissingReason = (member: TestSigner) =>
-      why().missing.find(({ signer }) => signer === member.address)?.reason
+      getExplanation().missing.find(({ signer }) => signer === member.address)?.reason
     receive(alice, bob, carol)
     handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: dave, reason: 'deviation' }) })
     handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: testSigner(5), reason: 'feed-down' }) })
@@ -251,9 +266,11 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('reports a missing signer as not needed if the signature set is full', () => {
-    const { receive, why } = createExplained({ ...SETTINGS, maximumSigners: 3 })
+    const { receive, getExplanation } = createExplained({ ...SETTINGS, maximumSigners: 3 })
     receive(alice, bob, carol)
-    const bySigner = new Map(why().missing.map(({ signer, reason, sentence }) => [signer, `${reason}: ${sentence}`]))
+    const bySigner = new Map(
+      getExplanation().missing.map(({ signer, reason, sentence }) => [signer, `${reason}: ${sentence}`]),
+    )
     assert.equal(
       bySigner.get(dave.address),
       `not-needed: ${dave.address} was not needed, because the statement already has the maximum number of signatures.`,
@@ -271,11 +288,13 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('reports the time of the last status of each missing signer', () => {
-    const { receive, why, set } = createExplained()
+    const { receive, getExplanation, set } = createExplained()
     receive(alice)
     set(bob, { state: 'gone', connection: 'none', heardAgoMs: 90_000 })
     set(dave, { heardAgoMs: 9_000 })
-    const bySigner = new Map(why().missing.map(({ signer, reason, sentence }) => [signer, `${reason}: ${sentence}`]))
+    const bySigner = new Map(
+      getExplanation().missing.map(({ signer, reason, sentence }) => [signer, `${reason}: ${sentence}`]),
+    )
     assert.deepEqual(
       [bob, carol, dave].map(({ address }) => bySigner.get(address)?.replace(address, 'it')),
       [
@@ -287,11 +306,11 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('reports the disconnect time of a missing signer before its next status is due', () => {
-    const { clock, receive, why, set } = createExplained()
+    const { clock, receive, getExplanation, set } = createExplained()
     receive(alice)
     const atMs = clock.now().wallMs
     set(dave, { connection: 'none', heardAgoMs: 9_000, lostTime: formatApiTime(atMs - 2_000) })
-    const { reason, sentence } = why().missing.find(({ signer }) => signer === dave.address) ?? assert.fail()
+    const { reason, sentence } = getExplanation().missing.find(({ signer }) => signer === dave.address) ?? assert.fail()
     assert.deepEqual(
       [reason, sentence.replace(dave.address, 'it')],
       ['not-connected', 'it disconnected at 2024-12-31T23:59:58Z, and has sent no status message since.'],
@@ -299,13 +318,15 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('reports the connection type of each missing signer', () => {
-    const { receive, why, set } = createExplained()
+    const { receive, getExplanation, set } = createExplained()
     set(bob, { connection: 'relayed', received: [] })
     set(carol, { connection: 'none' })
     set(dave, { connection: 'indirect' })
     set(testSigner(5), { state: 'gone', connection: 'relayed' })
     receive(alice)
-    const bySigner = new Map(why().missing.map(({ signer, reason, sentence }) => [signer, `${reason}: ${sentence}`]))
+    const bySigner = new Map(
+      getExplanation().missing.map(({ signer, reason, sentence }) => [signer, `${reason}: ${sentence}`]),
+    )
     assert.deepEqual(
       [bob, carol, dave, testSigner(5)].map(({ address }) => bySigner.get(address)?.replace(address, 'it')),
       [
@@ -318,27 +339,27 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('reports that a quorum is out of reach as long as the statement has no quorum', async () => {
-    const { clock, handle, receive, why, network } = createExplained()
+    const { clock, handle, receive, getExplanation, network } = createExplained()
     network.fault = 'this node is connected to no other'
     receive(alice)
-    assert.match(why().sentences.join(' '), / 3: 0x\w+\. This node is connected to no other\. /)
+    assert.match(getExplanation().sentences.join(' '), / 3: 0x\w+\. This node is connected to no other\. /)
     await clock.advance(2 * INTERVAL_MS)
     handle({ kind: 'tick' })
     network.fault = undefined
-    assert.match(why().sentences.join(' '), / connected to no other\. /)
+    assert.match(getExplanation().sentences.join(' '), / connected to no other\. /)
     const signed = createExplained()
     signed.network.fault = network.fault
     signed.receive(alice, bob, carol)
-    assert.doesNotMatch(signed.why().sentences.join(' '), /connected to no other/)
+    assert.doesNotMatch(signed.getExplanation().sentences.join(' '), /connected to no other/)
   })
 
   it('reports incompatible peers instead of calling a missing signer disconnected', () => {
-    const { receive, why, set, network } = createExplained()
+    const { receive, getExplanation, set, network } = createExplained()
     const sentence = 'Peer 12D3KooWOther speaks wire version 9, and this node version 1: update the older one.'
     network.incompatible = [sentence]
     set(bob, { state: 'gone', connection: 'none' })
     receive(alice)
-    const { sentences, missing } = why()
+    const { sentences, missing } = getExplanation()
     assert.equal(sentences.filter((other) => other === sentence).length, 1)
     const bySigner = new Map(missing.map((entry) => [entry.signer, entry]))
     const shown = [bob, carol].map(({ address }) => bySigner.get(address))
@@ -348,63 +369,69 @@ describe('StatementExplainer and statement metrics', () => {
     )
     for (const entry of shown) assert.match(entry?.sentence ?? '', /: it may be a connected peer /)
     receive(alice, bob, carol, dave, testSigner(5))
-    assert.ok(!why().sentences.includes(sentence), 'no signer is missing')
+    assert.ok(!getExplanation().sentences.includes(sentence), 'no signer is missing')
   })
 
   it('reports recently seen signers as missing in an open network', () => {
-    const { receive, why, set, clock } = createExplained({ ...SETTINGS, signers: createSignerSet([]) })
+    const { receive, getExplanation, set, clock } = createExplained({ ...SETTINGS, signers: createSignerSet([]) })
     set(bob, { connection: 'none', lostTime: formatApiTime(clock.now().wallMs) })
     set(carol, { state: 'gone', heardAgoMs: 3_600_001 })
     receive(alice)
-    const reasons = new Map(why().missing.map(({ signer, reason }) => [signer, reason]))
+    const reasons = new Map(getExplanation().missing.map(({ signer, reason }) => [signer, reason]))
     assert.deepEqual([reasons.get(bob.address), reasons.get(dave.address)], ['not-connected', 'silent'])
     assert.equal(reasons.size, 2)
   })
 
   it('reports the missing signers of a committed statement', async () => {
-    const { clock, handle, receive, why } = createExplained()
+    const { clock, handle, receive, getExplanation } = createExplained()
     receive(alice, bob, carol)
     await clock.advance(SETTINGS.quietPeriodMs)
     handle({ kind: 'tick' })
     handle({ kind: 'outcome', id, outcome: { kind: 'present' } })
-    const { phase, missing, wouldPass } = why()
+    const { phase, missing, wouldPass } = getExplanation()
     assert.deepEqual([phase, missing.length, wouldPass], ['committed', 2, null])
   })
 
   it('reports that a statement will expire if too many signers have refused', () => {
-    const { handle, receive, why } = createExplained()
+    const { handle, receive, getExplanation } = createExplained()
     receive(alice)
     for (const signer of [bob, carol, dave]) {
       handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer, reason: 'deviation' }) })
     }
-    assert.equal(why().wouldPass, '2 more signatures, but only 1 signer can still sign, so the statement will expire.')
+    assert.equal(
+      getExplanation().wouldPass,
+      '2 more signatures, but only 1 signer can still sign, so the statement will expire.',
+    )
   })
 
   it('reports when the only missing signer has refused', () => {
-    const { handle, receive, why } = createExplained(networkSettings([alice, bob, carol]))
+    const { handle, receive, getExplanation } = createExplained(createSettings([alice, bob, carol]))
     receive(alice, bob)
     handle({ kind: 'refused', refusal: createSignedRefusal(id, { signer: carol, reason: 'deviation' }) })
-    assert.equal(why().wouldPass, '1 more signature, but nobody can still sign, so the statement will expire.')
+    assert.equal(
+      getExplanation().wouldPass,
+      '1 more signature, but nobody can still sign, so the statement will expire.',
+    )
   })
 
   it('uses the singular if only one signer can still sign', () => {
-    const { receive, why } = createExplained(networkSettings([alice, bob, carol]))
+    const { receive, getExplanation } = createExplained(createSettings([alice, bob, carol]))
     receive(alice, bob)
-    assert.match(why().wouldPass ?? '', /^1 more signature: 1 signer can sign for/)
+    assert.match(getExplanation().wouldPass ?? '', /^1 more signature: 1 signer can sign for/)
   })
 
   it('reports that a row is waiting for the table', async () => {
-    const { clock, handle, receive, why } = createExplained()
+    const { clock, handle, receive, getExplanation } = createExplained()
     receive(alice, bob, carol)
-    assert.match(why().sentences.join(' '), / row is due in \d+ s/)
+    assert.match(getExplanation().sentences.join(' '), / row is due in \d+ s/)
     await clock.advance(SETTINGS.quietPeriodMs)
     handle({ kind: 'tick' })
-    assert.match(why().sentences.join(' '), / row is due, .*: nobody answers there\.$/)
+    assert.match(getExplanation().sentences.join(' '), / row is due, .*: nobody answers there\.$/)
   })
 
   it('includes the pair, price, proposer and signers of a statement that is not in the table', async () => {
-    const { clock, handle, receive, why } = createExplained()
-    assert.deepEqual([why().phase, why().statement], ['unknown', undefined])
+    const { clock, handle, receive, getExplanation } = createExplained()
+    assert.deepEqual([getExplanation().phase, getExplanation().statement], ['unknown', undefined])
     receive(alice, bob)
     const { pair, round, proposer } = statement()
     const said = {
@@ -416,36 +443,36 @@ describe('StatementExplainer and statement metrics', () => {
       proposer,
     }
     const expected = { ...said, signers: [alice.address, bob.address].toSorted(), minimum: 3 }
-    assert.deepEqual(why().statement, expected)
+    assert.deepEqual(getExplanation().statement, expected)
     await clock.advance(2 * INTERVAL_MS)
     handle({ kind: 'tick' })
-    assert.deepEqual([why().phase, why().statement], ['expired', expected])
+    assert.deepEqual([getExplanation().phase, getExplanation().statement], ['expired', expected])
   })
 
   it("prefers the table's row to what this node knows about a statement", async () => {
-    const { clock, handle, receive, why } = createExplained()
-    const row = committed()
+    const { clock, handle, receive, getExplanation } = createExplained()
+    const row = createCommittedRow()
     const { signatures } = row.attestation
-    assert.deepEqual([...signatures.keys()].toSorted(), why(row).statement?.signers)
-    assert.equal(why(row).statement?.minimum, undefined, 'this node has not seen it')
+    assert.deepEqual([...signatures.keys()].toSorted(), getExplanation(row).statement?.signers)
+    assert.equal(getExplanation(row).statement?.minimum, undefined, 'this node has not seen it')
     receive(alice)
     await clock.advance(2 * INTERVAL_MS)
     handle({ kind: 'tick' })
-    const { phase, price: stored, sentences, missing, wouldPass } = why(row)
+    const { phase, price: stored, sentences, missing, wouldPass } = getExplanation(row)
     assert.deepEqual([phase, stored?.id, wouldPass], ['committed', id, null])
     assert.ok(!missing.some(({ signer }) => signatures.has(signer as Address)))
     assert.match(sentences.join(' '), /: 0x[^.]+\. Committed at \S+ with 3 signatures\.$/)
-    assert.equal(why({ ...row, excluded: true }).phase, 'disputed')
+    assert.equal(getExplanation({ ...row, excluded: true }).phase, 'disputed')
   })
 
   it('reports that a committed row was deleted, or that the database is not responding', () => {
-    const { handle, receive, why } = createExplained()
-    assert.match(why('no row').sentences.join(' '), /The table has no row for it\.$/)
-    assert.match(why('unavailable').sentences.join(' '), /cannot tell whether it was committed\.$/)
+    const { handle, receive, getExplanation } = createExplained()
+    assert.match(getExplanation('no row').sentences.join(' '), /The table has no row for it\.$/)
+    assert.match(getExplanation('unavailable').sentences.join(' '), /cannot tell whether it was committed\.$/)
     receive(alice, bob, carol)
     handle({ kind: 'outcome', id, outcome: { kind: 'written' } })
-    assert.match(why('no row').sentences.join(' '), /It was committed,.* deleted or changed\.$/)
-    assert.match(why('unavailable').sentences.join(' '), /It was committed\. .*database/)
+    assert.match(getExplanation('no row').sentences.join(' '), /It was committed,.* deleted or changed\.$/)
+    assert.match(getExplanation('unavailable').sentences.join(' '), /It was committed\. .*database/)
   })
 })
 
@@ -479,10 +506,10 @@ describe('a proposal without a quorum in a round that has a price', () => {
     ['late', { observedAt: OBSERVED_AT + 30_000 }, /left out because it was observed after .* This is normal/],
   ] as const) {
     it(`is explained as normal, and counts against no signer: ${reason}`, async () => {
-      const { why, expire, countMissing } = await createLeftOut(fields)
-      const pending = why()
+      const { getExplanation, expire, countMissing } = await createLeftOut(fields)
+      const pending = getExplanation()
       await expire()
-      for (const story of [pending, why()]) {
+      for (const story of [pending, getExplanation()]) {
         assert.deepEqual([story.leftOut, story.wouldPass], [reason, null])
         assert.match(story.sentences.join(' '), cause)
       }
@@ -491,14 +518,17 @@ describe('a proposal without a quorum in a round that has a price', () => {
   }
 
   it('is not called normal if it is further from that price than the allowed deviation', async () => {
-    const { why, expire, countMissing } = await createLeftOut({ price: price('1') })
+    const { getExplanation, expire, countMissing } = await createLeftOut({ price: price('1') })
     await expire()
-    assert.deepEqual([why().phase, why().leftOut, await countMissing()], ['expired', undefined, 0])
+    assert.deepEqual(
+      [getExplanation().phase, getExplanation().leftOut, await countMissing()],
+      ['expired', undefined, 0],
+    )
   })
 
   it('does not count against a signer that left it out while nodes of earlier releases signed it', async () => {
-    const { handle, receive, why, countMissing } = await createLeftOut({ price: price('3000') })
-    const { id: edge } = why()
+    const { handle, receive, getExplanation, countMissing } = await createLeftOut({ price: price('3000') })
+    const { id: edge } = getExplanation()
     const refusal = createSignedRefusal(edge as typeof id, {
       signer: dave,
       reason: 'deviation',
@@ -507,7 +537,7 @@ describe('a proposal without a quorum in a round that has a price', () => {
     handle({ kind: 'refused', refusal })
     receive(alice, bob, carol, testSigner(5))
     handle({ kind: 'outcome', id: edge as typeof id, outcome: { kind: 'written' } })
-    assert.match(why().missing[0]?.sentence ?? '', /observed 3021\.455 and found this price at the edge/)
+    assert.match(getExplanation().missing[0]?.sentence ?? '', /observed 3021\.455 and found this price at the edge/)
     assert.equal(await countMissing(), 0)
   })
 })

@@ -58,7 +58,7 @@ function createReport({
   return { own, clock, known, receive, emitRow }
 }
 
-const by = (...counts: readonly (readonly [Address, number, number])[]) =>
+const createSignerCounts = (...counts: readonly (readonly [Address, number, number])[]) =>
   counts
     .map(([signer, statements, signatures]) => ({ signer, statements, signatures }))
     .toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
@@ -109,7 +109,7 @@ describe('status report of a node', () => {
     receive(attest(statement({ proposer: bob.address }), bob, carol))
     receive(attest(statement({ proposer: bob.address, observedAt: OBSERVED_AT + INTERVAL_MS }), bob))
     receive(attest(statement({ proposer: alice.address }), alice, carol))
-    assert.deepEqual(own().received, by([bob.address, 2, 2], [carol.address, 0, 2]))
+    assert.deepEqual(own().received, createSignerCounts([bob.address, 2, 2], [carol.address, 0, 2]))
   })
 
   it('counts each statement and signature from the inbox once', async () => {
@@ -119,7 +119,7 @@ describe('status report of a node', () => {
     for (const signers of [[bob], [bob], [bob, carol], [bob, carol], [bob]])
       await node.receive(attest(signed, ...signers))
     for (const { attestations } of node.deliveries) attestations.forEach(receive)
-    assert.deepEqual(own().received, by([bob.address, 1, 1], [carol.address, 0, 1]))
+    assert.deepEqual(own().received, createSignerCounts([bob.address, 1, 1], [carol.address, 0, 1]))
   })
 
   it('lists the signers with the most signatures', () => {

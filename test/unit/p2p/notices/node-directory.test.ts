@@ -14,7 +14,7 @@ function createDirectory({ open = false } = {}): { directory: NodeDirectory; clo
 const listed = { listed: true }
 
 /** The content of a status of peer `one`. */
-function statusOfOne(peers: readonly string[], agent = 'gossip-price/1.0.0'): Partial<NodeStatus> {
+function createStatusContent(peers: readonly string[], agent = 'gossip-price/1.0.0'): Partial<NodeStatus> {
   return { peerId: 'one', agent, report: { ...signStatus(alice).status.report, peers } }
 }
 
@@ -40,27 +40,27 @@ describe('node directory', () => {
     const { directory } = createDirectory()
     const listRecipients = () => ['two', 'three', 'four'].filter((peerId) => directory.receivesFrom(peerId, 'one'))
     assert.deepEqual(listRecipients(), [])
-    directory.add(signStatus(alice, statusOfOne(['three', 'two'])), listed)
+    directory.add(signStatus(alice, createStatusContent(['three', 'two'])), listed)
     assert.deepEqual(listRecipients(), ['two', 'three'])
-    directory.add(signStatus(bob, statusOfOne(['four', 'two'])), listed)
+    directory.add(signStatus(bob, createStatusContent(['four', 'two'])), listed)
     assert.deepEqual(listRecipients(), ['two'])
-    directory.add(signStatus(testSigner(9), statusOfOne(['two'], 'another/1.0.0')), listed)
+    directory.add(signStatus(testSigner(9), createStatusContent(['two'], 'another/1.0.0')), listed)
     assert.deepEqual(listRecipients(), [])
   })
 
   it('knows that a peer receives the messages of an author that it lists itself', () => {
     const { directory } = createDirectory()
-    directory.add(signStatus(bob, { ...statusOfOne(['one']), peerId: 'two' }), listed)
+    directory.add(signStatus(bob, { ...createStatusContent(['one']), peerId: 'two' }), listed)
     assert.equal(directory.receivesFrom('two', 'one'), false, 'the author may not publish to all of its peers')
-    directory.add(signStatus(alice, statusOfOne([])), listed)
+    directory.add(signStatus(alice, createStatusContent([])), listed)
     assert.equal(directory.receivesFrom('two', 'one'), true)
   })
 
   it("doesn't let a signer stop the forwarding to another signer by claiming its peer id", () => {
     const { directory } = createDirectory()
-    directory.add(signStatus(alice, statusOfOne([])), listed)
-    directory.add(signStatus(bob, { ...statusOfOne([]), peerId: 'two' }), listed)
-    directory.add(signStatus(testSigner(9), { ...statusOfOne(['one']), peerId: 'two' }), listed)
+    directory.add(signStatus(alice, createStatusContent([])), listed)
+    directory.add(signStatus(bob, { ...createStatusContent([]), peerId: 'two' }), listed)
+    directory.add(signStatus(testSigner(9), { ...createStatusContent(['one']), peerId: 'two' }), listed)
     assert.equal(directory.receivesFrom('two', 'one'), false)
     assert.deepEqual(directory.getSignerPeers(), ['one', 'two'])
   })

@@ -15,12 +15,12 @@ import { fromHex } from '../../../../src/protocol/hex.ts'
 import { PRICE_LIMIT, type Price } from '../../../../src/protocol/price.ts'
 import { REFUSAL_REASONS } from '../../../../src/protocol/refusal.ts'
 import * as fc from '../../../helpers/fast-check.ts'
-import { anyRefusal, noticeSigner, refusal } from '../../../helpers/p2p/signed-notices.ts'
+import { anyRefusal, createNoticeSigner, createRefusal } from '../../../helpers/p2p/signed-notices.ts'
 import { alice, digest, price, statement } from '../../../helpers/protocol/statements.ts'
 
-const signer = noticeSigner(alice)
-const signed = signer.signRefusal(refusal())
-const { network } = refusal()
+const signer = createNoticeSigner(alice)
+const signed = signer.signRefusal(createRefusal())
+const { network } = createRefusal()
 const another = digest(statement({ price: price('3021.46') }))
 
 const valid = createWireRefusal({})
@@ -28,8 +28,8 @@ const slotSigned = createWireRefusal({ reason: 'slot-signed', ownPrice: undefine
 const feedDown = createWireRefusal({ reason: 'feed-down', ownPrice: undefined })
 
 /** The refusal in its wire format. */
-function createWireRefusal(overrides: Parameters<typeof refusal>[0]): WireRefusal {
-  const message = encodeRefusalMessage([{ ...signed, refusal: refusal(overrides) }], { network })
+function createWireRefusal(overrides: Parameters<typeof createRefusal>[0]): WireRefusal {
+  const message = encodeRefusalMessage([{ ...signed, refusal: createRefusal(overrides) }], { network })
   return RefusalMessage.decode(message).refusals[0] ?? assert.fail('the message contains no refusal')
 }
 
@@ -55,7 +55,7 @@ describe('parseRefusal: valid refusals', () => {
     const longName = 'n'.repeat(64)
     const late = { network: longName, refusedAt: Number.MAX_SAFE_INTEGER }
     const longest = REFUSAL_REASONS.map((reason) =>
-      refusal({
+      createRefusal({
         ...late,
         reason,
         ownPrice: reason === 'deviation' ? ((PRICE_LIMIT - 1n) as Price) : undefined,

@@ -54,31 +54,31 @@ function createPublisher(intervalMs = 600_000): TestPublisher {
   return work
 }
 
-const many = (count: number): SignedRefusal[] =>
+const createRefusals = (count: number): SignedRefusal[] =>
   Array.from({ length: count }, (_, index) =>
     signRefusal(bob, { statement: `0x${index.toString(16).padStart(64, '0')}` as StatementId }),
   )
 
-const shape = ({ sent }: TestPublisher): { attempt: number; refusals: number }[] =>
+const summarizeSent = ({ sent }: TestPublisher): { attempt: number; refusals: number }[] =>
   sent.map(({ attempt, refusals }) => ({ attempt, refusals: refusals.length }))
 
 describe('RefusalPublisher', () => {
   it('waits only a quarter of a short round, so that refusals arrive while they still count', async () => {
     const node = createPublisher(1_000)
-    for (const refusal of many(1)) node.publisher.publish(refusal)
+    for (const refusal of createRefusals(1)) node.publisher.publish(refusal)
     await node.clock.advance(250)
-    assert.deepEqual(shape(node), [{ attempt: 0, refusals: 1 }])
+    assert.deepEqual(summarizeSent(node), [{ attempt: 0, refusals: 1 }])
   })
 
   it('publishes refusals in batches after a delay of one second', async () => {
     const node = createPublisher()
-    const refusals = many(MAX_REFUSALS_PER_MESSAGE + 1)
+    const refusals = createRefusals(MAX_REFUSALS_PER_MESSAGE + 1)
     for (const refusal of refusals) node.publisher.publish(refusal)
     assert.equal(node.clock.pending, 1)
     await node.clock.advance(REFUSAL_DELAY_MS - 1)
-    assert.deepEqual(shape(node), [])
+    assert.deepEqual(summarizeSent(node), [])
     await node.clock.advance(1)
-    assert.deepEqual(shape(node), [
+    assert.deepEqual(summarizeSent(node), [
       { attempt: 0, refusals: MAX_REFUSALS_PER_MESSAGE },
       { attempt: 0, refusals: 1 },
     ])
@@ -110,7 +110,7 @@ describe('RefusalPublisher', () => {
     node.publisher.publish(signRefusal(bob))
     node.publisher.publish(signRefusal(bob, { statement: `0x${'12'.repeat(32)}` as StatementId }))
     await node.clock.advance(REFUSAL_DELAY_MS + REFUSAL_REPEAT_MS)
-    assert.deepEqual(shape(node), [
+    assert.deepEqual(summarizeSent(node), [
       { attempt: 0, refusals: 2 },
       { attempt: 1, refusals: 1 },
     ])

@@ -10,12 +10,12 @@ import { REFUSED, createTestNotices, signRefusal, signRefusalAgain } from '../..
 import { useUpTimeBudget } from '../../../helpers/core/test-scores.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, statement, testSigners } from '../../../helpers/protocol/statements.ts'
 
-const message = (...signed: readonly ReturnType<typeof signRefusal>[]): Uint8Array =>
+const encodeRefusals = (...signed: readonly ReturnType<typeof signRefusal>[]): Uint8Array =>
   encodeRefusalMessage(signed, { network: statement().network })
 
 /** A message whose first refusal has an unknown reason. */
-const unknownReason = (...signed: readonly ReturnType<typeof signRefusal>[]): Uint8Array => {
-  const wire = RefusalMessage.decode(message(signRefusal(bob), ...signed))
+const encodeWithUnknownReason = (...signed: readonly ReturnType<typeof signRefusal>[]): Uint8Array => {
+  const wire = RefusalMessage.decode(encodeRefusals(signRefusal(bob), ...signed))
   return RefusalMessage.encode({
     ...wire,
     refusals: wire.refusals.map((wireRefusal, index) =>
@@ -60,7 +60,7 @@ async function createValidator({ isFull = false } = {}): Promise<TestValidator> 
 describe('RefusalValidator: unusable refusals', () => {
   it('penalizes the sender once for repeated copies of the same unusable refusal', async () => {
     const { validate, wasted } = await createValidator()
-    await validate(message(signRefusal(bob)))
+    await validate(encodeRefusals(signRefusal(bob)))
     assert.equal(wasted(), 0)
     for (const unusable of [
       signRefusal(UNLISTED_SIGNER),
@@ -68,14 +68,14 @@ describe('RefusalValidator: unusable refusals', () => {
       signRefusal(bob, { reason: 'disk' }),
     ]) {
       const before = wasted()
-      for (let i = 0; i < 3; i++) await validate(message(unusable))
+      for (let i = 0; i < 3; i++) await validate(encodeRefusals(unusable))
       assert.equal(wasted() - before, 1)
     }
   })
 
   it('ignores a refusal if the round has no room for another signer in an open network', async () => {
     const { validate, wasted } = await createValidator({ isFull: true })
-    assert.deepEqual(await validate(message(signRefusal(bob))), { kind: 'ignore', code: 'round-full' })
+    assert.deepEqual(await validate(encodeRefusals(signRefusal(bob))), { kind: 'ignore', code: 'round-full' })
     assert.equal(wasted(), 1)
   })
 })
@@ -85,12 +85,12 @@ describe('RefusalValidator: messages with several refusals', () => {
     const node = createTestNotices()
     await node.receive(REFUSED)
     const unknownStatement = signRefusal(carol, { statement: `0x${'77'.repeat(32)}` as typeof REFUSED.id })
-    assert.deepEqual(await node.receiveRefusals(unknownReason(unknownStatement)), {
+    assert.deepEqual(await node.receiveRefusals(encodeWithUnknownReason(unknownStatement)), {
       kind: 'ignore',
       code: 'unknown-reason',
     })
     useUpTimeBudget(node)
-    const late = unknownReason(signRefusal(dave))
+    const late = encodeWithUnknownReason(signRefusal(dave))
     assert.deepEqual(await node.receiveRefusals(late, 'unknown'), { kind: 'ignore', code: 'budget' })
   })
 
@@ -98,7 +98,9 @@ describe('RefusalValidator: messages with several refusals', () => {
     const node = createTestNotices()
     const other = attestFake(statement({ pair: 'BTC-USD' }), alice)
     await node.receive(REFUSED, other)
-    const result = await node.receiveRefusals(message(signRefusal(bob), signRefusal(bob, { statement: other.id })))
+    const result = await node.receiveRefusals(
+      encodeRefusals(signRefusal(bob), signRefusal(bob, { statement: other.id })),
+    )
     assert.deepEqual(result, { kind: 'accept' })
     assert.equal(node.refused.length, 2)
   })
@@ -108,7 +110,7 @@ describe('RefusalValidator: messages with several refusals', () => {
     await node.receive(REFUSED)
     const first = signRefusal(bob)
     const result = await node.receiveRefusals(
-      message(first, first, signRefusal(bob, { reason: 'disk' }), signRefusal(carol)),
+      encodeRefusals(first, first, signRefusal(bob, { reason: 'disk' }), signRefusal(carol)),
     )
     assert.deepEqual(result, { kind: 'ignore', code: 'second-refusal' })
     assert.deepEqual(
@@ -126,7 +128,9 @@ describe('RefusalValidator: messages with several refusals', () => {
         node.clock.now(),
       )
     }
-    const result = await node.receiveRefusals(message(...[bob, carol, dave].map((signer) => signRefusal(signer))))
+    const result = await node.receiveRefusals(
+      encodeRefusals(...[bob, carol, dave].map((signer) => signRefusal(signer))),
+    )
     assert.deepEqual(result, { kind: 'ignore', code: 'refusals-full' })
     assert.deepEqual(
       node.refused.map(({ signer }) => signer),
@@ -138,8 +142,8 @@ describe('RefusalValidator: messages with several refusals', () => {
   it('does not forward a known refusal twice in one message, which would cost it a penalty at a node that lacks it', async () => {
     const node = createTestNotices()
     await node.receive(REFUSED)
-    await node.receiveRefusals(message(signRefusal(bob)))
-    const result = await node.receiveRefusals(message(signRefusal(bob), signRefusal(bob), signRefusal(carol)))
+    await node.receiveRefusals(encodeRefusals(signRefusal(bob)))
+    const result = await node.receiveRefusals(encodeRefusals(signRefusal(bob), signRefusal(bob), signRefusal(carol)))
     assert.deepEqual(result, { kind: 'ignore', code: 'second-refusal' })
     assert.deepEqual(
       node.refused.map(({ signer }) => signer),
@@ -150,8 +154,8 @@ describe('RefusalValidator: messages with several refusals', () => {
   it('accepts a message with both known and new refusals', async () => {
     const node = createTestNotices()
     await node.receive(REFUSED)
-    await node.receiveRefusals(message(signRefusal(bob)))
-    const result = await node.receiveRefusals(message(signRefusal(bob), signRefusal(carol)))
+    await node.receiveRefusals(encodeRefusals(signRefusal(bob)))
+    const result = await node.receiveRefusals(encodeRefusals(signRefusal(bob), signRefusal(carol)))
     assert.deepEqual(result, { kind: 'accept' })
   })
 })

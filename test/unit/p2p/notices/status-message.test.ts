@@ -20,15 +20,15 @@ import { loadReferenceType } from '../../../helpers/p2p/message-schemas.ts'
 import {
   FIRST_REPORT,
   anyStatus,
-  statusSettings,
-  noticeSigner,
+  createAgreedSettings,
+  createNoticeSigner,
   report,
-  status,
+  createStatus,
 } from '../../../helpers/p2p/signed-notices.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
 
-const signer = noticeSigner(alice)
-const signed = signer.signStatus(status())
+const signer = createNoticeSigner(alice)
+const signed = signer.signStatus(createStatus())
 const valid = StatusMessage.decode(encodeStatusMessage(signed))
 
 const TOO_LARGE = Number.MAX_SAFE_INTEGER + 1
@@ -57,7 +57,7 @@ describe('parseStatus: valid statuses', () => {
 
   it('accepts a status of maximum size, which is within the message size limit', () => {
     const pairs = Array.from({ length: 64 }, (_, index) => `${'A'.repeat(14)}${index + 10}-${'U'.repeat(16)}`)
-    const longest = status({
+    const longest = createStatus({
       peerId: 'Q'.repeat(128),
       sequence: Number.MAX_SAFE_INTEGER,
       sentAt: Number.MAX_SAFE_INTEGER,
@@ -74,7 +74,7 @@ describe('parseStatus: valid statuses', () => {
         outbox: Number.MAX_SAFE_INTEGER,
         lastCommittedAtMs: Number.MAX_SAFE_INTEGER,
       }),
-      constants: statusSettings({
+      constants: createAgreedSettings({
         network: 'n'.repeat(64),
         pairs,
         source: 's'.repeat(64),

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { StatusPublisher } from '../../../../src/p2p/notices/status-publisher.ts'
 import { StatusMessage, type WireStatus } from '../../../../src/p2p/notices/status-message.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { LOCAL_SETTINGS, signStatus, status } from '../../../helpers/p2p/test-notices.ts'
+import { LOCAL_SETTINGS, signStatus, createStatus } from '../../../helpers/p2p/test-notices.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { report } from '../../../helpers/p2p/signed-notices.ts'
 import { OBSERVED_AT, alice } from '../../../helpers/protocol/statements.ts'
@@ -60,20 +60,20 @@ function createPublisher({ random = 0.5, intervalMs = 15_000, wallMs = OBSERVED_
         intervalMs: () => intervalMs,
         report: () => report({ outbox: (work.callCount += 1) }),
       },
-      { ...status(), settings: LOCAL_SETTINGS },
+      { ...createStatus(), settings: LOCAL_SETTINGS },
     ),
   }
   return work
 }
 
-const times = ({ sent }: TestPublisher): number[] => sent.map(({ atMs }) => atMs)
+const getSendTimes = ({ sent }: TestPublisher): number[] => sent.map(({ atMs }) => atMs)
 
 describe('StatusPublisher', () => {
   it('publishes a status on start and after every interval', async () => {
     const node = createPublisher()
     node.publisher.start()
     await node.clock.advance(45_000)
-    assert.deepEqual(times(node), [0, 15_000, 30_000, 45_000])
+    assert.deepEqual(getSendTimes(node), [0, 15_000, 30_000, 45_000])
     assert.equal(node.counters.count('gp_statuses_published_total'), 4)
   })
 
@@ -91,11 +91,11 @@ describe('StatusPublisher', () => {
     const early = createPublisher({ random: 0 })
     early.publisher.start()
     await early.clock.advance(14_000)
-    assert.deepEqual(times(early), [0, 13_500])
+    assert.deepEqual(getSendTimes(early), [0, 13_500])
     const late = createPublisher({ random: 0.999_999 })
     late.publisher.start()
     await late.clock.advance(16_499)
-    assert.deepEqual(times(late).length, 1)
+    assert.deepEqual(getSendTimes(late).length, 1)
   })
 
   it('moves to the shared beat in a small network, in steps of at most 10%', async () => {
@@ -104,8 +104,8 @@ describe('StatusPublisher', () => {
       node.publisher.start()
       await node.clock.advance(100_000)
     }
-    assert.deepEqual(times(early), [0, 16_500, 33_000, 49_500, 66_000, 82_000, 97_000])
-    assert.deepEqual(times(late), [0, 13_500, 27_000, 41_000, 56_000, 71_000, 86_000])
+    assert.deepEqual(getSendTimes(early), [0, 16_500, 33_000, 49_500, 66_000, 82_000, 97_000])
+    assert.deepEqual(getSendTimes(late), [0, 13_500, 27_000, 41_000, 56_000, 71_000, 86_000])
   })
 
   it('signs nothing while the topic has no peers, and looks for one every second', async () => {
@@ -115,7 +115,7 @@ describe('StatusPublisher', () => {
     await node.clock.advance(2_000)
     node.peers = 1
     await node.clock.advance(10_000)
-    assert.deepEqual(times(node), [3_000])
+    assert.deepEqual(getSendTimes(node), [3_000])
     assert.equal(node.callCount, 1)
   })
 
@@ -125,11 +125,11 @@ describe('StatusPublisher', () => {
     await node.clock.advance(2_000)
     node.join()
     await node.clock.advance(10_000)
-    assert.deepEqual(times(node), [0, 9_000])
+    assert.deepEqual(getSendTimes(node), [0, 9_000])
     node.join()
     node.join()
     await node.clock.advance(6_000)
-    assert.deepEqual(times(node), [0, 9_000, 18_000])
+    assert.deepEqual(getSendTimes(node), [0, 9_000, 18_000])
   })
 
   it('publishes immediately when the first peer subscribes', async () => {
@@ -140,7 +140,7 @@ describe('StatusPublisher', () => {
     node.peers = 1
     node.join()
     await node.clock.advance(400)
-    assert.deepEqual(times(node), [500])
+    assert.deepEqual(getSendTimes(node), [500])
   })
 
   it('uses the time in whole milliseconds as sequence number so that it increases across restarts', async () => {
@@ -161,7 +161,7 @@ describe('StatusPublisher', () => {
     await advanced
     node.join()
     await node.clock.advance(100)
-    assert.deepEqual(times(node), [0])
+    assert.deepEqual(getSendTimes(node), [0])
   })
 
   it('increases the sequence number even if the clock is set back', async () => {
@@ -187,7 +187,7 @@ describe('StatusPublisher', () => {
     await node.clock.advance(500)
     node.peers = 1
     await node.clock.advance(500)
-    assert.deepEqual(times(node), [0, 1_000])
+    assert.deepEqual(getSendTimes(node), [0, 1_000])
     assert.equal(node.logger.at('warn').length, 1)
   })
 
@@ -217,7 +217,7 @@ describe('StatusPublisher', () => {
     node.publisher.stop()
     node.join()
     await node.clock.advance(60_000)
-    assert.deepEqual(times(node), [0])
+    assert.deepEqual(getSendTimes(node), [0])
     assert.equal(node.clock.pending, 0)
   })
 
@@ -230,7 +230,7 @@ describe('StatusPublisher', () => {
     node.publisher.stop()
     sent.resolve()
     await node.clock.advance(60_000)
-    assert.deepEqual(times(node), [0])
+    assert.deepEqual(getSendTimes(node), [0])
     assert.equal(node.clock.pending, 0)
   })
 
@@ -243,11 +243,11 @@ describe('StatusPublisher', () => {
     node.publisher.stop()
     node.join()
     await node.clock.advance(59_000)
-    assert.deepEqual(times(node), [0])
+    assert.deepEqual(getSendTimes(node), [0])
     node.publisher.start()
     await node.clock.advance(1_000)
     node.join()
     await node.clock.advance(9_000)
-    assert.deepEqual(times(node), [0, 60_000, 69_000])
+    assert.deepEqual(getSendTimes(node), [0, 60_000, 69_000])
   })
 })

@@ -100,8 +100,8 @@ function createReceiver(signers: readonly TestSigner[]) {
     assert.ok(validate)
     return validate(encodeStatusMessage(signed), from)
   }
-  const shown = (): readonly string[] => view.describe().nodes.map(({ signer, state }) => `${signer} ${state}`)
-  return { clock, logger, directory, view, connected, reported, receive, shown }
+  const listShown = (): readonly string[] => view.describe().nodes.map(({ signer, state }) => `${signer} ${state}`)
+  return { clock, logger, directory, view, connected, reported, receive, listShown }
 }
 
 describe('a node without a signing key', () => {
@@ -121,14 +121,14 @@ describe('a node without a signing key', () => {
   })
 
   it('shows a connected peer as unlisted, does not forward its status and removes it when it is offline', async () => {
-    const { clock, view, receive, shown } = createReceiver([alice])
+    const { clock, view, receive, listShown } = createReceiver([alice])
     assert.equal((await receive(dave, 'ofDave')).kind, 'ignore')
     assert.deepEqual(
       view.describe().nodes.map(({ listed }) => listed),
       [false],
     )
     await clock.advance(46_000)
-    assert.deepEqual(shown(), [])
+    assert.deepEqual(listShown(), [])
   })
 
   it('publishes no event for a status that is not accepted', async () => {
@@ -140,7 +140,7 @@ describe('a node without a signing key', () => {
   })
 
   it('shows offline signers and the clock offset to the signers', async () => {
-    const { clock, view, receive, shown } = createReceiver([alice, bob, carol])
+    const { clock, view, receive, listShown } = createReceiver([alice, bob, carol])
     for (const [signer, peer] of [
       [alice, 'a'],
       [bob, 'b'],
@@ -150,7 +150,7 @@ describe('a node without a signing key', () => {
     }
     assert.equal(view.describe().clockOffsetMs, 2_000)
     await clock.advance(46_000)
-    assert.deepEqual(shown(), [alice, bob, carol].map(({ address }) => `${address} gone`).toSorted())
+    assert.deepEqual(listShown(), [alice, bob, carol].map(({ address }) => `${address} gone`).toSorted())
     assert.equal(view.describe().clockOffsetMs, null)
   })
 
@@ -204,16 +204,16 @@ describe('a node without a signing key or signer set', () => {
   })
 
   it('shows one entry per offline peer, even if it signed with several keys', async () => {
-    const { clock, receive, shown } = createReceiver([])
+    const { clock, receive, listShown } = createReceiver([])
     await receive(alice, 'ofAlice')
     for (let key = 10; key < 15; key++) {
       await clock.advance(10_000)
       await receive(alice, 'ofAlice')
       await receive(testSigner(key), 'severalKeys')
     }
-    assert.equal(shown().length, 2)
+    assert.equal(listShown().length, 2)
     await clock.advance(46_000)
-    assert.deepEqual(shown(), [`${alice.address} gone`, `${testSigner(14).address} gone`].toSorted())
+    assert.deepEqual(listShown(), [`${alice.address} gone`, `${testSigner(14).address} gone`].toSorted())
   })
 
   it('stores the status of a connected peer after many unknown peers have disconnected', async () => {

@@ -125,7 +125,7 @@ describe('StatusReceiver', () => {
 
 describe('StatusReceiver: clock samples', () => {
   const DAY_MS = 86_400_000
-  const old = (sequence: number): Uint8Array =>
+  const encodeOldStatus = (sequence: number): Uint8Array =>
     encodeStatusMessage(signStatus(alice, { sentAt: OBSERVED_AT - DAY_MS, sequence }))
 
   it('takes a clock sample from the statuses of allowed signers and from no others', async () => {
@@ -185,14 +185,14 @@ describe('StatusReceiver: clock samples', () => {
 
   it('verifies each stale status once, within the time budget of unknown peers', async () => {
     const node = createTestNotices()
-    for (const peerId of ['one', 'two', 'three']) await node.receiveStatus(old(1), peerId)
+    for (const peerId of ['one', 'two', 'three']) await node.receiveStatus(encodeOldStatus(1), peerId)
     assert.equal(node.curve.recoveries, 1)
     const recover = node.curve.recover.bind(node.curve)
     node.curve.recover = (...args) => {
       node.clock.compute(10)
       return recover(...args)
     }
-    for (let sequence = 2; sequence <= 100; sequence++) await node.receiveStatus(old(sequence), 'one')
+    for (let sequence = 2; sequence <= 100; sequence++) await node.receiveStatus(encodeOldStatus(sequence), 'one')
     assert.ok(node.curve.recoveries <= 60, `${node.curve.recoveries}`)
     const valid = encodeStatusMessage(signStatus(bob, { sentAt: node.clock.now().wallMs }))
     assert.deepEqual(await node.receiveStatus(valid), { kind: 'accept' })

@@ -24,7 +24,7 @@ import {
   type TestSync,
   type TestSyncOptions,
   decodeResponse,
-  committed,
+  createCommittedAttestation,
   createTestSync,
   advanceUntilSettled,
 } from '../../../helpers/p2p/test-sync.ts'
@@ -36,7 +36,7 @@ async function write({ table, clock }: TestSync, ...attestations: readonly Attes
   await table.write(attestations.map((attestation) => ({ attestation, lastSignedAtMs: clock.now().wallMs })))
 }
 
-function twoNodes({
+function createTwoNodes({
   here: ownOptions,
   there: theirOptions,
 }: { readonly here?: TestSyncOptions; readonly there?: TestSyncOptions } = {}) {
@@ -58,20 +58,20 @@ function syncWith(
   return advanceUntilSettled(history.sync(here.peer('there', signal)), here)
 }
 
-const rounds = (count: number, from = 10): Attestation[] =>
-  Array.from({ length: count }, (_, index) => committed(from + index))
+const createRounds = (count: number, from = 10): Attestation[] =>
+  Array.from({ length: count }, (_, index) => createCommittedAttestation(from + index))
 
 describe('HistorySync', () => {
   it('detects equal histories with a single request', async () => {
-    const { here, there, sync } = twoNodes()
-    for (const node of [here, there]) await write(node, ...rounds(300))
+    const { here, there, sync } = createTwoNodes()
+    for (const node of [here, there]) await write(node, ...createRounds(300))
     assert.equal((await sync()).outcome, 'same')
     assert.deepEqual(here.streams.kinds, ['summary'])
   })
 
   it('copies the complete history into an empty table', async () => {
-    const { here, there, sync } = twoNodes()
-    await write(there, ...rounds(2 * ROUNDS_A_DAY))
+    const { here, there, sync } = createTwoNodes()
+    await write(there, ...createRounds(2 * ROUNDS_A_DAY))
     const result = await sync()
     assert.deepEqual(
       { outcome: result.outcome, written: result.written, code: result.reason },
@@ -82,14 +82,14 @@ describe('HistorySync', () => {
   })
 
   it('starts with the newest day, so that an interrupted sync has the current prices', async () => {
-    const { here, there, sync } = twoNodes()
-    const all = rounds(4 * ROUNDS_A_DAY)
+    const { here, there, sync } = createTwoNodes()
+    const all = createRounds(4 * ROUNDS_A_DAY)
     await write(there, ...all)
-    const days = (): UtcDay[] =>
+    const getRequestedDays = (): UtcDay[] =>
       here.streams.requests.flatMap(({ request }) => (request.kind === 'leaves' ? [request.day] : []))
     const ending = new AbortController()
     here.streams.connect('there', (request) => {
-      if (days().length > 2) ending.abort(new SyncError('timeout', 'too long', { reason: 'session-time' }))
+      if (getRequestedDays().length > 2) ending.abort(new SyncError('timeout', 'too long', { reason: 'session-time' }))
       return there.respond(request)
     })
     const first = await syncWith(here, { signal: ending.signal })
@@ -100,8 +100,8 @@ describe('HistorySync', () => {
     here.streams.connect('there', (request) => there.respond(request))
     assert.equal((await sync()).written, all.length - newest.length)
     assert.deepEqual(
-      days(),
-      days().toSorted((a, b) => b - a),
+      getRequestedDays(),
+      getRequestedDays().toSorted((a, b) => b - a),
     )
     assert.deepEqual(here.table.ids, there.table.ids)
   })
@@ -109,7 +109,7 @@ describe('HistorySync', () => {
   it('requests each day from one of several peers', async () => {
     const here = createTestSync()
     const there = createTestSync()
-    await write(there, ...rounds(6 * ROUNDS_A_DAY))
+    await write(there, ...createRounds(6 * ROUNDS_A_DAY))
     const peers = ['one', 'two', 'three']
     for (const peerId of peers) {
       there.signerPeers.add(peerId)
@@ -130,8 +130,8 @@ describe('HistorySync', () => {
   })
 
   it('requests only days that differ and statements that are missing', async () => {
-    const { here, there, sync } = twoNodes()
-    const all = rounds(10 * ROUNDS_A_DAY)
+    const { here, there, sync } = createTwoNodes()
+    const all = createRounds(10 * ROUNDS_A_DAY)
     await write(there, ...all)
     await write(here, ...all.filter((_, index) => index % 500 !== 0))
     await sync()
@@ -148,21 +148,21 @@ describe('HistorySync', () => {
   })
 
   it('ignores differences in signatures because only statement IDs are compared', async () => {
-    const { here, there, sync } = twoNodes()
-    await write(here, committed(10, { signers: 3 }))
-    await write(there, committed(10, { signers: 5 }))
+    const { here, there, sync } = createTwoNodes()
+    await write(here, createCommittedAttestation(10, { signers: 3 }))
+    await write(there, createCommittedAttestation(10, { signers: 5 }))
     assert.equal((await sync()).outcome, 'same')
   })
 
   it('stores both statements of a disputed slot', async () => {
     const conflicting = attestFake(
-      { ...committed(10).statement, price: price('1') },
+      { ...createCommittedAttestation(10).statement, price: price('1') },
       ...ALLOWED.slice(0, 1),
       ...ALLOWED.slice(4, 7),
     )
-    for (const first of [[committed(10)], [conflicting], []]) {
-      const { here, there, sync } = twoNodes()
-      await write(there, committed(10), conflicting)
+    for (const first of [[createCommittedAttestation(10)], [conflicting], []]) {
+      const { here, there, sync } = createTwoNodes()
+      await write(there, createCommittedAttestation(10), conflicting)
       await write(here, ...first)
       const result = await sync()
       assert.equal(result.disputed, 1)
@@ -172,8 +172,8 @@ describe('HistorySync', () => {
   })
 
   it('uses the time of receipt as the time of a row', async () => {
-    const { here, there } = twoNodes()
-    await write(there, committed(10))
+    const { here, there } = createTwoNodes()
+    await write(there, createCommittedAttestation(10))
     const written: number[] = []
     const table = {
       write: (rows: Parameters<TestSync['table']['write']>[0]) => {
@@ -188,44 +188,53 @@ describe('HistorySync', () => {
   })
 
   it('skips statements that may still be collecting or waiting to be written', async () => {
-    const { here, there, sync } = twoNodes()
-    await write(there, committed(0), committed(1), committed(2), committed(3))
+    const { here, there, sync } = createTwoNodes()
+    await write(
+      there,
+      createCommittedAttestation(0),
+      createCommittedAttestation(1),
+      createCommittedAttestation(2),
+      createCommittedAttestation(3),
+    )
     await sync()
-    assert.deepEqual(here.table.ids, [committed(3).id])
+    assert.deepEqual(here.table.ids, [createCommittedAttestation(3).id])
   })
 
   it('limits the history to the shorter range of the two nodes', async () => {
     const day = 86_400_000
-    const old = committed(3 * ROUNDS_A_DAY)
+    const old = createCommittedAttestation(3 * ROUNDS_A_DAY)
     for (const [own, remote] of [
       [2 * day, Infinity],
       [Infinity, 2 * day],
     ] as const) {
-      const { here, there } = twoNodes({ there: { historyMs: remote } })
-      await write(there, committed(10), old)
+      const { here, there } = createTwoNodes({ there: { historyMs: remote } })
+      await write(there, createCommittedAttestation(10), old)
       await syncWith(here, { history: here.openHistory({}, own) })
-      assert.deepEqual(here.table.ids, [committed(10).id])
+      assert.deepEqual(here.table.ids, [createCommittedAttestation(10).id])
     }
   })
 
   it('receives nothing from a peer that serves no history', async () => {
-    const { here, there, sync } = twoNodes({ there: { historyMs: 0 } })
-    await write(there, committed(10))
+    const { here, there, sync } = createTwoNodes({ there: { historyMs: 0 } })
+    await write(there, createCommittedAttestation(10))
     assert.equal((await sync()).outcome, 'not-served')
     assert.deepEqual(here.table.ids, [])
   })
 
   it('receives nothing from a peer that uses the same database', async () => {
-    const { here, there, sync } = twoNodes({ here: { server: MARK }, there: { server: MARK } })
-    await write(there, committed(10))
+    const { here, there, sync } = createTwoNodes({ here: { server: MARK }, there: { server: MARK } })
+    await write(there, createCommittedAttestation(10))
     assert.equal((await sync()).outcome, 'shared')
     assert.deepEqual(here.streams.kinds, ['summary'])
   })
 
   it('sends at most 50 requests at once, and then 12.5 per second', async () => {
-    const { here, there, sync } = twoNodes()
+    const { here, there, sync } = createTwoNodes()
     // Each day takes two requests.
-    await write(there, ...Array.from({ length: 60 }, (_, index) => committed(10 + index * ROUNDS_A_DAY)))
+    await write(
+      there,
+      ...Array.from({ length: 60 }, (_, index) => createCommittedAttestation(10 + index * ROUNDS_A_DAY)),
+    )
     const beforeMs = here.clock.now().monoMs
     await sync()
     const seconds = (here.clock.now().monoMs - beforeMs) / 1_000
@@ -235,8 +244,8 @@ describe('HistorySync', () => {
   })
 
   it('waits and retries when a peer is overloaded', async () => {
-    const { here, there } = twoNodes()
-    await write(there, ...rounds(40))
+    const { here, there } = createTwoNodes()
+    await write(there, ...createRounds(40))
     let requestCount = 0
     here.streams.connect('there', async (request) => {
       requestCount += 1
@@ -249,16 +258,16 @@ describe('HistorySync', () => {
   })
 
   it('stops without penalizing the peer if its own table is unavailable', async () => {
-    const { here, there, sync } = twoNodes()
-    await write(there, committed(10))
+    const { here, there, sync } = createTwoNodes()
+    await write(there, createCommittedAttestation(10))
     here.table.isDown = true
     assert.deepEqual([(await sync()).reason, here.blamed], ['table', []])
   })
 
   it('does not request days again that had no new rows', async () => {
-    const { here, there, sync } = twoNodes()
-    here.table.rejectedIds.add(committed(10).id)
-    await write(there, committed(10))
+    const { here, there, sync } = createTwoNodes()
+    here.table.rejectedIds.add(createCommittedAttestation(10).id)
+    await write(there, createCommittedAttestation(10))
     await sync()
     const before = here.streams.requests.length
     assert.equal((await sync()).outcome, 'complete')
@@ -266,8 +275,8 @@ describe('HistorySync', () => {
   })
 
   it("gets a day from an honest peer after another peer has claimed that peer's hash and listed no rows", async () => {
-    const { here, there, sync } = twoNodes()
-    await write(there, committed(10))
+    const { here, there, sync } = createTwoNodes()
+    await write(there, createCommittedAttestation(10))
     here.streams.connect('liar', async (request) => {
       const response = (await there.respond(request)) ?? assert.fail()
       if (decodeResponse(response).kind !== 'leaves') return response
@@ -276,12 +285,12 @@ describe('HistorySync', () => {
     await advanceUntilSettled(here.history.sync(here.peer('liar')), here)
 
     await sync()
-    assert.deepEqual(here.table.ids, [committed(10).id])
+    assert.deepEqual(here.table.ids, [createCommittedAttestation(10).id])
   })
 
   it('reports its progress', async () => {
-    const { here, there } = twoNodes()
-    await write(there, ...rounds(2 * ROUNDS_A_DAY))
+    const { here, there } = createTwoNodes()
+    await write(there, ...createRounds(2 * ROUNDS_A_DAY))
     const reports: HistoryProgress[] = []
     const { signal } = new AbortController()
     await advanceUntilSettled(
@@ -299,11 +308,11 @@ describe('HistorySync', () => {
   })
 })
 
-const signed = (...signers: readonly (typeof UNLISTED_SIGNER)[]): Attestation =>
-  attestFake(committed(10).statement, ...signers)
+const attestBy = (...signers: readonly (typeof UNLISTED_SIGNER)[]): Attestation =>
+  attestFake(createCommittedAttestation(10).statement, ...signers)
 
 /** Syncs with a peer whose history contains only this attestation. */
-async function offered(attestation: Attestation, settings: Partial<NetworkSettings> = {}) {
+async function syncWithOffer(attestation: Attestation, settings: Partial<NetworkSettings> = {}) {
   const here = createTestSync()
   const there = createTestSync()
   await write(there, attestation)
@@ -318,19 +327,19 @@ describe('HistorySync: received statements', () => {
     const [one, two, three, four] = ALLOWED.map(({ address }) => address)
     assert.ok(one !== undefined && two !== undefined && three !== undefined && four !== undefined)
     const entries = [one, two].map((address) => ({ address, fromRound: undefined, toRound: undefined }))
-    const { round } = committed(10).statement
-    const allowedUntil = (toRound: number) =>
+    const { round } = createCommittedAttestation(10).statement
+    const createSignersUntil = (toRound: number) =>
       createSignerSet([...entries, { address: three, fromRound: undefined, toRound: toRound as typeof round }])
-    const attestation = signed(...ALLOWED.slice(0, 3))
-    const accepted = await offered(attestation, { signers: allowedUntil(round) })
+    const attestation = attestBy(...ALLOWED.slice(0, 3))
+    const accepted = await syncWithOffer(attestation, { signers: createSignersUntil(round) })
     assert.equal(accepted.result.written, 1)
-    const omitted = await offered(attestation, { signers: allowedUntil(round - 1) })
+    const omitted = await syncWithOffer(attestation, { signers: createSignersUntil(round - 1) })
     assert.deepEqual([omitted.result.written, omitted.result.leftOut, omitted.codes], [0, 1, []])
   })
 
   it('removes signatures of signers that are not allowed', async () => {
-    const { here } = await offered(signed(...ALLOWED.slice(0, 3), UNLISTED_SIGNER))
-    const [row] = await here.table.readAttestations([committed(10).id])
+    const { here } = await syncWithOffer(attestBy(...ALLOWED.slice(0, 3), UNLISTED_SIGNER))
+    const [row] = await here.table.readAttestations([createCommittedAttestation(10).id])
     assert.deepEqual(
       row && [...row.signatures.keys()],
       ALLOWED.slice(0, 3).map(({ address }) => address),
@@ -338,8 +347,8 @@ describe('HistorySync: received statements', () => {
   })
 
   it('omits a statement without a quorum and does not penalize the peer', async () => {
-    for (const attestation of [signed(...ALLOWED.slice(0, 2)), signed(...ALLOWED.slice(0, 2), UNLISTED_SIGNER)]) {
-      const { here, result, codes } = await offered(attestation)
+    for (const attestation of [attestBy(...ALLOWED.slice(0, 2)), attestBy(...ALLOWED.slice(0, 2), UNLISTED_SIGNER)]) {
+      const { here, result, codes } = await syncWithOffer(attestation)
       assert.deepEqual([result.written, result.leftOut, codes], [0, 1, []])
       assert.deepEqual(here.table.ids, [])
     }
@@ -347,27 +356,27 @@ describe('HistorySync: received statements', () => {
 
   it('accepts statements with a former pair, source or maximum number of signers', async () => {
     const old = attestFake(
-      statement({ ...committed(10).statement, pair: 'OLD-USD', source: 'elsewhere' }),
+      statement({ ...createCommittedAttestation(10).statement, pair: 'OLD-USD', source: 'elsewhere' }),
       ...ALLOWED.slice(0, 5),
     )
-    const { result } = await offered(old, { maximumSigners: 3 })
+    const { result } = await syncWithOffer(old, { maximumSigners: 3 })
     assert.equal(result.written, 1)
   })
 })
 
 const hash = (byte: string): Hex => `0x${byte.repeat(32)}`
 
-const messages = (...attestations: readonly Attestation[]): SyncResponse => ({
+const createStatementsResponse = (...attestations: readonly Attestation[]): SyncResponse => ({
   kind: 'statements',
   messages: encodeAttestations(attestations, SETTINGS),
 })
 
-const leaf = (id: StatementId) => ({ id, disputed: false })
+const createLeaf = (id: StatementId) => ({ id, disputed: false })
 
 describe('HistorySync: a peer with invalid responses', () => {
-  const row = committed(10)
+  const row = createCommittedAttestation(10)
   const day = Math.floor(row.statement.observedAt / 86_400_000) as UtcDay
-  const summary = (overrides: Partial<Extract<SyncResponse, { kind: 'summary' }>> = {}): SyncResponse => ({
+  const createSummary = (overrides: Partial<Extract<SyncResponse, { kind: 'summary' }>> = {}): SyncResponse => ({
     kind: 'summary',
     pending: hash('00'),
     shared: false,
@@ -377,7 +386,7 @@ describe('HistorySync: a peer with invalid responses', () => {
     ...overrides,
   })
   const validResponses: { readonly [Kind in SyncRequest['kind']]: SyncResponse } = {
-    summary: summary(),
+    summary: createSummary(),
     pending: { kind: 'pending', entries: [], more: false },
     content: { kind: 'statements', messages: [] },
     days: { kind: 'days', days: [{ day, hash: hash('22'), leaves: 1 }], more: false },
@@ -409,16 +418,19 @@ describe('HistorySync: a peer with invalid responses', () => {
   })
 
   it('is penalized for statements that were not requested, and none is written', async () => {
-    for (const other of [committed(11), attestFake({ ...row.statement, price: price('1') }, ...ALLOWED.slice(0, 3))]) {
-      const { here, codes } = await syncWithFaultyPeer({ attestations: messages(other) })
+    for (const other of [
+      createCommittedAttestation(11),
+      attestFake({ ...row.statement, price: price('1') }, ...ALLOWED.slice(0, 3)),
+    ]) {
+      const { here, codes } = await syncWithFaultyPeer({ attestations: createStatementsResponse(other) })
       assert.deepEqual([codes, here.table.ids], [['not-asked'], []])
     }
-    const twice = await syncWithFaultyPeer({ attestations: messages(row, row) })
+    const twice = await syncWithFaultyPeer({ attestations: createStatementsResponse(row, row) })
     assert.deepEqual(twice.codes, ['not-asked'])
   })
 
   it('is penalized for forged signatures, and the statement is not written', async () => {
-    const forged = (change: (signatures: Map<string, Uint8Array>) => void): Attestation => {
+    const forge = (change: (signatures: Map<string, Uint8Array>) => void): Attestation => {
       const signatures = new Map(row.signatures)
       change(signatures)
       return { ...row, signatures }
@@ -429,7 +441,7 @@ describe('HistorySync: a peer with invalid responses', () => {
     const again = createKeyedHashCurve().signAgain(fromHex(row.id), (ALLOWED[0] ?? UNLISTED_SIGNER).privateKey.reveal())
     for (const [attestation, code] of [
       [
-        forged((signatures) =>
+        forge((signatures) =>
           signatures.set(
             one[0],
             attestFake(row.statement, UNLISTED_SIGNER).signatures.get(UNLISTED_SIGNER.address) ?? highS,
@@ -437,11 +449,11 @@ describe('HistorySync: a peer with invalid responses', () => {
         ),
         'proposer-signature',
       ],
-      [forged((signatures) => signatures.set(two[0], highS)), 'high-s'],
-      [forged((signatures) => signatures.set(two[0], one[1])), 'duplicate-signer'],
-      [forged((signatures) => signatures.set(two[0], again)), 'duplicate-signer'],
+      [forge((signatures) => signatures.set(two[0], highS)), 'high-s'],
+      [forge((signatures) => signatures.set(two[0], one[1])), 'duplicate-signer'],
+      [forge((signatures) => signatures.set(two[0], again)), 'duplicate-signer'],
     ] as const) {
-      const { here, codes } = await syncWithFaultyPeer({ attestations: messages(attestation) })
+      const { here, codes } = await syncWithFaultyPeer({ attestations: createStatementsResponse(attestation) })
       assert.deepEqual([codes, here.table.ids], [[code], []])
     }
   })
@@ -449,14 +461,14 @@ describe('HistorySync: a peer with invalid responses', () => {
   it('cannot use signatures of another statement', async () => {
     const other = attestFake({ ...row.statement, price: price('1') }, ...ALLOWED.slice(0, 3))
     const borrowed = { ...row, signatures: other.signatures }
-    const { here, codes } = await syncWithFaultyPeer({ attestations: messages(borrowed) })
+    const { here, codes } = await syncWithFaultyPeer({ attestations: createStatementsResponse(borrowed) })
     assert.deepEqual([codes, here.table.ids], [['proposer-signature'], []])
   })
 
   it('is penalized for a range that was not requested', async () => {
     const untilMs = OBSERVED_AT
     for (const history of [{ range: { fromDay: day, untilMs }, root: hash('11') }]) {
-      assert.deepEqual((await syncWithFaultyPeer({ summary: summary(history) })).codes, ['bad-range'])
+      assert.deepEqual((await syncWithFaultyPeer({ summary: createSummary(history) })).codes, ['bad-range'])
     }
     const outside: SyncResponse = {
       kind: 'days',
@@ -474,8 +486,8 @@ describe('HistorySync: a peer with invalid responses', () => {
     for (const invalidResponses of [
       { days: { kind: 'days', days, more: false } },
       { days: { kind: 'days', days: [], more: true } },
-      { leaves: { kind: 'leaves', leaves: [leaf(row.id), leaf(row.id)], more: false } },
-      { leaves: { kind: 'leaves', leaves: [leaf(row.id)], more: true } },
+      { leaves: { kind: 'leaves', leaves: [createLeaf(row.id), createLeaf(row.id)], more: false } },
+      { leaves: { kind: 'leaves', leaves: [createLeaf(row.id)], more: true } },
       { leaves: { kind: 'leaves', leaves: [], more: true } },
     ] as const) {
       assert.deepEqual((await syncWithFaultyPeer(invalidResponses)).codes, ['bad-order'])
@@ -484,14 +496,17 @@ describe('HistorySync: a peer with invalid responses', () => {
 
   it('is penalized at the first page of statements that it lists but does not send', async () => {
     let next = 0
-    const leaves = (): SyncResponse => ({
+    const createLeavesResponse = (): SyncResponse => ({
       kind: 'leaves',
       leaves: Array.from({ length: 2_048 }, () => {
         return { id: `0x${String(next++).padStart(64, '0')}` as StatementId, disputed: false }
       }),
       more: true,
     })
-    const { here, codes } = await syncWithFaultyPeer({ leaves, attestations: { kind: 'statements', messages: [] } })
+    const { here, codes } = await syncWithFaultyPeer({
+      leaves: createLeavesResponse,
+      attestations: { kind: 'statements', messages: [] },
+    })
     assert.deepEqual(codes, ['withheld'])
     assert.deepEqual(here.streams.kinds, ['summary', 'days', 'leaves', 'attestations'])
   })
@@ -504,12 +519,17 @@ describe('HistorySync: a peer with invalid responses', () => {
   })
 
   it('does not affect valid statements received earlier', async () => {
-    const rows = rounds(40, 3).filter(({ statement: { observedAt } }) => Math.floor(observedAt / 86_400_000) === day)
+    const rows = createRounds(40, 3).filter(
+      ({ statement: { observedAt } }) => Math.floor(observedAt / 86_400_000) === day,
+    )
     const sorted = rows.toSorted((a, b) => (a.id < b.id ? -1 : 1))
     let requestCount = 0
     const { here, result } = await syncWithFaultyPeer({
       leaves: { kind: 'leaves', leaves: sorted.map(({ id }) => ({ id, disputed: false })), more: false },
-      attestations: () => (requestCount++ === 0 ? messages(...sorted.slice(0, 32)) : messages(committed(500))),
+      attestations: () =>
+        requestCount++ === 0
+          ? createStatementsResponse(...sorted.slice(0, 32))
+          : createStatementsResponse(createCommittedAttestation(500)),
     })
     assert.deepEqual([result.outcome, result.written, here.table.ids.length], ['stopped', 32, 32])
   })
@@ -529,7 +549,12 @@ describe('HistorySync: a peer with invalid responses', () => {
 describe('SyncServer: history', () => {
   it('returns only days within both its own and the requested range', async () => {
     const there = createTestSync({ historyMs: 86_400_000 })
-    await write(there, committed(0), committed(10), committed(5 * ROUNDS_A_DAY))
+    await write(
+      there,
+      createCommittedAttestation(0),
+      createCommittedAttestation(10),
+      createCommittedAttestation(5 * ROUNDS_A_DAY),
+    )
     const range = { fromDay: 0 as UtcDay, untilMs: Number.MAX_SAFE_INTEGER }
     const forward = async (request: SyncRequest): Promise<SyncResponse | undefined> => {
       const bytes = await there.respond(encodeSyncRequest(request, SETTINGS))
@@ -557,7 +582,7 @@ describe('SyncServer: history', () => {
   })
 
   it('reports that the history is unavailable if its table is down', async () => {
-    const { here, there, sync } = twoNodes()
+    const { here, there, sync } = createTwoNodes()
     there.table.isDown = true
     assert.equal((await sync()).outcome, 'not-served')
     assert.deepEqual(here.blamed, [])

@@ -11,7 +11,7 @@ import type { Hex } from '../../../../src/protocol/hex.ts'
 import { ENGINE_SETTINGS, attestFake } from '../../../helpers/core/test-engine.ts'
 import { ALLOWED } from '../../../helpers/core/test-inbox.ts'
 import { statement } from '../../../helpers/protocol/statements.ts'
-import { type TestSync, committed, createTestSync } from '../../../helpers/p2p/test-sync.ts'
+import { type TestSync, createCommittedAttestation, createTestSync } from '../../../helpers/p2p/test-sync.ts'
 
 const INTERVAL_MS = 20_000
 const [ONE] = ALLOWED as [(typeof ALLOWED)[number]]
@@ -123,14 +123,14 @@ describe('PeerSync', () => {
     const there = createTestSync()
     const attestation = attestFake(statement({ proposer: ONE.address }), ...ALLOWED.slice(0, 2))
     there.engine.handle({ kind: 'received', attestation, reemit: false }, there.clock.now())
-    await there.table.write([{ attestation: committed(10), lastSignedAtMs: 0 }])
+    await there.table.write([{ attestation: createCommittedAttestation(10), lastSignedAtMs: 0 }])
     here.streams.connect('there', (request) => there.respond(request))
     const syncer = createPeerSync(here)
     syncer.start()
     await here.clock.advance(CONNECT_JITTER_MS)
     assert.deepEqual(here.streams.kinds, ['summary', 'pending', 'content', 'days', 'leaves', 'attestations'])
     assert.equal(here.engine.pool.get(attestation.id)?.toAttestation().signatures.size, 2)
-    assert.deepEqual(here.table.ids, [committed(10).id])
+    assert.deepEqual(here.table.ids, [createCommittedAttestation(10).id])
     assert.equal(here.counters.count('gp_sync_sessions_total', { outcome: 'taken' }), 1)
     await syncer.stop()
   })
@@ -138,7 +138,7 @@ describe('PeerSync', () => {
   it('syncs with a peer again once the round that had just ended when it connected is part of history', async () => {
     const here = createTestSync()
     const there = createTestSync()
-    await there.table.write([{ attestation: committed(2), lastSignedAtMs: 0 }])
+    await there.table.write([{ attestation: createCommittedAttestation(2), lastSignedAtMs: 0 }])
     here.streams.connect('there', (request) => there.respond(request))
     const syncer = createPeerSync(here, {}, Infinity)
     syncer.start()
@@ -146,7 +146,7 @@ describe('PeerSync', () => {
     assert.deepEqual([getQueriedPeers(here), here.table.ids], [['there'], []])
     await there.clock.advance(3 * ENGINE_SETTINGS.quietPeriodMs)
     await here.clock.advance(3 * ENGINE_SETTINGS.quietPeriodMs)
-    assert.deepEqual(here.table.ids, [committed(2).id])
+    assert.deepEqual(here.table.ids, [createCommittedAttestation(2).id])
     await syncer.stop()
   })
 
@@ -187,7 +187,7 @@ describe('PeerSync', () => {
   it('does not compare history with a peer that shares its database', async () => {
     const server: Hex = `0x${'ab'.repeat(16)}`
     const [here, there] = [createTestSync({ server }), createTestSync({ server })]
-    await there.table.write([{ attestation: committed(10), lastSignedAtMs: 0 }])
+    await there.table.write([{ attestation: createCommittedAttestation(10), lastSignedAtMs: 0 }])
     here.streams.connect('there', (request) => there.respond(request))
     const syncer = createPeerSync(here)
     syncer.start()
@@ -216,7 +216,9 @@ describe('PeerSync', () => {
     const here = createTestSync()
     for (const [index, name] of ['one', 'two'].entries()) {
       const there = createTestSync()
-      await there.table.write([{ attestation: committed(10 + index, { signers: 2 }), lastSignedAtMs: 0 }])
+      await there.table.write([
+        { attestation: createCommittedAttestation(10 + index, { signers: 2 }), lastSignedAtMs: 0 },
+      ])
       here.streams.connect(name, (request) => there.respond(request))
     }
     let draws = 0
@@ -230,7 +232,7 @@ describe('PeerSync', () => {
 
   it("gives advice about rows without a quorum only once their peer turns out to be a signer's", async () => {
     const [node, peer] = [createTestSync(), createTestSync()]
-    await peer.table.write([{ attestation: committed(10, { signers: 2 }), lastSignedAtMs: 0 }])
+    await peer.table.write([{ attestation: createCommittedAttestation(10, { signers: 2 }), lastSignedAtMs: 0 }])
     node.streams.connect('peer', (request) => peer.respond(request))
     let isSigner = false
     const syncer = createPeerSync(node, { isSignerPeer: () => isSigner })
@@ -247,7 +249,10 @@ describe('PeerSync', () => {
 
   it('logs the number of history rows received', async () => {
     const [here, there] = [createTestSync(), createTestSync()]
-    const rows = Array.from({ length: 600 }, (_, index) => ({ attestation: committed(10 + index), lastSignedAtMs: 0 }))
+    const rows = Array.from({ length: 600 }, (_, index) => ({
+      attestation: createCommittedAttestation(10 + index),
+      lastSignedAtMs: 0,
+    }))
     await there.table.write(rows)
     here.streams.connect('there', (request) => there.respond(request))
     const syncer = createPeerSync(here)

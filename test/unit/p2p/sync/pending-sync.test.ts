@@ -10,7 +10,7 @@ import {
 import { MAX_PENDING_PER_PAGE, type PendingEntry } from '../../../../src/p2p/sync/sync-messages.ts'
 import type { Attestation, StatementId } from '../../../../src/protocol/statement.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
-import { ALLOWED, UNLISTED_SIGNER, message } from '../../../helpers/core/test-inbox.ts'
+import { ALLOWED, UNLISTED_SIGNER, encodeMessage } from '../../../helpers/core/test-inbox.ts'
 import { statement } from '../../../helpers/protocol/statements.ts'
 import { type TestSync, createTestSync, advanceUntilSettled } from '../../../helpers/p2p/test-sync.ts'
 
@@ -18,7 +18,7 @@ const [one, two, three, four] = ALLOWED
 if (one === undefined || two === undefined || three === undefined || four === undefined) throw new RangeError('eight')
 
 /** A statement with the given signers, the first of which is the proposer. */
-const by = (...signers: readonly (typeof one)[]): Attestation =>
+const attestBy = (...signers: readonly (typeof one)[]): Attestation =>
   attestFake(statement({ proposer: signers[0]?.address ?? one.address }), ...signers)
 
 function hold({ engine, clock }: TestSync, ...attestations: readonly Attestation[]): void {
@@ -30,7 +30,7 @@ function computeDigest({ engine, clock }: TestSync): string {
 }
 
 /** Two nodes, one of which syncs with the other. */
-function twoNodes(): { readonly here: TestSync; readonly there: TestSync; readonly sync: () => Promise<number> } {
+function createTwoNodes(): { readonly here: TestSync; readonly there: TestSync; readonly sync: () => Promise<number> } {
   const here = createTestSync()
   const there = createTestSync()
   here.streams.connect('there', (request) => there.respond(request))
@@ -40,8 +40,8 @@ function twoNodes(): { readonly here: TestSync; readonly there: TestSync; readon
 describe('computePendingDigest', () => {
   it('does not depend on the order in which statements and signatures were received', () => {
     const [a, b] = [createTestSync(), createTestSync()]
-    hold(a, by(one, two, three), by(two))
-    hold(b, by(two), by(one, three), by(one, two))
+    hold(a, attestBy(one, two, three), attestBy(two))
+    hold(b, attestBy(two), attestBy(one, three), attestBy(one, two))
     assert.equal(computeDigest(a), computeDigest(b))
   })
 
@@ -49,9 +49,9 @@ describe('computePendingDigest', () => {
     const nodes = Array.from({ length: 4 }, () => createTestSync())
     const [, more, signed, closed] = nodes
     assert.ok(more !== undefined && signed !== undefined && closed !== undefined)
-    for (const node of nodes) hold(node, by(one, two, three))
-    hold(more, by(two))
-    hold(signed, by(one, two, three, four))
+    for (const node of nodes) hold(node, attestBy(one, two, three))
+    hold(more, attestBy(two))
+    hold(signed, attestBy(one, two, three, four))
     await closed.clock.advance(30_000)
     closed.engine.handle({ kind: 'tick' }, closed.clock.now())
     assert.equal(new Set(nodes.map(computeDigest)).size, 4)
@@ -59,8 +59,8 @@ describe('computePendingDigest', () => {
 
   it('is equal for closed signature sets with different signatures', async () => {
     const [a, b] = [createTestSync(), createTestSync()]
-    hold(a, by(one, two, three))
-    hold(b, by(one, two, four))
+    hold(a, attestBy(one, two, three))
+    hold(b, attestBy(one, two, four))
     for (const node of [a, b]) {
       await node.clock.advance(30_000)
       node.engine.handle({ kind: 'tick' }, node.clock.now())
@@ -71,7 +71,7 @@ describe('computePendingDigest', () => {
   it('excludes statements rejected by the table and rounds whose collect window has ended', () => {
     const node = createTestSync()
     const empty = computeDigest(node)
-    const rejected = by(one, two, three)
+    const rejected = attestBy(one, two, three)
     hold(node, rejected)
     assert.notEqual(computeDigest(node), empty)
     node.engine.handle(
@@ -79,7 +79,7 @@ describe('computePendingDigest', () => {
       node.clock.now(),
     )
     assert.equal(computeDigest(node), empty)
-    hold(node, by(two))
+    hold(node, attestBy(two))
     node.clock.jumpWall(1_200_000)
     assert.equal(computeDigest(node), empty)
   })
@@ -87,46 +87,46 @@ describe('computePendingDigest', () => {
 
 describe('syncPending', () => {
   it('receives missing statements and signatures until both nodes have the same', async () => {
-    const { here, there, sync } = twoNodes()
-    hold(here, by(one), by(three, one))
-    hold(there, by(one, two), by(two, three), by(three, one))
+    const { here, there, sync } = createTwoNodes()
+    hold(here, attestBy(one), attestBy(three, one))
+    hold(there, attestBy(one, two), attestBy(two, three), attestBy(three, one))
     assert.equal(await sync(), 2)
     assert.equal(computeDigest(here), computeDigest(there))
-    assert.deepEqual([...(here.engine.pool.get(by(one).id)?.signatures.keys() ?? [])], [one.address, two.address])
+    assert.deepEqual([...(here.engine.pool.get(attestBy(one).id)?.signatures.keys() ?? [])], [one.address, two.address])
   })
 
   it('does not request known statements and signatures', async () => {
-    const { here, there, sync } = twoNodes()
-    hold(here, by(one, two), by(two))
-    hold(there, by(one))
+    const { here, there, sync } = createTwoNodes()
+    hold(here, attestBy(one, two), attestBy(two))
+    hold(there, attestBy(one))
     assert.equal(await sync(), 0)
     assert.deepEqual(here.streams.kinds, ['pending'])
   })
 
   it('receives a quorum whose signature set is closed on the peer, if it has none itself', async () => {
-    const { here, there, sync } = twoNodes()
-    hold(here, by(one))
-    hold(there, by(one, two, three))
+    const { here, there, sync } = createTwoNodes()
+    hold(here, attestBy(one))
+    hold(there, attestBy(one, two, three))
     await there.clock.advance(30_000)
     there.engine.handle({ kind: 'tick' }, there.clock.now())
-    assert.equal(there.engine.pool.get(by(one).id)?.phase, 'closed')
+    assert.equal(there.engine.pool.get(attestBy(one).id)?.phase, 'closed')
     await sync()
-    assert.equal(here.engine.pool.get(by(one).id)?.phase, 'quorum')
+    assert.equal(here.engine.pool.get(attestBy(one).id)?.phase, 'quorum')
     assert.equal(await sync(), 0)
   })
 
   it('validates received statements like gossip messages', async () => {
-    const { here, there, sync } = twoNodes()
-    hold(there, by(UNLISTED_SIGNER))
+    const { here, there, sync } = createTwoNodes()
+    hold(there, attestBy(UNLISTED_SIGNER))
     await sync()
-    assert.equal(here.engine.pool.get(by(UNLISTED_SIGNER).id)?.toAttestation(), undefined)
+    assert.equal(here.engine.pool.get(attestBy(UNLISTED_SIGNER).id)?.toAttestation(), undefined)
     const label = { topic: 'prices', verdict: 'ignore', code: 'signer-not-allowed' }
     assert.equal(here.counters.count('gp_messages_received_total', label), 1)
   })
 
   it('delivers new statements without publishing them again', async () => {
-    const { here, there, sync } = twoNodes()
-    hold(there, by(one, two))
+    const { here, there, sync } = createTwoNodes()
+    hold(there, attestBy(one, two))
     await sync()
     assert.deepEqual(
       here.deliveries.map(({ reemit }) => reemit),
@@ -180,7 +180,7 @@ describe('syncPending: a peer with invalid responses', () => {
     const repeated = await syncWithFaultyPeer((request) =>
       request.kind === 'pending'
         ? { kind: 'pending', entries, more: true }
-        : { kind: 'statements', messages: [message([by(one)])] },
+        : { kind: 'statements', messages: [encodeMessage([attestBy(one)])] },
     )
     assert.deepEqual(repeated.here.blamed, [{ peerId: 'faulty', code: 'bad-order' }])
     const nothing = await syncWithFaultyPeer(() => ({ kind: 'pending', entries: [], more: true }))
@@ -197,7 +197,7 @@ describe('syncPending: a peer with invalid responses', () => {
   it('is limited to a maximum number of pages', async () => {
     let next = 0
     const { here } = await syncWithFaultyPeer((request) => {
-      if (request.kind !== 'pending') return { kind: 'statements', messages: [message([by(one)])] }
+      if (request.kind !== 'pending') return { kind: 'statements', messages: [encodeMessage([attestBy(one)])] }
       return {
         kind: 'pending',
         entries: [{ id: `0x${String(next++).padStart(64, '0')}` as StatementId, signers: undefined }],

@@ -80,15 +80,15 @@ describe('SyncServer', () => {
 
   it('refuses other versions, other networks and unknown requests without banning the peer', async () => {
     const node = createTestSync()
-    const refusal = async (bytes: Uint8Array): Promise<SyncResponse | undefined> => {
+    const sendBytes = async (bytes: Uint8Array): Promise<SyncResponse | undefined> => {
       const response = await node.respond(bytes)
       return response && decodeResponse(response)
     }
-    assert.deepEqual(await refusal(Uint8Array.of(8, 2)), { kind: 'refused', code: 'version' })
+    assert.deepEqual(await sendBytes(Uint8Array.of(8, 2)), { kind: 'refused', code: 'version' })
     assert.equal(await getResponseCode(sendRequest(node, PENDING, { network: 'another' })), 'wrong-network')
     const unknown = Buffer.concat([encodeSyncRequest(PENDING, SETTINGS).subarray(0, -2), Uint8Array.of(0x7a, 0)])
-    assert.deepEqual(await refusal(unknown), { kind: 'refused', code: 'unknown-question' })
-    for (let time = 0; time < 50; time++) await refusal(Uint8Array.of(8, 2))
+    assert.deepEqual(await sendBytes(unknown), { kind: 'refused', code: 'unknown-question' })
+    for (let time = 0; time < 50; time++) await sendBytes(Uint8Array.of(8, 2))
     assert.equal(node.scores.isBanned('peer'), false)
   })
 
@@ -107,14 +107,14 @@ describe('SyncServer', () => {
   })
 })
 
-const signerPeer = (node: TestSync, ...peers: readonly string[]): TestSync => {
+const addSignerPeers = (node: TestSync, ...peers: readonly string[]): TestSync => {
   for (const peer of peers) node.signerPeers.add(peer)
   return node
 }
 
 describe('SyncServer: rate limits', () => {
   it('refuses requests beyond the limit of a peer until the limit refills', async () => {
-    const node = signerPeer(createTestSync(), 'peer')
+    const node = addSignerPeers(createTestSync(), 'peer')
     for (let time = 0; time < PEER_REQUEST_RATE.capacity; time++)
       assert.equal(await getResponseCode(sendRequest(node)), 'answered')
     assert.equal(await getResponseCode(sendRequest(node)), 'flood')
@@ -126,7 +126,7 @@ describe('SyncServer: rate limits', () => {
   })
 
   it('does not limit other signer peers', async () => {
-    const node = signerPeer(createTestSync(), 'peer', 'other')
+    const node = addSignerPeers(createTestSync(), 'peer', 'other')
     for (let time = 0; time < 200; time++) await sendRequest(node)
     assert.equal(await getResponseCode(sendRequest(node, PENDING, { peerId: 'other' })), 'answered')
   })
@@ -136,7 +136,7 @@ describe('SyncServer: rate limits', () => {
       return { id: `0x${String(index).padStart(64, '0')}` as StatementId, disputed: false }
     })
     const history = Object.assign(createTestSync().table, { readLeaves: async () => leaves })
-    const node = signerPeer(createTestSync({ serving: { history } }), 'peer')
+    const node = addSignerPeers(createTestSync({ serving: { history } }), 'peer')
     const request: SyncRequest = { kind: 'leaves', range: RANGE, day: RANGE.fromDay, after: undefined }
     const bytes = (await node.respond(encodeSyncRequest(request, SETTINGS)))?.length ?? assert.fail('an answer')
     const cost = bytes / BYTES_PER_REQUEST
@@ -150,7 +150,7 @@ describe('SyncServer: rate limits', () => {
   })
 
   it('bans a peer that continues to send refused requests', async () => {
-    const node = signerPeer(createTestSync(), 'peer')
+    const node = addSignerPeers(createTestSync(), 'peer')
     const { scores, counters } = node
     let requestCount = 0
     for (; !scores.isBanned('peer') && requestCount < 1_000; requestCount++) await sendRequest(node)
@@ -160,7 +160,7 @@ describe('SyncServer: rate limits', () => {
   })
 
   it('applies one shared limit to unknown peers, without banning them or affecting signer peers', async () => {
-    const node = signerPeer(createTestSync(), 'known')
+    const node = addSignerPeers(createTestSync(), 'known')
     for (let time = 0; time < UNKNOWN_PEERS_REQUEST_RATE.capacity; time++) {
       assert.equal(await getResponseCode(sendRequest(node, PENDING, { peerId: `unknown ${time}` })), 'answered')
     }

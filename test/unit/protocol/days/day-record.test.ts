@@ -29,7 +29,7 @@ function createStatementId(number: number): StatementId {
   return `0x${number.toString(16).padStart(64, '0')}` as StatementId
 }
 
-function day(number: number): DayNumber {
+function toDayNumber(number: number): DayNumber {
   return number as DayNumber
 }
 
@@ -47,8 +47,10 @@ const CONTENTS: readonly RoundContent[] = [
 
 describe('the record of a day', () => {
   it("has Merkle roots that contracts can verify with OpenZeppelin's library", () => {
-    const earlier = createUnsignedDay({ network: NETWORK, day: day(0) }, CONTENTS, [])
-    const { record, historyDays } = createUnsignedDay({ network: NETWORK, day: day(9) }, CONTENTS, [earlier.record])
+    const earlier = createUnsignedDay({ network: NETWORK, day: toDayNumber(0) }, CONTENTS, [])
+    const { record, historyDays } = createUnsignedDay({ network: NETWORK, day: toDayNumber(9) }, CONTENTS, [
+      earlier.record,
+    ])
     const trees = ['BTC-USD', 'ETH-USD'].map((pairName) => {
       const leaves = CONTENTS.filter(({ pair }) => pair === pairName).map(({ pair, round: number, ids }) => [
         keccak256(toHex(pair)),
@@ -66,7 +68,7 @@ describe('the record of a day', () => {
   })
 
   it('is typed data that every Ethereum library can verify', () => {
-    const { id, record } = createUnsignedDay({ network: NETWORK, day: day(9) }, CONTENTS, [])
+    const { id, record } = createUnsignedDay({ network: NETWORK, day: toDayNumber(9) }, CONTENTS, [])
     const { domain, types, message } = getDayDataToSign(record).typedData()
     assert.equal(id, hashTypedData({ domain, types, primaryType: 'Day', message }))
   })
@@ -75,14 +77,14 @@ describe('the record of a day', () => {
     const odd = { network: NETWORK, intervalMs: 7 * 3_600_000 }
     const days = Array.from({ length: 12 }, (_, index) => getDayOfRound(round(index), odd))
     assert.deepEqual(days, [0, 0, 0, 0, 1, 1, 1, 2, 2, 2, 2, 3])
-    for (const number of [0, 1, 2, 3]) assert.equal(getFirstRoundOfDay(number, odd), days.indexOf(day(number)))
+    for (const number of [0, 1, 2, 3]) assert.equal(getFirstRoundOfDay(number, odd), days.indexOf(toDayNumber(number)))
     assert.equal(getDayOfRound(round(143), SETTINGS), 0)
     assert.equal(getFirstRoundOfDay(1, SETTINGS), 144)
     assert.equal(getFirstRoundOfDay(1, { network: 'x-simulated', intervalMs: 10_000 }), 60)
   })
 
   it('is parsed from JSON only if its signatures are valid and all of its rounds are present', () => {
-    const unsigned = createUnsignedDay({ network: NETWORK, day: day(9) }, CONTENTS, [])
+    const unsigned = createUnsignedDay({ network: NETWORK, day: toDayNumber(9) }, CONTENTS, [])
     const signatures = new Map([[alice.address, testCurve.sign(fromHex(unsigned.id), alice.privateKey.reveal())]])
     const json = JSON.parse(JSON.stringify(toStoredDayJson({ ...unsigned, signatures, rounds: CONTENTS }))) as object
     assert.deepEqual(parseStoredDay(testCurve, { ...json }, NETWORK), { ...unsigned, signatures, rounds: CONTENTS })
@@ -111,15 +113,15 @@ function createAgreement(signed: DayAgreementOptions['signed'] = new Map()): Day
 }
 
 /** Different days for different versions. */
-function created(number: number, version = 0): UnsignedDay {
+function createDay(number: number, version = 0): UnsignedDay {
   return createUnsignedDay(
-    { network: NETWORK, day: day(number) },
+    { network: NETWORK, day: toDayNumber(number) },
     [{ pair: 'ETH-USD', round: round(version), ids: [] }],
     [],
   )
 }
 
-function signedBy({ id, record, historyDays }: UnsignedDay, count: number): SignedDay {
+function addSignatures({ id, record, historyDays }: UnsignedDay, count: number): SignedDay {
   return { id, record, historyDays, signatures: new Map(SIGNERS.slice(-count).map((signer) => [signer, SIGNATURE])) }
 }
 
@@ -134,7 +136,7 @@ const CHOICE_MS = 2 * STEP_MS
 
 /** Endorses the permitted records of a day at time 0. */
 function endorse(agreement: DayAgreement, { record }: UnsignedDay): void {
-  for (const permitted of agreement.getRecordsToEndorse(day(record.day + 1), 0)) {
+  for (const permitted of agreement.getRecordsToEndorse(toDayNumber(record.day + 1), 0)) {
     agreement.addEndorsement({ ...permitted, signer: alice.address, signature: SIGNATURE })
   }
 }
@@ -142,7 +144,7 @@ function endorse(agreement: DayAgreement, { record }: UnsignedDay): void {
 describe('DayAgreement', () => {
   it('signs a record once the required number of signers have computed it', () => {
     const agreement = createAgreement()
-    const computed = created(5)
+    const computed = createDay(5)
     assert.deepEqual(agreement.getNextTask([computed], CHOICE_MS), { kind: 'announce', day: computed })
     announce(agreement, computed, 0, 1)
     assert.equal(agreement.getNextTask([computed], CHOICE_MS), undefined)
@@ -152,8 +154,8 @@ describe('DayAgreement', () => {
   })
 
   it('never signs two records for a day, and signs the same record again after a crash', () => {
-    const [first, second] = [created(5, 1), created(5, 2)]
-    const agreement = createAgreement(new Map([[day(5), first]]))
+    const [first, second] = [createDay(5, 1), createDay(5, 2)]
+    const agreement = createAgreement(new Map([[toDayNumber(5), first]]))
     announce(agreement, second, 0, 1, 2, 3)
     assert.deepEqual(agreement.getNextTask([second], CHOICE_MS), { kind: 'sign', day: first })
     agreement.addSignatures({ ...first, signatures: new Map([[alice.address, SIGNATURE]]) })
@@ -162,7 +164,7 @@ describe('DayAgreement', () => {
 
   it('signs the record that it announced earlier, even if its table has gained rows since', () => {
     const agreement = createAgreement()
-    const [before, now] = [created(5, 1), created(5, 2)]
+    const [before, now] = [createDay(5, 1), createDay(5, 2)]
     assert.equal(agreement.getNextTask([before], CHOICE_MS)?.kind, 'announce')
     announce(agreement, before, 0)
     assert.equal(agreement.getNextTask([now], CHOICE_MS)?.kind, 'announce')
@@ -174,39 +176,42 @@ describe('DayAgreement', () => {
 
   it('adds a record to the history eight days later, and never adds one that was completed after that', () => {
     const agreement = createAgreement()
-    const historyDays = (number: number): unknown => agreement.getAncestors(day(number))?.map((record) => record.day)
-    for (const number of [0, 1, 3]) agreement.addSignatures(signedBy(created(number), 3))
-    assert.deepEqual(historyDays(9), [0, 1])
-    const earlier = agreement.getAncestors(day(10)) ?? assert.fail('it has all records')
-    agreement.addSignatures(signedBy(createUnsignedDay({ network: NETWORK, day: day(10) }, CONTENTS, earlier), 3))
-    assert.deepEqual(historyDays(11), [0, 1, 3])
+    const getHistoryDays = (number: number): unknown =>
+      agreement.getAncestors(toDayNumber(number))?.map((record) => record.day)
+    for (const number of [0, 1, 3]) agreement.addSignatures(addSignatures(createDay(number), 3))
+    assert.deepEqual(getHistoryDays(9), [0, 1])
+    const earlier = agreement.getAncestors(toDayNumber(10)) ?? assert.fail('it has all records')
+    agreement.addSignatures(
+      addSignatures(createUnsignedDay({ network: NETWORK, day: toDayNumber(10) }, CONTENTS, earlier), 3),
+    )
+    assert.deepEqual(getHistoryDays(11), [0, 1, 3])
     // Its signatures were complete too late, or are by former signers.
-    assert.equal(agreement.addSignatures(signedBy(created(2), 3)), false)
-    assert.deepEqual(agreement.getOpenDays(day(11)), [4, 5, 6, 7, 8, 9])
+    assert.equal(agreement.addSignatures(addSignatures(createDay(2), 3)), false)
+    assert.deepEqual(agreement.getOpenDays(toDayNumber(11)), [4, 5, 6, 7, 8, 9])
   })
 
   it('ignores the signers of other days, and endless repeats from dishonest signers', () => {
     const agreement = createAgreement()
     const stranger = {
-      day: day(5),
+      day: toDayNumber(5),
       id: ZERO_HASH as DayRecordId,
       signer: `0x${'9'.repeat(40)}` as never,
       signature: SIGNATURE,
     }
     assert.equal(agreement.addAnnouncement(stranger), false)
     const taken = Array.from({ length: 100 }, (_, version) => {
-      const { id } = created(5, version)
-      return agreement.addAnnouncement({ day: day(5), id, signer: bob.address, signature: SIGNATURE })
+      const { id } = createDay(5, version)
+      return agreement.addAnnouncement({ day: toDayNumber(5), id, signer: bob.address, signature: SIGNATURE })
     })
     assert.equal(taken.filter((isTaken) => isTaken).length, 32)
   })
 
   it('includes the day and the record in an announcement', () => {
-    const { id } = created(5)
+    const { id } = createDay(5)
     const digests = [
-      getAnnouncementDataToSign(NETWORK, day(5), id),
-      getAnnouncementDataToSign(NETWORK, day(6), id),
-      getAnnouncementDataToSign('other', day(5), id),
+      getAnnouncementDataToSign(NETWORK, toDayNumber(5), id),
+      getAnnouncementDataToSign(NETWORK, toDayNumber(6), id),
+      getAnnouncementDataToSign('other', toDayNumber(5), id),
     ]
     assert.equal(new Set(digests.map(({ digest }) => digest)).size, 3)
   })

@@ -13,7 +13,7 @@ import { alice, testSigners } from '../../../helpers/protocol/statements.ts'
 const SHAPE = { network: 'acme', intervalMs: 1_000, pairs: ['ETH-USD'], signerCount: 4 }
 const SIGNERS = testSigners(4).map(({ address }) => address)
 
-function warningsAtStartup(env: Record<string, string>) {
+function getStartupWarnings(env: Record<string, string>) {
   const logger = new RecordingLogger()
   const { settings } = requireConfig({ GP_SIGNERS: SIGNERS.join(), ...env })
   const signer = { address: alice.address, completeFromMs: 0 } as Signer
@@ -40,8 +40,8 @@ describe("the size of a day's record", () => {
   })
 
   it('is reported when a node starts and when a network is created', () => {
-    assert.equal(warningsAtStartup({ GP_FETCHPRICEINTERVAL: '1' }).length, 2)
-    assert.deepEqual(warningsAtStartup({ GP_FETCHPRICEINTERVAL: '2' }), [])
+    assert.equal(getStartupWarnings({ GP_FETCHPRICEINTERVAL: '1' }).length, 2)
+    assert.deepEqual(getStartupWarnings({ GP_FETCHPRICEINTERVAL: '2' }), [])
   })
 
   it('is never too large in simulated networks, whose days have 60 rounds', () => {

@@ -4,14 +4,14 @@ import { InvalidDataError } from '../../../../src/lib/errors.ts'
 import { type DayFile, getDayFilePath } from '../../../../src/protocol/days/day-files.ts'
 import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
 import { verifyDay } from '../../../../src/protocol/days/verify-day.ts'
-import { archiveFiles, sampleDays } from '../../../helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays } from '../../../helpers/db/verify/sample-archive.ts'
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
 
 const DAY = 20_000 as DayNumber
 const PAIR = 'ETH-USD'
 
 it('detects any flipped bit in the rounds of a day', async () => {
-  const files = archiveFiles(sampleDays({ first: DAY, count: 1, proposers: [alice, bob] }))
+  const files = createArchiveFiles(createSampleDays({ first: DAY, count: 1, proposers: [alice, bob] }))
   const { record, pairPath, rounds } = JSON.parse(files.get(getDayFilePath(PAIR, DAY, 'test-network')) ?? '') as DayFile
   const verify = async (text: string): Promise<number> => {
     const changed = JSON.parse(text) as DayFile['rounds']

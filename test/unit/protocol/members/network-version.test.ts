@@ -71,12 +71,12 @@ function next(parent: NetworkVersion, change: Partial<NetworkChange>, firstRound
   return applyChange(parent, { ...getVersionChange(parent), ...change }, at)
 }
 
-const named = (...signers: readonly Address[]): NetworkChange['members'] =>
+const toUnnamedMembers = (...signers: readonly Address[]): NetworkChange['members'] =>
   signers.map((signer) => ({ signer, name: '' }))
 
 const first = sign(next(BEFORE, {}, 1_000), A, B, C)
-const second = sign(next(first.version, { members: named(A, B, C, E), minimum: 4 }, 1_010), A, B, C)
-const third = sign(next(second.version, { members: named(A, B, C, D, E) }, 1_020), A, B, C, E)
+const second = sign(next(first.version, { members: toUnnamedMembers(A, B, C, E), minimum: 4 }, 1_010), A, B, C)
+const third = sign(next(second.version, { members: toUnnamedMembers(A, B, C, D, E) }, 1_020), A, B, C, E)
 
 describe('a network version', () => {
   test('has the digest that other libraries compute', () => {
@@ -147,7 +147,7 @@ describe('a chain of versions', () => {
   test('begins with a version that the founder and all other members signed', () => {
     const founder = { kind: 'founder', founder: A } as const
     const draft = { ...BEFORE, members: [] }
-    const founding = next(draft, { members: named(A, B, C) }, 50)
+    const founding = next(draft, { members: toUnnamedMembers(A, B, C) }, 50)
     assert.equal(validateChain([sign(founding, A, B, C)], founder), undefined)
     assert.match(validateChain([sign(founding, A, B)], founder)?.error ?? '', /1 of its 3 members/)
     assert.match(validateChain([sign(founding, A, B, C)], { kind: 'founder', founder: D })?.error ?? '', /founder/)

@@ -58,19 +58,21 @@ function judge(json: ClosesProof, signers: readonly TestSigner[], minimumSigners
 }
 
 /** The proof with a change of its second day. */
-function changed(change: object): ClosesProof {
+function changeSecondDay(change: object): ClosesProof {
   return { ...proof, days: proof.days.map((day, index) => (index === 1 ? { ...day, ...change } : day)) }
 }
 
 /** A month in which the ninth day has no record, and the tenth no price of ETH-USD. Everything has one signature. */
-function month(): { readonly proof: ClosesProof; readonly noon: readonly Attestation[] } {
+function createMonth(): { readonly proof: ClosesProof; readonly noon: readonly Attestation[] } {
   const first = DAYS[0] as DayNumber
   const [unsigned, without] = [8, 9]
   const signed: StoredDay[] = []
-  const at = (index: number, hour: number, pair = 'ETH-USD'): Attestation => {
+  const attestAt = (index: number, hour: number, pair = 'ETH-USD'): Attestation => {
     return attest(statement({ pair, observedAt: (first + index) * DAY_MS + hour * 3_600_000 }), alice)
   }
-  const closes = Array.from({ length: 30 }, (_, index) => at(index, 23, index === without ? 'BTC-USD' : undefined))
+  const closes = Array.from({ length: 30 }, (_, index) =>
+    attestAt(index, 23, index === without ? 'BTC-USD' : undefined),
+  )
   for (const [
     index,
     {
@@ -105,7 +107,7 @@ function month(): { readonly proof: ClosesProof; readonly noon: readonly Attesta
     }
   })
   const ofRecent = recent.map(({ record, signatures }) => ({ record, signatures: listSignatures(signatures) }))
-  const noon = closes.map((_, index) => at(index, 12))
+  const noon = closes.map((_, index) => attestAt(index, 12))
   return { proof: { network: 'test-network', pair: 'ETH-USD', signed: ofRecent, days }, noon }
 }
 
@@ -128,7 +130,7 @@ function getResult(json: ClosesProof, index: number) {
 }
 
 describe('the daily closes of a month', () => {
-  const { proof: whole, noon } = month()
+  const { proof: whole, noon } = createMonth()
   const edit = (index: number, change: object): ClosesProof => {
     return { ...whole, days: whole.days.map((day, place) => (place === index ? { ...day, ...change } : day)) }
   }
@@ -201,21 +203,24 @@ describe('the daily closes in a file', () => {
   })
 
   it('are accepted on their own signatures on days without a record, and those days are listed', () => {
-    const unsigned = changed({ proof: undefined, signatures: listSignatures(prices[1]?.signatures ?? new Map()) })
+    const unsigned = changeSecondDay({
+      proof: undefined,
+      signatures: listSignatures(prices[1]?.signatures ?? new Map()),
+    })
     assert.match(judge(unsigned, PRESENT).problem ?? '', /^prices that failed verification: 2025-01-02 /)
     const { problem: fault, unproven } = judge(unsigned, [...PRESENT, ...FORMER].slice(0, 6))
     assert.match(fault ?? '', /2025-01-01/, '3 of 6 signers are no record')
     assert.match(unproven ?? '', /: 2025-01-02$/)
-    const results = (change: object) => judge(changed({ proof: undefined, ...change }), PRESENT).results
-    assert.deepEqual(results({ close: null }), ['proven', 'unproven', 'proven'])
-    assert.deepEqual(results({ close: null, isUnproven: true }), ['proven', 'unproven', 'proven'])
+    const getResults = (change: object) => judge(changeSecondDay({ proof: undefined, ...change }), PRESENT).results
+    assert.deepEqual(getResults({ close: null }), ['proven', 'unproven', 'proven'])
+    assert.deepEqual(getResults({ close: null, isUnproven: true }), ['proven', 'unproven', 'proven'])
   })
 
   it('are rejected if a day has the validly signed price of another day', () => {
     const [{ close } = assert.fail('there is a day')] = proof.days
     const signatures = listSignatures(prices[0]?.signatures ?? new Map())
     assert.throws(
-      () => verifyClosesProof(changed({ close, proof: undefined, signatures })),
+      () => verifyClosesProof(changeSecondDay({ close, proof: undefined, signatures })),
       /2025-01-02 is from another day$/,
     )
   })
@@ -223,15 +228,15 @@ describe('the daily closes in a file', () => {
   it('are rejected if anything was changed, left out or malformed', () => {
     const [first, second] = proof.days as [ClosesProof['days'][0], ClosesProof['days'][0]]
     const changes: readonly unknown[] = [
-      changed({ close: { ...second.close, price: '3121.455' } }),
-      changed({ close: first.close }),
-      changed({ close: first.close, proof: first.proof }),
-      changed({ proof: { ...second.proof, signedBy: 1 } }),
-      changed({ proof: { ...second.proof, historyPath: [] } }),
-      changed({ proof: null }),
-      changed({ proof: undefined }),
-      changed({ proof: undefined, signatures: 'none' }),
-      changed({ day: 1 }),
+      changeSecondDay({ close: { ...second.close, price: '3121.455' } }),
+      changeSecondDay({ close: first.close }),
+      changeSecondDay({ close: first.close, proof: first.proof }),
+      changeSecondDay({ proof: { ...second.proof, signedBy: 1 } }),
+      changeSecondDay({ proof: { ...second.proof, historyPath: [] } }),
+      changeSecondDay({ proof: null }),
+      changeSecondDay({ proof: undefined }),
+      changeSecondDay({ proof: undefined, signatures: 'none' }),
+      changeSecondDay({ day: 1 }),
       { ...proof, days: proof.days.toSpliced(1, 1) },
       { ...proof, days: [null] },
       { ...proof, days: [] },

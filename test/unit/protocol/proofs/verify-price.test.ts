@@ -76,8 +76,8 @@ describe('a price', () => {
     const [former, present] = [FORMER, PRESENT].map((signers) => {
       return createSignerSet(signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })))
     })
-    const rulesAt = (at: number) => ({ signers: at < round + 1_000 ? former : present, minimumSigners: 3 })
-    const judgeByVersions = (signedDay?: unknown): PriceVerdict => evaluatePrice(read(signedDay), rulesAt)
+    const getRulesAt = (at: number) => ({ signers: at < round + 1_000 ? former : present, minimumSigners: 3 })
+    const judgeByVersions = (signedDay?: unknown): PriceVerdict => evaluatePrice(read(signedDay), getRulesAt)
     assert.equal(judgeByVersions(proveByDay(price)).role, undefined)
     assert.equal(judgeByVersions(proveByDay(price, { laterSigners: PRESENT })).role, 'price')
     assert.match(judgeByVersions().note ?? '', /could have backdated it/)

@@ -34,7 +34,7 @@ interface ChainCase {
   readonly error?: RegExp
 }
 
-const nameCertificate = (commonName: string): string => `/O=Local Trust GmbH/CN=${commonName}`
+const formatSubject = (commonName: string): string => `/O=Local Trust GmbH/CN=${commonName}`
 const limitPath = (length: number): Changes => ({ basicConstraints: `critical,CA:TRUE,pathlen:${length}` })
 const NOT_A_CA = { basicConstraints: 'critical,CA:FALSE' }
 const EXPIRED = { notAfter: '20200531000000Z' }
@@ -64,9 +64,9 @@ const CASES: Record<string, ChainCase> = {
   "a violation of an intermediate's pathlen": { cas: [limitPath(0), {}], error: /pathLenConstraint/ },
   "a violation of the anchor's pathlen": { root: limitPath(0), error: /pathLenConstraint/ },
   'a pathlen that a lower CA tries to raise': { cas: [limitPath(1), limitPath(5), {}], error: /pathLenConstraint/ },
-  'a self-issued certificate below pathlen 0': { cas: [limitPath(0), { subject: nameCertificate('CA 1') }] },
+  'a self-issued certificate below pathlen 0': { cas: [limitPath(0), { subject: formatSubject('CA 1') }] },
   'another CA below that self-issued certificate': {
-    cas: [limitPath(0), { subject: nameCertificate('CA 1') }, {}],
+    cas: [limitPath(0), { subject: formatSubject('CA 1') }, {}],
     error: /pathLenConstraint/,
   },
 
@@ -112,7 +112,7 @@ const CASES: Record<string, ChainCase> = {
     error: /nameConstraints/,
   },
   'a self-issued certificate with an excluded subject': {
-    cas: [{ nameConstraints: 'excluded;dirName:local_trust' }, { subject: nameCertificate('CA 1') }],
+    cas: [{ nameConstraints: 'excluded;dirName:local_trust' }, { subject: formatSubject('CA 1') }],
     signer: { subject: '/O=Another Company/CN=Stamps' },
   },
   'an excluded email address in the subject': {
@@ -173,7 +173,7 @@ async function createChain(t: TestContext, { root = {}, cas = [{}], signer = {},
   const pki = await createPki(t)
   const chain: TestCertificate[] = []
   const append = (commonName: string, defaults: CertificateOptions['extensions'], changes: Changes) => {
-    const { subject = nameCertificate(commonName), notBefore, notAfter, ...extensions } = changes
+    const { subject = formatSubject(commonName), notBefore, notAfter, ...extensions } = changes
     const validity = { ...(notBefore && { notBefore }), ...(notAfter && { notAfter }) }
     const certificate = pki.issue({
       subject,

@@ -41,12 +41,12 @@ describe('verifying timestamps', { skip: WITHOUT_OPENSSL }, () => {
       curve,
       yieldToEventLoop: takeTurn,
     }
-    const counting = async (rules: DayRules): Promise<number> =>
+    const countValidStamps = async (rules: DayRules): Promise<number> =>
       (await verifyRecordTimestamps(records, rules, reader)).filter(({ stamp }) => stamp !== undefined).length
 
-    assert.equal(await counting(createDayRules(alice, bob, carol)), 2)
-    assert.equal(await counting(createDayRules(alice, bob, dave)), 0)
+    assert.equal(await countValidStamps(createDayRules(alice, bob, carol)), 2)
+    assert.equal(await countValidStamps(createDayRules(alice, bob, dave)), 0)
     assert.deepEqual([recover.mock.callCount(), takeTurn.mock.callCount()], [6, 4])
-    assert.equal(await counting({ ...createDayRules(alice, bob, carol), network: 'another' }), 0)
+    assert.equal(await countValidStamps({ ...createDayRules(alice, bob, carol), network: 'another' }), 0)
   })
 })

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { type TestContext, it } from 'node:test'
 import { DAY_MS, findDayStartingAt } from '../../../../../src/lib/time.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
-import { archiveFiles, sampleDays, serveFiles } from '../../../../helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays, serveFiles } from '../../../../helpers/db/verify/sample-archive.ts'
 import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 
@@ -15,7 +15,7 @@ const TIMES = [0, 1, 2].map((day) => `${findDayStartingAt((FIRST + day) * DAY_MS
 /** Values three payments by an archive. */
 async function valuePayments(t: TestContext) {
   const directory = await temporaryDirectory(t)
-  const { url } = await serveFiles(t, archiveFiles(sampleDays({ first: FIRST, count: 4 })))
+  const { url } = await serveFiles(t, createArchiveFiles(createSampleDays({ first: FIRST, count: 4 })))
   const run = (...args: string[]) => runCli([...args, ...TRUST], { directory })
   const write = (name: string, lines: readonly string[]) => writeFile(join(directory, name), `${lines.join('\n')}\n`)
   await write('paid.csv', ['Time,Amount', ...TIMES.map((time) => `${time},2 ETH`)])

@@ -14,7 +14,7 @@ import {
 } from '../../../../helpers/addons/payments/generated-ledgers.ts'
 import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
-import { archiveFiles, sampleDays, serveFiles } from '../../../../helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays, serveFiles } from '../../../../helpers/db/verify/sample-archive.ts'
 
 const FIRST_DAY = Math.floor(Date.now() / DAY_MS) - 5
 const DAY = findDayStartingAt((FIRST_DAY + 1) * DAY_MS) ?? ''
@@ -23,7 +23,7 @@ const TRUST = ['--network', 'test-network', '--signers', [alice, bob, carol].map
 /** Returns a function that values a ledger with `--json`. */
 async function setUp(t: TestContext) {
   const directory = await temporaryDirectory(t)
-  const { url } = await serveFiles(t, archiveFiles(sampleDays({ first: FIRST_DAY, count: 3 })))
+  const { url } = await serveFiles(t, createArchiveFiles(createSampleDays({ first: FIRST_DAY, count: 3 })))
   return async ({ name, text }: Pick<Ledger, 'name' | 'text'>, flags: readonly string[]) => {
     await writeFile(join(directory, name), text)
     return runCli(['value', name, '--json', '--url', url, ...TRUST, ...flags], { directory })

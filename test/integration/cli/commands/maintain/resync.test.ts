@@ -8,7 +8,7 @@ import { systemClock } from '../../../../../src/lib/clock.ts'
 import { DAY_MS } from '../../../../../src/lib/time.ts'
 import { type UtcDay, type HistoryRange, type PriceHistory } from '../../../../../src/protocol/history.ts'
 import { type TestDatabase, createTestDatabase } from '../../../../helpers/db/postgres.ts'
-import { rootIn } from '../../../../helpers/db/price-history-contract.ts'
+import { readHistoryRoot } from '../../../../helpers/db/price-history-contract.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
 import { RecordingCounters, RecordingLogger } from '../../../../helpers/recorders.ts'
@@ -30,7 +30,7 @@ function openHistory(database: TestDatabase): PriceHistory {
 }
 
 /** Rows of several days, including three statements for one slot. */
-function someHistory(): readonly PriceRow[] {
+function createHistoryRows(): readonly PriceRow[] {
   const plain = Array.from({ length: 90 }, (_, index) =>
     priceRow({ observedAt: OBSERVED_AT + Math.floor(index / 30) * DAY_MS + index * INTERVAL_MS }),
   )
@@ -45,9 +45,9 @@ async function write(database: TestDatabase, rows: readonly PriceRow[]): Promise
 /** A node with a history, and the resync command with an empty database. */
 async function createNetwork(t: TestContext) {
   const full = await createTestDatabase(t)
-  await write(full, someHistory())
+  await write(full, createHistoryRows())
   const network = await NodeNetwork.open(t, { databaseUrl: full.url, signers: 0, env: { GP_SIGNERS: SIGNERS } })
-  const { address } = await network.node('full')
+  const { address } = await network.startNode('full')
   const directory = await temporaryDirectory(t)
   const env = {
     GP_NETWORK: 'test-network',
@@ -117,7 +117,7 @@ describe('gossip-price resync', { timeout: 300_000 }, () => {
       assert.match(errorOutput, /gossip-price: stopped after \d+ rows; .*again.*\n$/)
       const { exitCode: last, stderr } = await resync([], env)
       assert.equal(last, 0, stderr)
-      assert.equal(await rootIn(openHistory(empty), ALL), await rootIn(openHistory(full), ALL))
+      assert.equal(await readHistoryRoot(openHistory(empty), ALL), await readHistoryRoot(openHistory(full), ALL))
     })
   })
 })

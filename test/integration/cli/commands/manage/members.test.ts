@@ -92,18 +92,21 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
 
   it('shows the current fault tolerance, and the new one after every change to the members or the quorum', async (t) => {
     const { cli } = await startWithCli(t)
-    const output = async (...args: string[]) => (await cli(...args)).stdout
-    assert.match(await output('members'), /3 out of 4 tolerates 1 offline member or 1 dishonest member/)
-    assert.deepEqual(JSON.parse(await output('members', '--json')).faultTolerance, { dishonest: 1, offline: 1 })
+    const readOutput = async (...args: string[]) => (await cli(...args)).stdout
+    assert.match(await readOutput('members'), /3 out of 4 tolerates 1 offline member or 1 dishonest member/)
+    assert.deepEqual(JSON.parse(await readOutput('members', '--json')).faultTolerance, { dishonest: 1, offline: 1 })
 
     const unsafe = /3 out of 5 tolerates 2 offline members and no dishonest member[^]*use a quorum of 4/
-    assert.match(await output('members', 'add', 'kyoto', '--minimum', '3'), unsafe)
-    assert.match(await output('members'), unsafe, 'those who have to approve it see the same')
-    assert.match(await output('members', 'remove', 'pune'), /no offline member and no dishonest[^]*add 1 more member/)
-    assert.match(await output('network', 'change', '--minimum', '4'), /no offline member[^]*use a quorum of 3/)
-    assert.doesNotMatch(await output('members', 'rename', 'pune', 'goa'), /tolerate/)
+    assert.match(await readOutput('members', 'add', 'kyoto', '--minimum', '3'), unsafe)
+    assert.match(await readOutput('members'), unsafe, 'those who have to approve it see the same')
+    assert.match(
+      await readOutput('members', 'remove', 'pune'),
+      /no offline member and no dishonest[^]*add 1 more member/,
+    )
+    assert.match(await readOutput('network', 'change', '--minimum', '4'), /no offline member[^]*use a quorum of 3/)
+    assert.doesNotMatch(await readOutput('members', 'rename', 'pune', 'goa'), /tolerate/)
 
-    const json = JSON.parse(await output('network', 'change', '--minimum', '2', '--json'))
+    const json = JSON.parse(await readOutput('network', 'change', '--minimum', '2', '--json'))
     assert.deepEqual(json.faultTolerance, { dishonest: 0, offline: 2 })
     assert.match(json.warnings.join(), /use a quorum of 3/)
   })

@@ -13,7 +13,13 @@ import { promisify } from 'node:util'
 import { httpAddressFile } from '../../../../../src/cli/connect/local-nodes.ts'
 import { VERSION } from '../../../../../src/version.ts'
 import { freePorts } from '../../../../helpers/ports.ts'
-import { type TestApi, committed, createHealth, pending, startApi } from '../../../../helpers/api/test-api.ts'
+import {
+  type TestApi,
+  createCommittedRow,
+  createHealth,
+  createPendingStatement,
+  startApi,
+} from '../../../../helpers/api/test-api.ts'
 import { defer } from '../../../../helpers/defer.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
@@ -41,7 +47,7 @@ async function startNodeWithCli(t: TestContext) {
 }
 
 /** Runs `gossip-price` in a pseudo-terminal: returns its output, and sends key presses. */
-function inTerminal(t: TestContext, api: TestApi, args: string) {
+function startInTerminal(t: TestContext, api: TestApi, args: string) {
   const line = `stty rows 40 cols 100; exec ${process.execPath} ${MAIN} ${args} --url ${api.server.url}`
   const child = spawn('script', ['-qec', line, '/dev/null'], { env: { PATH: process.env['PATH'], TERM: 'xterm' } })
   defer(t, async () => void child.kill('SIGKILL'))
@@ -107,7 +113,7 @@ describe('gossip-price status', { timeout: 300_000 }, () => {
     'redraws on a terminal until Ctrl-C, then restores the terminal and exits with 0',
     { skip: !HAS_TERMINALS },
     async (t) => {
-      const { isDrawn, ended, shown, type } = inTerminal(t, await startApi(t), 'status')
+      const { isDrawn, ended, shown, type } = startInTerminal(t, await startApi(t), 'status')
       await isDrawn
       type('\u0003')
       assert.equal((await ended)[0], 0, shown())
@@ -118,7 +124,7 @@ describe('gossip-price status', { timeout: 300_000 }, () => {
   )
 
   it('prints once on a terminal with --once, in color and within 100 columns', { skip: !HAS_TERMINALS }, async (t) => {
-    const { ended, shown } = inTerminal(t, await startApi(t), 'status --once')
+    const { ended, shown } = startInTerminal(t, await startApi(t), 'status --once')
     assert.equal((await ended)[0], 0)
     assert.ok(!shown().includes('\u001b[?1049h'))
     assert.ok(shown().includes('\u001b[32m● online'))
@@ -129,7 +135,7 @@ describe('gossip-price status', { timeout: 300_000 }, () => {
 describe('gossip-price why', { timeout: 300_000 }, () => {
   it('explains a statement, selected by id, id prefix or round', async (t) => {
     const { cli } = await startNodeWithCli(t)
-    const { id, round } = pending()
+    const { id, round } = createPendingStatement()
     const { exitCode, stdout, stderr } = await cli(`why ${id}`)
     assert.deepEqual([exitCode, stderr], [0, ''])
     assert.match(
@@ -138,17 +144,20 @@ describe('gossip-price why', { timeout: 300_000 }, () => {
     )
     assert.match(stdout, /\n {2}[^\n]*: one more signature\n$/)
     assert.equal((await cli(`why ${id.slice(0, 9).toUpperCase().replace('X', 'x')}`)).stdout, stdout)
-    assert.ok((await cli('why latest')).stdout.startsWith(`${committed().attestation.id}: committed\n`))
+    assert.ok((await cli('why latest')).stdout.startsWith(`${createCommittedRow().attestation.id}: committed\n`))
     const ofRound = (await cli(`why ${round}`)).stdout
     const [head = '', ...table] = ofRound.split('\n')
     assert.match(head, /^statement +pair +price +round +proposer +signed +state +by +missing$/)
     const lines = table.slice(0, 2).map((line) => line.split(/ {2,}/).slice(1, 7).join(' '))
-    const proposer = committed().attestation.statement.proposer.slice(2, 6)
+    const proposer = createCommittedRow().attestation.statement.proposer.slice(2, 6)
     assert.deepEqual(lines, [
       `ETH-USD 2999.5 ${round} ${proposer} 2 of 3 collecting`,
       `ETH-USD 3021.455 ${round} ${proposer} 3 committed`,
     ])
-    assert.ok(ofRound.includes(`${id}: collecting\n`) && ofRound.includes(`${committed().attestation.id}: committed\n`))
+    assert.ok(
+      ofRound.includes(`${id}: collecting\n`) &&
+        ofRound.includes(`${createCommittedRow().attestation.id}: committed\n`),
+    )
     const objects = (await cli(`why ${round} --json`)).stdout.trimEnd().split('\n')
     const phases = objects.map((line) => (JSON.parse(line) as { readonly phase: string }).phase)
     assert.deepEqual(phases.toSorted(), ['collecting', 'committed'])
@@ -157,7 +166,7 @@ describe('gossip-price why', { timeout: 300_000 }, () => {
   it('finds a pending statement by its id prefix while the database is down', async (t) => {
     const { cli, table } = await startNodeWithCli(t)
     table.isDown = true
-    const { id } = pending()
+    const { id } = createPendingStatement()
     const { exitCode, stdout } = await cli(`why ${id.slice(0, 9)}`)
     assert.equal(exitCode, 0)
     assert.match(stdout, new RegExp(`^${id}: collecting\n`))

@@ -32,7 +32,7 @@ const [FORMER, PRESENT] = [
 ] as const
 const [PRESENT_LIST, FORMER_LIST] = [PRESENT, FORMER].map((signers) => signers.map(({ address }) => address).join())
 
-function dayAt(date: string): DayNumber {
+function parseDayNumber(date: string): DayNumber {
   return (Date.parse(date) / DAY_MS) as DayNumber
 }
 
@@ -54,7 +54,7 @@ async function start(t: TestContext) {
     ['2024-01-01', FORMER],
     ['2025-01-01', PRESENT],
   ] as const) {
-    const [first, second, third] = [0, 1, 2].map((index) => (dayAt(date) + index) as DayNumber) as [
+    const [first, second, third] = [0, 1, 2].map((index) => (parseDayNumber(date) + index) as DayNumber) as [
       DayNumber,
       DayNumber,
       DayNumber,
@@ -84,7 +84,7 @@ async function start(t: TestContext) {
 describe('an auditor with a list of the current signers', () => {
   it('verifies a year-old receipt whose signers have all left', async (t) => {
     const { cli } = await start(t)
-    const [row] = createDayRows(dayAt('2024-01-01'), FORMER)
+    const [row] = createDayRows(parseDayNumber('2024-01-01'), FORMER)
     const receipt = (await cli('prove', row?.attestation.id ?? '', '--html')).stdout.trim()
     assert.equal(receipt, 'eth-usd-2024-01-01T12-00Z.html')
     const valid = await cli('verify', receipt, '--signers', PRESENT_LIST ?? '')
@@ -125,7 +125,7 @@ describe('an auditor with a list of the current signers', () => {
     const proof = / id="closes">([^<]*)</.exec(html)?.[1] ?? ''
     const { days, ...others } = JSON.parse(proof)
     // Another price of the day, with its own signatures.
-    const [noon] = createDayRows(dayAt('2025-01-01'), PRESENT)
+    const [noon] = createDayRows(parseDayNumber('2025-01-01'), PRESENT)
     const { statement, signatures } = noon?.attestation ?? assert.fail()
     const close = { ...days[0].close, round: statement.round, observedAt: statement.observedAt }
     const changed = [{ day: days[0].day, close, signatures: listSignatures(signatures) }, ...days.slice(1)]

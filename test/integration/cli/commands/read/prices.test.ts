@@ -15,7 +15,7 @@ import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 
 const OTHER_PAIRS = ['BTC-USD', 'SOL-USD'] as const
 
-function found(rows: number) {
+function createSuccess(rows: number) {
   return { exitCode: 0, stderr: '', rows }
 }
 
@@ -141,8 +141,8 @@ describe('gossip-price prices', () => {
       })
       return { exitCode, stderr, rows: stdout.split('\n').length - 1 }
     }
-    assert.deepEqual(await runPrices('--from', '2025-01-01', '--to', '2025-01-02'), found(ROWS.length))
-    assert.deepEqual(await runPrices('--to', '2025-01-01T00:00:00.001Z'), found(1))
+    assert.deepEqual(await runPrices('--from', '2025-01-01', '--to', '2025-01-02'), createSuccess(ROWS.length))
+    assert.deepEqual(await runPrices('--to', '2025-01-01T00:00:00.001Z'), createSuccess(1))
     const none = { exitCode: 0, stderr: 'no prices were observed in that time\n', rows: 0 }
     assert.deepEqual(await runPrices('--to', '2025-01-01'), none)
   })

@@ -12,7 +12,7 @@ printf '%s\\n' "$PGUSER:$PGPASSWORD@$PGHOST:$PGPORT/$PGDATABASE" "$PGSSLMODE" "$
 exit 3
 `
 
-async function directoryWithPsql(t: TestContext): Promise<string> {
+async function createDirectoryWithPsql(t: TestContext): Promise<string> {
   const directory = await temporaryDirectory(t)
   await writeFile(join(directory, 'psql'), FAKE_PSQL)
   await chmod(join(directory, 'psql'), 0o755)
@@ -22,11 +22,11 @@ async function directoryWithPsql(t: TestContext): Promise<string> {
 describe('gossip-price psql', () => {
   it('starts psql with its arguments and exit code, and the password only in the environment', async (t) => {
     const { url } = await createTestDatabase(t)
-    const directory = await directoryWithPsql(t)
+    const directory = await createDirectoryWithPsql(t)
     const args = ['-X', '-c', 'SELECT 1; -- ~', '--csv']
     const { username, password, host, pathname } = new URL(url)
     const started = { exitCode: 3, stderr: '', stdout: '' }
-    const printed = (sslmode: string) =>
+    const formatExpectedOutput = (sslmode: string) =>
       [`${username}:${password}@${host}${pathname}`, sslmode, '', ...args, ''].join('\n')
 
     const env = { PATH: directory, PGSERVICE: 'other', PGHOST: 'other.invalid' }
@@ -34,11 +34,11 @@ describe('gossip-price psql', () => {
       directory,
       env: { ...env, GP_DATABASEURL: `${url}?sslmode=no-verify&pgbouncer=true` },
     })
-    assert.deepEqual(configured, { ...started, stdout: printed('require') })
+    assert.deepEqual(configured, { ...started, stdout: formatExpectedOutput('require') })
 
     await writeFile(join(directory, 'connection.json'), JSON.stringify({ url }))
     const found = await runProcess(['psql', '--data-dir', '.', ...args], { directory, env })
-    assert.deepEqual(found, { ...started, stdout: printed('') })
+    assert.deepEqual(found, { ...started, stdout: formatExpectedOutput('') })
   })
 
   it('explains how to install psql, or to use that of docker compose', async (t) => {

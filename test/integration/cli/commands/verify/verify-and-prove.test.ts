@@ -11,7 +11,7 @@ import { getRoundAt } from '../../../../../src/protocol/statement.ts'
 import type { SignedVersion } from '../../../../../src/protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../../../../src/protocol/members/version-json.ts'
 import { createPriceProof } from '../../../../../src/addons/receipts/create-price-proof.ts'
-import { FALSE_ROW_CASES, rowsToFalsify, dropConstraints } from '../../../../helpers/db/verify/invalid-rows.ts'
+import { FALSE_ROW_CASES, createRowsToFalsify, dropConstraints } from '../../../../helpers/db/verify/invalid-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { VERSION, getSampleFile } from '../../../../helpers/addons/receipts/price-files.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
@@ -42,7 +42,7 @@ async function cliOn(t: TestContext, database: TestDatabase) {
   return { directory, cli: (...args: string[]) => runCli(args, { directory, env }) }
 }
 
-async function databaseWith(t: TestContext, rows = rowsToFalsify()) {
+async function createDatabaseWith(t: TestContext, rows = createRowsToFalsify()) {
   const database = await createTestDatabase(t)
   await openPriceTable(database).write(rows)
   return { database, ...(await cliOn(t, database)) }
@@ -50,7 +50,7 @@ async function databaseWith(t: TestContext, rows = rowsToFalsify()) {
 
 describe('gossip-price verify', () => {
   it('exits with 0 and a summary when all rows are valid, and lists what was not checked', async (t) => {
-    const { cli, directory } = await databaseWith(t)
+    const { cli, directory } = await createDatabaseWith(t)
     const { exitCode, stdout, stderr } = await cli('verify')
     assert.deepEqual([exitCode, stderr], [0, ''])
     assert.match(stdout, /^\d+ rows of prices verified .*: all are valid\n/)
@@ -91,7 +91,7 @@ describe('gossip-price verify', () => {
       priceRow({ ...before, proposer: bob.address }, [alice, bob, carol, dave]),
       priceRow({ source: 'kraken', proposer: carol.address }, [alice, bob, carol, dave]),
     ]
-    const { database, cli } = await databaseWith(t, [...valid, priceRow({ network: 'another' })])
+    const { database, cli } = await createDatabaseWith(t, [...valid, priceRow({ network: 'another' })])
     const missing = await cli('verify', '--pin', first.id)
     assert.deepEqual([missing.exitCode, /the pinned version is missing.* --url/.test(missing.stderr)], [2, true])
 
@@ -127,7 +127,7 @@ describe('gossip-price verify', () => {
   })
 
   it('can also read the network versions from a node', async (t) => {
-    const { cli, directory } = await databaseWith(t, [priceRow()])
+    const { cli, directory } = await createDatabaseWith(t, [priceRow()])
     const { server, node } = await startApi(t)
     node.chain = TEST_CHAIN
     const [first] = TEST_CHAIN as [SignedVersion]
@@ -151,7 +151,7 @@ describe('gossip-price verify', () => {
   })
 
   it('reads the network versions from a node of an older release, which has no signed days', async (t) => {
-    const { cli } = await databaseWith(t, [priceRow()])
+    const { cli } = await createDatabaseWith(t, [priceRow()])
     const server = createServer(({ url }, response) => {
       const hasPath = url === '/v1/network/versions'
       response.writeHead(hasPath ? 200 : 400).end(JSON.stringify(hasPath ? TEST_CHAIN.map(toSignedVersionJson) : {}))
@@ -167,8 +167,8 @@ describe('gossip-price verify', () => {
   })
 
   it('exits with 1 and a table of the invalid rows', async (t) => {
-    const rows = rowsToFalsify()
-    const { database, cli } = await databaseWith(t, rows)
+    const rows = createRowsToFalsify()
+    const { database, cli } = await createDatabaseWith(t, rows)
     await dropConstraints(database)
     for (const [index, { sql }] of FALSE_ROW_CASES.entries()) {
       await database.query(`UPDATE prices SET ${sql} WHERE id = $1`, [rows[index]?.attestation.id])
@@ -207,7 +207,7 @@ describe('gossip-price verify', () => {
   })
 
   it('verifies rows of a time range, and reports an empty range', async (t) => {
-    const { cli } = await databaseWith(t)
+    const { cli } = await createDatabaseWith(t)
     const { stdout } = await cli('verify', '--from', '2025-01-01T00:20:00Z', '--to', '2025-01-01T00:40:00Z', '--json')
     const { rows, from, to } = JSON.parse(stdout)
     assert.deepEqual([rows.prices, from, to], [1, '2025-01-01T00:20:00.000Z', '2025-01-01T00:40:00.000Z'])
@@ -217,7 +217,7 @@ describe('gossip-price verify', () => {
   })
 
   it('reports that it cannot read signed days with the role or tables of an older release', async (t) => {
-    const { database, directory, cli } = await databaseWith(t)
+    const { database, directory, cli } = await createDatabaseWith(t)
     const { role, url } = await database.createRole()
     await database.query(`GRANT SELECT ON prices, equivocations, networks TO ${role}`)
     const withRole = await runCli(['verify'], { directory, env: { GP_DATABASEURL: url } })
@@ -246,7 +246,7 @@ interface Proof {
 describe('gossip-price verify FILE', () => {
   it('verifies proofs and receipts without a database, and compares their signers with a list', async (t) => {
     const row = priceRow()
-    const { cli, directory } = await databaseWith(t, [row])
+    const { cli, directory } = await createDatabaseWith(t, [row])
     const { stdout: proof } = await cli('prove', 'latest')
     const receipt = (await cli('prove', 'latest', '--html')).stdout.trim()
     assert.equal(receipt, 'eth-usd-2025-01-01T00-00Z.html')
@@ -366,7 +366,7 @@ describe('gossip-price verify FILE', () => {
   })
 
   it('reads the network versions from the file, without a node or database', async (t) => {
-    const { cli, directory, database } = await databaseWith(t, [priceRow()])
+    const { cli, directory, database } = await createDatabaseWith(t, [priceRow()])
     await openPriceTable(database).saveVersions(TEST_CHAIN)
     const receipt = (await cli('prove', 'latest', '--html')).stdout.trim()
     const verify = (pin: string) => runCli(['verify', receipt, '--pin', pin], { directory })
@@ -379,7 +379,7 @@ describe('gossip-price verify FILE', () => {
   })
 
   it('verifies the price at a given time, and lists of prices', async (t) => {
-    const { cli, directory, database } = await databaseWith(t, [
+    const { cli, directory, database } = await createDatabaseWith(t, [
       priceRow(),
       priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS }),
     ])
@@ -461,7 +461,7 @@ describe('gossip-price verify FILE', () => {
 describe('gossip-price prove', () => {
   it('writes a separate receipt for each price of the same minute', async (t) => {
     const [row, other] = [priceRow(), priceRow({ proposer: bob.address })]
-    const { cli, directory } = await databaseWith(t, [row, other])
+    const { cli, directory } = await createDatabaseWith(t, [row, other])
     const name = 'eth-usd-2025-01-01T00-00Z'
     const written: string[] = []
     for (const { attestation } of [row, other, row]) {
@@ -476,7 +476,7 @@ describe('gossip-price prove', () => {
 
   it('prints a proof that can be verified with viem', async (t) => {
     const row = priceRow({ price: price('999999999999999999.999999999999999999') })
-    const { cli } = await databaseWith(t, [row])
+    const { cli } = await createDatabaseWith(t, [row])
     const { id } = row.attestation
     const { exitCode, stdout, stderr } = await cli('prove', `0x${id.slice(2).toUpperCase()}`)
     assert.deepEqual([exitCode, stderr], [0, ''])
@@ -493,7 +493,7 @@ describe('gossip-price prove', () => {
 
   it('accepts an id prefix, and accepts latest if there is only one network and pair', async (t) => {
     const [row, next] = [priceRow(), priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS })]
-    const { database, cli } = await databaseWith(t, [row, next])
+    const { database, cli } = await createDatabaseWith(t, [row, next])
     const proveAndGetId = async (...args: string[]) => {
       const { exitCode, stdout, stderr } = await cli('prove', ...args)
       assert.deepEqual([exitCode, stderr], [0, ''], args.join(' '))
@@ -514,7 +514,7 @@ describe('gossip-price prove', () => {
 
   it('also proves rows of the equivocations table', async (t) => {
     const [row, other] = [priceRow(), priceRow({ price: price('77') })]
-    const { cli } = await databaseWith(t, [row, other])
+    const { cli } = await createDatabaseWith(t, [row, other])
     const proofs = await Promise.all([row, other].map(({ attestation }) => cli('prove', attestation.id)))
     const tables = proofs.map(({ stdout }) => (JSON.parse(stdout) as { table: string }).table)
     assert.deepEqual(tables.toSorted(), ['equivocations', 'prices'])
@@ -522,7 +522,7 @@ describe('gossip-price prove', () => {
 
   it('fails for an invalid row', async (t) => {
     const row = priceRow()
-    const { database, cli } = await databaseWith(t, [row])
+    const { database, cli } = await createDatabaseWith(t, [row])
     await dropConstraints(database)
     await database.query('UPDATE prices SET price = price + 1')
     const { exitCode, stdout, stderr } = await cli('prove', row.attestation.id)
@@ -531,7 +531,7 @@ describe('gossip-price prove', () => {
   })
 
   it('reports that the row does not exist', async (t) => {
-    const { cli } = await databaseWith(t, [priceRow()])
+    const { cli } = await createDatabaseWith(t, [priceRow()])
     const { exitCode, stdout, stderr } = await cli('prove', `0x${'0'.repeat(64)}`)
     assert.deepEqual([exitCode, stdout], [1, ''])
     assert.match(stderr, /^gossip-price: no row .* 0x0{64}: gossip-price prices --json [^\n]+\n$/)

@@ -66,7 +66,7 @@ describe('the Uniswap v3 pool', () => {
     await chain.swap(START + 1_000 * SECOND, USUAL_TICK)
     await chain.mine(START + 3 * ROUND + 36 * SECOND)
     const starts = [3 * ROUND, 2 * ROUND, ROUND, 60_000, 0, -60_000].map((ms) => START + ms)
-    const expected = starts.map((startMs) => chain.priceAt(startMs))
+    const expected = starts.map((startMs) => chain.getPriceAt(startMs))
     assert.deepEqual(await read(provider, starts), expected)
     assert.ok(expected.some((price) => price > 10n ** 30n) && expected.some((price) => price < 10n ** 30n))
     assert.deepEqual(provider.requests, ['eth_chainId', 'eth_getBlockByNumber', 'eth_call'])
@@ -83,7 +83,7 @@ describe('the Uniswap v3 pool', () => {
       await chain.swap(START + step * 150_000 - 500_000, USUAL_TICK + (step % 5) * 31 + 1)
     const starts = [3, 2, 1, 0].map((rounds) => START + rounds * ROUND - 60_000)
     const before = [START - ROUND, Date.UTC(2021, 0, 1)]
-    const expected = [...starts.map((startMs) => chain.priceAt(startMs)), undefined, undefined]
+    const expected = [...starts.map((startMs) => chain.getPriceAt(startMs)), undefined, undefined]
     assert.deepEqual(await read(provider, [...starts, ...before]), expected)
 
     provider.states = 2
@@ -97,7 +97,7 @@ describe('the Uniswap v3 pool', () => {
     const firstMs = Math.ceil(UNISWAP.createdMs / ROUND) * ROUND
     await chain.mine(firstMs + ROUND)
     const starts = [firstMs, firstMs - ROUND, firstMs - 100 * ROUND]
-    assert.deepEqual(await read(provider, starts), [chain.priceAt(firstMs), undefined, undefined])
+    assert.deepEqual(await read(provider, starts), [chain.getPriceAt(firstMs), undefined, undefined])
   })
 
   for (const withoutState of ['empty', 'later-state', 'newest-block'] as const) {
@@ -115,7 +115,7 @@ describe('the Uniswap v3 pool', () => {
     provider.states = 2
     const reader = createPoolReader(provider)
     const batches = reader.computePrices([START + DAY_MS, START], await reader.getNewestBlock())
-    assert.equal((await batches.next()).value?.[0]?.price, chain.priceAt(START + DAY_MS))
+    assert.equal((await batches.next()).value?.[0]?.price, chain.getPriceAt(START + DAY_MS))
     await assert.rejects(batches.next(), /returned a later state.*not an archive node/)
   })
 
@@ -176,11 +176,11 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
     )
     await clock.settle()
   }
-  const near = async (observedAtMs: number): Promise<bigint | string> => {
+  const getNearest = async (observedAtMs: number): Promise<bigint | string> => {
     const own = await prices.getNearest('ETH-USDC', { observedAtMs, withinMs: 60_000, untilMs: observedAtMs + 60_000 })
     return 'price' in own ? own.price : own.reason
   }
-  return { chain, provider, clock, logger, source, observer, observed, failures, waitForResponseAt, near }
+  return { chain, provider, clock, logger, source, observer, observed, failures, waitForResponseAt, getNearest }
 }
 
 describe('a node with the source uniswap-v3', () => {
@@ -198,12 +198,14 @@ describe('a node with the source uniswap-v3', () => {
     )
     await chain.swap(START + 59 * SECOND, USUAL_TICK)
     await waitForResponseAt(START + 54 * SECOND)
-    assert.deepEqual(observed, [{ pair: 'ETH-USDC', price: chain.priceAt(START), observedAtMs: START + 54 * SECOND }])
+    assert.deepEqual(observed, [
+      { pair: 'ETH-USDC', price: chain.getPriceAt(START), observedAtMs: START + 54 * SECOND },
+    ])
 
     provider.requests.length = 0
     await chain.mine(START + ROUND + 47 * SECOND)
     await waitForResponseAt(START + ROUND + 51 * SECOND)
-    assert.equal(observed[1]?.price, chain.priceAt(START + ROUND))
+    assert.equal(observed[1]?.price, chain.getPriceAt(START + ROUND))
     assert.deepEqual(provider.requests, ['eth_getBlockByNumber', 'eth_call'])
     assert.deepEqual([failures, logger.at('warn'), logger.at('info')], [[], [], []])
   })
@@ -214,7 +216,7 @@ describe('a node with the source uniswap-v3', () => {
     await clock.advance(51 * SECOND)
     const { signal } = new AbortController()
     const { observations } = await source.fetch(['ETH-USDC'], signal)
-    assert.equal(observations[0]?.price, chain.priceAt(START))
+    assert.equal(observations[0]?.price, chain.getPriceAt(START))
     assert.deepEqual(getEventListeners(signal, 'abort'), [])
   })
 
@@ -224,7 +226,7 @@ describe('a node with the source uniswap-v3', () => {
     const revert = await chain.branch()
     await chain.swap(START + ROUND - 13 * SECOND, USUAL_TICK + 5_000)
     await chain.mine(START + ROUND + 47 * SECOND)
-    const replaced = chain.priceAt(START + ROUND)
+    const replaced = chain.getPriceAt(START + ROUND)
     provider.before = async (method) => {
       if (method !== 'eth_call') return
       provider.before = () => undefined
@@ -238,7 +240,7 @@ describe('a node with the source uniswap-v3', () => {
     assert.match(failures.join(), /header for hash not found/)
     assert.deepEqual(
       observed.map(({ price }) => price),
-      [chain.priceAt(START + ROUND)],
+      [chain.getPriceAt(START + ROUND)],
     )
     assert.notEqual(observed[0]?.price, replaced)
   })
@@ -255,31 +257,31 @@ describe('a node with the source uniswap-v3', () => {
     assert.equal(observed.length, 0)
     provider.lag = 0
     await waitForResponseAt(clock.now().wallMs + (clock.nextInMs ?? 0))
-    assert.equal(observed[0]?.price, chain.priceAt(START))
+    assert.equal(observed[0]?.price, chain.getPriceAt(START))
   })
 
   it('compares proposals that arrive just before and after the end of a round with the price of their own round', async (t) => {
-    const { chain, provider, clock, near } = await startObserver(t)
+    const { chain, provider, clock, getNearest } = await startObserver(t)
     await chain.mine(START + 47 * SECOND)
     await clock.advance(SECOND)
-    assert.notEqual(chain.priceAt(START), chain.priceAt(START - ROUND))
-    assert.equal(await near(START), chain.priceAt(START))
-    assert.equal(await near(START - 1), chain.priceAt(START - ROUND))
+    assert.notEqual(chain.getPriceAt(START), chain.getPriceAt(START - ROUND))
+    assert.equal(await getNearest(START), chain.getPriceAt(START))
+    assert.equal(await getNearest(START - 1), chain.getPriceAt(START - ROUND))
     // It is kept for all of its round.
     provider.quota = 0
     await clock.advance(ROUND)
-    assert.equal(await near(START + ROUND - 1), chain.priceAt(START))
+    assert.equal(await getNearest(START + ROUND - 1), chain.getPriceAt(START))
   })
 
   it('uses GP_PRICEURL when GP_RPC is not set, but only for the current round', async (t) => {
     const server = await startCoinbaseMock()
     defer(t, () => server.close())
     server.setPrice('ETH-USDC', '3000')
-    const { near, waitForResponseAt, clock } = await startObserver(t, { priceUrl: new URL(server.url) })
-    const own = near(START)
+    const { getNearest, waitForResponseAt, clock } = await startObserver(t, { priceUrl: new URL(server.url) })
+    const own = getNearest(START)
     await waitForResponseAt(START)
     assert.equal(await own, 3_000n * 10n ** 18n)
-    const earlier = near(START - 59_999)
+    const earlier = getNearest(START - 59_999)
     await waitForResponseAt(START)
     await clock.advance(1)
     assert.match(String(await earlier), /only get the price of the current round/)

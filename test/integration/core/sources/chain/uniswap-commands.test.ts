@@ -25,7 +25,7 @@ async function prepare(t: TestContext, hours: readonly number[] = [], wrong: rea
   const provider = await Provider.start(t, chain)
   const directory = await temporaryDirectory(t)
   const rows = hours.map((hour) => {
-    const price = (chain.priceAt(START + hour * HOUR) + BigInt(wrong.includes(hour))) as Price
+    const price = (chain.getPriceAt(START + hour * HOUR) + BigInt(wrong.includes(hour))) as Price
     return priceRow({ source: 'uniswap-v3', pair: 'ETH-USDC', price, observedAt: START + hour * HOUR + 51_000 })
   })
   const database = hours.length === 0 ? undefined : await createTestDatabase(t)
@@ -36,9 +36,9 @@ async function prepare(t: TestContext, hours: readonly number[] = [], wrong: rea
     assert.doesNotMatch(result.stdout + result.stderr, new RegExp(KEY))
     return result
   }
-  const priceAt = (hour: number, rounds = 0): string =>
-    formatPrice(chain.priceAt(START + hour * HOUR + rounds * INTERVAL_MS))
-  return { chain, provider, database, directory, rows, run, priceAt }
+  const getPriceAt = (hour: number, rounds = 0): string =>
+    formatPrice(chain.getPriceAt(START + hour * HOUR + rounds * INTERVAL_MS))
+  return { chain, provider, database, directory, rows, run, getPriceAt }
 }
 
 function parseJsonFields({ stdout }: CliResult, ...names: readonly string[]): readonly (readonly unknown[])[] {
@@ -51,7 +51,7 @@ function parseJsonFields({ stdout }: CliResult, ...names: readonly string[]): re
 
 describe('gossip-price verify --rpc', () => {
   it('recomputes each row, and prints both prices where they differ', async (t) => {
-    const { run, rows, priceAt } = await prepare(t, [72, 24], [24])
+    const { run, rows, getPriceAt } = await prepare(t, [72, 24], [24])
     const right = await run('verify', '--from', '2025-03-03')
     assert.equal(right.exitCode, 0, right.stderr)
     assert.match(right.stdout, /all are valid\n1 row recomputed from the chain\n/)
@@ -59,7 +59,7 @@ describe('gossip-price verify --rpc', () => {
     const { id, statement } = rows[1]?.attestation ?? assert.fail()
     const { exitCode, stdout } = await run('verify')
     assert.equal(exitCode, 1)
-    assert.match(stdout, new RegExp(`${id} .* has ${formatPrice(statement.price)} .* the chain has ${priceAt(24)} `))
+    assert.match(stdout, new RegExp(`${id} .* has ${formatPrice(statement.price)} .* the chain has ${getPriceAt(24)} `))
     assert.match(stdout, /: 1 finding above\n2 rows recomputed/)
   })
 
@@ -77,11 +77,11 @@ describe('gossip-price verify --rpc', () => {
 
 describe('gossip-price prices --rpc', () => {
   it('computes and marks the times, rounds and days that the network is missing', async (t) => {
-    const { rows, run, priceAt, directory } = await prepare(t, [48])
+    const { rows, run, getPriceAt, directory } = await prepare(t, [48])
     const moments = await run('prices', '--json', '--at', '2025-03-01T04:09:59Z', '2025-03-03T00:05:00Z')
     assert.deepEqual(parseJsonFields(moments, 'price', 'origin', 'id'), [
-      [priceAt(4), COMPUTED, undefined],
-      [priceAt(48), 'network', rows[0]?.attestation.id],
+      [getPriceAt(4), COMPUTED, undefined],
+      [getPriceAt(48), 'network', rows[0]?.attestation.id],
     ])
     assert.deepEqual(
       parseJsonFields(moments, 'block').map(([block]) => typeof block),
@@ -92,15 +92,15 @@ describe('gossip-price prices --rpc', () => {
 
     const rounds = await run('prices', '--json', '--from', '2025-03-02T23:50:00Z', '--to', '2025-03-03T00:20:00Z')
     assert.deepEqual(parseJsonFields(rounds, 'price', 'origin'), [
-      [priceAt(48, 1), COMPUTED],
-      [priceAt(48), 'network'],
-      [priceAt(48, -1), COMPUTED],
+      [getPriceAt(48, 1), COMPUTED],
+      [getPriceAt(48), 'network'],
+      [getPriceAt(48, -1), COMPUTED],
     ])
     const days = ['prices', '--daily', '--from', '2025-03-01', '--to', '2025-03-04', '--timezone', 'Asia/Dubai']
     assert.deepEqual(parseJsonFields(await run(...days, '--json'), 'day', 'close', 'origin', 'signed'), [
-      ['2025-03-03', priceAt(48), 'network', false],
-      ['2025-03-02', priceAt(44, -1), COMPUTED, false],
-      ['2025-03-01', priceAt(20, -1), COMPUTED, false],
+      ['2025-03-03', getPriceAt(48), 'network', false],
+      ['2025-03-02', getPriceAt(44, -1), COMPUTED, false],
+      ['2025-03-01', getPriceAt(20, -1), COMPUTED, false],
     ])
     assert.match(
       (await run(...days, '--csv')).stdout,
@@ -111,11 +111,11 @@ describe('gossip-price prices --rpc', () => {
   })
 
   it('needs no node, and reports a pair or time that is not available on the chain', async (t) => {
-    const { run, priceAt, provider, directory } = await prepare(t)
+    const { run, getPriceAt, provider, directory } = await prepare(t)
     await writeFile(join(directory, 'url.txt'), `${provider.url}\r\n`)
     const found = await run('prices', '--json', '--at', '2025-03-02T00:01Z', '2020-01-01T00:01Z', '--rpc', '@url.txt')
     assert.deepEqual(parseJsonFields(found, 'price', 'origin'), [
-      [priceAt(24), COMPUTED],
+      [getPriceAt(24), COMPUTED],
       [null, null],
     ])
     assert.match(found.stderr, /none is signed\n.*\n.*no price for 1 round, at 2020-01-01/)
@@ -126,7 +126,7 @@ describe('gossip-price prices --rpc', () => {
   })
 
   it('resumes from where an endpoint stopped responding', async (t) => {
-    const { run, priceAt, provider, directory } = await prepare(t)
+    const { run, getPriceAt, provider, directory } = await prepare(t)
     const command = ['prices', '--json', '--at', '2025-03-04T00:01Z', '2025-03-02T00:01Z']
     provider.quota = 3
     const stopped = await run(...command)
@@ -137,7 +137,7 @@ describe('gossip-price prices --rpc', () => {
     )
     provider.quota = Infinity
     provider.requests.length = 0
-    assert.deepEqual(parseJsonFields(await run(...command), 'price').flat(), [priceAt(72), priceAt(24)])
+    assert.deepEqual(parseJsonFields(await run(...command), 'price').flat(), [getPriceAt(72), getPriceAt(24)])
     // One call computes the remaining price, and two check that the server has the state of its block.
     assert.equal(provider.requests.filter((method) => method === 'eth_call').length, 3)
     assert.deepEqual(await readdir(join(directory, '.cache/gossip-price')), [])
@@ -166,10 +166,10 @@ describe('commands with a misbehaving RPC endpoint', () => {
   }
 
   it("retry when a server behind a load balancer doesn't have the block yet", async (t) => {
-    const { run, provider, priceAt } = await prepare(t)
+    const { run, provider, getPriceAt } = await prepare(t)
     const errors = [{ code: -32_000, message: 'header for hash not found' }]
     provider.errorFor = (method) => (method === 'eth_call' ? errors.pop() : undefined)
-    assert.deepEqual(parseJsonFields(await run(...PRICES), 'price'), [[priceAt(4)]])
+    assert.deepEqual(parseJsonFields(await run(...PRICES), 'price'), [[getPriceAt(4)]])
     assert.deepEqual(errors, [])
   })
 
@@ -210,7 +210,7 @@ describe('the round of a computed price', () => {
 
     const rows = [-2, -1, 0].map((round) => {
       const startMs = START + 24 * HOUR + round * INTERVAL_MS
-      const price = chain.priceAt(startMs)
+      const price = chain.getPriceAt(startMs)
       return priceRow({ source: 'uniswap-v3', pair: 'ETH-USDC', price, observedAt: startMs + 51_200 })
     })
     await openPriceTable(database ?? assert.fail()).write(rows)
@@ -225,7 +225,7 @@ describe('the round of a computed price', () => {
   it('has the length given by --interval, or an assumed length that is printed', async (t) => {
     const { run, chain, directory } = await prepare(t)
     await writeFile(join(directory, 'a.csv'), 'time,ETH\n2025-03-01T23:53:00Z,1\n')
-    const expected = formatPrice(chain.priceAt(Date.parse('2025-03-01T23:52:00Z')))
+    const expected = formatPrice(chain.getPriceAt(Date.parse('2025-03-01T23:52:00Z')))
     const prices = ['prices', '--json', '--at', '2025-03-01T23:53:00Z']
     const chosen = await run(...prices, '--interval', '60')
     assert.deepEqual(parseJsonFields(chosen, 'price'), [[expected]])
@@ -252,13 +252,13 @@ describe('the round of a computed price', () => {
 
 describe('gossip-price value --rpc', () => {
   it('values payments without a node, marks the prices, and writes no proof', async (t) => {
-    const { run, priceAt, directory, chain } = await prepare(t)
+    const { run, getPriceAt, directory, chain } = await prepare(t)
     await writeFile(join(directory, 'a.csv'), 'time,ETH\n2025-03-02T04:05:00Z,2\n')
     const { exitCode, stdout, stderr } = await run('value', 'a.csv')
     assert.equal(exitCode, 0, stderr)
     assert.match(stdout, /^0 prices are proven, 1 computed, not signed$/m)
     const valued = await readFile(join(directory, 'a-valued.csv'), 'utf8')
-    assert.match(valued, new RegExp(`,${priceAt(28)},[\\d.]+,2025-03-02 04:00:52,"${COMPUTED}: block \\d+"`))
+    assert.match(valued, new RegExp(`,${getPriceAt(28)},[\\d.]+,2025-03-02 04:00:52,"${COMPUTED}: block \\d+"`))
     assert.deepEqual(
       (await readdir(directory)).filter((name) => name.includes('proof')),
       [],
@@ -267,7 +267,7 @@ describe('gossip-price value --rpc', () => {
     await writeFile(join(directory, 'b.csv'), 'date,ETH\n2025-03-02,1\n')
     assert.match((await run('value', 'b.csv', '--rule', 'mean', '--timezone', 'UTC')).stdout, /1 computed/)
     const mean = computeMeanPrice(
-      Array.from({ length: 144 }, (_, round) => chain.priceAt(START + 24 * HOUR + round * INTERVAL_MS)),
+      Array.from({ length: 144 }, (_, round) => chain.getPriceAt(START + 24 * HOUR + round * INTERVAL_MS)),
     )
     assert.ok((await readFile(join(directory, 'b-valued.csv'), 'utf8')).includes(`,${formatPrice(mean as Price)},`))
   })

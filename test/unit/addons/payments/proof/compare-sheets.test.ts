@@ -9,7 +9,7 @@ import { readPaymentFiles } from '../../../../../src/addons/payments/read-files.
 import { valuePayments } from '../../../../../src/addons/payments/valuation/value-payments.ts'
 import type { PriceList } from '../../../../../src/protocol/proofs/price-list.ts'
 import { verifyMomentsProof } from '../../../../../src/protocol/proofs/verify-moments.ts'
-import { archiveFiles, sampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
 import { simulateNodes } from '../../../../helpers/client/simulated-nodes.ts'
 import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
 
@@ -17,7 +17,7 @@ const DAY_MS = 86_400_000
 /** 2025-03-29. */
 const FIRST = 20_176
 const NOW = (FIRST + 12) * DAY_MS
-const files = archiveFiles(sampleDays({ first: FIRST, count: 12 }))
+const files = createArchiveFiles(createSampleDays({ first: FIRST, count: 12 }))
 const client = {
   nodes: ['http://node'],
   signers: [alice, bob, carol].map(({ address }) => address),
@@ -34,7 +34,7 @@ interface Valued {
   readonly list: PriceList
 }
 
-async function value(t: TestContext, table = TABLE, rates?: string): Promise<Valued> {
+async function runValuation(t: TestContext, table = TABLE, rates?: string): Promise<Valued> {
   const run = simulateNodes(t, { node: { files } }, NOW)
   const read = await readPaymentFiles([{ name: 'a.csv', bytes: Buffer.from(table) }], { base: 'ETH', nowMs: NOW })
   const official =
@@ -57,7 +57,7 @@ async function listProblems(bytes: string | Uint8Array, list: PriceList): Promis
 
 describe('comparing a table with its proof', () => {
   it('succeeds after the rows are reordered, and after a spreadsheet has saved the table', async (t) => {
-    const { text, list } = await value(t)
+    const { text, list } = await runValuation(t)
     const [heading = '', ...lines] = text.trimEnd().split('\n')
     assert.deepEqual(await listProblems([heading, ...lines.toReversed()].join('\n'), list), [])
     // Excel leaves out seconds, and writes numbers and dates in the way of its language.
@@ -77,7 +77,7 @@ describe('comparing a table with its proof', () => {
   })
 
   it('reports changed, removed and added rows', async (t) => {
-    const { text, list } = await value(t)
+    const { text, list } = await runValuation(t)
     const [heading = '', first = '', second = '', third = ''] = text.trimEnd().split('\n')
     const [, right = ''] = /,(29\d\d\.\d\d),/.exec(first) ?? []
     const changed = first.replace(right, String(Number(right) + 12))
@@ -95,16 +95,16 @@ describe('comparing a table with its proof', () => {
   })
 
   it('fails for the proof of another month', async (t) => {
-    const { list } = await value(t)
+    const { list } = await runValuation(t)
     t.mock.reset()
     t.mock.timers.reset()
-    const { text } = await value(t)
+    const { text } = await runValuation(t)
     const { isRight, sentence } = await compareSheets([{ name: 'a.csv', bytes: Buffer.from(text) }], list)
     assert.deepEqual([isRight, /another proof/.test(sentence)], [false, true])
   })
 
   it('reveals no amounts or names to someone who has only the proof', async (t) => {
-    const { list } = await value(t)
+    const { list } = await runValuation(t)
     const plain = Buffer.from(list.payments ?? assert.fail(), 'base64').toString('latin1')
     assert.doesNotMatch(plain, /1000|50\.5|Ada|rows/)
   })
@@ -118,7 +118,7 @@ describe('rows without a value', () => {
 `
 
   it('are bound to the proof, along with the mapping', async (t) => {
-    const { text, list } = await value(t, table)
+    const { text, list } = await runValuation(t, table)
     const [header = '', paid = '', failed = '', other = ''] = text.trimEnd().split('\n')
     const compare = async (...rows: readonly string[]) =>
       (await listProblems([header, ...rows].join('\n'), list)).join('\n')
@@ -150,7 +150,7 @@ describe('rows without a value', () => {
   })
 
   it('are hidden from readers of the proof, and cannot be removed from it', async (t) => {
-    const { text, list } = await value(t, table)
+    const { text, list } = await runValuation(t, table)
     assert.doesNotMatch(atob(list.ledger ?? assert.fail()), /7\.25|USDC|failed|Status/)
     for (const ledger of [undefined, list.payments])
       assert.match((await listProblems(text, { ...list, ledger })).join(), /^missing/)
@@ -159,24 +159,26 @@ describe('rows without a value', () => {
 
 describe('values that a table already contains', () => {
   it("may differ from the network's by a few percent", async (t) => {
-    assert.match((await value(t, withValues('29.06', '29.90', '28.50'))).text, /,29\.06,2025-04-01/)
+    assert.match((await runValuation(t, withValues('29.06', '29.90', '28.50'))).text, /,29\.06,2025-04-01/)
   })
 
   it('cause a question if a single row differs by more', async (t) => {
-    await assert.rejects(value(t, withValues('29.06', '40.00', '29.06')), {
+    await assert.rejects(runValuation(t, withValues('29.06', '40.00', '29.06')), {
       name: 'QuestionError',
       message: /in row 3/,
     })
   })
 
   it('reveal that the amounts are in another unit', async (t) => {
-    await assert.rejects(value(t, withValues('10.01', '10.02').replaceAll(',10,', ',100,')), { message: /--unit/ })
+    await assert.rejects(runValuation(t, withValues('10.01', '10.02').replaceAll(',10,', ',100,')), {
+      message: /--unit/,
+    })
   })
 })
 
 describe('values in another currency', () => {
   it('use the most recent official rate, and state which one', async (t) => {
-    const { text, list } = await value(t, TABLE, RATES)
+    const { text, list } = await runValuation(t, TABLE, RATES)
     const [heading = '', ...lines] = text.trimEnd().split('\n')
     assert.match(heading, /,Value \(EUR\),USD per EUR,Rate date,Rate source$/)
     assert.deepEqual(
@@ -206,7 +208,7 @@ describe('values in another currency', () => {
   })
 
   it("are missing for days after the file's last rate", async (t) => {
-    const { text } = await value(t, TABLE, RATES.replace(/2025-04-0[47].*\n/g, ''))
+    const { text } = await runValuation(t, TABLE, RATES.replace(/2025-04-0[47].*\n/g, ''))
     assert.match(text, /rates\.csv has no rate for 2025-04-05/)
   })
 })

@@ -12,7 +12,7 @@ import { toSignedVersionJson } from '../../../../../src/protocol/members/version
 import { evaluatePriceList } from '../../../../../src/protocol/proofs/price-list.ts'
 import { verifyMomentsProof } from '../../../../../src/protocol/proofs/verify-moments.ts'
 import { createSignerSet } from '../../../../../src/protocol/signer-set.ts'
-import { archiveFiles, sampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
+import { createArchiveFiles, createSampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
 import { simulateNodes } from '../../../../helpers/client/simulated-nodes.ts'
 import {
   INTERVAL_MS,
@@ -34,13 +34,13 @@ const COUNT = 12
 const END = (FIRST + COUNT) * DAY_MS
 const NOW = END + 4.5 * INTERVAL_MS
 const SIGNERS = [alice, bob, carol]
-const files = archiveFiles(sampleDays({ first: FIRST, count: COUNT, proposers: SIGNERS }))
+const files = createArchiveFiles(createSampleDays({ first: FIRST, count: COUNT, proposers: SIGNERS }))
 /** Of today, whose day is not signed. */
 const rows = [4, 3, 2, 1, 0].map((round) =>
   attest(statement({ observedAt: END + round * INTERVAL_MS, price: price('7') }), ...SIGNERS),
 )
 
-async function value(
+async function runValuation(
   t: TestContext,
   lines: readonly string[],
   {
@@ -66,7 +66,7 @@ function getAddedCells({ added }: ValuedPayments, row: number): readonly string[
 }
 
 /** The price of a round in the archive, in units of 10^-6. */
-const priceAt = (time: string): string => (Math.floor(Date.parse(time) / INTERVAL_MS) / 1e6).toFixed(6)
+const getPriceAt = (time: string): string => (Math.floor(Date.parse(time) / INTERVAL_MS) / 1e6).toFixed(6)
 
 const trust = (...signers: readonly TestSigner[]) => {
   const set = createSignerSet(signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })))
@@ -82,7 +82,7 @@ describe('valuing payments', () => {
         return new Map(starts.map((startMs) => [startMs, { startMs, price: price('9'), block: 77 }]))
       }
       const chain = { chooseIntervalMs: (networkIntervalMs = 1) => networkIntervalMs, compute }
-      const valued = await value(t, ['2024-06-01 10:05,2', '2025-04-01 10:05,1'], {
+      const valued = await runValuation(t, ['2024-06-01 10:05,2', '2025-04-01 10:05,1'], {
         chain,
         ...(archive && { archive }),
       })
@@ -99,10 +99,14 @@ describe('valuing payments', () => {
   }
 
   it('uses the last price before each payment, rounds each row, and sums the rounded values', async (t) => {
-    const valued = await value(t, ['2025-04-01 10:05,1000', '2025-04-02 10:00:00.001,-1.5', '2025-04-02 10:00,1.5'])
+    const valued = await runValuation(t, [
+      '2025-04-01 10:05,1000',
+      '2025-04-02 10:00:00.001,-1.5',
+      '2025-04-02 10:00,1.5',
+    ])
     // The price of the round at 10:00 is of one millisecond later.
     assert.deepEqual(getAddedCells(valued, 1).slice(0, 3), [
-      `${priceAt('2025-04-01T10:00Z')}000000000001`,
+      `${getPriceAt('2025-04-01T10:00Z')}000000000001`,
       '2905.84',
       '2025-04-01 10:00:00',
     ])
@@ -114,7 +118,7 @@ describe('valuing payments', () => {
   })
 
   it('requests prices for whole days', async (t) => {
-    await value(t, ['2025-04-01 10:05,1', '2025-04-04 23:59,1'])
+    await runValuation(t, ['2025-04-01 10:05,1', '2025-04-04 23:59,1'])
     const { mock } = globalThis.fetch as unknown as { mock: { calls: { arguments: [string] }[] } }
     const texts = mock.calls.map((call) => decodeURIComponent(call.arguments[0]))
     assert.ok(texts.length > 3)
@@ -125,7 +129,7 @@ describe('valuing payments', () => {
   })
 
   it('reports that a payment made today can be proven later', async (t) => {
-    const valued = await value(t, ['2025-04-10 00:15,2', '2025-04-01 10:05,1'])
+    const valued = await runValuation(t, ['2025-04-10 00:15,2', '2025-04-01 10:05,1'])
     assert.deepEqual([valued.count, valued.proven, getAddedCells(valued, 1)[1]], [2, 1, '14.00'])
     const {
       results,
@@ -136,11 +140,11 @@ describe('valuing payments', () => {
   })
 
   it("can use a day's close or mean in a given time zone", async (t) => {
-    const close = await value(t, ['2025-04-02,1000'], { rule: 'close', timeZone: 'Asia/Tokyo', archive: files })
+    const close = await runValuation(t, ['2025-04-02,1000'], { rule: 'close', timeZone: 'Asia/Tokyo', archive: files })
     assert.deepEqual(getAddedCells(close, 1)[2], '2025-04-02 23:50:00')
     t.mock.reset()
     t.mock.timers.reset()
-    const mean = await value(t, ['2025-04-02,1000'], { rule: 'mean', timeZone: 'Asia/Tokyo', archive: files })
+    const mean = await runValuation(t, ['2025-04-02,1000'], { rule: 'mean', timeZone: 'Asia/Tokyo', archive: files })
     const first = Date.parse('2025-04-01T15:00Z') / INTERVAL_MS
     assert.equal(Number(getAddedCells(mean, 1)[0]).toFixed(7), ((first + 71.5) / 1e6).toFixed(7))
     for (const { proof } of [close, mean]) {
@@ -151,7 +155,7 @@ describe('valuing payments', () => {
 
   it('gives the reason when a payment has no price', async (t) => {
     const lines = ['2025-01-01 10:05,1', '2025-04-01 10:05,1', '2025-04-10 00:15,2']
-    const valued = await value(t, lines, { archive: files })
+    const valued = await runValuation(t, lines, { archive: files })
     assert.deepEqual(
       [valued.count, valued.others.map(({ row, kind }) => `${row} ${kind}`)],
       [1, ['1 refused', '3 refused']],
@@ -164,8 +168,8 @@ describe('valuing payments', () => {
 
 describe('payments on a day when the network signed the pair for only part of the day', () => {
   const noon = (FIRST + 5.5) * DAY_MS
-  const changing = archiveFiles(
-    sampleDays({
+  const changing = createArchiveFiles(
+    createSampleDays({
       first: FIRST,
       count: COUNT,
       pairs: ['ETH-EUR', 'ETH-USD'],
@@ -180,7 +184,7 @@ describe('payments on a day when the network signed the pair for only part of th
     ['mean', ['2025-04-02,1', '2025-04-03,1'], 2],
   ] as const) {
     it(`are proven with the help of the other pairs for the rule ${rule}`, async (t) => {
-      const valued = await value(t, lines, { rule, archive: changing })
+      const valued = await runValuation(t, lines, { rule, archive: changing })
       assert.deepEqual([valued.count, valued.proven], [count, count])
       const text = JSON.stringify(valued.proof)
       const { results, problem } = evaluatePriceList(verifyMomentsProof(JSON.parse(text)), trust(...SIGNERS))
@@ -245,7 +249,7 @@ describe('a payment in a round that is not yet part of a signed day', () => {
 
 describe('the proof of payments', () => {
   it('contains only times, prices and ids, and is invalid after any change', async (t) => {
-    const { proof } = await value(t, ['2025-04-02 10:00,1.2345', '2025-04-01 10:05,99'])
+    const { proof } = await runValuation(t, ['2025-04-02 10:00,1.2345', '2025-04-01 10:05,99'])
     const text = JSON.stringify(proof)
     assert.doesNotMatch(text, /1\.2345|"99"|amount/)
     assert.deepEqual(
@@ -271,7 +275,7 @@ describe('the proof of payments', () => {
   })
 
   it('is valid only for those who trust its signers', async (t) => {
-    const { proof } = await value(t, ['2025-04-02 10:00,1'])
+    const { proof } = await runValuation(t, ['2025-04-02 10:00,1'])
     const prices = verifyMomentsProof(proof)
     assert.deepEqual(evaluatePriceList(prices, trust(...SIGNERS)).results, ['proven'])
     const { results, problem } = evaluatePriceList(prices, trust(alice, bob, dave))

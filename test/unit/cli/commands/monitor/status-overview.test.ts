@@ -7,7 +7,13 @@ import type { ApiJson } from '../../../../../src/api/schemas/api-schemas.ts'
 import { type Overview, formatOverview } from '../../../../../src/cli/commands/monitor/status-overview.ts'
 import { getRoundAt } from '../../../../../src/protocol/statement.ts'
 import { getDisplayWidth } from '../../../../../src/cli/output/text-width.ts'
-import { FakeNode, committed, createHealth, pending, seenNode } from '../../../../helpers/api/test-api.ts'
+import {
+  FakeNode,
+  createCommittedRow,
+  createHealth,
+  createPendingStatement,
+  createSeenNode,
+} from '../../../../helpers/api/test-api.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -25,7 +31,7 @@ const LAYOUT = { paint: pc.createColors(false), width: Infinity, nowMs: NOW_MS }
 
 /** The API responses for a node. */
 function createOverview(node: FakeNode): Overview {
-  const prices = [committed(), committed(1)] as const
+  const prices = [createCommittedRow(), createCommittedRow(1)] as const
   const latest = toLatestJson(
     { pair: 'ETH-USD', round: round(7), price: prices[0], isFinal: false, median: '3021.455', prices },
     { proof: false },
@@ -39,28 +45,28 @@ function createOverview(node: FakeNode): Overview {
   }
 }
 
-function text(node: FakeNode, layout: Partial<Parameters<typeof formatOverview>[1]> = {}): string {
+function format(node: FakeNode, layout: Partial<Parameters<typeof formatOverview>[1]> = {}): string {
   return formatOverview(createOverview(node), { ...LAYOUT, ...layout }).join('\n')
 }
 
-const short = (address: string): string => `${address.slice(0, 6)}…${address.slice(-4)}`
+const shortenAddress = (address: string): string => `${address.slice(0, 6)}…${address.slice(-4)}`
 
 /** Alice's node and three others with the given connection type. */
-function reachedBy(connection: 'none' | 'indirect'): readonly ApiJson<'Node'>[] {
+function createNodesReachedBy(connection: 'none' | 'indirect'): readonly ApiJson<'Node'>[] {
   return [alice, bob, carol, dave].map(({ address }) =>
-    seenNode({ signer: address, connection: address === alice.address ? null : connection }),
+    createSeenNode({ signer: address, connection: address === alice.address ? null : connection }),
   )
 }
 
 describe('gossip-price status', () => {
   it('shows the reporting node, the overall state and the latest price', () => {
-    const lines = text(new FakeNode()).split('\n')
+    const lines = format(new FakeNode()).split('\n')
     assert.equal(
       lines[0],
-      `test-network, as the signer ${short(alice.address)} sees it at http://127.0.0.1:8080, ${new Date(NOW_MS).toISOString().slice(11, 19)}Z`,
+      `test-network, as the signer ${shortenAddress(alice.address)} sees it at http://127.0.0.1:8080, ${new Date(NOW_MS).toISOString().slice(11, 19)}Z`,
     )
     assert.equal(lines[2], '● Ready: 1 of 4 signers online; newest price 90 s old, the next one in 9 min.')
-    const late = text(new FakeNode(), { nowMs: NOW_MS + INTERVAL_MS })
+    const late = format(new FakeNode(), { nowMs: NOW_MS + INTERVAL_MS })
     assert.match(late, /, the next one is due\.\n/)
     assert.equal(lines[3], '  ETH-USD 3021.455, signed by 3, median of 2 prices in round 7, observed 90 s ago')
     assert.ok(lines.includes('  1 request to join: see gossip-price members.'))
@@ -68,19 +74,21 @@ describe('gossip-price status', () => {
 
   it('counts a signer as online if it has just signed, although its status is missing or out of date', () => {
     const node = new FakeNode()
-    node.described = { nodes: [seenNode({ signer: alice.address }), seenNode({ signer: bob.address, state: 'gone' })] }
-    const screen = text(node, { nowMs: OBSERVED_AT + 3_000 })
+    node.described = {
+      nodes: [createSeenNode({ signer: alice.address }), createSeenNode({ signer: bob.address, state: 'gone' })],
+    }
+    const screen = format(node, { nowMs: OBSERVED_AT + 3_000 })
     assert.match(screen, /3 of 4 signers online.*\n.*signed by 3/)
     assert.doesNotMatch(screen, /offline/)
-    assert.match(text(node), /1 of 4 signers online/)
+    assert.match(format(node), /1 of 4 signers online/)
   })
 
   it('escapes the names of signers, and keeps the lines aligned', () => {
     const node = new FakeNode()
-    const nodes = [alice, bob, carol, dave].map(({ address }) => seenNode({ signer: address }))
+    const nodes = [alice, bob, carol, dave].map(({ address }) => createSeenNode({ signer: address }))
     node.described = { nodes, names: HOSTILE_NAMES }
     const responses = createOverview(node)
-    const named = (name: string): readonly string[] => {
+    const formatWithName = (name: string): readonly string[] => {
       const names = { ...responses.network.names, [dave.address]: name }
       const lines = formatOverview(
         { ...responses, network: { ...responses.network, names } },
@@ -88,7 +96,7 @@ describe('gossip-price status', () => {
       )
       return lines.filter((line) => line.includes('● online'))
     }
-    const lines = named('a\u202e\u001b[31mb\nc')
+    const lines = formatWithName('a\u202e\u001b[31mb\nc')
     assert.deepEqual(lines.length, 4)
     assert.match(lines.join('\n'), / =HYPERLINK\("http:.*\n.* שלום \{x="1"\}.*\n.* a\\u\{202e\}\\u\{1b\}\[31/s)
     assert.equal(new Set(lines.map((line) => getDisplayWidth(line.slice(0, line.indexOf('●'))))).size, 1)
@@ -97,21 +105,21 @@ describe('gossip-price status', () => {
   it('shows that the reporting node is a bootstrap node', () => {
     const node = new FakeNode()
     node.described = { role: 'bootstrap', self: null }
-    assert.match(text(node), /^test-network, as the bootstrap node sees it at /)
+    assert.match(format(node), /^test-network, as the bootstrap node sees it at /)
   })
 
   it('counts the listed signers that are online', () => {
     const node = new FakeNode()
-    node.described = { nodes: [alice, bob, carol].map(({ address }) => seenNode({ signer: address })) }
-    assert.match(text(node), /● Ready: 3 of 4 signers online/)
-    node.described = { nodes: [alice, bob, carol, dave].map(({ address }) => seenNode({ signer: address })) }
-    assert.match(text(node), /● Ready: 4 of 4 signers online/)
+    node.described = { nodes: [alice, bob, carol].map(({ address }) => createSeenNode({ signer: address })) }
+    assert.match(format(node), /● Ready: 3 of 4 signers online/)
+    node.described = { nodes: [alice, bob, carol, dave].map(({ address }) => createSeenNode({ signer: address })) }
+    assert.match(format(node), /● Ready: 4 of 4 signers online/)
     const { nodes } = node.describe()
-    const observer = seenNode({ signer: testSigner(99).address, listed: false, state: 'behind' })
+    const observer = createSeenNode({ signer: testSigner(99).address, listed: false, state: 'behind' })
     node.described = { nodes: [...nodes, observer] }
-    assert.match(text(node), /● Ready: 4 of 4 signers online/)
+    assert.match(format(node), /● Ready: 4 of 4 signers online/)
     node.described = { nodes: [...nodes.slice(1), observer] }
-    assert.match(text(node), /● Ready: 3 of 4 signers online/)
+    assert.match(format(node), /● Ready: 3 of 4 signers online/)
   })
 
   it('counts a replaced signer only until its last round', () => {
@@ -121,31 +129,31 @@ describe('gossip-price status', () => {
     const others = [alice, bob, carol].map(({ address }) => address)
     node.described = {
       signers: [`${dave.address}@-${now - 1}`, `${replacement}@${now}-`, ...others],
-      nodes: [replacement, ...others].map((address) => seenNode({ signer: address })),
+      nodes: [replacement, ...others].map((address) => createSeenNode({ signer: address })),
     }
-    assert.match(text(node), /● Ready: 4 of 4 signers online/)
+    assert.match(format(node), /● Ready: 4 of 4 signers online/)
   })
 
   it('shows which exchanges are not being used', () => {
-    assert.match(text(new FakeNode()), /\n {2}No usable price of ETH-USD from coinbase: it is unreachable\n/)
+    assert.match(format(new FakeNode()), /\n {2}No usable price of ETH-USD from coinbase: it is unreachable\n/)
   })
 
   it('shows an overdue price in red, after the reasons why the node is not ready', () => {
     const node = new FakeNode()
     node.problems = [{ code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' }]
-    assert.match(text(node), /\n● Unhealthy: 1 of 4 signers online\.\n {2}- ETH-USD is overdue\.\n/)
-    assert.ok(text(node, { paint: pc.createColors(true) }).includes('\u001b[31m● Unhealthy'))
+    assert.match(format(node), /\n● Unhealthy: 1 of 4 signers online\.\n {2}- ETH-USD is overdue\.\n/)
+    assert.ok(format(node, { paint: pc.createColors(true) }).includes('\u001b[31m● Unhealthy'))
     node.sentences = ['The disk is full.']
-    assert.match(text(node), /\n● Not ready:\n {2}- The disk is full\.\n {2}- ETH-USD is overdue\.\n/)
+    assert.match(format(node), /\n● Not ready:\n {2}- The disk is full\.\n {2}- ETH-USD is overdue\.\n/)
   })
 
   it('does not count a signer that is online but not signing', () => {
     const node = new FakeNode()
     const notSigning = [{ signer: dave.address, pairs: ['ETH-USD'], sentence: 'Dave is not signing.' }]
-    node.described = { nodes: reachedBy('indirect'), health: { ...createHealth([]), notSigning } }
-    assert.match(text(node), /● Ready: 3 of 4 signers signing, 1 online but not signing;/)
-    assert.match(text(node), /\n {2}Dave is not signing\.\n/)
-    assert.match(text(node), new RegExp(`${short(dave.address)} +◐ not signing`))
+    node.described = { nodes: createNodesReachedBy('indirect'), health: { ...createHealth([]), notSigning } }
+    assert.match(format(node), /● Ready: 3 of 4 signers signing, 1 online but not signing;/)
+    assert.match(format(node), /\n {2}Dave is not signing\.\n/)
+    assert.match(format(node), new RegExp(`${shortenAddress(dave.address)} +◐ not signing`))
   })
 
   it('shows a node of release 0.5, which reports only readiness', () => {
@@ -156,19 +164,21 @@ describe('gossip-price status', () => {
   })
 
   it('does not show an unresponsive node as ready', () => {
-    const [green, shown] = ['\u001b[32m● Ready', text(new FakeNode(), { paint: pc.createColors(true) })]
+    const [green, shown] = ['\u001b[32m● Ready', format(new FakeNode(), { paint: pc.createColors(true) })]
     assert.ok(shown.includes(green))
-    assert.ok(!text(new FakeNode(), { paint: pc.createColors(true), problem: 'It cannot be reached' }).includes(green))
+    assert.ok(
+      !format(new FakeNode(), { paint: pc.createColors(true), problem: 'It cannot be reached' }).includes(green),
+    )
   })
 
   it('reports if no status of a signer has been received', () => {
     const node = new FakeNode()
     node.described = { nodes: [], constants: null }
-    assert.match(text(node), /● Ready: no status received from any signer/)
+    assert.match(format(node), /● Ready: no status received from any signer/)
   })
 
   it('shows one line per node with the values of its status, and a dash for missing values', () => {
-    const lines = text(new FakeNode()).split('\n')
+    const lines = format(new FakeNode()).split('\n')
     const heading = lines.findIndex((line) => line.startsWith('node '))
     assert.match(
       lines[heading] ?? '',
@@ -176,45 +186,57 @@ describe('gossip-price status', () => {
     )
     const [first = '', second = '', third = ''] = lines.slice(heading + 1)
     const tail = 'CONNECTION +1 s +yes +60 s +1 +12 ms fast +3/9 +0 +90 s ago +abababab +0\\.1\\.0 +…\\w+'
-    assert.match(first, new RegExp(`^  ${short(bob.address)} +◐ behind +${tail.replace('CONNECTION', 'direct')}$`))
-    assert.match(second, new RegExp(`^▸ ${short(alice.address)} +● online +${tail.replace('CONNECTION', 'self')}$`))
-    assert.match(third, new RegExp(`^  ${short(carol.address)} +○ offline +none +1 s +yes( +–){7} +0\\.1\\.0 `))
+    assert.match(
+      first,
+      new RegExp(`^  ${shortenAddress(bob.address)} +◐ behind +${tail.replace('CONNECTION', 'direct')}$`),
+    )
+    assert.match(
+      second,
+      new RegExp(`^▸ ${shortenAddress(alice.address)} +● online +${tail.replace('CONNECTION', 'self')}$`),
+    )
+    assert.match(
+      third,
+      new RegExp(`^  ${shortenAddress(carol.address)} +○ offline +none +1 s +yes( +–){7} +0\\.1\\.0 `),
+    )
   })
 
   it('marks nodes that are known but not connected', () => {
     const node = new FakeNode()
-    node.described = { nodes: reachedBy('none') }
-    const lines = text(node, { width: 80 })
-    assert.match(lines, new RegExp(`\n  ${short(bob.address)} +◌ online +none `))
+    node.described = { nodes: createNodesReachedBy('none') }
+    const lines = format(node, { width: 80 })
+    assert.match(lines, new RegExp(`\n  ${shortenAddress(bob.address)} +◌ online +none `))
     assert.match(lines, /● Ready: 1 of 4 signers online, 3 not connected;/)
     const names = [bob, carol, dave]
-      .map(({ address }) => short(address))
+      .map(({ address }) => shortenAddress(address))
       .join(', ')
       .replace(/,(?=[^,]*$)/, ' and')
     assert.match(lines, new RegExp(`\n  ${names}: known but not connected; their`))
-    node.described = { nodes: reachedBy('indirect') }
-    assert.match(text(node), /● Ready: 4 of 4 signers online/)
-    assert.match(text(node), new RegExp(`\n  ${short(bob.address)} +● online +indirect `))
-    assert.doesNotMatch(text(node), /known but not connected/)
+    node.described = { nodes: createNodesReachedBy('indirect') }
+    assert.match(format(node), /● Ready: 4 of 4 signers online/)
+    assert.match(format(node), new RegExp(`\n  ${shortenAddress(bob.address)} +● online +indirect `))
+    assert.doesNotMatch(format(node), /known but not connected/)
   })
 
   it('shows slow and exact clocks, and why a node is behind', () => {
     const node = new FakeNode()
-    const [slow, exact] = [seenNode({ clockOffsetMs: 2_400 }), seenNode({ clockOffsetMs: 0.2, state: 'behind' })]
+    const [slow, exact] = [
+      createSeenNode({ clockOffsetMs: 2_400 }),
+      createSeenNode({ clockOffsetMs: 0.2, state: 'behind' }),
+    ]
     node.described = { nodes: [slow, exact] }
     const shown = createOverview(node)
     const nodes = shown.network.nodes.map((seen, index) => (index === 1 ? { ...seen, behindBecause: 'it lags' } : seen))
     const lines = formatOverview({ ...shown, network: { ...shown.network, nodes } }, LAYOUT).join('\n')
     assert.match(lines, / 2\.4 s slow /)
     assert.match(lines, / 0 ms /)
-    assert.match(lines, new RegExp(`\n  ${short(bob.address)}: it lags\n`))
+    assert.match(lines, new RegExp(`\n  ${shortenAddress(bob.address)}: it lags\n`))
   })
 
   it('shows pending statements with their signers, missing signers and the time until the row is due', () => {
-    const lines = text(new FakeNode()).split('\n')
+    const lines = format(new FakeNode()).split('\n')
     const heading = lines.findIndex((line) => line.startsWith('statement '))
     assert.match(lines[heading] ?? '', /^statement +pair +price +round +proposer +signed +state +by +missing$/)
-    const [id, from, by, missing] = [pending().id, alice, bob, carol].map((item) =>
+    const [id, from, by, missing] = [createPendingStatement().id, alice, bob, carol].map((item) =>
       typeof item === 'string' ? item.slice(0, 10) : item.address.slice(2, 6),
     )
     const refused = `${dave.address.slice(2, 6)} \\(deviation\\)`
@@ -227,62 +249,65 @@ describe('gossip-price status', () => {
     assert.match(lines[heading + 2] ?? '', / row in 13 s /)
     const idle = new FakeNode()
     idle.getPendingStatements = () => []
-    assert.match(text(idle), /\nNo statement is pending\.\n/)
+    assert.match(format(idle), /\nNo statement is pending\.\n/)
   })
 
   it('shows that a row is due', () => {
     const node = new FakeNode()
-    node.getPendingStatements = () => [pending({ phase: 'closed', quietEndsInMs: 0, closesInMs: 0 })]
-    assert.match(text(node), / row is due /)
+    node.getPendingStatements = () => [createPendingStatement({ phase: 'closed', quietEndsInMs: 0, closesInMs: 0 })]
+    assert.match(format(node), / row is due /)
   })
 
   it('indents the wrapped lines of a reason', () => {
     const node = new FakeNode()
     node.sentences = ['the table cannot be written: nobody answers at the address that was given']
-    assert.match(text(node, { width: 40 }), /\n {2}- the table cannot be written: nobody\n {4}answers at/)
+    assert.match(format(node, { width: 40 }), /\n {2}- the table cannot be written: nobody\n {4}answers at/)
   })
 
   it('shows at most 12 pending statements and the number of others', () => {
     const node = new FakeNode()
-    node.getPendingStatements = () => Array.from({ length: 40 }, () => pending())
-    assert.equal(text(node).match(/ collecting /g)?.length, 12)
-    assert.match(text(node), /\nand 28 more\n/)
+    node.getPendingStatements = () => Array.from({ length: 40 }, () => createPendingStatement())
+    assert.equal(format(node).match(/ collecting /g)?.length, 12)
+    assert.match(format(node), /\nand 28 more\n/)
   })
 
   it('shows why a node is not ready, that prices are simulated and why no prices are available', () => {
     const node = new FakeNode()
     node.sentences = ['the mesh is empty', 'no price has come']
     node.described = { network: 'x-simulated', simulated: true }
-    assert.match(text(node), /^PRICES ARE SIMULATED: use them only for tests\.\nx-simulated, /)
-    assert.match(text(node), /\n● Not ready:\n {2}- the mesh is empty\n {2}- no price has come\n/)
+    assert.match(format(node), /^PRICES ARE SIMULATED: use them only for tests\.\nx-simulated, /)
+    assert.match(format(node), /\n● Not ready:\n {2}- the mesh is empty\n {2}- no price has come\n/)
     const lines = formatOverview({ ...createOverview(new FakeNode()), latest: 'This node has no table.' }, LAYOUT)
     assert.ok(lines.includes('  This node has no table.'))
   })
 
   it('fits the terminal width and lists the omitted columns', () => {
     for (const width of [20, 40, 60, 80, 100, 120, 160]) {
-      for (const line of text(new FakeNode(), { width, keyHint: 'q ends' }).split('\n')) {
+      for (const line of format(new FakeNode(), { width, keyHint: 'q ends' }).split('\n')) {
         // A URL cannot be wrapped.
         if (!line.includes('http://')) assert.ok(getDisplayWidth(line) <= width, `${width}: ${line}`)
       }
     }
-    assert.match(text(new FakeNode(), { width: 80 }).replaceAll('\n', ' '), /wider terminal also shows .*version, peer/)
-    assert.doesNotMatch(text(new FakeNode(), { width: 160 }), /wider terminal/)
+    assert.match(
+      format(new FakeNode(), { width: 80 }).replaceAll('\n', ' '),
+      /wider terminal also shows .*version, peer/,
+    )
+    assert.doesNotMatch(format(new FakeNode(), { width: 160 }), /wider terminal/)
   })
 
   it('uses colors only if enabled, and removes escape sequences received from peers', () => {
     const node = new FakeNode()
-    node.described = { nodes: [seenNode({ agent: '\u001b[31mred\u001b[2J', state: 'gone' })] }
-    const plain = text(node)
+    node.described = { nodes: [createSeenNode({ agent: '\u001b[31mred\u001b[2J', state: 'gone' })] }
+    const plain = format(node)
     assert.ok(!plain.includes('\u001b'))
-    const coloured = text(node, { paint: pc.createColors(true) })
+    const coloured = format(node, { paint: pc.createColors(true) })
     assert.ok(coloured.includes('\u001b[31m○ offline'))
     assert.ok(!coloured.includes('\u001b[2J'))
     assert.equal(stripVTControlCharacters(coloured), plain)
   })
 
   it('shows the problem if the node does not respond', () => {
-    const lines = text(new FakeNode(), { problem: 'nobody answers.' }).split('\n')
+    const lines = format(new FakeNode(), { problem: 'nobody answers.' }).split('\n')
     assert.equal(lines[1], 'nobody answers.')
   })
 })

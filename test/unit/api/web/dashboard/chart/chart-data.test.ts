@@ -51,14 +51,14 @@ describe('the chart data', () => {
 
   it('includes the nearest price on each side of a window', () => {
     const rounds = [20, 15, 14, 13, 5, 4].map((round) => createRound(round, '1'))
-    const shown = (from: number, to: number): readonly number[] => {
+    const getShownRounds = (from: number, to: number): readonly number[] => {
       const window = { fromMs: from * INTERVAL_MS, toMs: to * INTERVAL_MS }
       return selectRoundsAround(rounds, window).map(({ round }) => round)
     }
-    assert.deepEqual(shown(13, 15), [15, 14, 13, 5])
-    assert.deepEqual(shown(7, 9), [13, 5])
-    assert.deepEqual(shown(0, 5), [5, 4])
-    assert.deepEqual(shown(0, 4), [])
+    assert.deepEqual(getShownRounds(13, 15), [15, 14, 13, 5])
+    assert.deepEqual(getShownRounds(7, 9), [13, 5])
+    assert.deepEqual(getShownRounds(0, 5), [5, 4])
+    assert.deepEqual(getShownRounds(0, 4), [])
   })
 
   it('places each price at its observation time, clamped to its round', () => {
@@ -98,7 +98,7 @@ describe("the chart's time range", () => {
   const rounds = [createRound(1_000, '1'), createRound(900, '1')]
   const nowMs = 1_000 * INTERVAL_MS + 5_000
 
-  const shown = (
+  const getShownWindow = (
     range: RangeId,
     { from = rounds, at = nowMs } = {},
   ): { fromMs: number; toMs: number; widthMs: number } => {
@@ -107,14 +107,14 @@ describe("the chart's time range", () => {
   }
 
   it('ends now and has the selected length, with a small margin on both sides', () => {
-    const { fromMs, toMs, widthMs } = shown('6h')
+    const { fromMs, toMs, widthMs } = getShownWindow('6h')
     assert.ok(fromMs < nowMs - 6 * HOUR && toMs > nowMs)
     assert.ok(widthMs > 6 * HOUR && widthMs < 6.5 * HOUR)
   })
 
   it('is limited by the oldest round', () => {
     for (const range of ['7d', 'all'] as const) {
-      const { fromMs, widthMs } = shown(range)
+      const { fromMs, widthMs } = getShownWindow(range)
       assert.ok(fromMs < 900 * INTERVAL_MS)
       assert.ok(widthMs < 105 * INTERVAL_MS)
     }
@@ -123,14 +123,14 @@ describe("the chart's time range", () => {
   it('spans at least a few rounds, even when there are fewer prices', () => {
     for (const few of [[], rounds.slice(0, 1)])
       for (const range of ['1h', '24h', 'all'] as const) {
-        const { fromMs, toMs, widthMs } = shown(range, { from: few })
+        const { fromMs, toMs, widthMs } = getShownWindow(range, { from: few })
         assert.ok(fromMs < nowMs && toMs > nowMs)
         assert.ok(widthMs >= 3 * INTERVAL_MS && widthMs < 4 * INTERVAL_MS, `${widthMs}`)
       }
   })
 
   it('includes the newest round even when the local clock is behind', () => {
-    const { fromMs, toMs } = shown('1h', { at: 0 })
+    const { fromMs, toMs } = getShownWindow('1h', { at: 0 })
     assert.ok(fromMs < 1_000 * INTERVAL_MS && toMs > 1_000 * INTERVAL_MS)
   })
 

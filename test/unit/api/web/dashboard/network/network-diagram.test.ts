@@ -48,7 +48,7 @@ function createState({ nodes: seen, links, bootstraps, selfPeerId = null, self =
   }
 }
 
-function networkLayout(graph: Graph): { nodes: ReturnType<typeof layOutNodes>; links: ReturnType<typeof layOutLinks> } {
+function layOutNetwork(graph: Graph): { nodes: ReturnType<typeof layOutNodes>; links: ReturnType<typeof layOutLinks> } {
   const placed = layOutNodes(createState(graph))
   return { nodes: placed, links: layOutLinks(createState(graph), placed) }
 }
@@ -67,7 +67,7 @@ function summarize(seen: readonly SeenNode[], signers: readonly string[], bootst
 
 describe('the network diagram', () => {
   it('places this node at the top, and the others around the circle in order of signer address', () => {
-    const layout = networkLayout({ nodes, links: [], bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' })
+    const layout = layOutNetwork({ nodes, links: [], bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' })
     assert.deepEqual(
       layout.nodes.map(({ key }) => key),
       ['a', 'b', 'c'],
@@ -81,9 +81,9 @@ describe('the network diagram', () => {
   })
 
   it('does not depend on the order of the nodes', () => {
-    const one = networkLayout({ nodes, links: [], bootstraps: NONE, selfPeerId: null, self: null })
+    const one = layOutNetwork({ nodes, links: [], bootstraps: NONE, selfPeerId: null, self: null })
     assert.deepEqual(
-      networkLayout({ nodes: nodes.toReversed(), links: [], bootstraps: NONE, selfPeerId: null, self: null }),
+      layOutNetwork({ nodes: nodes.toReversed(), links: [], bootstraps: NONE, selfPeerId: null, self: null }),
       one,
     )
   })
@@ -94,7 +94,7 @@ describe('the network diagram', () => {
       { from: 'peer-b', to: 'peer-a' },
       { from: 'peer-a', to: 'peer-a' },
     ]
-    assert.equal(networkLayout({ nodes, links, bootstraps: NONE, selfPeerId: null, self: null }).links.length, 1)
+    assert.equal(layOutNetwork({ nodes, links, bootstraps: NONE, selfPeerId: null, self: null }).links.length, 1)
   })
 
   it('marks the relayed connections of this node', () => {
@@ -105,7 +105,7 @@ describe('the network diagram', () => {
       { from: 'peer-c', to: 'peer-b' },
     ]
     const reported = [a, { ...b, connection: 'relayed' as const }, { ...c, connection: 'direct' as const }]
-    const layout = networkLayout({ nodes: reported, links, bootstraps: NONE, selfPeerId: 'peer-a', self: 'a' })
+    const layout = layOutNetwork({ nodes: reported, links, bootstraps: NONE, selfPeerId: 'peer-a', self: 'a' })
     assert.deepEqual(
       layout.links.map(({ from, to, isRelayed }) => [from.key, to.key, isRelayed]),
       [
@@ -117,7 +117,7 @@ describe('the network diagram', () => {
   })
 
   it('shows peers that send no status, including this node', () => {
-    const layout = networkLayout({
+    const layout = layOutNetwork({
       nodes,
       links: [{ from: 'peer-a', to: 'silent' }],
       bootstraps: NONE,
@@ -138,7 +138,7 @@ describe('the network diagram', () => {
       ['peer-b', 'connected'],
     ])
     const links = [{ from: 'peer-a', to: 'one' }]
-    const layout = networkLayout({ nodes, links, bootstraps, selfPeerId: 'peer-a', self: 'a' })
+    const layout = layOutNetwork({ nodes, links, bootstraps, selfPeerId: 'peer-a', self: 'a' })
     assert.deepEqual(
       layout.nodes.map(({ key, bootstrap }) => [key, bootstrap]),
       [
@@ -156,7 +156,7 @@ describe('the network diagram', () => {
     const dishonest = { ...createNode('z'), peerId: 'peer-b' }
     const links = [{ from: 'peer-b', to: 'peer-a' }]
     const reported = { nodes: [dishonest, ...nodes], links, bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' }
-    const layout = networkLayout(reported)
+    const layout = layOutNetwork(reported)
     assert.deepEqual(
       layout.nodes.map(({ key, isSelf }) => [key, isSelf]),
       [
@@ -167,7 +167,7 @@ describe('the network diagram', () => {
       ],
     )
     const early = { ...createNode('0'), peerId: 'peer-b' }
-    for (const { links: placed } of [layout, networkLayout({ ...reported, nodes: [early, ...nodes] })]) {
+    for (const { links: placed } of [layout, layOutNetwork({ ...reported, nodes: [early, ...nodes] })]) {
       assert.deepEqual(
         placed.map(({ from, to }) => [from.key, to.key]),
         [['a', 'b']],
@@ -184,7 +184,7 @@ describe('the network diagram', () => {
       { from: 'peer-c', to: 'other' },
       { from: 'peer-a', to: 'other' },
     ]
-    const { nodes: placed } = networkLayout({ nodes, links, bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' })
+    const { nodes: placed } = layOutNetwork({ nodes, links, bootstraps: NONE, selfPeerId: 'peer-b', self: 'b' })
     const silent = placed.filter(({ node }) => node === undefined).map(({ key }) => key)
     assert.equal(silent.length, 8)
     assert.ok(silent.includes('bootstrap') && silent.includes('other'))
@@ -192,10 +192,10 @@ describe('the network diagram', () => {
 
   it('keeps every node and label within the drawing area', () => {
     const many = Array.from({ length: 40 }, (_, at) => createNode(String(at).padStart(2, '0')))
-    for (const { x, y } of networkLayout({ nodes: many, links: [], bootstraps: NONE, selfPeerId: null, self: null })
+    for (const { x, y } of layOutNetwork({ nodes: many, links: [], bootstraps: NONE, selfPeerId: null, self: null })
       .nodes)
       assert.ok([x, y].every((coordinate) => Math.abs(coordinate - DIAGRAM_SIZE / 2) < CIRCLE_RADIUS + 1))
-    assert.deepEqual(networkLayout({ nodes: [], links: [], bootstraps: NONE, selfPeerId: null, self: null }), {
+    assert.deepEqual(layOutNetwork({ nodes: [], links: [], bootstraps: NONE, selfPeerId: null, self: null }), {
       nodes: [],
       links: [],
     })
@@ -206,7 +206,7 @@ describe('the network diagram', () => {
       createNode(String(at).padStart(2, '0'), at === 1 ? 'gone' : 'here'),
     )
     const graph = { nodes: many, links: [], bootstraps: NONE, selfPeerId: 'peer-00', self: '00' }
-    const labelled = selectLabeledNodes(networkLayout(graph).nodes).map(({ node }) => node?.signer)
+    const labelled = selectLabeledNodes(layOutNetwork(graph).nodes).map(({ node }) => node?.signer)
     assert.deepEqual(labelled, ['01'])
   })
 
@@ -242,7 +242,7 @@ describe('the network diagram', () => {
 })
 
 describe('the description of a node', () => {
-  const seen = sample.members.map((member) => sample.node(member))
+  const seen = sample.members.map((member) => sample.getNode(member))
   const [first, second, third] = seen as [SeenNode, SeenNode, SeenNode]
   const links = [
     { from: first.peerId, to: second.peerId },

@@ -9,7 +9,7 @@ import { SampleNetwork } from '../../../../../helpers/browser/sample-network.ts'
 import { INTERVAL_MS } from '../../../../../helpers/protocol/statements.ts'
 
 const world = new SampleNetwork({ rounds: 1 })
-const row = world.proved(world.table.rows[0] ?? assert.fail())
+const row = world.toProvedPrice(world.table.rows[0] ?? assert.fail())
 const network = world.describe()
 const settings = { network: world.network, intervalMs: INTERVAL_MS }
 const yesterday = getDayOfRound(world.newest, settings) - 1
@@ -66,21 +66,21 @@ describe('the day calendar', () => {
   })
 
   it('shows whether a day is signed, can still be signed, or was skipped', () => {
-    const [before, after] = ['2026-12-10', '2026-12-20'].map((day) => dayNamed(day)) as [Day, Day]
+    const [before, after] = ['2026-12-10', '2026-12-20'].map((day) => createDay(day)) as [Day, Day]
     const signedDays = [{ day: 1, id: '0x', startTime: '2026-12-14T00:00:00Z', endTime: '2026-12-15T00:00:00Z' }]
     const now = { ...state, signedDays }
     assert.equal(getDayState({ ...before, signed: true }, now), 'signed')
     assert.equal(getDayState(before, now), 'unsigned')
     assert.equal(getDayState(after, now), 'waiting')
     const { overdueDay } = overdue
-    assert.equal(getDayState(dayNamed('2026-12-18'), { ...now, overdueDay }), 'unsigned')
+    assert.equal(getDayState(createDay('2026-12-18'), { ...now, overdueDay }), 'unsigned')
     const open = { ...now, network: { ...network, signers: null } }
     assert.equal(getDayState(after, open), 'unsigned')
     assert.equal(getDayState({ ...after, final: false }, open), 'waiting')
   })
 })
 
-function dayNamed(day: string, change: Partial<Day> = {}): Day {
+function createDay(day: string, change: Partial<Day> = {}): Day {
   const prices = { open: '1', high: '1', low: '1', close: '1', mean: '1', rounds: 144, missing: 0, closeId: null }
   return { day, pair: 'ETH-USD', ...prices, final: true, signed: false, ...change }
 }

@@ -16,7 +16,7 @@ import { applyEvent, withNetwork } from '../../../../../../src/api/web/dashboard
 import { formatInterval } from '../../../../../../src/api/web/dashboard/ui/time-format.ts'
 import { SampleNetwork } from '../../../../../helpers/browser/sample-network.ts'
 import { INTERVAL_MS } from '../../../../../helpers/protocol/statements.ts'
-import { pending } from '../../../../../helpers/api/test-api.ts'
+import { createPendingStatement } from '../../../../../helpers/api/test-api.ts'
 
 const ROUND = 3_000_000
 const START_MS = ROUND * INTERVAL_MS
@@ -57,7 +57,7 @@ function createResult(round: number, proposers = SIGNERS, signers = SIGNERS): Ro
 /** A statement of ROUND. The first signer is its proposer. */
 function createStatement(signers: readonly string[], changes: Partial<PendingStatement> = {}): PendingStatement {
   const hasQuorum = signers.length >= 3
-  return pending({
+  return createPendingStatement({
     id: `${signers[0]} ${changes.round ?? ROUND} ${changes.pair}`,
     pair: 'ETH-USD',
     round: ROUND,
@@ -72,7 +72,7 @@ function createStatement(signers: readonly string[], changes: Partial<PendingSta
   })
 }
 
-const refusedBy = (...signers: string[]) => ({
+const createRefusals = (...signers: string[]) => ({
   refusals: signers.map((signer) => ({ signer, reason: 'deviation', sentence: 'It observed another price.' })),
 })
 
@@ -149,15 +149,15 @@ describe('the live round', () => {
         .split(' ')
         .at(-1)
     assert.equal(summarizeWith(createStatement([D])), 'proposed')
-    assert.equal(summarizeWith(createStatement([D], refusedBy(A))), 'no-quorum')
+    assert.equal(summarizeWith(createStatement([D], createRefusals(A))), 'no-quorum')
     assert.equal(summarizeWith(createStatement([D]), 20_000), 'no-quorum')
-    assert.equal(summarizeWith(createStatement([D], { ...refusedBy(A), leftOut: 'edge' })), 'left-out')
+    assert.equal(summarizeWith(createStatement([D], { ...createRefusals(A), leftOut: 'edge' })), 'left-out')
     assert.equal(summarizeWith(createStatement([D], { phase: 'disputed' })), 'disputed')
   })
 
   it('reports when no proposal can reach a quorum anymore', () => {
-    assert.match(summarize(createState(500, { statements: [createStatement([A], refusedBy(B))] })), /: proposed /)
-    const state = createState(500, { statements: [createStatement([A], refusedBy(B, C))] })
+    assert.match(summarize(createState(500, { statements: [createStatement([A], createRefusals(B))] })), /: proposed /)
+    const state = createState(500, { statements: [createStatement([A], createRefusals(B, C))] })
     assert.match(summarize(state), /: no-quorum /)
     assert.match(describePhase(getLiveRound(state) ?? assert.fail(), state), /^No proposal has enough/)
   })

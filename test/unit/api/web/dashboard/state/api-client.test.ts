@@ -4,7 +4,11 @@ import { fetchJson } from '../../../../../../src/api/web/dashboard/state/api-cli
 
 describe('a request to the node', () => {
   it('is retried after the Retry-After time when the node is overloaded', async (t) => {
-    const requests = mockResponses(t, [problem(429, 2), problem(503, 1), Response.json({ fine: true })])
+    const requests = mockResponses(t, [
+      createProblemResponse(429, 2),
+      createProblemResponse(503, 1),
+      Response.json({ fine: true }),
+    ])
     t.mock.timers.enable({ apis: ['setTimeout'] })
     const response = fetchJson('/v1/network')
     await flushPromises()
@@ -19,7 +23,7 @@ describe('a request to the node', () => {
   })
 
   it('fails with the error detail that the node returns', async (t) => {
-    mockResponses(t, [problem(400, undefined)])
+    mockResponses(t, [createProblemResponse(400, undefined)])
     await assert.rejects(fetchJson('/v1/prices?x=1'), { message: 'The detail.' })
   })
 
@@ -40,7 +44,7 @@ function mockResponses(t: TestContext, responses: Response[]): readonly string[]
   return requests
 }
 
-function problem(status: number, retryAfter: number | undefined): Response {
+function createProblemResponse(status: number, retryAfter: number | undefined): Response {
   const headers: Record<string, string> = retryAfter === undefined ? {} : { 'retry-after': String(retryAfter) }
   return new Response(JSON.stringify({ type: 'about:blank', title: 'No', status, detail: 'The detail.' }), {
     status,

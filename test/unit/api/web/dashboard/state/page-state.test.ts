@@ -61,28 +61,28 @@ describe('the page state after an event', () => {
     const own = new SampleNetwork({ rounds: 0 })
     const price = own.commit(own.propose(first))
     assert.deepEqual(
-      reported(reported(EMPTY_STATE, { kind: 'price', data: price }), { kind: 'price', data: price }).prices,
+      withEvent(withEvent(EMPTY_STATE, { kind: 'price', data: price }), { kind: 'price', data: price }).prices,
       [price],
     )
   })
 
   it('contains the newest version of a round if it belongs to the selected pair and has a valid price', () => {
     const own = new SampleNetwork({ rounds: 2, pairs: ['ETH-USD', 'BTC-USD'] })
-    const round = own.round('ETH-USD', own.newest)
-    const state = reported(known(own), { kind: 'round', data: { ...round, final: false } })
-    assert.deepEqual(reported(state, { kind: 'round', data: round }).rounds, [round])
+    const round = own.getRound('ETH-USD', own.newest)
+    const state = withEvent(createLoadedState(own), { kind: 'round', data: { ...round, final: false } })
+    assert.deepEqual(withEvent(state, { kind: 'round', data: round }).rounds, [round])
     for (const data of [
       { ...round, pair: 'BTC-USD' },
       { ...round, price: '<b>' },
     ])
-      assert.deepEqual(reported(known(own), { kind: 'round', data }).rounds, [])
+      assert.deepEqual(withEvent(createLoadedState(own), { kind: 'round', data }).rounds, [])
   })
 
   it('replaces the list of rounds when more than a page of rounds was missed', () => {
     const own = new SampleNetwork({ rounds: 9 })
     const newest = own.newest
-    const getRound = (age: number): RoundJson => own.round('ETH-USD', newest - age)
-    const state = withRounds(known(own), [getRound(2), getRound(8)])
+    const getRound = (age: number): RoundJson => own.getRound('ETH-USD', newest - age)
+    const state = withRounds(createLoadedState(own), [getRound(2), getRound(8)])
     const page = { rounds: [getRound(0), getRound(1)], next: 'cursor' }
     const anew = withNewestRounds(state, page)
     assert.deepEqual([anew.rounds, anew.hasOldestRound], [page.rounds, false])
@@ -110,11 +110,11 @@ describe('the next price', () => {
   const roundMs = own.newest * INTERVAL_MS
 
   it('is expected at the time that the node reports, or whole rounds later if that time has passed', () => {
-    const state = withRounds(known(own), [own.round('ETH-USD', own.newest)])
+    const state = withRounds(createLoadedState(own), [own.getRound('ETH-USD', own.newest)])
     const dueMs = roundMs + INTERVAL_MS + QUIET_MS
     assert.deepEqual(
       [roundMs + 60_000, dueMs - 1, dueMs, dueMs + 3 * INTERVAL_MS + 1].map(
-        (ms) => getNextRound(atTime(state, ms))?.expectedMs,
+        (ms) => getNextRound(withTime(state, ms))?.expectedMs,
       ),
       [dueMs, dueMs, dueMs + INTERVAL_MS, dueMs + 4 * INTERVAL_MS],
     )
@@ -123,43 +123,43 @@ describe('the next price', () => {
 
 describe('the page during a database outage', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
-  const newest: RoundJson = own.round('ETH-USD', own.newest)
+  const newest: RoundJson = own.getRound('ETH-USD', own.newest)
   own.stopDatabase({ rounds: 3 })
-  const state = { ...known(own), statements: own.getPendingStatements(), statementsLoadedAtMs: Date.now() }
+  const state = { ...createLoadedState(own), statements: own.getPendingStatements(), statementsLoadedAtMs: Date.now() }
 
   it('shows signed prices that are waiting to be written, and can verify them without the database', () => {
-    const shown = withUnstoredRounds(atTime(state, Date.now()))
+    const shown = withUnstoredRounds(withTime(state, Date.now()))
     const [{ round, price: shownPrice, time, unstored = [] } = newest] = shown.rounds
     assert.deepEqual([round, shownPrice, time], [newest.round, newest.price, newest.time])
     assert.equal(unstored.length, 4)
     for (const price of unstored) assert.equal(verifyRow(price).invalidReason, undefined)
-    assert.equal(withUnstoredRounds(atTime(state, Date.now())).rounds, shown.rounds, 'the chart is not drawn again')
-    assert.match(describeDatabaseOutage(atTime(state, Date.now())), / 1[26] signed prices are waiting/)
+    assert.equal(withUnstoredRounds(withTime(state, Date.now())).rounds, shown.rounds, 'the chart is not drawn again')
+    assert.match(describeDatabaseOutage(withTime(state, Date.now())), / 1[26] signed prices are waiting/)
   })
 
   it('says that older prices cannot be loaded, unless it has already loaded them', () => {
     const roundsError = 'the database does not answer'
     assert.match(
-      describeDatabaseOutage(atTime({ ...state, roundsError, isLoaded: false }, Date.now())),
+      describeDatabaseOutage(withTime({ ...state, roundsError, isLoaded: false }, Date.now())),
       / waiting .* Older prices cannot be loaded right now\.$/,
     )
-    assert.doesNotMatch(describeDatabaseOutage(atTime({ ...state, roundsError }, Date.now())), /lder/)
+    assert.doesNotMatch(describeDatabaseOutage(withTime({ ...state, roundsError }, Date.now())), /lder/)
     const unknown = { ...state, roundsError, isLoaded: false, network: { ...own.describe(), outage: null } }
-    assert.match(describeDatabaseOutage(atTime(unknown, Date.now())), /does not answer\. Older/)
+    assert.match(describeDatabaseOutage(withTime(unknown, Date.now())), /does not answer\. Older/)
   })
 
   it('hides unwritten prices outside an outage, and during their quiet period unless there is no other price', () => {
     const isBack = { ...state, isLoaded: true, network: { ...own.describe(), outage: null } }
     assert.deepEqual(
-      [withUnstoredRounds(atTime(isBack, Date.now())).rounds, describeDatabaseOutage(atTime(isBack, Date.now()))],
+      [withUnstoredRounds(withTime(isBack, Date.now())).rounds, describeDatabaseOutage(withTime(isBack, Date.now()))],
       [[], ''],
     )
     const statements = state.statements.map((pending) => ({ ...pending, quietEndsInMs: 5_000 }))
-    assert.notDeepEqual(withUnstoredRounds(atTime({ ...state, statements }, state.statementsLoadedAtMs)).rounds, [])
+    assert.notDeepEqual(withUnstoredRounds(withTime({ ...state, statements }, state.statementsLoadedAtMs)).rounds, [])
     const stored = { ...newest, round: 1 }
     const collecting = { ...state, statements, rounds: [stored] }
-    assert.deepEqual(withUnstoredRounds(atTime(collecting, state.statementsLoadedAtMs + 4_999)).rounds, [stored])
-    assert.notDeepEqual(withUnstoredRounds(atTime(collecting, state.statementsLoadedAtMs + 5_000)).rounds, [stored])
+    assert.deepEqual(withUnstoredRounds(withTime(collecting, state.statementsLoadedAtMs + 4_999)).rounds, [stored])
+    assert.notDeepEqual(withUnstoredRounds(withTime(collecting, state.statementsLoadedAtMs + 5_000)).rounds, [stored])
   })
 })
 
@@ -172,12 +172,12 @@ describe('a network without enough signers', () => {
 
   it('does not announce a next price, and lists the missing signers', () => {
     own.stop([carol, dave], { rounds: 3 })
-    const state = known(own)
-    const round = getLiveRound(atTime(state, nowMs))
+    const state = createLoadedState(own)
+    const round = getLiveRound(withTime(state, nowMs))
     assert.equal(round?.phase, 'blocked')
     assert.equal(round.signers.filter(({ status }) => status === 'offline').length, 2)
-    assert.deepEqual(getHeaderStatus(atTime(state, nowMs)), { text: '2 of 4 signers online', isHealthy: false })
-    const text = describeMissingQuorum(atTime(state, nowMs))
+    assert.deepEqual(getHeaderStatus(withTime(state, nowMs)), { text: '2 of 4 signers online', isHealthy: false })
+    const text = describeMissingQuorum(withTime(state, nowMs))
     assert.match(text, / 3 signers.* 2 of 4 /)
     assert.deepEqual(getReadinessProblems(state), { local: [], external: health.sentences }, 'this node works')
     const alone = { ...state, network: { ...own.describe(), links: [] } }
@@ -191,19 +191,22 @@ describe('a network without enough signers', () => {
 
   it('does not announce a next price while a statement needs signatures from offline signers', () => {
     own.sign(own.propose(alice), bob)
-    const state = { ...known(own), statements: own.getPendingStatements(), statementsLoadedAtMs: nowMs }
-    assert.equal(getLiveRound(atTime(state, nowMs))?.phase, 'blocked')
+    const state = { ...createLoadedState(own), statements: own.getPendingStatements(), statementsLoadedAtMs: nowMs }
+    assert.equal(getLiveRound(withTime(state, nowMs))?.phase, 'blocked')
     own.states.set(dave.peerId, 'here')
-    assert.equal(getLiveRound(atTime({ ...known(own), statements: state.statements }, nowMs))?.phase, 'signing')
+    assert.equal(
+      getLiveRound(withTime({ ...createLoadedState(own), statements: state.statements }, nowMs))?.phase,
+      'signing',
+    )
     own.states.set(dave.peerId, 'gone')
   })
 
   it('counts a signer as online again as soon as a price with its signature arrives', () => {
     const price = own.commit(own.sign(own.propose(alice), dave))
-    const state = { ...known(own), prices: [price] }
+    const state = { ...createLoadedState(own), prices: [price] }
     const signedMs = Date.parse(price.lastSignedTime)
-    assert.equal(describeMissingQuorum(atTime(state, signedMs)), '')
-    assert.match(describeMissingQuorum(atTime(state, signedMs + 15_000)), / 2 of 4 /)
+    assert.equal(describeMissingQuorum(withTime(state, signedMs)), '')
+    assert.match(describeMissingQuorum(withTime(state, signedMs + 15_000)), / 2 of 4 /)
   })
 
   it('counts the signers of the next price as online before their first status message arrives', () => {
@@ -212,47 +215,50 @@ describe('a network without enough signers', () => {
     for (const { peerId } of [two, three, four]) early.states.set(peerId, 'gone')
     const signed = early.propose(one)
     for (const member of [two, three, four]) early.sign(signed, member)
-    const state = { ...known(early), statements: early.getPendingStatements() }
-    assert.deepEqual(getHeaderStatus(atTime(state, Date.now())), { text: '4 of 4 signers online', isHealthy: true })
+    const state = { ...createLoadedState(early), statements: early.getPendingStatements() }
+    assert.deepEqual(getHeaderStatus(withTime(state, Date.now())), { text: '4 of 4 signers online', isHealthy: true })
     assert.deepEqual(
-      [...getSignerAvailability(atTime(state, Date.now())).conditions.values()],
+      [...getSignerAvailability(withTime(state, Date.now())).conditions.values()],
       ['here', 'here', 'here', 'here'],
     )
-    assert.equal(getHeaderStatus(atTime(state, Date.now() + 15_000)).text, '1 of 4 signers online')
+    assert.equal(getHeaderStatus(withTime(state, Date.now() + 15_000)).text, '1 of 4 signers online')
   })
 
   it("is shown as starting during the node's first minute", () => {
     own.uptimeMs = 20_000
-    assert.match(describeMissingQuorum(atTime(known(own), 0)), / starting: .* 3 signers/)
+    assert.match(describeMissingQuorum(withTime(createLoadedState(own), 0)), / starting: .* 3 signers/)
     own.states.set(dave.peerId, 'here')
-    assert.deepEqual(getHeaderStatus(atTime(known(own), 0)), { text: '3 of 4 signers online', isHealthy: false })
+    assert.deepEqual(getHeaderStatus(withTime(createLoadedState(own), 0)), {
+      text: '3 of 4 signers online',
+      isHealthy: false,
+    })
     own.described = { health: { ...createHealth(['The disk is full.']), codes: ['disk'] } }
-    assert.equal(getHeaderStatus(atTime(known(own), 0)).text, 'This node needs attention')
+    assert.equal(getHeaderStatus(withTime(createLoadedState(own), 0)).text, 'This node needs attention')
   })
 })
 
-const problem = (code: string, ...pairs: string[]) =>
+const createUnhealthy = (code: string, ...pairs: string[]) =>
   createHealth([], [{ code, pairs, sentence: 'Something is wrong.' }])
 
 describe('the header of a node that is ready', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
-  const summaryWith = (health: ReturnType<typeof createHealth>) => {
+  const getSummary = (health: ReturnType<typeof createHealth>) => {
     own.described = { health }
-    return getHeaderStatus(atTime(known(own), Date.now()))
+    return getHeaderStatus(withTime(createLoadedState(own), Date.now()))
   }
 
   it('shows overdue prices', () => {
-    assert.deepEqual(summaryWith(problem('overdue', 'ETH-EUR')), { text: 'ETH-EUR overdue', isHealthy: false })
-    assert.equal(summaryWith(problem('overdue', 'ETH-EUR', 'ETH-USD')).text, '2 pairs overdue')
+    assert.deepEqual(getSummary(createUnhealthy('overdue', 'ETH-EUR')), { text: 'ETH-EUR overdue', isHealthy: false })
+    assert.equal(getSummary(createUnhealthy('overdue', 'ETH-EUR', 'ETH-USD')).text, '2 pairs overdue')
   })
 
   it('shows that this node or another node is not signing', () => {
-    assert.deepEqual(summaryWith(problem('not-signing', 'ETH-USD')), {
+    assert.deepEqual(getSummary(createUnhealthy('not-signing', 'ETH-USD')), {
       text: 'This node needs attention',
       isHealthy: false,
     })
     const notSigning = [{ signer: own.members[3]?.address ?? '', pairs: ['ETH-USD'], sentence: 'It is not signing.' }]
-    assert.deepEqual(summaryWith({ ...createHealth([]), notSigning }), {
+    assert.deepEqual(getSummary({ ...createHealth([]), notSigning }), {
       text: '3 of 4 signers signing',
       isHealthy: false,
     })
@@ -262,25 +268,30 @@ describe('the header of a node that is ready', () => {
 describe('rounds without a price', () => {
   const own = new SampleNetwork({ rounds: 9, nodes: 4 })
   const newest = own.newest
-  const [late, early] = [0, 5].map((age) => own.round('ETH-USD', newest - age)) as [RoundJson, RoundJson]
+  const [late, early] = [0, 5].map((age) => own.getRound('ETH-USD', newest - age)) as [RoundJson, RoundJson]
 
-  const listed = (rounds: readonly RoundJson[], ended: number, lines: number): readonly unknown[] =>
-    listTableEntries({ ...known(own), rounds, tableRowCount: lines, nowMs: (ended + 1) * INTERVAL_MS + QUIET_MS })
+  const listEntries = (rounds: readonly RoundJson[], ended: number, lines: number): readonly unknown[] =>
+    listTableEntries({
+      ...createLoadedState(own),
+      rounds,
+      tableRowCount: lines,
+      nowMs: (ended + 1) * INTERVAL_MS + QUIET_MS,
+    })
 
   it('are listed among the other rounds, with one table row per gap', () => {
     const single = { first: newest + 1, last: newest + 1 }
     const gap = { first: newest - 4, last: newest - 1 }
-    assert.deepEqual(listed([late, early], newest + 1, 9), [single, late, gap, early])
-    assert.deepEqual(listed([early], newest + 90, 9), [{ first: newest - 4, last: newest + 90 }, early])
-    assert.deepEqual(listed([], newest, 9), [])
-    assert.equal(listed([late, early], newest + 1, 2).length, 3, 'one more than there are lines')
+    assert.deepEqual(listEntries([late, early], newest + 1, 9), [single, late, gap, early])
+    assert.deepEqual(listEntries([early], newest + 90, 9), [{ first: newest - 4, last: newest + 90 }, early])
+    assert.deepEqual(listEntries([], newest, 9), [])
+    assert.equal(listEntries([late, early], newest + 1, 2).length, 3, 'one more than there are lines')
   })
 
   it('count as missing once their quiet period could have ended', () => {
-    const state = withRounds(known(own), [late])
+    const state = withRounds(createLoadedState(own), [late])
     const dueMs = (newest + 2) * INTERVAL_MS + QUIET_MS
-    assert.equal(findLatestMissedRound(atTime(state, dueMs - 1)), undefined)
-    assert.equal(findLatestMissedRound(atTime(state, dueMs)), newest + 1)
+    assert.equal(findLatestMissedRound(withTime(state, dueMs - 1)), undefined)
+    assert.equal(findLatestMissedRound(withTime(state, dueMs)), newest + 1)
   })
 
   it('have a reason', () => {
@@ -299,16 +310,16 @@ describe('a replaced signer', () => {
   ])
   own.described = { signers: own.members.map((member) => `${member.address}${allowed.get(member) ?? ''}`) }
   own.states.set(old.peerId, 'gone')
-  const state = known(own)
+  const state = createLoadedState(own)
   const nowMs = newest * INTERVAL_MS
 
   it('does not count as missing', () => {
-    assert.deepEqual(getHeaderStatus(atTime(state, nowMs)), { text: '3 of 3 signers online', isHealthy: true })
-    assert.equal(getLiveRound(atTime(state, nowMs))?.signers.length, 3)
+    assert.deepEqual(getHeaderStatus(withTime(state, nowMs)), { text: '3 of 3 signers online', isHealthy: true })
+    assert.equal(getLiveRound(withTime(state, nowMs))?.signers.length, 3)
   })
 
   it('counts in the rounds in which it was a signer', () => {
-    const rounds = [0, 1, 2].map((age) => signedBy(own.round('ETH-USD', newest - age), old))
+    const rounds = [0, 1, 2].map((age) => withSigners(own.getRound('ETH-USD', newest - age), old))
     const getHistory = ({ address }: Member) => computeSignerActivity({ ...state, rounds, nowMs }, address)
     assert.deepEqual(describeActivity(getHistory(old)).match(/\d+/g), ['2', '2', '0'])
     assert.deepEqual(describeActivity(getHistory(successor)).match(/\d+/g), ['0', '1', '1'])
@@ -320,10 +331,16 @@ describe('the recent rounds of a signer', () => {
     const own = new SampleNetwork({ rounds: 9, nodes: 4 })
     const [alice] = own.members as [Member]
     const newest = own.newest
-    const [last, ...others] = [1, 2, 4].map((age) => own.round('ETH-USD', newest - age)) as [RoundJson, ...RoundJson[]]
-    const state = { ...known(own), rounds: [signedBy(last), ...others.map((round) => signedBy(round, alice))] }
+    const [last, ...others] = [1, 2, 4].map((age) => own.getRound('ETH-USD', newest - age)) as [
+      RoundJson,
+      ...RoundJson[],
+    ]
+    const state = {
+      ...createLoadedState(own),
+      rounds: [withSigners(last), ...others.map((round) => withSigners(round, alice))],
+    }
     const endedMs = (newest + 1) * INTERVAL_MS + QUIET_MS
-    const history = computeSignerActivity(atTime(state, endedMs), alice.address)
+    const history = computeSignerActivity(withTime(state, endedMs), alice.address)
     assert.deepEqual([history.firstRound, history.states.length], [newest - 47, 48])
     assert.deepEqual(history.states.slice(-6), ['not-counted', 'signed', 'no-price', 'signed', 'missed', 'no-price'])
     assert.deepEqual(describeActivity(history).match(/\d+/g), ['2', '5', '1', '2'])
@@ -334,21 +351,29 @@ describe('the newest price', () => {
   const own = new SampleNetwork({ rounds: 200, nodes: 4 })
   const { newest: round } = own
   const state: PageState = {
-    ...withRounds(known(own), [own.round('ETH-USD', round), own.round('ETH-USD', round - 1)]),
+    ...withRounds(createLoadedState(own), [own.getRound('ETH-USD', round), own.getRound('ETH-USD', round - 1)]),
     connection: 'live',
   }
 
   it('is current until clients would reject it as too old, or until the connection is lost', () => {
     const [{ time }] = state.rounds as [RoundJson]
-    assert.equal(getFreshness(atTime(state, Date.parse(time) + 15 * 60_000)), 'current')
-    assert.equal(getFreshness(atTime(state, Date.parse(time) + 15 * 60_000 + 1)), 'old')
-    assert.equal(getFreshness(atTime({ ...state, connection: 'lost' }, round * INTERVAL_MS)), 'lost')
-    assert.equal(getFreshness(atTime({ ...state, rounds: [] }, round * INTERVAL_MS)), 'none')
+    assert.equal(getFreshness(withTime(state, Date.parse(time) + 15 * 60_000)), 'current')
+    assert.equal(getFreshness(withTime(state, Date.parse(time) + 15 * 60_000 + 1)), 'old')
+    assert.equal(getFreshness(withTime({ ...state, connection: 'lost' }, round * INTERVAL_MS)), 'lost')
+    assert.equal(getFreshness(withTime({ ...state, rounds: [] }, round * INTERVAL_MS)), 'none')
   })
 
   it('shows its change over 24 hours, or since the oldest price', () => {
-    assert.equal(describePriceChange({ rounds: [priced(0, '99'), priced(6, '110')] }), '▼ 10.00% in 1 h')
-    const rounds = [priced(0, '110'), priced(1, '1'), priced(144, '100'), priced(145, '1')]
+    assert.equal(
+      describePriceChange({ rounds: [createPricedRound(0, '99'), createPricedRound(6, '110')] }),
+      '▼ 10.00% in 1 h',
+    )
+    const rounds = [
+      createPricedRound(0, '110'),
+      createPricedRound(1, '1'),
+      createPricedRound(144, '100'),
+      createPricedRound(145, '1'),
+    ]
     assert.equal(describePriceChange({ rounds }), '▲ 10.00% in 24 h')
     assert.equal(describePriceChange({ rounds: rounds.slice(0, 1) }), '')
   })
@@ -360,7 +385,7 @@ describe('the newest price', () => {
   })
 
   it('shows the number of valid signatures and the number of signers in its round', () => {
-    const row = own.proved(own.table.rows[0] ?? assert.fail())
+    const row = own.toProvedPrice(own.table.rows[0] ?? assert.fail())
     const signers = row.signers as readonly Address[]
     const check = (invalidReason?: string): RowCheck => ({ kind: 'checked', row, result: { invalidReason, signers } })
     assert.match(describeProof(check(), 4), new RegExp(`^✓ Signed by ${signers.length} of 4`))
@@ -371,15 +396,15 @@ describe('the newest price', () => {
 })
 
 function describePrices(...prices: readonly string[]): string {
-  return describeSpread({ ...priced(0, '3021.4'), prices }, 2)
+  return describeSpread({ ...createPricedRound(0, '3021.4'), prices }, 2)
 }
 
-function signedBy(round: RoundJson, ...signers: readonly Member[]): RoundJson {
+function withSigners(round: RoundJson, ...signers: readonly Member[]): RoundJson {
   return { ...round, signers: signers.map(({ address }) => address) }
 }
 
 /** Creates a round with a price. `age` is the number of ten-minute rounds before now. */
-function priced(age: number, price: string): RoundJson {
+function createPricedRound(age: number, price: string): RoundJson {
   const [startTime = '', endTime = ''] = [age, age - 1].map((boundaryAge) =>
     new Date(1_800_000_000_000 - boundaryAge * INTERVAL_MS).toISOString(),
   )
@@ -396,73 +421,76 @@ function priced(age: number, price: string): RoundJson {
   return { pair: 'ETH-USD', round: 3_000_000 - age, startTime, endTime, ...statement }
 }
 
-/** Returns the ages of rounds that were created with {@link priced}. */
-function agesIn(rounds: readonly RoundJson[]): readonly number[] {
+/** Returns the ages of rounds that were created with {@link createPricedRound}. */
+function getAges(rounds: readonly RoundJson[]): readonly number[] {
   return rounds.map(({ round }) => 3_000_000 - round)
 }
 
-function known(network: SampleNetwork): PageState {
+function createLoadedState(network: SampleNetwork): PageState {
   return withNetwork({ ...EMPTY_STATE, isLoaded: true }, network.describe(), network.getPeers())
 }
 
-function atTime(state: PageState, nowMs: number): PageState {
+function withTime(state: PageState, nowMs: number): PageState {
   return { ...state, nowMs }
 }
 
-function reported(state: PageState, event: LiveEvent): PageState {
+function withEvent(state: PageState, event: LiveEvent): PageState {
   return applyEvent(state, event)
 }
 
-const unchanged = (age: number): RoundJson => priced(age, '3021.4')
+const createUnchangedRound = (age: number): RoundJson => createPricedRound(age, '3021.4')
 
-/** Returns the time window between two round ages, as {@link priced} counts them. */
+/** Returns the time window between two round ages, as {@link createPricedRound} counts them. */
 function createWindow(from: number, to: number): TimeWindow {
   const [fromMs, toMs] = [from, to].map((age) => 1_800_000_000_000 - age * INTERVAL_MS) as [number, number]
   return { fromMs, toMs }
 }
 
 describe('a page that is zoomed in on a past time window', () => {
-  const loaded = { ...withRounds(known(sample), [0, 1, 2, 3, 4, 5].map(unchanged)), isLoaded: true }
+  const loaded = {
+    ...withRounds(createLoadedState(sample), [0, 1, 2, 3, 4, 5].map(createUnchangedRound)),
+    isLoaded: true,
+  }
   const state = { ...loaded, hasOldestRound: false }
   const nowMs = 1_800_000_000_000
 
   it('shows the prices that are already loaded, and reports whether more are needed', () => {
     const zoomed = withZoom(state, createWindow(3, 1))
-    assert.deepEqual([agesIn(getVisibleRounds(zoomed)), zoomed.zoom?.isLoaded], [[1, 2, 3, 4], true])
+    assert.deepEqual([getAges(getVisibleRounds(zoomed)), zoomed.zoom?.isLoaded], [[1, 2, 3, 4], true])
     const past = withZoom(state, createWindow(20, 10))
-    assert.deepEqual([agesIn(getVisibleRounds(past)), past.zoom?.isLoaded], [[], false])
-    const filled = withZoomedRounds(past, [11, 12, 30].map(unchanged), false)
-    assert.deepEqual([agesIn(getVisibleRounds(filled)), filled.zoom?.isLoaded], [[11, 12, 30], true])
+    assert.deepEqual([getAges(getVisibleRounds(past)), past.zoom?.isLoaded], [[], false])
+    const filled = withZoomedRounds(past, [11, 12, 30].map(createUnchangedRound), false)
+    assert.deepEqual([getAges(getVisibleRounds(filled)), filled.zoom?.isLoaded], [[11, 12, 30], true])
     assert.equal(withZoom({ ...state, hasOldestRound: true }, createWindow(20, 10)).zoom?.isLoaded, true)
     assert.equal(getVisibleRounds(withZoom(filled, undefined)), state.rounds)
   })
 
   it('needs older prices until there are no more to load', () => {
     const past = withZoom(state, createWindow(20, 10))
-    assert.equal(findUnloadedBeforeMs(atTime(past, nowMs)), past.zoom?.window.toMs)
-    const rounds = [11, 12].map(unchanged)
+    assert.equal(findUnloadedBeforeMs(withTime(past, nowMs)), past.zoom?.window.toMs)
+    const rounds = [11, 12].map(createUnchangedRound)
     const partly = withOlderRounds(past, { rounds, next: 'cursor' })
-    assert.equal(findUnloadedBeforeMs(atTime(partly, nowMs)), Date.parse(unchanged(12).startTime))
-    const filled = withOlderRounds(partly, { rounds: [unchanged(13)], next: null })
-    assert.deepEqual([agesIn(getVisibleRounds(filled)), filled.zoom?.isLoaded], [[11, 12, 13], true])
+    assert.equal(findUnloadedBeforeMs(withTime(partly, nowMs)), Date.parse(createUnchangedRound(12).startTime))
+    const filled = withOlderRounds(partly, { rounds: [createUnchangedRound(13)], next: null })
+    assert.deepEqual([getAges(getVisibleRounds(filled)), filled.zoom?.isLoaded], [[11, 12, 13], true])
     assert.equal(
-      findUnloadedBeforeMs(atTime(filled, nowMs)),
-      Date.parse(unchanged(5).startTime),
+      findUnloadedBeforeMs(withTime(filled, nowMs)),
+      Date.parse(createUnchangedRound(5).startTime),
       'the change in 24 hours',
     )
   })
 
   it('adds new prices only if they fall within the window', () => {
-    const past = withZoomedRounds(withZoom(state, createWindow(20, 10)), [11, 12, 30].map(unchanged), false)
-    assert.deepEqual(agesIn(getVisibleRounds(withRounds(past, [unchanged(-1)]))), [11, 12, 30])
+    const past = withZoomedRounds(withZoom(state, createWindow(20, 10)), [11, 12, 30].map(createUnchangedRound), false)
+    assert.deepEqual(getAges(getVisibleRounds(withRounds(past, [createUnchangedRound(-1)]))), [11, 12, 30])
     const current = withZoom(state, createWindow(2, -2))
-    assert.deepEqual(agesIn(getVisibleRounds(withRounds(current, [unchanged(-1)]))), [-1, 0, 1, 2, 3])
+    assert.deepEqual(getAges(getVisibleRounds(withRounds(current, [createUnchangedRound(-1)]))), [-1, 0, 1, 2, 3])
   })
 
   it('lists the prices and gaps of the window', () => {
-    const past = withZoomedRounds(withZoom(state, createWindow(20, 10)), [11, 12, 30].map(unchanged), false)
-    const [newer, older, ...gaps] = listTableEntries(atTime(past, nowMs))
-    assert.deepEqual([newer, older], [unchanged(11), unchanged(12)])
+    const past = withZoomedRounds(withZoom(state, createWindow(20, 10)), [11, 12, 30].map(createUnchangedRound), false)
+    const [newer, older, ...gaps] = listTableEntries(withTime(past, nowMs))
+    assert.deepEqual([newer, older], [createUnchangedRound(11), createUnchangedRound(12)])
     assert.deepEqual(gaps.at(-1), { first: 3_000_000 - 20, last: 3_000_000 - 13 })
   })
 })
@@ -470,13 +498,16 @@ describe('a page that is zoomed in on a past time window', () => {
 it('links to a spreadsheet with the same time range as the chart', () => {
   const window = { fromMs: Date.parse('2025-01-01'), toMs: Date.parse('2025-01-02T10:30:05Z') }
   assert.match(
-    buildSpreadsheetUrl(withZoom(known(sample), window)),
+    buildSpreadsheetUrl(withZoom(createLoadedState(sample), window)),
     /&from=2025-01-01T00%3A00Z&to=2025-01-02T10%3A30%3A05Z$/,
   )
   const nowMs = Date.parse('2025-01-08T12:34:56.789Z')
   assert.equal(
-    buildSpreadsheetUrl({ ...known(sample), range: '7d', nowMs }),
+    buildSpreadsheetUrl({ ...createLoadedState(sample), range: '7d', nowMs }),
     './v1/rounds?format=xlsx&pair=ETH-USD&from=2025-01-01T12%3A34Z',
   )
-  assert.equal(buildSpreadsheetUrl({ ...known(sample), range: 'all', nowMs }), './v1/rounds?format=xlsx&pair=ETH-USD')
+  assert.equal(
+    buildSpreadsheetUrl({ ...createLoadedState(sample), range: 'all', nowMs }),
+    './v1/rounds?format=xlsx&pair=ETH-USD',
+  )
 })

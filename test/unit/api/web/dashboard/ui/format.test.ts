@@ -23,18 +23,18 @@ import {
 } from '../../../../../../src/api/web/dashboard/ui/time-format.ts'
 import { formatClockOffset } from '../../../../../../src/lib/text.ts'
 
-function shown(...prices: readonly string[]): readonly string[] {
+function formatPrices(...prices: readonly string[]): readonly string[] {
   return prices.map((price) => formatDisplayPrice(price, chooseDecimals(prices)))
 }
 
 describe('prices on the page', () => {
   it('have as many decimals as their pair needs, without extra trailing zeros', () => {
-    assert.deepEqual(shown('0.00001234', '0.0000125'), ['0.00001234', '0.00001250'])
-    assert.deepEqual(shown('0.000012345678901234'), ['0.000012346'])
-    assert.deepEqual(shown('123456789.12', '123456790'), ['123,456,789.12', '123,456,790.00'])
-    assert.deepEqual(shown('100.5123', '99.98765'), ['100.512', '99.988'])
-    assert.deepEqual(shown('15000', '999'), ['15,000', '999'])
-    assert.deepEqual(shown('0.99991', '1.0002'), ['0.99991', '1.00020'])
+    assert.deepEqual(formatPrices('0.00001234', '0.0000125'), ['0.00001234', '0.00001250'])
+    assert.deepEqual(formatPrices('0.000012345678901234'), ['0.000012346'])
+    assert.deepEqual(formatPrices('123456789.12', '123456790'), ['123,456,789.12', '123,456,790.00'])
+    assert.deepEqual(formatPrices('100.5123', '99.98765'), ['100.512', '99.988'])
+    assert.deepEqual(formatPrices('15000', '999'), ['15,000', '999'])
+    assert.deepEqual(formatPrices('0.99991', '1.0002'), ['0.99991', '1.00020'])
     assert.equal(formatPriceWithSymbol({ pair: 'SHIB-USD', price: '0.00001234' }), '$0.00001234')
     assert.equal(formatPriceWithSymbol({ pair: 'ETH-BTC', price: '0.0345' }), '0.0345')
   })

@@ -27,8 +27,8 @@ const settings = {
   minimumSigners: 3,
   intervalMs: INTERVAL_MS,
 }
-const validRow = rowAt(0)
-const otherRow = rowAt(1)
+const validRow = getProvedRow(0)
+const otherRow = getProvedRow(1)
 
 describe('row verification in the browser', () => {
   it('accepts a valid row, and counts its signers', () => {
@@ -137,7 +137,7 @@ describe('a row of a signed day', () => {
   const world = new SampleNetwork({ rounds: 150, nodes: 9 })
   const present = world.members.slice(6)
   const { pair, round } = world.table.rows.at(-1)?.attestation.statement ?? assert.fail()
-  const { id } = world.round(pair, round)
+  const { id } = world.getRound(pair, round)
   const ofRound = world.table.rows.filter(({ attestation: { statement } }) => statement.round === round)
   const [price, other] = [true, false].map((isPrice) =>
     ofRound.find(({ attestation }) => (attestation.id === id) === isPrice),
@@ -148,15 +148,15 @@ describe('a row of a signed day', () => {
 
   it('shows whether it is the price of its round', () => {
     world.signDays()
-    assert.equal(verify(world.proved(price), own).role, 'price')
-    assert.equal(verify(world.proved(other), own).role, 'proposal')
-    assertInvalid(verify({ ...world.proved(other), isPriceOfRound: true }, own), /different price/)
+    assert.equal(verify(world.toProvedPrice(price), own).role, 'price')
+    assert.equal(verify(world.toProvedPrice(other), own).role, 'proposal')
+    assertInvalid(verify({ ...world.toProvedPrice(other), isPriceOfRound: true }, own), /different price/)
   })
 
   it('is valid after its signers have left, if the current signers have signed the day', () => {
-    assertInvalid(verify(sample.proved(price), later), /^It is signed by \d trusted signers?, but needs 3/)
+    assertInvalid(verify(sample.toProvedPrice(price), later), /^It is signed by \d trusted signers?, but needs 3/)
     world.signDays(present)
-    const { invalidReason, role, needsRecord } = verify(world.proved(price), later)
+    const { invalidReason, role, needsRecord } = verify(world.toProvedPrice(price), later)
     assert.deepEqual([invalidReason, role, needsRecord], [undefined, 'price', true])
   })
 
@@ -182,7 +182,7 @@ describe('a row of a signed day', () => {
 
   it('is invalid if its record is invalid', () => {
     world.signDays()
-    const row = world.proved(price)
+    const row = world.toProvedPrice(price)
     const signedDay = { ...(row.proof.signedDay ?? assert.fail()), path: [] }
     assertInvalid(verify({ ...row, proof: { ...row.proof, signedDay } }, own), /record/)
   })
@@ -196,8 +196,8 @@ function verifyWithRounds(range: string): RowResult {
   return verify(validRow, { ...settings, signers: settings.signers.map((signer) => `${signer}@${range}`) })
 }
 
-function rowAt(at: number): ProvedPrice {
-  return sample.proved(sample.table.rows[at] ?? assert.fail())
+function getProvedRow(at: number): ProvedPrice {
+  return sample.toProvedPrice(sample.table.rows[at] ?? assert.fail())
 }
 
 function withSignatures(signatures: ProofJson['signatures']): ProvedPrice {
