@@ -17,8 +17,14 @@ describe('four node processes with a shared Postgres', { timeout: 900_000 }, () 
     const skip = await withoutNamespaces(t)
     const { hosts } = skip === false ? await openNetwork(t, { hosts: NODES, services }) : {}
     const getDatabaseUrl = (): string => postgres.url
-    const places = hosts === undefined ? {} : { places: hosts }
-    const cluster = await createProcessCluster(t, { nodes: NODES, interval: 2, getDatabaseUrl, coinbase, ...places })
+    const hostOptions = hosts === undefined ? {} : { hosts }
+    const cluster = await createProcessCluster(t, {
+      nodes: NODES,
+      interval: 2,
+      getDatabaseUrl,
+      coinbase,
+      ...hostOptions,
+    })
     await cluster.start()
     await t.test('one node is partitioned from the network', { skip }, () =>
       disconnectNode({ cluster, hosts: hosts ?? [], number: 0 }, { rounds: 1 }),

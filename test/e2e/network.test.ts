@@ -32,8 +32,8 @@ async function startOrganisations(t: TestContext) {
     database,
     getDataDirectory,
     start: (name: string, args: readonly string[], more: Readonly<Record<string, string>>) => {
-      const { directory, env: own } = getCliOptions(name)
-      return startCommand(t, args, { directory, env: { ...own, ...more } })
+      const { directory, env: memberEnv } = getCliOptions(name)
+      return startCommand(t, args, { directory, env: { ...memberEnv, ...more } })
     },
     run: async (name: string, ...args: readonly string[]) => {
       const { exitCode, stdout, stderr } = await runCli(args, getCliOptions(name))

@@ -345,9 +345,9 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     const world = new SampleNetwork({ rounds: 3 })
     const [first] = world.members as [Member]
     const { page } = await openNetwork(t, world)
-    const sentences = ['The disk is full.', 'No price for 22 min.']
-    world.setHealth(...sentences)
-    for (const reason of sentences) await page.getByText(reason).waitFor()
+    const messages = ['The disk is full.', 'No price for 22 min.']
+    world.setHealth(...messages)
+    for (const reason of messages) await page.getByText(reason).waitFor()
     await page.locator('#summary').getByText('This node needs attention').waitFor()
     const pending = world.propose(first)
     const line = page.locator(`#statements tr[data-key="${pending.id}"]`)

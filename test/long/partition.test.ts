@@ -27,7 +27,7 @@ async function cutOffAndHeal(
     nodes: NODES,
     interval: INTERVAL,
     getDatabaseUrl: (number) => databases[number % databases.length],
-    places: hosts,
+    hosts,
     coinbase,
   })
   await cluster.start()

@@ -146,13 +146,13 @@ const NETWORK: ApiJson<'Network'> = {
 
 const NO_DATABASE = 'The database does not answer.'
 
-/** A writer without waiting rows. @param fault - why the table cannot be written */
-export function createIdleWriter(fault?: string): MonitoredNode['writer'] {
+/** A writer without waiting rows. @param problem - why the table cannot be written */
+export function createIdleWriter(problem?: string): MonitoredNode['writer'] {
   return {
     countWaiting: () => 0,
     getOldestWaitMs: () => undefined,
     getOutageMs: () => undefined,
-    getProblem: () => fault,
+    getProblem: () => problem,
   }
 }
 

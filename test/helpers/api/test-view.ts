@@ -13,7 +13,7 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
   const state = {
     published: [] as NodeEvent[],
     logger: new RecordingLogger(),
-    faults: (): readonly ReadinessProblem[] => [],
+    getProblems: (): readonly ReadinessProblem[] => [],
     priceProblems: { problems: [], notSigning: [] } as PriceProblems,
     shown: (): readonly ApiJson<'Node'>[] => [],
     checks: 0,
@@ -41,7 +41,7 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
         findSigner: (peerId) => (peerId.startsWith('signer') ? (`0x${'1'.repeat(40)}` as never) : undefined),
       },
       seenNodes: { recordConnection: () => undefined },
-      getReadinessProblems: () => state.faults(),
+      getReadinessProblems: () => state.getProblems(),
       priceHealth: { check: () => Promise.resolve(), getProblems: () => state.priceProblems },
       describeRole: () => ({ self: alice.address, role: 'signer', nodes: state.shown(), ...nothing }),
       onCheck: () => void (state.checks += 1),

@@ -19,18 +19,18 @@ import { temporaryDirectory } from '../temporary-directory.ts'
 const [ANVIL = 'anvil'] = globSync(join(ROOT, 'node_modules/@foundry-rs/anvil-*/bin/anvil*'))
 
 /** What a JSON-RPC server returns instead of a result. */
-export class RpcFault extends ChainError {
-  readonly fault: { readonly code: number; readonly message: string; readonly data?: Hex }
+export class RpcError extends ChainError {
+  readonly details: { readonly code: number; readonly message: string; readonly data?: Hex }
 
-  constructor(fault: RpcFault['fault']) {
-    super(fault.message, { code: classifyRpcError(200, fault).kind, data: fault.data })
-    this.fault = fault
+  constructor(details: RpcError['details']) {
+    super(details.message, { code: classifyRpcError(200, details).kind, data: details.data })
+    this.details = details
   }
 }
 
 interface RpcResponse {
   readonly id: number
-  readonly error?: RpcFault['fault']
+  readonly error?: RpcError['details']
   readonly result?: unknown
 }
 
@@ -52,14 +52,14 @@ export class DevChain {
     })
   }
 
-  /** @throws {RpcFault} */
+  /** @throws {RpcError} */
   async call(method: string, ...params: readonly unknown[]): Promise<unknown> {
     const id = ++this.#calls
     const { error, result } = await new Promise<RpcResponse>((resolve) => {
       this.#waiting.set(id, resolve)
       this.#socket.write(JSON.stringify({ jsonrpc: '2.0', id, method, params }))
     })
-    if (error !== undefined) throw new RpcFault(error)
+    if (error !== undefined) throw new RpcError(error)
     return result
   }
 

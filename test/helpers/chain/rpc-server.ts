@@ -1,7 +1,7 @@
 import { Transaction } from 'micro-eth-signer'
 import type { Clock } from '../../../src/lib/clock.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
-import { RpcFault } from './dev-chain.ts'
+import { RpcError } from './dev-chain.ts'
 import { type VirtualChain, createRpcError } from './virtual-chain.ts'
 
 /** In what servers of real chains differ from a development node. Members can be changed at any time. */
@@ -115,10 +115,10 @@ export class RpcServer {
       const result = this.behaviour.forge(method, await this.#handleCall(method, params))
       return respond(200, JSON.stringify({ jsonrpc: '2.0', id, result }))
     } catch (error) {
-      if (!(error instanceof RpcFault)) throw error
+      if (!(error instanceof RpcError)) throw error
       return respond(
-        error.fault.code === -32_005 ? this.behaviour.limitStatus : 200,
-        JSON.stringify({ jsonrpc: '2.0', id, error: error.fault }),
+        error.details.code === -32_005 ? this.behaviour.limitStatus : 200,
+        JSON.stringify({ jsonrpc: '2.0', id, error: error.details }),
       )
     }
   }
@@ -169,13 +169,13 @@ export class RpcServer {
       if (Number(toBlock) - Number(fromBlock) >= logBlocks)
         throw createRpcError(`the range exceeds ${logBlocks} blocks`)
     }
-    const place = TAG_AT[method]
-    if (place === undefined) return dev.call(method, ...params)
-    const tag = params[place]
+    const tagIndex = TAG_AT[method]
+    if (tagIndex === undefined) return dev.call(method, ...params)
+    const tag = params[tagIndex]
     if (tag === 'pending') return dev.call(method, ...params)
     const number = tag === 'latest' ? head : Number(tag)
     if (number > head) throw createRpcError('header not found')
-    return dev.call(method, ...params.toSpliced(place, 1, toQuantity(number)))
+    return dev.call(method, ...params.toSpliced(tagIndex, 1, toQuantity(number)))
   }
 }
 

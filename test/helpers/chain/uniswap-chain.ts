@@ -11,7 +11,7 @@ import { UNISWAP } from '../../../src/protocol/uniswap-v3.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import type { Price } from '../../../src/protocol/price.ts'
 import { defer } from '../defer.ts'
-import { type DevChain, RpcFault, startDevChain } from './dev-chain.ts'
+import { type DevChain, RpcError, startDevChain } from './dev-chain.ts'
 
 /** As on Ethereum, so that the factory creates the pool at the address that it has there. */
 const DEPLOYER = '0x6c9fc64a53c1b71fb3f9af64d1ae3a4931a5f4e9' as Address
@@ -174,7 +174,7 @@ export class Provider {
         if (injected !== undefined) return response.end(JSON.stringify({ jsonrpc: '2.0', id, error: injected }))
         const outcome = await provider.#handleCall(method, params).then(
           (result) => ({ result }),
-          (error: RpcFault) => ({ error: error.fault }),
+          (error: RpcError) => ({ error: error.details }),
         )
         return response.end(JSON.stringify({ jsonrpc: '2.0', id, ...outcome }))
       })
@@ -189,14 +189,14 @@ export class Provider {
     await this.before(method)
     // Providers repeat the URL in their errors.
     if (this.requests.push(method) > this.quota)
-      throw new RpcFault({ code: -32_000, message: `${this.url} is used up` })
+      throw new RpcError({ code: -32_000, message: `${this.url} is used up` })
     if (method === 'eth_chainId') return `0x${this.chainId.toString(16)}`
     const head = Number(await this.#dev.callForNumber('eth_blockNumber')) - this.lag
     if (params[0] === 'latest') return this.#dev.call(method, `0x${head.toString(16)}`, false)
     if (method !== 'eth_call') return this.#dev.call(method, ...params)
     const { blockHash } = params[1] as { readonly blockHash: string }
     const block = (await this.#dev.call('eth_getBlockByHash', blockHash, false)) as BlockJson | null
-    if (block === null) throw new RpcFault({ code: -32_000, message: 'header for hash not found' })
+    if (block === null) throw new RpcError({ code: -32_000, message: 'header for hash not found' })
     if (head - Number(block.number) >= this.states) return this.#callWithoutState(params[0], block)
     const result = String(await this.#dev.call(method, ...params))
     // The fifth word is the sum at the start of the first round.
@@ -211,7 +211,7 @@ export class Provider {
   }
 
   async #callWithoutState(call: unknown, { timestamp }: BlockJson): Promise<unknown> {
-    if (this.withoutState === 'error') throw new RpcFault({ code: -32_000, message: 'missing trie node' })
+    if (this.withoutState === 'error') throw new RpcError({ code: -32_000, message: 'missing trie node' })
     if (this.withoutState === 'empty') return '0x'
     const blockOverrides = this.withoutState === 'later-state' ? { time: timestamp } : {}
     return this.#dev.call('eth_call', call, 'latest', {}, blockOverrides)

@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test'
 import type { Address } from '../../../src/protocol/address.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
 import { FeedContract, type FeedPrice } from '../../../src/addons/push/feed-contract.ts'
-import { type DevChain, RpcFault, startDevChain } from './dev-chain.ts'
+import { type DevChain, RpcError, startDevChain } from './dev-chain.ts'
 import type { ManualClock } from '../manual-clock.ts'
 
 const GWEI = 1e9
@@ -98,7 +98,7 @@ export class VirtualChain {
     return this.#nowMs - this.#blockMs
   }
 
-  /** Accepts a transaction as geth does. @throws {RpcFault} */
+  /** Accepts a transaction as geth does. @throws {RpcError} */
   async send(raw: Hex): Promise<unknown> {
     await this.getNewestBlock()
     const {
@@ -177,6 +177,6 @@ interface Mined {
   readonly input: string
 }
 
-export function createRpcError(message: string, code = -32_000): RpcFault {
-  return new RpcFault({ code, message })
+export function createRpcError(message: string, code = -32_000): RpcError {
+  return new RpcError({ code, message })
 }

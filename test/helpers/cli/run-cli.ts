@@ -86,7 +86,7 @@ async function runHere(args: readonly string[], { stdin = '', ...options }: CliO
       throw new Error(`the command has ended with ${code}`)
     },
   }
-  const own = Object.fromEntries(
+  const originals = Object.fromEntries(
     Object.keys(lent).map((name) => [name, Object.getOwnPropertyDescriptor(process, name) ?? {}]),
   )
   const before = { env: { ...process.env }, directory: process.cwd(), exitCode: process.exitCode }
@@ -99,7 +99,7 @@ async function runHere(args: readonly string[], { stdin = '', ...options }: CliO
     await run([process.execPath, MAIN, ...args])
     return { ...output, exitCode: exit?.code ?? exitCodeNow() }
   } finally {
-    Object.defineProperties(process, own)
+    Object.defineProperties(process, originals)
     replaceEnvironment(before.env)
     process.chdir(before.directory)
     process.exitCode = before.exitCode

@@ -9,7 +9,7 @@ export interface NodeRecord extends LogRecord {
 }
 
 /** The position of a statement in its network and pair. */
-interface Place {
+interface Slot {
   readonly round: number
   readonly proposer: string
 }
@@ -26,7 +26,7 @@ export class ClusterLog {
   /** Statements that any node wrote to the table or found there. */
   readonly committed = new Set<string>()
   /** The statements of each address by round, and those that each node co-signed. */
-  readonly #places = new Map<string, Place>()
+  readonly #slots = new Map<string, Slot>()
   readonly #coSigned: { readonly node: string; readonly id: string }[] = []
   readonly #watchers = new Set<() => void>()
 
@@ -99,27 +99,27 @@ export class ClusterLog {
   /** Signers that signed two statements of one slot according to the logs, one sentence each. */
   findDoubleSigners(): string[] {
     const signed = new Map<string, Set<string>>()
-    const note = (signer: string, { round, proposer }: Place, id: string): void => {
+    const note = (signer: string, { round, proposer }: Slot, id: string): void => {
       const key = `${signer} signed in round ${round} of ${proposer}`
       signed.set(key, (signed.get(key) ?? new Set()).add(id))
     }
-    for (const [id, place] of this.#places) note('the proposer', place, id)
+    for (const [id, slot] of this.#slots) note('the proposer', slot, id)
     for (const { node, id } of this.#coSigned) {
-      const place = this.#places.get(id)
-      if (place !== undefined) note(node, place, id)
+      const slot = this.#slots.get(id)
+      if (slot !== undefined) note(node, slot, id)
     }
     return [...signed].filter(([, ids]) => ids.size > 1).map(([key, ids]) => `${key}: ${[...ids].join(', ')}`)
   }
 
   #countRounds(ids: ReadonlySet<string>): number {
-    return new Set([...ids].flatMap((id) => this.#places.get(id)?.round ?? [])).size
+    return new Set([...ids].flatMap((id) => this.#slots.get(id)?.round ?? [])).size
   }
 
   #note(record: NodeRecord): void {
     this.records.push(record)
     const { msg, node, id } = record
     if (typeof id !== 'string') return
-    if (msg.startsWith('proposed ')) this.#places.set(id, { round: Number(record['round']), proposer: node })
+    if (msg.startsWith('proposed ')) this.#slots.set(id, { round: Number(record['round']), proposer: node })
     else if (msg.startsWith('co-signed ')) this.#coSigned.push({ node, id })
     else if (msg.startsWith('quorum: ')) this.atQuorum.add(id)
     else if (msg.startsWith('closed: ')) this.closed.add(id)

@@ -1,7 +1,7 @@
 import type { TestContext } from 'node:test'
 import process from 'node:process'
 import { type Namespace, holdNamespace } from './namespace.ts'
-import type { NodePlace } from './process-cluster.ts'
+import type { NodeHost } from './process-cluster.ts'
 
 /** Addresses of the networks: the public one, and the private ones behind routers. */
 interface Plan {
@@ -39,7 +39,7 @@ const ROUTER = 1
 const PORT = 8_000
 
 /** A host of {@link openNetwork}, for a node of a cluster. */
-export interface Host extends NodePlace {
+export interface Host extends NodeHost {
   readonly through: readonly string[]
   /** Drops all packets between it and other hosts, without closing connections. @param from - `peers`: not the services */
   disconnect(from: 'everything' | 'peers'): Promise<void>

@@ -25,12 +25,12 @@ export async function reachQuorumBehindNat(t: TestContext, { family, env = {} }:
   const services = [database.url, coinbase.url].map((url) => Number(new URL(url).port))
   const { hosts, homes } = await openNetwork(t, { family, hosts: 1, homes: [2, 1], services })
   const [publicHost = assert.fail('there is no public host')] = hosts
-  const places = homes.flat()
+  const signerHosts = homes.flat()
   const cluster = await createProcessCluster(t, {
-    nodes: places.length,
+    nodes: signerHosts.length,
     interval: 4,
     getDatabaseUrl: () => database.url,
-    places,
+    hosts: signerHosts,
     coinbase,
     env: { ...env, GP_BOOTSTRAPADDR: publicHost.listen },
   })
@@ -49,5 +49,5 @@ export async function reachQuorumBehindNat(t: TestContext, { family, env = {} }:
   })
   await cluster.start()
   const rows = await database.query<{ signer_count: number }>('SELECT signer_count FROM prices')
-  assert.deepEqual(new Set(rows.map(({ signer_count: count }) => count)), new Set([places.length]))
+  assert.deepEqual(new Set(rows.map(({ signer_count: count }) => count)), new Set([signerHosts.length]))
 }

@@ -13,7 +13,7 @@ import { RecordingLogger } from '../recorders.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
 /** The addresses of a node of the cluster. */
-export interface NodePlace {
+export interface NodeHost {
   /** The multiaddr that it listens on. */
   readonly listen: string
   /** The host at which this node reaches the services of the test: database and price source. */
@@ -28,7 +28,7 @@ export interface ClusterPlan {
   /** The database of a node by its index; undefined if it has its own Postgres. */
   readonly getDatabaseUrl: (number: number) => string | undefined
   /** By default all nodes use the loopback address. */
-  readonly places?: readonly NodePlace[]
+  readonly hosts?: readonly NodeHost[]
   /** The price source; by default the cluster starts one. */
   readonly coinbase?: CoinbaseMock
   /** Further variables of all nodes. */
@@ -60,9 +60,9 @@ export async function createProcessCluster(t: TestContext, plan: ClusterPlan): P
   const directory = await temporaryDirectory(t)
   const coinbase = plan.coinbase ?? (await startCoinbaseMock())
   defer(t, () => coinbase.close())
-  const places = plan.places ?? (await reserveLoopbackHosts(count))
+  const hosts = plan.hosts ?? (await reserveLoopbackHosts(count))
   const log = new ClusterLog()
-  const dataDirs = places.map((_, number) => join(directory, `node${number}`))
+  const dataDirs = hosts.map((_, number) => join(directory, `node${number}`))
   const signers: Address[] = []
   for (const dataDir of dataDirs) signers.push(await provisionKey(dataDir))
   const common = {
@@ -77,9 +77,9 @@ export async function createProcessCluster(t: TestContext, plan: ClusterPlan): P
     GP_LOGFORMAT: 'json',
   }
   const nodes = dataDirs.map((dataDir, number) => {
-    const place = places[number]
-    if (place === undefined) throw new Error('a node without a place')
-    const others = places.filter((other) => other !== place).map(({ listen }) => listen)
+    const host = hosts[number]
+    if (host === undefined) throw new Error('a node without a place')
+    const others = hosts.filter((other) => other !== host).map(({ listen }) => listen)
     const databaseUrl = plan.getDatabaseUrl(number)
     return new ClusterNode(
       { t, log },
@@ -88,14 +88,14 @@ export async function createProcessCluster(t: TestContext, plan: ClusterPlan): P
         directory,
         dataDir,
         databaseUrl,
-        place,
+        host,
         env: {
           ...common,
-          GP_CONNECTIONADDR: place.listen,
+          GP_CONNECTIONADDR: host.listen,
           GP_BOOTSTRAPADDR: others.join(','),
           GP_DATADIR: dataDir,
-          GP_DATABASEURL: databaseUrl === undefined ? '' : onHost(databaseUrl, place.servicesHost),
-          GP_PRICEURL: onHost(coinbase.url, place.servicesHost),
+          GP_DATABASEURL: databaseUrl === undefined ? '' : onHost(databaseUrl, host.servicesHost),
+          GP_PRICEURL: onHost(coinbase.url, host.servicesHost),
           ...plan.env,
           ...plan.getNodeEnv?.(number),
         },
@@ -121,7 +121,7 @@ export interface ClusterNodeInit {
   readonly dataDir: string
   /** The URL for the test; undefined if the node has its own Postgres. */
   readonly databaseUrl: string | undefined
-  readonly place: NodePlace
+  readonly host: NodeHost
   readonly env: Readonly<Record<string, string>>
 }
 
@@ -157,8 +157,8 @@ export class ClusterNode {
   start(): void {
     if (this.#command !== undefined) throw new Error(`${this.name} runs`)
     const { t, log } = this.#components
-    const { directory, env, place } = this.#init
-    const { through = [] } = place
+    const { directory, env, host } = this.#init
+    const { through = [] } = host
     this.#firstRecord = log.records.length
     this.#command = startCommand(t, ['node'], {
       directory,
@@ -212,7 +212,7 @@ function provisionKey(directory: string): Promise<Address> {
   return provisionSigner({ clock: systemClock, logger: new RecordingLogger() }, { directory })
 }
 
-async function reserveLoopbackHosts(count: number): Promise<NodePlace[]> {
+async function reserveLoopbackHosts(count: number): Promise<NodeHost[]> {
   const base = await freePorts(count)
   return Array.from({ length: count }, (_, number) => {
     return { listen: `/ip4/127.0.0.1/tcp/${base + number}`, servicesHost: '127.0.0.1' }

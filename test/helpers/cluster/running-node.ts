@@ -171,12 +171,12 @@ export class NodeNetwork {
     this.#addresses.set(name, await provisionSigner(components, { directory: join(this.#root, name) }))
   }
 
-  async #start(name: string, own: Environment): Promise<ObservedNode> {
+  async #start(name: string, nodeEnv: Environment): Promise<ObservedNode> {
     const logger = new RecordingLogger()
     const counters = new RecordingCounters()
     const metrics = createMetrics({ logger })
     const fatal: Error[] = []
-    const env = { ...this.#env, GP_DATADIR: join(this.#root, name), ...own }
+    const env = { ...this.#env, GP_DATADIR: join(this.#root, name), ...nodeEnv }
     const node = await startNode(
       {
         clock: this.#clocks?.get(name) ?? systemClock,

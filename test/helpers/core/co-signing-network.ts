@@ -96,7 +96,7 @@ export function createCoSigningNetwork({
 
   const createNode = (key: TestSigner): CoSigningNode => {
     const { engine, driver } = createDriver(settings, {
-      own: key,
+      localSigner: key,
       clock,
       logger,
       near(requestedPair, about) {

@@ -41,7 +41,7 @@ export function createSettings(signers: readonly TestSigner[]): NetworkSettings 
 export interface DriverOptions {
   readonly store?: PendingRowsInMemory
   /** @default alice */
-  readonly own?: TestSigner
+  readonly localSigner?: TestSigner
   readonly clock?: ManualClock
   readonly logger?: RecordingLogger
   /** @default the price of `sees` */
@@ -57,7 +57,7 @@ export function createDriver(
   settings = createSettings([alice, bob, carol]),
   {
     store = new PendingRowsInMemory(),
-    own: signerKey = alice,
+    localSigner: signerKey = alice,
     clock = new ManualClock(),
     logger = new RecordingLogger(),
     near,
@@ -80,12 +80,12 @@ export function createDriver(
   const refusals: SignedRefusal[] = []
   const evidence: Equivocation[] = []
   const disk: { refuses: Error | undefined } = { refuses: undefined }
-  const clockWatch: { said: string | undefined } = { said: undefined }
+  const clockWatch: { problem: string | undefined } = { problem: undefined }
   /** Statements of others in each round. */
   const expected = { statements: Number.POSITIVE_INFINITY }
   const counters = new RecordingCounters()
   const pendingRows = new PendingRows({ store, clock, counters, logger })
-  let own = price('3021.455')
+  let localPrice = price('3021.455')
   const events = new Emitter<NodeActivity>(logger)
   const fixed = createFixedSettings(settings)
   const { pool } = engine
@@ -101,13 +101,13 @@ export function createDriver(
     {
       engine,
       signer,
-      clockMonitor: { getProblem: () => clockWatch.said },
+      clockMonitor: { getProblem: () => clockWatch.problem },
       publisher: { announce: (id) => publish(id, 0), resend: publish },
       coSigner: new CoSigner(
         {
           signer,
           observations: {
-            getNearest: near ?? (async (pair, { observedAtMs }) => ({ pair, price: own, observedAtMs })),
+            getNearest: near ?? (async (pair, { observedAtMs }) => ({ pair, price: localPrice, observedAtMs })),
             recheck: lookAgain,
           },
           clock,
@@ -169,7 +169,7 @@ export function createDriver(
     for (const attestation of signer.loadUnfinished(fixed)) driver.handle({ kind: 'restored', attestation })
   }
   const setLocalPrice = (text: string): void => {
-    own = price(text)
+    localPrice = price(text)
   }
   const receive = async (attestation: Attestation): Promise<void> => {
     driver.handle({ kind: 'received', attestation, reemit: false })

@@ -30,7 +30,7 @@ export class ScriptedTable implements PriceTable {
   removals = ''
   insertions = 0
   /** The error that every write throws, if set. */
-  fault: Error | undefined
+  failure: Error | undefined
   readonly outcomes = new Map<StatementId, WriteResult>()
   /** Every write waits for this promise. */
   gate: Promise<void> = Promise.resolve()
@@ -43,7 +43,7 @@ export class ScriptedTable implements PriceTable {
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
     this.writes.push(getRowIds(rows))
     await this.gate
-    if (this.fault !== undefined) throw this.fault
+    if (this.failure !== undefined) throw this.failure
     return new Map(
       getRowIds(rows).map((id) => {
         const outcome = this.outcomes.get(id) ?? { kind: this.committed.has(id) ? 'present' : 'written' }
@@ -57,7 +57,7 @@ export class ScriptedTable implements PriceTable {
   async readContents(rounds: RoundRange): Promise<TableContents> {
     this.reads.push(rounds)
     await this.gate
-    if (this.fault !== undefined) throw this.fault
+    if (this.failure !== undefined) throw this.failure
     const { server, removals, insertions } = this
     return { committed: new Set(this.committed), disputed: new Set(this.disputed), server, removals, insertions }
   }

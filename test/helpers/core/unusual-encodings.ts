@@ -28,9 +28,9 @@ export function encodeUnusually(type: protobuf.Type, value: Readonly<Record<stri
 function encodeChunks(type: protobuf.Type, value: Readonly<Record<string, unknown>>, draw: Draw): readonly Chunk[] {
   const chunks = type.fieldsArray.flatMap((field) => {
     field.resolve()
-    const own = value[field.name]
-    if (own === undefined) return []
-    const values = Array.isArray(own) ? own : [own]
+    const fieldValue = value[field.name]
+    if (fieldValue === undefined) return []
+    const values = Array.isArray(fieldValue) ? fieldValue : [fieldValue]
     return values.flatMap((one) => encodeField(field, one, draw))
   })
   const groups = Array.from({ length: draw(3) }, () => ({ field: UNKNOWN, bytes: group(draw, draw(4)) }))

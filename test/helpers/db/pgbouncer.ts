@@ -61,13 +61,13 @@ pool_mode = ${mode}
     pooler.kill('SIGKILL')
     await ended
   })
-  const said: string[] = []
+  const output: string[] = []
   const up = Promise.withResolvers<void>()
   createInterface({ input: pooler.stderr }).on('line', (line) => {
-    said.push(line)
+    output.push(line)
     if (line.includes('process up')) up.resolve()
   })
-  void ended.then(() => up.reject(new Error(`pgbouncer ended:\n${said.join('\n')}`)))
+  void ended.then(() => up.reject(new Error(`pgbouncer ended:\n${output.join('\n')}`)))
   await up.promise
   return Object.assign(new URL(url), { hostname: '127.0.0.1', port: String(port) }).href
 }

@@ -106,8 +106,8 @@ const writer = new TableWriter({
 })
 
 const send = ({ id, statement: sent, signatures }: Attestation): void => {
-  const own = signatures.has(alice.address) ? getSlotKey(sent) : '-'
-  print(`sent ${id} ${signatures.size} ${own}`)
+  const slotKey = signatures.has(alice.address) ? getSlotKey(sent) : '-'
+  print(`sent ${id} ${signatures.size} ${slotKey}`)
 }
 const engine = new Engine(createEngineSettings(settings))
 const key = createLocalSigner(curve, alice)
@@ -169,12 +169,12 @@ for (const pair of run < 0 ? [] : pairs.slice(Math.max(0, run * NEW_PAIRS_A_RUN 
   const observedAt = Date.now()
   const now = { pair, observedAt, price: price(`${run + 2}`) }
   const steadily = statement({ pair, observedAt: startedAtMs, proposer: carol.address })
-  const own = driver.propose({ pair, price: now.price, observedAtMs: observedAt })
+  const proposing = driver.propose({ pair, price: now.price, observedAtMs: observedAt })
   receive(attest(statement({ ...now, proposer: bob.address }), bob, dave))
   receive(attest(steadily, carol, bob))
   await nextTurn()
   receive(attest(steadily, dave))
-  await own
+  await proposing
   const made = memory.findSignedInSlot(statement({ ...now, proposer: alice.address }))
   const mine = memory.loadSince('test-network', statement(now).round).find(({ id }) => id === made)
   if (mine !== undefined) receive(attest(mine.statement, alice, bob, carol))

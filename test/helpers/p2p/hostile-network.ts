@@ -60,17 +60,17 @@ export async function openHostileNetwork(
   const honest = await Promise.all(NAMES.map((name) => provision(t, name)))
   const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0 })
   network.coinbase.always(responders.without('EUR'))
-  const own = {
+  const baseEnv = {
     GP_PAIRS: `ETH-USD,${UNPRICED_PAIR}`,
     GP_NETWORK: 'test-network',
     GP_QUIETPERIOD: '1',
     GP_FETCHPRICEINTERVAL: `${intervalMs / 1_000}`,
     GP_SIGNERS: [...honest.map(({ signer }) => signer), ...insiders.map(({ address }) => address)].join(','),
   }
-  await network.startBootstrap(own)
+  await network.startBootstrap(baseEnv)
   const nodes = await Promise.all(
     honest.map(async ({ name, signer, dataDir }): Promise<HonestNode> => {
-      const node = await network.startNode(name, { ...own, GP_DATADIR: dataDir, ...envByNode[name] })
+      const node = await network.startNode(name, { ...baseEnv, GP_DATADIR: dataDir, ...envByNode[name] })
       return Object.assign(node, { signer, dataDir })
     }),
   )
@@ -82,7 +82,7 @@ export async function openHostileNetwork(
     network,
     databaseUrl: database.url,
     nodes,
-    settings: requireConfig(own).settings,
+    settings: requireConfig(baseEnv).settings,
     rawPeer: (options) => startRawPeer(t, { topics: [TOPICS.prices], addresses, ...options }),
     statement(proposer, overrides) {
       const observedAt = Date.now()
@@ -188,7 +188,7 @@ export async function announceSignerPeer(
   // Only an accepted status is recognised as known without verifying its signature.
   await peer.publish(Uint8Array.of(...status, ...PADDING), TOPICS.status)
   await network.until(
-    () => nodes.every((node, place) => countKnownStatuses(node) > (before[place] ?? 0)),
+    () => nodes.every((node, index) => countKnownStatuses(node) > (before[index] ?? 0)),
     `a status names ${peer.peerId}`,
   )
 }

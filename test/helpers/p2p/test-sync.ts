@@ -131,9 +131,9 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
   const streams = new FakeStreams()
   const table = Object.assign(new HistoryInMemory(), { server: name })
   const blamed: { readonly peerId: string; readonly code: string }[] = []
-  const blame: SyncPeerComponents['penalize'] = (peerId, fault) => {
-    blamed.push({ peerId, code: fault.code })
-    scores.penalize(peerId, fault)
+  const blame: SyncPeerComponents['penalize'] = (peerId, offense) => {
+    blamed.push({ peerId, code: offense.code })
+    scores.penalize(peerId, offense)
   }
   const settings = createFixedSettings(SETTINGS)
   const client = { streams, clock, counters, penalize: blame, settings }
@@ -145,7 +145,7 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
       table,
       getSigners: (peerId) => (signerPeers.has(peerId) ? [`signer of ${peerId}`] : []),
       scores,
-      penalize: (peerId, fault) => scores.penalize(peerId, fault),
+      penalize: (peerId, offense) => scores.penalize(peerId, offense),
       clock,
       counters,
       logger,

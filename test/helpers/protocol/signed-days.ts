@@ -48,8 +48,8 @@ export function signDay(
 /** A signed record. @throws {InvalidDataError} also when it does not count by these rules */
 export function readCountedRecord(json: unknown, rules: DayRules): DayRecord {
   const { record, signers } = parseSignedRecord(testCurve, json, rules.network)
-  const fault = validateDaySigners(record, signers, rules)?.error
-  if (fault !== undefined) throw new InvalidDataError(fault)
+  const error = validateDaySigners(record, signers, rules)?.error
+  if (error !== undefined) throw new InvalidDataError(error)
   return record
 }
 
@@ -78,16 +78,16 @@ export function proveByDay(
   } = {},
 ): PriceDayProof {
   const { network, pair, round } = statement
-  const own = { pair, round, ids: [id, ...others] }
+  const priceRound = { pair, round, ids: [id, ...others] }
   const next = { pair, round: (round + 1) as Round, ids: [] }
   const day = getDayOfRound(round, { network, intervalMs: INTERVAL_MS })
-  const signed = signDay(day, [own, next], { signers, network })
+  const signed = signDay(day, [priceRound, next], { signers, network })
   const newest =
     laterSigners && signDay((day + 300) as DayNumber, [next], { signers: laterSigners, history: [signed], network })
   const { record, signatures } = newest ?? signed
   return {
-    ids: own.ids,
-    path: computeMerklePath([own, next].map(hashRoundLeaf), hashRoundLeaf(own)).map(toHex),
+    ids: priceRound.ids,
+    path: computeMerklePath([priceRound, next].map(hashRoundLeaf), hashRoundLeaf(priceRound)).map(toHex),
     record: signed.record,
     historyPath: [],
     signed: { record, signatures: listSignatures(signatures) },

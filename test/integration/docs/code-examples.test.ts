@@ -122,9 +122,9 @@ describe('the files in sql/', () => {
     for (const text of readRepositoryFile('sql/queries.sql').split(';').slice(0, -1)) {
       results.push(await database.query(text))
     }
-    const [current, moment, days, final, chart, hours, disputed] = results
+    const [current, atTime, days, final, chart, hours, disputed] = results
     assert.equal(current?.[0]?.['price'], '3')
-    assert.deepEqual(moment, [])
+    assert.deepEqual(atTime, [])
     // Soon after midnight, today has no price yet.
     assert.equal(days?.findLast(({ close }) => close !== null)?.['close'], '3')
     assert.deepEqual([final?.[0]?.['price'], final?.[0]?.['round']], ['3', `${startMs / INTERVAL_MS}`])

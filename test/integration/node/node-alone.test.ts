@@ -228,8 +228,8 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     const url = new URL(database.url)
     url.password = 'not-the-password'
     const node = await network.startNode('node1', { GP_DATABASEURL: url.href })
-    const sentence = /Cannot log in to Postgres at .+: .+\. Check the user and password in GP_DATABASEURL/
-    await network.until(() => node.line('warn', sentence) ?? false, 'the node logs the reason')
+    const expected = /Cannot log in to Postgres at .+: .+\. Check the user and password in GP_DATABASEURL/
+    await network.until(() => node.line('warn', expected) ?? false, 'the node logs the reason')
     const countRetries = (): number => node.counters.count('gp_table_failures_total', { code: 'wrong-password' })
     await network.until(() => countRetries() >= 2, 'the node retries')
     assert.ok(!node.logger.lines.some(({ message }) => message.includes('not-the-password')))

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { INSERTED_FALSE_ROWS, createRowsToFalsify } from '../../helpers/db/verify/invalid-rows.ts'
+import { INSERTED_INVALID_ROWS, createRowsToFalsify } from '../../helpers/db/verify/invalid-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
@@ -8,23 +8,23 @@ import { type ObservedNode, NodeNetwork } from '../../helpers/cluster/running-no
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol } from '../../helpers/protocol/statements.ts'
 
 /** The rows that exist are judged by the quorum of their time, so one signature less makes none of them false. */
-const CASES = INSERTED_FALSE_ROWS.filter(({ takes }) => takes !== 'threshold')
+const CASES = INSERTED_INVALID_ROWS.filter(({ takes }) => takes !== 'threshold')
 const ROWS = createRowsToFalsify(CASES.length)
 /** Enough while the quorum is 2. */
 const SIGNED_BY_TWO = priceRow({ observedAt: OBSERVED_AT - INTERVAL_MS }, [alice, bob])
 
 /** Manipulates the table as its owner can. Maps the id of each changed or added row to its manipulation. */
-async function insertFalseRows(
+async function insertInvalidRows(
   database: TestDatabase,
-): Promise<ReadonlyMap<string, (typeof INSERTED_FALSE_ROWS)[number]>> {
-  const inserted = new Map<string, (typeof INSERTED_FALSE_ROWS)[number]>()
+): Promise<ReadonlyMap<string, (typeof INSERTED_INVALID_ROWS)[number]>> {
+  const inserted = new Map<string, (typeof INSERTED_INVALID_ROWS)[number]>()
   await database.query('ALTER TABLE prices DISABLE TRIGGER prices_append_only')
-  for (const [index, falseRow] of CASES.entries()) {
+  for (const [index, invalidRow] of CASES.entries()) {
     const row = ROWS[index] ?? assert.fail()
     const before = new Set((await database.query<{ id: string }>('SELECT id FROM prices')).map(({ id }) => id))
-    await falseRow.plant(database, row)
+    await invalidRow.plant(database, row)
     const after = await database.query<{ id: string }>('SELECT id FROM prices')
-    inserted.set(after.find(({ id }) => !before.has(id))?.id ?? row.attestation.id, falseRow)
+    inserted.set(after.find(({ id }) => !before.has(id))?.id ?? row.attestation.id, invalidRow)
   }
   await database.query('ALTER TABLE prices ENABLE TRIGGER prices_append_only')
   return inserted
@@ -50,7 +50,7 @@ describe('the table audit of a running node', { timeout: 300_000 }, () => {
     await waitUntilAllVerified(node)
     assert.deepEqual(node.logger.at('error'), [], 'the quorum was raised after the rows were written')
     network.expectErrors(node)
-    const inserted = await insertFalseRows(database)
+    const inserted = await insertInvalidRows(database)
     const round = Math.floor(Date.now() / INTERVAL_MS) + 4
     const late = priceRow({ observedAt: round * INTERVAL_MS }, [alice, bob])
     await openPriceTable(database).write([late])

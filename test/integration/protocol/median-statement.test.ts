@@ -68,8 +68,13 @@ it('the price of a round is its median statement, for SQL views and the price re
     const observedAt = OBSERVED_AT + index * INTERVAL_MS
     const made = rows.map(([text, source = 'a'], position) => {
       const proposer = SIGNERS[position]?.address ?? assert.fail()
-      const said: Partial<PriceStatement> = { observedAt: observedAt + position, price: price(text), source, proposer }
-      return priceRow(said, SIGNERS)
+      const fields: Partial<PriceStatement> = {
+        observedAt: observedAt + position,
+        price: price(text),
+        source,
+        proposer,
+      }
+      return priceRow(fields, SIGNERS)
     })
     // One row arrives late.
     await table.write(made.slice(1))
@@ -81,14 +86,14 @@ it('the price of a round is its median statement, for SQL views and the price re
       }),
     )
     if (median === undefined) continue
-    const { id, statement: said } = made[median]?.attestation ?? assert.fail()
-    expected.unshift({ name, pair: said.pair, round: said.round, id })
+    const { id, statement: signedStatement } = made[median]?.attestation ?? assert.fail()
+    expected.unshift({ name, pair: signedStatement.pair, round: signedStatement.round, id })
 
     // While this round is the newest one.
     const [current] = await database.query('SELECT round::integer, id FROM current_price')
-    assert.deepEqual(current, { round: said.round, id }, `current_price: ${name}`)
+    assert.deepEqual(current, { round: signedStatement.round, id }, `current_price: ${name}`)
     const [latest] = await reader.getLatestRounds({})
-    assert.deepEqual([latest?.round, latest?.price.attestation.id], [said.round, id], `latest: ${name}`)
+    assert.deepEqual([latest?.round, latest?.price.attestation.id], [signedStatement.round, id], `latest: ${name}`)
   }
 
   const { rounds } = await reader.listRounds({ limit: 100 })

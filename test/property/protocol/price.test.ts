@@ -16,12 +16,12 @@ const arbitraryDigits = (minLength: number, maxLength: number) =>
   fc.array(arbitraryCharacter(DIGITS), { minLength, maxLength }).map((parts) => parts.join(''))
 
 /** Integer digits, and at most 18 decimals. */
-const decimal = fc.record({ whole: arbitraryDigits(1, 22), places: arbitraryDigits(0, PRICE_DECIMALS) })
-const formatDecimal = ({ whole, places }: { whole: string; places: string }) =>
-  places === '' ? whole : `${whole}.${places}`
+const decimal = fc.record({ whole: arbitraryDigits(1, 22), fraction: arbitraryDigits(0, PRICE_DECIMALS) })
+const formatDecimal = ({ whole, fraction }: { whole: string; fraction: string }) =>
+  fraction === '' ? whole : `${whole}.${fraction}`
 /** The expected integer: the digits padded to 18 decimals, without arithmetic. */
-const toExpectedInteger = ({ whole, places }: { whole: string; places: string }) =>
-  BigInt(whole + places + '0'.repeat(PRICE_DECIMALS - places.length))
+const toExpectedInteger = ({ whole, fraction }: { whole: string; fraction: string }) =>
+  BigInt(whole + fraction + '0'.repeat(PRICE_DECIMALS - fraction.length))
 
 const price = fc.bigInt({ min: 1n, max: PRICE_LIMIT - 1n })
 
@@ -29,8 +29,8 @@ const isDigits = (part: string) => part !== '' && Array.from(part).every((charac
 
 /** Decimal text, as specified by the format and independent of the parser. */
 function isDecimalText(text: string): boolean {
-  const [whole = '', places, ...more] = text.split('.')
-  return more.length === 0 && isDigits(whole) && (places === undefined || isDigits(places))
+  const [whole = '', fraction, ...more] = text.split('.')
+  return more.length === 0 && isDigits(whole) && (fraction === undefined || isDigits(fraction))
 }
 
 describe('parsing and formatting prices', () => {
@@ -58,8 +58,8 @@ describe('parsing and formatting prices', () => {
   })
 
   it('canonical text is unchanged by parsing and formatting', () => {
-    const canonical = decimal.map(({ whole, places }) =>
-      formatDecimal({ whole: whole.replace(/^0+(?=.)/, ''), places: places.replace(/0+$/, '') }),
+    const canonical = decimal.map(({ whole, fraction }) =>
+      formatDecimal({ whole: whole.replace(/^0+(?=.)/, ''), fraction: fraction.replace(/0+$/, '') }),
     )
     fc.assert(
       fc.property(canonical, (text) => {
@@ -73,8 +73,8 @@ describe('parsing and formatting prices', () => {
 
   it('decimal text with more than 18 decimals is rejected, even if the additional ones are zeros', () => {
     fc.assert(
-      fc.property(arbitraryDigits(1, 18), arbitraryDigits(PRICE_DECIMALS + 1, 40), (whole, places) => {
-        assert.equal(parsePrice(`${whole}.${places}`), 'too-precise')
+      fc.property(arbitraryDigits(1, 18), arbitraryDigits(PRICE_DECIMALS + 1, 40), (whole, fraction) => {
+        assert.equal(parsePrice(`${whole}.${fraction}`), 'too-precise')
       }),
     )
   })
@@ -83,8 +83,8 @@ describe('parsing and formatting prices', () => {
     const rest = arbitraryDigits(0, 20)
     fc.assert(
       fc.property(decimal, rest, (parts, beyond) => {
-        const places = beyond === '' ? parts.places : parts.places.padEnd(PRICE_DECIMALS, '0')
-        const text = formatDecimal({ whole: parts.whole, places: places + beyond })
+        const fraction = beyond === '' ? parts.fraction : parts.fraction.padEnd(PRICE_DECIMALS, '0')
+        const text = formatDecimal({ whole: parts.whole, fraction: fraction + beyond })
         assert.equal(parseTruncatedPrice(text), parsePrice(formatDecimal(parts)))
       }),
       { numRuns: 500 },

@@ -64,8 +64,8 @@ describe('signer sets', () => {
       fc.property(entries, (all) => {
         const found = findOverlappingEntries(all)
         const others = all.filter((one) => !found.has(one))
-        for (const [place, one] of others.entries()) {
-          assert.ok(!others.slice(0, place).some((other) => entriesOverlap(one, other)))
+        for (const [index, one] of others.entries()) {
+          assert.ok(!others.slice(0, index).some((other) => entriesOverlap(one, other)))
         }
         for (const one of found) assert.ok(all.slice(0, all.indexOf(one)).some((other) => entriesOverlap(one, other)))
       }),

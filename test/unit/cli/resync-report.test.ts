@@ -45,8 +45,8 @@ describe('the resync report', () => {
   })
 
   it('counts omitted statements once if several peers have them', () => {
-    const [sentence] = listResyncProblems(report({ a: { leftOut: 3 }, b: { leftOut: 3 } }))
-    assert.match(sentence ?? '', /^3 statements had no quorum/)
+    const [message] = listResyncProblems(report({ a: { leftOut: 3 }, b: { leftOut: 3 } }))
+    assert.match(message ?? '', /^3 statements had no quorum/)
   })
 
   it('throws an error with the reason if no peer completed the sync', () => {

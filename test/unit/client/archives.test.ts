@@ -60,8 +60,8 @@ describe('an archive', () => {
     assert.equal(found[0]?.price, String(found[0]?.round === undefined ? '' : found[0].round / 1e6))
     const days = await run(dailyPrices('ETH-USD', toDate(START), toDate(END), createOptions(nodes)))
     assert.deepEqual([days.length, days.every((day) => day.signed && day.missing === 0)], [COUNT, true])
-    const moments = [START + 5, END - 1].map(toDate)
-    const [first, last] = await run(priceAt('ETH-USD', moments, createOptions(nodes)))
+    const times = [START + 5, END - 1].map(toDate)
+    const [first, last] = await run(priceAt('ETH-USD', times, createOptions(nodes)))
     assert.deepEqual([first?.id, last?.id], [found.at(0)?.id, found.at(-1)?.id])
   })
 
@@ -264,9 +264,9 @@ describe('a pair that the network has removed', () => {
 describe('an index with a missing day', () => {
   it('is rejected, because that day could have prices', async (t) => {
     const text = files.get(DAY_INDEX_PATH) ?? ''
-    const lacking = new Map([...files, [DAY_INDEX_PATH, text.replace(/"20176":"0x\w+",/, '')]])
-    assert.notEqual(lacking.get(DAY_INDEX_PATH), text)
-    const run = simulateNodes(t, { archive: { files: lacking } }, NOW)
+    const incomplete = new Map([...files, [DAY_INDEX_PATH, text.replace(/"20176":"0x\w+",/, '')]])
+    assert.notEqual(incomplete.get(DAY_INDEX_PATH), text)
+    const run = simulateNodes(t, { archive: { files: incomplete } }, NOW)
     const found = run(prices('ETH-USD', toDate(START), toDate(END), createOptions({ archive })))
     await assert.rejects(found, { name: 'PriceError', code: 'invalid' })
   })
@@ -275,8 +275,8 @@ describe('an index with a missing day', () => {
 describe("a period that starts before an archive's first day", () => {
   it('returns the archived prices, and reports where they begin', async (t) => {
     const run = simulateNodes(t, { archive }, NOW)
-    const told: NodeProblem[] = []
-    const options = createOptions({ archive }, { onProblem: (problem) => told.push(problem) })
+    const reported: NodeProblem[] = []
+    const options = createOptions({ archive }, { onProblem: (problem) => reported.push(problem) })
     const found = await run(prices('ETH-USD', toDate(START - 30 * DAY_MS), toDate(END), options))
     const days = await run(dailyPrices('ETH-USD', toDate(START - 2 * DAY_MS), toDate(START + DAY_MS), options))
     assert.equal(found.length, COUNT * 144)
@@ -288,11 +288,11 @@ describe("a period that starts before an archive's first day", () => {
         [144, true],
       ],
     )
-    for (const { code, message } of [...told, ...(found[0]?.problems ?? [])]) {
+    for (const { code, message } of [...reported, ...(found[0]?.problems ?? [])]) {
       assert.equal(code, 'no-price')
       assert.match(message, new RegExp(`begin at ${toDate(START).toISOString()}`))
     }
-    assert.deepEqual([told.length, found[0]?.problems.length], [2, 1])
+    assert.deepEqual([reported.length, found[0]?.problems.length], [2, 1])
     await assert.rejects(run(priceAt('ETH-USD', toDate(START - 1), options)), { code: 'no-price', message: /begin at/ })
   })
 })

@@ -120,10 +120,10 @@ describe('prices', () => {
 
   it("doesn't report node problems for a period before the network existed", async (t) => {
     const settle = simulateNodes(t, { node: { rows } }, NOW)
-    const told: unknown[] = []
-    const options = { ...createOptions('node'), onProblem: (problem: unknown) => told.push(problem) }
+    const reported: unknown[] = []
+    const options = { ...createOptions('node'), onProblem: (problem: unknown) => reported.push(problem) }
     assert.deepEqual(await settle(prices('ETH-USD', '2025-03-01', '2025-03-02', options)), [])
-    assert.deepEqual(told, [])
+    assert.deepEqual(reported, [])
   })
 
   it('reads from a node that runs release 0.1', async (t) => {
@@ -273,8 +273,8 @@ describe('priceAt', () => {
     })
     const missing: (readonly [string, number])[] = []
     const onMissing = ({ code }: PriceError, index: number): void => void missing.push([code, index])
-    const moments = [time, new Date(START + ROUNDS * INTERVAL_MS - 1)]
-    const partly = await settle(priceAt('ETH-USD', moments, { ...createOptions('node'), onMissing }))
+    const times = [time, new Date(START + ROUNDS * INTERVAL_MS - 1)]
+    const partly = await settle(priceAt('ETH-USD', times, { ...createOptions('node'), onMissing }))
     assert.deepEqual([partly.map((verified) => verified?.price), missing], [[undefined, '120'], [['too-old', 0]]])
     const found = await settle(priceAt('ETH-USD', time, { ...createOptions('node'), maxAgeMs: 180 * MINUTE_MS }))
     assert.equal(found.price, '99')

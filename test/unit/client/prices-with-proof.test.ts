@@ -84,9 +84,9 @@ describe('pricesWithProof', () => {
   })
 
   it('reports a day that cannot be read, and still returns the others', async (t) => {
-    const damaged = new Map(files)
-    damaged.delete('v1/days/ETH-USD/2025-04-03.json')
-    const days = await read(t, ['2025-04-02', '2025-04-03', '2025-04-04'], { node: { files: damaged } })
+    const corrupt = new Map(files)
+    corrupt.delete('v1/days/ETH-USD/2025-04-03.json')
+    const days = await read(t, ['2025-04-02', '2025-04-03', '2025-04-04'], { node: { files: corrupt } })
     assert.deepEqual(
       days.map(({ prices, until, end, error }) => [prices.length, until.getTime() === end.getTime(), error?.name]),
       [

@@ -121,15 +121,15 @@ describe('prices from signed days', () => {
     it(`are read from the next node if one returns ${name}`, async (t) => {
       const nodes = { false: withEdited(edit), honest }
       const settle = simulateNodes(t, nodes, NOW)
-      const told: NodeProblem[] = []
-      const options = createOptions(nodes, { onProblem: (problem) => told.push(problem) })
+      const reported: NodeProblem[] = []
+      const options = createOptions(nodes, { onProblem: (problem) => reported.push(problem) })
       const found = await settle(prices('ETH-USD', getTimeAfterDays(0), getTimeAfterDays(3), options))
       assert.deepEqual(getRoundNumbers(found), ALL.slice(0, 3 * ROUNDS_OF_DAY))
       assert.deepEqual(
-        told.map(({ node, code }) => [node, code]),
+        reported.map(({ node, code }) => [node, code]),
         [['http://false/', 'invalid']],
       )
-      assert.deepEqual(found[0]?.problems, told)
+      assert.deepEqual(found[0]?.problems, reported)
     })
   }
 
@@ -185,8 +185,8 @@ describe('prices from signed days', () => {
     const settle = simulateNodes(t, nodes, NOW)
     const found = await settle(prices('ETH-USD', getTimeAfterDays(1), getTimeAfterDays(3), createOptions(nodes)))
     assert.deepEqual(getRoundNumbers(found), ALL.slice(ROUNDS_OF_DAY, 3 * ROUNDS_OF_DAY))
-    const moments = [getTimeAfterDays(1.5), getTimeAfterDays(1.75), getTimeAfterDays(2.5), getTimeAfterDays(8.5)]
-    const single = await settle(priceAt('ETH-USD', moments, createOptions(nodes)))
+    const times = [getTimeAfterDays(1.5), getTimeAfterDays(1.75), getTimeAfterDays(2.5), getTimeAfterDays(8.5)]
+    const single = await settle(priceAt('ETH-USD', times, createOptions(nodes)))
     assert.deepEqual(
       getRoundNumbers(single),
       [1.5, 1.75, 2.5, 8.5].map((day) => day * ROUNDS_OF_DAY),
@@ -302,9 +302,9 @@ describe('priceAt on signed days', () => {
   it('reads each day only once for many times', async (t) => {
     const { node, requests } = createRecordingNode()
     const settle = simulateNodes(t, { node }, NOW)
-    const moments = Array.from({ length: 200 }, (_, index) => getTimeAfterDays(1.5 + index / 100))
+    const times = Array.from({ length: 200 }, (_, index) => getTimeAfterDays(1.5 + index / 100))
     const found = await settle(
-      priceAt('ETH-USD', [...moments, getTimeAfterDays(8.5), getTimeAfterDays(11.2)], createOptions({ node })),
+      priceAt('ETH-USD', [...times, getTimeAfterDays(8.5), getTimeAfterDays(11.2)], createOptions({ node })),
     )
     assert.equal(found.length, 202)
     assert.equal(getRoundNumbers(found)[0], 1.5 * ROUNDS_OF_DAY)

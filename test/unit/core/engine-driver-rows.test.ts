@@ -27,7 +27,7 @@ function restart({
 }: { readonly settings?: NetworkSettings; readonly late?: number } = {}) {
   const store = new PendingRowsInMemory()
   store.write({ keep: [{ attestation: quorum, lastSignedAtMs: 1 }], release: [], reject: new Map() })
-  const node = createDriver(settings, { store: store })
+  const node = createDriver(settings, { store })
   node.clock.jumpWall(late)
   node.restore()
   return node
@@ -156,7 +156,7 @@ describe('a restarted driver', () => {
     const store = new PendingRowsInMemory()
     const attestation = attest(proposed, alice, bob, carol, dave)
     store.write({ keep: [{ attestation, lastSignedAtMs: 1 }], release: [], reject: new Map() })
-    const { clock, rows, restore } = createDriver(createSettings([bob, carol, dave]), { store: store })
+    const { clock, rows, restore } = createDriver(createSettings([bob, carol, dave]), { store })
     restore()
     await clock.advance(QUIET_MS)
     assert.deepEqual(

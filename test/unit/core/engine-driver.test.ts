@@ -79,11 +79,11 @@ describe('engine driver', () => {
 
   it('proposes nothing while the local clock is wrong, and logs the reason', async () => {
     const { driver, clock, memory, published, logger, clockWatch } = createDriver()
-    clockWatch.said = 'the clock is wrong'
+    clockWatch.problem = 'the clock is wrong'
     await driver.propose(observe('3000', clock))
     assert.deepEqual([published, memory.writes], [[], []])
     assert.match(logger.at('info').join('\n'), / the clock is wrong$/m)
-    clockWatch.said = undefined
+    clockWatch.problem = undefined
     const right = driver.propose(observe('3000', clock))
     await clock.advance(0)
     await right

@@ -38,7 +38,7 @@ describe('a connection string', () => {
     it(`is parsed: ${text}`, () => assert.deepEqual(parseConnectionString(text), settings))
   }
 
-  const FAULTS: readonly (readonly [text: string, message: RegExp])[] = [
+  const INVALID_STRINGS: readonly (readonly [text: string, message: RegExp])[] = [
     ['postgres://u:s3/cret@h/db', /%2F/],
     ['postgres://u:12/s3cret@h/db', /%2F/],
     ['postgres://u:s3?cret@h/db', /%3F/],
@@ -52,7 +52,7 @@ describe('a connection string', () => {
     ['host=h s3cret', /NAME=VALUE/],
     ['mysql://u:s3cret@h/db', /begins with postgres:\/\//],
   ]
-  for (const [text, message] of FAULTS) {
+  for (const [text, message] of INVALID_STRINGS) {
     it(`is rejected without echoing its content: ${text}`, () => {
       assert.throws(
         () => parseConnectionString(text),

@@ -5,7 +5,7 @@ import { RecentMap } from '../../../src/lib/recent-map.ts'
 describe('RecentMap', () => {
   it('evicts only the least recently set key', () => {
     const map = new RecentMap<string, number>({ limit: 2 })
-    for (const [place, key] of ['a', 'b', 'c'].entries()) map.set(key, place)
+    for (const [index, key] of ['a', 'b', 'c'].entries()) map.set(key, index)
     assert.deepEqual(
       ['a', 'b', 'c'].map((key) => map.get(key)),
       [undefined, 1, 2],
@@ -14,7 +14,7 @@ describe('RecentMap', () => {
 
   it('treats a key that is set again as the most recent and replaces its value', () => {
     const map = new RecentMap<string, number>({ limit: 2 })
-    for (const [place, key] of ['a', 'b', 'a', 'c'].entries()) map.set(key, place)
+    for (const [index, key] of ['a', 'b', 'a', 'c'].entries()) map.set(key, index)
     assert.deepEqual([map.has('a'), map.has('b'), map.has('c')], [true, false, true])
     assert.deepEqual([...map.values()], [2, 3])
   })

@@ -48,7 +48,7 @@ function assertNever(): never {
 export class TestControl implements MembershipControl {
   readonly approved: NetworkChange[] = []
   state: Membership
-  fault: Error | undefined
+  failure: Error | undefined
 
   constructor(state: Membership = testMembership()) {
     this.state = state
@@ -59,7 +59,7 @@ export class TestControl implements MembershipControl {
   }
 
   async approve(change: NetworkChange): Promise<void> {
-    if (this.fault !== undefined) throw this.fault
+    if (this.failure !== undefined) throw this.failure
     this.approved.push(change)
     const { own, pending } = this.state
     const id = getChangeId(change)

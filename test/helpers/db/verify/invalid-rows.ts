@@ -39,7 +39,7 @@ export async function dropConstraints(database: Pick<TestDatabase, 'query'>): Pr
 }
 
 /** Makes the row with the id $1 invalid. */
-export interface FalseRowCase {
+export interface InvalidRowCase {
   readonly name: string
   readonly sql: string
   readonly codes: readonly RowProblemCode[]
@@ -48,7 +48,7 @@ export interface FalseRowCase {
 const unlisted = testSigner(99)
 
 /** One case of each kind. The manipulated row is proposed by alice, and signed by bob and carol too. */
-export const FALSE_ROW_CASES: readonly FalseRowCase[] = [
+export const INVALID_ROW_CASES: readonly InvalidRowCase[] = [
   { name: 'the price changed', sql: `price = price + 0.000000000000000001`, codes: ['wrong-id'] },
   { name: 'a price that is not a number', sql: `price = 'NaN'`, codes: ['price-format'] },
   { name: 'a price with 19 decimals', sql: `price = price + 1e-19`, codes: ['price-format'] },
@@ -156,7 +156,7 @@ export const FALSE_ROW_CASES: readonly FalseRowCase[] = [
 ]
 
 /** An invalid row that the constraints allow; some need the owner of the table to disable a trigger. */
-export interface InsertedFalseRow {
+export interface InsertedInvalidRow {
   readonly name: string
   /** Manipulates `row`, or inserts another one. */
   readonly plant: (database: Pick<TestDatabase, 'query'>, row: PriceRow) => Promise<unknown>
@@ -165,14 +165,14 @@ export interface InsertedFalseRow {
   readonly takes?: 'signers' | 'threshold'
 }
 
-function change(sql: string): InsertedFalseRow['plant'] {
+function change(sql: string): InsertedInvalidRow['plant'] {
   return ({ query }, { attestation }) => query(`UPDATE prices SET ${sql} WHERE id = $1`, [attestation.id])
 }
 
 const unlistedSigners = [7, 8, 9].map(testSigner)
 
 /** The most obvious manipulations. */
-export const INSERTED_FALSE_ROWS: readonly InsertedFalseRow[] = [
+export const INSERTED_INVALID_ROWS: readonly InsertedInvalidRow[] = [
   { name: 'the price changed', plant: change('price = price + 0.01'), codes: ['wrong-id'] },
   {
     name: 'a signature swapped',
@@ -230,7 +230,7 @@ export const INSERTED_FALSE_ROWS: readonly InsertedFalseRow[] = [
 export const APART_MS = 2 * INTERVAL_MS
 
 /** Inserts a row for each manipulation, and one that stays valid. */
-export function createRowsToFalsify(count = FALSE_ROW_CASES.length): PriceRow[] {
+export function createRowsToFalsify(count = INVALID_ROW_CASES.length): PriceRow[] {
   return Array.from({ length: count + 1 }, (_, index) =>
     priceRow({ price: price(`${index + 1}`), observedAt: OBSERVED_AT + index * APART_MS }),
   )

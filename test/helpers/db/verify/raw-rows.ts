@@ -16,23 +16,23 @@ export function rawRow(
   attestation: Attestation = attestFast(statement(), alice, bob, carol),
   changes: Partial<RawRow> = {},
 ): RawRow {
-  const { id, statement: said, signatures } = attestation
-  const [whole, places] = splitDecimal(said.price)
+  const { id, statement: signedStatement, signatures } = attestation
+  const [whole, fraction] = splitDecimal(signedStatement.price)
   const signData = Array.from(signatures, ([signer, signature]) => ({ signer, signature: toHex(signature) }))
   return {
     table: 'prices',
     place: '(0,1)',
     id,
-    price: `${whole}.${places}`,
-    firstSigner: said.proposer,
+    price: `${whole}.${fraction}`,
+    firstSigner: signedStatement.proposer,
     signData: JSON.stringify(signData.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))),
-    network: said.network,
-    pair: said.pair,
-    round: `${said.round}`,
-    source: said.source,
-    observedMs: `${said.observedAt}`,
+    network: signedStatement.network,
+    pair: signedStatement.pair,
+    round: `${signedStatement.round}`,
+    source: signedStatement.source,
+    observedMs: `${signedStatement.observedAt}`,
     signerCount: `${signatures.size}`,
-    lastSignedMs: `${said.observedAt + 1_234}`,
+    lastSignedMs: `${signedStatement.observedAt + 1_234}`,
     createdFinite: 'true',
     intervalMs: `${INTERVAL_MS}`,
     ...changes,

@@ -99,8 +99,8 @@ export function createArchiveFiles({ days, statements }: SampleDays, versions = 
   ])
   for (const { record, rounds } of days) {
     for (const pair of new Set(rounds.map((content) => content.pair))) {
-      const own = rounds.filter((content) => content.pair === pair)
-      const listed = own.map(({ round, ids }) => {
+      const pairRounds = rounds.filter((content) => content.pair === pair)
+      const listed = pairRounds.map(({ round, ids }) => {
         const median = statements.get(getMedianId(ids) as StatementId)
         if (median === undefined) return { round, ids, price: null }
         const { price, observedAt, source, proposer } = median

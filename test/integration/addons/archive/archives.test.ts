@@ -74,10 +74,10 @@ describe('gossip-price publish', () => {
 
   it('exits with 1 if the newest day is old, or a file is missing or invalid', async (t) => {
     const directory = await temporaryDirectory(t)
-    const [damaged, missing] = [...files.keys()].filter((path) => path.includes('ETH-USD')) as [string, string]
+    const [corrupt, missing] = [...files.keys()].filter((path) => path.includes('ETH-USD')) as [string, string]
     const incomplete = new Map(files)
     incomplete.delete(missing)
-    incomplete.set(damaged, files.get(damaged)?.replace('"coinbase"', '"coinbasf"') ?? '')
+    incomplete.set(corrupt, files.get(corrupt)?.replace('"coinbase"', '"coinbasf"') ?? '')
     for (const [served, messages] of [
       [createSampleArchive(9), [/newest signed day/]],
       [incomplete, [/coinbas|not what was signed/, /is missing prices of/]],
@@ -168,18 +168,18 @@ describe('gossip-price verify DIRECTORY', () => {
     const days = [...files.keys()].filter((path) => path.includes('ETH-USD'))
     const changes = [...Array.from({ length: 5 }, () => days), ...Array.from({ length: 10 }, () => [DAY_INDEX_PATH])]
     for (const changed of [...changes, ...Array.from({ length: 10 }, () => [VERSIONS_PATH])]) {
-      const damaged = new Map<string, string | Buffer>(files)
-      const places = changed.map((path) => {
+      const corrupt = new Map<string, string | Buffer>(files)
+      const positions = changed.map((path) => {
         const bytes = Buffer.from(files.get(path) ?? '')
-        const place = random.below(bytes.length)
-        bytes[place] = (bytes[place] ?? 0) ^ (1 << random.below(8))
-        damaged.set(path, bytes)
-        return place
+        const position = random.below(bytes.length)
+        bytes[position] = (bytes[position] ?? 0) ^ (1 << random.below(8))
+        corrupt.set(path, bytes)
+        return position
       })
-      await writeFiles(directory, damaged)
+      await writeFiles(directory, corrupt)
       const result = await runCli(['verify', directory, ...PIN], { directory })
-      assert.equal(result.exitCode, 1, `${changed.join()} at ${places.join()}`)
-      assert.deepEqual(findInvalidPaths(result, directory), changed.toSorted(), `at ${places.join()}`)
+      assert.equal(result.exitCode, 1, `${changed.join()} at ${positions.join()}`)
+      assert.deepEqual(findInvalidPaths(result, directory), changed.toSorted(), `at ${positions.join()}`)
     }
   })
 
@@ -338,11 +338,11 @@ describe('an archive on a web server', () => {
     const { url } = await serveFiles(t, changing)
     const hidden = new Map(changing)
     hidden.delete([...changing.keys()].find((path) => path.startsWith('v1/days/ETH-EUR/')) ?? '')
-    const lacking = withIndex(changing, (text) =>
+    const incomplete = withIndex(changing, (text) =>
       text.replace(new RegExp(`"${FIRST}":"0x\\w+",`), ''),
     ) as typeof changing
     const falsified = await Promise.all(
-      [hidden, lacking].map(async (nodeFiles) => (await serveFiles(t, nodeFiles)).url),
+      [hidden, incomplete].map(async (nodeFiles) => (await serveFiles(t, nodeFiles)).url),
     )
     const [start, end] = [FIRST - 30, TODAY].map((day) => new Date(day * DAY_MS).toISOString()) as [string, string]
     const program = `
@@ -361,8 +361,8 @@ ids = list(found["id"]) if hasattr(found, "columns") else [price.id for price in
 print(json.dumps({"found": ids, "told": [[problem.code, problem.message] for problem in told], "codes": codes}))
 `
     const options = { nodes: [url], pin: TEST_CHAIN[0]?.id ?? '' }
-    const told: NodeProblem[] = []
-    const found = await prices('ETH-EUR', start, end, { ...options, onProblem: (problem) => told.push(problem) })
+    const reported: NodeProblem[] = []
+    const found = await prices('ETH-EUR', start, end, { ...options, onProblem: (problem) => reported.push(problem) })
     assert.equal(found.length, (2 + 3.5) * 144)
     for (const node of falsified) {
       await assert.rejects(prices('ETH-EUR', start, end, { ...options, nodes: [node] }), { code: 'invalid' })
@@ -370,7 +370,7 @@ print(json.dumps({"found": ids, "told": [[problem.code, problem.message] for pro
     const output = await runPython(['-c', program, start, end, url, options.pin, ...falsified])
     assert.deepEqual(JSON.parse(output), {
       found: found.map(({ id }) => id),
-      told: told.map(({ code, message }) => [code, message.replace('.000Z', '+00:00')]),
+      told: reported.map(({ code, message }) => [code, message.replace('.000Z', '+00:00')]),
       codes: ['invalid', 'invalid'],
     })
   })

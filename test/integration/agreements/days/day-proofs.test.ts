@@ -59,8 +59,8 @@ function createDayRounds(day: DayNumber): readonly RoundContent[] {
   return ['BTC-USD', 'ETH-USD'].flatMap((pair) =>
     Array.from({ length: end - first }, (_, index) => {
       const round = (first + index) as Round
-      const own = rows.filter(({ statement }) => statement.pair === pair && statement.round === round)
-      return { pair, round, ids: own.map(({ id }) => id) }
+      const roundRows = rows.filter(({ statement }) => statement.pair === pair && statement.round === round)
+      return { pair, round, ids: roundRows.map(({ id }) => id) }
     }),
   )
 }

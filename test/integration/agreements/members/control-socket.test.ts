@@ -28,7 +28,7 @@ describe("a node's control socket", () => {
     assert.ok(membership.current)
     await client.approve(membership.current)
     assert.deepEqual(control.approved, [membership.current])
-    control.fault = new Error('not now')
+    control.failure = new Error('not now')
     await assert.rejects(client.approve(membership.current), { message: 'not now' })
     assert.equal((await client.connection()).databaseUrl, 'postgres://a:b@db/prices')
     assert.equal((await stat(join(directory, 'control.sock'))).mode & 0o777, 0o600)

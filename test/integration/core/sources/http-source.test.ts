@@ -62,9 +62,9 @@ describe('the Coinbase source', () => {
 
     it('rejects a response whose Age is more than five minutes', async () => {
       coinbase.next(withHeaders({ age: '10800', date: formatDateBefore(clock, 3 * HOUR_MS) }))
-      const { observations, failures: faults } = await fetchUsd()
+      const { observations, failures: pairFailures } = await fetchUsd()
       assert.deepEqual(observations, [])
-      assert.match(faults[0]?.reason ?? '', /cached ETH-USD price that is 180 min old.*caching proxy/)
+      assert.match(pairFailures[0]?.reason ?? '', /cached ETH-USD price that is 180 min old.*caching proxy/)
 
       const acceptedByAge = { 0: true, 300: true, 301: false, '900, 5': false, '-900': true, soon: true }
       for (const [age, isAccepted] of Object.entries(acceptedByAge)) {
@@ -95,12 +95,12 @@ describe('the Coinbase source', () => {
 
   it('reads exact prices of several quotes from one request', async () => {
     coinbase.setPrice('ETH-USD', '3021.455000000000000001')
-    const { observations, failures: faults } = await createFeed().fetch(['ETH-USD', 'ETH-EUR'], never)
+    const { observations, failures: pairFailures } = await createFeed().fetch(['ETH-USD', 'ETH-EUR'], never)
     assert.deepEqual(
       observations.map(({ pair, price }) => `${pair} ${formatPrice(price)}`),
       ['ETH-USD 3021.455000000000000001', 'ETH-EUR 2781.40395125'],
     )
-    assert.deepEqual(faults, [])
+    assert.deepEqual(pairFailures, [])
     assert.equal(coinbase.requests.length, 1)
     assert.equal(counters.count('gp_feed_requests_total', { base: 'ETH', outcome: 'answered' }), 1)
   })
@@ -198,14 +198,14 @@ describe('the Coinbase source', () => {
   for (const [title, responder] of invalidPrices) {
     it(`reports ${title} as a problem with that pair, and still returns the other pairs`, async () => {
       coinbase.next(responder)
-      const { observations, failures: faults } = await createFeed().fetch(['ETH-USD', 'ETH-EUR'], never)
+      const { observations, failures: pairFailures } = await createFeed().fetch(['ETH-USD', 'ETH-EUR'], never)
       assert.deepEqual(
         observations.map(({ pair }) => pair),
         ['ETH-EUR'],
       )
-      assert.equal(faults.length, 1)
-      assert.equal(faults[0]?.pair, 'ETH-USD')
-      assert.match(faults[0].reason, /coinbase \(127\.0\.0\.1:\d+\) .*USD/)
+      assert.equal(pairFailures.length, 1)
+      assert.equal(pairFailures[0]?.pair, 'ETH-USD')
+      assert.match(pairFailures[0].reason, /coinbase \(127\.0\.0\.1:\d+\) .*USD/)
     })
   }
 

@@ -41,8 +41,8 @@ describe('the simulated price server', () => {
 
   it('works with the Coinbase source, which only needs its URL', async () => {
     const feed = createCoinbaseFeed({ clock }, { url: server.url, source: 'simulated' })
-    const { observations, failures: faults } = await feed.fetch(['ETH-USD', 'ETH-EUR'], new AbortController().signal)
-    assert.deepEqual(faults, [])
+    const { observations, failures } = await feed.fetch(['ETH-USD', 'ETH-EUR'], new AbortController().signal)
+    assert.deepEqual(failures, [])
     const expected = await fetchRates(server, 'ETH')
     assert.deepEqual(
       observations.map(({ price }) => Number(formatPrice(price))),

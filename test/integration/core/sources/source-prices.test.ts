@@ -51,8 +51,8 @@ describe('exchanges behind a base URL', () => {
     const fetching = sources.fetch(['BTC-USD', 'BTC-EUR'], never)
     // Gemini's second request waits for its turn.
     await clock.advance(500)
-    const { observations, failures: faults } = await fetching
-    assert.deepEqual(faults, [])
+    const { observations, failures } = await fetching
+    assert.deepEqual(failures, [])
     assert.equal(observations.length, 2)
     for (const { name, pair, price, problem } of sources.getLatestPrices()) {
       assert.equal(problem, undefined, name)
@@ -68,8 +68,8 @@ describe('exchanges behind a base URL', () => {
     assert.equal(observations[0]?.price, coinbase?.price ?? assert.fail())
     failures.set('gemini', 'wrong')
     await clock.advance(1_000)
-    const { failures: faults } = await sources.fetch(['ETH-USD'], never)
-    assert.match(faults[0]?.reason ?? '', /^Only 2 of 4 .* 60 min old; gemini returned .* median/)
+    const { failures: pairFailures } = await sources.fetch(['ETH-USD'], never)
+    assert.match(pairFailures[0]?.reason ?? '', /^Only 2 of 4 .* 60 min old; gemini returned .* median/)
   })
 
   it('do not delay the price when one never responds and another is down', async (t) => {
@@ -120,8 +120,8 @@ describe('the exchanges of a network', () => {
     const settings = createFixedSettings({ ...SETTINGS, source: 'kraken.later' })
     const components = { clock: new ManualClock(), logger: new RecordingLogger() }
     const prices = createNetworkSource(components, { sources: ['kraken'], priceUrl: undefined, settings })
-    const { failures: faults } = await prices.fetch(['BTC-USD'], never)
-    assert.match(faults[0]?.reason ?? '', /kraken\.later: upgrade/)
+    const { failures } = await prices.fetch(['BTC-USD'], never)
+    assert.match(failures[0]?.reason ?? '', /kraken\.later: upgrade/)
     assert.match(prices.getLatestPrices()[0]?.problem ?? '', /kraken\.later/)
   })
 })

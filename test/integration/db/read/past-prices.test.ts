@@ -65,8 +65,8 @@ describe('the price at a given time', () => {
     const reader = await openReaderWith(t, [createRow(0, 10), ...disputed, createRow(9, 20)])
     const times = { beforeMs: START + 10, afterMs: START + 9 * INTERVAL_MS + 20 }
     const lookup = { pair, timeMs: START + 5 * INTERVAL_MS }
-    const moment = { ...lookup, price: undefined, isFinal: true, isFuture: false }
-    assert.deepEqual(await reader.getPriceAt(lookup), { ...moment, ...times, maxAgeMs: 2 * INTERVAL_MS })
+    const expected = { ...lookup, price: undefined, isFinal: true, isFuture: false }
+    assert.deepEqual(await reader.getPriceAt(lookup), { ...expected, ...times, maxAgeMs: 2 * INTERVAL_MS })
     const { price: older } = await reader.getPriceAt({ ...lookup, maxAgeMs: 5 * INTERVAL_MS })
     assert.equal(older?.round, (START / INTERVAL_MS) as Round)
     const unknown = await reader.getPriceAt({ ...lookup, pair: 'BTC-USD' })

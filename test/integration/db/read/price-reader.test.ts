@@ -20,7 +20,7 @@ import type { CommittedRound, PricePosition, PriceReader, RoundPosition } from '
 import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
 import { defer } from '../../../helpers/defer.ts'
 import {
-  FALSE_ROW_CASES,
+  INVALID_ROW_CASES,
   addRow,
   createRowsToFalsify,
   dropConstraints,
@@ -194,7 +194,7 @@ describe('reading prices', () => {
     await dropConstraints(database)
     const rows = createRowsToFalsify()
     for (const row of rows) await addRow(database, 'prices', row)
-    for (const [index, { sql }] of FALSE_ROW_CASES.entries()) {
+    for (const [index, { sql }] of INVALID_ROW_CASES.entries()) {
       const row = rows[index] ?? assert.fail()
       await database.query(`UPDATE prices SET ${sql} WHERE id = $1`, [getRowId(row)])
     }

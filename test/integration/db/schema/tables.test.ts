@@ -28,9 +28,9 @@ const VALID_ROW: Row = {
 
 async function insert(database: TestDatabase, overrides: Row = {}, table = 'prices'): Promise<void> {
   const row = { ...VALID_ROW, ...overrides }
-  const places = Object.keys(row).map((_, index) => `$${index + 1}`)
+  const placeholders = Object.keys(row).map((_, index) => `$${index + 1}`)
   await database.query(
-    `INSERT INTO ${table} (${Object.keys(row).join(', ')}) VALUES (${places.join(', ')})`,
+    `INSERT INTO ${table} (${Object.keys(row).join(', ')}) VALUES (${placeholders.join(', ')})`,
     Object.values(row),
   )
 }

@@ -182,6 +182,6 @@ interface Plan {
 }
 
 function countRowsRead(plan: Plan): number {
-  const own = plan['Relation Name'] === 'prices' ? plan['Actual Rows'] * plan['Actual Loops'] : 0
-  return (plan.Plans ?? []).reduce((sum, part) => sum + countRowsRead(part), own)
+  const nodeRows = plan['Relation Name'] === 'prices' ? plan['Actual Rows'] * plan['Actual Loops'] : 0
+  return (plan.Plans ?? []).reduce((sum, part) => sum + countRowsRead(part), nodeRows)
 }

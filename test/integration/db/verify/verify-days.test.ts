@@ -98,22 +98,22 @@ async function manipulate(database: TestDatabase, sql: string): Promise<void> {
 
 async function verify(database: TestDatabase, options: Partial<DayVerificationOptions & RecordOptions> = {}) {
   const reader = createRowReader({ logger: new RecordingLogger() }, { url: database.url })
-  const faults: DayProblem[] = []
+  const problems: DayProblem[] = []
   try {
     const signers = SIGNERS.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
     const { expected = { signers, minimumSigners: 3 }, range = {}, changedRows = new Set() } = options
     const source = reader.days
     const records = (await loadSignedRecords({ source, curve: CURVE, expected })) ?? assert.fail()
-    const onFault = (fault: DayProblem): unknown => faults.push(fault)
+    const onProblem = (problem: DayProblem): unknown => problems.push(problem)
     const networks = await Promise.all(
-      records.map((networkRecords) => verifyDays(networkRecords, { source, range, changedRows, onProblem: onFault })),
+      records.map((networkRecords) => verifyDays(networkRecords, { source, range, changedRows, onProblem })),
     )
-    const found = faults.map(({ code, day, content }) => [
+    const found = problems.map(({ code, day, content }) => [
       code,
       day - FIRST,
       ...(content === undefined ? [] : [content.ids]),
     ])
-    return { networks, found, faults }
+    return { networks, found, problems }
   } finally {
     await reader.close()
   }
@@ -134,8 +134,8 @@ describe('verifying signed days', () => {
     const database = await createDatabaseWith(t, signDays({ unsigned: getDay(5) }))
     const late = priceRow({ ...createDayRows(getDay(2))[0].attestation.statement, proposer: carol.address })
     await openPriceTable(database).write([late])
-    const { networks, faults } = await verify(database)
-    assert.deepEqual(faults, [])
+    const { networks, problems } = await verify(database)
+    assert.deepEqual(problems, [])
     assert.deepEqual((await verify(database, { expected: { versions: TEST_CHAIN } })).found, [])
     const fourSigners = nextVersion(TEST_CHAIN[0] as SignedVersion, FOURTH_SIGNER, SIGNERS)
     const later = await verify(database, { expected: { versions: [...TEST_CHAIN, fourSigners] } })
@@ -157,7 +157,7 @@ describe('verifying signed days', () => {
        INSERT INTO excluded_statements SELECT id, network, round FROM prices WHERE id = '${hidden}'`,
     )
     const options = { changedRows: new Set([changed as string]) }
-    const { found, faults } = await verify(database, options)
+    const { found, problems } = await verify(database, options)
     assert.deepEqual(found, [
       ['added-rows', 1, [added.attestation.id]],
       ['missing-rows', 3, [deleted]],
@@ -165,7 +165,7 @@ describe('verifying signed days', () => {
       ['excluded-rows', 6, [hidden]],
     ])
     const { pair, round } = createDayRows(getDay(3))[0].attestation.statement
-    assert.deepEqual(faults[1]?.content, { pair, round, ids: [deleted], startMs: round * INTERVAL_MS })
+    assert.deepEqual(problems[1]?.content, { pair, round, ids: [deleted], startMs: round * INTERVAL_MS })
     const fromMs = round * INTERVAL_MS
     assert.deepEqual((await verify(database, { range: { fromMs, toMs: fromMs + 1 } })).found, [found[1]])
   })
@@ -212,9 +212,9 @@ describe('verifying signed days', () => {
     assert.deepEqual((await verify(database, options)).found, [['false-record', 2]])
     await manipulate(database, `DELETE FROM signed_days WHERE day IN (${getDay(1)}, ${getDay(2)})`)
     await forge(getDay(1))
-    const { found, faults } = await verify(database, options)
+    const { found, problems } = await verify(database, options)
     assert.deepEqual(found, [['false-record', 9]])
-    assert.match(faults[0]?.message ?? '', /up to 2025-01-02: .* replaced/)
+    assert.match(problems[0]?.message ?? '', /up to 2025-01-02: .* replaced/)
   })
 
   it('accepts records by former signers only if a record by current signers contains them', async (t) => {
@@ -228,12 +228,12 @@ describe('verifying signed days', () => {
       openPriceTable(database),
       signDay(getDay(9), toRoundContents(createDayRows(getDay(9))), { signers: FORMER }),
     )
-    const { found, faults } = await verify(database)
+    const { found, problems } = await verify(database)
     assert.deepEqual(
       found,
       [0, 1, 9].map((day) => ['false-record', day]),
     )
-    assert.match(faults[0]?.message ?? '', /^the record of a day is signed by 0 trusted signers, .* no record /)
+    assert.match(problems[0]?.message ?? '', /^the record of a day is signed by 0 trusted signers, .* no record /)
   })
 
   it('accepts rows by former signers only if a signed day contains them', async (t) => {

@@ -10,7 +10,7 @@ import { verifyTables } from '../../../../src/db/verify/verify-tables.ts'
 import type { PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
 import {
   APART_MS,
-  FALSE_ROW_CASES,
+  INVALID_ROW_CASES,
   addRow,
   createRowsToFalsify,
   dropConstraints,
@@ -64,28 +64,28 @@ describe('verifying the tables', () => {
     const { reader } = await createDatabaseWith(t, [...createRowsToFalsify(), priceRow({ price: price('77') })])
     const { found, result } = await verify(reader, { expected: EXPECTED })
     assert.deepEqual(found, [])
-    assert.deepEqual(result.rows, { prices: FALSE_ROW_CASES.length + 1, equivocations: 1 })
+    assert.deepEqual(result.rows, { prices: INVALID_ROW_CASES.length + 1, equivocations: 1 })
   })
 
   it('finds every kind of invalid row in a table without constraints, and reports no valid row', async (t) => {
     const rows = createRowsToFalsify()
     const { database, reader } = await createDatabaseWith(t, rows)
     await dropConstraints(database)
-    const places = new Map<string, (typeof FALSE_ROW_CASES)[number]>()
-    for (const [index, falseRowCase] of FALSE_ROW_CASES.entries()) {
+    const casesByLocation = new Map<string, (typeof INVALID_ROW_CASES)[number]>()
+    for (const [index, testCase] of INVALID_ROW_CASES.entries()) {
       const [changed] = await database.query<{ place: string }>(
-        `UPDATE prices SET ${falseRowCase.sql} WHERE id = $1 RETURNING ctid::text AS place`,
+        `UPDATE prices SET ${testCase.sql} WHERE id = $1 RETURNING ctid::text AS place`,
         [rows[index]?.attestation.id],
       )
-      places.set(changed?.place ?? '', falseRowCase)
+      casesByLocation.set(changed?.place ?? '', testCase)
     }
     const { found } = await verify(reader, { expected: EXPECTED })
-    for (const [place, { name, codes }] of places) {
-      const { faults = [] } = found.find(({ row }) => row.place === place) ?? {}
+    for (const [location, { name, codes }] of casesByLocation) {
+      const { faults = [] } = found.find(({ row }) => row.place === location) ?? {}
       const reported = faults.map(({ code }) => code)
       for (const code of codes) assert.ok(reported.includes(code), `${name}: ${code} is among ${reported.join(', ')}`)
     }
-    assert.equal(found.length, FALSE_ROW_CASES.length)
+    assert.equal(found.length, INVALID_ROW_CASES.length)
   })
 
   it('finds invalid rows in the equivocations table', async (t) => {

@@ -54,8 +54,8 @@ async function startPast(t: TestContext, authority: TimeStampAuthority, options:
     const value: Price = price(changed.includes(index) ? '2000' : '3059.5')
     const row = priceRow({ observedAt: (before - 1) * INTERVAL_MS, price: value })
     await table.write([row])
-    const rounds = Array.from({ length: before - from }, (_, place) => {
-      const round = (from + place) as Round
+    const rounds = Array.from({ length: before - from }, (_, offset) => {
+      const round = (from + offset) as Round
       return { pair: 'ETH-USD', round, ids: round === before - 1 ? [row.attestation.id] : [] }
     })
     const history = days.slice(0, Math.max(0, index - 7))
@@ -250,9 +250,9 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     const proof = await forged.prove(7)
     assert.equal((await forged.verify(proof)).exitCode, 0, 'a stamp alone does not show it')
     const { exitCode: code, stdout } = await forged.verify(proof, '--stamps', kept)
-    const [, heading, ...records] = stdout.trim().split('\n')
+    const [, header, ...records] = stdout.trim().split('\n')
     assert.deepEqual(
-      [code, heading],
+      [code, header],
       [1, `ANOTHER PAST: the signers of test-network have signed 2 records of ${getDayName(7)}`],
     )
     for (const [index, { days }] of [genuine, forged].entries()) {

@@ -23,7 +23,7 @@ describe('co-sign turns', () => {
           })
           const among = createSignerSet(entries).getSignersAt(round(7))
           const [proposer = assert.fail(), ...others] = among
-          const named = others.map((own) => ({ id: id as StatementId, proposer, localSigner: own }))
+          const named = others.map((localSigner) => ({ id: id as StatementId, proposer, localSigner }))
           const turns = named.map((one) => computeCoSignTurn(one, { among, maximumSigners }))
           const atOnce = turns.filter((turn) => turn === 0).length
           assert.equal(atOnce, Math.min(among.length, maximumSigners) - 1)

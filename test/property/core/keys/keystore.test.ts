@@ -36,8 +36,8 @@ async function expectKeyError(keystore: unknown, secret: string): Promise<KeyErr
 /** Hexadecimal bytes with the lowest bit of one byte flipped. */
 function flipBit(hex: string, at: number): string {
   const bytes = Buffer.from(hex, 'hex')
-  const place = at % bytes.length
-  bytes.writeUInt8(bytes.readUInt8(place) ^ 1, place)
+  const position = at % bytes.length
+  bytes.writeUInt8(bytes.readUInt8(position) ^ 1, position)
   return bytes.toString('hex')
 }
 

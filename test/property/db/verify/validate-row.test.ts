@@ -55,9 +55,9 @@ describe('row validation', () => {
     fc.assert(
       fc.property(validRow, fc.constantFrom(...COLUMNS), fc.nat(), byte, (row, column, at, character) => {
         const text = row[column] ?? ''
-        const place = at % text.length
-        fc.pre(text[place] !== character)
-        const changed = `${text.slice(0, place)}${character}${text.slice(place + 1)}`
+        const position = at % text.length
+        fc.pre(text[position] !== character)
+        const changed = `${text.slice(0, position)}${character}${text.slice(position + 1)}`
         // Another encoding of the same JSON is the same value, which the database prints in one way only.
         fc.pre(column !== 'signData' || !isSameJson(text, changed))
         assert.notDeepEqual(findProblemCodes({ ...row, [column]: changed }), [])

@@ -163,9 +163,9 @@ describe('sync messages', () => {
     it(`are decoded or rejected as malformed for arbitrary bytes: ${name}`, () => {
       fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (any) => assert.doesNotThrow(() => decode(any))))
       fc.assert(
-        fc.property(bytes, fc.nat(), fc.nat({ max: 255 }), (written, place, byte) => {
+        fc.property(bytes, fc.nat(), fc.nat({ max: 255 }), (written, position, byte) => {
           const modified = new Uint8Array(written)
-          modified[place % modified.length] = byte
+          modified[position % modified.length] = byte
           assert.doesNotThrow(() => decode(modified))
         }),
       )

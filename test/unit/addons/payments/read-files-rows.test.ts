@@ -154,8 +154,8 @@ describe('an ambiguous table', () => {
 })
 
 describe('several tables', () => {
-  const heading = ['Time', 'Amount']
-  const november = { name: 'November', rows: [heading, [TIMES['A'] ?? '', 0.85]] }
+  const header = ['Time', 'Amount']
+  const november = { name: 'November', rows: [header, [TIMES['A'] ?? '', 0.85]] }
 
   it('apply an answer only to the tables that raised the question', async () => {
     const files = ['Time,Value\n@A,850000000000000000', 'Time,Amount\n@B,-0.3']
@@ -170,7 +170,7 @@ describe('several tables', () => {
   })
 
   it('are told apart by the names of their sheets', async () => {
-    const rows = [heading, [TIMES['B'] ?? '', 0.3]]
+    const rows = [header, [TIMES['B'] ?? '', 0.3]]
     const sheets = [november, ...['Withdrawals', 'BTC', 'Summary'].map((name) => ({ name, rows }))]
     const bytes = await writeXlsx({ sheets })
     assert.deepEqual(await listQuestions([bytes]), ['sent'])
@@ -180,7 +180,7 @@ describe('several tables', () => {
   })
 
   it('are rejected if a sheet with amounts cannot be read', async () => {
-    const bytes = await writeXlsx({ sheets: [november, { name: 'December', rows: [heading, ['first Monday', 2]] }] })
+    const bytes = await writeXlsx({ sheets: [november, { name: 'December', rows: [header, ['first Monday', 2]] }] })
     await assert.rejects(open([bytes]), { message: /"December".*--sheet "November"/ })
     assert.equal(summarizeLines(await open([bytes], { sheet: 'November' })), 'A 0.85')
   })

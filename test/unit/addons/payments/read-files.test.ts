@@ -294,10 +294,10 @@ describe('each row of a table', () => {
 
   it('is counted once across several sheets and files', async () => {
     const line = [new Date('2026-11-03T14:05:00Z'), 'Ada', 1]
-    const heading = ['Time (UTC)', 'Name', 'ETH']
+    const header = ['Time (UTC)', 'Name', 'ETH']
     const sheets = [
-      { name: 'November', rows: [heading, line] },
-      { name: 'All', rows: [heading, line, [new Date('2026-12-03T14:05:00Z'), 'Ben', 2]] },
+      { name: 'November', rows: [header, line] },
+      { name: 'All', rows: [header, line, [new Date('2026-12-03T14:05:00Z'), 'Ben', 2]] },
     ]
     const bytes = await writeXlsx({ sheets })
     const named = ['a.xlsx', 'b.xlsx'].map((name) => ({ name, bytes }))

@@ -44,7 +44,7 @@ class DayNode implements DayTable, DaySigningHistory {
   readonly stored = new Map<DayNumber, StoredDay>()
   readonly signed = new Map<DayNumber, UnsignedDay>()
   /** Statements that this table lacks, by round. */
-  readonly lacks = new Set<number>()
+  readonly missingRounds = new Set<number>()
   isAway = false
   /** Statements in each round; there are as many as signers, but a large number stands in for short rounds. */
   statementsPerRound = 1
@@ -128,7 +128,7 @@ class DayNode implements DayTable, DaySigningHistory {
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     const createIds = (round: Round) => Array.from({ length: this.statementsPerRound }, () => createStatementId(round))
     return rounds
-      .filter((round) => !this.lacks.has(round) && round * this.#settings.intervalMs >= FIRST_DAY * DAY_MS)
+      .filter((round) => !this.missingRounds.has(round) && round * this.#settings.intervalMs >= FIRST_DAY * DAY_MS)
       .map((round) => ({ pair: 'ETH-USD', source: 'coinbase', round, ids: createIds(round) }))
   }
 
@@ -287,13 +287,13 @@ describe('DayAgreementDriver', () => {
   it('waits until the tables agree, and signs the record of the majority', async (t) => {
     const { nodes, clock } = startNodes(t)
     const round = (FIRST_DAY * DAY_MS) / INTERVAL_MS + 50
-    for (const node of nodes.slice(0, 2)) node.lacks.add(round)
+    for (const node of nodes.slice(0, 2)) node.missingRounds.add(round)
     await runTo(clock, 1.5)
     assert.deepEqual(nodes.map(listStoredDays), [[], [], [], []])
     const [{ reason } = assert.fail('the day is overdue')] = nodes[0]?.driver.getOverdueDays() ?? []
     assert.equal(SIGNERS.filter(({ address }) => reason.includes(address)).length, 2)
     assert.match(reason, /gossip-price resync/)
-    for (const node of nodes) node.lacks.clear()
+    for (const node of nodes) node.missingRounds.clear()
     await runTo(clock, 2.5)
     assert.deepEqual(nodes.map(listStoredDays), [
       [0, 1],
@@ -323,7 +323,7 @@ describe('DayAgreementDriver', () => {
     it('signs the day although one of the three honest tables differs', async (t) => {
       const { nodes, clock } = startNodes(t, 3)
       const [first, second] = nodes as [DayNode, DayNode]
-      for (const node of [first, second]) node.lacks.add(lateRound)
+      for (const node of [first, second]) node.missingRounds.add(lateRound)
       await runTo(clock, 1.1)
       const id = await computeRecord(first)
       await announce(first, id)
@@ -334,11 +334,11 @@ describe('DayAgreementDriver', () => {
     it('keeps the rounds of that record even if the local table has changed since', async (t) => {
       const { nodes, clock } = startNodes(t, 3)
       const [first, second, third] = nodes as [DayNode, DayNode, DayNode]
-      for (const node of [first, second]) node.lacks.add(lateRound)
-      third.lacks.add(lateRound + 1)
+      for (const node of [first, second]) node.missingRounds.add(lateRound)
+      third.missingRounds.add(lateRound + 1)
       await runTo(clock, 1.1)
       const id = await computeRecord(first)
-      for (const node of [first, second]) node.lacks.clear()
+      for (const node of [first, second]) node.missingRounds.clear()
       await runTo(clock, 1.2)
       await announce(first, id)
       await runTo(clock, 1.21)
@@ -348,9 +348,9 @@ describe('DayAgreementDriver', () => {
     it('leaves the day unsigned and explains why if honest signers have signed different records', async (t) => {
       const { nodes, clock } = startNodes(t, 3)
       const [first, second, third] = nodes as [DayNode, DayNode, DayNode]
-      for (const node of [first, second]) node.lacks.add(lateRound)
+      for (const node of [first, second]) node.missingRounds.add(lateRound)
       await runTo(clock, 1.1)
-      second.lacks.clear()
+      second.missingRounds.clear()
       await runTo(clock, 1.2)
       // Each record has two honest announcements. Both get a third one at the same time, at different nodes.
       await announce(first, await computeRecord(first))

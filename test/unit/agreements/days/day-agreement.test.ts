@@ -12,7 +12,7 @@ import {
 import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
 
 const SIGNERS = [1, 2, 3, 4].map((digit) => `0x${`${digit}`.repeat(40)}` as Address)
-const [OWN, ...OTHERS] = SIGNERS as [Address, ...Address[]]
+const [LOCAL, ...OTHERS] = SIGNERS as [Address, ...Address[]]
 const SIGNATURE = new Uint8Array(65)
 /** How long four signers take to choose a record. */
 const CHOICE_MS = 2 * STEP_MS
@@ -28,13 +28,13 @@ function createDay(day: number, statement: number, history: readonly UnsignedDay
 }
 
 /** @param signed - what the key has signed */
-function createAgreement(signed: readonly UnsignedDay[] = [], own = OWN): DayAgreement {
+function createAgreement(signed: readonly UnsignedDay[] = [], localSigner = LOCAL): DayAgreement {
   return new DayAgreement({
-    localSigner: own,
+    localSigner,
     signed: new Map(signed.map((day) => [day.record.day, day])),
     getSigners: () => ({ isSigner: (signer) => SIGNERS.includes(signer), requiredSignatures: 3 }),
-    areEnoughCurrentSigners: (signers) => [...signers].includes(OWN),
-    isCurrentSigner: (signer) => signer === OWN,
+    areEnoughCurrentSigners: (signers) => [...signers].includes(LOCAL),
+    isCurrentSigner: (signer) => signer === LOCAL,
   })
 }
 
@@ -49,7 +49,7 @@ function toEarlierRecords(...days: readonly Pick<UnsignedDay, 'record'>[]): Earl
 /** Endorses the permitted records of recent days at time 0. */
 function endorse(agreement: DayAgreement): void {
   for (const record of agreement.getRecordsToEndorse(102 as DayNumber, 0)) {
-    agreement.addEndorsement({ ...record, signer: OWN, signature: SIGNATURE })
+    agreement.addEndorsement({ ...record, signer: LOCAL, signature: SIGNATURE })
   }
 }
 
@@ -61,10 +61,10 @@ function perform(agreement: DayAgreement, computed: readonly UnsignedDay[]): voi
     if (task === undefined) return
     const { day, kind } = task
     if (kind === 'announce') {
-      agreement.addAnnouncement({ day: day.record.day, id: day.id, signer: OWN, signature: SIGNATURE })
+      agreement.addAnnouncement({ day: day.record.day, id: day.id, signer: LOCAL, signature: SIGNATURE })
     } else {
       agreement.recordSigned(day)
-      agreement.addSignatures({ ...day, signatures: new Map([[OWN, SIGNATURE]]) })
+      agreement.addSignatures({ ...day, signatures: new Map([[LOCAL, SIGNATURE]]) })
     }
   }
   assert.fail('there is always something to sign')
@@ -99,7 +99,7 @@ describe('DayAgreement', () => {
     const records = [createDay(100, 1), createDay(100, 2)] as const
     for (const record of records) {
       assert.deepEqual(agreement.getNextTask([record], 0), { kind: 'announce', day: record })
-      announce(agreement, record, OWN, BOB)
+      announce(agreement, record, LOCAL, BOB)
       assert.equal(agreement.getNextTask([record], 0), undefined)
     }
     for (const record of records) announce(agreement, record, CAROL)
@@ -113,18 +113,18 @@ describe('DayAgreement', () => {
   })
 
   it('signs a record without waiting only if that record is permitted and no other can be completed', () => {
-    const [own, other] = [createDay(100, 1), createDay(100, 2)]
+    const [local, other] = [createDay(100, 1), createDay(100, 2)]
     const getTaskAfter = (announcers: readonly Address[], signers: readonly Address[], signed: UnsignedDay[] = []) => {
       const agreement = createAgreement(signed)
-      perform(agreement, [own])
+      perform(agreement, [local])
       announce(agreement, other, ...announcers)
       agreement.addSignatures(complete(other, signers))
-      return agreement.getNextTask([own], 0)
+      return agreement.getNextTask([local], 0)
     }
     assert.deepEqual(getTaskAfter(OTHERS, [BOB, CAROL]), { kind: 'sign', day: other })
     assert.equal(getTaskAfter(OTHERS, [BOB]), undefined)
     assert.equal(getTaskAfter([BOB, CAROL], [BOB, CAROL]), undefined, 'two dishonest signers cannot make a record up')
-    assert.equal(getTaskAfter(OTHERS, [BOB, CAROL], [own]), undefined, 'it never signs two records')
+    assert.equal(getTaskAfter(OTHERS, [BOB, CAROL], [local]), undefined, 'it never signs two records')
   })
 
   it('signs nothing for a day on which it is not a signer, or that others have completed', () => {
@@ -147,7 +147,7 @@ describe('DayAgreement', () => {
       [true, true, true, false],
     )
     assert.equal(agreement.getPending(101 as DayNumber).days[0]?.signatures.size, 2)
-    assert.equal(sign(1, OWN), true)
+    assert.equal(sign(1, LOCAL), true)
     assert.deepEqual(agreement.getCompleteDays(), [100])
     assert.equal(sign(1, DAVE), true, 'it is added to a complete record')
     assert.equal(sign(2, DAVE), false)
@@ -165,10 +165,10 @@ describe('DayAgreement', () => {
 
   it('reports silent signers, and signers whose record differs from the majority', () => {
     const agreement = createAgreement()
-    announce(agreement, createDay(100, 1), OWN)
+    announce(agreement, createDay(100, 1), LOCAL)
     announce(agreement, createDay(100, 2), BOB)
     agreement.addSignatures(complete(createDay(100, 2), [CAROL]))
-    assert.deepEqual(agreement.getMissingSigners(100 as DayNumber, SIGNERS), { silent: [DAVE], differing: [OWN] })
+    assert.deepEqual(agreement.getMissingSigners(100 as DayNumber, SIGNERS), { silent: [DAVE], differing: [LOCAL] })
     assert.deepEqual(agreement.getMissingSigners(99 as DayNumber, SIGNERS), { silent: SIGNERS, differing: [] })
   })
 
@@ -272,8 +272,8 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.getConfirmedAncestors(9 as DayNumber), [])
     assert.equal(agreement.addConfirmation(createConfirmation(OTHERS[0] as Address)), false)
     assert.equal(agreement.addSignatures(former), false)
-    assert.equal(agreement.addConfirmation(createConfirmation(OWN)), true)
-    assert.equal(agreement.addConfirmation(createConfirmation(OWN)), false)
+    assert.equal(agreement.addConfirmation(createConfirmation(LOCAL)), true)
+    assert.equal(agreement.addConfirmation(createConfirmation(LOCAL)), false)
     assert.equal(agreement.addSignatures(former), true)
     for (const history of [agreement.getAncestors(9 as DayNumber), agreement.getConfirmedAncestors(9 as DayNumber)]) {
       assert.deepEqual(history, [former.record])

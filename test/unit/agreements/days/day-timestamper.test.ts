@@ -33,7 +33,8 @@ class ImpatientClock extends ManualClock {
 }
 
 /** Changes a byte of a request, counted from its end. */
-const changeByte = (place: number) => (request: Uint8Array) => request.with(-place, (request.at(-place) ?? 0) ^ 1)
+const changeByte = (offsetFromEnd: number) => (request: Uint8Array) =>
+  request.with(-offsetFromEnd, (request.at(-offsetFromEnd) ?? 0) ^ 1)
 
 interface Setting {
   readonly servers: readonly string[]
@@ -132,7 +133,7 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     assert.deepEqual([stamped(), clock.pauses], [[0], [15_000]])
   })
 
-  const FAULTS = {
+  const INVALID_RESPONSES = {
     'the wrong nonce': { change: changeByte(4), reason: /another request/ },
     'the wrong hash': { change: changeByte(20), reason: /different data/ },
     'an unknown root': { isUnknown: true, reason: /Local Trust GmbH is not a trusted authority.*GP_TIMESTAMPROOTS/ },
@@ -141,9 +142,9 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     'a clock that is an hour behind': { behindMs: -HOUR_MS, reason: /clocks is wrong/ },
     'a web page': { response: Buffer.from('<h1>Log in</h1>'), reason: /returned an invalid timestamp/ },
   }
-  for (const [name, fault] of Object.entries(FAULTS)) {
+  for (const [name, testCase] of Object.entries(INVALID_RESPONSES)) {
     it(`rejects a response with ${name}, and explains why`, async (t) => {
-      const { reason, ...options } = { change: (bytes: Uint8Array) => bytes, response: undefined, ...fault }
+      const { reason, ...options } = { change: (bytes: Uint8Array) => bytes, response: undefined, ...testCase }
       const authority = await createAuthority(t, { ...CURVE, ...options })
       const trusted = 'isUnknown' in options ? await createAuthority(t, CURVE) : authority
       const url = await serveStamps(t, (request) => options.response ?? authority.stamp(options.change(request)))

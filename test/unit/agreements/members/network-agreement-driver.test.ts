@@ -183,14 +183,14 @@ describe('NetworkAgreementDriver', () => {
     assert.deepEqual((await members.getMembership(1)).online, [])
   })
 
-  for (const moment of ['before it became a member', 'as a member']) {
-    test(`does not request to join again after its removal if it was started with join ${moment}`, async () => {
+  for (const stage of ['before it became a member', 'as a member']) {
+    test(`does not request to join again after its removal if it was started with join ${stage}`, async () => {
       const members = new Members()
       await members.createNetwork()
       const { current, invitation } = await members.getMembership(0)
       const read = parseInvitation(invitation)
       if (isErr(read)) assert.fail(read.error)
-      const isNewcomer = moment === 'before it became a member'
+      const isNewcomer = stage === 'before it became a member'
       const index = isNewcomer ? 4 : 3
       members.start(index, isNewcomer ? acceptInvitation(read, 'city4') : undefined, { isJoining: true })
       await members.clock.advance(30_000)

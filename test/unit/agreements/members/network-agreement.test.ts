@@ -142,12 +142,12 @@ test('a node joins the newest attempt for its change, and leads its own if there
 
 test('the member that leads an attempt creates the version once enough others have approved the same attempt', () => {
   const getTaskAfter = (...numbers: readonly number[]): SigningTask | undefined => {
-    const own = createApproval(bob, { ...subject, leader: bob.address })
-    const agreement = createAgreement({ change: CHANGE, approval: own.approval })
+    const localApproval = createApproval(bob, { ...subject, leader: bob.address })
+    const agreement = createAgreement({ change: CHANGE, approval: localApproval.approval })
     const others = numbers.map((number, index) =>
       createApproval([alice, carol][index] ?? dave, { ...subject, leader: bob.address, number }),
     )
-    agreement.receivePending({ changes: [CHANGE], approvals: [own, ...others], proposed: [] })
+    agreement.receivePending({ changes: [CHANGE], approvals: [localApproval, ...others], proposed: [] })
     return agreement.getNextTask(findTurnStartMs(dave))
   }
   const task = getTaskAfter(5, 5)
@@ -162,7 +162,7 @@ test('the member that leads an attempt creates the version once enough others ha
 })
 
 test('a new attempt begins when an approved attempt produced no version, or the member has signed a version since', () => {
-  const own = createApproval(bob, { ...subject, leader: bob.address })
+  const localApproval = createApproval(bob, { ...subject, leader: bob.address })
   const others = [alice, carol].map((signer) => createApproval(signer, { ...subject, leader: bob.address }))
   const { version: signed } = nextVersion(first, { ...CHANGE, firstRound: ROUND + 1, number: 5 }, [])
   const version = createProposal()
@@ -172,8 +172,8 @@ test('a new attempt begins when an approved attempt produced no version, or the 
     [others.slice(1), [], { signed }, 6],
     [others, [version], { signed: version.version }, undefined],
   ] as const) {
-    const agreement = createAgreement({ change: CHANGE, approval: own.approval, ...decisions })
-    agreement.receivePending({ changes: [CHANGE], approvals: [own, ...approvals], proposed })
+    const agreement = createAgreement({ change: CHANGE, approval: localApproval.approval, ...decisions })
+    agreement.receivePending({ changes: [CHANGE], approvals: [localApproval, ...approvals], proposed })
     agreement.retry(findTurnStartMs(dave))
     const task = agreement.getNextTask(findTurnStartMs(dave))
     assert.equal(task?.kind === 'approval' ? task.approval.number : undefined, number)
@@ -211,10 +211,10 @@ test('in its turn, a node outbids all attempts within the limit, and does not wa
 })
 
 test('a leader does not count the approvals of another leader with the same number', () => {
-  const own = createApproval(bob, { ...subject, leader: bob.address })
-  const agreement = createAgreement({ change: CHANGE, approval: own.approval })
+  const localApproval = createApproval(bob, { ...subject, leader: bob.address })
+  const agreement = createAgreement({ change: CHANGE, approval: localApproval.approval })
   const approvals = [
-    own,
+    localApproval,
     createApproval(alice, { ...subject, leader: bob.address }),
     createApproval(dave, { ...subject, leader: dave.address }),
   ]

@@ -5,11 +5,11 @@ import type { Address } from '../../../../src/protocol/address.ts'
 import { formatInvitation } from '../../../../src/protocol/members/invitation.ts'
 import { ADDRESSES, testMembership } from '../../../helpers/agreements/members/test-membership.ts'
 
-const [own, other, third] = ADDRESSES as [Address, Address, Address]
+const [localSigner, other, third] = ADDRESSES as [Address, Address, Address]
 const joining = testMembership({ state: 'founding', version: undefined, members: [] })
 const founder = {
   ...joining,
-  current: joining.current && { ...joining.current, members: [{ signer: own, name: 'lagos' }] },
+  current: joining.current && { ...joining.current, members: [{ signer: localSigner, name: 'lagos' }] },
 }
 
 it('the waiting room shows the founder the command that adds the connected nodes, once there are enough', () => {
@@ -28,13 +28,13 @@ it('the waiting room hides the key of a private network, and escapes names', () 
   const createInvitation = (networkKey?: Uint8Array): string =>
     formatInvitation({
       network: 'acme-eth',
-      pin: { kind: 'founder', founder: own },
+      pin: { kind: 'founder', founder: localSigner },
       addresses: ['/ip4/8.8.8.8/tcp/8000'],
       networkKey,
     })
   const [open, secret] = [createInvitation(), createInvitation(new Uint8Array(32))]
   assert.ok(renderWaitingRoomPage({ ...founder, invitation: open }).includes(open))
   assert.ok(!renderWaitingRoomPage({ ...founder, invitation: secret }).includes(secret))
-  const requests = [{ signer: own, name: '<script>', requestedAt: 0 }]
+  const requests = [{ signer: localSigner, name: '<script>', requestedAt: 0 }]
   assert.ok(!renderWaitingRoomPage({ ...founder, requests }).includes('<script>'))
 })

@@ -112,8 +112,8 @@ describe('round table', () => {
 describe('prices as CSV', () => {
   it('quote text that a spreadsheet would interpret as a formula or as several fields', () => {
     const row = createRow('3021.455', '=1,"2"')
-    const [heading = '', line = ''] = createListFormatter(ROW_FORMAT, { csv: true, width: 80 })([row]).split('\r\n')
-    assert.match(heading, /^observedTime,pair,price,/)
+    const [header = '', line = ''] = createListFormatter(ROW_FORMAT, { csv: true, width: 80 })([row]).split('\r\n')
+    assert.match(header, /^observedTime,pair,price,/)
     assert.match(line, /^2025-01-02T03:04:05\.678Z,"'=1,""2""",3021\.455,2893000,0x/)
   })
 })
@@ -159,10 +159,10 @@ const FOUND: InvalidRow = {
 describe('list of invalid rows', () => {
   it('has one line per problem with aligned columns when the width is unlimited', () => {
     const listing = new FindingFormatter({ json: false, width: Infinity }).formatInvalidRow(FOUND)
-    const [heading = '', first = '', second = ''] = listing.split('\n')
-    assert.equal(heading.indexOf('reason'), first.indexOf('the columns'))
-    assert.equal(heading.indexOf('reason'), second.indexOf('2 signers'))
-    assert.equal(heading.indexOf('table'), first.indexOf('prices'))
+    const [header = '', first = '', second = ''] = listing.split('\n')
+    assert.equal(header.indexOf('reason'), first.indexOf('the columns'))
+    assert.equal(header.indexOf('reason'), second.indexOf('2 signers'))
+    assert.equal(header.indexOf('table'), first.indexOf('prices'))
   })
 
   it('shows the problems below each row on a terminal, as described in the header', () => {
@@ -193,8 +193,12 @@ const PLAIN = { paint: pc.createColors(false), width: Infinity }
 
 function createDayProblem(day: number): DayProblem {
   const content = { pair: 'ETH-USD', round: (day * 144) as Round, ids: [] }
-  const place = { network: 'gossip-price', day: day as DayNumber, content: { ...content, startMs: day * 86_400_000 } }
-  return { code: 'missing-rows', message: '4 rows missing', ...place }
+  const location = {
+    network: 'gossip-price',
+    day: day as DayNumber,
+    content: { ...content, startMs: day * 86_400_000 },
+  }
+  return { code: 'missing-rows', message: '4 rows missing', ...location }
 }
 
 describe('list of invalid signed days', () => {

@@ -10,7 +10,7 @@ import { signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { OBSERVED_AT, type TestSigner, testSigners } from '../../../helpers/protocol/statements.ts'
 
-const [own, ...others] = testSigners(10) as [TestSigner, ...TestSigner[]]
+const [localSigner, ...others] = testSigners(10) as [TestSigner, ...TestSigner[]]
 const LIFETIME_MS = 45_000
 const DAY_MS = 86_400_000
 
@@ -24,13 +24,13 @@ interface Options {
 /** The clock offset of a node that receives statuses of other signers. */
 function createOffset({ signers = 5, minimumSigners = 3, open = false }: Options = {}) {
   const clock = new ManualClock()
-  const entries = [own, ...others].slice(0, signers).map(({ address }) => {
+  const entries = [localSigner, ...others].slice(0, signers).map(({ address }) => {
     return { address, fromRound: undefined, toRound: undefined }
   })
   const offset = new ClockMonitor(
     { clock, counters: new RecordingCounters(), logger: new RecordingLogger() },
     {
-      localSigner: own.address,
+      localSigner: localSigner.address,
       settings: createFixedSettings({ ...SETTINGS, minimumSigners, signers: createSignerSet(open ? [] : entries) }),
       lifetimeMs: () => LIFETIME_MS,
     },
@@ -70,7 +70,7 @@ describe('the offset of the local clock', () => {
 
   it('is unknown until statuses have arrived from the minimum number of other signers', () => {
     const { offset, receiveFrom, receive } = createOffset()
-    receiveFrom(own, 0)
+    receiveFrom(localSigner, 0)
     receive(5_000, 5_000)
     assert.equal(offset.getOffset(), undefined)
     receiveFrom(others[2], 5_000)

@@ -26,8 +26,8 @@ function sortKey(signer: Address, statementId = id): string {
 }
 
 const inTurn = others.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
-const getTurn = (own: Address): number => computeCoSignTurn({ id, proposer, localSigner: own }, among)
-const getDelayMs = (own: Address): number => computeCoSignDelayMs({ id, proposer, localSigner: own }, among)
+const getTurn = (localSigner: Address): number => computeCoSignTurn({ id, proposer, localSigner }, among)
+const getDelayMs = (localSigner: Address): number => computeCoSignDelayMs({ id, proposer, localSigner }, among)
 
 describe('the turn to co-sign', () => {
   it('is 0 for as many signers as fit in the set besides the proposer, ordered by sha256(id ‖ signer), and then increases by one', () => {
@@ -39,31 +39,31 @@ describe('the turn to co-sign', () => {
 
   it('is 0 for all signers when the set can hold all of them', () => {
     const few = signers.slice(0, MAXIMUM)
-    for (const own of few.slice(1)) {
-      assert.equal(computeCoSignTurn({ id, proposer, localSigner: own }, { among: few, maximumSigners: MAXIMUM }), 0)
+    for (const localSigner of few.slice(1)) {
+      assert.equal(computeCoSignTurn({ id, proposer, localSigner }, { among: few, maximumSigners: MAXIMUM }), 0)
     }
   })
 
   it('does not depend on the order in which signers are listed', () => {
     const reversed = { ...among, among: signers.toReversed() }
-    for (const own of others)
-      assert.equal(computeCoSignTurn({ id, proposer, localSigner: own }, reversed), getTurn(own))
+    for (const localSigner of others)
+      assert.equal(computeCoSignTurn({ id, proposer, localSigner }, reversed), getTurn(localSigner))
   })
 
   it('is computed for an unknown signer as if it were a known one', () => {
-    for (const own of inTurn) {
-      const unknown = { ...among, among: signers.filter((signer) => signer !== own) }
-      assert.equal(computeCoSignTurn({ id, proposer, localSigner: own }, unknown), getTurn(own))
+    for (const localSigner of inTurn) {
+      const unknown = { ...among, among: signers.filter((signer) => signer !== localSigner) }
+      assert.equal(computeCoSignTurn({ id, proposer, localSigner }, unknown), getTurn(localSigner))
     }
   })
 
   it('is 0 about equally often for every signer', () => {
     const ids = Array.from({ length: 60 }, (_, index) => digest(statement({ price: price(`${index + 1}`) })))
-    for (const own of others.slice(0, 5)) {
+    for (const localSigner of others.slice(0, 5)) {
       const first = ids.filter(
-        (statementId) => computeCoSignTurn({ id: statementId, proposer, localSigner: own }, among) === 0,
+        (statementId) => computeCoSignTurn({ id: statementId, proposer, localSigner }, among) === 0,
       ).length
-      assert.ok(first > 2 && first < 20, `${own} signs ${first} of ${ids.length} at once`)
+      assert.ok(first > 2 && first < 20, `${localSigner} signs ${first} of ${ids.length} at once`)
     }
   })
 })

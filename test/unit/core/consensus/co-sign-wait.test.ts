@@ -39,7 +39,7 @@ const createObservation = (pair: string) => ({ pair, price: proposed.price, obse
 
 /** A node with the key `own` that has received the statement and considers signing it. */
 function consider(
-  own: TestSigner,
+  localSigner: TestSigner,
   {
     near = (pair) => Promise.resolve(createObservation(pair)),
     arrivesAfterMs = 0,
@@ -58,13 +58,13 @@ function consider(
   const curve = createKeyedHashCurve()
   const signer = new Signer(
     { signingHistory: history, clock, logger: new RecordingLogger() },
-    { key: createLocalSigner(curve, own), intervalMs: ENGINE_SETTINGS.intervalMs },
+    { key: createLocalSigner(curve, localSigner), intervalMs: ENGINE_SETTINGS.intervalMs },
   )
   clock.jumpWall(arrivesAfterMs)
   const received = attest(proposal, proposer)
   engine.receive(received)
   // A second proposal of the same price puts the statement within the honest range.
-  engine.receive(attest({ ...proposal, proposer: own.address }, own))
+  engine.receive(attest({ ...proposal, proposer: localSigner.address }, localSigner))
   const startMs = clock.now().monoMs
   const requests: number[] = []
   const results: { readonly atMs: number; readonly result: CoSignResult | { readonly thrown: unknown } }[] = []
@@ -94,8 +94,8 @@ const wasSigned = (result: unknown): boolean => typeof result === 'object' && re
 
 describe('a signer', () => {
   it('does not wait when it is among the first', async () => {
-    for (const own of atOnce) {
-      const node = consider(own)
+    for (const localSigner of atOnce) {
+      const node = consider(localSigner)
       await node.clock.advance(0)
       assert.deepEqual(
         node.results.map(({ result }) => wasSigned(result)),
@@ -105,15 +105,15 @@ describe('a signer', () => {
   })
 
   it('requests a price and signs only after its delay', async () => {
-    for (const own of [first, second, last]) {
-      const node = consider(own)
-      await node.clock.advance(getDelayMs(own) - 1)
+    for (const localSigner of [first, second, last]) {
+      const node = consider(localSigner)
+      await node.clock.advance(getDelayMs(localSigner) - 1)
       assert.deepEqual([node.requests, node.results], [[], []])
       await node.clock.advance(1)
-      assert.deepEqual(node.requests, [getDelayMs(own)])
+      assert.deepEqual(node.requests, [getDelayMs(localSigner)])
       assert.deepEqual(
         node.results.map(({ atMs, result }) => [atMs, wasSigned(result)]),
-        [[getDelayMs(own), true]],
+        [[getDelayMs(localSigner), true]],
       )
     }
   })
@@ -317,8 +317,9 @@ describe('a signer without a local price', () => {
 
   it('refuses a statement whose set has closed in the meantime, but not one whose set is full', async () => {
     for (const isFull of [false, true]) {
-      const own = inTurn.find((one) => !atOnce.slice(0, ENGINE_SETTINGS.minimumSigners).includes(one)) ?? assert.fail()
-      const node = consider(own, {
+      const localSigner =
+        inTurn.find((one) => !atOnce.slice(0, ENGINE_SETTINGS.minimumSigners).includes(one)) ?? assert.fail()
+      const node = consider(localSigner, {
         near: async () => {
           node.engine.receive(
             isFull ? attestByQuorum() : attest(proposed, proposer, ...atOnce.slice(0, ENGINE_SETTINGS.minimumSigners)),

@@ -26,8 +26,8 @@ import {
 } from '../../../helpers/protocol/statements.ts'
 
 const ONE_PERCENT = 10n ** 7n
-const OWN_PRICE = price('3000')
-const proposed = statement({ price: OWN_PRICE })
+const LOCAL_PRICE = price('3000')
+const proposed = statement({ price: LOCAL_PRICE })
 const POOL = {
   get: () => ({ isOpen: true, signatures: new Map() }),
   isContested: () => false,
@@ -92,8 +92,8 @@ function getOutcome(result: CoSignResult): Objection['code'] | 'signed' | 'not n
   return 'objection' in result ? result.objection.code : 'signed'
 }
 
-function createObservation(pair: string, own: Price = OWN_PRICE): Observation {
-  return { pair, price: own, observedAtMs: OBSERVED_AT }
+function createObservation(pair: string, localPrice: Price = LOCAL_PRICE): Observation {
+  return { pair, price: localPrice, observedAtMs: OBSERVED_AT }
 }
 
 describe('a co-signing node', () => {
@@ -148,13 +148,13 @@ describe('the co-sign window', () => {
 })
 
 describe('the deviation', () => {
-  const allowed = OWN_PRICE / 100n
+  const allowed = LOCAL_PRICE / 100n
   const edges = [
-    { name: 'none', proposes: OWN_PRICE, expected: 'signed' },
-    { name: 'exactly one percent above', proposes: OWN_PRICE + allowed, expected: 'signed' },
-    { name: 'one unit of 10^-18 beyond, above', proposes: OWN_PRICE + allowed + 1n, expected: 'deviation' },
-    { name: 'exactly one percent below', proposes: OWN_PRICE - allowed, expected: 'signed' },
-    { name: 'one unit of 10^-18 beyond, below', proposes: OWN_PRICE - allowed - 1n, expected: 'deviation' },
+    { name: 'none', proposes: LOCAL_PRICE, expected: 'signed' },
+    { name: 'exactly one percent above', proposes: LOCAL_PRICE + allowed, expected: 'signed' },
+    { name: 'one unit of 10^-18 beyond, above', proposes: LOCAL_PRICE + allowed + 1n, expected: 'deviation' },
+    { name: 'exactly one percent below', proposes: LOCAL_PRICE - allowed, expected: 'signed' },
+    { name: 'one unit of 10^-18 beyond, below', proposes: LOCAL_PRICE - allowed - 1n, expected: 'deviation' },
     { name: 'the smallest price', proposes: 1n, expected: 'deviation' },
     { name: 'the largest price', proposes: 10n ** 36n - 1n, expected: 'deviation' },
   ] as const
@@ -169,8 +169,8 @@ describe('the deviation', () => {
   it('with a limit of 0 allows only the identical price', async () => {
     const { decide, settings } = createCoSigner()
     const none = { ...settings, maxDeviation: 0n }
-    assert.equal(await decide(statement({ price: (OWN_PRICE + 1n) as Price }), none), 'deviation')
-    assert.equal(await decide(statement({ price: OWN_PRICE }), none), 'signed')
+    assert.equal(await decide(statement({ price: (LOCAL_PRICE + 1n) as Price }), none), 'deviation')
+    assert.equal(await decide(statement({ price: LOCAL_PRICE }), none), 'signed')
   })
 
   it('is calculated exactly, relative to the local price', async () => {
@@ -187,8 +187,8 @@ describe('the published refusal', () => {
   const noDetails = { ownPrice: undefined, signedInstead: undefined }
   const cases = [
     {
-      objection: { code: 'deviation', message: '', ownPrice: OWN_PRICE },
-      refusal: { ...about, ...noDetails, reason: 'deviation', ownPrice: OWN_PRICE },
+      objection: { code: 'deviation', message: '', ownPrice: LOCAL_PRICE },
+      refusal: { ...about, ...noDetails, reason: 'deviation', ownPrice: LOCAL_PRICE },
     },
     {
       objection: { code: 'slot-signed', message: '', signedInstead: digest(proposed) },
@@ -218,7 +218,7 @@ describe('the published refusal', () => {
       const settled = await result
       return 'objection' in settled ? toRefusal(settled.objection, about) : undefined
     }
-    assert.equal((await requestSignature(statement({ price: price('2000') })))?.ownPrice, OWN_PRICE)
+    assert.equal((await requestSignature(statement({ price: price('2000') })))?.ownPrice, LOCAL_PRICE)
     assert.equal(await requestSignature(proposed), undefined)
     assert.equal((await requestSignature(statement({ price: price('3000.01') })))?.signedInstead, digest(proposed))
   })

@@ -196,11 +196,11 @@ describe('the information about a statement', () => {
     node.receive(attest(proposed, alice))
     await node.until(1_000)
     for (let i = 0; i < 2; i++) node.receive(attest(proposed, bob, carol, dave))
-    const told = node.effects.flatMap(({ atMs, effect }) =>
+    const reported = node.effects.flatMap(({ atMs, effect }) =>
       effect.kind === 'signature' ? [[atMs, effect.signer, effect.late]] : [],
     )
     assert.equal(node.effects.filter(({ effect }) => effect.kind === 'held').length, 1)
-    assert.deepEqual(told, [
+    assert.deepEqual(reported, [
       [0, alice.address, false],
       [1_000, bob.address, false],
       [1_000, carol.address, false],

@@ -45,21 +45,21 @@ describe('equivocation proof', () => {
   })
 
   const swapped = { ...second, signature: first.signature }
-  const invalidProofs: readonly { readonly name: string; readonly proof: Equivocation; readonly fault: string }[] = [
+  const invalidProofs: readonly { readonly name: string; readonly proof: Equivocation; readonly code: string }[] = [
     {
       name: 'with the same statement twice',
       proof: { ...valid, statements: [first, first] },
-      fault: 'same-statement',
+      code: 'same-statement',
     },
     {
       name: 'with the same statement twice under two ids',
       proof: { ...valid, statements: [first, { ...first, id: second.id }] },
-      fault: 'wrong-id',
+      code: 'wrong-id',
     },
     {
       name: 'with a statement for another pair',
       proof: createEquivocation(bob.address, [createSigned(), createSigned(statement({ pair: 'BTC-USD' }))]),
-      fault: 'other-slot',
+      code: 'other-slot',
     },
     {
       name: 'with a statement for another round',
@@ -67,49 +67,49 @@ describe('equivocation proof', () => {
         createSigned(),
         createSigned(statement({ observedAt: proposed.observedAt + 600_000 })),
       ]),
-      fault: 'other-slot',
+      code: 'other-slot',
     },
     {
       name: 'with a statement for another network',
       proof: createEquivocation(bob.address, [createSigned(), createSigned(statement({ network: 'another' }))]),
-      fault: 'other-slot',
+      code: 'other-slot',
     },
     {
       name: 'with a statement by another proposer',
       proof: createEquivocation(bob.address, [createSigned(), createSigned(statement({ proposer: bob.address }))]),
-      fault: 'other-slot',
+      code: 'other-slot',
     },
     {
       name: 'with a slot that differs from its statements',
       proof: { ...valid, slot: { ...valid.slot, pair: 'BTC-USD' } },
-      fault: 'other-slot',
+      code: 'other-slot',
     },
     {
       name: 'with a price changed after signing',
       proof: { ...valid, statements: [first, { ...second, statement: { ...second.statement, price: price('1') } }] },
-      fault: 'wrong-id',
+      code: 'wrong-id',
     },
     {
       name: 'with the signature of the other statement',
       proof: { ...valid, statements: [first, swapped] },
-      fault: 'other-signer',
+      code: 'other-signer',
     },
-    { name: 'that names another signer', proof: { ...valid, signer: alice.address }, fault: 'other-signer' },
+    { name: 'that names another signer', proof: { ...valid, signer: alice.address }, code: 'other-signer' },
     {
       name: 'with a signature by another signer',
       proof: createEquivocation(bob.address, [createSigned(), createSigned(rival, alice)]),
-      fault: 'other-signer',
+      code: 'other-signer',
     },
     {
       name: 'with an invalid signature',
       proof: { ...valid, statements: [first, { ...second, signature: new Uint8Array(65) }] },
-      fault: 'bad-signature',
+      code: 'bad-signature',
     },
   ]
 
-  for (const { name, proof, fault } of invalidProofs) {
-    it(`rejects ${name}: ${fault}`, () => {
-      assert.equal(validateEquivocation(testCurve, proof)?.error, fault)
+  for (const { name, proof, code } of invalidProofs) {
+    it(`rejects ${name}: ${code}`, () => {
+      assert.equal(validateEquivocation(testCurve, proof)?.error, code)
     })
   }
 })

@@ -53,11 +53,11 @@ describe('revalidatePendingRow', () => {
     ['quorum', quorum, { minimumSigners: 4 }],
     ['quorum', quorum, { signers: createSettings([bob, carol, dave]).signers }],
   ]
-  for (const [fault, attestation, changed] of changes) {
-    it(`rejects a row whose ${fault} does not match the current configuration: ${Object.keys(changed).join()}`, () => {
+  for (const [field, attestation, changed] of changes) {
+    it(`rejects a row whose ${field} does not match the current configuration: ${Object.keys(changed).join()}`, () => {
       const result = createPendingRow(attestation, changed)
       assert.ok(isErr(result))
-      assert.match(result.error, named[fault])
+      assert.match(result.error, named[field])
     })
   }
 })

@@ -120,8 +120,8 @@ describe('a row with a write outcome', () => {
   it('is not rewritten if it is corrupt on disk', () => {
     const { keeper, store } = createKeeper()
     const { id, ...others } = second.attestation
-    const damaged = { ...first, attestation: { ...first.attestation, ...others } }
-    store.findLost = () => [damaged, second]
+    const corrupt = { ...first, attestation: { ...first.attestation, ...others } }
+    store.findLost = () => [corrupt, second]
     const time = { network: 'test-network', fromMs: 0, untilMs: 1 }
     assert.deepEqual(keeper.findLost(time, new Set()).map(getRowId), [id])
   })

@@ -28,10 +28,10 @@ describe('RoundObserver', () => {
   let counters: RecordingCounters
   let proposed: { readonly observation: Observation; readonly round: Round }[]
 
-  let fault: (() => never) | undefined
+  let failure: (() => never) | undefined
 
   beforeEach(() => {
-    fault = undefined
+    failure = undefined
     clock = new ManualClock({ wallMs: START_MS, monoMs: 0 })
     feed = new ScriptedFeed(clock)
     logger = new RecordingLogger()
@@ -55,7 +55,7 @@ describe('RoundObserver', () => {
         counters,
         onObservation: (observation, round) => {
           proposed.push({ observation, round })
-          fault?.()
+          failure?.()
         },
       },
       settings,
@@ -276,10 +276,10 @@ describe('RoundObserver', () => {
   })
 
   it('logs an exception from the observation handler as an error and continues with the next round', async () => {
-    fault = () => assert.fail('the disk is full')
+    failure = () => assert.fail('the disk is full')
     const observer = await startObserver()
     assert.equal(logger.at('error').length, 1)
-    fault = undefined
+    failure = undefined
     await clock.advance(500_000)
     assert.deepEqual(getProposedRounds(), [0, 1])
     await observer.stop()

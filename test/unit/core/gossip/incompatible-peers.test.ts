@@ -93,7 +93,7 @@ describe('a peer with invalid or unsupported messages', () => {
       connect(peerId)
       watch.recordValidation(peerId, { source: 'prices', data, verdict: reject('bad-round') })
     }
-    const getReportedPeers = (): string[] => watch.describeProblems().map((sentence) => sentence.split(' ')[1] ?? '')
+    const getReportedPeers = (): string[] => watch.describeProblems().map((message) => message.split(' ')[1] ?? '')
     assert.deepEqual(getReportedPeers(), ['one', 'two'])
     watch.recordValidation('one', { source: 'status', data, verdict: accept })
     watch.recordValidation('one', { source: 'prices', data, verdict: ignore('overload') })
@@ -121,14 +121,14 @@ describe('a peer with invalid or unsupported messages', () => {
   it("cannot flood the log with new peer ids, or suppress warnings about signers' peers", async () => {
     const { clock, logger, watch, signerPeer } = createWatch()
     signerPeer.add('signer')
-    const fault = { source: 'prices', data: encodeMessage([]), verdict: reject('empty') } as const
-    for (let peer = 0; peer < 5_000; peer++) watch.recordValidation(`unknown${peer}`, fault)
+    const offense = { source: 'prices', data: encodeMessage([]), verdict: reject('empty') } as const
+    for (let peer = 0; peer < 5_000; peer++) watch.recordValidation(`unknown${peer}`, offense)
     assert.equal(logger.lines.length, 16)
-    watch.recordValidation('signer', fault)
+    watch.recordValidation('signer', offense)
     assert.match(logger.at('warn').at(-1) ?? '', /^peer signer sends /)
     await clock.advance(60_000)
-    watch.recordValidation('unknown5000', fault)
-    watch.recordValidation('unknown5001', fault)
+    watch.recordValidation('unknown5000', offense)
+    watch.recordValidation('unknown5001', offense)
     assert.equal(logger.lines.length, 18)
   })
 })

@@ -114,7 +114,7 @@ describe('loadSecp256k1', () => {
 })
 
 describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
-  const faultyLibraries: readonly {
+  const brokenLibraries: readonly {
     readonly name: string
     readonly overrides: Partial<Libsecp256k1>
     readonly reason: RegExp
@@ -148,7 +148,7 @@ describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
       reason: /^Signature of nobody$/,
     },
   ]
-  for (const { name, overrides, reason } of faultyLibraries) {
+  for (const { name, overrides, reason } of brokenLibraries) {
     it(name, () => {
       const { curve, fallback } = loadSecp256k1({ load: () => ({ ...mockLibrary, ...overrides }) })
       assert.equal(curve, nobleSecp256k1)

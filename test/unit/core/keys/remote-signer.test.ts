@@ -55,7 +55,7 @@ async function open(mock: Web3signerMock, { url = new URL(mock.url), address, ce
   return { signer, clock, logger }
 }
 
-interface SigningFault {
+interface ExpectedError {
   readonly code: SigningErrorCode
   readonly message?: RegExp
 }
@@ -107,7 +107,9 @@ describe('a remote signer', () => {
     })
   }
 
-  const wrong: Readonly<Record<string, readonly [respond: (response: ServerResponse) => void, fault: SigningFault]>> = {
+  const wrong: Readonly<
+    Record<string, readonly [respond: (response: ServerResponse) => void, expected: ExpectedError]>
+  > = {
     'a signature of another key': [
       (response) =>
         reply(response, { id: 1, result: toHex(testCurve.sign(fromHex(DATA.digest), bob.privateKey.reveal())) }),
@@ -260,21 +262,21 @@ describe('a remote signer', () => {
       cipher: 'aes-256-cbc',
       passphrase: 'x',
     })
-    const damaged = client.key.replace(/\n\w{8}/, '\n')
+    const corrupt = client.key.replace(/\n\w{8}/, '\n')
     const mock = await startWeb3signerMock(t, [alice])
     const certificateFile = join(await temporaryDirectory(t), 'client.pem')
-    for (const [pem, fault] of [
+    for (const [pem, expected] of [
       ['', 'no certificate'],
       [client.key, 'no certificate'],
       [client.certificate, 'no private key'],
       [client.certificate + other.key, 'does not match the first certificate'],
       [other.certificate + client.certificate + client.key, 'does not match the first certificate'],
       [client.certificate + String(encrypted), 'private key is encrypted'],
-      [client.certificate + damaged, 'private key is corrupt'],
+      [client.certificate + corrupt, 'private key is corrupt'],
       [client.certificate.replace(/\n\w{8}/, '\n') + client.key, 'certificate is corrupt'],
     ] as const) {
       await writeFile(certificateFile, pem)
-      const message = new RegExp(`client\\.pem \\(GP_REMOTESIGNERCERTFILE\\): .*${fault}`)
+      const message = new RegExp(`client\\.pem \\(GP_REMOTESIGNERCERTFILE\\): .*${expected}`)
       await assert.rejects(open(mock, { certificateFile }), { name: 'KeyError', message })
     }
     await writeFile(certificateFile, client.key + client.certificate)

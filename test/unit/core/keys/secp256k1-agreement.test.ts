@@ -17,7 +17,7 @@ import {
   negateS,
 } from '../../../helpers/core/keys/secp256k1-numbers.ts'
 
-const { curve: native, fallback: fault } = loadSecp256k1()
+const { curve: native, fallback } = loadSecp256k1()
 
 const number = fc.oneof(
   { weight: 3, arbitrary: fc.bigInt({ min: 0n, max: LARGEST }) },
@@ -80,7 +80,7 @@ function recoverBothWays(curve: Secp256k1, digest: Uint8Array, signature: Signat
   return { checked, bare: curve.recover(digest, signature) }
 }
 
-describe('libsecp256k1 and @noble/secp256k1', { skip: fault?.reason ?? false }, () => {
+describe('libsecp256k1 and @noble/secp256k1', { skip: fallback?.reason ?? false }, () => {
   it('return the same result for modified signatures', () => {
     const seen = new Set<string>()
     fc.assert(

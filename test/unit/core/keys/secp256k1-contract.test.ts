@@ -5,7 +5,7 @@ import { describeSecp256k1 } from '../../../helpers/core/keys/secp256k1-contract
 
 describeSecp256k1(nobleSecp256k1)
 
-const { curve, fallback: fault } = loadSecp256k1()
-if (fault === undefined) describeSecp256k1(curve)
+const { curve, fallback } = loadSecp256k1()
+if (fallback === undefined) describeSecp256k1(curve)
 // native-secp256k1.test.ts tests that the library loads on supported platforms.
-else describe('the libsecp256k1 curve', { skip: fault.reason })
+else describe('the libsecp256k1 curve', { skip: fallback.reason })

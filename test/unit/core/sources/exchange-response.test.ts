@@ -22,14 +22,14 @@ const REQUEST = {
 
 /** Returns the only fault reported for a USD rate, given as JSON. */
 function getRateFailure(rateAsJson: string): string {
-  const { observations, failures: faults } = parseExchangeResponse(
+  const { observations, failures } = parseExchangeResponse(
     `{"data":{"currency":"ETH","rates":{"USD":${rateAsJson}}}}`,
     REQUEST,
   )
   assert.deepEqual(observations, [])
-  assert.equal(faults.length, 1)
-  assert.equal(faults[0]?.pair, 'ETH-USD')
-  return faults[0].reason
+  assert.equal(failures.length, 1)
+  assert.equal(failures[0]?.pair, 'ETH-USD')
+  return failures[0].reason
 }
 
 function expectSourceError(body: string): SourceError {
@@ -45,7 +45,7 @@ function expectSourceError(body: string): SourceError {
 describe('reading exchange rates', () => {
   it('converts a decimal string to an observation without loss of precision', () => {
     const body = '{"data":{"currency":"ETH","rates":{"USD":"184975.168378801279090430","EUR":"2781.40"}}}'
-    const { observations, failures: faults } = parseExchangeResponse(body, {
+    const { observations, failures } = parseExchangeResponse(body, {
       ...REQUEST,
       pairs: ['ETH-EUR', 'ETH-USD'],
     })
@@ -56,7 +56,7 @@ describe('reading exchange rates', () => {
         ['ETH-USD', '184975.16837880127909043', REQUEST.observedAtMs],
       ],
     )
-    assert.deepEqual(faults, [])
+    assert.deepEqual(failures, [])
   })
 
   for (const [rate, price] of [
@@ -67,8 +67,8 @@ describe('reading exchange rates', () => {
   ] as const) {
     it(`truncates a rate of ${rate} to 18 decimals without rounding`, () => {
       const body = JSON.stringify({ data: { currency: 'ETH', rates: { BRL: rate } } })
-      const { observations, failures: faults } = parseExchangeResponse(body, { ...REQUEST, pairs: ['ETH-BRL'] })
-      assert.deepEqual(faults, [])
+      const { observations, failures } = parseExchangeResponse(body, { ...REQUEST, pairs: ['ETH-BRL'] })
+      assert.deepEqual(failures, [])
       assert.deepEqual(
         observations.map((observation) => formatPrice(observation.price)),
         [price],
@@ -83,7 +83,7 @@ describe('reading exchange rates', () => {
 
   it('reports a missing or invalid rate, and returns the other rates', () => {
     const body = '{"data":{"currency":"ETH","rates":{"USD":"NaN","EUR":"2781.40"}}}'
-    const { observations, failures: faults } = parseExchangeResponse(body, {
+    const { observations, failures } = parseExchangeResponse(body, {
       ...REQUEST,
       pairs: ['ETH-USD', 'ETH-EUR', 'ETH-GBP'],
     })
@@ -92,7 +92,7 @@ describe('reading exchange rates', () => {
       ['ETH-EUR'],
     )
     assert.deepEqual(
-      faults.map(({ pair }) => pair),
+      failures.map(({ pair }) => pair),
       ['ETH-USD', 'ETH-GBP'],
     )
   })
@@ -108,11 +108,11 @@ describe('reading exchange rates', () => {
   }
 
   it('reports a quote as missing when only the object prototype has a property of that name', () => {
-    const { failures: faults } = parseExchangeResponse('{"data":{"rates":{}}}', {
+    const { failures } = parseExchangeResponse('{"data":{"rates":{}}}', {
       ...REQUEST,
       pairs: ['ETH-constructor'],
     })
-    assert.match(faults[0]?.reason ?? '', / constructor\b.*GP_PAIRS/)
+    assert.match(failures[0]?.reason ?? '', / constructor\b.*GP_PAIRS/)
   })
 
   it('shortens an invalid rate in the message and escapes line breaks', () => {
@@ -212,11 +212,11 @@ describe('exchange responses', () => {
     const exchange = EXCHANGES[name]
 
     it(`are parsed from the example for ${name}`, () => {
-      const { observations, failures: faults } = parseResponse(name, exchange.example, 0)
+      const { observations, failures } = parseResponse(name, exchange.example, 0)
       const { pricePath: at, timePath: time } = exchange
       assert.ok(
-        faults.length === 0,
-        `${faults[0]?.reason}: compare the example with its price, ${at}, and time, ${time}`,
+        failures.length === 0,
+        `${failures[0]?.reason}: compare the example with its price, ${at}, and time, ${time}`,
       )
       const [price = ''] = observations.map((observation) => formatPrice(observation.price))
       assert.ok(price !== '' && JSON.stringify(exchange.example).includes(price), price)

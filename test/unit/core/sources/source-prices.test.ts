@@ -30,9 +30,9 @@ describe('the prices of several exchanges', () => {
     return { sources, give }
   }
   const fetchPrice = async ({ sources }: ReturnType<typeof createSources>) => {
-    const { observations, failures: faults } = await sources.fetch(['ETH-USD'], never)
-    assert.equal(observations.length + faults.length, 1)
-    return observations[0] === undefined ? faults[0]?.reason : formatPrice(observations[0].price)
+    const { observations, failures } = await sources.fetch(['ETH-USD'], never)
+    assert.equal(observations.length + failures.length, 1)
+    return observations[0] === undefined ? failures[0]?.reason : formatPrice(observations[0].price)
   }
 
   const cases: readonly [title: string, prices: (string | undefined)[], expected: string | RegExp][] = [
@@ -94,8 +94,8 @@ describe('the price of a single exchange', () => {
     const feeds = new Map([['coinbase', feed]])
     const sources = combineSources({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 0n })
     feed.next(failWith('rate-limited', 30_000))
-    const { failures: faults, retryAfterMs } = await sources.fetch(['ETH-USD'], never)
-    assert.deepEqual(faults, [{ pair: 'ETH-USD', reason: 'the source is rate-limited' }])
+    const { failures, retryAfterMs } = await sources.fetch(['ETH-USD'], never)
+    assert.deepEqual(failures, [{ pair: 'ETH-USD', reason: 'the source is rate-limited' }])
     assert.equal(retryAfterMs, 30_000)
     assert.deepEqual(
       sources.getLatestPrices().map(({ problem }) => problem),

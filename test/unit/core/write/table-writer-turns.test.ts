@@ -89,10 +89,10 @@ describe('a row that other nodes should write first', () => {
 
   it('is not written again if its write got no response but the row is in the table', async () => {
     const { writer, table, clock, outcomes } = await createWriter()
-    table.fault = unreachable
+    table.failure = unreachable
     writer.enqueue(first)
     await clock.advance(WRITE_DELAY_MS)
-    table.fault = undefined
+    table.failure = undefined
     table.committed.add(first.attestation.id)
     await clock.advance(60_000)
     assert.deepEqual(outcomes, [[first.attestation.id, { kind: 'present' }]])
@@ -104,13 +104,13 @@ describe('a row that other nodes should write first', () => {
 describe('after an outage', () => {
   it('one query finds the rows that other nodes have written, and turns restart from then', async () => {
     const { writer, table, clock, outcomes } = await createWriter()
-    table.fault = unreachable
+    table.failure = unreachable
     for (const row of rows) writer.enqueue(row)
     await clock.advance(60_000)
     const { writes, reads } = table
     writes.length = 0
     assert.deepEqual(outcomes, [])
-    table.fault = undefined
+    table.failure = undefined
     table.committed.add(second.attestation.id)
     const readsBefore = reads.length
     while (reads.length === readsBefore) await clock.advance(1)
@@ -126,10 +126,10 @@ describe('after an outage', () => {
 
   it('stopping writes all rows immediately', async () => {
     const { writer, table, clock } = await createWriter()
-    table.fault = unreachable
+    table.failure = unreachable
     for (const row of [second, third]) writer.enqueue(row)
     await clock.advance(10_000)
-    table.fault = undefined
+    table.failure = undefined
     const readsBefore = table.reads.length
     while (table.reads.length === readsBefore) await clock.advance(1)
     await writer.stop()
@@ -161,7 +161,7 @@ describe("a writer's events", () => {
     const { writer, table, events } = await createWriter()
     table.outcomes.set(first.attestation.id, { kind: 'slot-taken' }).set(second.attestation.id, rejected)
     await writer.write([first, second])
-    table.fault = unreachable
+    table.failure = unreachable
     await assert.rejects(writer.write([third]), unreachable)
     assert.deepEqual(events, [
       { kind: 'disputed', rows: toKnownRows([first]) },

@@ -97,11 +97,11 @@ describe('a table writer', () => {
 
   it('checks the table at startup, so that a wrong password is reported before a row is due', async () => {
     const { writer, table, clock, logger } = createTestWriter()
-    table.fault = new TableUnavailableError('wrong-password', 'The password is wrong.')
+    table.failure = new TableUnavailableError('wrong-password', 'The password is wrong.')
     writer.start()
     await clock.advance(200)
     assert.equal(logger.at('warn').length, 1)
-    table.fault = undefined
+    table.failure = undefined
     await clock.advance(MINUTE_MS)
     assert.equal(writer.getProblem(), undefined)
     assert.deepEqual(table.writes, [])
@@ -164,7 +164,7 @@ describe('a table writer', () => {
 describe('while the table is unavailable', () => {
   it('rows stay pending, retry intervals grow up to 15 s, and all rows are written after recovery', async () => {
     const { writer, table, clock, outcomes } = createTestWriter()
-    table.fault = createUnreachableError()
+    table.failure = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     const attemptsAt: number[] = []
@@ -178,7 +178,7 @@ describe('while the table is unavailable', () => {
     assert.deepEqual(gaps, [500, 1_000, 2_000, 4_000, 8_000, 15_000, 15_000, 15_000, 15_000])
     assert.deepEqual(outcomes, [])
     writer.enqueue(second)
-    table.fault = undefined
+    table.failure = undefined
     await clock.advance(15_000)
     assert.deepEqual(table.writes.at(-1), getRowIds([first, second]))
     assert.equal(outcomes.length, 2)
@@ -186,7 +186,7 @@ describe('while the table is unavailable', () => {
 
   it('up to half of each retry interval is random', async () => {
     const { writer, table, clock } = createTestWriter({ random: () => 1 })
-    table.fault = createUnreachableError()
+    table.failure = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     await clock.advance(100)
@@ -199,13 +199,13 @@ describe('while the table is unavailable', () => {
     const { writer, table, clock } = createTestWriter()
     writer.start()
     for (const row of [first, second]) {
-      table.fault = createUnreachableError()
+      table.failure = createUnreachableError()
       writer.enqueue(row)
       await clock.advance(MINUTE_MS)
-      table.fault = undefined
+      table.failure = undefined
       await clock.advance(MINUTE_MS)
     }
-    table.fault = createUnreachableError()
+    table.failure = createUnreachableError()
     writer.enqueue(third)
     await clock.advance(100)
     assert.equal(clock.nextInMs, 500)
@@ -213,7 +213,7 @@ describe('while the table is unavailable', () => {
 
   it('the log contains a warning, a reminder every minute, and the recovery', async () => {
     const { writer, table, clock, logger, counters } = createTestWriter()
-    table.fault = createUnreachableError()
+    table.failure = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     await clock.advance(MINUTE_MS / 2)
@@ -224,7 +224,7 @@ describe('while the table is unavailable', () => {
     assert.ok(reminders >= 4 && reminders <= 5, `${reminders} reminders in five minutes`)
     assert.ok(counters.count('gp_table_failures_total', { code: 'unreachable' }) > 20)
     assert.deepEqual(logger.at('info'), [])
-    table.fault = undefined
+    table.failure = undefined
     await clock.advance(15_000)
     assert.equal(logger.at('info').length, 1)
     assert.equal(writer.getProblem(), undefined)
@@ -232,23 +232,23 @@ describe('while the table is unavailable', () => {
 
   it('a different error is logged without delay', async () => {
     const { writer, table, clock, logger } = createTestWriter()
-    table.fault = createUnreachableError()
+    table.failure = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     await clock.advance(200)
-    table.fault = createUnreachableError('The password is wrong.')
+    table.failure = createUnreachableError('The password is wrong.')
     await clock.advance(1_000)
     assert.equal(logger.at('warn').length, 2)
   })
 
   it('an unexpected error is logged as an error, and the write is retried', async () => {
     const { writer, table, clock, logger, outcomes } = createTestWriter()
-    table.fault = new TypeError('internal error')
+    table.failure = new TypeError('internal error')
     writer.start()
     writer.enqueue(first)
     await clock.advance(200)
     assert.equal(logger.at('error').length, 1)
-    table.fault = undefined
+    table.failure = undefined
     await clock.advance(1_000)
     assert.equal(outcomes.length, 1)
   })
@@ -305,7 +305,7 @@ describe('stop', () => {
     const { writer, table, clock, logger } = createTestWriter()
     const gate = Promise.withResolvers<void>()
     table.gate = gate.promise
-    table.fault = createUnreachableError()
+    table.failure = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     await clock.advance(200)
@@ -320,7 +320,7 @@ describe('stop', () => {
 
   it('does not wait for an unavailable table, and logs that rows remain', async () => {
     const { writer, table, clock, logger } = createTestWriter()
-    table.fault = createUnreachableError()
+    table.failure = createUnreachableError()
     writer.start()
     writer.enqueue(first)
     await clock.advance(10_000)
@@ -337,13 +337,13 @@ describe('stop', () => {
 
 it('a table with a different round length stops the writer, and is reported once', async () => {
   const { writer, table, clock, fatal, outcomes, logger } = createTestWriter()
-  table.fault = new TableUnavailableError('other-interval', 'The interval is another one.')
+  table.failure = new TableUnavailableError('other-interval', 'The interval is another one.')
   writer.start()
   writer.enqueue(first)
   await clock.advance(MINUTE_MS)
   writer.enqueue(second)
   await clock.advance(MINUTE_MS)
-  assert.deepEqual(fatal, [table.fault])
+  assert.deepEqual(fatal, [table.failure])
   assert.equal(table.callCount, 1)
   assert.deepEqual(outcomes, [])
   assert.equal(writer.getProblem(), 'The interval is another one.')

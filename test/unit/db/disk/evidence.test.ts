@@ -87,8 +87,8 @@ describe('evidence file', () => {
   }
   for (const [what, change] of Object.entries(changes)) {
     it(`with ${what} is rejected`, () => {
-      const damaged = JSON.stringify(change(JSON.parse(text) as Evidence))
-      assert.throws(() => parseEvidence(damaged), InvalidDataError)
+      const corrupt = JSON.stringify(change(JSON.parse(text) as Evidence))
+      assert.throws(() => parseEvidence(corrupt), InvalidDataError)
     })
   }
 

@@ -235,7 +235,8 @@ describe('a full disk', () => {
   it('rejects further rows, keeps stored ones, and accepts rows again when there is space', () => {
     const database = openNearlyFullDatabase()
     const store = createPendingRowStore(database)
-    const keep = (rounds: number): void => store.write({ keep: [createLaterRow(rounds)], release: [], reject: new Map() })
+    const keep = (rounds: number): void =>
+      store.write({ keep: [createLaterRow(rounds)], release: [], reject: new Map() })
     let kept = 0
     assert.throws(
       () => {

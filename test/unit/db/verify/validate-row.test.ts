@@ -208,8 +208,8 @@ describe('findRowProblems reports a problem if', () => {
   }
 
   it('a value contains control characters, which are escaped in the message', () => {
-    const faults = findRowProblems({ ...sound, pair: '\u001b[2JETH\u202e', price: null }, { curve: nobleSecp256k1 })
-    const [ofPrice = '', ofPair = '', ...others] = faults.map(({ message }) => message)
+    const problems = findRowProblems({ ...sound, pair: '\u001b[2JETH\u202e', price: null }, { curve: nobleSecp256k1 })
+    const [ofPrice = '', ofPair = '', ...others] = problems.map(({ message }) => message)
     assert.match(ofPrice, /^price .*: NULL$/)
     assert.ok(ofPair.endsWith(String.raw`: "\u001b[2JETH\u{202e}"`), ofPair)
     assert.deepEqual(others, [])

@@ -4,7 +4,7 @@ import { measureStatements } from '../../../../src/node/monitoring/node-metrics.
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { type Attestation, getRoundAt } from '../../../../src/protocol/statement.ts'
 import { createMetrics } from '../../../../src/node/monitoring/metrics.ts'
-import { attest, networkSettings, createDriver } from '../../../helpers/core/test-driver.ts'
+import { attest, createSettings, createDriver } from '../../../helpers/core/test-driver.ts'
 import { createSignedRefusal } from '../../../helpers/core/test-engine.ts'
 import {
   OBSERVED_AT,
@@ -27,7 +27,7 @@ const SETTINGS = { ...createSettings(Object.values(SIGNERS)), intervalMs: INTERV
 /** Alice's node at the start of a round. Her source returns 3000, and dave is the dishonest signer. */
 function createNode() {
   const node = createDriver(SETTINGS)
-  node.sees('3000')
+  node.setLocalPrice('3000')
   const options = { ...createMetrics({ logger: new RecordingLogger() }), clock: node.clock, counters: node.counters }
   measureStatements(
     { events: node.events, localSigner: alice.address },

@@ -111,8 +111,12 @@ describe('createReachCheck', () => {
 
   it('reports a problem if no status has been received', () => {
     const many = Array.from({ length: 9 }, (_, at) => testSigner(at + 10))
-    const fault = findProblem([], { connected: [BOOTSTRAP], topicPeers: 0, settings: createSettings([alice, ...many]) })
-    assert.match(fault ?? '', / any other signer: 0x\w{8}, 0x\w{8}, 0x\w{8} and 6 more .* online; .*; if /)
+    const problem = findProblem([], {
+      connected: [BOOTSTRAP],
+      topicPeers: 0,
+      settings: createSettings([alice, ...many]),
+    })
+    assert.match(problem ?? '', / any other signer: 0x\w{8}, 0x\w{8}, 0x\w{8} and 6 more .* online; .*; if /)
     const open = findProblem([], { connected: [BOOTSTRAP], settings: { ...SETTINGS, signers: createSignerSet([]) } })
     assert.match(open ?? '', / any other signer: check /)
   })

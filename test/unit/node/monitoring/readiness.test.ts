@@ -43,7 +43,7 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     lastPriceAtMs: () => found.priceAtMs,
     hasReachedDatabase: () => found.hasReachedDatabase,
   }
-  const faults = createReadinessCheck({
+  const findProblems = createReadinessCheck({
     node,
     getDiskProblem: () => found.disk,
     getSigningProblem: () => found.signing,
@@ -55,7 +55,7 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     clock,
     settings: createFixedSettings({ ...createSettings([alice, bob, carol]), intervalMs, source }),
   })
-  return { clock, found, faults, readiness: () => faults().map(({ code }) => code) }
+  return { clock, found, findProblems, readiness: () => findProblems().map(({ code }) => code) }
 }
 
 function formatTimeAgo(clock: ManualClock, ms: number): string {
@@ -74,12 +74,12 @@ describe('the readiness check', () => {
   })
 
   it('is not ready until the price source has responded, and gives the cause as soon as a request fails', () => {
-    const { clock, found, faults, readiness } = createReadyNode()
+    const { clock, found, findProblems, readiness } = createReadyNode()
     found.hasProbeSucceeded = false
     assert.deepEqual(readiness(), ['starting'])
     found.sourceFailure = 'connection refused'
     assert.deepEqual(readiness(), ['price'])
-    assert.match(faults()[0]?.reason ?? '', /connection refused$/)
+    assert.match(findProblems()[0]?.reason ?? '', /connection refused$/)
     found.priceAtMs = clock.now().monoMs
     assert.deepEqual(readiness(), [], 'a single failure after the first price is tolerated')
   })
@@ -99,25 +99,25 @@ describe('the readiness check', () => {
   })
 
   it('reports why a quorum is unreachable, starting one minute after startup', async () => {
-    const { clock, found, faults, readiness } = createReadyNode()
+    const { clock, found, findProblems, readiness } = createReadyNode()
     await clock.advance(60_001)
     found.priceAtMs = clock.now().monoMs
     assert.deepEqual(readiness(), [])
     found.reach = 'this node is connected to no other'
     assert.deepEqual(readiness(), ['signers'])
-    assert.match(faults()[0]?.reason ?? '', / 3 .* this node is connected to no other$/)
+    assert.match(findProblems()[0]?.reason ?? '', / 3 .* this node is connected to no other$/)
   })
 
   it('reports a problem if no price arrives in the first minute of a round', async () => {
-    const { clock, found, faults, readiness } = createReadyNode()
+    const { clock, found, findProblems, readiness } = createReadyNode()
     await clock.advance(60_000)
     assert.deepEqual(readiness(), [])
     await clock.advance(1_000)
-    const [fault, ...others] = faults()
-    assert.deepEqual([fault?.code, others], ['price', []])
-    assert.ok(fault?.reason.endsWith(` ${formatTimeAgo(clock, 61_000)}`), fault?.reason)
+    const [problem, ...others] = findProblems()
+    assert.deepEqual([problem?.code, others], ['price', []])
+    assert.ok(problem?.reason.endsWith(` ${formatTimeAgo(clock, 61_000)}`), problem?.reason)
     await clock.advance(60_000)
-    assert.deepEqual(faults(), [fault], 'the time does not change while the fault persists')
+    assert.deepEqual(findProblems(), [problem], 'the time does not change while the fault persists')
     found.priceAtMs = clock.now().monoMs
     assert.deepEqual(readiness(), [])
     const restOfRoundMs = INTERVAL_MS - (clock.now().wallMs % INTERVAL_MS)
@@ -130,9 +130,9 @@ describe('the readiness check', () => {
   })
 
   it('allows time for the chain to confirm a uniswap-v3 price, but reports a missing setting immediately', async () => {
-    const { clock, found, faults, readiness } = createReadyNode(INTERVAL_MS, 'uniswap-v3')
+    const { clock, found, findProblems, readiness } = createReadyNode(INTERVAL_MS, 'uniswap-v3')
     found.source = 'it needs GP_RPC'
-    assert.deepEqual(faults(), [{ code: 'price', reason: 'it needs GP_RPC' }])
+    assert.deepEqual(findProblems(), [{ code: 'price', reason: 'it needs GP_RPC' }])
     found.source = undefined
     await clock.advance(110_000)
     assert.deepEqual(readiness(), [])
@@ -152,7 +152,7 @@ describe('the readiness check', () => {
   })
 
   it('reports clock, disk, signer, table and delayed-row problems, each with its reason', () => {
-    const { clock, found, faults, readiness } = createReadyNode()
+    const { clock, found, findProblems, readiness } = createReadyNode()
     found.clock = 'the clock is off'
     found.disk = 'the disk is full'
     found.signing = 'signer:9000 cannot be reached'
@@ -161,9 +161,9 @@ describe('the readiness check', () => {
     found.oldestMs = 300_000
     const reasons = [found.clock, found.disk, found.signing, found.sharedKey, found.table]
     assert.deepEqual(readiness(), ['clock', 'disk', 'signer', 'shared-key', 'table'])
-    for (const [index, { reason }] of faults().entries()) assert.ok(reason.endsWith(reasons[index] ?? ''), reason)
+    for (const [index, { reason }] of findProblems().entries()) assert.ok(reason.endsWith(reasons[index] ?? ''), reason)
     found.oldestMs = 301_000
-    const { code, reason } = faults().at(-1) ?? assert.fail()
+    const { code, reason } = findProblems().at(-1) ?? assert.fail()
     assert.equal(code, 'waiting-row')
     assert.ok(reason.endsWith(` ${formatTimeAgo(clock, 301_000)}`), reason)
   })

@@ -10,7 +10,7 @@ import { attest, createSettings, createDriver } from '../../../helpers/core/test
 for (const size of [4, 31]) {
   describe(`a failed round of ${size} signers`, () => {
     const signers = testSigners(size)
-    const [own = assert.fail('there are no signers'), ...others] = signers
+    const [localSigner = assert.fail('there are no signers'), ...others] = signers
 
     /** Receives a proposal from every other signer. Nobody co-signs them. */
     async function receiveProposals(node: ReturnType<typeof createDriver>): Promise<number> {
@@ -25,7 +25,7 @@ for (const size of [4, 31]) {
     }
 
     it('causes one warning that names the round, the silent signers and what to do', async () => {
-      const node = createDriver(createSettings(signers), { own })
+      const node = createDriver(createSettings(signers), { localSigner })
       const round = await receiveProposals(node)
       const [warning = '', ...more] = node.logger.at('warn')
       assert.deepEqual(more, [])
@@ -40,20 +40,23 @@ for (const size of [4, 31]) {
     })
 
     it('causes one more warning in each round in which the local price differs', async () => {
-      const node = createDriver(createSettings(signers), { own })
+      const node = createDriver(createSettings(signers), { localSigner })
       node.setLocalPrice('2000')
       await receiveProposals(node)
       const [refusal = '', summary = '', ...more] = node.logger.at('warn')
       assert.deepEqual(more, [])
       assert.match(refusal, /^not co-signed: proposed 3021\.455, observed here 2000/)
-      assert.ok(summary.includes(`; observed another price: ${own.address.slice(0, 10)}; `), summary)
+      assert.ok(summary.includes(`; observed another price: ${localSigner.address.slice(0, 10)}; `), summary)
       assert.equal(node.counters.count('gp_refusals_total', { code: 'deviation' }), size - 1)
       await receiveProposals(node)
       assert.equal(node.logger.at('warn').length, 4)
     })
 
     it('causes one more warning if the local price source is down', async () => {
-      const node = createDriver(createSettings(signers), { own, near: async () => ({ reason: 'the source is down' }) })
+      const node = createDriver(createSettings(signers), {
+        localSigner,
+        near: async () => ({ reason: 'the source is down' }),
+      })
       await receiveProposals(node)
       const [refusal = '', summary = '', ...more] = node.logger.at('warn')
       assert.deepEqual(more, [])

@@ -29,9 +29,9 @@ const createPeersProblem = (about: number): ReadinessProblem => ({
   reason: `connected to ${about}`,
 })
 
-function createHealthEvent(...faults: readonly ReadinessProblem[]): NodeEvent {
-  const [codes, sentences] = [faults.map(({ code }) => code), faults.map(({ reason }) => toSentence(reason))]
-  const ready = faults.length === 0
+function createHealthEvent(...problems: readonly ReadinessProblem[]): NodeEvent {
+  const [codes, sentences] = [problems.map(({ code }) => code), problems.map(({ reason }) => toSentence(reason))]
+  const ready = problems.length === 0
   return { kind: 'health', data: { ready, sentences, codes, healthy: ready, problems: [], notSigning: [] } }
 }
 
@@ -48,10 +48,10 @@ describe('node readiness', () => {
     assert.deepEqual(published, [createHealthEvent()])
     await clock.advance(10 * CHECK_MS)
     assert.equal(published.length, 1)
-    view.faults = () => [PRICE]
+    view.getProblems = () => [PRICE]
     await clock.advance(CHECK_MS)
     assert.deepEqual(published[1], createHealthEvent(PRICE))
-    view.faults = () => []
+    view.getProblems = () => []
     await clock.advance(CHECK_MS)
     assert.deepEqual(published.slice(2), [createHealthEvent()])
   })
@@ -59,8 +59,8 @@ describe('node readiness', () => {
   it('is not published again when only a measured value in the same problem changes', async () => {
     const { clock, view, published } = createView()
     view.start()
-    const countEventsAfter = async (...faults: readonly ReadinessProblem[]): Promise<number> => {
-      view.faults = () => faults
+    const countEventsAfter = async (...problems: readonly ReadinessProblem[]): Promise<number> => {
+      view.getProblems = () => problems
       const before = published.length
       await clock.advance(CHECK_MS)
       return published.length - before
@@ -84,7 +84,7 @@ describe('node readiness', () => {
     assert.equal(published.length, 2)
     const { ready, sentences, healthy } = view.describe().health
     assert.deepEqual([ready, sentences, healthy, view.getReadinessFailures()], [true, [], false, []])
-    view.faults = () => [PRICE]
+    view.getProblems = () => [PRICE]
     assert.deepEqual(await view.checkHealth(), ['No price has come.', 'Overdue in round 2.'])
   })
 })
@@ -160,12 +160,12 @@ describe('network view', () => {
   it('continues after an error, and logs it', async () => {
     const { clock, view, published } = createView()
     view.start()
-    view.faults = () => {
+    view.getProblems = () => {
       throw new Error('a mistake')
     }
     await clock.advance(CHECK_MS)
     assert.equal(view.logger.at('error').length, 1)
-    view.faults = () => [PRICE]
+    view.getProblems = () => [PRICE]
     await clock.advance(CHECK_MS)
     assert.equal(published.length, 2)
   })
@@ -194,7 +194,7 @@ describe('network view', () => {
     view.subscribe((event) => events.push(event))
     await clock.advance(CHECK_MS)
     assert.deepEqual([view.checks, events.length], [6, 0])
-    view.faults = () => [PRICE]
+    view.getProblems = () => [PRICE]
     await clock.advance(CHECK_MS)
     assert.deepEqual(events, [createHealthEvent(PRICE)])
   })

@@ -16,20 +16,28 @@ const { id } = attest(statement(), alice)
 
 /** RoundExplanations of a node that starts at the beginning of a round, and remembers some statements. */
 function createRounds(
-  own = alice,
+  localSigner = alice,
   clock = new ManualClock(),
   incomplete: readonly IncompleteRound[] = [],
   source = 'coinbase',
 ) {
   const remembered = new Map<Round, StatementId[]>()
   const { pair, round: signedRound, proposer } = statement()
-  const said = { pair, price: '3021', round: signedRound, observedTime: '', source: '', proposer, signers: [] }
+  const signedStatement = {
+    pair,
+    price: '3021',
+    round: signedRound,
+    observedTime: '',
+    source: '',
+    proposer,
+    signers: [],
+  }
   const rounds = new RoundExplainer({
     statements: {
       listIdsInRound: (round) => remembered.get(round) ?? [],
       explain: (statementId, row) => ({
         id: statementId,
-        statement: said,
+        statement: signedStatement,
         sentences: [],
         missing: [],
         wouldPass: null,
@@ -40,7 +48,7 @@ function createRounds(
     node: { writer: createIdleWriter() },
     clock,
     settings: createFixedSettings({ ...createSettings([alice, bob]), source }),
-    localSigner: own.address,
+    localSigner: localSigner.address,
   })
   const receive = (round: Round, by = bob): void => {
     rounds.recordStatement({ round, pair, proposer: by.address })

@@ -16,7 +16,7 @@ import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { createSettingsByRound } from '../../../../src/protocol/members/version-chain.ts'
 import { createMetrics } from '../../../../src/node/monitoring/metrics.ts'
-import { attest, networkSettings } from '../../../helpers/core/test-driver.ts'
+import { attest, createSettings } from '../../../helpers/core/test-driver.ts'
 import { createSignedRefusal } from '../../../helpers/core/test-engine.ts'
 import { FakeNode, createCommittedRow, createIdleWriter, createSeenNode } from '../../../helpers/api/test-api.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -55,7 +55,10 @@ function createExplained(settings = SETTINGS, explained = statement(), byRound =
   const set = ({ address: signer }: TestSigner, overrides: Partial<ApiJson<'Node'>> = {}): void =>
     void nodes.set(signer, createSeenNode({ signer, heardAgoMs: 0, received: null, ...overrides }))
   set(dave)
-  const network: { fault: string | undefined; incompatible: readonly string[] } = { fault: undefined, incompatible: [] }
+  const network: { problem: string | undefined; incompatible: readonly string[] } = {
+    problem: undefined,
+    incompatible: [],
+  }
   /** The peer ID of each signer is its address. */
   const lateSignatures = new LateSignatures({ events, pool, clock, findPeerSigner: (peerId) => peerId as Address })
   const explanations = new StatementExplainer({
@@ -63,7 +66,7 @@ function createExplained(settings = SETTINGS, explained = statement(), byRound =
     node: {
       lateSignatures,
       writer: createIdleWriter('nobody answers there.'),
-      findReachProblem: () => (network.fault === undefined ? undefined : { about: '', reason: network.fault }),
+      findReachProblem: () => (network.problem === undefined ? undefined : { about: '', reason: network.problem }),
       incompatiblePeers: () => network.incompatible,
     },
     nodes: () => [...nodes.values()],
@@ -340,27 +343,27 @@ describe('StatementExplainer and statement metrics', () => {
 
   it('reports that a quorum is out of reach as long as the statement has no quorum', async () => {
     const { clock, handle, receive, getExplanation, network } = createExplained()
-    network.fault = 'this node is connected to no other'
+    network.problem = 'this node is connected to no other'
     receive(alice)
     assert.match(getExplanation().sentences.join(' '), / 3: 0x\w+\. This node is connected to no other\. /)
     await clock.advance(2 * INTERVAL_MS)
     handle({ kind: 'tick' })
-    network.fault = undefined
+    network.problem = undefined
     assert.match(getExplanation().sentences.join(' '), / connected to no other\. /)
     const signed = createExplained()
-    signed.network.fault = network.fault
+    signed.network.problem = network.problem
     signed.receive(alice, bob, carol)
     assert.doesNotMatch(signed.getExplanation().sentences.join(' '), /connected to no other/)
   })
 
   it('reports incompatible peers instead of calling a missing signer disconnected', () => {
     const { receive, getExplanation, set, network } = createExplained()
-    const sentence = 'Peer 12D3KooWOther speaks wire version 9, and this node version 1: update the older one.'
-    network.incompatible = [sentence]
+    const message = 'Peer 12D3KooWOther speaks wire version 9, and this node version 1: update the older one.'
+    network.incompatible = [message]
     set(bob, { state: 'gone', connection: 'none' })
     receive(alice)
     const { sentences, missing } = getExplanation()
-    assert.equal(sentences.filter((other) => other === sentence).length, 1)
+    assert.equal(sentences.filter((other) => other === message).length, 1)
     const bySigner = new Map(missing.map((entry) => [entry.signer, entry]))
     const shown = [bob, carol].map(({ address }) => bySigner.get(address))
     assert.deepEqual(
@@ -369,7 +372,7 @@ describe('StatementExplainer and statement metrics', () => {
     )
     for (const entry of shown) assert.match(entry?.sentence ?? '', /: it may be a connected peer /)
     receive(alice, bob, carol, dave, testSigner(5))
-    assert.ok(!getExplanation().sentences.includes(sentence), 'no signer is missing')
+    assert.ok(!getExplanation().sentences.includes(message), 'no signer is missing')
   })
 
   it('reports recently seen signers as missing in an open network', () => {
@@ -434,7 +437,7 @@ describe('StatementExplainer and statement metrics', () => {
     assert.deepEqual([getExplanation().phase, getExplanation().statement], ['unknown', undefined])
     receive(alice, bob)
     const { pair, round, proposer } = statement()
-    const said = {
+    const signedStatement = {
       pair,
       price: '3021.455',
       round,
@@ -442,7 +445,7 @@ describe('StatementExplainer and statement metrics', () => {
       source: 'coinbase',
       proposer,
     }
-    const expected = { ...said, signers: [alice.address, bob.address].toSorted(), minimum: 3 }
+    const expected = { ...signedStatement, signers: [alice.address, bob.address].toSorted(), minimum: 3 }
     assert.deepEqual(getExplanation().statement, expected)
     await clock.advance(2 * INTERVAL_MS)
     handle({ kind: 'tick' })

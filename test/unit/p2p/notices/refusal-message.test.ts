@@ -83,7 +83,7 @@ describe('parseRefusal: valid refusals', () => {
 const tooLarge = fromHex(`0x${PRICE_LIMIT.toString(16)}`)
 const highS = Uint8Array.from(valid.signature).fill(0x80, 32, 33)
 
-const faults: Readonly<Record<string, readonly [WireRefusal, RejectCode]>> = {
+const invalidCases: Readonly<Record<string, readonly [WireRefusal, RejectCode]>> = {
   'a statement of 31 bytes': [{ ...valid, statement: new Uint8Array(31) }, 'bad-statement'],
   'a statement of 33 bytes': [{ ...valid, statement: new Uint8Array(33) }, 'bad-statement'],
   'no reason': [{ ...feedDown, reason: '' }, 'bad-reason'],
@@ -108,9 +108,9 @@ const faults: Readonly<Record<string, readonly [WireRefusal, RejectCode]>> = {
 }
 
 describe('parseRefusal: invalid refusals', () => {
-  for (const [name, [wire, fault]] of Object.entries(faults)) {
-    it(`returns ${fault} for ${name}`, () => {
-      assert.deepEqual(parseRefusal(wire, { network }), { error: fault })
+  for (const [name, [wire, code]] of Object.entries(invalidCases)) {
+    it(`returns ${code} for ${name}`, () => {
+      assert.deepEqual(parseRefusal(wire, { network }), { error: code })
     })
   }
 

@@ -92,7 +92,7 @@ describe('parseStatus: valid statuses', () => {
   })
 })
 
-const faults: Readonly<Record<string, readonly [Partial<WireStatus>, RejectCode]>> = {
+const invalidCases: Readonly<Record<string, readonly [Partial<WireStatus>, RejectCode]>> = {
   'no peer id': [{ peerId: '' }, 'bad-peer-id'],
   'a peer id of 129 characters': [{ peerId: 'Q'.repeat(129) }, 'bad-peer-id'],
   'a peer id with a line break': [{ peerId: 'Qm\n' }, 'bad-peer-id'],
@@ -111,7 +111,7 @@ const faults: Readonly<Record<string, readonly [Partial<WireStatus>, RejectCode]
   'a signature with s in the upper half': [{ signature: withByte(valid.signature, 32, 0x80) }, 'high-s'],
 }
 
-const faultyConstants: Readonly<Record<string, Partial<WireConstants>>> = {
+const invalidSettings: Readonly<Record<string, Partial<WireConstants>>> = {
   'no pair': { pairs: [] },
   'an invalid pair': { pairs: ['eth-usd'] },
   'pairs out of order': { pairs: ['ETH-USD', 'BTC-USD'] },
@@ -144,7 +144,7 @@ const TWO: WireReport['received'][number] = {
   signatures: 1,
 }
 
-const faultyReports: Readonly<Record<string, readonly [Partial<WireReport>, RejectCode]>> = {
+const invalidReports: Readonly<Record<string, readonly [Partial<WireReport>, RejectCode]>> = {
   'an uptime above 2^53 − 1 ms': [{ uptimeMs: TOO_LARGE }, 'bad-uptime'],
   'a peer without a name': [{ peers: [''] }, 'bad-peers'],
   'a peer of 65 characters': [{ peers: ['Q'.repeat(65)] }, 'bad-peers'],
@@ -201,13 +201,13 @@ describe('parseStatus: valid reports', () => {
 })
 
 describe('parseStatus: invalid statuses', () => {
-  for (const [name, [changes, fault]] of Object.entries(faults)) {
-    it(`returns ${fault} for ${name}`, () => {
-      assert.deepEqual(parseChangedStatus(changes), { error: fault })
+  for (const [name, [changes, code]] of Object.entries(invalidCases)) {
+    it(`returns ${code} for ${name}`, () => {
+      assert.deepEqual(parseChangedStatus(changes), { error: code })
     })
   }
 
-  for (const [name, changes] of Object.entries(faultyConstants)) {
+  for (const [name, changes] of Object.entries(invalidSettings)) {
     it(`returns bad-constants for ${name}`, () => {
       assert.deepEqual(parseChangedStatus({ constants: { ...valid.constants, ...changes } }), {
         error: 'bad-constants',
@@ -215,22 +215,22 @@ describe('parseStatus: invalid statuses', () => {
     })
   }
 
-  for (const [name, [changes, fault]] of Object.entries(faultyReports)) {
-    it(`returns ${fault} for ${name}`, () => {
-      assert.deepEqual(parseChangedStatus({ report: { ...valid.report, ...changes } }), { error: fault })
+  for (const [name, [changes, code]] of Object.entries(invalidReports)) {
+    it(`returns ${code} for ${name}`, () => {
+      assert.deepEqual(parseChangedStatus({ report: { ...valid.report, ...changes } }), { error: code })
     })
   }
 
   it('treats the largest 64-bit numbers as too large, even after re-encoding them', () => {
     const other = loadReferenceType('StatusMessage')
     const fields = other.toObject(other.decode(encodeStatusMessage(signed)), { longs: String })
-    for (const [changes, fault] of [
+    for (const [changes, code] of [
       [{ sequence: String(2n ** 64n - 1n) }, 'bad-sequence'],
       [{ report: { clockKnown: true, clockOffset: String(2n ** 63n - 1n) } }, 'bad-clock-offset'],
       [{ report: { clockKnown: true, clockOffset: String(-(2n ** 63n)) } }, 'bad-clock-offset'],
     ] as const) {
       const wire = StatusMessage.decode(other.encode(other.fromObject({ ...fields, ...changes })).finish())
-      assert.deepEqual(parseStatus(wire), { error: fault })
+      assert.deepEqual(parseStatus(wire), { error: code })
       assert.deepEqual(StatusMessage.decode(StatusMessage.encode(wire)), wire)
     }
   })

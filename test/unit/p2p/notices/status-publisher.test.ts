@@ -52,7 +52,7 @@ function createPublisher({ random = 0.5, intervalMs = 15_000, wallMs = OBSERVED_
             return () => listeners.delete(listener)
           },
         },
-        noticeSigner: { signStatus: async (own) => signStatus(alice, own) },
+        noticeSigner: { signStatus: async (unsigned) => signStatus(alice, unsigned) },
         clock,
         random: () => random,
         counters,

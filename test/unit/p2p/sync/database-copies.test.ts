@@ -6,7 +6,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 const createServerName = (database: string, server: string): Hex => `0x${database.repeat(16)}${server.repeat(16)}`
-const [OWN, COPY, SEPARATE] = [createServerName('a', '1'), createServerName('a', '2'), createServerName('b', '1')]
+const [LOCAL, COPY, SEPARATE] = [createServerName('a', '1'), createServerName('a', '2'), createServerName('b', '1')]
 
 describe('watchDatabaseCopies', () => {
   let clock: ManualClock
@@ -17,7 +17,7 @@ describe('watchDatabaseCopies', () => {
   beforeEach(() => {
     clock = new ManualClock()
     logger = new RecordingLogger()
-    table = { server: OWN }
+    table = { server: LOCAL }
     note = watchDatabaseCopies({
       clock,
       logger,
@@ -53,9 +53,9 @@ describe('watchDatabaseCopies', () => {
   })
 
   it('logs no error during a failover', async () => {
-    assert.deepEqual(await hear(COPY, OWN), [])
+    assert.deepEqual(await hear(COPY, LOCAL), [])
     table.server = COPY
-    assert.deepEqual(await hear(OWN, COPY), [])
+    assert.deepEqual(await hear(LOCAL, COPY), [])
   })
 
   it('logs no error when a node cannot reach its database', async () => {

@@ -37,10 +37,10 @@ async function write({ table, clock }: TestSync, ...attestations: readonly Attes
 }
 
 function createTwoNodes({
-  here: ownOptions,
+  here: localOptions,
   there: theirOptions,
 }: { readonly here?: TestSyncOptions; readonly there?: TestSyncOptions } = {}) {
-  const here = createTestSync(ownOptions)
+  const here = createTestSync(localOptions)
   const there = createTestSync(theirOptions)
   here.signerPeers.add('there')
   there.signerPeers.add('peer')
@@ -203,13 +203,13 @@ describe('HistorySync', () => {
   it('limits the history to the shorter range of the two nodes', async () => {
     const day = 86_400_000
     const old = createCommittedAttestation(3 * ROUNDS_A_DAY)
-    for (const [own, remote] of [
+    for (const [local, remote] of [
       [2 * day, Infinity],
       [Infinity, 2 * day],
     ] as const) {
       const { here, there } = createTwoNodes({ there: { historyMs: remote } })
       await write(there, createCommittedAttestation(10), old)
-      await syncWith(here, { history: here.openHistory({}, own) })
+      await syncWith(here, { history: here.openHistory({}, local) })
       assert.deepEqual(here.table.ids, [createCommittedAttestation(10).id])
     }
   })
@@ -437,7 +437,7 @@ describe('HistorySync: a peer with invalid responses', () => {
     }
     const [one, two] = [...row.signatures]
     assert.ok(one !== undefined && two !== undefined)
-    const highS = Uint8Array.from(two[1], (byte, place) => (place === 32 ? 0x80 : byte))
+    const highS = Uint8Array.from(two[1], (byte, index) => (index === 32 ? 0x80 : byte))
     const again = createKeyedHashCurve().signAgain(fromHex(row.id), (ALLOWED[0] ?? UNLISTED_SIGNER).privateKey.reveal())
     for (const [attestation, code] of [
       [

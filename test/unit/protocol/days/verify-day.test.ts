@@ -20,10 +20,10 @@ it('detects any flipped bit in the rounds of a day', async () => {
   const text = JSON.stringify(rounds)
   assert.equal(await verify(text), 144)
   // All places of two rounds, and each of the seven bits of ASCII.
-  for (let place = 0; place < 700; place++) {
-    const code = text.charCodeAt(place) ^ (1 << (place % 7))
-    const changed = text.slice(0, place) + String.fromCharCode(code) + text.slice(place + 1)
-    await assert.rejects(verify(changed), `${text.slice(place - 20, place + 1)} -> ${String.fromCharCode(code)}`)
+  for (let index = 0; index < 700; index++) {
+    const code = text.charCodeAt(index) ^ (1 << (index % 7))
+    const changed = text.slice(0, index) + String.fromCharCode(code) + text.slice(index + 1)
+    await assert.rejects(verify(changed), `${text.slice(index - 20, index + 1)} -> ${String.fromCharCode(code)}`)
   }
 })
 

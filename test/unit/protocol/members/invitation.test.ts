@@ -58,8 +58,8 @@ describe('an invitation', () => {
     const at = 20
     const replacement = text.charAt(at) === 'q' ? 'p' : 'q'
     const mistyped = `${text.slice(0, at)}${replacement}${text.slice(at + 1)}`
-    const place = `"${replacement}" after "${text.slice(at - 4, at)}"`
-    assert.equal(getParseError(mistyped).split(':', 1)[0], `${place} is mistyped`)
+    const context = `"${replacement}" after "${text.slice(at - 4, at)}"`
+    assert.equal(getParseError(mistyped).split(':', 1)[0], `${context} is mistyped`)
     assert.match(
       getParseError(`${text.slice(0, at)}o${text.slice(at + 1)}`),
       /^"o" after .* invitations never contain this character$/,

@@ -132,12 +132,12 @@ function getResult(json: ClosesProof, index: number) {
 describe('the daily closes of a month', () => {
   const { proof: whole, noon } = createMonth()
   const edit = (index: number, change: object): ClosesProof => {
-    return { ...whole, days: whole.days.map((day, place) => (place === index ? { ...day, ...change } : day)) }
+    return { ...whole, days: whole.days.map((day, position) => (position === index ? { ...day, ...change } : day)) }
   }
 
   it('show which days had no price, and which had no record', () => {
-    const { results, problem: fault, notes } = judge(whole, [alice], 1)
-    assert.deepEqual([fault, results[8], results[9], notes.length], [undefined, 'no-record', 'no-price', 2])
+    const { results, problem, notes } = judge(whole, [alice], 1)
+    assert.deepEqual([problem, results[8], results[9], notes.length], [undefined, 'no-record', 'no-price', 2])
     assert.equal(results.filter((result) => result === 'proven').length, 28)
     // Whoever trusts others does not know whether there is a record.
     assert.equal(judge(whole, [bob], 1).results[9], 'unproven')
@@ -194,8 +194,8 @@ describe('the daily closes of a month', () => {
 
 describe('the daily closes in a file', () => {
   it('are proven by a record from current signers that contains the records of their days', () => {
-    const { problem: fault, notes, results } = judge(proof, PRESENT)
-    assert.deepEqual([fault, notes, results.length], [undefined, [], 3])
+    const { problem, notes, results } = judge(proof, PRESENT)
+    assert.deepEqual([problem, notes, results.length], [undefined, [], 3])
     assert.match(
       judge(proof, FORMER).problem ?? '',
       /^prices that failed verification: 2025-01-01, 2025-01-02, 2025-01-03 /,
@@ -208,8 +208,8 @@ describe('the daily closes in a file', () => {
       signatures: listSignatures(prices[1]?.signatures ?? new Map()),
     })
     assert.match(judge(unsigned, PRESENT).problem ?? '', /^prices that failed verification: 2025-01-02 /)
-    const { problem: fault, unproven } = judge(unsigned, [...PRESENT, ...FORMER].slice(0, 6))
-    assert.match(fault ?? '', /2025-01-01/, '3 of 6 signers are no record')
+    const { problem, unproven } = judge(unsigned, [...PRESENT, ...FORMER].slice(0, 6))
+    assert.match(problem ?? '', /2025-01-01/, '3 of 6 signers are no record')
     assert.match(unproven ?? '', /: 2025-01-02$/)
     const getResults = (change: object) => judge(changeSecondDay({ proof: undefined, ...change }), PRESENT).results
     assert.deepEqual(getResults({ close: null }), ['proven', 'unproven', 'proven'])

@@ -39,8 +39,8 @@ function judge(signedDay: unknown, list: readonly string[], minimumSigners = 3):
 describe('a price', () => {
   it('is accepted on its own signatures, without the record of its day', () => {
     for (const signedDay of [undefined, null]) {
-      const { problem: fault, role, note, signers } = judge(signedDay, toSignerList([...FORMER, dave]))
-      assert.deepEqual([fault, role, note, signers.length], [undefined, undefined, undefined, 3])
+      const { problem, role, note, signers } = judge(signedDay, toSignerList([...FORMER, dave]))
+      assert.deepEqual([problem, role, note, signers.length], [undefined, undefined, undefined, 3])
     }
     assert.equal(judge(undefined, toSignerList(PRESENT)).problem?.code, 'below-threshold')
   })
@@ -51,22 +51,22 @@ describe('a price', () => {
       [OTHERS, 'proposal'],
     ] as const) {
       const verdict = judge(proveByDay(price, { others, laterSigners: PRESENT }), toSignerList(PRESENT))
-      const { problem: fault, role, recordSigners } = verdict
-      assert.deepEqual([fault, role, recordSigners.length], [undefined, shown, 3])
+      const { problem, role, recordSigners } = verdict
+      assert.deepEqual([problem, role, recordSigners.length], [undefined, shown, 3])
     }
   })
 
   it('is accepted with a note if the reader cannot accept its record', () => {
-    const { problem: fault, role, note } = judge(proveByDay(price, { signers: PRESENT }), toSignerList(FORMER))
-    assert.deepEqual([fault, role], [undefined, undefined])
+    const { problem, role, note } = judge(proveByDay(price, { signers: PRESENT }), toSignerList(FORMER))
+    assert.deepEqual([problem, role], [undefined, undefined])
     assert.match(note ?? '', /was not accepted: .* by 0 trusted signers/)
   })
 
   it('is accepted with a note if only former signers signed it, with or without a record from them', () => {
     const list = [...toSignerList(FORMER, `@-${round + 1_000}`), ...toSignerList(PRESENT, `@${round + 1_001}-`)]
     for (const signedDay of [undefined, proveByDay(price)]) {
-      const { problem: fault, role, note } = judge(signedDay, list)
-      assert.deepEqual([fault, role, /could have backdated it/.test(note ?? '')], [undefined, undefined, true])
+      const { problem, role, note } = judge(signedDay, list)
+      assert.deepEqual([problem, role, /could have backdated it/.test(note ?? '')], [undefined, undefined, true])
     }
     assert.equal(judge(proveByDay(price), toSignerList(PRESENT)).problem?.code, 'below-threshold')
     assert.equal(judge(proveByDay(price, { laterSigners: PRESENT }), list).role, 'price')

@@ -27,14 +27,14 @@ async function startWithCli(t: TestContext, state = testMembership()) {
 
 describe('gossip-price members', { timeout: 300_000 }, () => {
   it('shows members, join requests and changes, and escapes control characters in names', async (t) => {
-    const [own = assert.fail(), , , , kyoto = assert.fail()] = ADDRESSES
+    const [localSigner = assert.fail(), , , , kyoto = assert.fail()] = ADDRESSES
     const { current = assert.fail(), ...rest } = testMembership()
     const change = { ...current, minimum: 4 }
     const { cli } = await startWithCli(t, {
       ...rest,
       current,
       requests: [{ signer: kyoto, name: '\u001b[2Jkyoto', requestedAt: 0 }],
-      pending: [{ id: getChangeId(change), change, approvedBy: [own], comesFirst: false }],
+      pending: [{ id: getChangeId(change), change, approvedBy: [localSigner], comesFirst: false }],
     })
     const { exitCode, stdout, stderr } = await cli('members')
     assert.deepEqual([exitCode, stderr], [0, ''])

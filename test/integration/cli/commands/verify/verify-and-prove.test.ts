@@ -11,7 +11,7 @@ import { getRoundAt } from '../../../../../src/protocol/statement.ts'
 import type { SignedVersion } from '../../../../../src/protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../../../../src/protocol/members/version-json.ts'
 import { createPriceProof } from '../../../../../src/addons/receipts/create-price-proof.ts'
-import { FALSE_ROW_CASES, createRowsToFalsify, dropConstraints } from '../../../../helpers/db/verify/invalid-rows.ts'
+import { INVALID_ROW_CASES, createRowsToFalsify, dropConstraints } from '../../../../helpers/db/verify/invalid-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { VERSION, getSampleFile } from '../../../../helpers/addons/receipts/price-files.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
@@ -85,7 +85,7 @@ describe('gossip-price verify', () => {
       priceRow({}, [alice, bob, carol, dave]),
       priceRow({ pair: 'BTC-USD' }, [alice, bob, carol, dave]),
     ]
-    const falseRows = [
+    const invalidRows = [
       priceRow({ proposer: bob.address }),
       priceRow({ ...before, pair: 'BTC-USD' }),
       priceRow({ ...before, proposer: bob.address }, [alice, bob, carol, dave]),
@@ -101,7 +101,7 @@ describe('gossip-price verify', () => {
       assert.deepEqual([exitCode, stderr], [0, ''])
       assert.match(stdout, new RegExp(`^3 rows of prices .*\\n.*${next.id}`))
     }
-    await openPriceTable(database).write(falseRows)
+    await openPriceTable(database).write(invalidRows)
     const { exitCode, stdout } = await cli('verify', '--pin', first.id, '--json')
     const found = stdout
       .trimEnd()
@@ -112,7 +112,7 @@ describe('gossip-price verify', () => {
       found.flatMap(({ id, faults = [] }) => faults.map(({ code }: { code: string }) => [id, code])),
     )
     assert.deepEqual(
-      falseRows.map(({ attestation }) => codes.get(attestation.id)),
+      invalidRows.map(({ attestation }) => codes.get(attestation.id)),
       ['below-threshold', 'other-feed', 'signer-not-allowed', 'other-feed'],
     )
 
@@ -170,7 +170,7 @@ describe('gossip-price verify', () => {
     const rows = createRowsToFalsify()
     const { database, cli } = await createDatabaseWith(t, rows)
     await dropConstraints(database)
-    for (const [index, { sql }] of FALSE_ROW_CASES.entries()) {
+    for (const [index, { sql }] of INVALID_ROW_CASES.entries()) {
       await database.query(`UPDATE prices SET ${sql} WHERE id = $1`, [rows[index]?.attestation.id])
     }
     const args = ['verify', '--signers', SIGNERS, '--threshold', '3'] as const
@@ -183,7 +183,7 @@ describe('gossip-price verify', () => {
     assert.match(priceChanged[0] ?? '', /^0x[0-9a-f]{64} {2}prices {9}.* digest is 0x/)
     assert.ok(!`${text.stdout}${json.stdout}`.includes('\u001b'), 'escape sequences in a row are not printed')
     assert.match(text.stdout, /\n.* at \(\d+,\d+\) +prices +id .*: NULL\n/)
-    assert.match(text.stdout, new RegExp(`\n${rows.length} rows .*: ${FALSE_ROW_CASES.length} findings .*\n`))
+    assert.match(text.stdout, new RegExp(`\n${rows.length} rows .*: ${INVALID_ROW_CASES.length} findings .*\n`))
 
     const objects = json.stdout
       .trimEnd()
@@ -195,7 +195,7 @@ describe('gossip-price verify', () => {
       kind: 'summary',
       true: false,
       rows: { prices: rows.length, equivocations: 0 },
-      falseRows: FALSE_ROW_CASES.length,
+      falseRows: INVALID_ROW_CASES.length,
       dayFaults: 0,
       signedDays: [
         { network: 'test-network', signed: 0, first: null, newest: null, unsigned: 0, lateRows: 0, stamped: 0 },
@@ -383,15 +383,15 @@ describe('gossip-price verify FILE', () => {
       priceRow(),
       priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS }),
     ])
-    const moments = [0, 1].flatMap((round) => ['--at', new Date(OBSERVED_AT + round * INTERVAL_MS).toISOString()])
+    const timeArguments = [0, 1].flatMap((round) => ['--at', new Date(OBSERVED_AT + round * INTERVAL_MS).toISOString()])
     const { server } = await startApi(t, { components: { prices: openPriceReader(database) } })
-    const body = await (await fetch(`${server.url}/v1/prices/at?pair=ETH-USD&time=${moments[1]}`)).text()
+    const body = await (await fetch(`${server.url}/v1/prices/at?pair=ETH-USD&time=${timeArguments[1]}`)).text()
     const { proof, ...rest } = JSON.parse(body)
     // Release 0.3 returns the proof without the network's name.
     const { network, ...nameless } = proof
     const files = {
       'at.json': body,
-      'list.json': (await cli('prices', ...moments, '--json')).stdout,
+      'list.json': (await cli('prices', ...timeArguments, '--json')).stdout,
       'rows.json': (await cli('prices', '--json')).stdout,
       'nameless.json': JSON.stringify({ ...rest, proof: nameless }),
     }

@@ -78,16 +78,16 @@ describe('gossip-price verify --rpc', () => {
 describe('gossip-price prices --rpc', () => {
   it('computes and marks the times, rounds and days that the network is missing', async (t) => {
     const { rows, run, getPriceAt, directory } = await prepare(t, [48])
-    const moments = await run('prices', '--json', '--at', '2025-03-01T04:09:59Z', '2025-03-03T00:05:00Z')
-    assert.deepEqual(parseJsonFields(moments, 'price', 'origin', 'id'), [
+    const byTime = await run('prices', '--json', '--at', '2025-03-01T04:09:59Z', '2025-03-03T00:05:00Z')
+    assert.deepEqual(parseJsonFields(byTime, 'price', 'origin', 'id'), [
       [getPriceAt(4), COMPUTED, undefined],
       [getPriceAt(48), 'network', rows[0]?.attestation.id],
     ])
     assert.deepEqual(
-      parseJsonFields(moments, 'block').map(([block]) => typeof block),
+      parseJsonFields(byTime, 'block').map(([block]) => typeof block),
       ['number', 'object'],
     )
-    await writeFile(join(directory, 'computed.json'), moments.stdout.split('\n')[0] ?? '')
+    await writeFile(join(directory, 'computed.json'), byTime.stdout.split('\n')[0] ?? '')
     assert.notEqual((await runCli(['verify', 'computed.json'], { directory })).exitCode, 0)
 
     const rounds = await run('prices', '--json', '--from', '2025-03-02T23:50:00Z', '--to', '2025-03-03T00:20:00Z')

@@ -58,8 +58,8 @@ async function listProblems(bytes: string | Uint8Array, list: PriceList): Promis
 describe('comparing a table with its proof', () => {
   it('succeeds after the rows are reordered, and after a spreadsheet has saved the table', async (t) => {
     const { text, list } = await runValuation(t)
-    const [heading = '', ...lines] = text.trimEnd().split('\n')
-    assert.deepEqual(await listProblems([heading, ...lines.toReversed()].join('\n'), list), [])
+    const [header = '', ...lines] = text.trimEnd().split('\n')
+    assert.deepEqual(await listProblems([header, ...lines.toReversed()].join('\n'), list), [])
     // Excel leaves out seconds, and writes numbers and dates in the way of its language.
     const german = lines.map((line) =>
       line
@@ -69,8 +69,8 @@ describe('comparing a table with its proof', () => {
         .map((cell) => (/^-?\d+\.\d+$/.test(cell) ? cell.replace('.', ',') : cell))
         .join(';'),
     )
-    assert.deepEqual(await listProblems([heading.replaceAll(',', ';'), ...german].join('\r\n'), list), [])
-    const rows = [heading, ...lines].map((line) =>
+    assert.deepEqual(await listProblems([header.replaceAll(',', ';'), ...german].join('\r\n'), list), [])
+    const rows = [header, ...lines].map((line) =>
       line.split(',').map((cell) => (/^-?\d+(?:\.\d+)?$/.test(cell) ? Number(cell) : cell)),
     )
     assert.deepEqual(await listProblems(await writeXlsx({ sheets: [{ name: 'Sheet', rows }] }), list), [])
@@ -78,18 +78,18 @@ describe('comparing a table with its proof', () => {
 
   it('reports changed, removed and added rows', async (t) => {
     const { text, list } = await runValuation(t)
-    const [heading = '', first = '', second = '', third = ''] = text.trimEnd().split('\n')
+    const [header = '', first = '', second = '', third = ''] = text.trimEnd().split('\n')
     const [, right = ''] = /,(29\d\d\.\d\d),/.exec(first) ?? []
     const changed = first.replace(right, String(Number(right) + 12))
-    const faults = await listProblems([heading, changed, second, second, 'x,x,x,x,x,50,x,x'].join('\n'), list)
+    const problems = await listProblems([header, changed, second, second, 'x,x,x,x,x,50,x,x'].join('\n'), list)
     assert.deepEqual(
-      faults.map((fault) => fault.split(':')[0]),
+      problems.map((problem) => problem.split(':')[0]),
       ['changed', 'added', 'added', 'missing'],
     )
-    assert.match(faults[0] ?? '', new RegExp(`but should be ${right.replace('2', '2,')}$`))
-    assert.match(faults[3] ?? '', / 7 ETH at 2025-04-05 10:05:00/)
+    assert.match(problems[0] ?? '', new RegExp(`but should be ${right.replace('2', '2,')}$`))
+    assert.match(problems[3] ?? '', / 7 ETH at 2025-04-05 10:05:00/)
     assert.match(
-      (await listProblems([heading, first.replace(',1000,', ',1001,'), second, third].join('\n'), list))[0] ?? '',
+      (await listProblems([header, first.replace(',1000,', ',1001,'), second, third].join('\n'), list))[0] ?? '',
       /"ETH" is 1001/,
     )
   })
@@ -179,8 +179,8 @@ describe('values that a table already contains', () => {
 describe('values in another currency', () => {
   it('use the most recent official rate, and state which one', async (t) => {
     const { text, list } = await runValuation(t, TABLE, RATES)
-    const [heading = '', ...lines] = text.trimEnd().split('\n')
-    assert.match(heading, /,Value \(EUR\),USD per EUR,Rate date,Rate source$/)
+    const [header = '', ...lines] = text.trimEnd().split('\n')
+    assert.match(header, /,Value \(EUR\),USD per EUR,Rate date,Rate source$/)
     assert.deepEqual(
       lines.map((line) => line.split(',').slice(-3).join()),
       ['1.0788,2025-04-01,rates.csv', '1.0803,2025-04-02,rates.csv', '1.1057,2025-04-04,rates.csv'],

@@ -131,12 +131,11 @@ describe('valuing payments', () => {
   it('reports that a payment made today can be proven later', async (t) => {
     const valued = await runValuation(t, ['2025-04-10 00:15,2', '2025-04-01 10:05,1'])
     assert.deepEqual([valued.count, valued.proven, getAddedCells(valued, 1)[1]], [2, 1, '14.00'])
-    const {
-      results,
-      problem: fault,
-      notes,
-    } = evaluatePriceList(verifyMomentsProof(JSON.parse(JSON.stringify(valued.proof))), trust(...SIGNERS))
-    assert.deepEqual([results, fault, notes.length], [['proven', 'signed'], undefined, 1])
+    const { results, problem, notes } = evaluatePriceList(
+      verifyMomentsProof(JSON.parse(JSON.stringify(valued.proof))),
+      trust(...SIGNERS),
+    )
+    assert.deepEqual([results, problem, notes.length], [['proven', 'signed'], undefined, 1])
   })
 
   it("can use a day's close or mean in a given time zone", async (t) => {

@@ -179,12 +179,12 @@ describe('gossip-price status', () => {
 
   it('shows one line per node with the values of its status, and a dash for missing values', () => {
     const lines = format(new FakeNode()).split('\n')
-    const heading = lines.findIndex((line) => line.startsWith('node '))
+    const header = lines.findIndex((line) => line.startsWith('node '))
     assert.match(
-      lines[heading] ?? '',
+      lines[header] ?? '',
       /^node +state +connection +seen +signs +up +peers +clock +received +pending +committed +root +version +peer$/,
     )
-    const [first = '', second = '', third = ''] = lines.slice(heading + 1)
+    const [first = '', second = '', third = ''] = lines.slice(header + 1)
     const tail = 'CONNECTION +1 s +yes +60 s +1 +12 ms fast +3/9 +0 +90 s ago +abababab +0\\.1\\.0 +…\\w+'
     assert.match(
       first,
@@ -234,19 +234,19 @@ describe('gossip-price status', () => {
 
   it('shows pending statements with their signers, missing signers and the time until the row is due', () => {
     const lines = format(new FakeNode()).split('\n')
-    const heading = lines.findIndex((line) => line.startsWith('statement '))
-    assert.match(lines[heading] ?? '', /^statement +pair +price +round +proposer +signed +state +by +missing$/)
+    const header = lines.findIndex((line) => line.startsWith('statement '))
+    assert.match(lines[header] ?? '', /^statement +pair +price +round +proposer +signed +state +by +missing$/)
     const [id, from, by, missing] = [createPendingStatement().id, alice, bob, carol].map((item) =>
       typeof item === 'string' ? item.slice(0, 10) : item.address.slice(2, 6),
     )
     const refused = `${dave.address.slice(2, 6)} \\(deviation\\)`
     assert.match(
-      lines[heading + 1] ?? '',
+      lines[header + 1] ?? '',
       new RegExp(
         `^${id} +ETH-USD +2999\\.5 +\\d+ +${from} +2 of 3 +collecting +${from} ${by} +${refused}, ${missing}$`,
       ),
     )
-    assert.match(lines[heading + 2] ?? '', / row in 13 s /)
+    assert.match(lines[header + 2] ?? '', / row in 13 s /)
     const idle = new FakeNode()
     idle.getPendingStatements = () => []
     assert.match(format(idle), /\nNo statement is pending\.\n/)

@@ -58,8 +58,8 @@ const [first] = sample.members as [Member]
 
 describe('the page state after an event', () => {
   it('lists a committed statement', () => {
-    const own = new SampleNetwork({ rounds: 0 })
-    const price = own.commit(own.propose(first))
+    const mocked = new SampleNetwork({ rounds: 0 })
+    const price = mocked.commit(mocked.propose(first))
     assert.deepEqual(
       withEvent(withEvent(EMPTY_STATE, { kind: 'price', data: price }), { kind: 'price', data: price }).prices,
       [price],
@@ -67,22 +67,22 @@ describe('the page state after an event', () => {
   })
 
   it('contains the newest version of a round if it belongs to the selected pair and has a valid price', () => {
-    const own = new SampleNetwork({ rounds: 2, pairs: ['ETH-USD', 'BTC-USD'] })
-    const round = own.getRound('ETH-USD', own.newest)
-    const state = withEvent(createLoadedState(own), { kind: 'round', data: { ...round, final: false } })
+    const mocked = new SampleNetwork({ rounds: 2, pairs: ['ETH-USD', 'BTC-USD'] })
+    const round = mocked.getRound('ETH-USD', mocked.newest)
+    const state = withEvent(createLoadedState(mocked), { kind: 'round', data: { ...round, final: false } })
     assert.deepEqual(withEvent(state, { kind: 'round', data: round }).rounds, [round])
     for (const data of [
       { ...round, pair: 'BTC-USD' },
       { ...round, price: '<b>' },
     ])
-      assert.deepEqual(withEvent(createLoadedState(own), { kind: 'round', data }).rounds, [])
+      assert.deepEqual(withEvent(createLoadedState(mocked), { kind: 'round', data }).rounds, [])
   })
 
   it('replaces the list of rounds when more than a page of rounds was missed', () => {
-    const own = new SampleNetwork({ rounds: 9 })
-    const newest = own.newest
-    const getRound = (age: number): RoundJson => own.getRound('ETH-USD', newest - age)
-    const state = withRounds(createLoadedState(own), [getRound(2), getRound(8)])
+    const mocked = new SampleNetwork({ rounds: 9 })
+    const newest = mocked.newest
+    const getRound = (age: number): RoundJson => mocked.getRound('ETH-USD', newest - age)
+    const state = withRounds(createLoadedState(mocked), [getRound(2), getRound(8)])
     const page = { rounds: [getRound(0), getRound(1)], next: 'cursor' }
     const anew = withNewestRounds(state, page)
     assert.deepEqual([anew.rounds, anew.hasOldestRound], [page.rounds, false])
@@ -106,11 +106,11 @@ describe('the page state after an event', () => {
 })
 
 describe('the next price', () => {
-  const own = new SampleNetwork({ rounds: 1, nodes: 4 })
-  const roundMs = own.newest * INTERVAL_MS
+  const mocked = new SampleNetwork({ rounds: 1, nodes: 4 })
+  const roundMs = mocked.newest * INTERVAL_MS
 
   it('is expected at the time that the node reports, or whole rounds later if that time has passed', () => {
-    const state = withRounds(createLoadedState(own), [own.getRound('ETH-USD', own.newest)])
+    const state = withRounds(createLoadedState(mocked), [mocked.getRound('ETH-USD', mocked.newest)])
     const dueMs = roundMs + INTERVAL_MS + QUIET_MS
     assert.deepEqual(
       [roundMs + 60_000, dueMs - 1, dueMs, dueMs + 3 * INTERVAL_MS + 1].map(
@@ -122,10 +122,14 @@ describe('the next price', () => {
 })
 
 describe('the page during a database outage', () => {
-  const own = new SampleNetwork({ rounds: 9, nodes: 4 })
-  const newest: RoundJson = own.getRound('ETH-USD', own.newest)
-  own.stopDatabase({ rounds: 3 })
-  const state = { ...createLoadedState(own), statements: own.getPendingStatements(), statementsLoadedAtMs: Date.now() }
+  const mocked = new SampleNetwork({ rounds: 9, nodes: 4 })
+  const newest: RoundJson = mocked.getRound('ETH-USD', mocked.newest)
+  mocked.stopDatabase({ rounds: 3 })
+  const state = {
+    ...createLoadedState(mocked),
+    statements: mocked.getPendingStatements(),
+    statementsLoadedAtMs: Date.now(),
+  }
 
   it('shows signed prices that are waiting to be written, and can verify them without the database', () => {
     const shown = withUnstoredRounds(withTime(state, Date.now()))
@@ -144,12 +148,12 @@ describe('the page during a database outage', () => {
       / waiting .* Older prices cannot be loaded right now\.$/,
     )
     assert.doesNotMatch(describeDatabaseOutage(withTime({ ...state, roundsError }, Date.now())), /lder/)
-    const unknown = { ...state, roundsError, isLoaded: false, network: { ...own.describe(), outage: null } }
+    const unknown = { ...state, roundsError, isLoaded: false, network: { ...mocked.describe(), outage: null } }
     assert.match(describeDatabaseOutage(withTime(unknown, Date.now())), /does not answer\. Older/)
   })
 
   it('hides unwritten prices outside an outage, and during their quiet period unless there is no other price', () => {
-    const isBack = { ...state, isLoaded: true, network: { ...own.describe(), outage: null } }
+    const isBack = { ...state, isLoaded: true, network: { ...mocked.describe(), outage: null } }
     assert.deepEqual(
       [withUnstoredRounds(withTime(isBack, Date.now())).rounds, describeDatabaseOutage(withTime(isBack, Date.now()))],
       [[], ''],
@@ -164,15 +168,15 @@ describe('the page during a database outage', () => {
 })
 
 describe('a network without enough signers', () => {
-  const own = new SampleNetwork({ rounds: 9, nodes: 4 })
-  const [alice, bob, carol, dave] = own.members as [Member, Member, Member, Member]
+  const mocked = new SampleNetwork({ rounds: 9, nodes: 4 })
+  const [alice, bob, carol, dave] = mocked.members as [Member, Member, Member, Member]
   const nowMs = Date.now()
   const health = { ...createHealth(['A quorum requires 3 signers.']), codes: ['signers'] }
-  own.described = { health }
+  mocked.described = { health }
 
   it('does not announce a next price, and lists the missing signers', () => {
-    own.stop([carol, dave], { rounds: 3 })
-    const state = createLoadedState(own)
+    mocked.stop([carol, dave], { rounds: 3 })
+    const state = createLoadedState(mocked)
     const round = getLiveRound(withTime(state, nowMs))
     assert.equal(round?.phase, 'blocked')
     assert.equal(round.signers.filter(({ status }) => status === 'offline').length, 2)
@@ -180,7 +184,7 @@ describe('a network without enough signers', () => {
     const text = describeMissingQuorum(withTime(state, nowMs))
     assert.match(text, / 3 signers.* 2 of 4 /)
     assert.deepEqual(getReadinessProblems(state), { local: [], external: health.sentences }, 'this node works')
-    const alone = { ...state, network: { ...own.describe(), links: [] } }
+    const alone = { ...state, network: { ...mocked.describe(), links: [] } }
     assert.deepEqual(
       getReadinessProblems(alone),
       { local: health.sentences, external: [] },
@@ -190,20 +194,24 @@ describe('a network without enough signers', () => {
   })
 
   it('does not announce a next price while a statement needs signatures from offline signers', () => {
-    own.sign(own.propose(alice), bob)
-    const state = { ...createLoadedState(own), statements: own.getPendingStatements(), statementsLoadedAtMs: nowMs }
+    mocked.sign(mocked.propose(alice), bob)
+    const state = {
+      ...createLoadedState(mocked),
+      statements: mocked.getPendingStatements(),
+      statementsLoadedAtMs: nowMs,
+    }
     assert.equal(getLiveRound(withTime(state, nowMs))?.phase, 'blocked')
-    own.states.set(dave.peerId, 'here')
+    mocked.states.set(dave.peerId, 'here')
     assert.equal(
-      getLiveRound(withTime({ ...createLoadedState(own), statements: state.statements }, nowMs))?.phase,
+      getLiveRound(withTime({ ...createLoadedState(mocked), statements: state.statements }, nowMs))?.phase,
       'signing',
     )
-    own.states.set(dave.peerId, 'gone')
+    mocked.states.set(dave.peerId, 'gone')
   })
 
   it('counts a signer as online again as soon as a price with its signature arrives', () => {
-    const price = own.commit(own.sign(own.propose(alice), dave))
-    const state = { ...createLoadedState(own), prices: [price] }
+    const price = mocked.commit(mocked.sign(mocked.propose(alice), dave))
+    const state = { ...createLoadedState(mocked), prices: [price] }
     const signedMs = Date.parse(price.lastSignedTime)
     assert.equal(describeMissingQuorum(withTime(state, signedMs)), '')
     assert.match(describeMissingQuorum(withTime(state, signedMs + 15_000)), / 2 of 4 /)
@@ -225,15 +233,15 @@ describe('a network without enough signers', () => {
   })
 
   it("is shown as starting during the node's first minute", () => {
-    own.uptimeMs = 20_000
-    assert.match(describeMissingQuorum(withTime(createLoadedState(own), 0)), / starting: .* 3 signers/)
-    own.states.set(dave.peerId, 'here')
-    assert.deepEqual(getHeaderStatus(withTime(createLoadedState(own), 0)), {
+    mocked.uptimeMs = 20_000
+    assert.match(describeMissingQuorum(withTime(createLoadedState(mocked), 0)), / starting: .* 3 signers/)
+    mocked.states.set(dave.peerId, 'here')
+    assert.deepEqual(getHeaderStatus(withTime(createLoadedState(mocked), 0)), {
       text: '3 of 4 signers online',
       isHealthy: false,
     })
-    own.described = { health: { ...createHealth(['The disk is full.']), codes: ['disk'] } }
-    assert.equal(getHeaderStatus(withTime(createLoadedState(own), 0)).text, 'This node needs attention')
+    mocked.described = { health: { ...createHealth(['The disk is full.']), codes: ['disk'] } }
+    assert.equal(getHeaderStatus(withTime(createLoadedState(mocked), 0)).text, 'This node needs attention')
   })
 })
 
@@ -241,10 +249,10 @@ const createUnhealthy = (code: string, ...pairs: string[]) =>
   createHealth([], [{ code, pairs, sentence: 'Something is wrong.' }])
 
 describe('the header of a node that is ready', () => {
-  const own = new SampleNetwork({ rounds: 9, nodes: 4 })
+  const mocked = new SampleNetwork({ rounds: 9, nodes: 4 })
   const getSummary = (health: ReturnType<typeof createHealth>) => {
-    own.described = { health }
-    return getHeaderStatus(withTime(createLoadedState(own), Date.now()))
+    mocked.described = { health }
+    return getHeaderStatus(withTime(createLoadedState(mocked), Date.now()))
   }
 
   it('shows overdue prices', () => {
@@ -257,7 +265,9 @@ describe('the header of a node that is ready', () => {
       text: 'This node needs attention',
       isHealthy: false,
     })
-    const notSigning = [{ signer: own.members[3]?.address ?? '', pairs: ['ETH-USD'], sentence: 'It is not signing.' }]
+    const notSigning = [
+      { signer: mocked.members[3]?.address ?? '', pairs: ['ETH-USD'], sentence: 'It is not signing.' },
+    ]
     assert.deepEqual(getSummary({ ...createHealth([]), notSigning }), {
       text: '3 of 4 signers signing',
       isHealthy: false,
@@ -266,13 +276,13 @@ describe('the header of a node that is ready', () => {
 })
 
 describe('rounds without a price', () => {
-  const own = new SampleNetwork({ rounds: 9, nodes: 4 })
-  const newest = own.newest
-  const [late, early] = [0, 5].map((age) => own.getRound('ETH-USD', newest - age)) as [RoundJson, RoundJson]
+  const mocked = new SampleNetwork({ rounds: 9, nodes: 4 })
+  const newest = mocked.newest
+  const [late, early] = [0, 5].map((age) => mocked.getRound('ETH-USD', newest - age)) as [RoundJson, RoundJson]
 
   const listEntries = (rounds: readonly RoundJson[], ended: number, lines: number): readonly unknown[] =>
     listTableEntries({
-      ...createLoadedState(own),
+      ...createLoadedState(mocked),
       rounds,
       tableRowCount: lines,
       nowMs: (ended + 1) * INTERVAL_MS + QUIET_MS,
@@ -288,7 +298,7 @@ describe('rounds without a price', () => {
   })
 
   it('count as missing once their quiet period could have ended', () => {
-    const state = withRounds(createLoadedState(own), [late])
+    const state = withRounds(createLoadedState(mocked), [late])
     const dueMs = (newest + 2) * INTERVAL_MS + QUIET_MS
     assert.equal(findLatestMissedRound(withTime(state, dueMs - 1)), undefined)
     assert.equal(findLatestMissedRound(withTime(state, dueMs)), newest + 1)
@@ -301,16 +311,16 @@ describe('rounds without a price', () => {
 })
 
 describe('a replaced signer', () => {
-  const own = new SampleNetwork({ rounds: 3, nodes: 4 })
-  const [old, , , successor] = own.members as [Member, Member, Member, Member]
-  const newest = own.newest
+  const mocked = new SampleNetwork({ rounds: 3, nodes: 4 })
+  const [old, , , successor] = mocked.members as [Member, Member, Member, Member]
+  const newest = mocked.newest
   const allowed = new Map([
     [old, `@-${newest - 1}`],
     [successor, `@${newest}-`],
   ])
-  own.described = { signers: own.members.map((member) => `${member.address}${allowed.get(member) ?? ''}`) }
-  own.states.set(old.peerId, 'gone')
-  const state = createLoadedState(own)
+  mocked.described = { signers: mocked.members.map((member) => `${member.address}${allowed.get(member) ?? ''}`) }
+  mocked.states.set(old.peerId, 'gone')
+  const state = createLoadedState(mocked)
   const nowMs = newest * INTERVAL_MS
 
   it('does not count as missing', () => {
@@ -319,7 +329,7 @@ describe('a replaced signer', () => {
   })
 
   it('counts in the rounds in which it was a signer', () => {
-    const rounds = [0, 1, 2].map((age) => withSigners(own.getRound('ETH-USD', newest - age), old))
+    const rounds = [0, 1, 2].map((age) => withSigners(mocked.getRound('ETH-USD', newest - age), old))
     const getHistory = ({ address }: Member) => computeSignerActivity({ ...state, rounds, nowMs }, address)
     assert.deepEqual(describeActivity(getHistory(old)).match(/\d+/g), ['2', '2', '0'])
     assert.deepEqual(describeActivity(getHistory(successor)).match(/\d+/g), ['0', '1', '1'])
@@ -328,15 +338,15 @@ describe('a replaced signer', () => {
 
 describe('the recent rounds of a signer', () => {
   it('include rounds without a price, starting from the oldest known round', () => {
-    const own = new SampleNetwork({ rounds: 9, nodes: 4 })
-    const [alice] = own.members as [Member]
-    const newest = own.newest
-    const [last, ...others] = [1, 2, 4].map((age) => own.getRound('ETH-USD', newest - age)) as [
+    const mocked = new SampleNetwork({ rounds: 9, nodes: 4 })
+    const [alice] = mocked.members as [Member]
+    const newest = mocked.newest
+    const [last, ...others] = [1, 2, 4].map((age) => mocked.getRound('ETH-USD', newest - age)) as [
       RoundJson,
       ...RoundJson[],
     ]
     const state = {
-      ...createLoadedState(own),
+      ...createLoadedState(mocked),
       rounds: [withSigners(last), ...others.map((round) => withSigners(round, alice))],
     }
     const endedMs = (newest + 1) * INTERVAL_MS + QUIET_MS
@@ -348,10 +358,13 @@ describe('the recent rounds of a signer', () => {
 })
 
 describe('the newest price', () => {
-  const own = new SampleNetwork({ rounds: 200, nodes: 4 })
-  const { newest: round } = own
+  const mocked = new SampleNetwork({ rounds: 200, nodes: 4 })
+  const { newest: round } = mocked
   const state: PageState = {
-    ...withRounds(createLoadedState(own), [own.getRound('ETH-USD', round), own.getRound('ETH-USD', round - 1)]),
+    ...withRounds(createLoadedState(mocked), [
+      mocked.getRound('ETH-USD', round),
+      mocked.getRound('ETH-USD', round - 1),
+    ]),
     connection: 'live',
   }
 
@@ -385,7 +398,7 @@ describe('the newest price', () => {
   })
 
   it('shows the number of valid signatures and the number of signers in its round', () => {
-    const row = own.toProvedPrice(own.table.rows[0] ?? assert.fail())
+    const row = mocked.toProvedPrice(mocked.table.rows[0] ?? assert.fail())
     const signers = row.signers as readonly Address[]
     const check = (invalidReason?: string): RowCheck => ({ kind: 'checked', row, result: { invalidReason, signers } })
     assert.match(describeProof(check(), 4), new RegExp(`^✓ Signed by ${signers.length} of 4`))

@@ -163,19 +163,16 @@ describe('messages on the page', () => {
 
   it('contain shortened addresses and local times', () => {
     const now = new Date(2026, 10, 21, 14, 0, 0).getTime()
-    const sentence = `0x${'ab'.repeat(20)} was received at ${new Date(now - 61_000).toISOString()}, of 0xab.`
+    const message = `0x${'ab'.repeat(20)} was received at ${new Date(now - 61_000).toISOString()}, of 0xab.`
     assert.equal(
-      localizeMessage(sentence, now).replaceAll('\u2060', ''),
+      localizeMessage(message, now).replaceAll('\u2060', ''),
       `0xabab…abab was received at 13:58:59 ${formatTimeZone(now)}, of 0xab.`,
     )
   })
 
   it('contain names instead of addresses', () => {
-    const sentence = `0x${'ab'.repeat(20)} "a \\"b\\"" refused, and 0xabab1234 "lima" did not respond.`
-    assert.equal(
-      localizeMessage(sentence).replaceAll(/[\u2068\u2069]/g, ''),
-      'a "b" refused, and lima did not respond.',
-    )
+    const message = `0x${'ab'.repeat(20)} "a \\"b\\"" refused, and 0xabab1234 "lima" did not respond.`
+    assert.equal(localizeMessage(message).replaceAll(/[\u2068\u2069]/g, ''), 'a "b" refused, and lima did not respond.')
   })
 
   it('describe a clock as slow or fast', () => {

@@ -103,9 +103,9 @@ describe('row verification in the browser', () => {
   })
 
   it('rejects a price with more than 18 decimals', () => {
-    const [, places = ''] = validRow.price.split('.')
+    const [, fraction = ''] = validRow.price.split('.')
     assertInvalid(
-      verify({ ...validRow, price: `${validRow.price}${'0'.repeat(18 - places.length)}1` }, settings),
+      verify({ ...validRow, price: `${validRow.price}${'0'.repeat(18 - fraction.length)}1` }, settings),
       /price is invalid/,
     )
   })
