@@ -1,6 +1,6 @@
 import process from 'node:process'
 
-/** CPU time of this process so far, milliseconds; it does not depend on the load of the machine. */
+/** Returns the CPU time that this process has used so far, which doesn't depend on the machine's load. */
 export function getCpuTimeMs(): number {
   const { user, system } = process.cpuUsage()
   return (user + system) / 1_000

@@ -3,8 +3,8 @@ import type { TestContext } from 'node:test'
 const deferred = new WeakMap<TestContext, (() => unknown)[]>()
 
 /**
- * Runs `release` after the test, the last deferred first, so that resources are released before those that they depend
- * on; `t.after` alone uses the opposite order. If one fails, the others still run, and the test fails.
+ * Runs `release` after the test. Callbacks run in reverse order, so that a resource is released before those that it
+ * depends on, whereas `t.after` runs them in order. If one fails, the others still run, and the test fails.
  */
 export function defer(t: TestContext, release: () => unknown): void {
   const known = deferred.get(t)

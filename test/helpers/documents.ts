@@ -5,19 +5,19 @@ import { fileURLToPath } from 'node:url'
 /** The directory of the repository. */
 export const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 
-/** The text of a file, whose path is relative to the root of the repository. */
+/** Reads a file, given its path relative to the root of the repository. */
 export function readRepositoryFile(path: string): string {
   return readFileSync(`${ROOT}${path}`, 'utf8')
 }
 
-/** Every Markdown document: those beside package.json, and all in docs. */
+/** Lists every Markdown document in the root of the repository and in docs. */
 export function listDocuments(): string[] {
   const top = readdirSync(ROOT).filter((name) => name.endsWith('.md'))
   const below = readdirSync(`${ROOT}docs`, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.md'))
   return [...top, ...below.map((name) => `docs/${name.replaceAll('\\', '/')}`)]
 }
 
-/** The link targets of a document within this repository. Links in code are ignored. */
+/** Returns the targets of a document's links within this repository. Links in code are ignored. */
 export function findLinks(text: string): string[] {
   const prose = text.replaceAll(/```[\s\S]*?```/g, '').replaceAll(/`[^`\n]*`/g, '')
   const links = [...prose.matchAll(/\]\(([^)\s]+)\)|<(?:img|source) [^>]*src(?:set)?="([^"]+)"/g)].map(
@@ -76,12 +76,12 @@ export class Document {
   }
 }
 
-/** The code spans of a text. */
+/** Returns the contents of all Markdown code spans. */
 export function findCodeSpans(text: string): string[] {
   return [...text.matchAll(/`([^`]+)`/g)].map(([, inside = '']) => inside)
 }
 
-/** The text without the enclosing backquotes. */
+/** Removes the enclosing backticks. */
 export function stripBackticks(cell: string | undefined): string {
   const [inside] = findCodeSpans(cell ?? '')
   assert.equal(`\`${inside}\``, cell)

@@ -5,7 +5,7 @@ let server: TestServer | undefined
 
 /** Builds `dist/`, and starts one Postgres for the whole test run. */
 export async function globalSetup(): Promise<void> {
-  // Tests start processes from it.
+  // Tests start their processes from `dist/`.
   await import('../../scripts/build.ts')
   server = await startTestServer()
   process.env[SERVER_URL] = server.url

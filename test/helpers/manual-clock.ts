@@ -33,14 +33,14 @@ export class ManualClock implements Clock {
   }
 
   /**
-   * Advances by `ms` milliseconds. Runs due timers, including new ones, by time and then by creation, and after each
-   * one all settled promises.
+   * Advances by `ms`. Runs the timers that become due, including new ones, in order of due time and then of creation.
+   * Pending promise callbacks run after each timer.
    */
   async advance(ms: number): Promise<void> {
     const endMs = this.#monoMs + ms
     await this.settle()
     for (let next = this.#next(endMs); next !== undefined; next = this.#next(endMs)) {
-      // It is late after compute().
+      // The timer may already be overdue after compute().
       this.#moveTo(Math.max(next.dueMs, this.#monoMs))
       this.#timers = this.#timers.filter((other) => other !== next)
       next.task()

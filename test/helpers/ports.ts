@@ -11,8 +11,8 @@ let block: Promise<number> | undefined
 let used = 0
 
 /**
- * Finds `count` consecutive ports of the loopback address that are free, and returns the first. They stay free for this
- * process: test processes that run at the same time take theirs from other blocks.
+ * Finds `count` consecutive free ports on the loopback address, and returns the first. They stay free for this process,
+ * because concurrent test processes use other blocks of ports.
  */
 export async function freePorts(count: number): Promise<number> {
   block ??= reserveBlock()
@@ -23,7 +23,7 @@ export async function freePorts(count: number): Promise<number> {
   return port
 }
 
-/** Listens on a port that stands for the block, until the process ends. */
+/** Reserves a block of ports by listening on one of them until the process exits. */
 async function reserveBlock(): Promise<number> {
   for (let number = 0; number < BLOCKS; number++) {
     const server = createServer().unref()
@@ -31,7 +31,7 @@ async function reserveBlock(): Promise<number> {
       await once(server.listen({ host: '127.0.0.1', port: FIRST_PORT - BLOCKS + number, exclusive: true }), 'listening')
       return FIRST_PORT + number * BLOCK_SIZE
     } catch {
-      // Another process has it.
+      // Another process has reserved this block.
     }
   }
   throw new Error(`all ports from ${FIRST_PORT - BLOCKS} to ${FIRST_PORT - 1} are in use`)

@@ -2,7 +2,7 @@ import { relative } from 'node:path'
 import type { TestEvent } from 'node:test/reporters'
 import { inspect } from 'node:util'
 
-/** Between two lines of progress, milliseconds. */
+/** The interval between progress lines. */
 const PROGRESS_MS = 5_000
 
 /** Prints how many tests have ended, each failure as it occurs, and a summary with the names of the failed tests. */
@@ -16,12 +16,12 @@ async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string>
   const formatElapsed = (): string => `${((performance.now() - startedAtMs) / 1000).toFixed(0)} s`
   for await (const { type, data } of events) {
     if (type === 'test:stderr' || type === 'test:stdout') yield data.message
-    // What `node:test` says of an error outside of all tests; the rest are counts.
+    // `node:test` reports errors outside of any test this way. Its other diagnostics are counts.
     if (type === 'test:diagnostic' && data.message.startsWith('Error: ')) yield `\n${data.message}\n\n`
     if (type !== 'test:complete') continue
     const { details, name, file = '', line = 1 } = data
     if (!details.passed) {
-      // A file or suite fails with the tests in it.
+      // A file or suite also fails whenever one of its tests does.
       if (isFailureOfSubtests(details.error)) continue
       failures.push(`${name} (${relative('.', file)}:${line})`)
       yield `\nFAILED: ${failures.at(-1)}\n${inspect(details.error?.cause ?? details.error)}\n\n`

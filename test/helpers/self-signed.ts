@@ -4,7 +4,7 @@ const ECDSA_WITH_SHA256 = Buffer.from('300a06082a8648ce3d040302', 'hex')
 const COMMON_NAME = Buffer.from('0603550403', 'hex')
 const SUBJECT_ALT_NAME = Buffer.from('0603551d11', 'hex')
 
-/** A new key with a self-signed certificate for 127.0.0.1, both as PEM. */
+/** Creates a key and a self-signed certificate for 127.0.0.1, both as PEM. */
 export function createSelfSignedCertificate(): { readonly key: string; readonly certificate: string } {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const name = encodeDer(0x30, encodeDer(0x31, encodeDer(0x30, COMMON_NAME, encodeDer(0x0c, Buffer.from('stand-in')))))

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { defer } from './defer.ts'
 
-/** A new empty directory. It is removed after the test and everything that was deferred later. */
+/** Creates an empty directory. It is removed after the test, once all callbacks that were deferred later have run. */
 export async function temporaryDirectory(t: TestContext): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'gossip-price-'))
   defer(t, () => rm(directory, { recursive: true, force: true }))

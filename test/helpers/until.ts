@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-/** Far longer than any condition takes, also on busy machines, milliseconds. */
+/** Far longer than any condition takes, even on a busy machine. */
 export const TIMEOUT_MS = 120_000
 
 /**

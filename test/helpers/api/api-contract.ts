@@ -34,7 +34,7 @@ export class Contract {
     return Object.keys(this.#document.paths)
   }
 
-  /** @param path - as in the document */
+  /** @param path - the path template in the OpenAPI document */
   check(path: string, actual: TestResponse): void {
     const operation = this.#document.paths[path]?.get ?? assert.fail(`the document has no ${path}`)
     const response = operation.responses[actual.status]
@@ -55,7 +55,7 @@ export class Contract {
     if (content.schema.$ref !== undefined) this.#validate(content.schema.$ref, actual.json(), `${path} ${actual.body}`)
   }
 
-  /** @param data - JSON of an event of the stream */
+  /** @param data - the JSON data of a server-sent event */
   checkEvent(event: string, data: string): void {
     const ref = this.#document.paths['/v1/stream']?.get['x-events']?.[event]?.$ref
     assert.ok(ref !== undefined, `the document has no event ${event}`)
@@ -71,7 +71,9 @@ export class Contract {
 
 const DOCUMENT = 'openapi.json'
 
-/** By the schemas of the document: servers have the same ones, and to compile them takes longer than most requests. */
+/**
+ * Cached by the document's schemas: all servers have the same ones, and compiling them takes longer than most requests.
+ */
 const validators = new Map<string, Ajv2020>()
 
 function getValidator(components: string): Ajv2020 {

@@ -58,7 +58,7 @@ export class EventReader {
     this.#response.destroy()
   }
 
-  /** Resolves when `condition` holds; it is evaluated after all received data. */
+  /** Resolves when `condition` holds. It is checked whenever data arrives. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) {
       if (this.#ended) throw new Error('the stream ended first')
@@ -112,7 +112,7 @@ export class EventReader {
   }
 }
 
-/** Opens a stream of a server; it is closed after the test. */
+/** Opens a server's event stream, and closes it after the test. */
 export function openStream(
   t: TestContext,
   {

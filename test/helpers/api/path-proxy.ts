@@ -7,15 +7,23 @@ import { defer } from '../defer.ts'
 export interface PathProxyOptions {
   /** The URL of the node. */
   readonly url: string
-  /** The path below which it is served, as `/eth/`. */
+  /** The path at which the node is served, for example `/eth/`. */
   readonly path: string
   /** The Host header of forwarded requests. */
   readonly host: string
-  /** Called with each request: answers it, or forwards it now or later. @default forwards it */
+  /**
+   * Called with each request, to respond to it or to forward it now or later.
+   *
+   * @default forwards it
+   */
   readonly handle?: (request: IncomingMessage, response: ServerResponse, forward: () => void) => void
 }
 
-/** A reverse proxy that serves only a node, below a path. @returns the URL of the node there */
+/**
+ * Starts a reverse proxy that serves a node under a path prefix, and nothing else.
+ *
+ * @returns the node's URL through the proxy
+ */
 export async function startPathProxy(t: TestContext, options: PathProxyOptions): Promise<string> {
   const { handle = (_request, _response, next) => next() } = options
   const server = createServer((incoming, response) =>

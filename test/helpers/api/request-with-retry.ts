@@ -1,7 +1,7 @@
 import { systemClock } from '../../../src/lib/clock.ts'
 import { sendRequest } from './test-api.ts'
 
-/** Repeats a request as clients do: after the time that the server asks for, and while the database is busy. */
+/** Retries a request as clients do: after the delay in `Retry-After`, and while the database is busy. */
 export async function requestWithRetry(url: string, target: string): ReturnType<typeof sendRequest> {
   for (;;) {
     const response = await sendRequest(url, target)

@@ -9,11 +9,11 @@ import type { Attestation } from '../../../src/protocol/statement.ts'
 import { INTERVAL_MS } from '../protocol/statements.ts'
 import { FakeTable, createCommittedRound } from './test-api.ts'
 
-/** A table in memory whose rounds and days follow from its rows. */
+/** An in-memory table that derives its rounds and days from its rows. */
 export class SampleTable extends FakeTable {
   /** Newest first. */
   override rows: readonly CommittedRow[] = []
-  /** With all of their rounds, newest first. */
+  /** Newest first. Each day includes all of its rounds. */
   storedDays: readonly StoredDay[] = []
 
   /** The rounds of a pair that have a price, newest first. */
@@ -22,7 +22,7 @@ export class SampleTable extends FakeTable {
     return [...Map.groupBy(rows, ({ attestation }) => attestation.statement.round).values()].map(createMedianRound)
   }
 
-  /** What the record of its day says of a price. */
+  /** Returns the proof that links a price to the signed record of its day. */
   buildDayProof({ id, statement }: Attestation): PriceDayProof | undefined {
     const day = this.storedDays.find(({ rounds }) => rounds.some(({ ids }) => ids.includes(id)))
     if (day === undefined) return undefined
@@ -50,7 +50,7 @@ export class SampleTable extends FakeTable {
     return { ...found, price: found.price && (await this.getRounds([found.price]))[0] }
   }
 
-  /** Those without any price are left out. */
+  /** Omits days without a price. */
   override async listDailyPrices(
     query: Parameters<PriceReader['listDailyPrices']>[0],
   ): ReturnType<PriceReader['listDailyPrices']> {
@@ -86,7 +86,7 @@ export class SampleTable extends FakeTable {
   }
 }
 
-/** @param rows - all of a round; none is disputed */
+/** @param rows - all rows of one round, none of which is disputed */
 function createMedianRound(rows: readonly CommittedRow[]): CommittedRound {
   const id = selectMedianStatement(rows.map(({ attestation }) => attestation))?.id
   const price = rows.find(({ attestation }) => attestation.id === id)

@@ -146,7 +146,11 @@ const NETWORK: ApiJson<'Network'> = {
 
 const NO_DATABASE = 'The database does not answer.'
 
-/** A writer without waiting rows. @param problem - why the table cannot be written */
+/**
+ * Creates a writer with no queued rows.
+ *
+ * @param problem - why the table cannot be written
+ */
 export function createIdleWriter(problem?: string): MonitoredNode['writer'] {
   return {
     countWaiting: () => 0,
@@ -156,7 +160,7 @@ export function createIdleWriter(problem?: string): MonitoredNode['writer'] {
   }
 }
 
-/** Those of a node that was started just now. */
+/** The explainer of a node that has just started. */
 const EXPLANATIONS = new StatementExplainer({
   pool: { get: () => undefined, getIds: () => [] },
   node: {
@@ -176,7 +180,7 @@ export class FakeNode implements NodeView {
   readonly #listeners = new Set<(event: NodeEvent) => void>()
   readonly network: string = NETWORK.network
   readonly intervalMs = INTERVAL_MS
-  /** What it tells of the network, unlike the example. */
+  /** Overrides fields of the example network description. */
   described: Partial<ApiJson<'Network'>> = {}
   sentences: readonly string[] = []
   problems: ApiJson<'Health'>['problems'] = []
@@ -302,7 +306,7 @@ export class FakeTable implements PriceReader {
   rows: readonly CommittedRow[] = Array.from({ length: 5 }, (_, age) => createCommittedRow(age))
   disputed: readonly WrittenRow[] = []
   isDown = false
-  /** What it has of signed days, whatever is asked for. */
+  /** The signed days to return, whichever days are requested. */
   signedDays: Omit<Awaited<ReturnType<PriceReader['listSignedRounds']>>, 'next'> = { days: [], signed: [] }
   /** The queries so far, in order. */
   readonly queries: unknown[] = []
@@ -364,7 +368,7 @@ export class FakeTable implements PriceReader {
     return { rounds, next: { round: round(6), pair: 'ETH-USD' } }
   }
 
-  /** The first row of each round has its price. */
+  /** Uses the first row of each round as the round's price. */
   async getRounds(rounds: Parameters<PriceReader['getRounds']>[0]): ReturnType<PriceReader['getRounds']> {
     this.recordQuery(rounds)
     return rounds.flatMap(({ pair, round: number }) => {
@@ -461,7 +465,7 @@ export class FakeTable implements PriceReader {
   }
 }
 
-/** The event of a node that is not ready for these reasons; ready without any. */
+/** Creates the health event of a node that is not ready for these reasons, or is ready if there are none. */
 export function createHealthEvent(...sentences: readonly string[]): NodeEvent {
   return { kind: 'health', data: createHealth(sentences) }
 }
@@ -506,7 +510,7 @@ export interface TestApiOptions {
   readonly components?: Partial<ApiComponents>
 }
 
-/** A server with a mocked node and table, closed after the test. */
+/** Starts a server with a mocked node and table, and closes it after the test. */
 export async function startApi(t: TestContext, options: TestApiOptions = {}): Promise<TestApi> {
   const { limits = {}, host = '127.0.0.1', hosts = [], components = {} } = options
   const [node, table] = [new FakeNode(), new FakeTable()]
@@ -528,7 +532,7 @@ export async function startApi(t: TestContext, options: TestApiOptions = {}): Pr
   return { server, node, table, logger, counters, request: (path, how) => sendRequest(server.url, path, how) }
 }
 
-/** Sends the request target unchanged. */
+/** Sends a request without normalizing its path, unlike `fetch`. */
 export function sendRequest(
   url: string,
   path: string,

@@ -4,30 +4,30 @@ import process from 'node:process'
 import { type Browser, chromium } from 'playwright-core'
 import { TIMEOUT_MS } from '../until.ts'
 
-/** The first one draws nothing on a screen, and takes two thirds of the CPU time. */
+/** The headless shell comes first because it needs only two thirds of the CPU time. */
 const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable']
 const MISSING =
   'there is no Chromium here: apt-get install --no-install-recommends chromium-headless-shell, or name one in CHROMIUM_PATH'
 
-/** For `skip`: why browser tests cannot run here; false if they can, or if they are required. */
+/** The `skip` option for browser tests: the reason why they cannot run, or false if they can run or are required. */
 export const WITHOUT_BROWSER: false | string =
   findExecutable() === undefined && process.env['CI'] !== 'true' ? MISSING : false
 
-/** For how long an unused browser waits for the next test file, milliseconds. */
+/** How long an idle browser stays open for the next test file. */
 const KEPT_MS = 2_000
 
 let browser: Promise<Browser> | undefined
 let users = 0
 let closing: NodeJS.Timeout | undefined
 
-/** The browser of this process, which can only reach this machine. Give it back with {@link closeBrowser}. */
+/** Returns this process's shared browser, which can only reach localhost. Release it with {@link closeBrowser}. */
 export function openBrowser(): Promise<Browser> {
   clearTimeout(closing)
   users += 1
   return (browser ??= startBrowser())
 }
 
-/** Closes the browser, unless other tests use it, too, or do so soon. They have to close their pages. */
+/** Releases the browser, which closes once no test has used it for a while. Tests must close their own pages. */
 export function closeBrowser(): void {
   users -= 1
   if (users > 0) return

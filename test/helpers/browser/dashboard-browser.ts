@@ -18,7 +18,7 @@ export const PHONE = { width: 390, height: 844 }
 
 export interface WatchedPage {
   readonly page: Page
-  /** Console errors, uncaught errors and requests to other hosts. Those that are left at the end fail the test. */
+  /** Console errors, uncaught errors and requests to other hosts. Any that remain at the end fail the test. */
   readonly problems: string[]
 }
 
@@ -29,7 +29,7 @@ interface WatchOptions {
   readonly script?: string
 }
 
-/** Opens a dashboard in a new browser profile, and waits until it is live. Its problems fail the test. */
+/** Opens a dashboard in a new browser profile, and waits until it is live. Errors on the page fail the test. */
 export async function watchDashboard(
   t: TestContext,
   { browser, options }: { readonly browser: Browser; readonly options: WatchOptions },
@@ -66,12 +66,16 @@ function isInterruption(text: string | undefined): boolean {
   return text?.includes('net::ERR_NETWORK_CHANGED') === true
 }
 
-/** A node that has much to do may answer 503. The page then asks again. */
+/** A busy node may respond with 503, and the page then retries. */
 function isBusy(text: string): boolean {
   return text.includes('the server responded with a status of 503')
 }
 
-/** Loads the page until it is live. @returns whether the load was aborted, so that it has to be repeated */
+/**
+ * Loads the page and waits until it is live.
+ *
+ * @returns whether the load was aborted and has to be repeated
+ */
 async function isInterrupted(page: Page, url: string): Promise<boolean> {
   const interruption = Promise.withResolvers<true>()
   const onFailure = (request: Request): void => {
@@ -94,7 +98,7 @@ async function isInterrupted(page: Page, url: string): Promise<boolean> {
   }
 }
 
-/** The API and the dashboard of a mocked network. */
+/** Serves the API and the dashboard of a mocked network. */
 export async function serveDashboard(
   t: TestContext,
   { world, limits = {} }: { readonly world: SampleNetwork } & Pick<TestApiOptions, 'limits'>,
@@ -103,7 +107,7 @@ export async function serveDashboard(
   return startApi(t, { limits, components: { view: world, prices, files: await loadAssets() } })
 }
 
-/** The dashboard of a mocked network, whose connection to its node can fail. */
+/** Opens the dashboard of a mocked network, through a proxy that can simulate connection failures. */
 export async function openDashboard(
   t: TestContext,
   { browser, world, ...options }: OpenOptions,
@@ -120,18 +124,18 @@ interface OpenOptions extends Omit<WatchOptions, 'url'> {
 
 export type OpenedDashboard = WatchedPage & UnreliableProxy
 
-/** A connection to a node that can fail. */
+/** A proxy in front of a node that can simulate connection failures. */
 interface UnreliableProxy {
   readonly url: string
-  /** Stops answering like a node that hangs: connections stay open, and requests wait. */
+  /** Stops responding, like a node that hangs: connections stay open, and requests wait. */
   readonly hang: () => void
-  /** Answers all waiting requests, and continues. */
+  /** Responds to all waiting requests, and resumes normal operation. */
   readonly recover: () => void
   /** Closes the event stream, and refuses the next one. */
   readonly breakStream: () => void
 }
 
-/** @param url - of a node */
+/** @param url - the node's URL */
 async function startUnreliableProxy(t: TestContext, url: string): Promise<UnreliableProxy> {
   let waiting: (() => void)[] | undefined
   let stream: ServerResponse | undefined
@@ -166,7 +170,7 @@ async function startUnreliableProxy(t: TestContext, url: string): Promise<Unreli
 
 const SCREENSHOTS = fileURLToPath(new URL('../../screenshots/', import.meta.url))
 
-/** Takes a screenshot of the whole page for manual review. @returns its path */
+/** Takes a screenshot of the whole page for manual review, and returns its path. */
 export async function takeScreenshot(page: Page, name: string): Promise<string> {
   await mkdir(SCREENSHOTS, { recursive: true })
   const path = join(SCREENSHOTS, `${name}.png`)
@@ -180,7 +184,7 @@ export async function waitUntilAllChecked(page: Page): Promise<void> {
   await page.locator('#rounds tr[data-state=waiting]').first().waitFor({ state: 'detached' })
 }
 
-/** By how many pixels the page is wider than its viewport. */
+/** Returns how many pixels the page is wider than its viewport. */
 export async function measureOverflow(page: Page): Promise<number> {
   return page.evaluate('document.documentElement.scrollWidth - document.documentElement.clientWidth')
 }
@@ -203,14 +207,14 @@ interface Shift {
   readonly sources: readonly string[]
 }
 
-/** Unexpected layout shifts. */
+/** Returns the page's unexpected layout shifts. */
 export async function getLayoutShifts(page: Page): Promise<readonly Shift[]> {
   return page.evaluate(
     'new Promise((resolve) => requestAnimationFrame(() => setTimeout(() => resolve(window.shifts))))',
   )
 }
 
-/** Accessibility violations found by axe, of every impact. */
+/** Returns all accessibility violations that axe finds, whatever their impact. */
 export async function findAccessibilityProblems(page: Page): Promise<readonly string[]> {
   await page.evaluate(axe.source)
   const { violations } = await page.evaluate<{
@@ -221,9 +225,7 @@ export async function findAccessibilityProblems(page: Page): Promise<readonly st
   )
 }
 
-/**
- * Records the elements that the tab key should reach, with one per group of radio buttons, and those that it reached.
- */
+/** Records which elements the Tab key should reach (one per group of radio buttons), and which it has reached. */
 const WATCH_STOPS = `(() => {
   window.stops = () => {
     const all = [...document.querySelectorAll('a, button, select, summary, input:not([type=radio]:not(:checked)), [tabindex="0"]')]

@@ -36,7 +36,7 @@ export interface SampleNetworkOptions {
   readonly nodes?: number
   /** The initial number of rounds in the table. */
   readonly rounds?: number
-  /** Where the prices of all pairs begin. They have as many decimals. */
+  /** The initial price of every pair. Later prices have the same number of decimals. */
   readonly price?: string
   readonly role?: 'signer' | 'bootstrap'
 }
@@ -49,8 +49,8 @@ type Node = ApiJson<'Node'>
 type Pending = ApiJson<'Statement'>
 
 /**
- * A mocked node of a network with real keys, statements and signatures, and its table. Its first member is this node. Prices
- * follow a seeded random walk. Whatever changes is told to the API.
+ * A mocked node and its table, in a network with real keys, statements and signatures. The first member is the local
+ * node. Prices follow a seeded random walk. Every change is emitted as an API event.
  */
 export class SampleNetwork extends FakeNode {
   override readonly network: string
@@ -63,11 +63,11 @@ export class SampleNetwork extends FakeNode {
   /** How this node reaches members that it is not connected to directly, by peer id. */
   readonly connections = new Map<string, Node['connection']>()
   readonly bootstrapPeer = '12D3KooWBootstrapHbTb9fGvWqM7u2mQnGUSjJ6'
-  /** The quorum of now. */
+  /** The current quorum. */
   minimum = 3
-  /** Why rounds without a price have none. */
+  /** The reason that is reported for rounds without a price. */
   failure = 'this node was started later'
-  /** How long all nodes have been running, milliseconds. */
+  /** How long all nodes have been running. */
   uptimeMs = 86_400_000 * 3
   readonly #pairs: readonly string[]
   readonly #role: 'signer' | 'bootstrap'
@@ -104,7 +104,11 @@ export class SampleNetwork extends FakeNode {
     return this.#role === 'bootstrap' ? this.bootstrapPeer : (this.members[0]?.peerId ?? '')
   }
 
-  /** Makes a version of the network that all members sign. @param names - of the members, in their order */
+  /**
+   * Creates a network version that all members sign.
+   *
+   * @param names - the members' names, in the same order as the members
+   */
   signVersion(names: readonly string[]): void {
     const { network, minimum } = this
     const members = this.members.map((member, at) => [member, names[at] ?? ''] as const)
@@ -139,7 +143,7 @@ export class SampleNetwork extends FakeNode {
     }
   }
 
-  /** This node is connected to others, too, but the page needs no more than the bootstrap node. */
+  /** Lists only the bootstrap node, because the page doesn't need the node's other peers. */
   override getPeers(): ApiJson<'Peers'> {
     const peer = {
       peerId: this.bootstrapPeer,
@@ -208,7 +212,7 @@ export class SampleNetwork extends FakeNode {
     return { ...super.explainRound(round, page), failures }
   }
 
-  /** A new statement of a member, with its signature. */
+  /** Adds a statement that is signed only by its proposer. */
   propose(proposer: Member, pair = this.#pairs[0] ?? ''): Pending {
     const proposed = this.#createStatement(proposer, { pair, observedAt: Date.now(), price: this.#nextPrice(pair) })
     const id = digest(proposed)
@@ -230,7 +234,7 @@ export class SampleNetwork extends FakeNode {
     return shown
   }
 
-  /** One more signature; the quiet period begins anew. */
+  /** Adds a signature, which restarts the quiet period. */
   sign({ id }: Pick<Pending, 'id'>, { address: signer }: Member): Pending {
     const before = this.#getPending(id)
     const { pair, round, observedTime: time } = before
@@ -268,7 +272,7 @@ export class SampleNetwork extends FakeNode {
     )
   }
 
-  /** Changes the row of the price of the round of this age after it was signed. By default, it stays that price. */
+  /** Tampers with the price row that is `age` rounds old. By default, it remains the round's price. */
   falsify(age: number, change: Partial<PriceStatement> = {}): void {
     const { id } = this.getRound(this.#pairs[0] ?? '', this.newest - age)
     this.table.rows = this.table.rows.map((row) => {
@@ -280,7 +284,7 @@ export class SampleNetwork extends FakeNode {
     })
   }
 
-  /** Members that have been offline for the last rounds, which therefore have no price. */
+  /** Marks members as offline for the last `rounds` rounds, which therefore have no price. */
   stop(members: readonly Member[], { rounds }: { readonly rounds: number }): void {
     for (const { peerId } of members) this.states.set(peerId, 'gone')
     if (members.length > 0) {
@@ -289,7 +293,7 @@ export class SampleNetwork extends FakeNode {
     this.#removeLast(rounds)
   }
 
-  /** The database does not answer since the last rounds: their prices are signed, and wait. */
+  /** Simulates a database outage during the last `rounds` rounds. Their prices are signed but not written yet. */
   stopDatabase({ rounds }: { readonly rounds: number }): void {
     this.#unstored = this.#removeLast(rounds)
     for (const { attestation } of this.#unstored) {
@@ -303,7 +307,7 @@ export class SampleNetwork extends FakeNode {
     this.setHealth('The table cannot be written.')
   }
 
-  /** The database answers again, and gets all prices that were waiting. */
+  /** Ends the database outage, and writes all prices that were waiting. */
   startDatabase(): void {
     this.table.rows = [...this.#unstored, ...this.table.rows]
     this.pending.clear()
@@ -312,7 +316,11 @@ export class SampleNetwork extends FakeNode {
     this.setHealth()
   }
 
-  /** Signs the record of each day that has ended, and has prices. @param signers - those of all days */
+  /**
+   * Signs the record of each past day that has prices.
+   *
+   * @param signers - the members who sign every day
+   */
   signDays(signers: readonly Member[] = this.members): void {
     const settings = { network: this.network, intervalMs: INTERVAL_MS }
     const ascending = this.table.rows
@@ -334,7 +342,7 @@ export class SampleNetwork extends FakeNode {
     this.days = this.table.storedDays = days
   }
 
-  /** A signer as sentences of a node call it. */
+  /** Formats a signer the way that a node's messages do. */
   #formatSigner(address: TestSigner['address']): string {
     const members = this.chain.at(-1)?.version.members
     return formatSignerLabel(
@@ -407,7 +415,7 @@ function createRow(signed: PriceStatement, signers: readonly TestSigner[]): Comm
   const attestation = {
     id: digest(signed),
     statement: signed,
-    // Most are never read.
+    // Computed lazily, because most signatures are never read.
     get signatures() {
       return (signatures ??= attest(signed, ...signers).signatures)
     },

@@ -2,14 +2,14 @@ import { createHash } from 'node:crypto'
 import type { CompiledContract } from '../../../scripts/compile-contracts.ts'
 import { readRepositoryFile } from '../documents.ts'
 
-/** A contract as programs import it. */
+/** Reads a contract's published artifact. */
 export function readCompiledContract(name: 'GossipPriceFeed' | 'ChainlinkAdapter'): CompiledContract {
   return JSON.parse(readRepositoryFile(`contracts/${name}.json`)) as CompiledContract
 }
 
 /**
- * The hash that the compiler puts into bytecode, of metadata that name the sources, the settings and the compiler: the one that a
- * file with them has in IPFS.
+ * Computes the metadata hash that the compiler appends to bytecode. It is the IPFS hash of the metadata file, which
+ * lists the sources, the settings and the compiler version.
  */
 export function computeMetadataHash(metadata: string): string {
   const bytes = Buffer.from(metadata)

@@ -15,10 +15,10 @@ import { defer } from '../defer.ts'
 import { ROOT } from '../documents.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
-/** Only that of this platform is installed. The command `anvil` would start one more process. */
+/** Only this platform's binary is installed. Running it through the `anvil` command would start an extra process. */
 const [ANVIL = 'anvil'] = globSync(join(ROOT, 'node_modules/@foundry-rs/anvil-*/bin/anvil*'))
 
-/** What a JSON-RPC server returns instead of a result. */
+/** An error response from a JSON-RPC server. */
 export class RpcError extends ChainError {
   readonly details: { readonly code: number; readonly message: string; readonly data?: Hex }
 
@@ -41,7 +41,7 @@ export class DevChain {
   readonly #waiting = new Map<number, (response: RpcResponse) => void>()
   #calls = 0
 
-  /** @param socket - of its IPC endpoint, which takes a tenth of the CPU time of HTTP */
+  /** @param socket - a connection to the IPC endpoint, which needs a tenth of the CPU time of HTTP */
   constructor(url: string, socket: Socket) {
     this.url = url
     this.#socket = socket
@@ -68,7 +68,10 @@ export class DevChain {
     return BigInt((await this.call(method, ...params)) as Hex)
   }
 
-  /** @param owner - @default the first account of the chain @returns the address of the contract */
+  /**
+   * @param owner - defaults to the chain's first account
+   * @returns the address of the contract
+   */
   async deploy(contract: CompiledContract, args: readonly unknown[], owner?: Address): Promise<Address> {
     const [first] = (await this.call('eth_accounts')) as readonly Address[]
     const from = owner ?? first
@@ -82,7 +85,7 @@ export class DevChain {
   }
 }
 
-/** @param time - of the first block, seconds since the Unix epoch; undefined for a chain that makes a block each second */
+/** @param time - the first block's Unix time in seconds, or undefined for a chain that mines a block every second */
 export async function startDevChain(
   t: TestContext,
   { time, chainId = 31_337 }: { readonly time?: number; readonly chainId?: number } = {},

@@ -9,9 +9,9 @@ import type { ChainSetting, Payment } from './virtual-chain.ts'
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
-/** Of a day. */
+/** The number of rounds in a day. */
 const ROUNDS = 144
-/** When the price begins to fall by a tenth, for an hour. */
+/** The round in which the price starts to fall by 10%, over one hour. */
 const FALL = 60
 
 const GWEI = 10n ** 9n
@@ -42,9 +42,9 @@ const CHAINS: Readonly<
 }
 
 /**
- * Declares a test for each chain, with prices of a day in which they fall, and servers that fail, too.
+ * Declares a test for each chain. It replays a day on which the price falls and the RPC servers fail.
  *
- * @param first - the round of the day with which they begin
+ * @param first - the round of that day in which the test starts
  */
 export function testChains({ first, rounds }: { readonly first: number; readonly rounds: number }): void {
   for (const [name, { gwei, setting, server }] of Object.entries(CHAINS)) {
@@ -57,7 +57,7 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
       const sender = await world.addPusher(feed, { heartbeatMs: HOUR_MS, servers: [world.server, other] })
       disturb(world.server, other)
       for (let round = first; round < first + rounds; round++) {
-        // Each is down in one round of twelve, the first one while the price falls.
+        // Each server is down in one round out of twelve. The first one is down while the price falls.
         world.server.behaviour.isDown = round % 12 === 3
         other.behaviour.isDown = round % 12 === 9
         other.behaviour.lag = round % 12 === 0 ? 1 : 0
@@ -85,7 +85,7 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
         return (payments.find((payment) => payment.blockMs > knownMs && isNear(payment))?.blockMs ?? Infinity) - knownMs
       })
       assert.ok(Math.max(...delays) <= MINUTE_MS, `outside the deviation for ${Math.max(...delays)} ms`)
-      // All are of servers that are down, or behind for longer than a minute.
+      // The only expected alarms are about servers that are down, or that lag for more than a minute.
       for (const alarm of sender.alarms) assert.match(alarm, /HTTP 503|cannot be reached|has no block after/)
       assert.deepEqual([sender.pusher.status.problems, sender.pusher.status.warnings], [[], []])
       const [count, slowest] = [payments.length, Math.max(...delays) / 1_000]
@@ -94,7 +94,7 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
   }
 }
 
-/** Fees that are ten times as high while the price falls, gwei. */
+/** Returns the base fee in gwei as a function of time. It is ten times higher while the price falls. */
 function createFeeCurve(gwei: number, first: number): (atMs: number) => number {
   return (atMs) => {
     const round = first + (atMs - OBSERVED_AT) / INTERVAL_MS
@@ -112,7 +112,7 @@ function createFallingPrices(): readonly Price[] {
   })
 }
 
-/** Some requests and answers are lost. */
+/** Makes the servers lose some requests and responses. */
 function disturb(...servers: readonly RpcServer[]): void {
   const random = seededRandom(5)
   for (const { behaviour } of servers) behaviour.lose = () => (['request', 'answer'] as const)[random.below(100)]

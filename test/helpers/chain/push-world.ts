@@ -43,7 +43,7 @@ import {
 import { type ChainSetting, VirtualChain } from './virtual-chain.ts'
 import { type NodeRows, VirtualNode } from './virtual-node.ts'
 
-/** When a price is written after the beginning of its round, milliseconds. */
+/** Returns the delay from the start of a round until its price is written. */
 export function getWriteDelayMs(round: number): number {
   return 31_000 + ((round * 7_919) % 10_000)
 }
@@ -68,7 +68,7 @@ export async function deployFeed(
   return chain.deploy(contract, [...constants, signers, 3], owner?.address)
 }
 
-/** As its owner, who deployed it, does in a wallet. */
+/** Changes a feed's signers, as the owner who deployed it would in a wallet. */
 export async function setSigners(
   { dev }: VirtualChain,
   feed: Address,
@@ -84,44 +84,48 @@ export async function setSigners(
 export interface TestPusher {
   readonly key: TestSigner
   readonly feeds: readonly FeedPusher[]
-  /** The first of them. */
+  /** The pusher of the first feed. */
   readonly pusher: FeedPusher
   readonly account: Account
-  /** Its warnings, each with the time. */
+  /** The logged warnings, each with its time. */
   readonly alarms: readonly string[]
   /** The alarms that were logged as errors. */
   readonly errors: readonly string[]
-  /** Ends it, as `kill -9` does. */
+  /** Stops it abruptly, like `kill -9`. */
   stop(): void
 }
 
-/** A feed with options of its own. */
+/** A feed with its own options. */
 type FeedChoice = Partial<FeedOptions> & Pick<FeedOptions, 'feed'>
 
 interface PusherOptions extends Partial<FeedOptions> {
   readonly key?: TestSigner
-  /** Of its account, wei. @default 1 ether */
+  /**
+   * The account's balance in wei.
+   *
+   * @default 1 ether
+   */
   readonly balance?: bigint
   readonly servers?: readonly RpcServer[]
   readonly chainId?: bigint
 }
 
-/** A chain, a network that signs a price in each round, and programs that push them, on a virtual clock. */
+/** A chain, a network that signs a price in each round, and programs that push those prices, all on a virtual clock. */
 export class PushWorld {
   readonly chain: VirtualChain
   readonly clock: ManualClock
   readonly server: RpcServer
-  /** The price of a round, counted from the first one. */
+  /** Returns the price of a round. Rounds are numbered from the start of the test. */
   getPrice: (round: number) => Price = (round) => (3_000n * ETHER + BigInt(round)) as Price
-  /** Who signs the price of a round, counted from the first one. */
+  /** Returns who signs the price of a round. Rounds are numbered from the start of the test. */
   getSigners: (round: number) => readonly TestSigner[] = () => [alice, bob, carol]
-  /** The signed versions that nodes have. */
+  /** The signed versions that nodes serve. */
   versions: readonly SignedVersion[] = []
-  /** Those of a second node, if it has others; none while it does not respond. */
+  /** The versions that a second node serves, if they differ. Empty while that node doesn't respond. */
   otherVersions: readonly SignedVersion[] | undefined
   /** Whether nodes can be reached. */
   hasNodes = true
-  /** The rounds, counted from the first one, in which the network signs nothing. */
+  /** The rounds in which the network signs nothing, numbered from the start of the test. */
   readonly missedRounds = new Set<number>()
   /** The nodes in which pushers look up the prices of their feeds. */
   readonly nodes = [new VirtualNode(() => this.#listRows())]
@@ -146,7 +150,7 @@ export class PushWorld {
     return new PushWorld(t, { chain, clock, server: new RpcServer({ chain, clock }, behaviour) })
   }
 
-  /** Another server of the chain. */
+  /** Adds another RPC server for the chain. */
   addServer(behaviour: Partial<ServerBehaviour> = {}): RpcServer {
     return new RpcServer(this, behaviour)
   }
@@ -208,12 +212,12 @@ export class PushWorld {
     return new FeedContract(this.chain.dev, feed).readLatestPrice('latest')
   }
 
-  /** Transactions of a program that are in blocks, each of which it has paid for. */
+  /** Counts the pusher's mined transactions, each of which has cost it a fee. */
   countPaidTransactions({ key }: TestPusher): number {
     return this.chain.payments.filter(({ from }) => from === key.address).length
   }
 
-  /** The rule that must hold whatever happens. */
+  /** Checks the invariant that must hold in every scenario. */
   assertNothingPaidTwice(): void {
     const prices = this.chain.payments.map(({ from, to, observedAt }) => `${from} ${to} ${observedAt}`)
     assert.deepEqual(prices, [...new Set(prices)])
@@ -235,7 +239,7 @@ export class PushWorld {
     }
   }
 
-  /** The proposal that the network signs in a round, counted from the first one. */
+  /** Returns the proposal that the network signs in a round. Rounds are numbered from the start of the test. */
   getProposal(round: number): Attestation {
     return getOrInsert(this.#signed, round, () => {
       const proposed = statement({ observedAt: OBSERVED_AT + round * INTERVAL_MS, price: this.getPrice(round) })
@@ -285,7 +289,7 @@ export class PushWorld {
 
 function ignore(): void {}
 
-/** Waits until everything waits for the clock: no request is under way, and no promise is about to settle. */
+/** Waits until only the clock can cause progress: no request is in flight, and no promise is about to settle. */
 async function waitUntilIdle(): Promise<void> {
   for (let idle = 0; idle < 3; idle++) {
     await setImmediate()

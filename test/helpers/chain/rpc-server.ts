@@ -4,27 +4,27 @@ import type { Hex } from '../../../src/protocol/hex.ts'
 import { RpcError } from './dev-chain.ts'
 import { type VirtualChain, createRpcError } from './virtual-chain.ts'
 
-/** In what servers of real chains differ from a development node. Members can be changed at any time. */
+/** The ways in which real RPC servers differ from a development node. Fields can be changed at any time. */
 export interface ServerBehaviour {
   /** Whether it is down for maintenance. */
   isDown: boolean
   /** How many blocks it is behind. */
   lag: number
-  /** Whether it is several servers behind a load balancer, of which every second one has each block a second later. */
+  /** Simulates several servers behind a load balancer, where every other server sees each block one second late. */
   isBalanced: boolean
-  /** Of the plan, as Infura counts them. */
+  /** The rate limit of the provider's plan, in Infura's credits. */
   creditsPerSecond: number
-  /** The HTTP status with which it refuses requests beyond them. */
+  /** The HTTP status for requests that exceed the rate limit. */
   limitStatus: number
-  /** For how long it then refuses all, seconds. */
+  /** For how many seconds it rejects all requests after the rate limit was exceeded. */
   retryAfter: number
-  /** The least tip that it accepts, wei. */
+  /** The lowest tip that it accepts, in wei. */
   leastTip: bigint
-  /** What it suggests as tip, wei; undefined if it lacks the method. */
+  /** The tip that it suggests, in wei, or undefined if it doesn't support that method. */
   suggestedTip: bigint | undefined
   /** The most blocks that `eth_getLogs` accepts, or 0 if the method is disabled. */
   logBlocks: number
-  /** Whether a request is lost, or only its answer. */
+  /** Decides whether to lose a request, or only its response. */
   lose: () => 'request' | 'answer' | undefined
   /** Changes a result. */
   forge: (method: string, result: unknown) => unknown
@@ -43,7 +43,11 @@ const servers = new Map<string, RpcServer>()
 let underWay = 0
 let onIdle: () => void = () => undefined
 
-/** Waits until no server has a request. @returns whether there were any */
+/**
+ * Waits until no server is handling a request.
+ *
+ * @returns whether any request was in flight
+ */
 export async function waitForPendingRequests(): Promise<boolean> {
   if (underWay === 0) return false
   await new Promise<void>((resolve) => {
@@ -52,7 +56,7 @@ export async function waitForPendingRequests(): Promise<boolean> {
   return true
 }
 
-// Connections would take most of the CPU time of these tests.
+// Real connections would use most of the CPU time of these tests.
 const connectedFetch = globalThis.fetch
 globalThis.fetch = async (url, options) => {
   const server = typeof url === 'string' ? servers.get(url) : undefined
@@ -65,13 +69,16 @@ globalThis.fetch = async (url, options) => {
   }
 }
 
-/** A server in front of a {@link VirtualChain}, with the limits, faults and messages of real ones. `fetch` finds it by its URL. */
+/**
+ * An RPC server for a {@link VirtualChain}, with the limits, failures and error messages of real servers. `fetch` calls
+ * it directly, based on its URL.
+ */
 export class RpcServer {
   readonly url = `http://rpc-${servers.size}.invalid/`
   readonly behaviour: ServerBehaviour
-  /** Requests by method. */
+  /** The number of requests, by method. */
   readonly requests = new Map<string, number>()
-  /** Requests beyond the credits of a second. */
+  /** The number of requests that exceeded the rate limit. */
   refusals = 0
   readonly #chain: VirtualChain
   readonly #clock: Clock

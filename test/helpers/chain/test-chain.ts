@@ -9,7 +9,7 @@ import type { TestSigner } from '../protocol/statements.ts'
 
 const common = new Common({ chain: Mainnet, hardfork: Hardfork.Osaka })
 
-/** An Ethereum chain in this process, with the rules of the main network and free gas. */
+/** An in-process Ethereum chain with mainnet rules and free gas. */
 export class TestChain {
   /** Seconds since the Unix epoch. */
   time: number
@@ -37,8 +37,8 @@ export class TestChain {
   /**
    * Runs a transaction.
    *
-   * @returns the gas of the whole transaction
-   * @throws with the name of the error and its arguments if the contract reverts
+   * @returns the gas used by the whole transaction
+   * @throws with the error's name and arguments if the contract reverts
    */
   async send(contract: CompiledContract, call: Call): Promise<bigint> {
     return (await this.#run(contract, call)).totalGasSpent

@@ -13,14 +13,14 @@ import type { Price } from '../../../src/protocol/price.ts'
 import { defer } from '../defer.ts'
 import { type DevChain, RpcError, startDevChain } from './dev-chain.ts'
 
-/** As on Ethereum, so that the factory creates the pool at the address that it has there. */
+/** The same deployer as on Ethereum, so that the factory creates the pool at its mainnet address. */
 const DEPLOYER = '0x6c9fc64a53c1b71fb3f9af64d1ae3a4931a5f4e9' as Address
 const USDC = '0xa0b86991c6218b36c1d19d4a2e9eb0ce3606eb48'
 const WETH = '0xc02aaa39b223fe8d0a0e5c4f27ead9083c756cc2'
 const TRADER = '0x00000000000000000000000000000000000000aa'
 /**
- * The code of both tokens and of the trader: it answers every call with `~(gasleft() << 128)`. So transfers succeed, and each
- * balance is far greater than the one before, as if the pool had been paid.
+ * The code of both tokens and of the trader: it returns `~(gasleft() << 128)` for every call. So transfers succeed, and
+ * each balance is far greater than the one before, as if the pool had been paid.
  */
 const ALWAYS_PAID = '0x5a60801b195f5260205ff3'
 const ABI: CompiledContract['abi'] = parseAbi([
@@ -31,13 +31,13 @@ const ABI: CompiledContract['abi'] = parseAbi([
   'function swap(address, bool, int256, uint160, bytes)',
 ])
 
-/** Where 1 ETH costs about 3,000 USDC. */
+/** The tick at which 1 ETH costs about 3,000 USDC. */
 export const USUAL_TICK = 196_256
 
-/** Each takes a tenth of a second. */
+/** Cached, because each price takes 0.1 s to compute. */
 const exactPrices = new Map<number, Price>()
 
-/** floor(10^30 / 1.0001^tick) by exact fractions. */
+/** Computes floor(10^30 / 1.0001^tick) with exact fractions. */
 export function computeExactPrice(tick: number): Price {
   const known = exactPrices.get(tick)
   if (known !== undefined) return known
@@ -47,17 +47,20 @@ export function computeExactPrice(tick: number): Price {
   return price
 }
 
-/** A local chain with the id of Ethereum, and Uniswap's own contracts. Times are whole seconds in milliseconds. */
+/**
+ * A local chain with Ethereum's chain id and the real Uniswap contracts. Times are in milliseconds, but must be whole
+ * seconds.
+ */
 export class UniswapChain {
   readonly dev: DevChain
-  /** Each tick counts from its time on. */
+  /** Each tick applies from its `timeMs` until the next one. */
   #ticks: { readonly timeMs: number; readonly tick: number }[] = []
 
   private constructor(dev: DevChain) {
     this.dev = dev
   }
 
-  /** @param options - `timeMs`: when the pool begins; `observations`: how many it keeps */
+  /** @param options - `timeMs` is when the pool is created, and `observations` is how many observations it stores */
   static async start(
     t: TestContext,
     { timeMs, tick = USUAL_TICK, observations = 100 }: { timeMs: number; tick?: number; observations?: number },
@@ -81,7 +84,7 @@ export class UniswapChain {
     return chain
   }
 
-  /** Makes a block with a swap that ends at another tick. */
+  /** Mines a block with a swap that moves the pool to `tick`. */
   async swap(timeMs: number, tick: number): Promise<void> {
     const isDown = tick < (this.#ticks.at(-1)?.tick ?? 0)
     await this.#transact(timeMs, [[UNISWAP.pool, 'swap', [TRADER, isDown, 2n ** 100n, getSqrtPriceAt(tick), '0x']]])
@@ -101,7 +104,7 @@ export class UniswapChain {
     }
   }
 
-  /** The price of a round by its definition, from the swaps that were made, and not from what the pool says. */
+  /** Computes a round's expected price from the swaps that were made, without querying the pool. */
   getPriceAt(startMs: number): Price {
     const seconds = Array.from({ length: 300 }, (_, index) => startMs - 1_000 * (index + 1))
     const ticks = seconds.map((ms) => this.#ticks.findLast(({ timeMs }) => timeMs <= ms)?.tick ?? Number.NaN)
@@ -122,7 +125,7 @@ export class UniswapChain {
   }
 }
 
-/** The square root of a price in the middle of a tick, with 96 binary places. */
+/** Returns the square root of the price in the middle of a tick, as a Q64.96 fixed-point number. */
 function getSqrtPriceAt(tick: number): bigint {
   return BigInt(Math.round(1.0001 ** ((tick + 0.5) / 2) * 2 ** 96))
 }
@@ -132,18 +135,18 @@ interface BlockJson {
   readonly timestamp: string
 }
 
-/** In the path of each {@link Provider}. */
+/** The API key in the URL path of every {@link Provider}. */
 export const KEY = 'k3y-of-the-provider'
 
-/** A server in front of a chain, with a key in its path. Members can be changed at any time. */
+/** An RPC provider for a chain, with an API key in its path. Fields can be changed at any time. */
 export class Provider {
   url = ''
-  /** The methods that it was asked for. */
+  /** The methods that have been called. */
   readonly requests: string[] = []
   chainId = 1
   /** How many blocks it is behind. */
   lag = 0
-  /** Of how many blocks it has the state. */
+  /** The number of recent blocks whose state it has. */
   states = Infinity
   /**
    * How it responds to a call for a block whose state it doesn't have. `empty` and `later-state` are bugs of Erigon
@@ -157,7 +160,7 @@ export class Provider {
   lie = 0
   /** How many requests its plan allows. */
   quota = Infinity
-  /** Runs before it answers. */
+  /** Runs before each response. */
   before: (method: string) => Promise<void> | undefined = () => undefined
   readonly #dev: DevChain
 

@@ -10,26 +10,26 @@ const GWEI = 1e9
 
 export interface ChainSetting {
   readonly chainId?: number
-  /** Between blocks, milliseconds. */
+  /** The time between blocks. */
   readonly blockMs?: number
-  /** Whether it makes a block only for a transaction, at once. */
+  /** Whether it mines a block immediately for each transaction, and at no other time. */
   readonly isOnDemand?: boolean
-  /** Of a block at this time, gwei. */
+  /** Returns the base fee of a block at this time, in gwei. */
   readonly baseFee?: (atMs: number) => number
-  /** What a rollup takes for its main chain, wei for a transaction. */
+  /** A rollup's L1 data fee per transaction, in wei. */
   readonly rollupFee?: bigint
 }
 
-/** A transaction in a block, whatever its effect. */
+/** A mined transaction, whether or not it succeeded. */
 export interface Payment {
   readonly hash: Hex
   readonly from: Address
   readonly to: Address
-  /** Of the price: milliseconds since the Unix epoch. */
+  /** When the price was observed, in milliseconds since the Unix epoch. */
   readonly observedAt: number
   readonly nonce: bigint
   readonly blockMs: number
-  /** What the feed had after the block. */
+  /** The price that the feed stored after the block. */
   readonly stored: FeedPrice | undefined
 }
 
@@ -39,14 +39,14 @@ interface Pooled {
   readonly limit: bigint
 }
 
-/** An anvil whose blocks follow a virtual clock, and the pool of its transactions. */
+/** An Anvil chain whose blocks follow a virtual clock, with its own transaction pool. */
 export class VirtualChain {
   readonly dev: DevChain
   readonly setting: Required<ChainSetting>
   readonly payments: Payment[] = []
-  /** Whether it makes blocks. */
+  /** Whether it mines blocks. */
   isRunning = true
-  /** How much the wall clock of this machine is slow, milliseconds. */
+  /** How far the chain's time is ahead of the local wall clock. */
   aheadMs = 0
   readonly #clock: ManualClock
   #blockMs: number
@@ -65,26 +65,26 @@ export class VirtualChain {
 
   static async start(t: TestContext, clock: ManualClock, setting: ChainSetting = {}): Promise<VirtualChain> {
     const all = { chainId: 31_337, blockMs: 12_000, isOnDemand: false, baseFee: () => 1, rollupFee: 0n, ...setting }
-    // Deployments make blocks, a second each.
+    // Each deployment mines a block, which advances the chain's time by one second.
     const dev = await startDevChain(t, { time: clock.now().wallMs / 1_000 - 100, chainId: all.chainId })
     return new VirtualChain(dev, clock, all)
   }
 
-  /** The number of the newest block, after the clock has advanced. */
+  /** Mines the blocks that are due by the virtual clock, and returns the number of the newest block. */
   getNewestBlock(): Promise<number> {
     this.#making = this.#making.then(() => this.#makeBlocks())
     return this.#making
   }
 
   async #makeBlocks(): Promise<number> {
-    // Contracts were deployed in earlier ones.
+    // The earlier blocks contain the contract deployments.
     this.#number ||= Number(await this.dev.callForNumber('eth_blockNumber'))
     const { blockMs, isOnDemand } = this.setting
     const dueMs = Math.floor((this.#nowMs - this.#blockMs) / blockMs) * blockMs
     if (!this.isRunning) this.#hasHalted = true
     else if (!isOnDemand && dueMs > 0) {
       const [firstMs, lastMs] = [this.#blockMs + blockMs, this.#blockMs + dueMs]
-      // The others would be empty. After a halt, there are no blocks of earlier times.
+      // The other blocks would be empty. After a halt, no blocks are mined for the time that was missed.
       if (this.#pool.size > 0 && firstMs < lastMs - blockMs && !this.#hasHalted) await this.#mine(firstMs)
       this.#hasHalted = false
       if (firstMs < lastMs) await this.#mine(lastMs - blockMs)
@@ -93,12 +93,16 @@ export class VirtualChain {
     return this.#number
   }
 
-  /** How old the newest block is, milliseconds. */
+  /** The age of the newest block. */
   get ageMs(): number {
     return this.#nowMs - this.#blockMs
   }
 
-  /** Accepts a transaction as geth does. @throws {RpcError} */
+  /**
+   * Accepts a transaction as geth does.
+   *
+   * @throws {RpcError}
+   */
   async send(raw: Hex): Promise<unknown> {
     await this.getNewestBlock()
     const {
@@ -123,13 +127,13 @@ export class VirtualChain {
     return result
   }
 
-  /** Loses all transactions that are in no block. */
+  /** Drops all transactions that haven't been mined. */
   async emptyPool(): Promise<void> {
     await this.dev.call('anvil_dropAllTransactions')
     this.#pool.clear()
   }
 
-  /** Removes the newest blocks, with their transactions, as a reorganisation does. */
+  /** Removes the newest blocks and their transactions, like a reorg. */
   async removeBlocks(count: number): Promise<void> {
     await this.getNewestBlock()
     await this.dev.call('anvil_rollback', count)

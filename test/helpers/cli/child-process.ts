@@ -16,7 +16,9 @@ export interface Command {
   readonly pid: number
   /** All lines printed so far. */
   readonly lines: readonly string[]
-  /** The first `count` matching lines, printed before or after this call. Rejects if the process ends without them. */
+  /**
+   * Waits for the first `count` matching lines, including lines printed earlier. Rejects if the process exits first.
+   */
   printed(pattern: RegExp, count?: number): Promise<readonly RegExpExecArray[]>
   send(signal: NodeJS.Signals): void
   /** Resolves when the process has ended: its exit code, or the signal that ended it. */
@@ -37,13 +39,13 @@ export interface Descendant {
 export interface CommandOptions {
   /** The working directory. */
   readonly directory: string
-  /** GP_* and other variables; those of the test run are not inherited. */
+  /** Environment variables, such as GP_*. The test run's own variables are not inherited. */
   readonly env?: Readonly<Record<string, string>>
-  /** A command that executes the one given as its arguments, such as one that enters a network namespace. */
+  /** A wrapper command that runs its arguments, for example to enter a network namespace. */
   readonly through?: readonly string[]
-  /** Arguments of the interpreter. */
+  /** Options for Node.js itself. */
   readonly nodeArguments?: readonly string[]
-  /** The `dist/main.js` of another version. @default this version's */
+  /** The `dist/main.js` of another version. Defaults to this version's. */
   readonly main?: string
   /** Receives every line that it prints. */
   readonly onLine?: (line: string) => void

@@ -3,7 +3,7 @@ import { type FileReader, NO_SUCH_FILE } from '../../../src/config/parse.ts'
 import { ConfigError } from '../../../src/config/problem.ts'
 import type { Environment } from '../../../src/config/variables.ts'
 
-/** The configuration, or its problems. */
+/** Returns the configuration, or the problems that make it invalid. */
 export function loadConfig(
   env: Environment,
   files?: FileReader,
@@ -16,7 +16,7 @@ export function loadConfig(
   }
 }
 
-/** Files in memory, by path. */
+/** Creates a reader for in-memory files, given by path. */
 export function createFileReader(texts: Readonly<Record<string, string | undefined>> = {}): FileReader {
   return {
     read(path) {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { createProgram } from '../../../src/cli/program.ts'
 
-/** The output of the parser for arguments that run no command: help, or an error. */
+/** Returns the parser's output for arguments that run no command: help or an error. */
 export async function parseCli(args: string): Promise<string> {
   let text = ''
   const write = (part: string): void => void (text += part)

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { readdir, readFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
 
-/** Command lines of all processes that contain `text`: from /proc on Linux, from `ps` elsewhere. */
+/** Returns the command lines of all processes that contain `text`. It reads /proc on Linux, and runs `ps` elsewhere. */
 export async function findProcesses(text: string): Promise<string[]> {
   const all = await listCommandLines().catch(async () => {
     const { stdout } = await promisify(execFile)('ps', ['-axo', 'args='])

@@ -17,15 +17,15 @@ export interface CliResult {
 export interface CliOptions {
   /** The working directory. */
   readonly directory: string
-  /** GP_* and other variables; those of the test run are not inherited. */
+  /** Environment variables, such as GP_*. The test run's own variables are not inherited. */
   readonly env?: Readonly<Record<string, string>>
   readonly stdin?: string
 }
 
 export interface ProcessOptions extends CliOptions {
-  /** Arguments of the interpreter. */
+  /** Options for Node.js itself. */
   readonly nodeArguments?: readonly string[]
-  /** The `dist/main.js` of another version. @default this version's */
+  /** The `dist/main.js` of another version. Defaults to this version's. */
   readonly main?: string
 }
 
@@ -56,8 +56,8 @@ export async function runProcess(args: readonly string[], options: ProcessOption
 let lastRun: Promise<unknown> = Promise.resolve()
 
 /**
- * Runs `gossip-price` with `args` in this process, one command at a time: to load its code takes most commands far longer than
- * their work. {@link runProcess} is for those that start a node, or pass on their streams.
+ * Runs `gossip-price` with `args` in this process, one command at a time, because most commands spend far longer
+ * loading their code than working. Use {@link runProcess} for commands that start a node or pass their streams on.
  */
 export function runCli(args: readonly string[], options: CliOptions): Promise<CliResult> {
   const result = lastRun.then(() => runHere(args, options))
@@ -65,7 +65,7 @@ export function runCli(args: readonly string[], options: CliOptions): Promise<Cl
   return result
 }
 
-/** Lends the streams, environment, working directory and exit code of this process to a command. */
+/** Runs a command with this process's streams, environment, working directory and exit code temporarily replaced. */
 async function runHere(args: readonly string[], { stdin = '', ...options }: CliOptions): Promise<CliResult> {
   const output = { stdout: '', stderr: '' }
   let exit: { readonly code: number } | undefined

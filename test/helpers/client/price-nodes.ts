@@ -40,7 +40,7 @@ interface ProposalOptions {
   readonly network?: string
 }
 
-/** A node with these rows, newest first. */
+/** Starts a node with these rows, newest first. */
 export async function startNodeWithRows(t: TestContext, ...rows: readonly CommittedRow[]): Promise<TestApi> {
   const api = await startApi(t)
   api.table.rows = rows
@@ -49,12 +49,12 @@ export async function startNodeWithRows(t: TestContext, ...rows: readonly Commit
 
 export interface FaultyNode {
   readonly url: string
-  /** Closes all connections, and opens no new ones until `resume`. */
+  /** Closes all connections, and accepts no new ones until `resume` is called. */
   readonly interrupt: () => void
   readonly resume: () => void
 }
 
-/** A node below a path whose responses are changed, and whose connections can be interrupted. */
+/** Serves a node under a path prefix, through a proxy that can edit responses and interrupt connections. */
 export async function startFaultyNode(
   t: TestContext,
   node: TestApi,
@@ -91,7 +91,7 @@ export async function startFaultyNode(
   }
 }
 
-/** A price as nodes list it. */
+/** A price as it appears in a node's list responses. */
 export interface ServedPrice {
   readonly round: number
   readonly proof: { readonly id: string }
@@ -104,7 +104,7 @@ interface ServedPrices {
   readonly isFirstRelease: boolean
 }
 
-/** A node that returns these prices to every request. */
+/** Starts a node that returns these prices for every request. */
 export function serve(t: TestContext, { prices, provisional, isFirstRelease }: ServedPrices): Promise<string> {
   const listed = isFirstRelease ? prices.map(({ round, proof: { id } }) => ({ id, round })) : prices
   return listen(

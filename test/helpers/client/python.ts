@@ -6,9 +6,9 @@ import { ROOT } from '../documents.ts'
 export const PYTHON = process.env['PYTHON'] ?? 'python3'
 const PACKAGE = join(ROOT, 'clients/python')
 
-/** Why Python cannot run code that needs these modules; false if it can. For the option `skip` of a test. */
+/** The `skip` option for a Python test: why Python cannot run code that needs these modules, or false if it can. */
 export function getPythonSkipReason(...modules: readonly string[]): string | false {
-  // To import them takes seconds.
+  // Only looks the modules up, because importing them takes seconds.
   const program =
     'import importlib.util as u, sys; assert sys.version_info >= (3, 9) and all(map(u.find_spec, sys.argv[1:]))'
   const { status } = spawnSync(PYTHON, ['-c', program, ...modules])
@@ -17,7 +17,11 @@ export function getPythonSkipReason(...modules: readonly string[]): string | fal
   return `needs Python 3.9 or newer with ${packages}: install them with pip; PYTHON names another interpreter`
 }
 
-/** Runs Python with the package `gossip_price`. @throws when it fails, with its output */
+/**
+ * Runs Python with the package `gossip_price`.
+ *
+ * @throws with Python's output if it fails
+ */
 export async function runPython(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<string> {
   const options = { cwd: PACKAGE, env: { ...process.env, PYTHONPATH: PACKAGE, PYTHONDONTWRITEBYTECODE: '1', ...env } }
   const { stdout, stderr } = await promisify(execFile)(PYTHON, args, options)

@@ -7,9 +7,9 @@ import { toPriceTypedData } from '../../../src/protocol/typed-data.ts'
 import { type ProvingDay, proveDay, createProvingDay } from '../../../src/db/read/day-proofs.ts'
 
 /**
- * What `/v1/rounds/signed` returns of some days for ETH-USD.
+ * Returns the response of `/v1/rounds/signed` for ETH-USD on some days.
  *
- * @param all - the signed days of the network, in ascending order
+ * @param all - the network's signed days, in ascending order
  */
 export function listSignedDays(
   days: readonly StoredDay[],

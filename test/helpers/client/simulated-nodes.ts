@@ -9,23 +9,23 @@ import { INTERVAL_MS } from '../protocol/statements.ts'
 
 /** How a node behaves behind `fetch`. */
 export interface SimulatedNode {
-  /** Newest first. @default it is an archive, which has `files` only */
+  /** Newest first. Without rows, the node is an archive that only serves `files`. */
   readonly rows?: readonly Attestation[] | undefined
-  /** Of each response, milliseconds. */
+  /** The delay of each response. */
   readonly delayMs?: number
-  /** Whether a request fails, by its number from 0. */
+  /** Decides whether a request fails. Requests are numbered from 0. */
   readonly fails?: (request: number) => boolean
-  /** Whether it refuses a request because there were too many, by its number from 0. */
+  /** Decides whether a request is rate-limited. Requests are numbered from 0. */
   readonly refuses?: (request: number) => boolean
   /** @default as many as are requested */
   readonly largestPage?: number
-  /** Signed days in ascending order. @default the node is older than signed days */
+  /** Signed days in ascending order. Without them, the node acts like a release that doesn't sign days. */
   readonly days?: readonly StoredDay[]
-  /** Changes what the node returns of them. */
+  /** Edits the node's response to a request for signed days. */
   readonly editDays?: (listed: ListedDays) => unknown
-  /** Whether a request for signed days fails, by its number from 0, and by how many days it may return. */
+  /** Decides whether a request for signed days fails, given its number (from 0) and its limit on days. */
   readonly daysFail?: (request: number, limit: number) => boolean
-  /** Signed days as files, by path. @default the node is of an earlier version */
+  /** Signed days as files, by path. Without them, the node acts like a release that doesn't serve these files. */
   readonly files?: ReadonlyMap<string, string>
   /** The signed versions of the network, as JSON. */
   readonly versions?: readonly unknown[]
@@ -34,10 +34,10 @@ export interface SimulatedNode {
 }
 
 /**
- * Replaces `fetch`, the time and timers.
+ * Replaces `fetch`, the clock and timers.
  *
  * @param nodes - by host name
- * @returns a function that lets time pass until a promise is settled
+ * @returns a function that advances the clock until a promise settles
  */
 export function simulateNodes(
   t: TestContext,

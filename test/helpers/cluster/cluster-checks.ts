@@ -13,9 +13,9 @@ import { until } from '../until.ts'
 const TIMEOUT_MS = 240_000
 
 /**
- * The invariants of a cluster after faults, with all nodes running again: every statement that any node saw at quorum
- * is in every table once, every row is valid, no signer signed two statements of a slot, every process exits with code
- * 0, and only the errors that the fault causes are logged.
+ * Checks a cluster's invariants after injected faults, once all nodes are running again. Every statement that reached
+ * quorum on any node is in every table exactly once, every row is valid, no signer signed two statements for one slot,
+ * every process exits with code 0, and the only logged errors are those that the fault causes.
  */
 export async function checkCluster(
   cluster: ProcessCluster,
@@ -76,7 +76,7 @@ async function checkRows(rows: readonly TableRow[]): Promise<void> {
   assert.equal(new Set(rows.map(({ id }) => id)).size, rows.length, 'every row occurs once')
 }
 
-/** Checks over all tables that each slot has one statement, and that no signer signed two. */
+/** Checks across all tables that each slot has one statement, and that no signer signed two. */
 function checkSlots(rows: readonly TableRow[]): void {
   const slots = Map.groupBy(rows, ({ pair, round, proposer }) => `${pair} ${round} ${proposer}`)
   for (const [slot, slotRows] of slots) {

@@ -20,8 +20,8 @@ const MOST_DOWN = 2
 const LONGEST_PAUSE_LINES = 60
 
 /**
- * Kills one or two nodes at a time with `kill -9` at random moments, and restarts them immediately or later. The
- * moments are counted in log lines, so that more of them fall into busy phases.
+ * Kills one or two nodes at a time with `kill -9`, at random times, and restarts them immediately or later. Time is
+ * measured in log lines, so that more kills happen during busy phases.
  */
 export async function killAtRandom(
   { cluster, random, t }: { readonly cluster: ProcessCluster; readonly random: SeededRandom; readonly t: TestContext },
@@ -56,7 +56,7 @@ function drawNodes(
   return Array.from({ length: count }, () => left.splice(random.below(left.length), 1)).flat()
 }
 
-/** The ways to end Postgres: a regular stop, an immediate one without a checkpoint, and SIGKILL. */
+/** The ways to stop Postgres: a regular shutdown, an immediate shutdown without a checkpoint, and SIGKILL. */
 export const POSTGRES_ENDS = ['fast', 'immediate', 'kill'] as const
 type PostgresEnd = (typeof POSTGRES_ENDS)[number]
 
@@ -65,7 +65,7 @@ interface OnOnePostgres {
   readonly postgres: OwnPostgres
 }
 
-/** Ends the Postgres of the cluster under load, and restarts it when statements of this many rounds are pending. */
+/** Stops the cluster's Postgres under load, and restarts it once this many rounds have pending statements. */
 export async function stopPostgres(
   { cluster, postgres }: OnOnePostgres,
   { rounds, how }: FaultOptions & { readonly how: PostgresEnd },
@@ -78,8 +78,8 @@ export async function stopPostgres(
 }
 
 /**
- * As above, but all nodes are killed during the outage, and restarted after the collect windows have ended: the pending
- * rows are then only in their outboxes.
+ * Like {@link stopPostgres}, but also kills all nodes during the outage, and restarts them after the collect windows
+ * have ended. The pending rows then exist only on the nodes' disks.
  */
 export async function stopAll(
   { cluster, postgres }: OnOnePostgres,
@@ -187,7 +187,7 @@ export async function addNode(
   }
 }
 
-/** Resolves when new statements of the node are committed, and it co-signs those of others. */
+/** Resolves once the node's new statements are committed and it co-signs other nodes' statements. */
 export async function waitUntilActive({
   cluster,
   node,

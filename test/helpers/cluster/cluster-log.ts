@@ -8,24 +8,24 @@ export interface NodeRecord extends LogRecord {
   readonly node: string
 }
 
-/** The position of a statement in its network and pair. */
+/** The round and proposer of a statement. */
 interface Slot {
   readonly round: number
   readonly proposer: string
 }
 
-/** The log lines of all nodes of a cluster, across restarts, and methods that wait for further ones. */
+/** The log lines of all nodes of a cluster, across restarts, with methods that wait for more lines. */
 export class ClusterLog {
   readonly records: NodeRecord[] = []
   /** Lines that are not log records, such as the output of a crash. */
   readonly strays: string[] = []
   /** Statements that any node saw at quorum. */
   readonly atQuorum = new Set<string>()
-  /** Those of them whose signature sets any node has closed: they are on a disk, and are written to Postgres next. */
+  /** Statements whose signature set any node has closed. They are on disk, and will be written to Postgres next. */
   readonly closed = new Set<string>()
   /** Statements that any node wrote to the table or found there. */
   readonly committed = new Set<string>()
-  /** The statements of each address by round, and those that each node co-signed. */
+  /** The round and proposer of each statement, by id. */
   readonly #slots = new Map<string, Slot>()
   readonly #coSigned: { readonly node: string; readonly id: string }[] = []
   readonly #watchers = new Set<() => void>()
@@ -47,13 +47,14 @@ export class ClusterLog {
     return this.#countRounds(this.committed)
   }
 
-  /** Records of `node` whose message matches, starting at index `from` of all records. */
+  /** Returns the records of `node` whose message matches. The search starts at index `from` of all nodes' records. */
   findRecords(node: string, pattern: RegExp, from = 0): NodeRecord[] {
     return this.records.slice(from).filter((record) => record.node === node && pattern.test(record.msg))
   }
 
   /**
-   * Resolves when `condition` holds; it is evaluated after every line. Rejects with the last lines after some minutes.
+   * Resolves when `condition` holds, which is checked after every line. Rejects with the last lines after a few
+   * minutes.
    */
   async until(condition: () => boolean, what: string): Promise<void> {
     if (condition()) return
@@ -74,13 +75,13 @@ export class ClusterLog {
     }
   }
 
-  /** Resolves when rows of this many further rounds are committed. */
+  /** Resolves when this many more rounds have committed rows. */
   async waitForRounds(count: number): Promise<void> {
     const known = this.countCommittedRounds()
     await this.until(() => this.countCommittedRounds() >= known + count, `${count} more rounds have rows`)
   }
 
-  /** Resolves when the signature sets of this many further rounds are closed, and those of all statements at quorum. */
+  /** Resolves when this many more rounds have closed signature sets, and every statement at quorum is closed. */
   async waitForClosedRounds(count: number): Promise<void> {
     const known = this.#countRounds(this.closed)
     const areAllClosed = (): boolean => [...this.atQuorum].every((id) => this.closed.has(id))
@@ -90,13 +91,13 @@ export class ClusterLog {
     )
   }
 
-  /** Resolves when this many further lines have been written. */
+  /** Resolves when this many more lines have been logged. */
   async waitForLines(count: number): Promise<void> {
     const known = this.records.length
     await this.until(() => this.records.length >= known + count, `${count} more lines are written`)
   }
 
-  /** Signers that signed two statements of one slot according to the logs, one sentence each. */
+  /** Returns a message for each signer that, according to the logs, signed two statements for one slot. */
   findDoubleSigners(): string[] {
     const signed = new Map<string, Set<string>>()
     const note = (signer: string, { round, proposer }: Slot, id: string): void => {

@@ -15,14 +15,14 @@ interface NodeOptions {
   readonly name: string
   readonly program: Program
   readonly priceUrl: string
-  /** @default the node runs its embedded Postgres */
+  /** Without it, the node runs its embedded Postgres. */
   readonly databaseUrl?: string | undefined
 }
 
 /** A member's machine in a network of several versions: a data directory, and the program that is installed there. */
 export class MemberMachine {
   readonly name: string
-  /** Assign another one while the node is stopped to upgrade it. */
+  /** To upgrade the node, assign another program while it is stopped. */
   program: Program
   readonly #t: TestContext
   readonly #directory: string

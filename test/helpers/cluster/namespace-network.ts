@@ -3,13 +3,13 @@ import process from 'node:process'
 import { type Namespace, holdNamespace } from './namespace.ts'
 import type { NodeHost } from './process-cluster.ts'
 
-/** Addresses of the networks: the public one, and the private ones behind routers. */
+/** The address plan for the public network and for the private networks behind routers. */
 interface Plan {
   readonly family: 4 | 6
   /** Prefix length of the networks. */
   readonly prefix: number
   readonly publicHost: (last: number) => string
-  /** The first host address is that of the router. */
+  /** The first host address belongs to the router. */
   readonly privateHost: (home: number, last: number) => string
   /** A network behind a router, and the public address of the router. */
   readonly routed?: (home: number) => string
@@ -34,22 +34,26 @@ const IPV6: Plan = {
 /** Host addresses in the public network. Other hosts come first. */
 const ROUTERS = 50
 const SERVICES = 100
-/** The first host address of a private network is that of its router. */
+/** The first host address of a private network belongs to its router. */
 const ROUTER = 1
 const PORT = 8_000
 
 /** A host of {@link openNetwork}, for a node of a cluster. */
 export interface Host extends NodeHost {
   readonly through: readonly string[]
-  /** Drops all packets between it and other hosts, without closing connections. @param from - `peers`: not the services */
+  /**
+   * Drops all packets between this host and others, without closing connections.
+   *
+   * @param from - with `peers`, the test's services stay reachable
+   */
   disconnect(from: 'everything' | 'peers'): Promise<void>
   reconnect(): Promise<void>
 }
 
 export interface TestNetwork {
-  /** Hosts that all others reach. */
+  /** Public hosts, which every other host can reach. */
   readonly hosts: readonly Host[]
-  /** Hosts by router: they reach each other and the public network, which does not reach them. */
+  /** Private hosts, grouped by router. They can reach each other and the public network, but not be reached from it. */
   readonly homes: readonly (readonly Host[])[]
 }
 
@@ -57,14 +61,15 @@ interface NetworkOptions {
   readonly family?: 4 | 6
   /** The number of public hosts. */
   readonly hosts: number
-  /** The number of hosts of each private network. @default none */
+  /** The number of hosts in each private network. By default, there are no private networks. */
   readonly homes?: readonly number[]
   /** Ports of the test's loopback address that all hosts need. */
   readonly services: readonly number[]
 }
 
 /**
- * A public network, and private ones behind routers that drop incoming connections, in separate network namespaces.
+ * Creates a public network, and private networks behind routers that drop incoming connections, in separate network
+ * namespaces.
  *
  * @throws if this machine does not support it
  */
@@ -122,7 +127,7 @@ export async function openNetwork(
   return { hosts, homes: inside }
 }
 
-/** @param allowed - hosts that are still reached */
+/** @param allowed - hosts that stay reachable */
 function dropAll(allowed: readonly string[]): string {
   const formatExceptions = (side: string): string =>
     allowed.map((host) => `${host.includes(':') ? 'ip6' : 'ip'} ${side} ${host} accept;`).join(' ')
@@ -175,7 +180,7 @@ function withoutDelay(address: string): string[] {
   return address.includes(':') ? ['nodad'] : []
 }
 
-/** For `skip`: why such networks cannot be created here; false if they can, or if they are required. */
+/** The `skip` option for these tests: why namespaces cannot be created, or false if they can or are required. */
 export async function withoutNamespaces(t: TestContext): Promise<false | string> {
   if (process.env['CI'] === 'true') return false
   try {

@@ -16,16 +16,16 @@ const [host, port] = process.argv.slice(1)
 const server = require('node:net').createServer()
 server.listen({ host, port: Number(port) }, () => process.send('listening', server))`
 
-/** An unnamed network namespace. It exists as long as the process that holds it, which ends with this one. */
+/** An unnamed network namespace. It lives as long as a holder process, which exits together with the test process. */
 export interface Namespace {
   /** The pid of the process that holds it. */
   readonly pid: string
-  /** A command that runs another one in it. */
+  /** A wrapper command that runs its arguments in the namespace. */
   readonly enter: readonly string[]
   ip(...args: readonly string[]): Promise<void>
   /** Runs a shell script in it. */
   run(script: string): Promise<void>
-  /** Makes `port` of the loopback address of the test available in the namespace at `host`, with the same port. */
+  /** Forwards `host:port` in the namespace to the same port on the test's loopback address. */
   serve(service: { readonly host: string; readonly port: number }): Promise<void>
 }
 

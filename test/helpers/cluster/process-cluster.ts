@@ -23,19 +23,23 @@ export interface NodeHost {
 
 export interface ClusterPlan {
   readonly nodes: number
-  /** Seconds. */
+  /** The round length in seconds. */
   readonly interval: number
-  /** The database of a node by its index; undefined if it has its own Postgres. */
+  /** Returns the database URL for the node with this index, or undefined if the node runs its own Postgres. */
   readonly getDatabaseUrl: (number: number) => string | undefined
   /** By default all nodes use the loopback address. */
   readonly hosts?: readonly NodeHost[]
   /** The price source; by default the cluster starts one. */
   readonly coinbase?: CoinbaseMock
-  /** Further variables of all nodes. */
+  /** Additional variables for all nodes. */
   readonly env?: Readonly<Record<string, string>>
-  /** Further variables of one node, by its index. They take precedence over all others. */
+  /** Returns additional variables for the node with this index. They take precedence over all others. */
   readonly getNodeEnv?: (number: number) => Readonly<Record<string, string>>
-  /** The number of nodes that are started later. @default 0 */
+  /**
+   * The number of nodes that are started later.
+   *
+   * @default 0
+   */
   readonly late?: number
 }
 
@@ -46,7 +50,7 @@ export interface ProcessCluster {
   readonly signers: readonly Address[]
   readonly log: ClusterLog
   readonly coinbase: CoinbaseMock
-  /** Seconds. */
+  /** The round length in seconds. */
   readonly interval: number
   /** Starts all nodes except the late ones, and waits until rows are committed. */
   start(): Promise<void>
@@ -177,7 +181,11 @@ export class ClusterNode {
     await this.#end('SIGKILL')
   }
 
-  /** Stops the node. @returns its exit code or signal, when it and its descendants have exited */
+  /**
+   * Stops the node, and waits until it and its descendants have exited.
+   *
+   * @returns its exit code or signal
+   */
   async stop(): Promise<number | NodeJS.Signals | null> {
     const processes = await this.#getRunningCommand().descendants()
     const end = await this.#end('SIGTERM')
@@ -185,7 +193,10 @@ export class ClusterNode {
     return end
   }
 
-  /** The URL of its database for the test. An embedded one is only available while the node runs. */
+  /**
+   * Returns the URL at which the test can reach the node's database. An embedded database is only available while the
+   * node runs.
+   */
   async getDatabaseUrl(): Promise<string> {
     const { databaseUrl, dataDir } = this.#init
     if (databaseUrl !== undefined) return databaseUrl

@@ -3,8 +3,8 @@ const SHORTEST_S = 360
 const LEFT_MS = 180_000
 
 /**
- * A round length in whole seconds for which the current round continues for at least three minutes, so that a test does
- * not cross a round boundary.
+ * Chooses a round length in whole seconds such that the current round lasts at least three more minutes, so that a test
+ * does not cross a round boundary.
  */
 export function chooseLongRoundLength(): number {
   const nowMs = Date.now()

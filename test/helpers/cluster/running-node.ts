@@ -18,7 +18,7 @@ import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { TIMEOUT_MS, until } from '../until.ts'
 
 const ANY_PORT = '/ip4/127.0.0.1/tcp/0'
-/** The number of log lines per node in the error of a timeout. */
+/** The number of log lines per node that a timeout error includes. */
 const LINES_SHOWN = 12
 
 /** A real node in this process, observed through its log and counters. */
@@ -40,13 +40,13 @@ export interface ObservedNode extends RunningNode {
 export interface NodeNetworkOptions {
   readonly databaseUrl: string
   /**
-   * The number of allowed signers `node1`, `node2` …, whose keys and signing histories are created first. 0 is an open
-   * network.
+   * The number of allowed signers (`node1`, `node2` and so on), whose keys and signing histories are created first. 0
+   * means an open network.
    */
   readonly signers: number
   /** GP_* for all nodes. */
   readonly env?: Environment
-  /** Clocks of single nodes; the others use the system clock. */
+  /** Clocks for individual nodes. The other nodes use the system clock. */
   readonly clocks?: ReadonlyMap<string, Clock>
 }
 
@@ -98,7 +98,7 @@ export class NodeNetwork {
     return server
   }
 
-  /** The signer's address of a node. */
+  /** Returns a node's signer address. */
   getSigner(name: string): Address {
     const address = this.#addresses.get(name)
     assert.ok(address, `${name} is no signer`)
@@ -129,7 +129,7 @@ export class NodeNetwork {
     return Promise.all(names.map((name) => this.startNode(name)))
   }
 
-  /** Waits until `condition` returns a value. The error of a timeout has the last log lines of the nodes. */
+  /** Waits until `condition` returns a value. A timeout error includes the nodes' last log lines. */
   async until<T>(condition: () => T | false | Promise<T | false>, what: string, timeoutMs = TIMEOUT_MS): Promise<T> {
     try {
       return await until<T | false>(condition, what, { timeoutMs })
@@ -149,7 +149,7 @@ export class NodeNetwork {
     this.#started.splice(this.#started.indexOf(node), 1)
   }
 
-  /** Waits for a fatal error of a node, which then does not fail the test. */
+  /** Waits for a node's fatal error, and marks it as expected so that it doesn't fail the test. */
   async waitForFatalError(node: ObservedNode): Promise<Error> {
     const error = await this.until(() => node.fatal[0] ?? false, `${node.name} has failed`)
     this.expectErrors(node)

@@ -15,13 +15,11 @@ export interface SmallDisk {
   readonly directory: string
   /** Fills it completely. */
   fill(): void
-  /** Removes the files of {@link fill}. */
+  /** Removes the files that {@link fill} created. */
   free(): void
 }
 
-/**
- * Mounts one for the duration of the test. Skips the test and returns undefined if this machine does not support it.
- */
+/** Mounts a small disk for the duration of the test. Skips the test and returns undefined if this machine can't. */
 export async function openSmallDisk(
   t: TestContext,
   { megabytes = 4 }: { readonly megabytes?: number } = {},

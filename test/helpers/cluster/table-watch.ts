@@ -8,7 +8,7 @@ export interface TableWatch {
   /**
    * Resolves with all rows once `isDone` returns true. Checks immediately and after each notification.
    *
-   * @param isDone - returns true, or a sentence with the reason why not
+   * @param isDone - returns true, or a message that explains what is still missing
    */
   until(isDone: (rows: readonly TableRow[]) => true | string): Promise<readonly TableRow[]>
   close(): Promise<void>

@@ -9,9 +9,9 @@ import { RecordingLogger } from '../recorders.ts'
 import { createSettings, createDriver } from './test-driver.ts'
 import { type TestSigner, digest, statement, testSigners } from '../protocol/statements.ts'
 
-/** Refusals are published after this delay, milliseconds. */
+/** Refusals are published after this delay. */
 const REFUSAL_DELAY_MS = 1_000
-/** The latencies of a message to each fifth of the other nodes, milliseconds. */
+/** The latency of a message to each fifth of the other nodes. */
 const LATENCIES_MS = [40, 80, 120, 200, 300]
 const FEED_MS = 150
 /** Generating keys is slow, so they are shared. */
@@ -23,7 +23,7 @@ export interface CoSigningNode {
   readonly driver: EngineDriver
 }
 
-/** One statement in a network of many signers, each with its own node or offline, and its cost for all of them. */
+/** A network of many signers, some of them offline, that co-signs one statement and counts the work it takes. */
 export interface CoSigningNetwork {
   readonly clock: ManualClock
   readonly proposed: Attestation
@@ -31,7 +31,7 @@ export interface CoSigningNetwork {
   readonly nodes: readonly CoSigningNode[]
   readonly logger: RecordingLogger
   readonly counts: { signatures: number; refusals: number; prices: number }
-  /** Milliseconds from sending the statement until every node held it at quorum; undefined before. */
+  /** The time from sending the statement until it had a quorum on every node, or undefined if it hasn't yet. */
   quorumAfterMs(): number | undefined
 }
 

@@ -2,14 +2,14 @@ import type { ObservedTimeRange, PendingRowStore, PendingRowChanges } from '../.
 import type { PriceRow } from '../../../src/core/consensus/price-rows.ts'
 import type { StatementId } from '../../../src/protocol/statement.ts'
 
-/** Pending rows with simulated disk errors. They survive a restart of their user within a test. */
+/** In-memory pending rows with simulated disk errors. They survive a simulated restart of the node. */
 export class PendingRowsInMemory implements PendingRowStore {
   /** The error that `write` throws, if set. */
   refuses: Error | undefined
   /** The successful calls of `write`. */
   readonly writes: PendingRowChanges[] = []
   readonly reasons = new Map<StatementId, string>()
-  /** Rows that the table has answered for. */
+  /** Rows for which the table has reported an outcome. */
   readonly written = new Map<StatementId, PriceRow>()
   readonly #rows = new Map<StatementId, PriceRow>()
 

@@ -44,7 +44,7 @@ export interface DriverOptions {
   readonly localSigner?: TestSigner
   readonly clock?: ManualClock
   readonly logger?: RecordingLogger
-  /** @default the price of `sees` */
+  /** @default the price that was set with `setLocalPrice` */
   readonly near?: LocalObservations['getNearest']
   /** @default finds nothing, immediately */
   readonly lookAgain?: LocalObservations['recheck']
@@ -52,7 +52,7 @@ export interface DriverOptions {
   readonly onRefused?: (refusal: SignedRefusal) => void
 }
 
-/** The driver of a signer with test doubles that record its calls. */
+/** Creates a signer's driver, with test doubles that record its calls. */
 export function createDriver(
   settings = createSettings([alice, bob, carol]),
   {
@@ -81,7 +81,7 @@ export function createDriver(
   const evidence: Equivocation[] = []
   const disk: { refuses: Error | undefined } = { refuses: undefined }
   const clockWatch: { problem: string | undefined } = { problem: undefined }
-  /** Statements of others in each round. */
+  /** How many statements to expect from other signers in each round. */
   const expected = { statements: Number.POSITIVE_INFINITY }
   const counters = new RecordingCounters()
   const pendingRows = new PendingRows({ store, clock, counters, logger })
@@ -160,7 +160,7 @@ export function createDriver(
     fixed,
   )
   logStatements({ events, signer, findReachProblem: () => undefined, settings: fixed, clock, counters, logger })
-  /** Takes up pending rows, as after a restart. */
+  /** Restores pending rows, as after a restart. */
   const restore = (): void => {
     for (const row of pendingRows.restore(fixed)) driver.handle({ kind: 'pending-row', row })
   }

@@ -61,7 +61,7 @@ export class TestEngine {
     this.#startMs = this.clock.now().monoMs
   }
 
-  /** @returns the effects, except those that only inform */
+  /** @returns the effects, except the purely informational ones */
   handle(event: EngineEvent): EngineEffect[] {
     const effects = this.engine.handle(event, this.clock.now())
     const atMs = this.clock.now().monoMs - this.#startMs
@@ -92,14 +92,14 @@ export class TestEngine {
     await this.clock.advance(this.#startMs + atMs - this.clock.now().monoMs)
   }
 
-  /** The transitions of a statement with their times, as `quorum@0`. */
+  /** Returns a statement's transitions with their times, for example `quorum@0`. */
   getTransitions(id: StatementId): string[] {
     return this.effects.flatMap(({ atMs, effect }) =>
       effect.kind === 'moved' && effect.id === id ? [`${effect.to}@${atMs}`] : [],
     )
   }
 
-  /** The publications of a statement with attempt and time, as `0@5000`. */
+  /** Returns a statement's publications with attempt and time, for example `0@5000`. */
   getPublications(id: StatementId): string[] {
     return this.effects.flatMap(({ atMs, effect }) =>
       effect.kind === 'publish' && effect.id === id ? [`${effect.attempt}@${atMs}`] : [],

@@ -30,10 +30,10 @@ export interface Delivery {
 
 export interface TestInbox extends TestScores {
   readonly inbox: {
-    /** @param from - a peer of a signer by default */
+    /** @param from - defaults to a signer's peer */
     receive(data: Uint8Array, from?: string): Promise<ValidationResult>
   }
-  /** Another inbox with the same validator. */
+  /** Opens another inbox with the same validator. */
   openInbox(topic: Topic): Inbox
   readonly engine: Engine
   readonly clock: ManualClock
@@ -103,7 +103,7 @@ export function createTestInbox(
   return { ...work, openInbox, inbox, engine, curve, deliveries, receive }
 }
 
-/** The bytes of a message. */
+/** Encodes attestations as a gossip message. */
 export function encodeMessage(
   attestations: readonly (Attestation | WireAttestation)[],
   overrides: Partial<WireMessage> = {},

@@ -23,7 +23,7 @@ export const getRowIds = (priceRows: readonly PriceRow[]): StatementId[] =>
 export class ScriptedTable implements PriceTable {
   readonly writes: (readonly StatementId[])[] = []
   readonly reads: RoundRange[] = []
-  /** What it has in all rounds; written rows are added. */
+  /** The statements that the table contains, in all rounds. Written rows are added. */
   readonly committed = new Set<StatementId>()
   readonly disputed = new Set<StatementId>()
   server: Hex = '0x01'
@@ -76,7 +76,7 @@ export interface TestWriter {
   readonly outcomes: [StatementId, WriteOutcome][]
   readonly events: TableEvent[]
   readonly fatal: Error[]
-  /** The disk of the node, with the rows that the table had. */
+  /** The node's disk, including the rows that the table has confirmed. */
   readonly store: PendingRowsInMemory
   readonly writer: TableWriter
 }

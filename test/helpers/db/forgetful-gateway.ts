@@ -5,7 +5,7 @@ import { defer } from '../defer.ts'
 
 interface Gateway {
   readonly url: string
-  /** Lets all connections be idle for too long: each is reset at its next request. */
+  /** Acts as if all connections had been idle for too long: each is reset at its next request. */
   readonly forget: () => void
 }
 

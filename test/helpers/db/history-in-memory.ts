@@ -11,7 +11,7 @@ import { StatementHistory } from '../../../src/addons/browser-peer/price-store.t
 
 /** A table of committed prices and its history, in memory. */
 export class HistoryInMemory extends StatementHistory implements Pick<PriceTable, 'write'> {
-  /** Names the database. */
+  /** Identifies the database. */
   server: Hex | undefined
   /** Whether queries fail. */
   isDown = false

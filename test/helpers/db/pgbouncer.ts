@@ -9,20 +9,19 @@ import { freePorts } from '../ports.ts'
 import { defer } from '../defer.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
-/** The user id if the tests run as root, which pgbouncer refuses. */
+/** The user id for pgbouncer if the tests run as root, because it refuses to run as root. */
 const NOBODY_UID = 65_534
 const MISSING = 'there is no pgbouncer here: apt-get install --no-install-recommends pgbouncer'
 
-/** For `skip`: why tests with a pooler cannot run here; false if they can, or if they are required. */
+/** The `skip` option for pooler tests: the reason why they cannot run, or false if they can run or are required. */
 export const WITHOUT_POOLER: false | string =
   findExecutable() === undefined && process.env['CI'] !== 'true' ? MISSING : false
 
 /**
  * Starts a pgbouncer with default settings in front of a server.
  *
- * @param options - `mode`: whether a client keeps its server connection for its session, or for a transaction
- *
- * @returns the URL through it
+ * @param options - `mode` is the pool mode: a client keeps its server connection for a session or for a transaction
+ * @returns the database URL through the pooler
  */
 export async function startPooler(
   t: TestContext,

@@ -14,7 +14,7 @@ import { RecordingLogger } from '../recorders.ts'
 /** The environment variable with the URL of the server that all test files share. */
 export const SERVER_URL = 'TEST_POSTGRES_URL'
 
-/** The environment variable with a directory that has the data of a new server, for tests that need their own. */
+/** The environment variable that points to a fresh data directory, which tests copy if they need their own server. */
 const NEW_DATA = 'TEST_POSTGRES_DATA'
 
 /** A migrated database that accepts no connections; test databases are copies of it. */
@@ -27,7 +27,7 @@ export interface TestServer {
   stop(): Promise<void>
 }
 
-/** A Postgres in a new temporary directory, with the template database. */
+/** Starts a Postgres with the template database in a new temporary directory. */
 export async function startTestServer(): Promise<TestServer> {
   await removeAbandoned()
   const directory = await mkdtemp(join(tmpdir(), `${PREFIX}${process.pid}-`))
@@ -62,7 +62,10 @@ async function copyData(from: string, to: string): Promise<void> {
   await promisify(execFile)('cp', ['-a', join(from, 'data'), join(from, 'password'), to])
 }
 
-/** Puts the data of a new server with a database `prices` into a directory. To copy them takes a tenth of the time of initdb. */
+/**
+ * Fills a directory with the data of a new server that has a database `prices`. Copying is ten times faster than
+ * initdb.
+ */
 export async function prepareData(directory: string): Promise<void> {
   const newData = process.env[NEW_DATA]
   if (newData !== undefined) await copyData(newData, directory)
@@ -72,7 +75,10 @@ export async function prepareData(directory: string): Promise<void> {
 
 const PREFIX = 'gossip-price-tests-'
 
-/** Removes the data of killed test runs, some 50 MB each; the process id in the name tells whether a run has ended. */
+/**
+ * Removes the data of killed test runs, about 50 MB each. The pid in a directory's name shows whether its run has
+ * ended.
+ */
 async function removeAbandoned(): Promise<void> {
   for (const name of await readdir(tmpdir())) {
     if (!name.startsWith(PREFIX) || isProcessRunning(Number.parseInt(name.slice(PREFIX.length), 10))) continue

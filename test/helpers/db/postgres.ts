@@ -41,8 +41,8 @@ let serverClient: Promise<Client> | undefined
 let lastQuery: Promise<unknown> = Promise.resolve()
 
 /**
- * Runs one statement on a connection that all tests of this process share, since each new one is a process of Postgres: one
- * after the other.
+ * Runs one statement at a time on a connection that all tests of this process share, because each new connection starts
+ * a Postgres process.
  */
 function queryServer(text: string, values: unknown[] = []): Promise<readonly object[]> {
   const result = lastQuery.then(async () => {
@@ -72,17 +72,22 @@ export interface TestDatabase {
   query<R extends object>(text: string, values?: unknown[]): Promise<R[]>
   /** Ends the other connections to this database, or only those whose last statement was `statement`. */
   endOthers(statement?: string): Promise<void>
-  /** Creates a role that may only log in. @returns its name and URL; it is dropped with the database */
+  /**
+   * Creates a role that may only log in, and that is dropped with the database.
+   *
+   * @returns its name and URL
+   */
   createRole(): Promise<{ url: string; role: string }>
-  /** Runs `release` after the test, before the database is dropped; the last deferred first. */
+  /** Runs `release` after the test, before the database is dropped. Callbacks run in reverse order. */
   defer(release: () => unknown): void
 }
 
 /**
- * A database with the current schema for one test, dropped afterwards. The test fails if it leaves a connection open.
+ * Creates a database with the current schema for one test, and drops it afterwards. The test fails if it leaves a
+ * connection open.
  *
- * @param options - `migrated`: false for an empty one; `language`: for one that sorts text as in this language, empty too;
- * `encoding`: for an empty one with this encoding
+ * @param options - each of these creates an empty database instead: `migrated: false`, `language` (its collation) and
+ *   `encoding`
  */
 export async function createTestDatabase(
   t: TestContext,
@@ -145,9 +150,9 @@ export interface OwnPostgres {
 }
 
 /**
- * A running server for one test, which can stop it and restart it on the same port. It is removed after the test.
+ * Starts a server for one test, which can stop it and restart it on the same port. It is removed after the test.
  *
- * @param options - `isCopy`: false for one with a system identifier of its own
+ * @param options - with `isCopy: false`, the server gets its own system identifier
  */
 export async function startOwnPostgres(t: TestContext, { isCopy = true } = {}): Promise<OwnPostgres> {
   const directory = await mkdtemp(join(tmpdir(), 'gossip-price-postgres-'))

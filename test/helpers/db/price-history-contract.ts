@@ -15,7 +15,7 @@ import { historyVectors, createVectorRows } from '../protocol/history-vectors.ts
 import { priceRow } from './price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, price } from '../protocol/statements.ts'
 
-/** The root of a range of the history. */
+/** Returns the root hash of a range of the history. */
 export async function readHistoryRoot(history: PriceHistory, range: HistoryRange): Promise<Hex> {
   return computeHistoryRoot(await history.readDays(range))
 }
@@ -26,7 +26,7 @@ export interface TestHistory {
   readonly history: PriceHistory
 }
 
-/** @param options - `intervalMs`: of the network, 10 minutes by default */
+/** @param options - `intervalMs` is the network's round length, 10 minutes by default */
 export type CreateHistory = (t: TestContext, options?: { readonly intervalMs: number }) => Promise<TestHistory>
 
 const ALL: HistoryRange = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT + 10 * DAY_MS }

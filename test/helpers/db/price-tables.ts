@@ -18,7 +18,7 @@ export interface TableOptions {
   readonly quietPeriod?: SignerQuietPeriod | undefined
 }
 
-/** The table of a test database, closed after the test. */
+/** Opens the price table of a test database, and closes it after the test. */
 export function openPriceTable(
   database: Pick<TestDatabase, 'url' | 'defer'>,
   options: TableOptions = {},
@@ -40,7 +40,7 @@ export function openPriceTable(
   return table
 }
 
-/** Reads the prices of `test-network` in a test database; closed after the test. */
+/** Opens a reader for the prices of `test-network` in a test database, and closes it after the test. */
 export function openPriceReader(database: Pick<TestDatabase, 'url' | 'defer'>): PostgresPriceReader {
   const reader = createPostgresPriceReader(
     { logger: new RecordingLogger(), counters: new RecordingCounters() },

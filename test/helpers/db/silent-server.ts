@@ -3,11 +3,11 @@ import { type AddressInfo, type Socket, connect, createServer } from 'node:net'
 import type { TestContext } from 'node:test'
 import { defer } from '../defer.ts'
 
-/** A proxy in front of Postgres that can stop answering, like a host that failed without closing its connections. */
+/** A proxy in front of Postgres that can stop responding, like a host that failed without closing its connections. */
 export interface SilentServer {
-  /** The URL through it. */
+  /** The database URL through the proxy. */
   readonly url: string
-  /** Closes all connections. New ones are accepted and never answered. */
+  /** Closes all connections. New connections are accepted but get no response. */
   fallSilent(): void
   /** Keeps all connections open and forwards nothing, like a suspended server. */
   hang(): void
@@ -15,7 +15,7 @@ export interface SilentServer {
   readonly tried: Promise<void>
 }
 
-/** @param url - of a Postgres, without TLS */
+/** @param url - a Postgres URL without TLS */
 export async function startSilentServer(t: TestContext, url: string): Promise<SilentServer> {
   const target = new URL(url)
   const sockets = new Set<Socket>()

@@ -57,7 +57,10 @@ export async function countStatements(postgres: OwnPostgres): Promise<StatementC
 }
 
 const MOST_WRITES_A_ROW = 1.2
-/** Five nodes, which write five rows a round, ask once each what is there. With signed days and the audit: 1.4 to 1.7. */
+/**
+ * Five nodes write five rows per round, and each queries the table once per round. With signed days and the audit, that
+ * makes 1.4 to 1.7 reads per row.
+ */
 const MOST_READS_A_ROW = 2
 
 /** The number of attempts, each over the given number of rounds: slow start-ups may affect the first ones. */

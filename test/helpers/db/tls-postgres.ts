@@ -12,7 +12,7 @@ export interface TlsPostgres {
   /** The files of its self-signed certificate for 127.0.0.1, and of the key. */
   readonly certificate: string
   readonly key: string
-  /** Sets how that role may connect: the connection type in pg_hba.conf, and its options. */
+  /** Sets how the role may connect: the connection type in pg_hba.conf, and its options. */
   letIn(kind: 'host' | 'hostssl', options?: string): Promise<void>
 }
 

@@ -21,10 +21,11 @@ import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { alice, attestBy, bob, carol, dave, price, statement } from '../protocol/statements.ts'
 import { createNetworkSettings } from '../core/traffic.ts'
 
-// Run as a separate process by a test that kills it: alice's node with a real disk, and with the test as its table. It
-// prints the stored rows (`owes` at the start, `kept`, `left`), sent messages (`sent`) and writes (`write`), which the
-// test answers with `ID OUTCOME`. In runs from 0 it accepts and makes statements until it is killed; in run −1 it
-// writes the remaining rows. The statements of others in `steadily` are the same in every run, all others differ.
+// Run as a separate process by a test that kills it. This is alice's node with a real disk, and the test acts as its
+// table. It prints the stored rows (`owes` at the start, `kept`, `left`), sent messages (`sent`) and writes (`write`),
+// to which the test responds with `ID OUTCOME`. In runs 0 and up, it accepts and creates statements until it is killed.
+// In run −1, it writes the remaining rows. Other signers' statements in `steadily` are the same in every run, and all
+// other statements differ.
 const PAIRS = 400
 const NEW_PAIRS_A_RUN = 12
 const OVERLAP = 6

@@ -16,8 +16,7 @@ const MESSAGES_LIMIT = 20_000
 let made = 0
 
 /**
- * A new message on each call, with an unknown statement that is valid except for its signatures, which are those of
- * `one`.
+ * Creates a different message on each call. Its statement is new and valid, but the signatures are copied from `one`.
  */
 export function createForgedMessage(one: Attestation): Uint8Array {
   made += 1
@@ -25,7 +24,7 @@ export function createForgedMessage(one: Attestation): Uint8Array {
   return encodeMessage([{ ...wire, price: priceToBytes(price(`${3_000 + made}.25`)) }])
 }
 
-/** The given attestations with this many additional signatures each, which are valid and of unlisted signers. */
+/** Adds this many valid signatures by unlisted signers to each attestation. */
 export function withUnlistedSigners(attestations: readonly Attestation[], signatures: number): Uint8Array {
   return encodeMessage(
     attestations.map((one): WireAttestation => {
@@ -50,7 +49,7 @@ export async function floodUntilBanned(peer: RawPeer, next: () => Uint8Array): P
   }
 }
 
-/** Memory in use after garbage collection, bytes. */
+/** Returns the bytes of memory in use after garbage collection. */
 export function measureMemory(): number {
   setFlagsFromString('--expose-gc')
   const collect: unknown = runInNewContext('gc')

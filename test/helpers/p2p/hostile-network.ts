@@ -24,7 +24,7 @@ export interface HostileNetworkOptions {
   readonly intervalMs: number
   /** Allowed signers without an honest node. */
   readonly insiders: readonly TestSigner[]
-  /** Additional GP_* variables of single nodes, by name: node1 … node4. */
+  /** Additional GP_* variables for individual nodes, by name (node1 to node4). */
   readonly envByNode?: Readonly<Record<string, Environment>>
 }
 
@@ -125,7 +125,7 @@ export function countValidatedMessages(
     .reduce((sum, { value }) => sum + value, 0)
 }
 
-/** The number of peers that a node has expelled, for this reason or for any. */
+/** Counts the peers that a node has banned, optionally only for one reason. */
 export function countBannedPeers({ counters }: ObservedNode, reason?: string): number {
   return counters
     .all()
@@ -154,7 +154,7 @@ export function takeExpectedErrors({ logger }: ObservedNode, pattern: RegExp): r
 
 let instances = 0
 
-/** A status of a signer that names the peer id of `peer`. */
+/** Creates a signer's status that claims the peer id of `peer`. */
 export function createStatusForPeer(
   { settings }: HostileNetwork,
   { peer, signer }: { readonly peer: RawPeer; readonly signer: TestSigner },
@@ -176,7 +176,7 @@ export function createStatusForPeer(
 /** An unknown field: it changes the bytes, but not the status. */
 const PADDING = Uint8Array.of(15 << 3, 1)
 
-/** Publishes a status of a signer that names the peer id of `peer`, and waits until every node has accepted it. */
+/** Publishes a signer's status that claims the peer id of `peer`, and waits until every node has accepted it. */
 export async function announceSignerPeer(
   hostile: HostileNetwork,
   { peer, signer }: { readonly peer: RawPeer; readonly signer: TestSigner },

@@ -54,7 +54,7 @@ export interface NodeOptions {
   readonly receivesFrom?: (peerId: string, author: string) => boolean
 }
 
-/** A gossip node without prices: it keeps connections, and receives texts. */
+/** A gossip node without prices. It maintains connections and receives strings. */
 export interface TestNode {
   readonly host: GossipHost
   readonly topic: Topic
@@ -193,7 +193,7 @@ export function createPeerStoreInMemory(...peers: readonly PeerAddresses[]): Sav
   }
 }
 
-/** Waits until every node has every other one as a peer of the topic, and a stream to it. */
+/** Waits until every node has every other node as a topic peer, and has a stream to it. */
 export async function waitUntilAllConnected(nodes: readonly TestNode[]): Promise<void> {
   await until(() => nodes.every(({ topic }) => topic.countPeers() >= nodes.length - 1), 'all nodes are connected')
 }

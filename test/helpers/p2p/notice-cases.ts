@@ -48,7 +48,7 @@ export interface NoticeCase {
   readonly code: IgnoreCode | RejectCode
   readonly name: string
   readonly bytes: Uint8Array
-  /** The peer that sends it; by default one of a signer. */
+  /** The peer that sends it. Defaults to a signer's peer. */
   readonly from?: string
   readonly before?: (node: TestNotices) => unknown
   /** The maximum number of signature recoveries that it may cause. */
@@ -147,14 +147,14 @@ const STATUSES: readonly NoticeCase[] = (
       code: 'stale',
       name: 'sent ten minutes ago',
       bytes: encodeStatusMessage(signStatus(alice, { sentAt: OBSERVED_AT - MAX_STATUS_AGE_MS - 1 })),
-      // It only tells the clock of its signer.
+      // It is only used as a sample of its signer's clock.
       recoveries: 1,
     },
     {
       code: 'early',
       name: 'sent in ten minutes',
       bytes: encodeStatusMessage(signStatus(alice, { sentAt: OBSERVED_AT + MAX_STATUS_AHEAD_MS + 1 })),
-      // It only tells the clock of its signer.
+      // It is only used as a sample of its signer's clock.
       recoveries: 1,
     },
     {

@@ -13,14 +13,14 @@ import type { Gossipsub } from '../../../src/p2p/gossipsub.ts'
 import { defer } from '../defer.ts'
 import { until } from '../until.ts'
 
-/** A libp2p peer without code of this project. It sends arbitrary messages and never forwards any. */
+/** A libp2p peer that uses none of this project's code. It sends arbitrary messages and never forwards any. */
 export interface RawPeer {
   readonly peerId: string
   /** Every message received on the topics, including duplicates. */
   readonly received: readonly Uint8Array[]
   /** The messages received on one topic. */
   receivedOn(topic: string): readonly Uint8Array[]
-  /** Sends bytes to every connected node, also if they were sent before; by default on its first topic. */
+  /** Sends bytes to every connected node, even if they were sent before. The default topic is the peer's first. */
   publish(data: Uint8Array, topic?: string): Promise<void>
   /** Subscribes to another topic. */
   subscribe(topic: string): void
@@ -94,7 +94,7 @@ export async function startRawPeer(t: TestContext, options: RawPeerOptions): Pro
     host.getPeers().every((peer) => streamsOutbound.has(String(peer)))
   const isConnected = (): boolean => host.getPeers().length === addresses.length
   if (mayBeRejected) await dialMissing()
-  // A refused peer has no connections in the end. An accepted one may time out on a busy machine, and dials again.
+  // A refused peer ends up with no connections. An accepted peer may time out on a busy machine, and then dials again.
   await until(async () => {
     if (!mayBeRejected && !isConnected()) await dialMissing().catch(() => undefined)
     return (mayBeRejected || isConnected()) && hasJoined()

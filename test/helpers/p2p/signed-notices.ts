@@ -18,7 +18,7 @@ import {
   testCurve,
 } from '../protocol/statements.ts'
 
-/** Signs statuses and refusals with the key of a test signer, without waiting. */
+/** Creates a synchronous signer of statuses and refusals, with the key of a test signer. */
 export function createNoticeSigner(key: TestSigner, curve: Pick<Secp256k1, 'sign'> = testCurve) {
   const sign = (hash: Hex): Signature => curve.sign(fromHex(hash), key.privateKey.reveal())
   return {

@@ -64,7 +64,7 @@ export function signRefusal(signer: TestSigner, overrides: Partial<Refusal> = {}
   })
 }
 
-/** Another signature of the same refusal. */
+/** Creates a different signature for the same refusal. */
 export function signRefusalAgain(signer: TestSigner): SignedRefusal {
   const again = { ...curve, sign: curve.signAgain.bind(curve) }
   return createNoticeSigner(signer, again).signRefusal(signRefusal(signer).refusal)

@@ -69,7 +69,7 @@ export class FakeStreams implements RequestStreams {
     for (const listener of this.#listeners) listener(peerId)
   }
 
-  /** Connects a peer with arbitrary answers. */
+  /** Connects a peer that sends arbitrary responses. */
   connectLiar(peerId: string, respond: (request: SyncRequest) => SyncResponse | Uint8Array | undefined): void {
     this.connect(peerId, async (bytes) => {
       const request = decodeSyncRequest(bytes, SETTINGS)
@@ -109,17 +109,17 @@ export interface TestSync extends TestInbox {
   /** Begins a session with a peer. */
   peer(peerId: string, signal?: AbortSignal): SyncPeer
   readonly history: HistorySync
-  /** Creates another one with some components replaced. */
+  /** Creates another history sync with some components replaced. */
   openHistory(components: Partial<HistorySyncComponents>, historyMs?: number): HistorySync
   /** The reported peers with the reasons. */
   readonly blamed: { readonly peerId: string; readonly code: string }[]
-  /** Answers a request as this node. */
+  /** Responds to a request as this node. */
   respond(request: Uint8Array, peerId?: string): Promise<Uint8Array | undefined>
 }
 
 export interface TestSyncOptions {
   readonly historyMs?: number
-  /** Names the database. */
+  /** Identifies the database. */
   readonly server?: Hex
   readonly serving?: Partial<SyncServerComponents>
 }
@@ -184,7 +184,7 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
   }
 }
 
-/** Advances `clock` until `promise` is settled. @returns its result */
+/** Advances `clock` until `promise` settles, and returns its result. */
 export async function advanceUntilSettled<T>(promise: Promise<T>, { clock }: Pick<TestSync, 'clock'>): Promise<T> {
   const progress = { isOver: false }
   const settled = promise.finally(() => {

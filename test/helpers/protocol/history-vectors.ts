@@ -19,8 +19,8 @@ export const historyVectors = JSON.parse(
 ) as HistoryVectors
 
 /**
- * Rows with the ids of the vectors, which are not digests of statements. Disputed rows share a slot; others have their
- * own.
+ * Creates rows with the ids from the vectors, which are not digests of statements. Disputed rows share a slot, and
+ * every other row has its own.
  */
 export function createVectorRows(): readonly PriceRow[] {
   return historyVectors.leaves.map(({ id, observedAt, disputed }, index) => {

@@ -8,11 +8,11 @@ interface RoundCase {
   /** Seconds. */
   readonly interval: number
   readonly isValid: boolean
-  /** Whether it is valid for whoever does not know the interval. */
+  /** Whether it is valid for a verifier that doesn't know the interval. */
   readonly fitsWholeSeconds: boolean
 }
 
-/** Times and rounds that fit or contradict each other, for all implementations. */
+/** Consistent and inconsistent combinations of time and round, shared by all implementations. */
 export const { cases: ROUND_CASES } = JSON.parse(
   readFileSync(new URL('../../vectors/rounds.json', import.meta.url), 'utf8'),
 ) as { readonly cases: readonly RoundCase[] }

@@ -45,7 +45,11 @@ export function signDay(
   return { ...unsigned, rounds, signatures: new Map(signers.map(sign)) }
 }
 
-/** A signed record. @throws {InvalidDataError} also when it does not count by these rules */
+/**
+ * Parses and verifies a signed record.
+ *
+ * @throws {InvalidDataError} if it is invalid, or its signers don't satisfy these rules
+ */
 export function readCountedRecord(json: unknown, rules: DayRules): DayRecord {
   const { record, signers } = parseSignedRecord(testCurve, json, rules.network)
   const error = validateDaySigners(record, signers, rules)?.error
@@ -53,7 +57,11 @@ export function readCountedRecord(json: unknown, rules: DayRules): DayRecord {
   return record
 }
 
-/** What a {@link PriceDayProof} says of a price. @throws {InvalidDataError} when it is none, or does not count by these rules */
+/**
+ * Returns the role of a price according to a {@link PriceDayProof}.
+ *
+ * @throws {InvalidDataError} if the proof is invalid, or its signers don't satisfy these rules
+ */
 export function readRole(
   price: Parameters<typeof verifyPriceInclusion>[1],
   json: unknown,
@@ -62,7 +70,7 @@ export function readRole(
   return verifyPriceInclusion(readCountedRecord((json as PriceDayProof | null | undefined)?.signed, rules), price, json)
 }
 
-/** Signs the day of a price, and a later one whose record contains it. */
+/** Signs the day of a price, and a later day whose record includes that day. */
 export function proveByDay(
   { id, statement }: Attestation,
   {

@@ -13,7 +13,7 @@ export const INTERVAL_MS = 600_000
 /** The time of the default {@link statement}: the start of a round, and the initial time of a ManualClock. */
 export const OBSERVED_AT = Date.UTC(2025, 0, 1)
 
-/** The fast one, where this machine has it: both create the same signatures. */
+/** The native implementation if it is available, because it is faster. Both create the same signatures. */
 export const { curve: testCurve } = loadSecp256k1()
 
 export interface TestSigner {

@@ -13,7 +13,10 @@ import { encodeTimestampRequest } from '../../../src/protocol/timestamps/timesta
 import { defer } from '../defer.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
-/** For `skip`: why tests with an authority of their own cannot run here; false if they can, or if they are required. */
+/**
+ * The `skip` option for tests that run a timestamp authority: why they cannot run, or false if they can or are
+ * required.
+ */
 export const WITHOUT_OPENSSL: false | string =
   process.env['CI'] !== 'true' && spawnSync('openssl', ['ts', '-help']).status !== 0
     ? 'there is no openssl here: apt-get install openssl'
@@ -47,13 +50,17 @@ ess_cert_id_alg = sha256
 interface AuthorityOptions {
   /** @default an RSA key */
   readonly curve?: string
-  /** How long the certificate of its stamps is valid from now on, days. @default 30 */
+  /**
+   * For how many days from now the signing certificate is valid.
+   *
+   * @default 30
+   */
   readonly days?: number
   /** Whether it may only certify websites. */
   readonly isForWebsites?: boolean
 }
 
-/** A time-stamp authority as `openssl ts` makes it. Its clock is that of this machine. */
+/** A timestamp authority that uses `openssl ts` and this machine's clock. */
 export class TimeStampAuthority {
   /** Its certificate in PEM. */
   readonly rootFile: string
@@ -124,14 +131,14 @@ export class TimeStampAuthority {
     return new Uint8Array(this.#openssl('x509', '-in', 'root.pem', '-outform', 'der'))
   }
 
-  /** Answers a request. */
+  /** Responds to a timestamp request. */
   stamp(request: Uint8Array): Uint8Array {
     writeFileSync(join(this.#directory, 'request.tsq'), request)
     this.#openssl('ts', '-reply', '-config', 'openssl.cnf', '-queryfile', 'request.tsq', '-out', 'answer.tsr')
     return new Uint8Array(readFileSync(join(this.#directory, 'answer.tsr')))
   }
 
-  /** Stamps a text, as a node has it done. */
+  /** Timestamps a string in the same way that a node requests it. */
   stampText(text: string): DayTimestamp {
     const hash = toHex(createHash('sha256').update(text).digest())
     return { text, token: toBase64(this.stamp(encodeTimestampRequest(hash, '0x0123456789abcdef'))) }
@@ -146,7 +153,11 @@ export async function createAuthority(t: TestContext, options?: AuthorityOptions
   return new TimeStampAuthority(await temporaryDirectory(t), options)
 }
 
-/** A server on 127.0.0.1 that answers requests with these bytes. @returns its URL */
+/**
+ * Starts a server on 127.0.0.1 that sends whatever `respond` returns.
+ *
+ * @returns its URL
+ */
 export async function serveStamps(
   t: TestContext,
   respond: (request: Uint8Array, response: ServerResponse) => Uint8Array | undefined,

@@ -109,7 +109,7 @@ export class AttackedDrivers {
   /**
    * Sends a message from dave, under a new peer id each time.
    *
-   * @returns what the node knows of the next version afterwards
+   * @returns the node's pending state for the next version, after it has handled the message
    */
   async send(to: TestSigner, { versions = [], ...parts }: Attack = {}): Promise<Pending> {
     const pending = { changes: [], approvals: [], proposed: [], ...parts }

@@ -7,7 +7,7 @@ import { round, testSigners } from '../../protocol/statements.ts'
 export const ADDRESSES = testSigners(6).map(({ address }) => address)
 const NAMES = ['lagos', 'oslo', 'lima', 'pune']
 
-/** Four members of the network `acme-eth`, and a fifth node that asks to become one. */
+/** Four members of the network `acme-eth`, and a fifth node that has requested to join. */
 export function testMembership(changed: Partial<Membership> = {}): Membership {
   const [own = assertNever()] = ADDRESSES
   const members = ADDRESSES.slice(0, 4).map((signer, index): Member => ({
@@ -44,7 +44,7 @@ function assertNever(): never {
   throw new Error('there are test signers')
 }
 
-/** A node whose operator approves changes, which it lists as pending. */
+/** A mocked membership control. It lists the changes that the operator approves as pending. */
 export class TestControl implements MembershipControl {
   readonly approved: NetworkChange[] = []
   state: Membership

@@ -20,7 +20,7 @@ export function signVersion(version: NetworkVersion, signers: readonly TestSigne
   return { id, version, signatures: new Map(signers.map(sign)) }
 }
 
-/** The first version of `test-network`, signed by its members, from round 0 on. */
+/** The first version of `test-network`, signed by its members and valid from round 0. */
 export function firstVersion(
   members: readonly (readonly [signer: TestSigner, name: string])[],
   change: Partial<NetworkVersion> = {},
@@ -48,7 +48,7 @@ export function firstVersion(
   )
 }
 
-/** The version that follows `parent` by a change. */
+/** Creates the version that results from applying a change to `parent`. */
 export function nextVersion(
   { version: parent }: SignedVersion,
   change: Partial<NetworkChange> & { readonly firstRound: number; readonly number?: number },
@@ -74,7 +74,7 @@ export function createApproval(
   return { approval, signer, signature: new Uint8Array(65) }
 }
 
-/** Names that members can have, and that something might take for more than text. */
+/** Valid member names that could be mistaken for markup or code. */
 export const HOSTILE_NAMES = {
   [alice.address]: `<img src=x onerror="alert(1)">'&amp;`,
   [bob.address]: '=HYPERLINK("http://127.0.0.1/","bob")',

@@ -17,7 +17,7 @@ interface JsonRpcRequest {
   readonly params: readonly unknown[]
 }
 
-/** Answers in place of the mock. */
+/** Responds to one request instead of the mock's default handler. */
 type Responder = (response: ServerResponse) => void
 
 /** A server with the JSON-RPC interface of Web3signer in its eth1 mode. */
@@ -25,14 +25,14 @@ export interface Web3signerMock {
   readonly url: string
   readonly requests: {
     readonly authorization: string | undefined
-    /** Of the TLS client certificate. */
+    /** The fingerprint of the TLS client certificate. */
     readonly clientFingerprint: string | undefined
     readonly method: string
     readonly params: readonly unknown[]
   }[]
-  /** Used for the next requests, one each. */
+  /** Handlers for the next requests, one per request. */
   readonly responders: Responder[]
-  /** Closes every connection without an answer. */
+  /** Closes every connection without responding. */
   isAway: boolean
   /** Changes signatures, which are r‖s‖v. */
   change: (signature: Uint8Array) => Uint8Array
@@ -82,7 +82,7 @@ export async function startWeb3signerMock(
 
 const NO_KEY = { code: -32_000, message: 'No unlocked account matches the Sender' }
 
-/** A response of the JSON-RPC server; errors have HTTP status 500. */
+/** Sends a JSON-RPC response. Errors have HTTP status 500. */
 export function reply(response: ServerResponse, content: Readonly<Record<string, unknown>>): void {
   response.writeHead('error' in content ? 500 : 200, { 'Content-Type': 'application/json' })
   response.end(JSON.stringify({ jsonrpc: '2.0', ...content }))

@@ -15,7 +15,7 @@ export interface CoinbaseRequest {
   readonly gone: Promise<unknown>
 }
 
-/** The input of an answer: the current rates, and the response to write to. */
+/** What a responder receives: the current rates, and the response to write to. */
 export interface Exchange {
   readonly base: string
   readonly rates: Readonly<Record<string, string>>
@@ -24,19 +24,19 @@ export interface Exchange {
   readonly later: (delayMs: number, task: () => void) => void
 }
 
-/** A scripted answer to one request, created by {@link responders}. */
+/** Sends a scripted response to one request. See {@link responders}. */
 export type Responder = (exchange: Exchange) => void
 
-/** A mock of the Coinbase API with scripted answers. It records all requests. */
+/** A mock of the Coinbase API with scripted responses. It records all requests. */
 export interface CoinbaseMock {
   /** For GP_PRICEURL. */
   readonly url: string
   readonly requests: readonly CoinbaseRequest[]
-  /** Sets the price in valid answers, as `setPrice('ETH-USD', '3021.455')`. */
+  /** Sets the price in valid responses, for example `setPrice('ETH-USD', '3021.455')`. */
   setPrice(pair: string, price: string): void
-  /** Answers for the next requests, one each, in this order; then {@link always} applies again. */
+  /** Queues one responder for each of the next requests. After them, {@link always} applies again. */
   next(...script: readonly Responder[]): void
-  /** The answer to every request without a scripted one; initially `answers.ok()`. */
+  /** Sets the responder for requests without a queued one. It is initially `responders.ok()`. */
   always(responder: Responder): void
   /** Resolves when this many requests have been received since the start. */
   waitForRequests(count: number): Promise<void>
@@ -109,9 +109,9 @@ export async function startCoinbaseMock(): Promise<CoinbaseMock> {
   }
 }
 
-/** Valid, invalid and missing answers of a price source. */
+/** Ways in which a price source can respond: correctly, incorrectly or not at all. */
 export const responders = {
-  /** A valid answer with the current prices, or with another USD price for this answer only. */
+  /** A valid response with the current prices, or with another USD price for this response only. */
   ok(usd?: string): Responder {
     return ({ base, rates, response }) => {
       sendJson(response, { data: { currency: base, rates: usd === undefined ? rates : { ...rates, USD: usd } } })
@@ -165,13 +165,13 @@ export const responders = {
       send(response, { status: 302, type: 'text/plain', body: '' })
     }
   },
-  /** A valid answer, padded to at least this many bytes. */
+  /** A valid response, padded to at least this many bytes. */
   oversize(bytes: number): Responder {
     return ({ base, rates, response }) => {
       sendJson(response, { data: { currency: base, rates: { ...rates, PADDING: '0'.repeat(bytes) } } })
     }
   },
-  /** Sends the headers, then a byte of white space every 10 ms without end. */
+  /** Sends the headers, and then one byte of whitespace every 10 ms forever. */
   drip(onByte: (bytes: number) => void = () => {}): Responder {
     return ({ response, later }) => {
       let bytes = 0
@@ -185,14 +185,14 @@ export const responders = {
       dripOne()
     }
   },
-  /** Sends half an answer, then closes the connection. */
+  /** Sends half a response, then closes the connection. */
   breakOff(): Responder {
     return ({ response }) => {
       response.writeHead(200, { 'content-type': 'application/json', 'content-length': 1000 })
       response.write('{"data":', () => response.destroy())
     }
   },
-  /** Never answers. */
+  /** Never responds. */
   hang(): Responder {
     return () => {}
   },

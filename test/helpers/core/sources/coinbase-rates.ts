@@ -1,6 +1,6 @@
 /**
- * Rates of one ETH in the format of Coinbase: sorted names, some of which consist of digits, and quotients with up to
- * eighteen decimal places beside prices with two.
+ * Rates for one ETH in Coinbase's format. The names are sorted and some consist of digits. Quotients have up to 18
+ * decimals, and prices have 2.
  */
 export const SAMPLE_RATES: Readonly<Record<string, string>> = {
   '00': '184975.16837880127909043',

@@ -10,7 +10,7 @@ import { type Observation, isPriceParseError, parsePrice } from '../../../../src
 export interface FeedCall {
   readonly pairs: readonly string[]
   readonly signal: AbortSignal
-  /** The monotonic clock at the time of the call, milliseconds. */
+  /** The monotonic time of the call. */
   readonly atMs: number
 }
 
@@ -47,7 +47,7 @@ export function createObservation(pair: string, price: string, observedAtMs: num
   return { pair, price: parsed, observedAtMs }
 }
 
-/** Every pair has a price, except the named ones, which have a fault. */
+/** Returns a price for every pair, except that the pairs in `without` fail. */
 export function returnPrices(options: { readonly price?: string; readonly without?: readonly string[] } = {}): Step {
   return async ({ pairs }, clock) => {
     const { wallMs } = clock.now()
@@ -65,13 +65,13 @@ export function failWith(code: SourceErrorCode = 'unreachable', retryAfterMs?: n
   return () => Promise.reject(new SourceError(code, `the source is ${code}`, { retryAfterMs }))
 }
 
-/** Answers like `step` when it is released; ignores an abort. */
+/** Waits until it is released and then behaves like `step`. It ignores an abort. */
 export function holdUntilReleased(step: Step): { readonly step: Step; readonly release: () => void } {
   const { promise, resolve } = Promise.withResolvers<void>()
   return { step: (call, clock) => promise.then(() => step(call, clock)), release: resolve }
 }
 
-/** Never answers, and rejects when aborted. */
+/** Never responds, and rejects when aborted. */
 export function hangUntilAborted(): Step {
   return ({ signal }) =>
     new Promise((_resolve, reject) => {

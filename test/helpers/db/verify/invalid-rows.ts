@@ -38,7 +38,7 @@ export async function dropConstraints(database: Pick<TestDatabase, 'query'>): Pr
   `)
 }
 
-/** Makes the row with the id $1 invalid. */
+/** A way to make the row with the id $1 invalid. */
 export interface InvalidRowCase {
   readonly name: string
   readonly sql: string
@@ -229,7 +229,7 @@ export const INSERTED_INVALID_ROWS: readonly InsertedInvalidRow[] = [
 /** Two rounds, so that a row moved to the next one does not conflict with another. */
 export const APART_MS = 2 * INTERVAL_MS
 
-/** Inserts a row for each manipulation, and one that stays valid. */
+/** Creates one row for each manipulation, and one that stays valid. */
 export function createRowsToFalsify(count = INVALID_ROW_CASES.length): PriceRow[] {
   return Array.from({ length: count + 1 }, (_, index) =>
     priceRow({ price: price(`${index + 1}`), observedAt: OBSERVED_AT + index * APART_MS }),

@@ -39,7 +39,7 @@ export function rawRow(
   }
 }
 
-/** The distinct fault codes of a row. */
+/** Returns the distinct problem codes of a row. */
 export function findProblemCodes(row: RawRow, expected?: PriceRulesLookup): RowProblemCode[] {
   return [...new Set(findRowProblems(row, { curve, expected }).map(({ code }) => code))]
 }

@@ -6,13 +6,13 @@ import type { InvalidRow } from '../../../../src/db/verify/validate-row.ts'
 /** Tables in memory, with some rows per block. */
 export class RowsInMemory {
   readonly #blocks: Record<RowTable, RawRow[][]> = { prices: [], equivocations: [] }
-  /** The queries so far, as `changes`, `read prices 0-2`, `clashes`. */
+  /** The queries so far, for example `changes`, `read prices 0-2` or `clashes`. */
   readonly queries: string[] = []
   /** Whether the database is unavailable. */
   away = false
   failure: TableUnavailableError | undefined
   clashing: readonly InvalidRow[] = []
-  /** Names the server and the tables. */
+  /** Identifies the server and the tables. */
   origin = 'one'
   #version = 0
   readonly #versions = new WeakMap<RawRow, number>()

@@ -32,13 +32,25 @@ interface SampleOptions {
   readonly count: number
   /** @default ETH-USD */
   readonly pairs?: readonly string[]
-  /** Who proposes a price in each round, with one more unit each. @default alice */
+  /**
+   * Who proposes a price in each round. Each proposer's price is one unit higher than the previous one's.
+   *
+   * @default alice
+   */
   readonly proposers?: readonly TestSigner[]
-  /** Of all days, or of each. @default alice, bob and carol */
+  /**
+   * The signers of all days, or a function that returns each day's signers.
+   *
+   * @default alice, bob and carol
+   */
   readonly signers?: readonly TestSigner[] | ((day: number) => readonly TestSigner[])
   /** Days without a record. */
   readonly unsigned?: readonly number[]
-  /** Whether the network has a pair in a round. @default always */
+  /**
+   * Whether the network has a pair in a round.
+   *
+   * @default always
+   */
   readonly hasPair?: (pair: string, round: Round) => boolean
   /** Pairs that never have a price. */
   readonly unpriced?: readonly string[]
@@ -47,7 +59,7 @@ interface SampleOptions {
 /** Signed days of `test-network`, in which each price is the number of its round in units of 10^-6. */
 export interface SampleDays {
   readonly days: readonly StoredDay[]
-  /** Of all prices. */
+  /** The statements of all prices. */
   readonly statements: ReadonlyMap<StatementId, PriceStatement>
 }
 
@@ -88,7 +100,11 @@ export function createSampleDays({
   return { days, statements }
 }
 
-/** The files of an archive by their paths, as a node serves them. @param versions - JSON of the versions of the network */
+/**
+ * Returns the files of an archive by path, as a node serves them.
+ *
+ * @param versions - the network's versions as JSON
+ */
 export function createArchiveFiles({ days, statements }: SampleDays, versions = '[]'): Map<string, string> {
   const pairs = [...new Set(days.flatMap(({ rounds }) => rounds.map(({ pair }) => pair)))]
   const index = createDayIndex(days, { ...SETTINGS, pairs })
@@ -119,7 +135,7 @@ export interface FileServer {
   readonly requested: string[]
 }
 
-/** A plain web server with these files, below a path. */
+/** Starts a plain web server that serves these files under a path prefix. */
 export async function serveFiles(t: TestContext, files: ReadonlyMap<string, string>): Promise<FileServer> {
   const requested: string[] = []
   const server = createServer(({ url = '' }, response) => {

@@ -10,7 +10,7 @@ import { RecordingLogger } from '../../recorders.ts'
 
 export const MEASURED_TOPICS = getTopicNames('test-network')
 
-/** A host whose registry has all metrics of a node. It listens on the loopback address. */
+/** Starts a host on the loopback address, with a registry that contains all metrics of a node. */
 export async function startMeasuredHost(): Promise<{ readonly metrics: Metrics; readonly host: GossipHost }> {
   const logger = new RecordingLogger()
   const metrics = createMetrics({ logger })
