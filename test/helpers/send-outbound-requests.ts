@@ -13,14 +13,14 @@ import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import { requestNode } from '../../src/addons/push/node-requests.ts'
 import { RecordingLogger } from './recorders.ts'
 import { createCoinbaseFeed } from './core/sources/coinbase-feed.ts'
-import { sampleDays } from './db/verify/sample-archive.ts'
+import { createSampleDays } from './db/verify/sample-archive.ts'
 
 /** Skips the delays between retries. */
 const clock = { ...systemClock, sleep: () => Promise.resolve() }
 const components = { clock, logger: new RecordingLogger(), random: () => 0.5 }
 
 async function requestTimestamp(url: string): Promise<void> {
-  const { days } = sampleDays({ first: 20_000, count: 1, hasPair: (_pair, round) => round % 144 === 0 })
+  const { days } = createSampleDays({ first: 20_000, count: 1, hasPair: (_pair, round) => round % 144 === 0 })
   const timestamper = new DayTimestamper({
     ...components,
     servers: [new URL(url)],

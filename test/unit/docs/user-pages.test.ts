@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { documents, textOf } from '../../helpers/documents.ts'
+import { listDocuments, readRepositoryFile } from '../../helpers/documents.ts'
 
 const CONTRIBUTOR_PAGES = new Set(['CONTRIBUTING.md', 'docs/architecture.md', 'docs/decisions.md'])
-const USER_PAGES = documents().filter((page) => !CONTRIBUTOR_PAGES.has(page))
+const USER_PAGES = listDocuments().filter((page) => !CONTRIBUTOR_PAGES.has(page))
 
 /** Matches a path below `test/`, except for the test vectors, which the package publishes. */
 const TEST_PATH = /\btest\/(?!vectors\/)[\w./-]+/g
@@ -13,10 +13,10 @@ const RELEASE_NUMBER = /\breleases?\s+\d+\.\d+/gi
 const OLDER_RELEASES_SECTION = /\n#+ Older releases\n[\s\S]*?(?=\n## |$)/
 
 function readWithoutOlderReleases(page: string): string {
-  return textOf(page).replace(OLDER_RELEASES_SECTION, '')
+  return readRepositoryFile(page).replace(OLDER_RELEASES_SECTION, '')
 }
 
-function findInPages(pages: readonly string[], pattern: RegExp, readPage = textOf): string[] {
+function findInPages(pages: readonly string[], pattern: RegExp, readPage = readRepositoryFile): string[] {
   return pages.flatMap((page) => Array.from(readPage(page).matchAll(pattern), ([match]) => `${page}: ${match}`))
 }
 

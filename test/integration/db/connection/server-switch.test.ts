@@ -105,7 +105,7 @@ describe('when the address moves to another server and the old one stays up', ()
 
   it('polls keep their connection, but follow as soon as a write reaches the new server', async (t) => {
     const { green, proxy, clock } = await createBlueAndGreen(t)
-    const table = tableOf(green, { url: proxy.url, clock })
+    const table = openPriceTable(green, { url: proxy.url, clock })
     const readCommitted = async () => [...(await table.readContents(ALL_ROUNDS)).committed]
     const [oldRow, newRow] = [priceRow({ price: price('1') }), priceRow({ price: price('2') })]
     await table.write([oldRow])

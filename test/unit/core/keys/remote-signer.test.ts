@@ -177,7 +177,7 @@ describe('a remote signer', () => {
   it('sends a request once more if the server closes a reused connection', async (t) => {
     const mock = await startWeb3signerMock(t, [alice])
     const { signer } = await open(mock)
-    mock.answers.push((response) => void response.destroy())
+    mock.responders.push((response) => void response.destroy())
     assert.deepEqual(await signer.sign(DATA), EXPECTED)
     assert.equal(mock.requests.filter(({ method }) => method === 'eth_signTypedData').length, 2)
   })

@@ -140,7 +140,7 @@ describe('RoundExplainer', () => {
   it('removes a proposal failure once the price is proposed', () => {
     const { rounds, receive, now, getExplanation } = createRounds()
     rounds.recordNotProposed(now(), 'ETH-USD', 'connection refused')
-    assert.match(why(), /connection refused/)
+    assert.match(getExplanation(), /connection refused/)
     receive(now(), alice)
     assert.doesNotMatch(getExplanation(), /connection refused/)
     assert.match(getExplanation(), /1 statement arrived for this round: 1 expired\./)
