@@ -1,42 +1,13 @@
 import assert from 'node:assert/strict'
-import { type TestContext, after, before, describe, it } from 'node:test'
-import type { Browser, Page } from 'playwright-core'
-import { createCheckPage } from '../../src/addons/receipts/check-page.ts'
-import { listLargeFiles, loadAssets } from '../../src/api/web/assets.ts'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, findAccessibilityProblems, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
-import { defer } from '../helpers/defer.ts'
-import { startPathProxy } from '../helpers/api/path-proxy.ts'
+import { describe, it } from 'node:test'
+import { WITHOUT_BROWSER } from '../helpers/browser/chromium.ts'
+import { findAccessibilityProblems, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
 import { SampleNetwork } from '../helpers/browser/sample-network.ts'
-import { startApi } from '../helpers/api/test-api.ts'
-import { TIMEOUT_MS } from '../helpers/until.ts'
+import { findNavigation, openSite } from '../helpers/browser/site.ts'
 
-const PUBLIC_HOST = 'prices.example.org'
 const LINKS = ['Price', 'Network', 'Payments', 'Check', 'API']
 
-const findNavigation = (page: Page) => page.getByRole('navigation', { name: 'Main' })
-
 describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
-  let browser: Browser
-
-  before(async () => {
-    browser = await openBrowser()
-  })
-
-  after(closeBrowser)
-
-  /** Serves the network below a path, as a reverse proxy would, and opens an empty tab on a phone. */
-  async function openSite(t: TestContext, world: SampleNetwork): Promise<{ page: Page; url: string }> {
-    const files = [...(await loadAssets()), ...(await listLargeFiles())]
-    const prices = world.describe().role === 'bootstrap' ? undefined : world.table
-    const { server } = await startApi(t, { hosts: [PUBLIC_HOST], components: { view: world, prices, files } })
-    const url = await startPathProxy(t, { url: server.url, path: '/eth/', host: PUBLIC_HOST })
-    const context = await browser.newContext({ viewport: PHONE, colorScheme: 'light' })
-    context.setDefaultTimeout(TIMEOUT_MS)
-    defer(t, () => context.close())
-    return { page: await context.newPage(), url }
-  }
-
   it('share their navigation, badge, typeface and theme', async (t) => {
     const { page, url } = await openSite(t, new SampleNetwork({ nodes: 4, rounds: 3, network: 'test-simulated' }))
     await page.goto(`${url}check`)
@@ -56,40 +27,5 @@ describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
     }
     await page.goto(`${url}peer`)
     assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), LINKS)
-  })
-
-  it('hide the links to prices on a bootstrap node', async (t) => {
-    const world = new SampleNetwork({ nodes: 4, rounds: 0 })
-    world.described = { ...world.described, role: 'bootstrap' }
-    const { page, url } = await openSite(t, world)
-    for (const path of ['', 'check', 'docs']) {
-      await page.goto(`${url}${path}`)
-      await findNavigation(page).locator('[data-page=payments]').waitFor({ state: 'hidden' })
-      assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), ['Network', 'Check', 'API'])
-    }
-  })
-
-  it('start valuing a dropped file, and show one primary action at a time', async (t) => {
-    const { page, url } = await openSite(t, new SampleNetwork({ nodes: 4, rounds: 3 }))
-    await page.goto(`${url}value.html`)
-    const primaryActions = page.locator('.primary:visible')
-    assert.deepEqual(await primaryActions.allInnerTexts(), ['Choose files'])
-    // A drop next to the zone counts, too.
-    await page.evaluate(`{
-      const dataTransfer = new DataTransfer()
-      dataTransfer.items.add(new File(['Date,Amount\\n01/02/2026 10:00,1.5\\n'], 'april.csv'))
-      document.querySelector('h1').dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true }))
-    }`)
-    await page.locator('.drop-zone').getByText('april.csv').waitFor()
-    await page.locator('#questions').waitFor()
-    assert.equal(await primaryActions.count(), 1)
-    assert.equal(await primaryActions.getAttribute('type'), 'submit')
-  })
-
-  it('leave out the navigation in the offline check page', async () => {
-    const { text } = await createCheckPage({ network: 'test-simulated', client: null, versions: [] })
-    const [header] = /<header[^]*?<\/header>/.exec(text) ?? assert.fail('the page has no header')
-    assert.match(header, /Simulated prices/)
-    assert.doesNotMatch(header, /<nav|href=|src=/)
   })
 })

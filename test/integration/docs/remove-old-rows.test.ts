@@ -1,72 +1,19 @@
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
-import { symlink } from 'node:fs/promises'
-import { join } from 'node:path'
-import process from 'node:process'
-import { type TestContext, describe, it } from 'node:test'
+import { describe, it } from 'node:test'
 import { priceAt } from '../../../src/client/index.ts'
 import { DAY_MS } from '../../../src/lib/time.ts'
-import type { StoredDay } from '../../../src/protocol/days/day-json.ts'
-import {
-  type DayNumber,
-  ANCESTOR_DELAY_DAYS,
-  formatDay,
-  getFirstRoundOfDay,
-} from '../../../src/protocol/days/day-record.ts'
-import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
-import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
+import { type DayNumber, formatDay } from '../../../src/protocol/days/day-record.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
+import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
-import { type CliResult, runProcess } from '../../helpers/cli/run-cli.ts'
+import type { CliResult } from '../../helpers/cli/run-cli.ts'
 import { NodeNetwork } from '../../helpers/cluster/running-node.ts'
-import { signDay } from '../../helpers/protocol/signed-days.ts'
-import { INTERVAL_MS, alice, bob, carol, price, round } from '../../helpers/protocol/statements.ts'
-import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
+import { alice, bob, carol } from '../../helpers/protocol/statements.ts'
+import { FIRST_DAY, TODAY, UNSIGNED_DAY, createHistory, createShell, network, skip } from '../../helpers/db/old-rows.ts'
 
-const skip = spawnSync('psql', ['--version']).status !== 0 && 'needs psql: install postgresql-client'
-
-const network = 'test-network'
-const RULES = { network, intervalMs: INTERVAL_MS }
 const SIGNERS = [alice, bob, carol].map(({ address }) => address)
-const TODAY = Math.floor(Date.now() / DAY_MS)
-const [FIRST_DAY, UNSIGNED_DAY] = [TODAY - 94, TODAY - 93]
 const [, SECTION = ''] = readRepositoryFile('docs/database.md').split('## Remove old rows\n')
-
-/** Writes one price for each day before today, and signs all days but one. The first day also has a disputed slot. */
-async function createHistory(t: TestContext): Promise<TestDatabase> {
-  const database = await createTestDatabase(t)
-  const table = openPriceTable(database)
-  const disputed = { observedAt: FIRST_DAY * DAY_MS, proposer: bob.address }
-  await table.write([priceRow(disputed), priceRow({ ...disputed, price: price('1') })])
-  await openPriceTable(database, { network: 'other' }).write([
-    priceRow({ network: 'other', observedAt: FIRST_DAY * DAY_MS }),
-  ])
-  const history: StoredDay[] = []
-  for (let day = FIRST_DAY; day < TODAY; day++) {
-    const row = priceRow({ observedAt: day * DAY_MS })
-    await table.write([row])
-    if (day === UNSIGNED_DAY) continue
-    const [from, before] = [getFirstRoundOfDay(day, RULES), getFirstRoundOfDay(day + 1, RULES)]
-    const rounds = Array.from({ length: before - from }, (_, index) => ({
-      pair: 'ETH-USD',
-      round: round(from + index),
-      ids: index === 0 ? [row.attestation.id] : [],
-    }))
-    const earlier = history.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
-    const signed = signDay(day as DayNumber, rounds, { history: earlier })
-    history.push(signed)
-    await table.saveDay(signed, { from, before })
-  }
-  return database
-}
-
-/** Returns a function that runs the command line in a directory that has `sql/`, as a checkout does. */
-async function createShell(t: TestContext, database: TestDatabase): Promise<(...args: string[]) => Promise<CliResult>> {
-  const directory = await temporaryDirectory(t)
-  await symlink(join(ROOT, 'sql'), join(directory, 'sql'))
-  const env = { GP_DATABASEURL: database.url, PATH: process.env['PATH'] ?? '' }
-  return (...args) => runProcess(args, { directory, env })
-}
 
 describe('removing old rows', { skip, timeout: 480_000 }, () => {
   it('works with the commands from the manual while a node is running', async (t) => {
@@ -147,24 +94,5 @@ describe('removing old rows', { skip, timeout: 480_000 }, () => {
       [onlyAtPeer, deleted].map(({ attestation }) => attestation.id),
     ])
     assert.deepEqual(copied, [{ id: onlyAtPeer.attestation.id }])
-  })
-
-  it('deletes nothing if a setting is missing or unsafe', async (t) => {
-    const database = await createHistory(t)
-    const run = await createShell(t, database)
-    const before = await database.query('SELECT count(*) FROM prices')
-    for (const [settings, message] of [
-      [['keep_days=90'], /-v network=NAME[^]*other, test-network/],
-      [['network=gossip-price', 'keep_days=90'], /no network "gossip-price"/],
-      [[`network=${network}`], /keep_days=DAYS/],
-      [[`network=${network}`, 'keep_days=13'], /minimum is 14/],
-      [[`network=${network}`, 'keep_days=-90'], /minimum is 14/],
-    ] as const) {
-      const variables = settings.flatMap((setting) => ['-v', setting])
-      const { exitCode, stderr } = await run('psql', ...variables, '-f', 'sql/delete-old-days.sql')
-      assert.match(stderr, message)
-      assert.equal(exitCode, 3)
-    }
-    assert.deepEqual(await database.query('SELECT count(*) FROM prices'), before)
   })
 })

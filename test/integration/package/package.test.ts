@@ -1,69 +1,12 @@
 import assert from 'node:assert/strict'
-import { cp, lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises'
-import { dirname, join, posix } from 'node:path'
-import { type TestContext, describe, it } from 'node:test'
+import { cp, rm, writeFile } from 'node:fs/promises'
+import { join, posix } from 'node:path'
+import { describe, it } from 'node:test'
 import { VERSION } from '../../../src/version.ts'
 import { ROOT, findLinks, readRepositoryFile } from '../../helpers/documents.ts'
 import { runOrFail, runProgram } from '../../helpers/cli/npm.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
-
-// These tests need no registry. test/long/install.test.ts installs the real package with all its dependencies.
-
-const INSTALL_SCRIPTS = ['dependencies', 'install', 'prepare', 'require-node'].map((name) => `scripts/${name}.js`)
-
-/** The environment for an npm that is offline and has a cache of its own. */
-async function createOfflineNpmEnv(t: TestContext): Promise<Record<string, string>> {
-  const cache = await temporaryDirectory(t)
-  return { npm_config_cache: cache, npm_config_offline: 'true', npm_config_audit: 'false' }
-}
-
-/** A checkout with the real install scripts, in which the build has only local dependencies. */
-async function createCheckout(t: TestContext, env: Record<string, string>): Promise<string> {
-  const directory = await temporaryDirectory(t)
-  const { name, type, bin, scripts } = JSON.parse(readRepositoryFile('package.json'))
-  const files = {
-    'package.json': JSON.stringify({
-      name,
-      type,
-      bin,
-      version: VERSION,
-      files: ['dist'],
-      scripts: { prepare: scripts.prepare, prestart: scripts.prestart, start: scripts.start },
-      dependencies: { bundler: 'file:bundler' },
-      devDependencies: { minifier: 'file:minifier' },
-      bundleDependencies: ['bundler'],
-    }),
-    'bundler/package.json': JSON.stringify({ name: 'bundler', version: '1.0.0', type: 'module' }),
-    'bundler/index.js': `export const program = '#!/usr/bin/env node\\nconsole.log("built")'`,
-    'minifier/package.json': JSON.stringify({ name: 'minifier', version: '1.0.0' }),
-    'minifier/index.js': '',
-    'src/main.ts': `import 'bundler/index.js'
-      console.log(JSON.stringify(process.argv.slice(2)))
-      process.exitCode = 3`,
-    'scripts/build.ts': `import { mkdirSync, writeFileSync } from 'node:fs'
-      import { program } from 'bundler/index.js'
-      import 'minifier/index.js'
-      mkdirSync('dist', { recursive: true })
-      writeFileSync('dist/main.js', program)`,
-    ...Object.fromEntries(
-      [...INSTALL_SCRIPTS, 'src/lib/commit.ts', '.npmrc'].map((path) => [path, readRepositoryFile(path)]),
-    ),
-  }
-  for (const [path, content] of Object.entries(files)) {
-    await mkdir(dirname(join(directory, path)), { recursive: true })
-    await writeFile(join(directory, path), content)
-  }
-  const commit = 'git init && git add . && git -c user.name=Test -c user.email=test@example.com commit --message First'
-  await runOrFail(['sh', '-c', `npm install --package-lock-only --ignore-scripts && ${commit}`], { directory, env })
-  return directory
-}
-
-async function createClone(t: TestContext) {
-  const env = await createOfflineNpmEnv(t)
-  const directory = await createCheckout(t, env)
-  const start = () => runProgram(['npm', 'start', '--silent', '--', '--name', 'a b'], { directory, env })
-  return { directory, start }
-}
+import { createClone, createOfflineNpmEnv } from '../../helpers/cli/checkout.ts'
 
 describe('the npm package', () => {
   it('contains every file that its README and its manual link to', async (t) => {
@@ -111,74 +54,9 @@ describe('npm start in a fresh clone', () => {
       assert.deepEqual([exitCode, stdout], [3, '["cluster","--name","a b"]\n'])
     assert.equal(results.filter(({ stderr }) => INSTALLING.test(stderr)).length, 1)
   })
-
-  it('installs again after an install was killed', async (t) => {
-    const { directory, start } = await createClone(t)
-    for (const name of ['bundler', 'minifier']) {
-      await cp(join(directory, name), join(directory, 'node_modules', name), { recursive: true })
-    }
-    await rm(join(directory, 'node_modules/.package-lock.json'), { force: true })
-    const deadPid = await runOrFail(['sh', '-c', 'echo $$'], { directory })
-    await mkdir(join(directory, '.cache'))
-    await writeFile(join(directory, '.cache/install.lock'), deadPid)
-
-    const { exitCode, stderr } = await start()
-    assert.equal(exitCode, 3)
-    assert.match(stderr, INSTALLING)
-  })
-
-  it("shows npm's error and doesn't start if the install fails", async (t) => {
-    const { directory, start } = await createClone(t)
-    await rm(join(directory, 'package-lock.json'))
-    const { exitCode, stdout, stderr } = await start()
-    assert.deepEqual([exitCode, stdout], [1, ''])
-    assert.match(stderr, /EUSAGE/)
-  })
 })
 
 describe('installation', () => {
-  it('builds the program when installing globally from a git URL, even over an earlier installation', async (t) => {
-    const env = await createOfflineNpmEnv(t)
-    const checkout = await createCheckout(t, env)
-    const prefix = await temporaryDirectory(t)
-    const options = { directory: prefix, env }
-    for (const attempt of ['first install', 'upgrade']) {
-      await runOrFail(['npm', 'install', '--global', '--prefix', prefix, `git+file://${checkout}`], options)
-      const installed = join(prefix, 'lib/node_modules/gossip-price')
-      assert.ok((await lstat(installed)).isDirectory(), `${attempt}: not a link to the temporary clone`)
-      assert.deepEqual(await readdir(join(installed, 'dist')), ['commit.txt', 'main.js'], attempt)
-      assert.equal(await runOrFail([join(prefix, 'bin/gossip-price')], options), 'built\n', attempt)
-    }
-  })
-
-  it('fails with a single message when installing globally from a git URL on Node 20', async (t) => {
-    const env = await createOfflineNpmEnv(t)
-    const checkout = await createCheckout(t, env)
-    const prefix = await temporaryDirectory(t)
-    const preload = join(prefix, 'node-20.cjs')
-    await writeFile(
-      preload,
-      `if (process.argv[1].endsWith('prepare.js')) Object.defineProperty(process.versions, 'node', { value: '20.19.0' })`,
-    )
-    const { exitCode, stderr } = await runProgram(
-      ['npm', 'install', '--global', '--prefix', prefix, `git+file://${checkout}`],
-      {
-        directory: prefix,
-        env: { ...env, NODE_OPTIONS: `--require ${JSON.stringify(preload)}` },
-      },
-    )
-    assert.equal(exitCode, 78)
-    assert.equal(stderr.match(/gossip-price needs Node 24 or newer .* run npm ci/g)?.length, 1, stderr)
-    assert.doesNotMatch(stderr, / {4}at /)
-  })
-
-  it('builds the program in a checkout even if dev dependencies are omitted', async (t) => {
-    const env = await createOfflineNpmEnv(t)
-    const directory = await createCheckout(t, env)
-    await runOrFail(['npm', 'ci', '--omit=dev'], { directory, env })
-    assert.ok((await readdir(join(directory, 'dist'))).includes('main.js'))
-  })
-
   it('prints nothing while it builds', async () => {
     const result = await runProgram(['npm', 'run', '--silent', 'build'], { directory: ROOT })
     assert.deepEqual(result, { exitCode: 0, stdout: '', stderr: '' })

@@ -3,93 +3,27 @@ import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { cp, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type TestContext, describe, it } from 'node:test'
+import { describe, it } from 'node:test'
 import { migrate } from '../../../../src/db/connection/migrations.ts'
-import { DAY_MS } from '../../../../src/lib/time.ts'
-import { formatDayName } from '../../../../src/protocol/days/day-files.ts'
-import { type DayNumber, type SignedDay, getFirstRoundOfDay } from '../../../../src/protocol/days/day-record.ts'
-import type { Price } from '../../../../src/protocol/price.ts'
-import { type Round, listSignatures } from '../../../../src/protocol/statement.ts'
+import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { runCli } from '../../../helpers/cli/run-cli.ts'
-import { signDay } from '../../../helpers/protocol/signed-days.ts'
-import { INTERVAL_MS, type TestSigner, alice, bob, carol, dave, price } from '../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
-import { startApi } from '../../../helpers/api/test-api.ts'
+import { WITHOUT_OPENSSL } from '../../../helpers/protocol/timestamp-authority.ts'
 import {
-  type TimeStampAuthority,
-  WITHOUT_OPENSSL,
-  createAuthority,
-} from '../../../helpers/protocol/timestamp-authority.ts'
+  COUNT,
+  EXISTED,
+  FIRST,
+  SETTINGS,
+  SIGNERS,
+  createTestAuthority,
+  getDayName,
+  parseJsonLines,
+  startPast,
+} from '../../../helpers/protocol/timestamped-days.ts'
 
-const SETTINGS = { network: 'test-network', intervalMs: INTERVAL_MS }
-const COUNT = 14
-/** The authority has the clock of this machine, so the days end yesterday. */
-const FIRST = Math.floor(Date.now() / DAY_MS) - COUNT
-const SIGNERS = ['--signers', [alice, bob, carol].map(({ address }) => address).join()]
-const getDayName = (index: number): string => formatDayName((FIRST + index) as DayNumber, SETTINGS.network)
-
-interface PastOptions {
-  /** The days whose record is stamped. @default the last eight */
-  readonly stamped?: readonly number[]
-  /** The last price of the days with these numbers is 2000. */
-  readonly changed?: readonly number[]
-  /** Whose signatures are stamped. @default all */
-  readonly stampedSigners?: readonly TestSigner[]
-}
-
-/** A database with a price in the last round of each day, a node that serves it, and a directory for commands. */
-async function startPast(t: TestContext, authority: TimeStampAuthority, options: PastOptions = {}) {
-  const { stamped = [6, 7, 8, 9, 10, 11, 12, 13], changed = [], stampedSigners } = options
-  const database = await createTestDatabase(t)
-  const table = openPriceTable(database)
-  const days: SignedDay[] = []
-  const ids: string[] = []
-  for (let index = 0; index < COUNT; index++) {
-    const day = (FIRST + index) as DayNumber
-    const [from, before] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
-    const value: Price = price(changed.includes(index) ? '2000' : '3059.5')
-    const row = priceRow({ observedAt: (before - 1) * INTERVAL_MS, price: value })
-    await table.write([row])
-    const rounds = Array.from({ length: before - from }, (_, offset) => {
-      const round = (from + offset) as Round
-      return { pair: 'ETH-USD', round, ids: round === before - 1 ? [row.attestation.id] : [] }
-    })
-    const history = days.slice(0, Math.max(0, index - 7))
-    const signed = signDay(day, rounds, { history })
-    await table.saveDay(signed, { from, before })
-    days.push(signed)
-    ids.push(row.attestation.id)
-    if (!stamped.includes(index)) continue
-    const { record, signatures } = signDay(day, rounds, { history, signers: stampedSigners })
-    const stamp = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
-    await table.saveTimestamp({ ...stamp, day, timeMs: Date.now() })
-  }
-  const api = await startApi(t, { components: { prices: openPriceReader(database) } })
-  api.node.days = days
-  const cwd = await temporaryDirectory(t)
-  const run = (...args: string[]) => runCli(args, { directory: cwd, env: { GP_DATABASEURL: database.url } })
-  const verify = (...args: string[]) => run('verify', ...args, ...SIGNERS, '--stamp-roots', authority.rootFile)
-  /** @returns the path of the proof of a day's price */
-  const prove = async (index: number): Promise<string> => {
-    const path = join(cwd, `${index}.json`)
-    await writeFile(path, (await run('prove', ids[index] ?? '')).stdout)
-    return path
-  }
-  const publish = () => run('publish', 'archive', '--url', api.server.url, ...SIGNERS)
-  return { database, table, api, days, ids, cwd, archive: join(cwd, 'archive'), run, verify, prove, publish }
-}
-
-const createTestAuthority = (t: TestContext) => createAuthority(t, { curve: 'P-256' })
-const parseJsonLines = (text: string) =>
-  text
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line))
-const EXISTED = /existed on \d{4}-\d\d-\d\d \d\d:\d\d UTC, according to a timestamp from Local Trust GmbH/
 const LATER = /all signers together could have written the record later/
 
 describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
@@ -118,35 +52,6 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
     const unknown = await run('verify', files[0] ?? '', ...SIGNERS)
     assert.equal(unknown.exitCode, 0)
     assert.match(unknown.stdout, /later; .*Local Trust GmbH is not a trusted authority.*--stamp-roots/)
-  })
-
-  it('are not accepted with too few signatures, with unknown signers, or for another record', async (t) => {
-    const authority = await createTestAuthority(t)
-    for (const [stampedSigners, reason] of [
-      [[alice], /the timestamped record is signed by 1 trusted signer, but needs 3: the others may have joined later$/],
-      [[alice, bob, dave], /2 trusted signers, .* may have left/],
-    ] as const) {
-      const { prove, verify } = await startPast(t, authority, { stamped: [13], stampedSigners })
-      const [{ valid, stamps }] = parseJsonLines((await verify(await prove(13), '--json')).stdout)
-      assert.deepEqual([valid, stamps[0].stamp], [true, null])
-      assert.match(stamps[0].fault, reason)
-    }
-    const { prove, verify } = await startPast(t, authority, { stamped: [12, 13] })
-    const file = await prove(13)
-    const [proof, other] = await Promise.all(
-      [file, await prove(12)].map(async (path) => JSON.parse(await readFile(path, 'utf8'))),
-    )
-    const { stamp } = proof.signedDay
-    for (const wrong of [
-      other.signedDay.stamp,
-      { ...stamp, token: other.signedDay.stamp.token },
-      { ...stamp, token: '%' },
-      1,
-    ]) {
-      await writeFile(file, JSON.stringify({ ...proof, signedDay: { ...proof.signedDay, stamp: wrong } }))
-      const { exitCode: code, stdout } = await verify(file)
-      assert.deepEqual([code, EXISTED.test(stdout), /was not accepted/.test(stdout)], [0, false, true], stdout)
-    }
   })
 
   it('are included in receipts, files of daily closes and proofs of payments', async (t) => {
@@ -197,44 +102,6 @@ describe('timestamps', { skip: WITHOUT_OPENSSL }, () => {
       assert.equal((await publish()).exitCode, 0)
       assert.deepEqual(await readFile(token), original)
     }
-  })
-
-  it("by signers that the reader doesn't know are not corrupt, unless they belong to another record", async (t) => {
-    const authority = await createTestAuthority(t)
-    const few = await startPast(t, authority, { stampedSigners: [alice, bob] })
-    assert.equal((await few.publish()).exitCode, 0)
-    const { exitCode: code, stdout } = await few.verify('archive')
-    assert.deepEqual([code, /: valid: /.test(stdout), /may have joined/.test(stdout)], [0, true, true])
-    const { stderr } = await few.verify(await few.prove(13), '--stamps', 'archive')
-    assert.match(
-      stderr,
-      /^archive: no valid timestamp for .* and 4 more: the timestamped record is signed by 2 trusted signers.*\n.*NOT compared.*\n$/,
-    )
-
-    const { table, publish, archive } = await startPast(t, authority, { stamped: [12] })
-    const day = (FIRST + 13) as DayNumber
-    const { record, signatures } = signDay(day, [{ pair: 'ETH-USD', round: 1 as Round, ids: [] }], { signers: [dave] })
-    const foreign = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
-    await table.saveTimestamp({ ...foreign, day, timeMs: Date.now() })
-    const published = await publish()
-    assert.deepEqual([published.exitCode, /it belongs to another record/.test(published.stderr)], [1, true])
-    assert.deepEqual(await readdir(join(archive, 'v1/stamps')), [`${getDayName(12)}.json`, `${getDayName(12)}.tsr`])
-  })
-
-  it('in a proof of payments are the earliest ones that any node has', async (t) => {
-    const authority = await createTestAuthority(t)
-    const [late, early] = [
-      await startPast(t, authority, { stamped: [13] }),
-      await startPast(t, authority, { stamped: [9] }),
-    ]
-    await writeFile(join(late.cwd, 'paid.csv'), `Time,Amount\n${getDayName(1)}T23:55:00Z,1 ETH\n`)
-    const urls = [late, early].map(({ api }) => api.server.url)
-    const valued = await late.run('value', 'paid.csv', '--url', ...urls, '--network', SETTINGS.network, ...SIGNERS)
-    assert.equal(valued.exitCode, 0, valued.stderr)
-    const html = await readFile(join(late.cwd, 'paid-proof.html'), 'utf8')
-    const has = async ({ database }: typeof late, index: number): Promise<boolean> =>
-      html.includes((await openPriceReader(database).timestamps.read((FIRST + index) as DayNumber))?.token ?? '-')
-    assert.deepEqual([await has(late, 13), await has(early, 9)], [false, true])
   })
 
   it('that were saved earlier expose a rewritten history', async (t) => {

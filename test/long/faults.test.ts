@@ -8,7 +8,6 @@ import { createProcessCluster } from '../helpers/cluster/process-cluster.ts'
 
 const NODES = 4
 
-// The simulator injects these faults thousands of times, and test/long has more of them with real nodes.
 describe('four node processes with a shared Postgres', { timeout: 900_000 }, () => {
   it('lose no statement that has a quorum when faults are injected', async (t) => {
     const postgres = await startOwnPostgres(t)
