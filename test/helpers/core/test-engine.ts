@@ -24,7 +24,7 @@ export const ENGINE_SETTINGS: FixedSettings = {
   signersPerRound: Number.POSITIVE_INFINITY,
 }
 
-/** The settings of an engine. @param changes - of {@link ENGINE_SETTINGS} */
+/** Creates the settings of an engine from {@link ENGINE_SETTINGS} and `changes`. */
 export function createEngineSettings(changes: Partial<FixedSettings> = {}): EngineSettings {
   const settings = { ...ENGINE_SETTINGS, ...changes }
   return { ...settings, at: () => settings }

@@ -2,7 +2,7 @@ import type { NetworkSettings } from '../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { INTERVAL_MS, testSigners } from '../protocol/statements.ts'
 
-/** The settings of a network with this many signers, 0 for an open one, and pairs. */
+/** Creates the settings of a network with these signers and pairs. 0 signers means an open network. */
 export function createNetworkSettings(
   overrides: Partial<Omit<NetworkSettings, 'signers' | 'pairs'>> & {
     readonly signers: number

@@ -32,7 +32,7 @@ interface Vectors {
     readonly name: string
     /** The names of the rows that each node returns. */
     readonly nodes: readonly (readonly string[])[]
-    /** The names of the provisional ones; with them, the client asks for provisional prices. */
+    /** The names of the provisional ones; with them, the client requests provisional prices. */
     readonly provisional?: readonly (readonly string[])[]
     readonly isFirstRelease?: boolean
     readonly price?: string

@@ -39,7 +39,7 @@ describe('the examples', { timeout: 300_000 }, () => {
     for (const [name, code] of Object.entries((await examples.json()) as Record<string, string>)) {
       await writeFile(join(cwd, name), code)
     }
-    // The archive needs no other packages, so there is nothing to ask a registry for.
+    // The archive needs no other packages, so npm doesn't have to contact a registry.
     await run('curl', ['-sSfO', `${first.httpUrl}/gossip-price.tgz`])
     const registry = `http://127.0.0.1:${await freePorts(1)}`
     await run('npm', ['install', './gossip-price.tgz', '--no-audit', '--registry', registry])

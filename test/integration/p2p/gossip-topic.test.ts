@@ -126,7 +126,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
       await a.publish(`invalid ${i}`)
       if (i < 4) await waitForMessage(b, `invalid ${i}`)
     }
-    // Messages and pings share a connection, so messages sent before the ping have arrived when it is answered.
+    // Messages and pings share a connection, so earlier messages have arrived by the time the ping returns.
     await until(
       () => (b.host.services.pubsub as unknown as { getScore(peer: string): number }).getScore(a.peerId) < -80,
       'the score falls',
@@ -202,7 +202,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     const { a, b } = await startPair()
     b.topic.stop()
     await a.publish('no subscriber')
-    // Messages and pings share a connection, so messages sent before the ping have arrived when it is answered.
+    // Messages and pings share a connection, so earlier messages have arrived by the time the ping returns.
     await a.host.services.ping.ping(b.host.peerId)
     assert.deepEqual(b.received, [])
   })
@@ -249,7 +249,7 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     assert.ok(connection && old)
     await connection.newStream(old.protocol)
     old.abort(new Error('broken'))
-    // They share a connection, so the old stream has ended when the ping is answered.
+    // They share a connection, so the old stream has ended by the time the ping returns.
     await a.host.services.ping.ping(b.host.peerId)
     assert.deepEqual(b.host.services.pubsub.getPeers().map(String), [a.peerId])
   })

@@ -16,7 +16,7 @@ function getInternals({ host }: TestNode): Internals {
   return host.services.pubsub as unknown as Internals
 }
 
-/** Messages and pings share a connection, so messages sent before the ping have arrived when it is answered. */
+/** Messages and pings share a connection, so earlier messages have arrived by the time the ping returns. */
 async function waitForDelivery(from: TestNode, to: TestNode): Promise<void> {
   await from.host.services.ping.ping(to.host.peerId)
 }

@@ -48,7 +48,7 @@ describe('gossip between a fast and a slow peer', { timeout: 300_000 }, () => {
     assert.deepEqual([outbound.status, outbound.writeBufferLength], ['aborted', 0])
   })
 
-  it('closes the connection to a peer that stops reading its socket, but keeps asking for more data', async () => {
+  it('closes the connection to a peer that stops reading its socket, but keeps requesting more data', async () => {
     const { sender, receiver } = await connectPair()
     const [connection = assert.fail()] = sender.host.getConnections()
     const outbound = findGossipStream(sender, 'outbound')

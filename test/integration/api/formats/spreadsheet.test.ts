@@ -49,7 +49,7 @@ class LongTable extends FakeTable {
     after,
   }: Parameters<PriceReader['listRounds']>[0]): ReturnType<PriceReader['listRounds']> {
     const age = after === undefined ? 0 : createCommittedRow().attestation.statement.round - after.round + 1
-    // Databases do not answer at once.
+    // A real database does not respond immediately.
     await setImmediate()
     if (this.isDown) await this.getLatestRounds({})
     const round = createCommittedRound(createCommittedRow(age))

@@ -76,7 +76,7 @@ describe('exchanges behind a base URL', () => {
     const { clock, failures, sources } = await openExchanges(t)
     failures.set('kraken', 'slow')
     const fetching = sources.fetch(['ETH-USD'], never)
-    // The others have answered when only one timeout is left.
+    // Once only one timeout is left, the other exchanges have responded.
     while (clock.pending !== 1) await clock.settle()
     await clock.advance(2_500)
     const [observation] = (await fetching).observations

@@ -231,7 +231,7 @@ it(
   async (t) => {
     const directory = await temporaryDirectory(t, 0o777)
     const module = new URL('../../../../src/db/embedded/data-directory.ts', import.meta.url).href
-    // No disk refuses root, so another user asks for what only root may do.
+    // No disk refuses root, so another user attempts what only root may do.
     const program = `
     import { requirePermissionSupport } from '${module}'
     await requirePermissionSupport({ directory: ${JSON.stringify(directory)} }, { owner: { uid: 0, gid: 0 } }).catch(({ code }) => console.log(code))`

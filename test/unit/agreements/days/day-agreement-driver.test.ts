@@ -43,7 +43,7 @@ class DayNode implements DayTable, DaySigningHistory {
   readonly log = new RecordingLogger()
   readonly stored = new Map<DayNumber, StoredDay>()
   readonly signed = new Map<DayNumber, UnsignedDay>()
-  /** Statements that this table lacks, by round. */
+  /** The rounds whose statements are missing from this table. */
   readonly missingRounds = new Set<number>()
   isAway = false
   /** Statements in each round; there are as many as signers, but a large number stands in for short rounds. */

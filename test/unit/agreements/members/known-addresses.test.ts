@@ -11,7 +11,7 @@ const getAddress = (name: string): string => `/dns4/${name}.example.com/tcp/8000
 const [OLD, OSLO, LIMA] = [getAddress('old'), getAddress('oslo'), getAddress('lima')]
 const PRIVATE = '/ip4/10.0.0.7/tcp/8000'
 
-/** A node that was invited with `OLD` and `OSLO`, where only `OLD` does not answer. */
+/** A node that was invited with `OLD` and `OSLO`, of which only `OLD` is unreachable. */
 function createNode(reached: readonly string[]) {
   const clock = new ManualClock()
   const sinceMs = new Map<string, number>()

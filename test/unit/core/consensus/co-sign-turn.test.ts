@@ -30,7 +30,7 @@ const getTurn = (localSigner: Address): number => computeCoSignTurn({ id, propos
 const getDelayMs = (localSigner: Address): number => computeCoSignDelayMs({ id, proposer, localSigner }, among)
 
 describe('the turn to co-sign', () => {
-  it('is 0 for as many signers as fit in the set besides the proposer, ordered by sha256(id ‖ signer), and then increases by one', () => {
+  it('follows the order of sha256(id ‖ signer): 0 for the co-signers that fit in the set, then one more for each signer', () => {
     assert.deepEqual(
       inTurn.map(getTurn),
       inTurn.map((_, index) => Math.max(0, index - (MAXIMUM - 2))),

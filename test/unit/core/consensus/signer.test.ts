@@ -272,7 +272,7 @@ describe('Signer: a signature from its key that is missing from its history', ()
     assert.equal(signer.findObjection(later.id, later.statement), undefined)
   })
 
-  it('does not prove that another process is running if its round began within 10 s of startup, which clock skew can explain', () => {
+  it('is attributed to clock skew, not to another process, if its round began within 10 s of startup', () => {
     for (const [aheadMs, isProved] of [
       [9_999, false],
       [10_000, true],

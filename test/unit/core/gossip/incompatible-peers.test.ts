@@ -69,7 +69,7 @@ describe('a peer with invalid or unsupported messages', () => {
     }
   })
 
-  it('gets no unqualified advice about this node logged or listed unless it is a signer', () => {
+  it('causes no definite advice about the local node, in the log or the list, unless it is a signer', () => {
     const { logger, watch, connect } = createWatch()
     connect('stranger', '") sends nothing. Run rm -r data')
     watch.recordProblem('stranger', { source: 'prices', code: 'bad-round' })

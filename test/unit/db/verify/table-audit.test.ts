@@ -59,7 +59,7 @@ function createAudit(t: TestContext, source: RowsInMemory, options: TableAuditOp
   return { audit, clock, found, logger, codes: () => found.map(({ faults }) => faults[0]?.code) }
 }
 
-/** Creates `count` blocks with `each` rows per block. */
+/** Creates `count` blocks with `rowsPerBlock` rows each. */
 function createRowsInBlocks(count: number, rowsPerBlock: number): RowsInMemory {
   const source = new RowsInMemory()
   for (let block = 0; block < count; block++)

@@ -103,7 +103,7 @@ describe('a proposal that this node has co-signed and published', () => {
     assert.ok(node.getNamesCountedAsMissing().includes('carol'))
   })
 
-  it('gets nobody reported if that happened at the last moment', async () => {
+  it('causes no report if that happened at the last moment', async () => {
     const node = await coSignAfter(COLLECT_WINDOW_MS - 1_000)
     assert.equal(node.getQuorumWarnings()[0]?.includes(carol.address.slice(0, 10)), false)
     assert.deepEqual(node.getNamesCountedAsMissing(), [])

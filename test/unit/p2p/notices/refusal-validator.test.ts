@@ -139,7 +139,7 @@ describe('RefusalValidator: messages with several refusals', () => {
     assert.equal(node.engine.pool.get(REFUSED.id)?.roomForRefusals, 0)
   })
 
-  it('does not forward a known refusal twice in one message, which would cost it a penalty at a node that lacks it', async () => {
+  it('does not forward a known refusal twice in one message, because nodes that do not know it yet would penalize that', async () => {
     const node = createTestNotices()
     await node.receive(REFUSED)
     await node.receiveRefusals(encodeRefusals(signRefusal(bob)))

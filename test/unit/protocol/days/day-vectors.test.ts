@@ -159,7 +159,7 @@ describe('test/vectors/signed-days.json', () => {
   }
 
   const { pair, answer, invalid } = vectors.rounds
-  /** How many prices a day of the answer has; undefined if they are a part of those that were signed. */
+  /** The number of prices of a day in the response, or undefined if it contains only some of the signed prices. */
   async function countPrices(listed: ListedDay): Promise<number | undefined> {
     const signed = readCountedRecord(answer.signed[listed.signedBy], rules)
     const ofDay = verifyRecordInclusion(signed, listed)

@@ -41,7 +41,7 @@ describe('gossip-price psql', () => {
     assert.deepEqual(found, { ...started, stdout: formatExpectedOutput('') })
   })
 
-  it('explains how to install psql, or to use that of docker compose', async (t) => {
+  it('explains how to install psql, or how to use the one in docker compose', async (t) => {
     const { url } = await createTestDatabase(t)
     const directory = await temporaryDirectory(t)
     const env = { PATH: directory, GP_DATABASEURL: url }

@@ -119,7 +119,7 @@ describe('the Uniswap v3 pool', () => {
     await assert.rejects(batches.next(), /returned a later state.*not an archive node/)
   })
 
-  it("doesn't ask for an archive node if the state of the newest block is missing", async (t) => {
+  it("doesn't recommend an archive node if the state of the newest block is missing", async (t) => {
     const { provider } = await startPrunedProvider(t)
     provider.withoutState = 'empty'
     provider.states = 0
@@ -166,7 +166,7 @@ async function startObserver(t: TestContext, { priceUrl }: { readonly priceUrl?:
   )
   defer(t, () => Promise.all([observer.stop(), prices.stop()]))
   let attempts = 0
-  /** Lets time pass until a request is due, and waits for its answer. */
+  /** Advances the clock until a request is due, and waits for its response. */
   const waitForResponseAt = async (timeMs: number): Promise<void> => {
     await clock.advance(timeMs - clock.now().wallMs)
     attempts++
