@@ -61,12 +61,14 @@ function createNewcomerValidator(
   const verifier = new SignatureVerifier({ curve, yieldToEventLoop: () => Promise.resolve() })
   if (label === 'status') {
     const directory = new NodeDirectory({ clock }, { open: false })
-    return new StatusReceiver({ ...noopMetrics, logger: SILENT_LOGGER, clock, settings, directory, verifier })
+    const { counters } = noopMetrics
+    return new StatusReceiver({ counters, logger: SILENT_LOGGER, clock, settings, directory, verifier })
   }
 
   const pool = new StatementPool(createEngineSettings(settings))
-  const components = { verifier, clock, deliver: () => undefined }
-  if (label === 'prices') return createPriceValidator({ ...components, pool, getPeerSigners: () => [] }, settings)
+  if (label === 'prices') {
+    return createPriceValidator({ clock, verifier, deliver: () => undefined, pool, getPeerSigners: () => [] }, settings)
+  }
 
   // A refusal is only verified if its statement is known, so this newcomer has the statements, but nothing about them.
   const getBareStatement: PoolView['get'] = (id) => {
@@ -74,5 +76,5 @@ function createNewcomerValidator(
     return statement && (pool.get(id) ?? pool.hold({ id, statement }, clock.now()))
   }
   const poolOfBareStatements = { get: getBareStatement, acceptsSigner: () => true }
-  return createRefusalValidator({ ...components, pool: poolOfBareStatements }, settings)
+  return createRefusalValidator({ clock, verifier, deliver: () => undefined, pool: poolOfBareStatements }, settings)
 }

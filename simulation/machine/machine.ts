@@ -226,7 +226,8 @@ export class Machine implements MachineResources {
     const network = await joinPeers(context, backends.connect, { isBootstrap: this.#isBootstrap })
     this.#observer.onJoined?.(process, network)
     if (this.#isBootstrap) {
-      const receiver = new StatusReceiver({ ...context, directory: network.directory })
+      const { counters, logger } = components
+      const receiver = new StatusReceiver({ clock, counters, logger, settings, verifier, directory: network.directory })
       receiver.events.subscribe(({ signed }) => this.#observer.onStatus(process, signed))
       network.createInbox('status', receiver).start()
       network.peers.start()

@@ -13,8 +13,3 @@ export interface Components {
   /** Whether the process is overloaded, in which case work that can wait should wait. If it is omitted, nothing waits. */
   readonly isBusy?: (() => boolean) | undefined
 }
-
-/** Returns a copy of the components with a child logger, which labels its lines with the given component name. */
-export function withChildLogger<C extends Pick<Components, 'logger'>>(components: C, name: string): C {
-  return { ...components, logger: components.logger.child(name) }
-}

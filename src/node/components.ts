@@ -23,12 +23,15 @@ export interface NodeComponents extends Components {
   /** Called when the node can't continue and must be stopped. */
   readonly onFatal: (error: Error) => void
   /** Called with the URL of each HTTP server that the node starts. */
-  readonly onHttp?: (url: string) => Promise<void>
+  readonly onHttp?: ((url: string) => Promise<void>) | undefined
   /** Aborts when the node should stop. That also interrupts startup, which can wait indefinitely while a network is created. */
   readonly stopping?: AbortSignal | undefined
 }
 
-/** What all components of a node share from the beginning of its startup. */
+/**
+ * What the components of a node share from the beginning of its startup. Only the functions that wire up a node receive a
+ * context. They pass each component what it needs by name.
+ */
 export interface NodeContext extends NodeComponents {
   readonly config: Config
   readonly curve: Secp256k1
@@ -43,7 +46,11 @@ export interface NetworkContext extends Omit<NodeContext, 'config'> {
 }
 
 /** Loads the fastest secp256k1 implementation that works on this machine, and logs which one it is. */
-export function loadCurve({ clock, logger, counters }: Components): Pick<NodeContext, 'curve' | 'verifier'> {
+export function loadCurve({
+  clock,
+  logger,
+  counters,
+}: Pick<Components, 'clock' | 'logger' | 'counters'>): Pick<NodeContext, 'curve' | 'verifier'> {
   const { curve: uncachedCurve, fallback } = loadSecp256k1()
   // The audit reads back the rows whose signatures this node has just verified. Only the same digest and signature match the cache.
   const curve = { ...uncachedCurve, ...createCachingCurve(uncachedCurve, MAX_CACHED_RECOVERIES) }

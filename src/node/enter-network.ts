@@ -60,14 +60,16 @@ interface EnterOptions extends Partial<NodeKey> {
  * @throws {ConfigError} if the data directory or the key belongs to another network
  */
 export async function enterNetwork(context: NodeContext, options: EnterOptions = {}): Promise<EnteredContext> {
-  const { config, curve, clock, shutdown } = context
+  const { clock, random, counters, gauges, histograms, config, curve, shutdown } = context
+  const { metrics, isBusy, stopping, onFatal, onHttp } = context
+  const logger = context.logger.child('members')
   const { key, managedKeystore, entry } = options
   const hasKey = key !== undefined
 
   const saved = await findNetwork({ config, curve, localSigner: key?.address, entry })
   if (saved === undefined) {
     if (managedKeystore !== undefined) requireNoNetwork(managedKeystore)
-    if (hasKey) await openControlSocket(context, config.settings.network, undefined)
+    if (hasKey) await openControlSocket({ logger, config, shutdown }, config.settings.network, undefined)
     return {
       ...context,
       settings: createFixedSettings(config.settings),
@@ -81,15 +83,14 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
 
   if (entry !== undefined) logTimestampAdvice(context.logger, saved.network, config.stampServers)
 
-  const membersContext = { ...context, logger: context.logger.child('members') }
-  const agreementDriver = createAgreementDriver(membersContext, saved, options)
-  if (hasKey) registerDecisionMetrics(context.gauges, () => agreementDriver.getOpenDecisions())
+  const agreementDriver = createAgreementDriver({ clock, random, logger, config, curve, onFatal }, saved, options)
+  if (hasKey) registerDecisionMetrics(gauges, () => agreementDriver.getOpenDecisions())
 
   // A bootstrap node that already knows its network doesn't need to write to its directory.
   const mustSave = isAwaitingFirstVersion(saved) || (hasKey && !isStaticallyConfigured(saved))
-  if (mustSave) await saveNetwork(membersContext, saved, managedKeystore)
+  if (mustSave) await saveNetwork({ logger, config }, saved, managedKeystore)
 
-  if (hasKey) await openControlSocket(context, saved.network, agreementDriver)
+  if (hasKey) await openControlSocket({ logger, config, shutdown }, saved.network, agreementDriver)
   // The agreement driver must stop before the control socket, whose requests may be waiting for it.
   shutdown.add('agreement on network versions', () => agreementDriver.stop())
 
@@ -98,12 +99,18 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
   if (isAwaitingFirstVersion(saved)) {
     const settings = { ...config.settings, network: saved.network }
     const waitingConfig = { ...applyInvitation(config, saved), settings }
-    const waitingContext = { ...membersContext, config: waitingConfig, shutdown: new Shutdown() }
-    waitingRoom = await serveWaitingRoom(membersContext, {
-      getReason: () => (agreementDriver.chain.length > 0 ? STARTING_REASON : describeWait(saved)),
-      membership: () => agreementDriver.getMembership(),
-    })
-    listenAddresses = await waitForFirstVersion(waitingContext, agreementDriver, { saved, entry })
+    waitingRoom = await serveWaitingRoom(
+      { clock, counters, histograms, logger, config, shutdown, metrics, onHttp },
+      {
+        getReason: () => (agreementDriver.chain.length > 0 ? STARTING_REASON : describeWait(saved)),
+        membership: () => agreementDriver.getMembership(),
+      },
+    )
+    listenAddresses = await waitForFirstVersion(
+      { clock, random, counters, logger, config: waitingConfig, isBusy, stopping },
+      agreementDriver,
+      { saved, entry },
+    )
   }
 
   const versions = (): VersionChain => agreementDriver.chain
@@ -113,7 +120,7 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
     nowMs: clock.now().wallMs,
   })
   if (agreementDriver.chain.length > 0) {
-    warnAboutIgnoredVariables(membersContext.logger, {
+    warnAboutIgnoredVariables(logger, {
       configured: config.settings,
       current: effective.config.settings,
     })
@@ -122,27 +129,30 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
 }
 
 function createAgreementDriver(
-  context: NodeContext,
+  context: Pick<NodeContext, 'clock' | 'random' | 'logger' | 'config' | 'curve' | 'onFatal'>,
   saved: SavedNetwork,
   options: EnterOptions,
 ): NetworkAgreementDriver {
-  const { config } = context
+  const { clock, random, logger, config, curve, onFatal } = context
   const { key, managedKeystore, entry } = options
   return new NetworkAgreementDriver(
     {
-      ...context,
+      clock,
+      random,
+      logger,
+      curve,
       key,
       async save(network) {
         try {
-          await saveNetwork(context, network, managedKeystore)
+          await saveNetwork({ logger, config }, network, managedKeystore)
         } catch (error) {
-          if (error instanceof ConfigError) context.onFatal(error)
+          if (error instanceof ConfigError) onFatal(error)
           throw error
         }
       },
       invitation: config.join?.reveal(),
       isJoining: entry?.createsNetwork === false,
-      onOtherNetwork: () => context.onFatal(createOtherNetworkError(config.dataDir, saved)),
+      onOtherNetwork: () => onFatal(createOtherNetworkError(config.dataDir, saved)),
     },
     saved,
   )
@@ -154,7 +164,7 @@ function createAgreementDriver(
  * @throws {ConfigError} if the key belongs to a different network with the same name
  */
 async function saveNetwork(
-  { config, logger }: NodeContext,
+  { logger, config }: Pick<NodeContext, 'logger' | 'config'>,
   network: SavedNetwork,
   keystore: string | undefined,
 ): Promise<void> {
@@ -169,33 +179,33 @@ async function saveNetwork(
  * @param agreementDriver - undefined in an open network
  */
 async function openControlSocket(
-  context: NodeContext,
+  { logger, config, shutdown }: Pick<NodeContext, 'logger' | 'config' | 'shutdown'>,
   network: string,
   agreementDriver: NetworkAgreementDriver | undefined,
 ): Promise<void> {
-  const { config, logger, shutdown } = context
   const connection = { network, databaseUrl: config.databaseUrl && inlinePgVariables(config.databaseUrl.reveal()) }
   const options = { directory: config.dataDir, control: agreementDriver, connection }
-  const socket = await startControlServer({ logger: logger.child('members') }, options)
+  const socket = await startControlServer({ logger }, options)
   shutdown.add('control socket', () => socket.close())
 }
 
 /**
  * Runs a temporary libp2p node that only takes part in the membership protocol, until the members have signed a version.
  *
- * @param context - must have a separate `shutdown`, which this function runs when it is done
  * @returns the addresses on which the real node should listen afterwards
  */
 async function waitForFirstVersion(
-  context: NodeContext,
+  context: Pick<NodeContext, 'clock' | 'random' | 'counters' | 'logger' | 'config' | 'isBusy' | 'stopping'>,
   agreementDriver: NetworkAgreementDriver,
   { saved, entry }: { readonly saved: SavedNetwork; readonly entry: EntryOptions | undefined },
 ): Promise<readonly string[]> {
-  const { config, logger, stopping, shutdown } = context
+  const { clock, random, counters, logger, config, isBusy, stopping } = context
+  const shutdown = new Shutdown()
   const onStop = (): void => void agreementDriver.stop()
   stopping?.addEventListener('abort', onStop)
   try {
-    const network = await openLibp2pNetwork({ ...context, metrics: undefined })
+    // It gets no `metrics`, because the real node will register the same ones.
+    const network = await openLibp2pNetwork({ clock, random, counters, logger, config, shutdown, isBusy })
     agreementDriver.connect(network.members)
     network.start()
 
@@ -207,7 +217,7 @@ async function waitForFirstVersion(
     return config.listenAddresses.map((address) => pinAssignedPort(address, network.addresses))
   } finally {
     stopping?.removeEventListener('abort', onStop)
-    await shutdown.run(context)
+    await shutdown.run({ logger })
   }
 }
 

@@ -11,42 +11,55 @@ import type { NodeContext, RunningNode } from './components.ts'
 const PORTS_TO_TRY = 200
 const HTTP_STOP_TIMEOUT_MS = 1_500
 
+type HttpContext = Pick<
+  NodeContext,
+  'clock' | 'counters' | 'histograms' | 'logger' | 'config' | 'shutdown' | 'metrics' | 'onHttp'
+>
+
 /**
  * Serves health checks, metrics and a waiting page while a new network is being created, and has no signed settings yet.
  *
  * @returns the server, which runs until {@link serveNode} replaces it. Undefined if HTTP is turned off
  */
 export async function serveWaitingRoom(
-  context: NodeContext,
-  waitingRoom: Pick<WaitingRoomComponents, 'getReason' | 'membership'>,
+  { clock, counters, histograms, logger, config, shutdown, metrics, onHttp }: HttpContext,
+  { getReason, membership }: Pick<WaitingRoomComponents, 'getReason' | 'membership'>,
 ): Promise<ApiServer | undefined> {
-  const { httpAddress, httpHosts: hosts } = context.config
+  const { httpAddress, httpHosts: hosts } = config
   if (httpAddress.kind === 'off') return undefined
 
   const [{ startWaitingRoomServer }, { loadAssets }] = await importServerModules()
-  const components = { ...context, ...waitingRoom, files: await loadAssets() }
-  const server = await startWaitingRoomServer(components, { address: toListenAddress(httpAddress), hosts })
-  context.shutdown.add('waiting room', () => server.close(), { atMostMs: HTTP_STOP_TIMEOUT_MS })
-  await context.onHttp?.(server.url)
+  const files = await loadAssets()
+  const server = await startWaitingRoomServer(
+    { clock, counters, histograms, logger, metrics, files, getReason, membership },
+    { address: toListenAddress(httpAddress), hosts },
+  )
+  shutdown.add('waiting room', () => server.close(), { atMostMs: HTTP_STOP_TIMEOUT_MS })
+  await onHttp?.(server.url)
   return server
 }
 
 /** Starts a node's HTTP server, unless it is turned off, and returns the handle for the running node. */
 export async function serveNode(
-  context: NodeContext & { readonly waitingRoom?: ApiServer | undefined },
-  network: Libp2pNetwork,
+  context: HttpContext & Pick<NodeContext, 'gauges'> & { readonly waitingRoom?: ApiServer | undefined },
+  network: Pick<Libp2pNetwork, 'peerId' | 'addresses' | 'acceptWebSockets'>,
   { view, prices }: { readonly view: NodeView; readonly prices?: PriceReader },
 ): Promise<RunningNode> {
-  const { config, shutdown, waitingRoom } = context
+  const { clock, counters, gauges, histograms, config, shutdown, metrics, onHttp, waitingRoom } = context
   const { peerId, addresses } = network
-  const node = { peerId, addresses, readiness: () => view.getReadinessFailures(), stop: () => shutdown.run(context) }
+  const node = {
+    peerId,
+    addresses,
+    readiness: () => view.getReadinessFailures(),
+    stop: () => shutdown.run({ logger: context.logger }),
+  }
   if (config.httpAddress.kind === 'off') return { ...node, httpUrl: undefined }
 
   const logger = context.logger.child('http')
   const [{ startApiServer }, { listLargeFiles, loadAssets }] = await importServerModules()
   const files = [...(await loadAssets()), ...(await listLargeFiles())]
   const server = await startApiServer(
-    { ...context, logger, view, prices, files },
+    { clock, counters, gauges, histograms, logger, metrics, view, prices, files },
     {
       address: toListenAddress(config.httpAddress),
       hosts: config.httpHosts,
@@ -56,7 +69,7 @@ export async function serveNode(
   )
   shutdown.add('HTTP server', () => server.close(), { atMostMs: HTTP_STOP_TIMEOUT_MS })
 
-  await context.onHttp?.(server.url)
+  await onHttp?.(server.url)
   server.forwardWebSockets(network.acceptWebSockets(server.url))
   logger.info(`dashboard at ${server.url}, health at ${server.url}/healthz`)
   return { ...node, httpUrl: server.url }

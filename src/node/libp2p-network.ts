@@ -1,4 +1,3 @@
-import { withChildLogger } from '../lib/components.ts'
 import type { MembersConnection } from '../agreements/members/network-agreement-driver.ts'
 import type { PeerList } from '../p2p/connected-peers.ts'
 import { createTopic } from '../p2p/gossip-topic.ts'
@@ -39,40 +38,47 @@ export interface Libp2pNetwork extends PeerNetwork {
   acceptWebSockets(url: string): AcceptWebSocket
 }
 
+type Libp2pContext = Pick<
+  NodeContext,
+  'clock' | 'random' | 'counters' | 'logger' | 'config' | 'shutdown' | 'metrics' | 'isBusy'
+>
+
 interface Libp2pOptions extends Partial<ConnectOptions> {
   /** The store of peers from earlier runs. Without it, no peers are remembered. */
   readonly savedPeers?: SavedPeers
 }
 
 /** Creates the libp2p host and starts listening. The node doesn't dial anyone until `start` is called on the result. */
-export async function openLibp2pNetwork(context: NodeContext, options: Libp2pOptions = {}): Promise<Libp2pNetwork> {
+export async function openLibp2pNetwork(context: Libp2pContext, options: Libp2pOptions = {}): Promise<Libp2pNetwork> {
   const { access, receivesFrom, getPeerGoal, savedPeers } = options
-  const { config, logger, metrics, shutdown } = context
+  const { clock, random, counters, logger, config, shutdown, metrics, isBusy } = context
   const { bootstrap, settings, allowedPeers } = config
   const topics = getTopicNames(settings.network)
 
-  const host = await createHost(withChildLogger(context, 'libp2p'), {
-    privateKey: await loadPeerKey(config.dataDir, logger.child('keys')),
-    listen: config.listenAddresses,
-    announce: config.announceAddresses,
-    agentVersion: bootstrap ? BOOTSTRAP_AGENT : AGENT_VERSION,
-    networkKey: config.networkKey?.reveal(),
-    allowPeers: allowedPeers,
-    access,
-    metrics: metrics && createLibp2pMetrics(metrics.registry),
-    onHeartbeat: metrics && ((seconds) => recordHeartbeat(metrics.registry, seconds)),
-    gossipsub: {
-      topics: bootstrap ? [topics.status] : Object.values(topics),
-      signerCount: settings.signers.getSizeAt(getRoundAt(context.clock.now().wallMs, settings.intervalMs)),
-      metrics: metrics && createGossipsubMetrics(metrics.registry),
+  const host = await createHost(
+    { clock, logger: logger.child('libp2p') },
+    {
+      privateKey: await loadPeerKey(config.dataDir, logger.child('keys')),
+      listen: config.listenAddresses,
+      announce: config.announceAddresses,
+      agentVersion: bootstrap ? BOOTSTRAP_AGENT : AGENT_VERSION,
+      networkKey: config.networkKey?.reveal(),
+      allowPeers: allowedPeers,
+      access,
+      metrics: metrics && createLibp2pMetrics(metrics.registry),
+      onHeartbeat: metrics && ((seconds) => recordHeartbeat(metrics.registry, seconds)),
+      gossipsub: {
+        topics: bootstrap ? [topics.status] : Object.values(topics),
+        signerCount: settings.signers.getSizeAt(getRoundAt(clock.now().wallMs, settings.intervalMs)),
+        metrics: metrics && createGossipsubMetrics(metrics.registry),
+      },
     },
-  })
+  )
   shutdown.add('libp2p node', () => host.stop(), { atMostMs: HOST_STOP_TIMEOUT_MS })
 
   const peerList = host.services.connectedPeers
-  const getComponents = (loggerName: string) => ({ ...withChildLogger(context, loggerName), host })
   const peerManager = new PeerManager(
-    { ...getComponents('peers'), savedPeers },
+    { clock, random, counters, logger: logger.child('peers'), isBusy, host, savedPeers },
     {
       bootstrapAddresses: config.dialAddresses,
       getGoal() {
@@ -93,14 +99,14 @@ export async function openLibp2pNetwork(context: NodeContext, options: Libp2pOpt
     peerList,
     addresses,
     members: {
-      streams: createRequestStreams(getComponents('members'), MEMBERS_PROTOCOL),
+      streams: createRequestStreams({ clock, counters, logger: logger.child('members'), host }, MEMBERS_PROTOCOL),
       addresses,
       getOnlineSigners: () => new Map(),
       dialer: peerManager,
     },
-    openTopic: (name) => createTopic({ ...getComponents('gossip'), receivesFrom }, name),
-    syncStreams: createRequestStreams(getComponents('sync')),
-    dayStreams: createRequestStreams(getComponents('days'), DAYS_PROTOCOL),
+    openTopic: (name) => createTopic({ counters, logger: logger.child('gossip'), host, receivesFrom }, name),
+    syncStreams: createRequestStreams({ clock, counters, logger: logger.child('sync'), host }),
+    dayStreams: createRequestStreams({ clock, counters, logger: logger.child('days'), host }, DAYS_PROTOCOL),
     acceptWebSockets: (url) => acceptWebSockets(host, url),
     connectedPeers: () => [...peerList.connections().keys()],
     findBootstrapAddress: (peerId) => peerManager.findBootstrapAddress(peerId),

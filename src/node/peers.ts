@@ -1,6 +1,5 @@
 import { Inbox, type Validator } from '../core/gossip/inbox.ts'
 import { IncompatiblePeers, type PeerSummary, type TopicLabel } from '../core/gossip/incompatible-peers.ts'
-import { withChildLogger } from '../lib/components.ts'
 import type { PeerList } from '../p2p/connected-peers.ts'
 import type { AccessPolicy } from '../p2p/connection-gater.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
@@ -56,17 +55,17 @@ export interface JoinedNetwork<Network extends PeerNetwork = PeerNetwork> {
  * on each other: scores decide who may connect, a ban closes connections, and the directory knows which peers are signers.
  */
 export async function joinPeers<Network extends PeerNetwork>(
-  context: NetworkContext,
+  context: Pick<NetworkContext, 'clock' | 'counters' | 'logger' | 'settings'>,
   connect: (options: ConnectOptions) => Promise<Network>,
   { isBootstrap }: { readonly isBootstrap: boolean },
 ): Promise<JoinedNetwork<Network>> {
-  const { clock, settings } = context
-  const peersContext = withChildLogger(context, 'peers')
+  const { clock, counters, settings } = context
+  const logger = context.logger.child('peers')
   // This stays undefined until `connect` resolves, but the callbacks below can be called before that.
   let peers: Network | undefined
   const connectedPeers = (): readonly string[] => peers?.connectedPeers() ?? []
 
-  const directory = createDirectory(context, isBootstrap, connectedPeers)
+  const directory = createDirectory({ clock, settings }, isBootstrap, connectedPeers)
   const getProtectedRoles = (peerId: string): readonly string[] => {
     // In an open network, anybody can be a signer.
     const claimants = settings.signers.open ? [] : directory.getLastClaimants(peerId)
@@ -79,7 +78,9 @@ export async function joinPeers<Network extends PeerNetwork>(
   }
   const scores = new PeerScores(
     {
-      ...peersContext,
+      clock,
+      counters,
+      logger,
       getPeerSigners: (peerId) => directory.getSigners(peerId),
       wasSignerPeer: (peerId) => directory.wasSignerPeer(peerId),
       getProtectedRoles,
@@ -102,7 +103,7 @@ export async function joinPeers<Network extends PeerNetwork>(
 
   const listPeers = (): readonly PeerSummary[] =>
     peers.peerList?.peers() ?? connectedPeers().map((peerId) => ({ peerId }))
-  const incompatiblePeers = new IncompatiblePeers({ ...peersContext, peers: listPeers, scores }, settings)
+  const incompatiblePeers = new IncompatiblePeers({ clock, logger, peers: listPeers, scores }, settings)
 
   const topicNames = getTopicNames(settings.network)
   const topics = {
@@ -111,14 +112,14 @@ export async function joinPeers<Network extends PeerNetwork>(
     refusals: peers.openTopic(topicNames.refusals),
   }
   const createInbox = (label: TopicLabel, validator: Validator): Inbox => {
-    const components = { ...withChildLogger(context, 'inbox'), scores, incompatiblePeers }
+    const components = { clock, counters, logger: context.logger.child('inbox'), scores, incompatiblePeers }
     return new Inbox(components, { topic: topics[label], label, validator })
   }
   return { peers, directory, scores, incompatiblePeers, topics, createInbox }
 }
 
 function createDirectory(
-  { clock, settings }: NetworkContext,
+  { clock, settings }: Pick<NetworkContext, 'clock' | 'settings'>,
   isBootstrap: boolean,
   connectedPeers: () => readonly string[],
 ): NodeDirectory {

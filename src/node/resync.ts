@@ -3,7 +3,6 @@ import { NodeDisk } from '../db/disk/node-disk.ts'
 import { NodeDiskError } from '../db/disk/sqlite.ts'
 import { TableWriter } from '../core/write/table-writer.ts'
 import type { Clock } from '../lib/clock.ts'
-import { withChildLogger } from '../lib/components.ts'
 import { readEffectiveConfig } from '../agreements/members/effective-config.ts'
 import { watchFinalPrices } from './monitoring/final-prices.ts'
 import { type HistoryProgress, HistorySync, type HistorySyncResult, getHistoryRange } from '../p2p/sync/history-sync.ts'
@@ -55,13 +54,13 @@ export interface ResyncOptions {
  * @throws the signal's reason when it aborts, or an error that explains why a resync is impossible and what to do instead
  */
 export async function resync(
-  components: NodeComponents,
+  components: Pick<NodeComponents, 'clock' | 'random' | 'counters' | 'logger' | 'onFatal'>,
   localConfig: Config,
   options: ResyncOptions,
 ): Promise<ResyncReport> {
-  const common = withChildLogger(components, 'sync')
-  const { clock } = common
-  const { curve, verifier } = loadCurve(common)
+  const { clock, random, counters, logger, onFatal } = components
+  const syncLogger = logger.child('sync')
+  const { curve, verifier } = loadCurve({ clock, counters, logger: syncLogger })
   const effective = await readEffectiveConfig({ curve, clock }, localConfig)
   if (effective === undefined) throw new Error('the members of the network have not signed its first version yet')
 
@@ -70,13 +69,15 @@ export async function resync(
 
   const { historyMs, signal, onPeer, onProgress } = options
   const shutdown = new Shutdown({ clock, ...SHUTDOWN_LIMITS })
-  const context = { ...components, config, curve, verifier, shutdown }
   try {
-    const disk = openDisk(components, config)
+    const disk = openDisk({ clock, logger }, config)
     shutdown.add('disk', () => disk.close())
-    const { table, history, onEvent } = await openTable(context)
-    const watchedTable = watchFinalPrices({ ...common, settings, formatPeer: (peerId) => `peer ${peerId}` }, table)
-    const writer = new TableWriter({ ...components, settings, table: watchedTable, onEvent })
+    const { table, history, onEvent } = await openTable({ clock, counters, logger, config, shutdown })
+    const watchedTable = watchFinalPrices(
+      { clock, counters, logger: syncLogger, settings, formatPeer: (peerId) => `peer ${peerId}` },
+      table,
+    )
+    const writer = new TableWriter({ clock, random, counters, logger, onFatal, settings, table: watchedTable, onEvent })
 
     // This queries an empty range of rounds, just to throw if the database is unavailable.
     const assertDatabaseAvailable = (): Promise<unknown> =>
@@ -87,7 +88,10 @@ export async function resync(
 
     const dishonestPeers = new Set<string>()
     const access = { isBanned: (peerId: string) => dishonestPeers.has(peerId) }
-    const network = await openLibp2pNetwork(context, { savedPeers: disk.peers, access })
+    const network = await openLibp2pNetwork(
+      { clock, random, counters, logger, config, shutdown },
+      { savedPeers: disk.peers, access },
+    )
     network.start()
     const { syncStreams: streams } = network
     const penalize = (peerId: string): void => {
@@ -95,19 +99,13 @@ export async function resync(
       network.hangUp(peerId)
     }
 
-    const syncComponents = {
-      ...common,
-      settings,
-      streams,
-      penalize,
-      history,
-      table: writer,
-      verifier,
-      budget: undefined,
-    }
-    const historySync = new HistorySync(syncComponents, historyMs)
+    const historySync = new HistorySync(
+      { clock, counters, logger: syncLogger, settings, verifier, budget: undefined, history, table: writer },
+      historyMs,
+    )
     const sync = async (peerId: string): Promise<PeerResult> => {
-      const result = await historySync.sync(new SyncPeer(syncComponents, peerId, signal), { onProgress })
+      const peer = new SyncPeer({ clock, counters, settings, streams, penalize }, peerId, signal)
+      const result = await historySync.sync(peer, { onProgress })
       signal.throwIfAborted()
       // If the database is still unavailable, end the whole resync with its error, instead of trying the next peer.
       const hasDatabaseFailed = result.reason === 'table'
@@ -121,7 +119,7 @@ export async function resync(
     const rows = days.reduce((sum, { leaves: rowsOfDay }) => sum + rowsOfDay, 0)
     return { peers, history: { rows, days: days.length } }
   } finally {
-    await shutdown.run(components)
+    await shutdown.run({ logger })
   }
 }
 
@@ -136,7 +134,10 @@ function assertCanResync({ bootstrap, settings }: Config, { historyMs }: ResyncO
 }
 
 /** A resync uses the node's peer id, so the node must not be running at the same time. */
-function openDisk({ clock, logger }: NodeComponents, { dataDir, syncIntervalMs }: Config): NodeDisk {
+function openDisk(
+  { clock, logger }: Pick<NodeComponents, 'clock' | 'logger'>,
+  { dataDir, syncIntervalMs }: Config,
+): NodeDisk {
   try {
     return new NodeDisk({ clock, logger }, { directory: dataDir })
   } catch (cause) {

@@ -7,7 +7,6 @@ import { openRemoteSigner } from '../core/keys/remote-signer.ts'
 import { loadSigningKey } from '../core/keys/signing-key.ts'
 import { type TypedDataSigner, createLocalSigner } from '../core/keys/typed-data-signer.ts'
 import type { Instant } from '../lib/clock.ts'
-import { withChildLogger } from '../lib/components.ts'
 import type { PriceRulesLookup } from '../protocol/price-rules.ts'
 import { createDiskWatch } from './monitoring/node-disk-watch.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
@@ -44,7 +43,7 @@ export async function startGossipNode(
   initialContext: NodeContext,
   entry: EntryOptions | undefined,
 ): Promise<RunningNode> {
-  const { clock, gauges, shutdown } = initialContext
+  const { clock, counters, gauges, histograms, shutdown } = initialContext
   const logger = initialContext.logger.child('node')
   const { rpc, dataDir: directory } = initialContext.config
 
@@ -54,21 +53,23 @@ export async function startGossipNode(
   // Open the disk and the key, and find out which network they belong to.
   const disk = new NodeDisk({ clock, logger }, { directory })
   shutdown.add('disk', () => disk.close())
-  const { key, isNew, managedKeystore } = await openKey(withChildLogger(initialContext, 'keys'))
+  const { key, isNew, managedKeystore } = await openKey(initialContext)
   // A new key's history must be created right away. Otherwise it would count as incomplete, and the node would wait to sign.
   disk.openSigningHistory(key.address, { isNew })
   const context = await enterNetwork(initialContext, { key, managedKeystore, entry })
   const { config, settings, agreementDriver, versions } = context
-  const common = { ...context, logger }
 
   // Entering the network can take a long time, during which the key may have signed elsewhere. So open the history again: if it
   // is incomplete, that moves the time from which it counts as complete to now.
   const signingHistory = disk.openSigningHistory(key.address, { isNew: false })
   const isFirstStart = isNew || disk.quorums.load(settings.network).length === 0
-  if (isFirstStart) logFirstStart(common, { directory, isNewKey: isNew })
+  if (isFirstStart) logFirstStart({ logger, settings }, { directory, isNewKey: isNew })
 
   // Open the remaining backends, and build the node on them.
-  const priceSource = createNetworkSource(withChildLogger(context, 'feed'), { ...config, pool, settings })
+  const priceSource = createNetworkSource(
+    { clock, counters, histograms, logger: context.logger.child('feed') },
+    { sources: config.sources, priceUrl: config.priceUrl, pool, settings },
+  )
   assertRpcConfigured(logger, config)
   const { quietPeriodMs } = getSettingsAtTime(settings, clock.now().wallMs)
   const table = await openTable(context, { signer: key.address, durationMs: quietPeriodMs })
@@ -83,7 +84,7 @@ export async function startGossipNode(
     key,
     signingHistory,
     pendingRows: disk.pendingRows,
-    evidence: createEvidenceStore(common, getEvidenceDirectory(directory)),
+    evidence: createEvidenceStore({ counters, logger }, getEvidenceDirectory(directory)),
     priceSource,
     table,
     network,
@@ -116,18 +117,21 @@ export async function startGossipNode(
   })
 
   // Add monitoring and the HTTP API.
-  const diskWatch = createDiskWatch(common, disk)
+  const diskWatch = createDiskWatch({ clock, logger }, disk)
   shutdown.add('disk check', () => diskWatch.stop())
-  const sourceProbe = startSourceProbe({ ...common, priceSource, isObserving: () => node.isObserving() })
+  const sourceProbe = startSourceProbe({ clock, logger, settings, priceSource, isObserving: () => node.isObserving() })
   shutdown.add('price source probe', () => sourceProbe.stop())
   const getOpenDecisions = (): OpenDecisions => agreementDriver?.getOpenDecisions() ?? NO_OPEN_DECISIONS
-  const prices = createPostgresPriceReader(withChildLogger(context, 'postgres'), {
-    url: table.url.reveal(),
-    network: settings.network,
-  })
+  const prices = createPostgresPriceReader(
+    { clock, counters, logger: context.logger.child('postgres') },
+    { url: table.url.reveal(), network: settings.network },
+  )
   shutdown.add('price reader', () => prices.close())
   const view = createGossipNodeView({
-    ...common,
+    clock,
+    logger,
+    settings,
+    versions,
     node,
     prices,
     peerList: peers.peerList,
@@ -148,10 +152,13 @@ export async function startGossipNode(
   shutdown.add('view', () => view.stop())
 
   measureNode(gauges, node.topics, view)
-  measureGossipNode(node, view, context)
+  measureGossipNode(node, view, { clock, gauges, settings })
   gauges.watch('gp_incomplete_rounds', () => incompleteRounds?.getRounds().length ?? 0)
   if (agreementDriver === undefined) registerDecisionMetrics(gauges, getOpenDecisions)
-  measureStatements({ events: node.events, localSigner: key.address }, context)
+  measureStatements(
+    { events: node.events, localSigner: key.address },
+    { clock, counters, gauges, histograms, settings },
+  )
 
   const running = await serveNode(context, peers, { view, prices })
 
@@ -163,12 +170,18 @@ export async function startGossipNode(
 }
 
 /** Opens the signing key. `isNew` is true if the key was just generated, so that it can't have signed anything yet. */
-async function openKey(context: NodeContext): Promise<NodeKey & { readonly isNew: boolean }> {
-  const { curve, logger } = context
+async function openKey(
+  context: Pick<NodeContext, 'clock' | 'random' | 'histograms' | 'logger' | 'config' | 'curve'>,
+): Promise<NodeKey & { readonly isNew: boolean }> {
+  const { clock, random, histograms, curve } = context
+  const logger = context.logger.child('keys')
   const source = context.config.keySource
   if (source.kind === 'remote-signer') {
     logger.info(`the signing key is in the remote signer ${source.url.reveal().host}`)
-    const key = await openRemoteSigner(context, source, { curve, retryForMs: REMOTE_SIGNER_TIMEOUT_MS })
+    const key = await openRemoteSigner({ clock, random, histograms, logger }, source, {
+      curve,
+      retryForMs: REMOTE_SIGNER_TIMEOUT_MS,
+    })
     return { key, isNew: false }
   }
 
@@ -215,12 +228,18 @@ interface SignedDaysServices {
 }
 
 /** Starts signing a record of each day, checking signed days against the database, and requesting timestamps for them. */
-function startSignedDays(context: EnteredContext, backends: SignedDaysBackends): SignedDaysServices {
-  const { config, settings, shutdown } = context
+function startSignedDays(
+  context: Pick<EnteredContext, 'clock' | 'random' | 'logger' | 'config' | 'settings' | 'curve' | 'shutdown'>,
+  backends: SignedDaysBackends,
+): SignedDaysServices {
+  const { clock, random, config, settings, curve, shutdown } = context
   const { node, key, disk, table, peers } = backends
-  const daysContext = { ...withChildLogger(context, 'days'), table: table.table }
+  const logger = context.logger.child('days')
   const durableTable = createDurableDayTable({
-    ...daysContext,
+    logger,
+    settings,
+    curve,
+    table: table.table,
     disk: disk.openDayBackup(settings.network),
     countMissing: (rounds) => node.writer.countMissing(rounds),
   })
@@ -229,29 +248,42 @@ function startSignedDays(context: EnteredContext, backends: SignedDaysBackends):
   let incompleteRounds: IncompleteRoundsMonitor | undefined
   if (!settings.signers.open) {
     days = new DayAgreementDriver({
-      ...daysContext,
+      clock,
+      random,
+      logger,
+      settings,
+      curve,
       key,
       table: durableTable,
       signingHistory: disk.openDaySigningHistory({ signer: key.address, network: settings.network }),
       // A signer that has stopped because its key is used elsewhere must not sign days either.
       getSigningHistoryStartMs: () => (node.signer.getProblem() === undefined ? node.signer.completeFromMs : Infinity),
     })
-    incompleteRounds = new IncompleteRoundsMonitor({ ...daysContext, days, historyMs: config.historyMs })
+    incompleteRounds = new IncompleteRoundsMonitor({
+      clock,
+      logger,
+      settings,
+      table: table.table,
+      days,
+      historyMs: config.historyMs,
+    })
     shutdown.add('check for incomplete rounds', () => incompleteRounds?.stop())
     shutdown.add('agreement on days', () => days?.stop())
     days.start(peers.dayStreams)
   }
 
-  const timestamper = startTimestamper(daysContext, days)
+  const timestamper = startTimestamper({ clock, random, logger, config, settings }, table.table, days)
   shutdown.add('timestamper', () => timestamper?.stop())
   return { days, incompleteRounds, timestamper }
 }
 
 /** Returns undefined if no timestamp server is configured, or if there is nothing to timestamp. */
 function startTimestamper(
-  { clock, random, logger, config, settings, table }: EnteredContext & { readonly table: TimestampTable },
+  context: Pick<EnteredContext, 'clock' | 'random' | 'logger' | 'config' | 'settings'>,
+  table: TimestampTable,
   days: DayAgreementDriver | undefined,
 ): DayTimestamper | undefined {
+  const { clock, random, logger, config, settings } = context
   const { stampServers: servers, stampRoots: roots } = config
   if (servers.length === 0) return undefined
   if (isSimulatedNetwork(settings.network)) {
@@ -272,7 +304,7 @@ function startTimestamper(
  * runs. The node's disk therefore keeps a list of quorum changes, to which this function adds the current value.
  */
 function createAuditRulesLookup(
-  { clock, settings, versions }: EnteredContext,
+  { clock, settings, versions }: Pick<EnteredContext, 'clock' | 'settings' | 'versions'>,
   { quorums }: NodeDisk,
 ): PriceRulesLookup {
   const nowMs = clock.now().wallMs

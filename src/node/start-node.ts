@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { Config } from '../config/config.ts'
-import { withChildLogger } from '../lib/components.ts'
+import type { Logger } from '../lib/logger.ts'
 import type { EntryOptions } from '../agreements/members/saved-network.ts'
 import { measureNode } from './monitoring/node-metrics.ts'
 import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
@@ -28,34 +28,30 @@ export async function startNode(
   config: Config,
   entry?: EntryOptions,
 ): Promise<RunningNode> {
-  await assertHttpAddressAvailable(components, config)
+  const { clock, logger } = components
+  await assertHttpAddressAvailable(logger, config)
 
-  const shutdown = new Shutdown({ clock: components.clock, ...SHUTDOWN_LIMITS })
-  const unlockDirectory = lockNodeDirectory(components, config.dataDir)
+  const shutdown = new Shutdown({ clock, ...SHUTDOWN_LIMITS })
+  const unlockDirectory = lockNodeDirectory({ logger }, config.dataDir)
   shutdown.add('data directory lock', unlockDirectory)
   try {
-    const { isBusy, counters } = createLoadMonitor(components)
-    const context = {
-      ...components,
-      ...loadCurve(withChildLogger(components, 'node')),
-      config,
-      shutdown,
-      isBusy,
-      counters,
-    }
-    if (config.bootstrap) return await startBootstrapNode(withChildLogger(context, 'node'))
+    const nodeLogger = logger.child('node')
+    const { isBusy, counters } = createLoadMonitor({ clock, counters: components.counters })
+    const { curve, verifier } = loadCurve({ clock, counters: components.counters, logger: nodeLogger })
+    const context = { ...components, counters, isBusy, config, curve, verifier, shutdown }
+    if (config.bootstrap) return await startBootstrapNode({ ...context, logger: nodeLogger })
 
     // The import is dynamic, so that a bootstrap node doesn't load the code for Postgres, price sources and signing.
     const { startGossipNode } = await import('./start-gossip-node.ts')
     return await startGossipNode(context, entry)
   } catch (error) {
-    await shutdown.run(components)
+    await shutdown.run({ logger })
     throw error
   }
 }
 
 /** Fails early if an explicitly configured HTTP address is taken, before anything has been created on disk. */
-async function assertHttpAddressAvailable(components: NodeComponents, { httpAddress, dataDir }: Config): Promise<void> {
+async function assertHttpAddressAvailable(logger: Logger, { httpAddress, dataDir }: Config): Promise<void> {
   if (httpAddress.kind !== 'exact') return
   try {
     const { assertAddressAvailable } = await import('../api/server/http-server.ts')
@@ -63,7 +59,7 @@ async function assertHttpAddressAvailable(components: NodeComponents, { httpAddr
   } catch (error) {
     // The address may be held by a node that is using the same directory. If so, locking throws the more helpful error.
     if (existsSync(dataDir)) {
-      const unlock = lockNodeDirectory(components, dataDir)
+      const unlock = lockNodeDirectory({ logger }, dataDir)
       unlock()
     }
     throw error
@@ -76,19 +72,19 @@ async function assertHttpAddressAvailable(components: NodeComponents, { httpAddr
  */
 async function startBootstrapNode(initialContext: NodeContext): Promise<RunningNode> {
   const context = await enterNetwork(initialContext)
-  const { config, settings, agreementDriver, logger, shutdown } = context
+  const { clock, counters, gauges, logger, config, settings, versions, verifier, agreementDriver, shutdown } = context
   const network = await joinPeers(context, (options) => openLibp2pNetwork(context, options), { isBootstrap: true })
   const { peers, directory, topics } = network
   const { peerList, addresses } = peers
 
-  const receiver = new StatusReceiver({ ...context, directory })
+  const receiver = new StatusReceiver({ clock, counters, logger, settings, verifier, directory })
   const inbox = network.createInbox('status', receiver)
   shutdown.add('status topic', () => inbox.stop())
 
   const isPrivate = config.networkKey !== undefined
-  const view = createBootstrapView({ ...context, receiver, directory, peerList, isPrivate })
+  const view = createBootstrapView({ clock, logger, settings, versions, receiver, directory, peerList, isPrivate })
   shutdown.add('view', () => view.stop())
-  measureNode(context.gauges, { status: topics.status }, view)
+  measureNode(gauges, { status: topics.status }, view)
   const node = await serveNode(context, peers, { view })
 
   agreementDriver?.connect(peers.members)

@@ -2,7 +2,6 @@ import type { Config } from '../config/config.ts'
 import type { PoolView } from '../core/consensus/statement-pool.ts'
 import type { TableWriter } from '../core/write/table-writer.ts'
 import { type TimeBudgetOptions, TimeBudget } from '../core/gossip/signature-verifier.ts'
-import { withChildLogger } from '../lib/components.ts'
 import { watchDatabaseCopies } from '../p2p/sync/database-copies.ts'
 import { HistorySync } from '../p2p/sync/history-sync.ts'
 import { PeerSync } from '../p2p/sync/peer-sync.ts'
@@ -34,20 +33,20 @@ interface SyncComponents {
  * side starts immediately. The returned client side sends no requests until it is started.
  */
 export function createSync(
-  context: Omit<NetworkContext, 'curve' | 'shutdown'>,
+  context: Pick<NetworkContext, 'clock' | 'random' | 'counters' | 'logger' | 'settings' | 'verifier'>,
   { network, streams, pool, writer, table: backend, historyRoot, inbox }: SyncComponents,
   options: Pick<Config, 'syncIntervalMs' | 'historyMs'>,
 ): PeerSync {
-  const { settings } = context
+  const { clock, random, counters, settings, verifier } = context
   const { directory, scores, incompatiblePeers } = network
-  const common = { ...withChildLogger(context, 'sync'), table: writer, pending: pool }
+  const logger = context.logger.child('sync')
 
   // In an open network, anybody could forge a history, so none is synced.
   const historyMs = settings.signers.open ? 0 : options.historyMs
   const history = historyMs === 0 ? undefined : backend.history
   const hasExplicitHistoryLimit = Number.isFinite(options.historyMs) && options.historyMs > 0
   if (settings.signers.open && hasExplicitHistoryLimit) {
-    common.logger.info('GP_HISTORY has no effect: an open network has no history to sync')
+    logger.info('GP_HISTORY has no effect: an open network has no history to sync')
   }
 
   const penalize: typeof scores.penalize = (peerId, violation) => {
@@ -55,25 +54,37 @@ export function createSync(
     scores.penalize(peerId, violation)
   }
   const getSigners = (peerId: string): readonly string[] => directory.getSigners(peerId)
-  streams.serve(createSyncServer({ ...common, history, getSigners, scores, penalize }, historyMs))
+  const server = createSyncServer(
+    { clock, counters, logger, settings, pending: pool, table: writer, history, getSigners, scores, penalize },
+    historyMs,
+  )
+  streams.serve(server)
 
-  const peerNames = {
-    isSignerPeer: (peerId: string) => getSigners(peerId).length > 0,
-    formatPeer: (peerId: string) => directory.formatPeer(peerId, settings),
-  }
-  const budget = new TimeBudget(common, HISTORY_VERIFICATION_TIME)
-  const quietStateComponents = { ...common, pool, directory, historyRoot, maxStatusAgeMs: options.syncIntervalMs }
+  const isSignerPeer = (peerId: string): boolean => getSigners(peerId).length > 0
+  const formatPeer = (peerId: string): string => directory.formatPeer(peerId, settings)
+  const budget = new TimeBudget({ clock }, HISTORY_VERIFICATION_TIME)
+  const historySync =
+    history &&
+    new HistorySync({ clock, counters, logger, settings, verifier, budget, history, table: writer }, historyMs)
+  const maxStatusAgeMs = options.syncIntervalMs
   return new PeerSync(
     {
-      ...common,
-      ...peerNames,
+      clock,
+      random,
+      counters,
+      logger,
+      settings,
       streams,
       penalize,
+      isSignerPeer,
+      formatPeer,
+      pending: pool,
       receive: (data, peerId) => inbox.receive(data, peerId),
-      history: history && new HistorySync({ ...common, history, budget }, historyMs),
+      history: historySync,
       // Called with the id of the database server that a peer reports, to detect a split brain.
-      onServer: watchDatabaseCopies({ ...common, ...peerNames, database: backend.name }),
-      getQuietState: (peerId) => getQuietState(quietStateComponents, peerId),
+      onServer: watchDatabaseCopies({ clock, logger, table: writer, database: backend.name, isSignerPeer, formatPeer }),
+      getQuietState: (peerId) =>
+        getQuietState({ clock, settings, pool, directory, table: writer, historyRoot, maxStatusAgeMs }, peerId),
       isBanned: (peerId) => scores.isBanned(peerId),
     },
     { intervalMs: options.syncIntervalMs },

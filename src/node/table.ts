@@ -10,14 +10,13 @@ import { createRowReader } from '../db/verify/row-reader.ts'
 import { ROW_RETENTION_MS } from '../core/consensus/pending-rows.ts'
 import type { PriceRow } from '../core/consensus/price-rows.ts'
 import type { TableEvent } from '../core/events.ts'
-import { withChildLogger } from '../lib/components.ts'
 import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
 import { TableAudit } from '../db/verify/table-audit.ts'
 import { rowToAttestation } from '../db/verify/validate-row.ts'
 import type { PriceRulesLookup } from '../protocol/price-rules.ts'
-import type { NetworkContext, NodeContext, TableBackend } from './components.ts'
+import type { NodeContext, TableBackend } from './components.ts'
 import { openDatabaseRecord } from './database-record.ts'
 
 /** The embedded Postgres stops by itself when its last user exits, so a node doesn't need to wait long for it. */
@@ -34,20 +33,22 @@ export interface PostgresTable extends TableBackend {
 }
 
 /** Opens the `prices` table in the configured database. If none is configured, it starts an embedded Postgres first. */
-export async function openTable(context: NodeContext, quietPeriod?: SignerQuietPeriod): Promise<PostgresTable> {
-  const components = withChildLogger(context, 'postgres')
-  const { config, shutdown } = components
+export async function openTable(
+  context: Pick<NodeContext, 'clock' | 'counters' | 'logger' | 'config' | 'shutdown'>,
+  quietPeriod?: SignerQuietPeriod,
+): Promise<PostgresTable> {
+  const { clock, counters, config, shutdown } = context
+  const logger = context.logger.child('postgres')
   const { network, intervalMs } = config.settings
   const configuredUrl = config.databaseUrl?.reveal()
-  const url = configuredUrl ?? (await startNodePostgres(components))
-  const record = await openDatabaseRecord(components.logger, { dataDir: config.dataDir, configuredUrl, url })
+  const url = configuredUrl ?? (await startNodePostgres({ clock, logger, shutdown }, config.dataDir))
+  const record = await openDatabaseRecord(logger, { dataDir: config.dataDir, configuredUrl, url })
 
-  const database = { url, network, intervalMs }
-  const table = new PostgresPriceTable(components, { ...database, quietPeriod })
+  const table = new PostgresPriceTable({ clock, counters, logger }, { url, network, intervalMs, quietPeriod })
   shutdown.add('table', () => table.close())
-  const history = new PostgresPriceHistory(components, database)
+  const history = new PostgresPriceHistory({ clock, counters, logger }, { url, network, intervalMs })
   shutdown.add('history', () => history.close())
-  const scheduleIndexBuild = createIndexBuilder(components, url)
+  const scheduleIndexBuild = createIndexBuilder({ logger, shutdown }, url)
 
   return {
     url: new SecretValue(url),
@@ -62,14 +63,14 @@ export async function openTable(context: NodeContext, quietPeriod?: SignerQuietP
       if (event.kind === 'invalidated') {
         scheduleIndexBuild()
         void record.save()
-        void compareClocks(components, table)
+        void compareClocks({ clock, logger }, table)
       }
     },
   }
 }
 
 /** Returns a function that builds any missing indexes in the background. Builds run one at a time, and end on shutdown. */
-function createIndexBuilder({ logger, shutdown }: NodeContext, url: string): () => void {
+function createIndexBuilder({ logger, shutdown }: Pick<NodeContext, 'logger' | 'shutdown'>, url: string): () => void {
   const stopping = new AbortController()
   let lastBuild = Promise.resolve()
   shutdown.add('index build', async () => {
@@ -106,14 +107,17 @@ export async function compareClocks(
 }
 
 /** Starts the node's embedded Postgres, and returns its URL. */
-async function startNodePostgres({ config, clock, logger, shutdown }: NodeContext): Promise<string> {
+async function startNodePostgres(
+  { clock, logger, shutdown }: Pick<NodeContext, 'clock' | 'logger' | 'shutdown'>,
+  dataDir: string,
+): Promise<string> {
   clearPgVariables()
-  const directory = join(config.dataDir, 'postgres')
+  const directory = join(dataDir, 'postgres')
   const postgres = await startEmbeddedPostgres({ clock, logger }, { directory, database: 'prices' })
   shutdown.add('embedded Postgres', () => postgres.stop(), { atMostMs: POSTGRES_STOP_TIMEOUT_MS })
 
-  await connectionFile.write(config.dataDir, postgres.url)
-  shutdown.add('connection file', () => connectionFile.remove(config.dataDir))
+  await connectionFile.write(dataDir, postgres.url)
+  shutdown.add('connection file', () => connectionFile.remove(dataDir))
   logger.info(`writing rows to an embedded Postgres on port ${postgres.port}; run gossip-price prices to see them`)
   return postgres.url
 }
@@ -163,22 +167,25 @@ interface AuditOptions {
  * @returns a handler for table events, which starts the audit once the database has responded
  */
 export function createAudit(
-  context: Omit<NetworkContext, 'verifier' | 'settings'>,
+  context: Pick<NodeContext, 'clock' | 'random' | 'counters' | 'gauges' | 'logger' | 'curve' | 'shutdown' | 'isBusy'>,
   { url, expected, network, keep }: AuditOptions,
 ): (event: TableEvent) => void {
-  const components = withChildLogger(context, 'audit')
-  const { clock, counters, shutdown } = components
+  const { clock, random, counters, gauges, curve, shutdown, isBusy } = context
+  const logger = context.logger.child('audit')
   // The table writer reconnects regularly, so it notices if the address leads to another server.
-  const reader = createRowReader(components, {
-    url: url.reveal(),
-    queryTimeoutMs: AUDIT_QUERY_TIMEOUT_MS,
-    maxAgeMs: Infinity,
-  })
+  const reader = createRowReader(
+    { counters, logger },
+    { url: url.reveal(), queryTimeoutMs: AUDIT_QUERY_TIMEOUT_MS, maxAgeMs: Infinity },
+  )
   shutdown.add('audit connection', () => reader.close())
 
   const audit = new TableAudit(
     {
-      ...components,
+      clock,
+      random,
+      logger,
+      curve,
+      isBusy,
       source: reader,
       onInvalidRow({ faults: problems }) {
         const codes = new Set(problems.map(({ code }) => code))
@@ -192,7 +199,7 @@ export function createAudit(
     },
     { expected },
   )
-  components.gauges.watch('gp_audited_rows', () => audit.validatedRowCount)
+  gauges.watch('gp_audited_rows', () => audit.validatedRowCount)
   shutdown.add('audit', () => audit.stop())
 
   return (event) => {

@@ -48,8 +48,8 @@ const logger: Logger = {
   child: () => logger,
 }
 
-/** The dependencies that nearly every component needs. */
-const components = { clock, counters: noopMetrics.counters, logger, random: Math.random }
+const { counters } = noopMetrics
+const { random } = Math
 
 type PeerHost = Awaited<ReturnType<typeof createHost>>
 
@@ -84,7 +84,9 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
   // The browser doesn't track which peers belong to signers, so it protects only the node that served the page.
   const scores = new PeerScores(
     {
-      ...components,
+      clock,
+      counters,
+      logger,
       getPeerSigners: () => [],
       wasSignerPeer: () => false,
       getProtectedRoles: (peerId) =>
@@ -95,15 +97,18 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
     () => getTrafficLimits(getSettingsAtTime(settings, clock.now().wallMs)),
   )
   const topicName = getTopicNames(settings.network).prices
-  const host = await createHost(components, {
-    privateKey: await generateKeyPair('Ed25519'),
-    listen: [],
-    agentVersion: BROWSER_AGENT,
-    networkKey: options.networkKey,
-    access: scores,
-    gossipsub: { topics: [topicName] },
-    clientTransports: [webSockets(), createRelayTransport()],
-  })
+  const host = await createHost(
+    { clock, logger },
+    {
+      privateKey: await generateKeyPair('Ed25519'),
+      listen: [],
+      agentVersion: BROWSER_AGENT,
+      networkKey: options.networkKey,
+      access: scores,
+      gossipsub: { topics: [topicName] },
+      clientTransports: [webSockets(), createRelayTransport()],
+    },
+  )
   const { connectedPeers } = host.services
   const reportPeers = (): void => options.onPeersChanged(connectedPeers.peers())
   connectedPeers.watch(reportPeers)
@@ -114,7 +119,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
   const handleEvent = createEngineDriver(engine, store)
   const yieldToEventLoop = createTimeSlice(clock, () => clock.sleep(0))
   const verifier = new SignatureVerifier({ curve, yieldToEventLoop })
-  const topic = createTopic({ ...components, host }, topicName)
+  const topic = createTopic({ counters, logger, host }, topicName)
   const validator = createPriceValidator(
     {
       clock,
@@ -128,20 +133,23 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
     settings,
   )
   const inbox = new Inbox(
-    { ...components, scores, incompatiblePeers: { recordValidation: () => undefined } },
+    { clock, counters, logger, scores, incompatiblePeers: { recordValidation: () => undefined } },
     { topic, label: 'prices', validator },
   )
 
   // Catch up on the statements that the peer has missed.
   const budget = new TimeBudget({ clock }, HISTORY_TIME_BUDGET)
-  const historyComponents = { ...components, settings, verifier, budget, history: store, table: store }
+  const historyComponents = { clock, counters, logger, settings, verifier, budget, history: store, table: store }
   // History is not synchronized in an open network, because anyone could forge it.
   const history = settings.signers.open ? undefined : new TrackedHistorySync(historyComponents, options.historyMs)
   const sync = new PeerSync(
     {
-      ...components,
+      clock,
+      random,
+      counters,
+      logger,
       settings,
-      streams: createRequestStreams({ ...components, host }),
+      streams: createRequestStreams({ clock, counters, logger, host }),
       penalize: (peerId, violation) => scores.penalize(peerId, violation),
       pending: engine.pool,
       receive: (data, peerId) => inbox.receive(data, peerId),
@@ -158,7 +166,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
   inbox.start()
   sync.start()
   const peerManager = new PeerManager(
-    { ...components, host, savedPeers: browserSavedPeers },
+    { clock, random, counters, logger, host, savedPeers: browserSavedPeers },
     {
       bootstrapAddresses: [options.bootstrapAddress],
       getGoal: () => ({ targetPeers: TARGET_PEERS, requiredPeers: [] }),
@@ -199,7 +207,7 @@ function createEngineDriver(engine: Engine, store: PriceStore): (event: EngineEv
  */
 function serveMembersProtocol(host: PeerHost, network: TrustedNetwork, onNewVersions: () => void): void {
   const networkName = network.settings.network
-  createRequestStreams({ ...components, host }, MEMBERS_PROTOCOL).serve(async (message) => {
+  createRequestStreams({ clock, counters, logger, host }, MEMBERS_PROTOCOL).serve(async (message) => {
     const hasNewVersions = network.update(decodeUnverifiedVersions(message, networkName))
     if (hasNewVersions) onNewVersions()
 

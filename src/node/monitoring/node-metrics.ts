@@ -19,7 +19,7 @@ type NetworkJson = ApiJson<'Network'>
 type SourceJson = NetworkJson['sources'][number]
 type Topics = Readonly<Record<string, Pick<Topic, 'countPeers' | 'countMeshPeers'>>>
 
-interface MetricsOptions extends Pick<Components, 'counters' | 'gauges' | 'histograms' | 'clock'> {
+interface MetricsOptions extends Pick<Components, 'gauges' | 'clock'> {
   readonly settings: SettingsByRound
 }
 
@@ -129,7 +129,7 @@ function measureSources(view: Pick<NodeView, 'describe'>, gauges: Gauges): void 
 /** Subscribes to a node's events, and records metrics about its prices, signatures, refusals and quorums. */
 export function measureStatements(
   { events, localSigner }: { readonly events: MonitoredNode['events']; readonly localSigner: Address },
-  options: MetricsOptions,
+  options: MetricsOptions & Pick<Components, 'counters' | 'histograms'>,
 ): void {
   const { counters, gauges, histograms, clock, settings } = options
   const lastCommittedMsByPair = new Map<string, number>()

@@ -70,15 +70,21 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
       return { signer: localSigner, listed: isSigner(), receivedAtMs: monoMs, status }
     },
   })
-  const explainerOptions = { node, clock, settings, localSigner }
   const statements = new StatementExplainer({
-    ...explainerOptions,
+    node,
+    clock,
+    settings,
+    localSigner,
     pool: engine.pool,
     nodes: () => seenNodes.listAll(),
   })
-  const rounds = new RoundExplainer({ ...explainerOptions, statements, incompleteRounds })
+  const rounds = new RoundExplainer({ node, clock, settings, localSigner, statements, incompleteRounds })
   const priceHealth = new PriceHealth({
-    ...options,
+    clock,
+    logger: options.logger,
+    settings,
+    prices: options.prices,
+    getDatabaseChange: options.getDatabaseChange,
     localSigner,
     getRemoval: () => describeRemoval(settings, { address: localSigner, hasSigned }, getCurrentRound()),
     isSignerListDisputed: () => hasQuorumWithOtherSigners(directory.getNodes(), settings, clock.now().wallMs),

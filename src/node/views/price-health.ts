@@ -72,8 +72,9 @@ export class PriceHealth {
   #loggedSigners: ReadonlySet<string> = new Set()
 
   constructor(options: PriceHealthOptions) {
+    const { clock, settings, prices } = options
     this.#options = options
-    this.#overduePrices = new OverduePrices({ ...options, isTableDown: () => this.#isDatabaseDown() })
+    this.#overduePrices = new OverduePrices({ clock, settings, prices, isTableDown: () => this.#isDatabaseDown() })
   }
 
   /** Call this with every event of the node. */

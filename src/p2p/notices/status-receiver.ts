@@ -5,7 +5,7 @@ import type { Sender } from '../../core/gossip/peer-scores.ts'
 import type { SignatureVerifier } from '../../core/gossip/signature-verifier.ts'
 import { type ValidationResult, accept, acceptFromAuthor, ignore, reject } from '../../core/gossip/validation-result.ts'
 import type { Instant } from '../../lib/clock.ts'
-import { type Components, withChildLogger } from '../../lib/components.ts'
+import type { Components } from '../../lib/components.ts'
 import { Emitter } from '../../lib/emitter.ts'
 import { isErr } from '../../lib/result.ts'
 import { TokenBuckets } from '../../lib/token-bucket.ts'
@@ -64,17 +64,20 @@ export class StatusReceiver implements Validator {
   readonly #introductions = new TokenBuckets<string>(INTRODUCTION_RATE)
 
   constructor(components: StatusReceiverComponents) {
-    const { settings, directory, own, logger } = components
+    const { clock, counters, logger, settings, directory, own } = components
     this.#components = components
     // On a signing node, an open signer set means that anybody may sign. On a bootstrap node, it may just mean that none was configured.
     const isSigningNode = own !== undefined
     this.#knowsSigners = isSigningNode || !settings.signers.open
-    this.clockMonitor = new ClockMonitor(withChildLogger(components, 'clock'), {
-      settings,
-      localSigner: own?.signer,
-      lifetimeMs: () => directory.getOfflineAfterMs(),
-    })
-    this.#warnAboutStatus = createStatusWarnings(withChildLogger(components, 'network'), settings, own)
+    this.clockMonitor = new ClockMonitor(
+      { clock, counters, logger: logger.child('clock') },
+      {
+        settings,
+        localSigner: own?.signer,
+        lifetimeMs: () => directory.getOfflineAfterMs(),
+      },
+    )
+    this.#warnAboutStatus = createStatusWarnings({ clock, counters, logger: logger.child('network') }, settings, own)
     this.events = new Emitter(logger)
   }
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { noopMetrics } from '../../../src/lib/measurements.ts'
 import { loadCurve } from '../../../src/node/components.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
@@ -9,13 +8,7 @@ describe('secp256k1 implementation', () => {
   it('is reported in one log line and in the metrics', () => {
     const logger = new RecordingLogger()
     const counters = new RecordingCounters()
-    const { implementation } = loadCurve({
-      ...noopMetrics,
-      clock: new ManualClock(),
-      random: Math.random,
-      logger,
-      counters,
-    }).curve
+    const { implementation } = loadCurve({ clock: new ManualClock(), logger, counters }).curve
     const [line = '', ...more] = logger.at('info')
     assert.ok(line.includes(implementation), line)
     assert.deepEqual(more, [])

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { NetworkContext } from '../../../src/node/components.ts'
 import { joinPeers } from '../../../src/node/peers.ts'
 import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { type SignerEntry, createSignerSet } from '../../../src/protocol/signer-set.ts'
@@ -27,7 +26,7 @@ async function join(signerEntries: readonly SignerEntry[]) {
     hangUp() {},
     start() {},
   }
-  const { scores, directory } = await joinPeers(context as unknown as NetworkContext, async () => network, {
+  const { scores, directory } = await joinPeers(context, async () => network, {
     isBootstrap: false,
   })
   directory.add(signStatus(alice, { peerId: 'alice' }), { listed: true })

@@ -74,7 +74,13 @@ async function resyncHistory(flags: ResyncFlags): Promise<void> {
 
   try {
     display.startStep('looking for other nodes')
-    const components = { ...noopMetrics, clock: systemClock, random: Math.random, logger, onFatal: stopRequest.fail }
+    const components = {
+      clock: systemClock,
+      random: Math.random,
+      counters: noopMetrics.counters,
+      logger,
+      onFatal: stopRequest.fail,
+    }
     const report = await resync(components, config, {
       historyMs: flags.from === undefined ? config.historyMs : systemClock.now().wallMs - flags.from,
       signal: stopRequest.signal,
