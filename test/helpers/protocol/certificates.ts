@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { type KeyObject, X509Certificate, createHash, generateKeyPairSync } from 'node:crypto'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { temporaryDirectory } from '../temporary-directory.ts'
@@ -81,10 +81,10 @@ export class TestPki {
     const extensions = Object.entries(options.extensions).flatMap(([id, value]) => (value ? `${id} = ${value}` : []))
     this.#write('openssl.cnf', CONFIG + extensions.join('\n'))
 
-    this.#openssl('req -new -utf8 -config openssl.cnf -out request.csr', ['-key', keyFile, '-subj', subject])
     this.#openssl(
-      'ca -batch -notext -preserveDN -config openssl.cnf -in request.csr',
+      'ca -batch -notext -preserveDN -config openssl.cnf',
       [
+        ['-in', this.#getRequestFile(keyFile, subject)],
         ['-startdate', notBefore, '-enddate', notAfter, '-out', file],
         issuer === undefined ? ['-selfsign', '-keyfile', keyFile] : ['-cert', issuer.file, '-keyfile', issuer.keyFile],
         extensions.length === 0 ? [] : ['-extensions', 'extensions'],
@@ -129,6 +129,16 @@ export class TestPki {
       ['-attime', String(STAMP_TIME_MS / 1_000), '-policy_check', '-policy', 'anyPolicy'],
     ]
     return spawnSync('openssl', ['ts', '-verify', ...options.flat()]).status === 0
+  }
+
+  /** Returns a certificate signing request. It is reused for the same key and subject, which saves a process. */
+  #getRequestFile(keyFile: string, subject: string): string {
+    const name = createHash('sha256').update(readFileSync(keyFile)).update(subject).digest('hex')
+    const file = join(this.#directory, `${name}.csr`)
+    if (!existsSync(file)) {
+      this.#openssl('req -new -utf8 -config openssl.cnf', ['-key', keyFile, '-subj', subject, '-out', file])
+    }
+    return file
   }
 
   #writeBundle(name: string, certificates: readonly TestCertificate[]): string {

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { createHash } from 'node:crypto'
+import { X509Certificate, createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { type IncomingMessage, type ServerResponse, createServer } from 'node:http'
@@ -128,7 +128,7 @@ export class TimeStampAuthority {
 
   /** Its certificate in DER. */
   get root(): Uint8Array {
-    return new Uint8Array(this.#openssl('x509', '-in', 'root.pem', '-outform', 'der'))
+    return new Uint8Array(new X509Certificate(readFileSync(this.rootFile)).raw)
   }
 
   /** Responds to a timestamp request. */
@@ -144,8 +144,8 @@ export class TimeStampAuthority {
     return { text, token: toBase64(this.stamp(encodeTimestampRequest(hash, '0x0123456789abcdef'))) }
   }
 
-  #openssl(...options: readonly string[]): Buffer {
-    return execFileSync('openssl', options, { cwd: this.#directory, stdio: ['ignore', 'pipe', 'pipe'] })
+  #openssl(...options: readonly string[]): void {
+    execFileSync('openssl', options, { cwd: this.#directory, stdio: ['ignore', 'pipe', 'pipe'] })
   }
 }
 

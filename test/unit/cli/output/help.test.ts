@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { describe, it } from 'node:test'
 import type { Command } from 'commander'
 import { createProgram } from '../../../../src/cli/program.ts'
+import { memoize } from '../../../../src/lib/memoize.ts'
 import { parseCli } from '../../../helpers/cli/parse-cli.ts'
 
 /** Values for the shell variables in examples. */
@@ -17,9 +18,7 @@ function getPath(command: Command): readonly string[] {
   return command.parent === null ? [] : [...getPath(command.parent), command.name()]
 }
 
-function readHelp(command: Command): Promise<string> {
-  return parseCli([...getPath(command), '--help'].join(' '))
-}
+const readHelp = memoize((command: Command) => parseCli([...getPath(command), '--help'].join(' ')))
 
 /** The arguments of each example in a help text, as a shell splits them. Pipes and redirections are dropped. */
 function parseExamples(help: string): readonly (readonly string[])[] {

@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict'
-import { type TestContext, describe, it } from 'node:test'
+import type { KeyObject } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, describe, it } from 'node:test'
 import { encodeUtf8 } from '../../../../src/lib/text.ts'
 import { verifyTimestampResponse } from '../../../../src/protocol/timestamps/timestamp.ts'
 import {
@@ -8,7 +12,7 @@ import {
   SIGNER_EXTENSIONS,
   STAMP_TIME_MS,
   type TestCertificate,
-  createPki,
+  TestPki,
 } from '../../../helpers/protocol/certificates.ts'
 import { WITHOUT_OPENSSL } from '../../../helpers/protocol/timestamp-authority.ts'
 
@@ -168,14 +172,32 @@ for (const [subtree, inside, outside] of SUBTREES) {
   }
 }
 
+const directory = mkdtempSync(join(tmpdir(), 'gossip-price-'))
+after(() => rmSync(directory, { recursive: true }))
+const pki = new TestPki(directory)
+const certificates = new Map<string, TestCertificate>()
+const keys = new Map<string, KeyObject>()
+
+/**
+ * Issues the certificate for a role in a chain. Running `openssl` takes most of the time, so all chains use the same key for a
+ * role, and share the certificates that they have in common.
+ */
+function issueOnce(role: string, options: CertificateOptions): TestCertificate {
+  const id = JSON.stringify({ ...options, role, issuer: options.issuer?.file })
+  const key = keys.get(role)
+  const certificate = certificates.get(id) ?? pki.issue({ ...options, ...(key && { key }) })
+  certificates.set(id, certificate)
+  keys.set(role, certificate.key)
+  return certificate
+}
+
 /** Generates a chain and a timestamp that includes it. */
-async function createChain(t: TestContext, { root = {}, cas = [{}], signer = {}, anchor = 0 }: ChainCase) {
-  const pki = await createPki(t)
+function createChain({ root = {}, cas = [{}], signer = {}, anchor = 0 }: ChainCase) {
   const chain: TestCertificate[] = []
   const append = (commonName: string, defaults: CertificateOptions['extensions'], changes: Changes) => {
     const { subject = formatSubject(commonName), notBefore, notAfter, ...extensions } = changes
     const validity = { ...(notBefore && { notBefore }), ...(notAfter && { notAfter }) }
-    const certificate = pki.issue({
+    const certificate = issueOnce(commonName, {
       subject,
       extensions: { ...defaults, ...extensions },
       issuer: chain.at(-1),
@@ -201,29 +223,28 @@ function verify(response: Uint8Array, anchors: readonly TestCertificate[]) {
 describe('certificate path validation', { skip: WITHOUT_OPENSSL }, () => {
   for (const [name, chainCase] of Object.entries(CASES)) {
     const { error } = chainCase
-    it(`${error === undefined ? 'accepts' : 'rejects'} ${name}, as openssl does`, async (t) => {
-      const chain = await createChain(t, chainCase)
+    it(`${error === undefined ? 'accepts' : 'rejects'} ${name}, as openssl does`, async () => {
+      const chain = createChain(chainCase)
       assert.equal(chain.isAcceptedByOpenssl, error === undefined, "openssl's verdict")
       if (error === undefined) assert.equal((await chain.verify()).timeMs, STAMP_TIME_MS)
       else await assert.rejects(chain.verify(), error)
     })
   }
 
-  it('rejects a CA that is restricted to websites, although openssl accepts it', async (t) => {
-    const chain = await createChain(t, { cas: [{ extendedKeyUsage: 'serverAuth' }] })
+  it('rejects a CA that is restricted to websites, although openssl accepts it', async () => {
+    const chain = createChain({ cas: [{ extendedKeyUsage: 'serverAuth' }] })
     assert.equal(chain.isAcceptedByOpenssl, true)
     await assert.rejects(chain.verify(), { code: 'invalid-chain' })
   })
 
-  it('agrees with openssl on a root without any extensions', async (t) => {
+  it('agrees with openssl on a root without any extensions', async () => {
     // OpenSSL 3.0 generates a version 1 certificate here, which is valid. Later releases generate version 3, which is not.
-    const chain = await createChain(t, { root: { basicConstraints: undefined, keyUsage: undefined } })
+    const chain = createChain({ root: { basicConstraints: undefined, keyUsage: undefined } })
     const [result] = await Promise.allSettled([chain.verify()])
     assert.equal(result.status === 'fulfilled', chain.isAcceptedByOpenssl)
   })
 
-  it('finds the valid path among expired and cross-signed certificates of the same CA', async (t) => {
-    const pki = await createPki(t)
+  it('finds the valid path among expired and cross-signed certificates of the same CA', async () => {
     const root = pki.issue({ subject: '/CN=Root', extensions: CA_EXTENSIONS })
     const otherRoot = pki.issue({ subject: '/CN=Other root', extensions: CA_EXTENSIONS })
     const ca = { subject: '/CN=CA', extensions: CA_EXTENSIONS }
@@ -241,7 +262,6 @@ describe('certificate path validation', { skip: WITHOUT_OPENSSL }, () => {
   })
 
   it('limits its work when many certificates all sign each other', async (t) => {
-    const pki = await createPki(t)
     const ca = { subject: '/CN=Loop', extensions: CA_EXTENSIONS }
     const first = pki.issue(ca)
     const copies = Array.from({ length: 12 }, () => pki.issue({ ...ca, key: first.key }))
