@@ -1,11 +1,25 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { simulateDays } from '../../simulation/days/day-simulation.ts'
 import { simulateAgreementLiar } from '../../simulation/liar/agreement-runs.ts'
 import { simulateLiar } from '../../simulation/liar/liar-simulation.ts'
 import { simulateRemoval } from '../../simulation/members/removal-simulation.ts'
+import { runScenario } from '../../simulation/run-summary.ts'
 import { createRandomStreams } from '../../simulation/runtime/random-streams.ts'
+import { ALL_FAULTS } from '../../simulation/scenario.ts'
+import { FIXED_SEED, assertNoViolation, createScenarioOptions } from '../helpers/small-scenarios.ts'
 
 // The tests in test/simulation run the first seeds of each simulation. These tests continue from there.
+
+describe('no statement is lost or written twice', () => {
+  it('in networks with every kind of fault', async () => {
+    for (const seed of [FIXED_SEED + 2, FIXED_SEED + 3]) {
+      const run = await runScenario(createScenarioOptions(seed))
+      assertNoViolation(run)
+      assert.ok(run.counters.rows > 0 && run.restarts > 0 && run.dishonest > 0)
+    }
+  })
+})
 
 describe('the liar', () => {
   it('neither turns honest nodes against each other nor costs a price', async () => {
@@ -17,6 +31,12 @@ describe('the liar', () => {
 
   it("can't keep honest members from agreeing on each change in time", async () => {
     assert.equal(await simulateAgreementLiar('members', 2), undefined)
+  })
+
+  it("can't make nodes sign two records for a day, or pass on an invalid entry, in ten days", async () => {
+    const options = { days: 10, signers: 4, dishonest: 1, faults: ALL_FAULTS }
+    const { unsignedDays } = await simulateDays(createRandomStreams(4)('days'), options)
+    assert.ok(unsignedDays <= 3)
   })
 })
 

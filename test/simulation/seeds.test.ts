@@ -1,25 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { getScenarioOptions } from '../../simulation/cli/options.ts'
-import { formatViolation } from '../../simulation/cli/report.ts'
 import { type RunSummary, runScenario } from '../../simulation/run-summary.ts'
-import { ALL_FAULTS, type ScenarioOptions } from '../../simulation/scenario.ts'
+import { ALL_FAULTS } from '../../simulation/scenario.ts'
 import { WorkerPool } from '../../simulation/worker-pool.ts'
+import { FIXED_SEED, assertNoViolation, createScenarioOptions } from '../helpers/small-scenarios.ts'
 
-/** The seeds are fixed, so that failures are reproducible. `npm run simulate` runs many more, at random. */
-const SEEDS = 4
-const FIXED_SEED = 20_250_102
-
-/** A scenario with all faults, small enough to take about a second. */
-function createScenarioOptions(seed: number, realKeys = false): ScenarioOptions {
-  const options = { nodes: undefined, rounds: undefined, days: 0, faults: ALL_FAULTS, tables: undefined, realKeys }
-  const { nodes, rounds, ...rest } = getScenarioOptions(seed, options)
-  return { ...rest, nodes: Math.min(nodes, 5), rounds: Math.min(rounds, 8) }
-}
-
-function assertNoViolation(run: RunSummary): void {
-  assert.ok(run.violation === undefined, run.violation && formatViolation(run, { useColor: false }))
-}
+/** The seeds are fixed, so that failures are reproducible. test/long runs the next ones, and `npm run simulate` many more. */
+const SEEDS = 2
 
 describe('no statement is lost or written twice', () => {
   it(`in ${SEEDS} networks with every kind of fault`, async () => {

@@ -20,7 +20,8 @@ describe('nodes that sign days', () => {
   })
 
   it('never sign two records for a day, nor pass on an invalid entry, when one signer is the liar', async () => {
-    assert.ok((await run(4, { dishonest: 1 })).unsignedDays <= 3)
+    // test/long runs this seed for ten days.
+    assert.ok((await run(4, { days: 3, dishonest: 1 })).unsignedDays <= 1)
   })
 
   it("don't have to recover a lost record immediately if all of its signers have left", async () => {
