@@ -1,7 +1,7 @@
 import { ConfigError, formatProblems } from '../config/problem.ts'
 import { FATAL_TABLE_ERROR_CODES, TableUnavailableError } from '../core/consensus/price-rows.ts'
-import { EmbeddedPostgresError } from '../db/embedded/binaries.ts'
 import { KeyError } from '../core/keys/key-error.ts'
+import { EmbeddedPostgresError } from '../db/embedded/binaries.ts'
 import { TextFileError } from '../lib/decode-text.ts'
 import { CodedError, getErrorMessage } from '../lib/errors.ts'
 import { redactUrls } from '../lib/secret-value.ts'

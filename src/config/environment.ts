@@ -1,7 +1,7 @@
 import { parseEnv } from 'node:util'
+import { findClosestName } from '../lib/closest-name.ts'
 import { getErrorCode } from '../lib/errors.ts'
 import { readTextFileLeniently } from '../lib/files.ts'
-import { findClosestName } from '../lib/closest-name.ts'
 import { stripInvisible } from '../lib/text.ts'
 import { type Warn, expandHome, warnOnce } from './home-path.ts'
 import { parseCertificates } from './parse-keys.ts'

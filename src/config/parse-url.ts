@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { RpcUrlFromFile } from '../core/sources/chain/rpc-url-file.ts'
-import { ConnectionStringError, parseConnectionString } from '../lib/connection-string.ts'
 import { findClosestName } from '../lib/closest-name.ts'
+import { ConnectionStringError, parseConnectionString } from '../lib/connection-string.ts'
 import { isErr } from '../lib/result.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { type Parser, allowFromFile, createIntegerParser, createListParser, rejectValue } from './parse.ts'

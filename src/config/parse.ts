@@ -1,14 +1,14 @@
-import { getErrorCode } from '../lib/errors.ts'
-import { TextFileError } from '../lib/decode-text.ts'
-import { readTextFile } from '../lib/files.ts'
-import { findClosestName } from '../lib/closest-name.ts'
-import { type Err, type Result, isErr } from '../lib/result.ts'
-import { DAY_MS } from '../lib/time.ts'
-import { stripInvisible } from '../lib/text.ts'
-import { UNISWAP } from '../protocol/uniswap-v3.ts'
 import { EXCHANGE_NAMES, isExchange, toSignedSource } from '../core/sources/exchanges.ts'
+import { findClosestName } from '../lib/closest-name.ts'
+import { TextFileError } from '../lib/decode-text.ts'
+import { getErrorCode } from '../lib/errors.ts'
+import { readTextFile } from '../lib/files.ts'
+import { type Err, type Result, isErr } from '../lib/result.ts'
+import { stripInvisible } from '../lib/text.ts'
+import { DAY_MS } from '../lib/time.ts'
 import { DEVIATION_SCALE, MAX_PAIRS } from '../protocol/network.ts'
 import { isValidName, isPair } from '../protocol/statement.ts'
+import { UNISWAP } from '../protocol/uniswap-v3.ts'
 
 /** Parses the text of a variable or a command-line option. The text is already trimmed, and is not empty. */
 export type Parser<T> = (text: string, files?: FileReader) => ParseResult<T>

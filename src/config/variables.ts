@@ -1,8 +1,8 @@
-import type { LogFormat, LogLevel } from '../lib/logger.ts'
 import { EXCHANGE_NAMES } from '../core/sources/exchanges.ts'
+import type { LogFormat, LogLevel } from '../lib/logger.ts'
 import { MAX_SIGNATURES } from '../protocol/network.ts'
-import { DEFAULT_TIMESTAMP_SERVER } from '../protocol/timestamps/authorities.ts'
 import { createSignerSet } from '../protocol/signer-set.ts'
+import { DEFAULT_TIMESTAMP_SERVER } from '../protocol/timestamps/authorities.ts'
 import {
   parseCertificates,
   parseInvitationValue,

@@ -1,10 +1,10 @@
-import type { EngineEffect, EngineEvent } from './consensus/engine.ts'
-import type { PriceRow, WriteOutcome } from './consensus/price-rows.ts'
 import type { Emitter } from '../lib/emitter.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Observation } from '../protocol/price.ts'
 import type { Attestation, Round, StatementId } from '../protocol/statement.ts'
 import type { SignedStatus } from '../protocol/status.ts'
+import type { EngineEffect, EngineEvent } from './consensus/engine.ts'
+import type { PriceRow, WriteOutcome } from './consensus/price-rows.ts'
 
 /** An event that a node emits. Views, metrics and logs subscribe to these events, and the core never depends on them. */
 export type NodeActivity =

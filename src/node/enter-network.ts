@@ -1,14 +1,10 @@
-import type { ApiServer } from '../api/server/http-server.ts'
-import { ConfigError } from '../config/problem.ts'
-import { inlinePgVariables } from '../db/connection/database-target.ts'
-import type { TypedDataSigner } from '../core/keys/typed-data-signer.ts'
 import { startControlServer } from '../agreements/members/control-socket.ts'
-import { NetworkAgreementDriver } from '../agreements/members/network-agreement-driver.ts'
 import {
   getEffectiveConfig,
   warnAboutIgnoredVariables,
   applyInvitation,
 } from '../agreements/members/effective-config.ts'
+import { NetworkAgreementDriver } from '../agreements/members/network-agreement-driver.ts'
 import { registerDecisionMetrics } from '../agreements/members/open-decisions.ts'
 import {
   type EntryOptions,
@@ -19,13 +15,17 @@ import {
   createOtherNetworkError,
   writeNetwork,
 } from '../agreements/members/saved-network.ts'
-import { logPlannedNetwork, logTimestampAdvice } from './monitoring/start-log.ts'
-import { createFixedSettings } from '../protocol/network.ts'
+import type { ApiServer } from '../api/server/http-server.ts'
+import { ConfigError } from '../config/problem.ts'
+import type { TypedDataSigner } from '../core/keys/typed-data-signer.ts'
+import { inlinePgVariables } from '../db/connection/database-target.ts'
 import type { VersionChain } from '../protocol/members/version-chain.ts'
+import { createFixedSettings } from '../protocol/network.ts'
 import type { NetworkContext, NodeContext } from './components.ts'
 import { serveWaitingRoom } from './http-server.ts'
-import { openLibp2pNetwork } from './libp2p-network.ts'
 import { requireNewNetwork, requireNoNetwork, requireSameNetwork, saveNetworkInKeystore } from './keystore-network.ts'
+import { openLibp2pNetwork } from './libp2p-network.ts'
+import { logPlannedNetwork, logTimestampAdvice } from './monitoring/start-log.ts'
 import { Shutdown } from './shutdown.ts'
 
 const STARTING_REASON = 'the network has its first members, and this node is starting: try again in a few seconds'

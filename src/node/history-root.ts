@@ -1,5 +1,5 @@
-import type { Components } from '../lib/components.ts'
 import { TableUnavailableError } from '../core/consensus/price-rows.ts'
+import type { Components } from '../lib/components.ts'
 import { getHistoryRange } from '../p2p/sync/history-sync.ts'
 import type { Hex } from '../protocol/hex.ts'
 import { type UtcDayHash, computeHistoryRoot } from '../protocol/history.ts'

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import type { WaitingRoomComponents } from '../api/api-server.ts'
-import type { ApiServer, ListenAddress } from '../api/server/http-server.ts'
 import type { NodeView } from '../api/node-view.ts'
+import type { ApiServer, ListenAddress } from '../api/server/http-server.ts'
 import type { Config } from '../config/config.ts'
 import type { PriceReader } from '../db/read/price-reader.ts'
-import type { Libp2pNetwork } from './libp2p-network.ts'
 import type { NodeContext, RunningNode } from './components.ts'
+import type { Libp2pNetwork } from './libp2p-network.ts'
 
 /** How many consecutive ports are tried if the configuration asks for the first free one. */
 const PORTS_TO_TRY = 200

@@ -1,18 +1,18 @@
 import { existsSync } from 'node:fs'
+import type { EntryOptions } from '../agreements/members/saved-network.ts'
 import type { Config } from '../config/config.ts'
 import type { Logger } from '../lib/logger.ts'
-import type { EntryOptions } from '../agreements/members/saved-network.ts'
-import { measureNode } from './monitoring/node-metrics.ts'
 import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
-import { createBootstrapView } from './views/bootstrap-view.ts'
 import { type NodeComponents, type NodeContext, type RunningNode, loadCurve } from './components.ts'
 import { lockNodeDirectory } from './data-directory.ts'
+import { enterNetwork } from './enter-network.ts'
 import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
-import { enterNetwork } from './enter-network.ts'
 import { createLoadMonitor } from './load-monitor.ts'
+import { measureNode } from './monitoring/node-metrics.ts'
 import { joinPeers } from './peers.ts'
 import { Shutdown } from './shutdown.ts'
+import { createBootstrapView } from './views/bootstrap-view.ts'
 
 /** A node is killed ten seconds after SIGTERM, so the whole shutdown has to finish before that. */
 const SHUTDOWN_LIMITS = { allMs: 9_000, stepMs: 500 }

@@ -1,10 +1,10 @@
-import { ChainClient, ChainError } from '../core/sources/chain/chain-client.ts'
-import { lightFetch } from '../lib/light-fetch.ts'
-import { PoolReader } from '../core/sources/chain/pool-reader.ts'
 import type { Config } from '../config/config.ts'
 import { ConfigError } from '../config/problem.ts'
+import { ChainClient, ChainError } from '../core/sources/chain/chain-client.ts'
+import { PoolReader } from '../core/sources/chain/pool-reader.ts'
 import type { Clock } from '../lib/clock.ts'
 import { getErrorMessage } from '../lib/errors.ts'
+import { lightFetch } from '../lib/light-fetch.ts'
 import type { Logger } from '../lib/logger.ts'
 import { UNISWAP } from '../protocol/uniswap-v3.ts'
 

@@ -1,5 +1,5 @@
-import type { Components } from '../lib/components.ts'
 import { RetrySchedule, type BackoffOptions } from '../lib/backoff.ts'
+import type { Components } from '../lib/components.ts'
 
 export const PEER_RETRY: BackoffOptions = { firstMs: 500, capMs: 60_000 }
 /** A limit is needed because anybody can create any number of peer ids. */

@@ -1,3 +1,4 @@
+import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { toInvalidDataError } from '../../lib/errors.ts'
 import { tryParseJson } from '../../lib/text.ts'
 import {
@@ -15,6 +16,7 @@ import {
   serializeTimestampList,
 } from '../../protocol/timestamps/day-timestamps.ts'
 import { type DatedRecord, isCorruptTimestamp } from '../../protocol/timestamps/verify-timestamps.ts'
+import type { ArchiveDirectory, ArchivedDayFile } from './archive-directory.ts'
 import { verifyVersions } from './archive-versions.ts'
 import {
   type VerifiedFile,
@@ -24,8 +26,6 @@ import {
   isUntrustedIndexError,
   parseArchiveIndex,
 } from './archive.ts'
-import type { TrustSettings } from '../../db/verify/trust-settings.ts'
-import type { ArchiveDirectory, ArchivedDayFile } from './archive-directory.ts'
 
 const FILE_MISSING = 'it is missing'
 const DAY_NOT_INDEXED = 'the index does not list this day'

@@ -1,11 +1,11 @@
 /** Verifies an archive's list of network versions, which records who the network's members were at each time. */
 import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
+import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
 import { tryParseJson } from '../../lib/text.ts'
 import { type VersionChain, getElectors, validateChain } from '../../protocol/members/version-chain.ts'
 import { parseVersionChain, toSignedVersionJson } from '../../protocol/members/version-json.ts'
-import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 
 export interface VerifiedVersions {
   /** Empty for a statically configured network. */

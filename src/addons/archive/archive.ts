@@ -7,6 +7,7 @@
  */
 import * as v from 'valibot'
 import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
+import { type TrustSettings, createTrustedDayRules } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isAscending } from '../../lib/lists.ts'
 import { formatCount, formatList, tryParseJson } from '../../lib/text.ts'
@@ -47,7 +48,6 @@ import {
   inferIntervalSeconds,
   listSignatures,
 } from '../../protocol/statement.ts'
-import { type TrustSettings, createTrustedDayRules } from '../../db/verify/trust-settings.ts'
 
 export interface VerifiedFile extends PairRounds {
   /** The file's content, regenerated from the verified data. */

@@ -1,4 +1,5 @@
 import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
+import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { isInvalidData } from '../../lib/errors.ts'
 import { type DayIndex, DAY_INDEX_PATH, VERSIONS_PATH, getIndexDays } from '../../protocol/days/day-files.ts'
 import { type DayNumber, computeRecordId, formatDay } from '../../protocol/days/day-record.ts'
@@ -15,10 +16,9 @@ import {
   isCorruptTimestamp,
   verifyRecordTimestamp,
 } from '../../protocol/timestamps/verify-timestamps.ts'
+import type { ArchiveDirectory } from './archive-directory.ts'
 import { type VerifiedVersions, parseVersions, verifyVersions } from './archive-versions.ts'
 import { type VerifiedIndex, ArchiveVerifier, parseArchiveIndex } from './archive.ts'
-import type { TrustSettings } from '../../db/verify/trust-settings.ts'
-import type { ArchiveDirectory } from './archive-directory.ts'
 import { type Publication, publishDay } from './publish-day.ts'
 
 export interface PublishOptions extends Pick<Publication, 'archive' | 'sourceUrl' | 'download'> {

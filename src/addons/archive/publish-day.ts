@@ -3,8 +3,8 @@ import { type Result, isErr } from '../../lib/result.ts'
 import { escapeUnprintable } from '../../lib/text.ts'
 import { type DayIndex, getDayFilePath } from '../../protocol/days/day-files.ts'
 import { type DayNumber, computeRecordId, formatDay } from '../../protocol/days/day-record.ts'
-import { type ArchiveVerifier, type VerifiedFile, hasAllPrices } from './archive.ts'
 import type { ArchiveDirectory } from './archive-directory.ts'
+import { type ArchiveVerifier, type VerifiedFile, hasAllPrices } from './archive.ts'
 
 /** The state of one run of `gossip-price publish`, which copies signed days from a node (the source) into an archive. */
 export interface Publication {

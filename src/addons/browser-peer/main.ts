@@ -4,12 +4,12 @@
  */
 
 import { sha256 } from '@noble/hashes/sha2.js'
-import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
 import { formatError } from '../../api/web/dashboard/state/api-client.ts'
 import { pushLinkChanges } from '../../api/web/dashboard/state/page-link.ts'
 import { getElement, setText } from '../../api/web/dashboard/ui/dom.ts'
 import { DAY_MS, HOUR_MS } from '../../api/web/dashboard/ui/time-format.ts'
 import { initThemeButton } from '../../api/web/site/header.ts'
+import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
 import { PeerDatabase } from './database.ts'
 import { forgetNetworkKey, promptForNetworkKey } from './network-key.ts'
 import { renderPeerPage } from './peer-view.ts'

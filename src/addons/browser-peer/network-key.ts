@@ -1,5 +1,5 @@
-import { fromHex } from '../../protocol/hex.ts'
 import { getElement, setText } from '../../api/web/dashboard/ui/dom.ts'
+import { fromHex } from '../../protocol/hex.ts'
 
 const STORAGE_KEY = 'gossip-price-network-key'
 /** Matches the key at the end of the input, so that the user can also paste a whole line such as `GP_NETWORKKEY=0x…`. */

@@ -3,12 +3,12 @@
  * fingerprint (`pin`). That is the hash of a network version (a signed list of members), or of a static network's settings.
  */
 
-import { isErr } from '../../lib/result.ts'
-import type { Hex } from '../../protocol/hex.ts'
-import { getVersionId } from '../../protocol/members/network-version.ts'
 import { fetchJson } from '../../api/web/dashboard/state/api-client.ts'
 import type { Network } from '../../api/web/dashboard/state/api-types.ts'
 import { parseLinkFingerprint } from '../../api/web/dashboard/state/page-link.ts'
+import { isErr } from '../../lib/result.ts'
+import type { Hex } from '../../protocol/hex.ts'
+import { getVersionId } from '../../protocol/members/network-version.ts'
 import type { PeerDatabase } from './database.ts'
 import { type PinnedNetwork, TrustedNetwork } from './trusted-network.ts'
 

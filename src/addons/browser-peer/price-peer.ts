@@ -1,5 +1,10 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { webSockets } from '@libp2p/websockets'
+import {
+  MEMBERS_PROTOCOL,
+  decodeUnverifiedVersions,
+  encodeMembersMessage,
+} from '../../agreements/members/members-message.ts'
 import { Engine, type EngineEvent } from '../../core/consensus/engine.ts'
 import type { PriceRow } from '../../core/consensus/price-rows.ts'
 import { createEngineSettings } from '../../core/consensus/statement-state.ts'
@@ -13,11 +18,6 @@ import { createTimeSlice } from '../../lib/async.ts'
 import { systemClock as clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { noopMetrics } from '../../lib/measurements.ts'
-import {
-  MEMBERS_PROTOCOL,
-  decodeUnverifiedVersions,
-  encodeMembersMessage,
-} from '../../agreements/members/members-message.ts'
 import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
 import { createTopic } from '../../p2p/gossip-topic.ts'
 import { createHost } from '../../p2p/host.ts'

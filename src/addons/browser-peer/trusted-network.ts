@@ -1,3 +1,5 @@
+import type { Network } from '../../api/web/dashboard/state/api-types.ts'
+import { shortenHex } from '../../api/web/dashboard/ui/format.ts'
 import { type Err, isErr } from '../../lib/result.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
@@ -9,8 +11,6 @@ import { nobleSecp256k1 } from '../../protocol/noble-secp256k1.ts'
 import { parseReportedSigners } from '../../protocol/signer-set.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { computeSettingsDigest } from '../../protocol/typed-data.ts'
-import type { Network } from '../../api/web/dashboard/state/api-types.ts'
-import { shortenHex } from '../../api/web/dashboard/ui/format.ts'
 
 /** The network that the user trusts. This object is stored in IndexedDB, so its fields must not be renamed. */
 export interface PinnedNetwork {

@@ -1,6 +1,6 @@
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
-import type { NamedBytes } from './files/open-spreadsheet.ts'
 import { SpreadsheetError } from './files/grid.ts'
+import type { NamedBytes } from './files/open-spreadsheet.ts'
 import type { PaymentSheet } from './mapping/apply-mapping.ts'
 import type { MappingFile } from './mapping/mapping-file.ts'
 import type { Answers } from './mapping/questions.ts'

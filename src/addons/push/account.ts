@@ -1,6 +1,6 @@
 import { Transaction } from 'micro-eth-signer'
-import { isQuantity } from '../../core/sources/chain/chain-client.ts'
 import type { PrivateKey } from '../../core/keys/keystore.ts'
+import { isQuantity } from '../../core/sources/chain/chain-client.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import type { SecretValue } from '../../lib/secret-value.ts'

@@ -1,6 +1,6 @@
 import * as v from 'valibot'
-import { ChainClient, ChainError } from '../../core/sources/chain/chain-client.ts'
 import { latestPrice } from '../../client/index.ts'
+import { ChainClient, ChainError } from '../../core/sources/chain/chain-client.ts'
 import { systemClock as clock } from '../../lib/clock.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
 import { escapeUnprintable } from '../../lib/text.ts'

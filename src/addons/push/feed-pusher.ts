@@ -1,5 +1,5 @@
-import { ChainError } from '../../core/sources/chain/chain-client.ts'
 import type { VerifiedPrice } from '../../client/client.d.ts'
+import { ChainError } from '../../core/sources/chain/chain-client.ts'
 import type { Instant } from '../../lib/clock.ts'
 import { DAY_MS } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'

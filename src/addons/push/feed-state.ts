@@ -1,6 +1,6 @@
-import { ChainError } from '../../core/sources/chain/chain-client.ts'
 import type { VerifiedPrice } from '../../client/client.d.ts'
 import { PriceError, type latestPrice } from '../../client/index.ts'
+import { ChainError } from '../../core/sources/chain/chain-client.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import type { Err } from '../../lib/result.ts'

@@ -1,5 +1,5 @@
-import { ChainClient, ChainError } from '../../core/sources/chain/chain-client.ts'
 import { latestPrice } from '../../client/index.ts'
+import { ChainClient, ChainError } from '../../core/sources/chain/chain-client.ts'
 import { sleepUnlessAborted } from '../../lib/backoff.ts'
 import { systemClock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'

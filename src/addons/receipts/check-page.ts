@@ -1,6 +1,11 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { sha256 } from '@noble/hashes/sha2.js'
+import type { NodeView } from '../../api/node-view.ts'
+import { Html, html } from '../../api/pages/html.ts'
+import { type SiteHeaderOptions, renderSiteHeader } from '../../api/pages/site-header.ts'
+import { type ApiResponse, HTML_TYPE } from '../../api/route.ts'
+import type { ApiJson } from '../../api/schemas/api-schemas.ts'
 import { isErr } from '../../lib/result.ts'
 import { encodeUtf8 } from '../../lib/text.ts'
 import { MAX_ROUND } from '../../protocol/days/day-record.ts'
@@ -11,11 +16,6 @@ import { isSimulatedNetwork } from '../../protocol/network.ts'
 import { formatSignerNames } from '../../protocol/proofs/readable-text.ts'
 import { parseReportedSigners } from '../../protocol/signer-set.ts'
 import { PACKAGE_DIRECTORY } from '../../version.ts'
-import type { NodeView } from '../../api/node-view.ts'
-import { type ApiResponse, HTML_TYPE } from '../../api/route.ts'
-import type { ApiJson } from '../../api/schemas/api-schemas.ts'
-import { Html, html } from '../../api/pages/html.ts'
-import { type SiteHeaderOptions, renderSiteHeader } from '../../api/pages/site-header.ts'
 
 /** The data that is embedded in the page: some fields of `/v1/network`, and the response of `/v1/network/versions`. */
 export type CheckPageNetwork = Pick<ApiJson<'Network'>, 'network' | 'client'> & {

@@ -4,16 +4,16 @@ import { withTimeout } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isLoopback } from '../../lib/loopback.ts'
-import { DAY_MS, HOUR_MS } from '../../lib/time.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { encodeUtf8, formatUtcTime } from '../../lib/text.ts'
+import { DAY_MS, HOUR_MS } from '../../lib/time.ts'
 import type { DayTimestamp } from '../../protocol/days/day-proof.ts'
 import { type DayNumber, type SignedDay, formatDay } from '../../protocol/days/day-record.ts'
 import { toBase64, toHex } from '../../protocol/hex.ts'
+import { listSignatures } from '../../protocol/statement.ts'
 import { getTimestampRoots } from '../../protocol/timestamps/authorities.ts'
 import { isUnknownAuthorityError } from '../../protocol/timestamps/timestamp-error.ts'
 import { verifyTimestampResponse, encodeTimestampRequest } from '../../protocol/timestamps/timestamp.ts'
-import { listSignatures } from '../../protocol/statement.ts'
 
 /** A timestamp of a signed day that this node has obtained and verified. */
 export interface VerifiedTimestamp extends DayTimestamp {

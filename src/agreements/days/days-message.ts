@@ -23,10 +23,10 @@ import {
   getEndorsementDataToSign,
 } from '../../protocol/days/day-record.ts'
 import { isHash, toHex } from '../../protocol/hex.ts'
+import { parseAndVerifySignature } from '../../protocol/members/version-json.ts'
 import { type SettingsByRound, MAX_PAIRS } from '../../protocol/network.ts'
 import type { Curve } from '../../protocol/signature.ts'
 import { isNonNegativeInteger } from '../../protocol/statement.ts'
-import { parseAndVerifySignature } from '../../protocol/members/version-json.ts'
 import type { Confirmation } from './confirmations.ts'
 import type { Announcement, EarlierRecords, Endorsement } from './day-agreement.ts'
 

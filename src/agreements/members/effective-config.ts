@@ -2,6 +2,8 @@ import { type Config, requireConfig } from '../../config/config.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { SecretValue } from '../../lib/secret-value.ts'
+import { getVersionSettings } from '../../protocol/members/network-version.ts'
+import { type VersionChain, createSettingsByRound } from '../../protocol/members/version-chain.ts'
 import {
   type SettingsByRound,
   type NetworkSettings,
@@ -10,9 +12,7 @@ import {
   describeSettingDifferences,
   createFixedSettings,
 } from '../../protocol/network.ts'
-import { getVersionSettings } from '../../protocol/members/network-version.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
-import { type VersionChain, createSettingsByRound } from '../../protocol/members/version-chain.ts'
 import { type FindNetworkOptions, type SavedNetwork, isAwaitingFirstVersion, findNetwork } from './saved-network.ts'
 
 type NetworkConfig = Pick<Config, 'settings' | 'dialAddresses' | 'networkKey'>

@@ -6,8 +6,6 @@ import { unwrap } from '../../lib/result.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { isHash, toHex } from '../../protocol/hex.ts'
 import { type VersionId, getVersionId, isMemberName } from '../../protocol/members/network-version.ts'
-import type { Curve } from '../../protocol/signature.ts'
-import { isNonNegativeInteger } from '../../protocol/statement.ts'
 import {
   type SignedVersion,
   type TrustRoot,
@@ -22,6 +20,8 @@ import {
   parseNetworkVersion,
   toSignedVersionJson,
 } from '../../protocol/members/version-json.ts'
+import type { Curve } from '../../protocol/signature.ts'
+import { isNonNegativeInteger } from '../../protocol/statement.ts'
 import {
   MAX_LIST_ITEMS,
   toApprovalJson,

@@ -1,5 +1,5 @@
-import { DAY_MS } from '../../lib/time.ts'
 import { isErr } from '../../lib/result.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Approval, SignedApproval } from '../../protocol/members/approval.ts'
 import {
@@ -12,7 +12,6 @@ import {
   getVersionChange,
   getVersionId,
 } from '../../protocol/members/network-version.ts'
-import type { Round } from '../../protocol/statement.ts'
 import {
   type SignedVersion,
   type TrustRoot,
@@ -21,6 +20,7 @@ import {
   getApprovalsNeeded,
 } from '../../protocol/members/version-chain.ts'
 import { parseNetworkVersion } from '../../protocol/members/version-json.ts'
+import type { Round } from '../../protocol/statement.ts'
 
 /** A version must be signed at least this many rounds before it begins, so that all nodes learn of it in time. */
 const NOTICE_ROUNDS = 2

@@ -1,18 +1,15 @@
 import { readFile, rm } from 'node:fs/promises'
 import * as v from 'valibot'
-import { getErrorMessage } from '../../lib/errors.ts'
 import type { Config } from '../../config/config.ts'
 import { getNetworkFilePath } from '../../config/network-file.ts'
 import { ConfigError } from '../../config/problem.ts'
-import { unwrap } from '../../lib/result.ts'
+import { getErrorMessage } from '../../lib/errors.ts'
 import { ignoreMissingFile, writeFileAtomically } from '../../lib/files.ts'
+import { unwrap } from '../../lib/result.ts'
 import { type Address, toChecksumAddress } from '../../protocol/address.ts'
 import { fromHex, toHex } from '../../protocol/hex.ts'
 import type { Invitation } from '../../protocol/members/invitation.ts'
-import type { NetworkSettings } from '../../protocol/network.ts'
 import { createConfiguredVersion } from '../../protocol/members/network-version.ts'
-import type { Secp256k1 } from '../../protocol/signature.ts'
-import { createSignerSet } from '../../protocol/signer-set.ts'
 import {
   type VersionChain,
   findContradiction,
@@ -20,6 +17,9 @@ import {
   validateChain,
 } from '../../protocol/members/version-chain.ts'
 import { parseVersionChain, toSignedVersionJson } from '../../protocol/members/version-json.ts'
+import type { NetworkSettings } from '../../protocol/network.ts'
+import type { Secp256k1 } from '../../protocol/signature.ts'
+import { createSignerSet } from '../../protocol/signer-set.ts'
 import { toCertificateJson, parseCertificates } from './approval-json.ts'
 import type { DismissedRequests } from './join-requests.ts'
 import { addAddresses } from './known-addresses.ts'

@@ -1,11 +1,11 @@
-import { isErr } from '../../lib/result.ts'
-import { formatCount, toSentence } from '../../lib/text.ts'
 import type { Membership } from '../../agreements/members/membership.ts'
 import {
   type NamedSigner,
   formatAddCommand,
   getInvitationReachWarning,
 } from '../../agreements/members/network-descriptions.ts'
+import { isErr } from '../../lib/result.ts'
+import { formatCount, toSentence } from '../../lib/text.ts'
 import { type Address, toChecksumAddress } from '../../protocol/address.ts'
 import { parseInvitation } from '../../protocol/members/invitation.ts'
 import { isSimulatedNetwork } from '../../protocol/network.ts'

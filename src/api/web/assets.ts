@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
 import { readFile, readdir } from 'node:fs/promises'
 import { extname, join } from 'node:path'
+import { PACKAGE_DIRECTORY } from '../../version.ts'
 import { BROWSER_PEER_HEADERS } from '../server/access-control.ts'
 import { GZIP_HEADERS, type StaticFile, createStaticFile } from '../server/static-files.ts'
-import { PACKAGE_DIRECTORY } from '../../version.ts'
 
 /** `scripts/build.ts` builds this directory from `page/`, `dashboard/`, `docs/` and the page of the payments add-on. */
 const DASHBOARD_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/dashboard')

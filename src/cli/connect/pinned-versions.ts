@@ -4,18 +4,18 @@
  */
 
 import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
+import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
 import { tryParseJson } from '../../lib/text.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import { type ChainError, buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
 import type { SignedVersion } from '../../protocol/members/version-chain.ts'
-import type { TrustSettings } from '../../db/verify/trust-settings.ts'
-import { queryDatabase, withRowReader } from './database.ts'
-import { findNode } from './node-api.ts'
 import { CommandError } from '../errors.ts'
 import type { DatabaseFlags } from '../options/flags.ts'
 import { withDefaultThreshold } from '../options/trust-flags.ts'
+import { queryDatabase, withRowReader } from './database.ts'
+import { findNode } from './node-api.ts'
 
 interface PinFlags extends DatabaseFlags {
   /** The name that the pinned network must have. */

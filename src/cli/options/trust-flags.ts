@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander'
 import { VARIABLES } from '../../config/variables.ts'
-import type { VersionId } from '../../protocol/members/network-version.ts'
 import type { TrustSettings } from '../../db/verify/trust-settings.ts'
+import type { VersionId } from '../../protocol/members/network-version.ts'
 import { parseOptionIfSet } from './config-values.ts'
 import { createIntegerParser, parseIntervalSeconds, parseVersionId } from './parsers.ts'
 

@@ -1,5 +1,5 @@
-import type { Components } from '../../lib/components.ts'
 import type { Instant } from '../../lib/clock.ts'
+import type { Components } from '../../lib/components.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'

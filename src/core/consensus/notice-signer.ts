@@ -1,7 +1,7 @@
-import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
 import type { Refusal, SignedRefusal } from '../../protocol/refusal.ts'
 import type { NodeStatus, SignedStatus } from '../../protocol/status.ts'
 import { getRefusalDataToSign, getStatusDataToSign } from '../../protocol/typed-data.ts'
+import type { TypedDataSigner } from '../keys/typed-data-signer.ts'
 
 /**
  * Signs notices, which are status messages and refusals. It computes every digest itself, so a caller can't use it to sign a

@@ -1,7 +1,7 @@
 import type { Components } from '../../lib/components.ts'
 import { type Result, isErr } from '../../lib/result.ts'
-import { DAY_MS } from '../../lib/time.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import { type StatementId, isQuorum, getRoundAt } from '../../protocol/statement.ts'
 import { computeStatementId } from '../../protocol/typed-data.ts'

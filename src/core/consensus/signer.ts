@@ -1,7 +1,6 @@
-import type { Components } from '../../lib/components.ts'
 import type { Clock, Instant } from '../../lib/clock.ts'
+import type { Components } from '../../lib/components.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { SigningError, type TypedDataSigner } from '../keys/typed-data-signer.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import {
@@ -15,6 +14,7 @@ import {
   getSlotKey,
 } from '../../protocol/statement.ts'
 import { toPriceTypedData } from '../../protocol/typed-data.ts'
+import { SigningError, type TypedDataSigner } from '../keys/typed-data-signer.ts'
 import type { Objection } from './objection.ts'
 import { MAX_CLOCK_SKEW_MS, getCoSignDeadlineMs, getCollectWindowEndMs, getOldestOpenRound } from './timing.ts'
 

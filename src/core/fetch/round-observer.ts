@@ -1,9 +1,9 @@
-import { MAX_CO_SIGN_AHEAD_MS } from '../consensus/timing.ts'
-import type { Components } from '../../lib/components.ts'
 import { sleepUnlessAborted } from '../../lib/backoff.ts'
+import type { Components } from '../../lib/components.ts'
 import { formatCount } from '../../lib/text.ts'
 import type { Observation } from '../../protocol/price.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
+import { MAX_CO_SIGN_AHEAD_MS } from '../consensus/timing.ts'
 import type { LocalPrices } from './local-prices.ts'
 import { type PairFailure, type PairsByRound, getBaseCurrency } from './price-source.ts'
 

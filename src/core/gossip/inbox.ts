@@ -1,12 +1,12 @@
+import type { Instant } from '../../lib/clock.ts'
+import type { Components } from '../../lib/components.ts'
+import { type LenientlyDecoded, MalformedMessageError, type MessageType } from '../../lib/protobuf.ts'
 import { FairQueue } from './fair-queue.ts'
+import { WIRE_VERSION, readMessageVersion } from './header.ts'
 import type { IncompatiblePeers, TopicLabel } from './incompatible-peers.ts'
 import type { PeerScores, Sender } from './peer-scores.ts'
 import type { Topic } from './topics.ts'
 import { type ValidationResult, ignore, wasDroppedUnvalidated, reject } from './validation-result.ts'
-import { WIRE_VERSION, readMessageVersion } from './header.ts'
-import type { Instant } from '../../lib/clock.ts'
-import type { Components } from '../../lib/components.ts'
-import { type LenientlyDecoded, MalformedMessageError, type MessageType } from '../../lib/protobuf.ts'
 
 /** The maximum number of messages per topic that can wait for validation. */
 export const MAX_QUEUED_MESSAGES = 256

@@ -1,10 +1,10 @@
 import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { type BucketOptions, TokenBuckets } from '../../lib/token-bucket.ts'
+import { WIRE_VERSION, readMessageNetwork, readMessageVersion } from './header.ts'
 import type { PeerScores } from './peer-scores.ts'
 import type { ShapeSettings } from './price-message.ts'
 import { type NonCanonicalEncoding, type ValidationResult, wasDroppedUnvalidated } from './validation-result.ts'
-import { WIRE_VERSION, readMessageNetwork, readMessageVersion } from './header.ts'
 
 const MAX_TRACKED_PEERS = 512
 const MAX_LISTED_PEERS = 5

@@ -1,3 +1,4 @@
+import { bytes, field, message, repeated, sparse, string, uint32, uint64 } from '../../lib/protobuf.ts'
 import { type Result, isErr } from '../../lib/result.ts'
 import { ADDRESS_BYTES, bytesToAddress } from '../../protocol/address.ts'
 import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
@@ -12,9 +13,8 @@ import {
   isPair,
   getRoundAt,
 } from '../../protocol/statement.ts'
-import type { RejectCode } from './validation-result.ts'
 import { HEADER, WIRE_VERSION } from './header.ts'
-import { bytes, field, message, repeated, sparse, string, uint32, uint64 } from '../../lib/protobuf.ts'
+import type { RejectCode } from './validation-result.ts'
 
 export const MAX_PRICE_MESSAGE_BYTES = 65_536
 export const MAX_ATTESTATIONS_PER_MESSAGE = 256

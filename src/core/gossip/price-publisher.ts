@@ -1,11 +1,11 @@
-import type { PendingRows } from '../consensus/pending-rows.ts'
-import type { StatementView } from '../consensus/statement-state.ts'
 import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Attestation, StatementId } from '../../protocol/statement.ts'
-import type { Topic } from './topics.ts'
+import type { PendingRows } from '../consensus/pending-rows.ts'
+import type { StatementView } from '../consensus/statement-state.ts'
 import { encodeAttestations } from './price-message.ts'
+import type { Topic } from './topics.ts'
 
 /** Statements are collected for this long so that they can share a message, which is cheaper than one message each. */
 const PUBLISH_DELAY_MS = 30

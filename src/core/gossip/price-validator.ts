@@ -1,6 +1,5 @@
-import { isErr } from '../../lib/result.ts'
-import { type PoolView, MAX_STATEMENTS_PER_SLOT } from '../consensus/statement-pool.ts'
 import type { Clock } from '../../lib/clock.ts'
+import { isErr } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
 import {
@@ -13,8 +12,16 @@ import {
   getSlotKey,
 } from '../../protocol/statement.ts'
 import { computeStatementId } from '../../protocol/typed-data.ts'
+import { type PoolView, MAX_STATEMENTS_PER_SLOT } from '../consensus/statement-pool.ts'
 import type { Validator } from './inbox.ts'
 import type { Sender } from './peer-scores.ts'
+import {
+  MAX_PRICE_MESSAGE_BYTES,
+  PriceMessage,
+  type ShapeSettings,
+  type UnverifiedAttestation,
+  parsePriceMessage,
+} from './price-message.ts'
 import type { SignatureVerifier } from './signature-verifier.ts'
 import {
   type IgnoreCode,
@@ -25,13 +32,6 @@ import {
   reject,
   combineItemResults,
 } from './validation-result.ts'
-import {
-  MAX_PRICE_MESSAGE_BYTES,
-  PriceMessage,
-  type ShapeSettings,
-  type UnverifiedAttestation,
-  parsePriceMessage,
-} from './price-message.ts'
 
 export interface ValidatorSettings extends ShapeSettings {
   at(round: Round): { readonly pairs: readonly string[]; readonly source: string }

@@ -1,9 +1,9 @@
-import { MAX_OPEN_NETWORK_SIGNERS, REPEAT_AFTER_MS } from '../consensus/statement-state.ts'
 import { memoize } from '../../lib/memoize.ts'
 import type { BucketOptions } from '../../lib/token-bucket.ts'
 import type { NetworkSettings } from '../../protocol/network.ts'
 import { getMaxSignerCount } from '../../protocol/signer-set.ts'
 import { STATUS_INTERVAL_MS } from '../../protocol/status.ts'
+import { MAX_OPEN_NETWORK_SIGNERS, REPEAT_AFTER_MS } from '../consensus/statement-state.ts'
 
 /** The rate limits for a single peer. They are high enough for one peer to forward all of the network's traffic. */
 export interface TrafficLimits {

@@ -1,7 +1,7 @@
 import * as v from 'valibot'
-import type { Components } from '../../lib/components.ts'
 import { type BackoffOptions, computeRetryDelayMs, sleepUnlessAborted } from '../../lib/backoff.ts'
 import { validateClientCertificate } from '../../lib/client-certificate.ts'
+import type { Components } from '../../lib/components.ts'
 import { readTextFile } from '../../lib/files.ts'
 import { followFile } from '../../lib/follow-file.ts'
 import type { Logger } from '../../lib/logger.ts'
@@ -13,8 +13,8 @@ import type { DataToSign } from '../../protocol/eip712.ts'
 import { fromHex } from '../../protocol/hex.ts'
 import { type Secp256k1, toCanonicalSignature, recoverSigner } from '../../protocol/signature.ts'
 import type { Signature } from '../../protocol/statement.ts'
-import { createRemoteSignerClient } from './remote-signer-client.ts'
 import { KeyError } from './key-error.ts'
+import { createRemoteSignerClient } from './remote-signer-client.ts'
 import { SigningError, type TypedDataSigner } from './typed-data-signer.ts'
 
 const RETRY_BACKOFF: BackoffOptions = { firstMs: 250, capMs: 2_000 }

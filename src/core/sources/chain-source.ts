@@ -1,9 +1,9 @@
-import { ChainError } from './chain/chain-client.ts'
-import { type Block, type PoolReader, ETHEREUM_SLOT_MS } from './chain/pool-reader.ts'
 import { raceSignal } from '../../lib/async.ts'
+import { getRoundAt } from '../../protocol/statement.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { type PriceSource, type SourceResponse, SourceError } from '../fetch/price-source.ts'
-import { getRoundAt } from '../../protocol/statement.ts'
+import { ChainError } from './chain/chain-client.ts'
+import { type Block, type PoolReader, ETHEREUM_SLOT_MS } from './chain/pool-reader.ts'
 import { type SourceComponents, measureRequest } from './http-source.ts'
 
 /** Ethereum has a slot for one block every 12 s. If no block has arrived this long after a slot starts, it was probably missed. */

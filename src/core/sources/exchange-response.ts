@@ -1,6 +1,5 @@
-import { tryParseJson, escapeInvisibleInJson } from '../../lib/text.ts'
 import { type Err, type Result, isErr } from '../../lib/result.ts'
-import type { Exchange } from './exchanges.ts'
+import { tryParseJson, escapeInvisibleInJson } from '../../lib/text.ts'
 import { type Price, isPriceParseError, parseTruncatedPrice } from '../../protocol/price.ts'
 import {
   type PairResult,
@@ -9,6 +8,7 @@ import {
   toSourceResponse,
   getBaseCurrency,
 } from '../fetch/price-source.ts'
+import type { Exchange } from './exchanges.ts'
 
 /** An exchange that serves an older price than this is considered broken. */
 const MAX_PRICE_AGE_MS = 5 * 60_000

@@ -8,10 +8,10 @@ import {
   create as createAxios,
   isAxiosError,
 } from 'axios'
-import { SourceError } from '../fetch/price-source.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { isLoopback } from '../../lib/loopback.ts'
 import { parseRetryAfter } from '../../lib/retry-after.ts'
+import { SourceError } from '../fetch/price-source.ts'
 import { type ResponseTimes, createRateLimitError, findErrorMessage, isRateLimitMessage } from './exchange-response.ts'
 
 const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/

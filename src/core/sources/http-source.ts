@@ -1,11 +1,11 @@
 import { raceSignal, withTimeout } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import type { Counters, Histograms } from '../../lib/measurements.ts'
-import type { Exchange } from './exchanges.ts'
+import { type SourceResponse, SourceError, type PriceSource, getBaseCurrency } from '../fetch/price-source.ts'
 import { type ResponseContext, fillTemplate, getOldDateWarning, parseExchangeResponse } from './exchange-response.ts'
+import type { Exchange } from './exchanges.ts'
 import { sendRequest } from './http-request.ts'
 import { RequestPacer } from './request-pacer.ts'
-import { type SourceResponse, SourceError, type PriceSource, getBaseCurrency } from '../fetch/price-source.ts'
 
 /** The timeout covers the whole request, including the wait for its turn, redirects and the last byte of the body. */
 export const DEFAULT_REQUEST_TIMEOUT_MS = 5_000

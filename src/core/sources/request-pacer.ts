@@ -1,8 +1,8 @@
-import { SourceError } from '../fetch/price-source.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import { TokenBucket } from '../../lib/token-bucket.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
+import { SourceError } from '../fetch/price-source.ts'
 import type { RateLimit } from './exchanges.ts'
 
 /** A request may wait for its turn for this fraction of its timeout. The rest is left for the response. */

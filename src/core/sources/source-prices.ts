@@ -1,16 +1,11 @@
-import type { PoolReader } from './chain/pool-reader.ts'
-import { UNISWAP, findUniswapProblems } from '../../protocol/uniswap-v3.ts'
-import { exceedsDeviation, formatDeviation } from '../consensus/deviation.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { memoize } from '../../lib/memoize.ts'
 import type { Err } from '../../lib/result.ts'
-import { EXCHANGES, type Exchange, isExchange, splitSignedSource, toSignedSource } from './exchanges.ts'
 import { type SettingsByRound, type NetworkSettings, SIMULATED_SOURCE } from '../../protocol/network.ts'
 import { type Observation, type Price, formatPrice } from '../../protocol/price.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
-import { createChainSource } from './chain-source.ts'
-import { type SourceComponents, DEFAULT_REQUEST_TIMEOUT_MS, createHttpSource } from './http-source.ts'
-import { getMaxPairs } from './request-pacer.ts'
+import { UNISWAP, findUniswapProblems } from '../../protocol/uniswap-v3.ts'
+import { exceedsDeviation, formatDeviation } from '../consensus/deviation.ts'
 import {
   type PairResult,
   type PriceSource,
@@ -19,6 +14,11 @@ import {
   toSourceResponse,
   fetchPrices,
 } from '../fetch/price-source.ts'
+import { createChainSource } from './chain-source.ts'
+import type { PoolReader } from './chain/pool-reader.ts'
+import { EXCHANGES, type Exchange, isExchange, splitSignedSource, toSignedSource } from './exchanges.ts'
+import { type SourceComponents, DEFAULT_REQUEST_TIMEOUT_MS, createHttpSource } from './http-source.ts'
+import { getMaxPairs } from './request-pacer.ts'
 
 /** With several exchanges, a slow one may delay the price by at most this fraction of a round. */
 const MAX_ROUND_FRACTION_TO_WAIT = 0.25

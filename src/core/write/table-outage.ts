@@ -1,7 +1,7 @@
+import { computeRetryDelayMs } from '../../lib/backoff.ts'
+import type { Components } from '../../lib/components.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
 import { TableUnavailableError } from '../consensus/price-rows.ts'
-import type { Components } from '../../lib/components.ts'
-import { computeRetryDelayMs } from '../../lib/backoff.ts'
 
 type TableOutageComponents = Pick<Components, 'clock' | 'random' | 'counters' | 'logger'>
 

@@ -10,10 +10,10 @@ import {
   createSecureContext,
   getCACertificates,
 } from 'node:tls'
-import type { ConnectionSettings } from '../../lib/connection-string.ts'
 import { validateClientCertificate } from '../../lib/client-certificate.ts'
-import { getErrorCode } from '../../lib/errors.ts'
+import type { ConnectionSettings } from '../../lib/connection-string.ts'
 import { TextFileError } from '../../lib/decode-text.ts'
+import { getErrorCode } from '../../lib/errors.ts'
 import { canChangeMode, quoteForShell, readTextFileLeniently } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { getOrInsert } from '../../lib/memoize.ts'

@@ -10,8 +10,8 @@ import { createForeignTableError, toUnavailableError } from './database-errors.t
 import { describeDatabase } from './database-target.ts'
 import { CREATE_INDEXES } from './indexes.ts'
 import { OUR_TABLES, findLockHolder } from './lock-holder.ts'
-import { MIGRATIONS_DIRECTORY, isNewDatabase, readMigrationStatus, recordMigrations } from './migration-status.ts'
 import { assertServerVersion, explainMissingPrivilege, readPrivileges } from './migration-requirements.ts'
+import { MIGRATIONS_DIRECTORY, isNewDatabase, readMigrationStatus, recordMigrations } from './migration-status.ts'
 import { warnAboutDefaultSchema } from './requested-schema.ts'
 import { SQL_STATE } from './sql-state.ts'
 

@@ -1,10 +1,10 @@
 import { ROW_RETENTION_MS, type PendingRowStore } from '../../core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../core/consensus/price-rows.ts'
 import type { SigningHistory } from '../../core/consensus/signer.ts'
-import type { Attestation, PriceStatement, Round, StatementId } from '../../protocol/statement.ts'
 import type { Address } from '../../protocol/address.ts'
 import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
 import type { Price } from '../../protocol/price.ts'
+import type { Attestation, PriceStatement, Round, StatementId } from '../../protocol/statement.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
 // This file stores two things in the node's SQLite file: rows on their way to Postgres, and the statements that the node has signed.

@@ -12,8 +12,8 @@ import {
   computeRecordId,
   computeRoundPath,
 } from '../../protocol/days/day-record.ts'
-import { type Hex, toHex } from '../../protocol/hex.ts'
 import { computeMerklePath } from '../../protocol/days/merkle-tree.ts'
+import { type Hex, toHex } from '../../protocol/hex.ts'
 import { type Attestation, listSignatures } from '../../protocol/statement.ts'
 
 // After each day, the signers sign a record with a Merkle root of that day's prices. This file builds the Merkle proofs that lead from a

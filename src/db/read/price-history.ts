@@ -1,10 +1,12 @@
 import { hash } from 'node:crypto'
+import type { TableEvent } from '../../core/events.ts'
+import { RECENT_ROUNDS } from '../../core/write/table-poller.ts'
 import { createSerialQueue } from '../../lib/async.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
-import { DAY_MS } from '../../lib/time.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { MAX_DATE_MS } from '../../lib/text.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import { type Hex, toHex } from '../../protocol/hex.ts'
 import {
   type UtcDay,
@@ -22,8 +24,6 @@ import type { NetworkDatabaseOptions } from '../write/prepared-database.ts'
 import { STORED_COLUMNS } from '../write/price-sql.ts'
 import { type RowColumns, parseStoredRow } from '../write/stored-row.ts'
 import { READ_HISTORY_DAYS, type DatedLeaf, type HistoryDayRow, SELECT_LEAVES, decodeLeaves } from './history-sql.ts'
-import type { TableEvent } from '../../core/events.ts'
-import { RECENT_ROUNDS } from '../../core/write/table-poller.ts'
 
 /** How often the whole cache is reloaded, because other nodes may have written rows for old rounds without our noticing. */
 const RELOAD_INTERVAL_MS = 6 * 3_600_000

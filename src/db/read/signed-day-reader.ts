@@ -1,9 +1,9 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { QueryResultRow } from 'pg'
-import { InvalidDataError, getErrorMessage } from '../../lib/errors.ts'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
 import { createSerialQueue } from '../../lib/async.ts'
+import { InvalidDataError, getErrorMessage } from '../../lib/errors.ts'
 import { splitIntoChunks } from '../../lib/lists.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
@@ -19,13 +19,16 @@ import {
   getMedianId,
   computePairRoots,
 } from '../../protocol/days/day-record.ts'
+import { computeMerkleRoot } from '../../protocol/days/merkle-tree.ts'
 import type { ListedDay } from '../../protocol/days/verify-day.ts'
 import { toHex } from '../../protocol/hex.ts'
-import { computeMerkleRoot } from '../../protocol/days/merkle-tree.ts'
 import { isPriceParseError, integerToPrice } from '../../protocol/price.ts'
-import { type TimestampSource, findTimestamps } from '../../protocol/timestamps/day-timestamps.ts'
 import type { Attestation, Round, StatementId } from '../../protocol/statement.ts'
+import { type TimestampSource, findTimestamps } from '../../protocol/timestamps/day-timestamps.ts'
 import { type PriceTypedData, computeStatementId } from '../../protocol/typed-data.ts'
+import type { ConnectionPool } from '../connection/connection-pool.ts'
+import * as sql from '../write/day-sql.ts'
+import { type VersionRow, decodeMemberNames } from '../write/stored-version.ts'
 import {
   type ProvenRounds,
   type ProvingDay,
@@ -34,9 +37,6 @@ import {
   proveRounds,
   createProvingDay,
 } from './day-proofs.ts'
-import type { ConnectionPool } from '../connection/connection-pool.ts'
-import * as sql from '../write/day-sql.ts'
-import { type VersionRow, decodeMemberNames } from '../write/stored-version.ts'
 
 /** The cache needs room for the newest record, and for the records of the eight days before it, which aren't its ancestors yet. */
 const MAX_CACHED_PROVING_DAYS = 16

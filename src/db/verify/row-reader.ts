@@ -1,13 +1,13 @@
 import type { QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { ConnectionPool } from '../connection/connection-pool.ts'
-import { canReadTable } from '../write/day-sql.ts'
-import { type VersionRow, decodeMemberNames } from '../write/stored-version.ts'
 import type { Logger } from '../../lib/logger.ts'
 import type { Counters } from '../../lib/measurements.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
+import { ConnectionPool } from '../connection/connection-pool.ts'
+import { canReadTable } from '../write/day-sql.ts'
+import { type VersionRow, decodeMemberNames } from '../write/stored-version.ts'
 import {
   FIND_CHANGES_SQL,
   READ_SIZES_SQL,

@@ -1,4 +1,8 @@
 import type { QueryResultRow } from 'pg'
+import type { DayTable } from '../../agreements/days/day-agreement-driver.ts'
+import type { VerifiedTimestamp, TimestampTable } from '../../agreements/days/day-timestamper.ts'
+import type { IncompleteRound, RoundsTable } from '../../agreements/days/incomplete-rounds.ts'
+import type { RoundStatements } from '../../agreements/days/open-days.ts'
 import {
   type PriceRow,
   type ReadablePriceTable,
@@ -9,17 +13,13 @@ import {
   type WriteResult,
 } from '../../core/consensus/price-rows.ts'
 import { getErrorCode } from '../../lib/errors.ts'
-import type { DayTable } from '../../agreements/days/day-agreement-driver.ts'
-import type { VerifiedTimestamp, TimestampTable } from '../../agreements/days/day-timestamper.ts'
-import type { IncompleteRound, RoundsTable } from '../../agreements/days/incomplete-rounds.ts'
-import type { RoundStatements } from '../../agreements/days/open-days.ts'
 import { type StoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
-import type { Price } from '../../protocol/price.ts'
-import { type Round, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import type { NetworkVersion } from '../../protocol/members/network-version.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
+import type { Price } from '../../protocol/price.ts'
+import { type Round, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import { SQL_STATE } from '../connection/sql-state.ts'
 import { READ_TIMESTAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
 import { PreparedDatabase } from './prepared-database.ts'

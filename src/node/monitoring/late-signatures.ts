@@ -1,9 +1,9 @@
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
+import type { NodeEvents } from '../../core/events.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { StatementId } from '../../protocol/statement.ts'
-import type { NodeEvents } from '../../core/events.ts'
 
 const MAX_STATEMENTS = 1_024
 /** In an open network, a statement can have any number of late signers. */

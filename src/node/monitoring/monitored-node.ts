@@ -1,11 +1,11 @@
 import type { ClockMonitor } from '../../core/consensus/clock-monitor.ts'
 import type { Engine } from '../../core/consensus/engine.ts'
 import type { Signer } from '../../core/consensus/signer.ts'
+import type { NodeEvents } from '../../core/events.ts'
+import type { Topic } from '../../core/gossip/topics.ts'
 import type { TableWriter } from '../../core/write/table-writer.ts'
 import type { NodeDirectory } from '../../p2p/notices/node-directory.ts'
-import type { Topic } from '../../core/gossip/topics.ts'
 import type { NodeReport } from '../../protocol/status.ts'
-import type { NodeEvents } from '../../core/events.ts'
 import type { LateSignatures } from './late-signatures.ts'
 import type { ReachProblem } from './reachability.ts'
 

@@ -1,10 +1,10 @@
 import { getSourceDelayMs } from '../../core/consensus/timing.ts'
-import type { Clock } from '../../lib/clock.ts'
-import { formatCount, formatUtcTime } from '../../lib/text.ts'
 import { formatSource } from '../../core/sources/exchanges.ts'
 import type { SourcePrice } from '../../core/sources/source-prices.ts'
-import { type SettingsByRound, type NetworkSettings, getSettingsAtTime } from '../../protocol/network.ts'
+import type { Clock } from '../../lib/clock.ts'
+import { formatCount, formatUtcTime } from '../../lib/text.ts'
 import { toChecksumAddress } from '../../protocol/address.ts'
+import { type SettingsByRound, type NetworkSettings, getSettingsAtTime } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import type { MonitoredNode } from './monitored-node.ts'
 

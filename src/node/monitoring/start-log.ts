@@ -1,14 +1,16 @@
 import { resolve } from 'node:path'
-import type { Signer } from '../../core/consensus/signer.ts'
-import type { Components } from '../../lib/components.ts'
-import type { Logger } from '../../lib/logger.ts'
 import {
   formatFaultTolerance,
   formatPlannedFaultTolerance,
   getMinSafeQuorum,
 } from '../../agreements/members/fault-tolerance.ts'
-import { formatCount, formatUtcTime } from '../../lib/text.ts'
+import type { Signer } from '../../core/consensus/signer.ts'
 import { formatSource } from '../../core/sources/exchanges.ts'
+import type { Components } from '../../lib/components.ts'
+import type { Logger } from '../../lib/logger.ts'
+import { formatCount, formatUtcTime } from '../../lib/text.ts'
+import { getRecordSizeWarning } from '../../protocol/days/record-size.ts'
+import type { NetworkVersion } from '../../protocol/members/network-version.ts'
 import {
   type SettingsByRound,
   type NetworkSettings,
@@ -16,8 +18,6 @@ import {
   isSimulatedNetwork,
   formatSignerLabel,
 } from '../../protocol/network.ts'
-import type { NetworkVersion } from '../../protocol/members/network-version.ts'
-import { getRecordSizeWarning } from '../../protocol/days/record-size.ts'
 import { isDisputePossible, getMaxSignerCount } from '../../protocol/signer-set.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
 import { DEFAULT_TIMESTAMP_SERVER } from '../../protocol/timestamps/authorities.ts'

@@ -3,12 +3,12 @@ import type { ApiJson } from '../../api/schemas/api-schemas.ts'
 import { MAX_CO_SIGN_AHEAD_MS } from '../../core/consensus/timing.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import { findReachablePeers } from '../monitoring/reachability.ts'
-import type { KnownNode, NodeDirectory } from '../../p2p/notices/node-directory.ts'
 import type { PeerList } from '../../p2p/connected-peers.ts'
+import type { KnownNode, NodeDirectory } from '../../p2p/notices/node-directory.ts'
 import type { Address } from '../../protocol/address.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import type { StatusSettings, NodeStatus, SignedStatus } from '../../protocol/status.ts'
+import { findReachablePeers } from '../monitoring/reachability.ts'
 
 type SeenNode = ApiJson<'Node'>
 

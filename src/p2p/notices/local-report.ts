@@ -1,12 +1,12 @@
+import type { NodeEvents } from '../../core/events.ts'
+import type { PeerScores } from '../../core/gossip/peer-scores.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import type { PeerScores } from '../../core/gossip/peer-scores.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { PriceHistory } from '../../protocol/history.ts'
 import type { Attestation } from '../../protocol/statement.ts'
 import { type NodeReport, MAX_REPORTED_PEERS, MAX_REPORTED_SIGNERS, type ReceivedCount } from '../../protocol/status.ts'
-import type { NodeEvents } from '../../core/events.ts'
 
 /** In an open network, anybody can create new keys, so only the most recently active signers are counted. */
 const MAX_COUNTED_SIGNERS = 1_024

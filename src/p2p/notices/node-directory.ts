@@ -1,3 +1,4 @@
+import type { IgnoreCode } from '../../core/gossip/validation-result.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
@@ -11,7 +12,6 @@ import {
   STATUS_INTERVAL_PER_NODE_MS,
 } from '../../protocol/status.ts'
 import { isGossipPriceAgent } from '../../version.ts'
-import type { IgnoreCode } from '../../core/gossip/validation-result.ts'
 
 /** A node counts as offline after this many status intervals without a status. */
 const INTERVALS_UNTIL_OFFLINE = 3

@@ -1,15 +1,15 @@
 // The wire format of refusals, the signed messages in which a signer explains why it didn't co-sign a proposal.
 
+import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
+import { bytesToPrice, priceToBytes } from '../../core/gossip/price-message.ts'
+import type { RejectCode } from '../../core/gossip/validation-result.ts'
+import { bytes, field, message, repeated, sparse, string, uint32, uint64 } from '../../lib/protobuf.ts'
 import type { Err } from '../../lib/result.ts'
 import { equalBytes, fromHex, toHex } from '../../protocol/hex.ts'
 import type { Price } from '../../protocol/price.ts'
 import { type SignedRefusal, isRefusalReason } from '../../protocol/refusal.ts'
 import { validateSignatureFormat } from '../../protocol/signature.ts'
 import type { StatementId } from '../../protocol/statement.ts'
-import type { RejectCode } from '../../core/gossip/validation-result.ts'
-import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
-import { bytesToPrice, priceToBytes } from '../../core/gossip/price-message.ts'
-import { bytes, field, message, repeated, sparse, string, uint32, uint64 } from '../../lib/protobuf.ts'
 
 export const MAX_REFUSAL_MESSAGE_BYTES = 16_384
 /** This many refusals always fit into a message, because the largest refusal takes 160 bytes. */

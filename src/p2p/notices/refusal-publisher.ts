@@ -1,6 +1,6 @@
-import { type Objection, toRefusal } from '../../core/consensus/objection.ts'
 import type { EngineEvent } from '../../core/consensus/engine.ts'
 import type { NoticeSigner } from '../../core/consensus/notice-signer.ts'
+import { type Objection, toRefusal } from '../../core/consensus/objection.ts'
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import type { Topic } from '../../core/gossip/topics.ts'
 import { SigningError } from '../../core/keys/typed-data-signer.ts'

@@ -1,15 +1,8 @@
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import { getCollectWindowEndMs } from '../../core/consensus/timing.ts'
-import type { ValidatorSettings } from '../../core/gossip/price-validator.ts'
-import type { Clock } from '../../lib/clock.ts'
-import { type Result, isErr } from '../../lib/result.ts'
-import type { Address } from '../../protocol/address.ts'
-import { equalBytes, toHex } from '../../protocol/hex.ts'
-import type { Refusal, SignedRefusal } from '../../protocol/refusal.ts'
-import type { Round, StatementId } from '../../protocol/statement.ts'
-import { getRefusalDataToSign } from '../../protocol/typed-data.ts'
 import type { Validator } from '../../core/gossip/inbox.ts'
 import type { Sender } from '../../core/gossip/peer-scores.ts'
+import type { ValidatorSettings } from '../../core/gossip/price-validator.ts'
 import type { SignatureVerifier } from '../../core/gossip/signature-verifier.ts'
 import {
   type IgnoreCode,
@@ -19,6 +12,13 @@ import {
   reject,
   combineItemResults,
 } from '../../core/gossip/validation-result.ts'
+import type { Clock } from '../../lib/clock.ts'
+import { type Result, isErr } from '../../lib/result.ts'
+import type { Address } from '../../protocol/address.ts'
+import { equalBytes, toHex } from '../../protocol/hex.ts'
+import type { Refusal, SignedRefusal } from '../../protocol/refusal.ts'
+import type { Round, StatementId } from '../../protocol/statement.ts'
+import { getRefusalDataToSign } from '../../protocol/typed-data.ts'
 import { MAX_REFUSAL_MESSAGE_BYTES, RefusalMessage, type ParsedRefusal, parseRefusal } from './refusal-message.ts'
 
 /** The code for a refusal from a signer that has already refused or signed the statement. It is a metric label for both cases. */

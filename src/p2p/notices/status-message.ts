@@ -1,5 +1,9 @@
 // The wire format of statuses, the signed messages in which each node regularly describes itself. See docs/protocol.md.
 
+import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
+import type { RejectCode } from '../../core/gossip/validation-result.ts'
+import { isAscending } from '../../lib/lists.ts'
+import * as pb from '../../lib/protobuf.ts'
 import { type Result, isErr } from '../../lib/result.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { ZERO_HASH, fromHex, isHash, toHex } from '../../protocol/hex.ts'
@@ -7,10 +11,6 @@ import { DEVIATION_SCALE, OPEN_SIGNERS_HASH, MAX_PAIRS, MAX_SIGNATURES } from '.
 import { validateSignatureFormat } from '../../protocol/signature.ts'
 import { isNonNegativeInteger, isValidName, isPair } from '../../protocol/statement.ts'
 import { type NodeReport, MAX_REPORTED_PEERS, MAX_REPORTED_SIGNERS, type SignedStatus } from '../../protocol/status.ts'
-import type { RejectCode } from '../../core/gossip/validation-result.ts'
-import { HEADER, WIRE_VERSION } from '../../core/gossip/header.ts'
-import { isAscending } from '../../lib/lists.ts'
-import * as pb from '../../lib/protobuf.ts'
 
 export const MAX_STATUS_BYTES = 8_192
 

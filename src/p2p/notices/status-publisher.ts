@@ -1,11 +1,11 @@
 import type { NoticeSigner } from '../../core/consensus/notice-signer.ts'
+import type { Topic } from '../../core/gossip/topics.ts'
 import { SigningError } from '../../core/keys/typed-data-signer.ts'
 import { BEAT_INTERVAL_MS, getBeatDelayMs } from '../../lib/beat.ts'
 import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { type SettingsByRound, toStatusSettings, getSettingsAtTime } from '../../protocol/network.ts'
 import type { NodeReport, NodeStatus } from '../../protocol/status.ts'
-import type { Topic } from '../../core/gossip/topics.ts'
 import { encodeStatusMessage } from './status-message.ts'
 
 /** Each interval varies by up to this fraction, so that nodes that started together don't keep publishing at the same time. */

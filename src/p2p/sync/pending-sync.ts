@@ -3,14 +3,14 @@
 import { hash } from 'node:crypto'
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import type { StatementView } from '../../core/consensus/statement-state.ts'
+import { type ValidationResult, wasDroppedUnvalidated } from '../../core/gossip/validation-result.ts'
 import type { Instant } from '../../lib/clock.ts'
 import { splitIntoChunks } from '../../lib/lists.ts'
 import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
 import type { StatementId } from '../../protocol/statement.ts'
-import { type ValidationResult, wasDroppedUnvalidated } from '../../core/gossip/validation-result.ts'
+import { SyncError } from './sync-error.ts'
 import { MAX_IDS_PER_REQUEST, type PendingEntry } from './sync-messages.ts'
 import type { SyncPeer } from './sync-peer.ts'
-import { SyncError } from './sync-error.ts'
 
 /** At most this many pages of the list of pending statements are requested from a peer in one session. */
 export const MAX_PENDING_PAGES = 64

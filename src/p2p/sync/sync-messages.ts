@@ -1,13 +1,13 @@
 // The wire format of the sync protocol, with which a node catches up on signed prices (*statements*) that it missed. Statements are
 // *pending* while their round is collecting signatures, and are part of the *history* once they are in the database. See docs/protocol.md.
 
+import { HEADER, readMessageVersion } from '../../core/gossip/header.ts'
+import * as pb from '../../lib/protobuf.ts'
 import { ADDRESS_BYTES, type Address, bytesToAddress } from '../../protocol/address.ts'
 import { type Hex, fromHex, toHex, writeHex } from '../../protocol/hex.ts'
 import type { UtcDay, UtcDayHash, HistoryLeaf, HistoryRange } from '../../protocol/history.ts'
-import type { StatementId } from '../../protocol/statement.ts'
-import { HEADER, readMessageVersion } from '../../core/gossip/header.ts'
 import { MAX_SIGNATURES } from '../../protocol/network.ts'
-import * as pb from '../../lib/protobuf.ts'
+import type { StatementId } from '../../protocol/statement.ts'
 
 const SYNC_VERSION = 1
 /** The size limits are in bytes. */

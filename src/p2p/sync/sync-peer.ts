@@ -1,11 +1,11 @@
-import type { Components } from '../../lib/components.ts'
-import { raceSignal, withTimeout } from '../../lib/async.ts'
-import { isAscending } from '../../lib/lists.ts'
 import type { PeerScores } from '../../core/gossip/peer-scores.ts'
 import { REJECT_SEVERITIES, type Severity } from '../../core/gossip/validation-result.ts'
-import { type SyncResponse, type SyncRequest, decodeSyncResponse, encodeSyncRequest } from './sync-messages.ts'
+import { raceSignal, withTimeout } from '../../lib/async.ts'
+import type { Components } from '../../lib/components.ts'
+import { isAscending } from '../../lib/lists.ts'
 import type { RequestStreams } from './request-streams.ts'
 import { INCOMPATIBLE_PEER, SyncError, createTimeoutError } from './sync-error.ts'
+import { type SyncResponse, type SyncRequest, decodeSyncResponse, encodeSyncRequest } from './sync-messages.ts'
 
 const REQUEST_TIMEOUT_MS = 10_000
 

@@ -1,4 +1,7 @@
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
+import type { PeerScores } from '../../core/gossip/peer-scores.ts'
+import { encodeAttestations } from '../../core/gossip/price-message.ts'
+import { REJECT_SEVERITIES } from '../../core/gossip/validation-result.ts'
 import { waitAtMost } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { type BucketOptions, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
@@ -11,9 +14,9 @@ import {
   getUtcDayStartMs,
 } from '../../protocol/history.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
-import type { PeerScores } from '../../core/gossip/peer-scores.ts'
-import { REJECT_SEVERITIES } from '../../core/gossip/validation-result.ts'
-import { encodeAttestations } from '../../core/gossip/price-message.ts'
+import type { DatabaseIdentity } from './history-session.ts'
+import { getHistoryRange } from './history-sync.ts'
+import { type PendingStatements, computePendingDigest, getPendingEntries } from './pending-sync.ts'
 import type { RequestHandler } from './request-streams.ts'
 import {
   MAX_DAYS_PER_PAGE,
@@ -23,9 +26,6 @@ import {
   decodeSyncRequest,
   encodeSyncResponse,
 } from './sync-messages.ts'
-import type { DatabaseIdentity } from './history-session.ts'
-import { getHistoryRange } from './history-sync.ts'
-import { type PendingStatements, computePendingDigest, getPendingEntries } from './pending-sync.ts'
 import type { RequestOfKind } from './sync-peer.ts'
 
 /**

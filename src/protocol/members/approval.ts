@@ -1,8 +1,8 @@
 import type { Address } from '../address.ts'
 import { type DataToSign, Struct } from '../eip712.ts'
 import type { Hex } from '../hex.ts'
-import type { VersionId } from './network-version.ts'
 import type { VerifiedSignature } from '../statement.ts'
+import type { VersionId } from './network-version.ts'
 
 /**
  * A member's vote for a change to the network's members or settings. Its node signs the vote once the operator has approved the

@@ -2,12 +2,12 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { bech32m } from '@scure/base'
 import { InvalidDataError } from '../../lib/errors.ts'
 import type { Result } from '../../lib/result.ts'
-import { ADDRESS_BYTES, bytesToAddress } from '../address.ts'
 import { encodeUtf8 } from '../../lib/text.ts'
+import { ADDRESS_BYTES, bytesToAddress } from '../address.ts'
 import { fromHex, toHex } from '../hex.ts'
+import { isValidName } from '../statement.ts'
 import type { VersionId } from './network-version.ts'
 import type { TrustRoot } from './version-chain.ts'
-import { isValidName } from '../statement.ts'
 
 /** Everything that a node needs to join a network. An invitation with a `networkKey` is a secret. */
 export interface Invitation {

@@ -3,6 +3,7 @@ import { getOrInsert } from '../../lib/memoize.ts'
 import { isErr } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
 import { type NetworkSettings, formatSignerLabel } from '../network.ts'
+import type { Curve } from '../signature.ts'
 import {
   type NetworkVersion,
   type VersionId,
@@ -11,7 +12,6 @@ import {
   findMemberName,
   getVersionId,
 } from './network-version.ts'
-import type { Curve } from '../signature.ts'
 import {
   type SignedVersion,
   type VersionChain,

@@ -1,7 +1,9 @@
-import { DAY_MS } from '../../lib/time.ts'
 import type { Err } from '../../lib/result.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import type { Address } from '../address.ts'
 import type { SettingsByRound, NetworkSettings } from '../network.ts'
+import type { PriceRules, RulesByRound } from '../price-rules.ts'
+import type { Round, SignatureSet } from '../statement.ts'
 import {
   type NetworkChange,
   type NetworkVersion,
@@ -14,8 +16,6 @@ import {
   findMemberName,
   getVersionId,
 } from './network-version.ts'
-import type { PriceRules, RulesByRound } from '../price-rules.ts'
-import type { Round, SignatureSet } from '../statement.ts'
 
 /** A *version*, which lists a network's members and settings from a certain round on, with signatures that have all been verified. */
 export interface SignedVersion {

@@ -1,7 +1,7 @@
 import type { Err } from '../../lib/result.ts'
 import { escapeUnprintable } from '../../lib/text.ts'
-import { type Certificate, isValidAt } from './certificate.ts'
 import { satisfiesPolicyConstraints } from './certificate-policies.ts'
+import { type Certificate, isValidAt } from './certificate.ts'
 import { type GeneralName, isNameAllowed } from './names.ts'
 
 /**

@@ -3,11 +3,11 @@
  * treatment (incoming, outgoing, skipped and so on) form one group.
  */
 
+import { type TextColumn, layOutTextTable } from '../../../cli/output/text-table.ts'
 import { formatGrouped } from '../cells/money.ts'
 import { formatRowNumbers } from '../files/grid.ts'
 import { type RowGroup, describeTreatment, groupRows } from '../mapping/review.ts'
 import type { PaymentFile } from '../read-files.ts'
-import { type TextColumn, layOutTextTable } from '../../../cli/output/text-table.ts'
 
 /** Formats a table with one line per group. Columns that would be empty are left out. */
 export function formatRowGroups(files: readonly PaymentFile[]): readonly string[] {

@@ -1,19 +1,19 @@
 /** Decides where `gossip-price value` gets its prices, and whose signatures it trusts. */
 
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
-import type { NodeProblem, PriceOptions } from '../../../client/client.d.ts'
-import { isLoopback } from '../../../lib/loopback.ts'
-import type { ChainPrices } from '../valuation/day-prices.ts'
-import type { ValueRequest } from '../value-files.ts'
-import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
-import { formatSignerEntry } from '../../../protocol/signer-set.ts'
-import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
 import { computeChainPrices } from '../../../cli/connect/chain-prices.ts'
 import { findNode } from '../../../cli/connect/node-api.ts'
 import { CommandError } from '../../../cli/errors.ts'
 import { type RpcFlags, chooseIntervalMs } from '../../../cli/options/rpc-flags.ts'
 import { type TrustFlags, parseTrustFlags, withDefaultThreshold } from '../../../cli/options/trust-flags.ts'
 import { printNote } from '../../../cli/output/terminal.ts'
+import type { NodeProblem, PriceOptions } from '../../../client/client.d.ts'
+import { isLoopback } from '../../../lib/loopback.ts'
+import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
+import { formatSignerEntry } from '../../../protocol/signer-set.ts'
+import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
+import type { ChainPrices } from '../valuation/day-prices.ts'
+import type { ValueRequest } from '../value-files.ts'
 
 export interface PriceSourceFlags extends TrustFlags, RpcFlags {
   /** The nodes or archives to read prices from. */

@@ -1,9 +1,9 @@
 /** Warns about the directions that `gossip-price value` has assumed for ambiguous words such as "payout". */
 
+import { printNote } from '../../../cli/output/terminal.ts'
 import { formatGrouped, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
 import type { Payment, PaymentSheet } from '../mapping/apply-mapping.ts'
 import { type Guess, formatOption, quoteArgument } from '../mapping/questions.ts'
-import { printNote } from '../../../cli/output/terminal.ts'
 
 /** A payment that is part of the total. With `--check`, payments have no value. */
 interface CountedPayment {

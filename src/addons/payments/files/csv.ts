@@ -1,6 +1,6 @@
 import { type Encoding, detectEncoding } from './encoding.ts'
-import { MAX_ROWS, createLimitError } from './limits.ts'
 import { type AddedCell, type AddedCells, type Grid, SpreadsheetError, type Spreadsheet, cleanText } from './grid.ts'
+import { MAX_ROWS, createLimitError } from './limits.ts'
 
 const SEPARATORS = [',', ';', '\t', '|'] as const
 /** The number of rows from which the separator is guessed. */

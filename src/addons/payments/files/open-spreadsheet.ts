@@ -1,6 +1,6 @@
 import { readCsv } from './csv.ts'
-import { MAX_FILE_BYTES, createLimitError } from './limits.ts'
 import { SpreadsheetError, type Spreadsheet } from './grid.ts'
+import { MAX_FILE_BYTES, createLimitError } from './limits.ts'
 
 /** A file that the user has supplied. */
 export interface NamedBytes {

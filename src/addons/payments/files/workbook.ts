@@ -2,7 +2,6 @@ import { type Cell as StyledCell, type RoundtripWorkbook, openXlsx, saveXlsx } f
 import { isDate } from '../cells/dates.ts'
 import { parseAnyDecimal } from '../cells/decimals.ts'
 import { parseColumnLetters } from './columns.ts'
-import { findRangeToRead } from './sheet-extent.ts'
 import {
   type AddedCell,
   type AddedCells,
@@ -13,6 +12,7 @@ import {
   type Spreadsheet,
   cleanText,
 } from './grid.ts'
+import { findRangeToRead } from './sheet-extent.ts'
 
 type Worksheet = RoundtripWorkbook['sheets'][number]
 type CellValue = Worksheet['rows'][number][number]

@@ -3,8 +3,13 @@
  * questions about them, reviews the mapping (how each row is interpreted), and confirms. The files never leave the browser.
  */
 
+import { fetchJson } from '../../../api/web/dashboard/state/api-client.ts'
+import { type Content, el, getElement, toNodes } from '../../../api/web/dashboard/ui/dom.ts'
+import { initDropZone } from '../../../api/web/site/drop-zone.ts'
+import { type HeaderNetwork, initThemeButton, showNetworkInHeader } from '../../../api/web/site/header.ts'
 import type { PinOptions, PriceOptions, SignerOptions } from '../../../client/client.d.ts'
 import { toSentence } from '../../../lib/text.ts'
+import { createMomentsPage } from '../../receipts/write-file.ts'
 import { PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone } from '../cells/time-zones.ts'
 import { type NamedBytes, requireFileSizeLimit } from '../files/open-spreadsheet.ts'
 import type { PaymentSheet } from '../mapping/apply-mapping.ts'
@@ -13,11 +18,6 @@ import type { Mapping } from '../mapping/mapping.ts'
 import { QuestionError } from '../mapping/questions.ts'
 import { createMappingFile } from '../read-files.ts'
 import { type OpenedPayments, type ValueRequest, openPayments, valueFiles } from '../value-files.ts'
-import { createMomentsPage } from '../../receipts/write-file.ts'
-import { fetchJson } from '../../../api/web/dashboard/state/api-client.ts'
-import { type Content, el, getElement, toNodes } from '../../../api/web/dashboard/ui/dom.ts'
-import { initDropZone } from '../../../api/web/site/drop-zone.ts'
-import { type HeaderNetwork, initThemeButton, showNetworkInHeader } from '../../../api/web/site/header.ts'
 import { clearQuestions, readQuestionAnswers, replaceFlagsWithLabels, showQuestions } from './questions-view.ts'
 import { createReview } from './review-view.ts'
 

@@ -3,11 +3,11 @@
  * of `gossip-price value`, so its field is named after that option.
  */
 
+import { type Content, el, getElement } from '../../../api/web/dashboard/ui/dom.ts'
+import { createButton } from '../../../api/web/dashboard/ui/elements.ts'
 import { getOrInsert } from '../../../lib/memoize.ts'
 import { toSentence } from '../../../lib/text.ts'
 import type { Answers, Question } from '../mapping/questions.ts'
-import { type Content, el, getElement } from '../../../api/web/dashboard/ui/dom.ts'
-import { createButton } from '../../../api/web/dashboard/ui/elements.ts'
 
 const section = getElement('questions')
 const list = getElement('question-list')

@@ -1,3 +1,4 @@
+import { type Content, el } from '../../../api/web/dashboard/ui/dom.ts'
 import { toSentence } from '../../../lib/text.ts'
 import { matchAsset } from '../cells/assets.ts'
 import { formatGrouped } from '../cells/money.ts'
@@ -14,7 +15,6 @@ import {
 import { type RowGroup, changeTreatment, groupRows, overrideRows } from '../mapping/review.ts'
 import type { PaymentFile } from '../read-files.ts'
 import { describeSheet, describeUnreadSheets } from '../summary.ts'
-import { type Content, el } from '../../../api/web/dashboard/ui/dom.ts'
 import { replaceFlagsWithLabels } from './questions-view.ts'
 
 /** Called with a sheet's new mapping after the user has changed it. */

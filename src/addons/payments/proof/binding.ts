@@ -1,8 +1,8 @@
 import { gcm } from '@noble/ciphers/aes.js'
 import { base32nopad } from '@scure/base'
 import { codeUnitsToString, binaryStringToBytes } from '../files/encoding.ts'
-import type { Mapping } from '../mapping/mapping.ts'
 import { type Cell, formatCell } from '../files/grid.ts'
+import type { Mapping } from '../mapping/mapping.ts'
 
 // A proof of payments is bound to the valued sheets, which are the user's sheets with the prices added, by two encrypted fields.
 // These fields contain a copy of the sheets' relevant cells: `payments` has the rows that got a value, and `ledger`, despite its

@@ -4,8 +4,8 @@ import { type Price, parsePrice } from '../../../protocol/price.ts'
 import type { PriceList } from '../../../protocol/proofs/price-list.ts'
 import { isDate } from '../cells/dates.ts'
 import { computeValue, formatGrouped, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
-import { type NamedBytes, openSpreadsheet } from '../files/open-spreadsheet.ts'
 import { type Cell, type Grid, SpreadsheetError, formatCell, isFilled } from '../files/grid.ts'
+import { type NamedBytes, openSpreadsheet } from '../files/open-spreadsheet.ts'
 import type { Mapping } from '../mapping/mapping.ts'
 import {
   type BoundSheet,

@@ -1,7 +1,7 @@
 import type { PriceList } from '../../../protocol/proofs/price-list.ts'
-import { type SheetComparison, compareSheets } from './compare-sheets.ts'
-import type { NamedBytes } from '../files/open-spreadsheet.ts'
 import { SpreadsheetError } from '../files/grid.ts'
+import type { NamedBytes } from '../files/open-spreadsheet.ts'
+import { type SheetComparison, compareSheets } from './compare-sheets.ts'
 
 export interface MatchedSheets {
   /** The comparison of each proof with all of its sheets. Proofs without a sheet are left out. */

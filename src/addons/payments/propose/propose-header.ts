@@ -1,7 +1,7 @@
 import { isDate } from '../cells/dates.ts'
 import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
-import { MAX_TITLE_ROWS } from '../files/limits.ts'
 import { type Cell, type Grid, formatCell, isFilled } from '../files/grid.ts'
+import { MAX_TITLE_ROWS } from '../files/limits.ts'
 
 /** A date must follow within this many non-empty rows of the header. The name of an account can come in between. */
 const MAX_ROWS_TO_FIRST_DATE = 3

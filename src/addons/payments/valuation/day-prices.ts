@@ -1,6 +1,6 @@
-import type { ComputedPrice } from '../../../core/sources/chain/pool-reader.ts'
 import type { PriceOptions, PricesOfDay, VerifiedPrice } from '../../../client/client.d.ts'
 import { PriceError, pricesWithProof } from '../../../client/index.ts'
+import type { ComputedPrice } from '../../../core/sources/chain/pool-reader.ts'
 import type { Range } from '../../../lib/ranges.ts'
 import { type Err, type Result, isErr } from '../../../lib/result.ts'
 import { formatUtcTime } from '../../../lib/text.ts'

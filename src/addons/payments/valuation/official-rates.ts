@@ -3,8 +3,8 @@ import { DAY_MS } from '../../../lib/time.ts'
 import { type Price, formatPrice, parsePrice } from '../../../protocol/price.ts'
 import { parseCellTime } from '../cells/dates.ts'
 import { readCsv } from '../files/csv.ts'
-import type { NamedBytes } from '../files/open-spreadsheet.ts'
 import { SpreadsheetError, formatCell } from '../files/grid.ts'
+import type { NamedBytes } from '../files/open-spreadsheet.ts'
 import { type ZipEntry, listZipEntries } from '../files/zip.ts'
 
 /** The search for the most recent rate covers this many days. Banks are never closed for a whole week. */

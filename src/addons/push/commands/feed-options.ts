@@ -1,12 +1,13 @@
 /** The options of `push` and `deploy` that describe one feed: a smart contract that stores a network's prices. */
 
 import type { Command } from 'commander'
-import { RpcUrlFromFile } from '../../../core/sources/chain/rpc-url-file.ts'
+import { CommandError } from '../../../cli/errors.ts'
 import { expandHome } from '../../../config/home-path.ts'
 import { parseSignerAddress } from '../../../config/parse-keys.ts'
 import { parseHttpUrl } from '../../../config/parse-url.ts'
 import { type Parser, parsePercent, rejectValue } from '../../../config/parse.ts'
 import { readKeyFiles } from '../../../core/keys/key-files.ts'
+import { RpcUrlFromFile } from '../../../core/sources/chain/rpc-url-file.ts'
 import { readTextFile } from '../../../lib/files.ts'
 import type { Logger } from '../../../lib/logger.ts'
 import { isErr } from '../../../lib/result.ts'
@@ -15,7 +16,6 @@ import type { VersionId } from '../../../protocol/members/network-version.ts'
 import { parsePrice } from '../../../protocol/price.ts'
 import type { Payer } from '../account.ts'
 import type * as PushBundle from '../push.ts'
-import { CommandError } from '../../../cli/errors.ts'
 
 const SECONDS_PER_UNIT: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 }
 

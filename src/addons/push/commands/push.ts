@@ -1,5 +1,7 @@
 import type { Command } from 'commander'
 import * as v from 'valibot'
+import { CommandError } from '../../../cli/errors.ts'
+import { createProcessLogger, readVariables, runUntilStopped } from '../../../cli/runtime.ts'
 import { parseHttpAddress } from '../../../config/parse-url.ts'
 import { findClosestName } from '../../../lib/closest-name.ts'
 import { getErrorMessage } from '../../../lib/errors.ts'
@@ -7,8 +9,6 @@ import { readTextFile } from '../../../lib/files.ts'
 import { isObject } from '../../../lib/json.ts'
 import type { Logger } from '../../../lib/logger.ts'
 import type { PushOptions } from '../push.ts'
-import { CommandError } from '../../../cli/errors.ts'
-import { createProcessLogger, readVariables, runUntilStopped } from '../../../cli/runtime.ts'
 import { type FeedOptionName, FEED_OPTIONS, FeedOptionReader, addFeedOptions, loadPushBundle } from './feed-options.ts'
 
 export const HELP = `

@@ -1,12 +1,12 @@
 import type { Command } from 'commander'
-import { createCheckPage } from '../check-page.ts'
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
-import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
 import { findNode } from '../../../cli/connect/node-api.ts'
 import { CommandError } from '../../../cli/errors.ts'
 import { type NodeFlags, addNodeFlags } from '../../../cli/options/flags.ts'
 import { printLines } from '../../../cli/output/terminal.ts'
 import { writeOutputFile } from '../../../cli/output/write-files.ts'
+import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
+import { createCheckPage } from '../check-page.ts'
 
 export const HELP = `
 Writes a single HTML file that checks receipts and other proof files in the browser, without a connection. Put it on your

@@ -1,16 +1,5 @@
 import { readFile } from 'node:fs/promises'
 import { type Command, Option } from 'commander'
-import type { PriceReader } from '../../../db/read/price-reader.ts'
-import { loadSecp256k1 } from '../../../core/keys/native-secp256k1.ts'
-import { getErrorCode } from '../../../lib/errors.ts'
-import { isErr } from '../../../lib/result.ts'
-import { shortenId } from '../../../lib/text.ts'
-import { createPastPriceProof, encodeSubmitCalldata } from '../../../protocol/proofs/price-calldata.ts'
-import { type Attestation, type StatementId, isStatementId } from '../../../protocol/statement.ts'
-import { createPriceProof } from '../create-price-proof.ts'
-import { createReceipt, formatReceiptName } from '../write-file.ts'
-import type { RowTable } from '../../../db/verify/row-sql.ts'
-import { findRowProblems, rowToAttestation } from '../../../db/verify/validate-row.ts'
 import {
   findSelectedNetwork,
   queryDatabase,
@@ -28,6 +17,17 @@ import {
 import { STATEMENT_REF_HELP, parseStatementRef } from '../../../cli/options/statement-ref.ts'
 import { printLines } from '../../../cli/output/terminal.ts'
 import { writeOutputFile } from '../../../cli/output/write-files.ts'
+import { loadSecp256k1 } from '../../../core/keys/native-secp256k1.ts'
+import type { PriceReader } from '../../../db/read/price-reader.ts'
+import type { RowTable } from '../../../db/verify/row-sql.ts'
+import { findRowProblems, rowToAttestation } from '../../../db/verify/validate-row.ts'
+import { getErrorCode } from '../../../lib/errors.ts'
+import { isErr } from '../../../lib/result.ts'
+import { shortenId } from '../../../lib/text.ts'
+import { createPastPriceProof, encodeSubmitCalldata } from '../../../protocol/proofs/price-calldata.ts'
+import { type Attestation, type StatementId, isStatementId } from '../../../protocol/statement.ts'
+import { createPriceProof } from '../create-price-proof.ts'
+import { createReceipt, formatReceiptName } from '../write-file.ts'
 
 export const HELP = `
 By default, the proof is a JSON object with EIP-712 typed data and the signatures over it. The digest of the data is the id of the

@@ -2,8 +2,8 @@
  * Reads the HTML files of releases 0.2 to 0.5, which have no format number. FROZEN: no later release writes such files, so
  * this folder never needs to change. It has its own copy of all the wording that it compares them with.
  */
-import { DAY_MS, type ZoneOffset, formatLocalTime } from '../../../lib/time.ts'
 import { parseIsoTime, tryParseJson } from '../../../lib/text.ts'
+import { DAY_MS, type ZoneOffset, formatLocalTime } from '../../../lib/time.ts'
 import { isSimulatedNetwork } from '../../../protocol/network.ts'
 import { type Price, formatPrice, computeMeanPrice, parsePrice } from '../../../protocol/price.ts'
 import {

@@ -5,8 +5,8 @@
 import type { Address } from '../../../protocol/address.ts'
 import type { Member } from '../../../protocol/members/network-version.ts'
 import { isSimulatedNetwork } from '../../../protocol/network.ts'
-import type { DatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
 import { type PriceStatement, inferIntervalSeconds } from '../../../protocol/statement.ts'
+import type { DatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
 
 const MONTHS = 'January February March April May June July August September October November December'.split(' ')
 const MAX_LIST_ITEMS = 4

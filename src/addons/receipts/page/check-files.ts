@@ -1,11 +1,11 @@
 /** Checks the files that the user has dropped on the check page, first one by one and then against each other. */
 
 import { createBrowserTimeSlice } from '../../../lib/async.ts'
+import type { PriceList } from '../../../protocol/proofs/price-list.ts'
+import type { TimestampVerifierOptions } from '../../../protocol/timestamps/verify-timestamps.ts'
 import type { NamedBytes } from '../../payments/files/open-spreadsheet.ts'
 import type { SheetComparison } from '../../payments/proof/compare-sheets.ts'
 import { matchSheets } from '../../payments/proof/match-sheets.ts'
-import type { PriceList } from '../../../protocol/proofs/price-list.ts'
-import type { TimestampVerifierOptions } from '../../../protocol/timestamps/verify-timestamps.ts'
 import { type FileResult, checkFile } from '../check-file.ts'
 import { type FoundRecord, findConflictingRecords, locateRecords } from '../conflicting-records.ts'
 import { MAX_PROOF_FILE_MB, SPREADSHEET_MESSAGE, readDocuments } from '../other-files.ts'

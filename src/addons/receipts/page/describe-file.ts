@@ -1,5 +1,6 @@
 /** Turns the findings about a file into the single verdict that the check page displays for it. */
 
+import { splitSignedSource } from '../../../core/sources/exchanges.ts'
 import { formatCount, toSentence } from '../../../lib/text.ts'
 import type { Address } from '../../../protocol/address.ts'
 import { isSimulatedNetwork } from '../../../protocol/network.ts'
@@ -16,7 +17,6 @@ import {
 import { describeTimestamps } from '../../../protocol/timestamps/verify-timestamps.ts'
 import type { InvalidFile, SignedFile } from '../check-file.ts'
 import { describeDifference, describeNames, describeUnsignedInputs } from '../describe-findings.ts'
-import { splitSignedSource } from '../../../core/sources/exchanges.ts'
 import { type CheckedFile, type CheckedProof, isCheckedProof } from './check-files.ts'
 import type { PageTrust } from './trust.ts'
 

@@ -1,13 +1,13 @@
 /** The entry point of the check page, which verifies receipts and other proof files in the browser. It also works offline. */
 
 import '../../../api/web/page/early.js'
-import type { CheckPageNetwork } from '../check-page.ts'
-import { type Result, isErr } from '../../../lib/result.ts'
-import { formatCount } from '../../../lib/text.ts'
-import { getTimestampRoots } from '../../../protocol/timestamps/authorities.ts'
 import { getElement, setText, showText } from '../../../api/web/dashboard/ui/dom.ts'
 import { initDropZone } from '../../../api/web/site/drop-zone.ts'
 import { initThemeButton } from '../../../api/web/site/header.ts'
+import { type Result, isErr } from '../../../lib/result.ts'
+import { formatCount } from '../../../lib/text.ts'
+import { getTimestampRoots } from '../../../protocol/timestamps/authorities.ts'
+import type { CheckPageNetwork } from '../check-page.ts'
 import { CheckSession, type CheckedFile, getPaymentsList, isCheckedProof } from './check-files.ts'
 import { describeFile } from './describe-file.ts'
 import { formatTitle, renderFile, summarizeVerdicts } from './result-view.ts'

@@ -1,8 +1,8 @@
 /** Renders the results on the check page: a card for each file, and an overall verdict. */
 
+import { type Content, el } from '../../../api/web/dashboard/ui/dom.ts'
 import { formatList } from '../../../lib/text.ts'
 import type { SheetComparison } from '../../payments/proof/compare-sheets.ts'
-import { type Content, el } from '../../../api/web/dashboard/ui/dom.ts'
 import { type CheckedFile, getPaymentsList, isCheckedProof } from './check-files.ts'
 import type { FileDescription, Verdict } from './describe-file.ts'
 

@@ -5,7 +5,6 @@
  * A network version is a signed list of a network's members and settings, and a fingerprint (`pin`) is the hash of one version.
  */
 
-import type { CheckPageNetwork } from '../check-page.ts'
 import { CodedError, InvalidDataError } from '../../../lib/errors.ts'
 import { type Result, isErr } from '../../../lib/result.ts'
 import type { VersionId } from '../../../protocol/members/network-version.ts'
@@ -15,6 +14,7 @@ import type { PriceRules } from '../../../protocol/price-rules.ts'
 import { verificationCurve } from '../../../protocol/recover-address.ts'
 import { type SignerEntry, createSignerSet, parseSignerEntry } from '../../../protocol/signer-set.ts'
 import type { CheckOptions, Trust } from '../check-file.ts'
+import type { CheckPageNetwork } from '../check-page.ts'
 
 export interface PageTrust {
   /**

@@ -1,7 +1,7 @@
-import type { ApiJson } from '../../schemas/api-schemas.ts'
 import { DAY_INDEX_PATH, formatDayName } from '../../../protocol/days/day-files.ts'
 import type { DayNumber } from '../../../protocol/days/day-record.ts'
 import { TIMESTAMP_LIST_PATH } from '../../../protocol/timestamps/day-timestamps.ts'
+import type { ApiJson } from '../../schemas/api-schemas.ts'
 import type { ExampleValues } from './displayed-document.ts'
 
 /** The page doesn't appear until the examples have loaded, so this limits how long a slow database can delay it. */

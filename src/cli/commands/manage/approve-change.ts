@@ -1,6 +1,5 @@
 import { createInterface } from 'node:readline/promises'
 import type { Command } from 'commander'
-import { formatCount, shortenId } from '../../../lib/text.ts'
 import { describeBlockingChange } from '../../../agreements/members/blocked-changes.ts'
 import { createControlClient } from '../../../agreements/members/control-socket.ts'
 import {
@@ -17,6 +16,7 @@ import {
   getChangeWarnings,
   getRecordSizeWarnings,
 } from '../../../agreements/members/network-descriptions.ts'
+import { formatCount, shortenId } from '../../../lib/text.ts'
 import type { Address } from '../../../protocol/address.ts'
 import type { Hex } from '../../../protocol/hex.ts'
 import { type NetworkChange, getChangeId } from '../../../protocol/members/network-version.ts'

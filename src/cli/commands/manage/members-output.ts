@@ -6,7 +6,6 @@
  * has no signed versions, because its signers and settings come from GP_* variables.
  */
 
-import { formatCount, formatUtcTime, shortenId } from '../../../lib/text.ts'
 import {
   describeBlockingChange,
   describeSignatureClaims,
@@ -25,11 +24,12 @@ import {
   getChangeWarnings,
   getRecordSizeWarnings,
 } from '../../../agreements/members/network-descriptions.ts'
+import { formatCount, formatUtcTime, shortenId } from '../../../lib/text.ts'
 import { type Address, toChecksumAddress } from '../../../protocol/address.ts'
 import type { Member, NetworkChange } from '../../../protocol/members/network-version.ts'
 import { abbreviateName, formatRoughDuration } from '../../output/abbreviate.ts'
-import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
+import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import { wrapToWidth } from '../../output/text-width.ts'
 
 /** The membership as it is displayed. The invitation is excluded because it can contain the key of a private network. */

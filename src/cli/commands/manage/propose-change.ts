@@ -6,9 +6,6 @@
  * a {@link CommandError} if the arguments are invalid.
  */
 
-import { ConfigError } from '../../../config/problem.ts'
-import { VARIABLES } from '../../../config/variables.ts'
-import { shortenId } from '../../../lib/text.ts'
 import { getMinSafeQuorum } from '../../../agreements/members/fault-tolerance.ts'
 import type { Membership } from '../../../agreements/members/membership.ts'
 import {
@@ -16,11 +13,14 @@ import {
   formatMember,
   formatMemberWithStatus,
 } from '../../../agreements/members/network-descriptions.ts'
+import { ConfigError } from '../../../config/problem.ts'
+import { VARIABLES } from '../../../config/variables.ts'
+import { toSignedSource } from '../../../core/sources/exchanges.ts'
+import { shortenId } from '../../../lib/text.ts'
 import { type Address, parseAddress, toChecksumAddress } from '../../../protocol/address.ts'
 import { type NetworkChange, isMemberName } from '../../../protocol/members/network-version.ts'
 import { SIMULATED_SOURCE, isSimulatedNetwork } from '../../../protocol/network.ts'
 import { UNISWAP, findUniswapProblems } from '../../../protocol/uniswap-v3.ts'
-import { toSignedSource } from '../../../core/sources/exchanges.ts'
 import { CommandError } from '../../errors.ts'
 import { parseOptionIfSet } from '../../options/config-values.ts'
 

@@ -2,8 +2,8 @@
 
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { shortenId } from '../../../lib/text.ts'
-import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
+import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 
 type Explanation = ApiJson<'Story'>
 type PendingStatement = ApiJson<'Statement'>

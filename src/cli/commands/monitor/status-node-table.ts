@@ -4,8 +4,8 @@ import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { escapeUnprintable, formatClockOffset, formatList } from '../../../lib/text.ts'
 import type { NetworkResponse } from '../../connect/node-api.ts'
 import { abbreviateAddress, abbreviateName, formatRoughDuration } from '../../output/abbreviate.ts'
-import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
+import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import { wrapToWidth } from '../../output/text-width.ts'
 
 /** A clock offset of at least this much is highlighted. */

@@ -1,12 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { parseHttpAddress } from '../../../config/parse-url.ts'
-import { systemClock } from '../../../lib/clock.ts'
 import { type ExchangeName, EXCHANGE_NAMES, isExchange } from '../../../core/sources/exchanges.ts'
 import {
   type SimulatedFailure,
   SIMULATED_FAILURES,
   startSimulatedPriceServer,
 } from '../../../core/sources/simulated-price-server.ts'
+import { systemClock } from '../../../lib/clock.ts'
 import { CommandError } from '../../errors.ts'
 import { createProcessLogger, readVariables, runUntilStopped } from '../../runtime.ts'
 

@@ -10,8 +10,8 @@ import { shortenId } from '../../../lib/text.ts'
 import { formatPrice } from '../../../protocol/price.ts'
 import { listSignatures } from '../../../protocol/statement.ts'
 import { abbreviateAddress } from '../../output/abbreviate.ts'
-import { type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import { type JsonFlag, formatJsonLine, getOutputWidth, printLines } from '../../output/terminal.ts'
+import { type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import { writeNewFile } from '../../output/write-files.ts'
 
 /** Long lists are formatted and printed in batches of this many items. */

@@ -1,12 +1,12 @@
 /** Formats what `gossip-price cluster` shows about itself: startup progress, addresses, and the commands to try next. */
 
 import { basename, dirname } from 'node:path'
-import { type ClusterOptions, DEFAULT_CLUSTER_DIR, getNodeNames } from '../../cluster/cluster-plan.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
 import { quoteForShell } from '../../../lib/files.ts'
 import { escapeUnprintable } from '../../../lib/text.ts'
 import { type FormatOptions, PREFIX_COLORS } from '../../../node/monitoring/log-format.ts'
 import { PACKAGE_DIRECTORY } from '../../../version.ts'
+import { type ClusterOptions, DEFAULT_CLUSTER_DIR, getNodeNames } from '../../cluster/cluster-plan.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
 import { wrapToWidth } from '../../output/text-width.ts'
 

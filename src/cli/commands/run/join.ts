@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { isErr } from '../../../lib/result.ts'
 import type { EntryOptions } from '../../../agreements/members/saved-network.ts'
+import { isErr } from '../../../lib/result.ts'
 import { parseInvitation } from '../../../protocol/members/invitation.ts'
 import { isMemberName } from '../../../protocol/members/network-version.ts'
 import { CommandError } from '../../errors.ts'

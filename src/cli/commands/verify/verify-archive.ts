@@ -1,17 +1,17 @@
 import { ArchiveChecker } from '../../../addons/archive/archive-checker.ts'
 import { ArchiveDirectory } from '../../../addons/archive/archive-directory.ts'
-import { escapeUnprintable, toSentence } from '../../../lib/text.ts'
-import { EXIT_CODES } from '../../../node/stop-signals.ts'
-import { getIndexDays } from '../../../protocol/days/day-files.ts'
-import type { DatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
 import {
   type VerifiedIndex,
   UNRECOGNIZED_DAYS_ADVICE,
   describeDays,
   formatDays,
 } from '../../../addons/archive/archive.ts'
-import { type JsonFlag, printResult } from '../../output/terminal.ts'
+import { escapeUnprintable, toSentence } from '../../../lib/text.ts'
+import { EXIT_CODES } from '../../../node/stop-signals.ts'
+import { getIndexDays } from '../../../protocol/days/day-files.ts'
+import type { DatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
 import { resolveArchiveTrust } from '../../connect/pinned-versions.ts'
+import { type JsonFlag, printResult } from '../../output/terminal.ts'
 import type { VerifyContext } from './verify-context.ts'
 import { describeRecordTimestamps, toTimestampJson } from './verify-timestamps.ts'
 

@@ -1,9 +1,9 @@
-import { escapeUnprintable, formatCount, formatUtcTime } from '../../../lib/text.ts'
-import { formatDay } from '../../../protocol/days/day-record.ts'
-import { isStatementId } from '../../../protocol/statement.ts'
 import type { RowLocation } from '../../../db/verify/row-sql.ts'
 import type { DayProblem } from '../../../db/verify/signed-records.ts'
 import type { InvalidRow } from '../../../db/verify/validate-row.ts'
+import { escapeUnprintable, formatCount, formatUtcTime } from '../../../lib/text.ts'
+import { formatDay } from '../../../protocol/days/day-record.ts'
+import { isStatementId } from '../../../protocol/statement.ts'
 import { formatJsonLine } from '../../output/terminal.ts'
 import { wrapToWidth } from '../../output/text-width.ts'
 

@@ -3,14 +3,14 @@
  * or a problem with a signed day: a day whose list of prices the signers have signed, so that missing rows can be detected.
  */
 
-import { type Result, isErr } from '../../../lib/result.ts'
-import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
-import { type DayNumber, formatDay, formatDayRange } from '../../../protocol/days/day-record.ts'
-import type { DatedRecord, UndatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
 import type { RowRange } from '../../../db/verify/row-sql.ts'
 import type { TrustSettings } from '../../../db/verify/trust-settings.ts'
 import type { NetworkDaysSummary } from '../../../db/verify/verify-days.ts'
 import type { VerifiedTables } from '../../../db/verify/verify-tables.ts'
+import { type Result, isErr } from '../../../lib/result.ts'
+import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
+import { type DayNumber, formatDay, formatDayRange } from '../../../protocol/days/day-record.ts'
+import type { DatedRecord, UndatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
 import { formatJsonLine } from '../../output/terminal.ts'
 import { wrapLine } from './verify-database-findings.ts'
 import { type LocalComparison, describeLocalComparison } from './verify-local-signers.ts'

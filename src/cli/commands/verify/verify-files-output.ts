@@ -1,17 +1,17 @@
 /** What `gossip-price verify` prints about a proof file. Scripts rely on the verdict words and the JSON fields, so don't change them. */
 
-import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
-import { EXIT_CODES } from '../../../node/stop-signals.ts'
 import type { SheetComparison } from '../../../addons/payments/proof/compare-sheets.ts'
-import type { PriceRules } from '../../../protocol/price-rules.ts'
-import { formatPrice } from '../../../protocol/price.ts'
-import { ROLE_DESCRIPTIONS } from '../../../protocol/proofs/verify-price.ts'
 import type { FileResult, InvalidFile, SignedFile } from '../../../addons/receipts/check-file.ts'
 import {
   describeDifference,
   describeNames,
   describeUnsignedInputs,
 } from '../../../addons/receipts/describe-findings.ts'
+import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
+import { EXIT_CODES } from '../../../node/stop-signals.ts'
+import type { PriceRules } from '../../../protocol/price-rules.ts'
+import { formatPrice } from '../../../protocol/price.ts'
+import { ROLE_DESCRIPTIONS } from '../../../protocol/proofs/verify-price.ts'
 import { type JsonFlag, printResult } from '../../output/terminal.ts'
 import { describeRecordTimestamps, toTimestampJson } from './verify-timestamps.ts'
 

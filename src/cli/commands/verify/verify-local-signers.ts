@@ -1,17 +1,17 @@
-import { getErrorMessage } from '../../../lib/errors.ts'
-import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
 import { createControlClient } from '../../../agreements/members/control-socket.ts'
-import { toSignerEntries } from '../../../protocol/members/network-version.ts'
-import { type PriceRulesLookup, findPriceProblems } from '../../../protocol/price-rules.ts'
 import type { RawRow } from '../../../db/verify/row-sql.ts'
 import { type RecordOptions, type SignedRecords, loadSignedRecords } from '../../../db/verify/signed-records.ts'
 import { type TrustSettings, createPriceRulesLookup } from '../../../db/verify/trust-settings.ts'
 import { type InvalidRow, rowToAttestation } from '../../../db/verify/validate-row.ts'
+import { getErrorMessage } from '../../../lib/errors.ts'
+import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
+import { toSignerEntries } from '../../../protocol/members/network-version.ts'
+import { type PriceRulesLookup, findPriceProblems } from '../../../protocol/price-rules.ts'
 import { findLocalWriter } from '../../connect/database.ts'
 import type { LocalNode } from '../../connect/local-nodes.ts'
+import { readPinnedVersions } from '../../connect/pinned-versions.ts'
 import type { DatabaseFlags } from '../../options/flags.ts'
 import type { TrustFlags } from '../../options/trust-flags.ts'
-import { readPinnedVersions } from '../../connect/pinned-versions.ts'
 
 /** How the valid rows and signed days in a database compare with a local node's signers. This is part of the `--json` output. */
 export interface LocalComparison {

@@ -1,5 +1,10 @@
 import { join } from 'node:path'
 import { ArchiveDirectory } from '../../../addons/archive/archive-directory.ts'
+import {
+  type FoundRecord,
+  findConflictingRecords,
+  locateRecords,
+} from '../../../addons/receipts/conflicting-records.ts'
 import { VARIABLES } from '../../../config/variables.ts'
 import { loadSecp256k1 } from '../../../core/keys/native-secp256k1.ts'
 import { toInvalidDataError } from '../../../lib/errors.ts'
@@ -22,11 +27,6 @@ import {
   verifyDayTimestamp,
   verifyRecordTimestamps,
 } from '../../../protocol/timestamps/verify-timestamps.ts'
-import {
-  type FoundRecord,
-  findConflictingRecords,
-  locateRecords,
-} from '../../../addons/receipts/conflicting-records.ts'
 import { CommandError } from '../../errors.ts'
 import { parseOptionIfSet } from '../../options/config-values.ts'
 import { type JsonFlag, printLines, printNote, printResult } from '../../output/terminal.ts'

@@ -1,5 +1,5 @@
-import { formatCount } from '../../../../lib/text.ts'
 import { formatSource } from '../../../../core/sources/exchanges.ts'
+import { formatCount } from '../../../../lib/text.ts'
 import {
   describeAwaitedSigners,
   getPriceProblems,

@@ -15,8 +15,8 @@ import {
 } from '../state/page-state.ts'
 import { type Content, el } from '../ui/dom.ts'
 import { createParagraph } from '../ui/elements.ts'
-import { chooseDecimals, formatDisplayPrice, isDecimal } from '../ui/price-format.ts'
 import { type HtmlRow, createSection, createSignerCell, createHtmlTable } from '../ui/html-table.ts'
+import { chooseDecimals, formatDisplayPrice, isDecimal } from '../ui/price-format.ts'
 import { formatCountdown, formatRoundTime, formatTableTime, formatTimeZone } from '../ui/time-format.ts'
 import { type CheckState, getCheckState, priceToRow } from '../verification/row-checker.ts'
 

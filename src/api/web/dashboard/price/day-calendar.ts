@@ -1,5 +1,5 @@
-import type { ApiJson } from '../../../schemas/api-schemas.ts'
 import { formatCount } from '../../../../lib/text.ts'
+import type { ApiJson } from '../../../schemas/api-schemas.ts'
 import type { TimeWindow } from '../chart/chart-data.ts'
 import { buildPath, fetchJson, formatError } from '../state/api-client.ts'
 import { toZoomChanges } from '../state/page-link.ts'

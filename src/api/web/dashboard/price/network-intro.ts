@@ -1,6 +1,6 @@
+import { isExchange, splitSignedSource } from '../../../../core/sources/exchanges.ts'
 import { formatCount, formatList } from '../../../../lib/text.ts'
 import { UNISWAP } from '../../../../protocol/uniswap-v3.ts'
-import { isExchange, splitSignedSource } from '../../../../core/sources/exchanges.ts'
 import { getSignersAt } from '../signers/signer-status.ts'
 import type { PageState } from '../state/page-state.ts'
 import { el, getElement, patchChildren } from '../ui/dom.ts'

@@ -1,7 +1,7 @@
 /** The dialogs that show a round's price with its proposals, or a single statement (one signer's proposal) with its proof. */
 
-import type { ApiJson } from '../../../schemas/api-schemas.ts'
 import { formatCount, formatUtcTime, toSentence } from '../../../../lib/text.ts'
+import type { ApiJson } from '../../../schemas/api-schemas.ts'
 import { loadExplanation } from '../round/explanation.ts'
 import { getSignersAt } from '../signers/signer-status.ts'
 import { buildPath, fetchJson, formatError } from '../state/api-client.ts'
@@ -13,6 +13,7 @@ import type { DialogContent } from '../ui/dialog.ts'
 import { type Content, el } from '../ui/dom.ts'
 import { createButton, createCopyButton, createParagraph, createReceiptLink } from '../ui/elements.ts'
 import { localizeMessage } from '../ui/format.ts'
+import { createSignerCell } from '../ui/html-table.ts'
 import {
   type PairPrice,
   chooseDecimals,
@@ -20,7 +21,6 @@ import {
   formatDisplayPrice,
   formatPriceWithSymbol,
 } from '../ui/price-format.ts'
-import { createSignerCell } from '../ui/html-table.ts'
 import { formatDateTime } from '../ui/time-format.ts'
 import { getCheckState, priceToRow, roundToRow } from '../verification/row-checker.ts'
 import { drawPriceDetails, drawVerificationResult } from './proof-details.ts'

@@ -1,7 +1,7 @@
 /** Displays the outcome of verifying a row (one signed price), for the dialogs in `price-dialog.ts`. */
 
-import { formatCount } from '../../../../lib/text.ts'
 import { formatSource } from '../../../../core/sources/exchanges.ts'
+import { formatCount } from '../../../../lib/text.ts'
 import type { Page } from '../state/page-state.ts'
 import { isStored } from '../state/unstored-rounds.ts'
 import { type Content, el } from '../ui/dom.ts'

@@ -1,5 +1,5 @@
-import type { ApiJson } from '../../../schemas/api-schemas.ts'
 import { isRecentSignature } from '../../../../protocol/status.ts'
+import type { ApiJson } from '../../../schemas/api-schemas.ts'
 
 interface SignedPrices {
   /** Rows of the database. */

@@ -2,8 +2,8 @@ import { CONDITION_LABELS, NOT_SIGNING_LABEL, type NodeCondition, isUpToDate } f
 import { DEFAULT_TABLE_ROWS, type Page, type PageState } from '../state/page-state.ts'
 import { el } from '../ui/dom.ts'
 import { type HtmlRow, createSection, createSignerCell, createHtmlTable } from '../ui/html-table.ts'
-import { openSignerDialog } from './signer-dialog.ts'
 import { ACTIVITY_ROUNDS, computeSignerActivity, describeActivity, drawActivityBar } from './signer-activity.ts'
+import { openSignerDialog } from './signer-dialog.ts'
 import { getSignerAvailability, isNotSigning } from './signer-status.ts'
 
 interface SignerSummary {
