@@ -231,7 +231,7 @@ const WATCH_STOPS = `(() => {
     const all = [...document.querySelectorAll('a, button, select, summary, input:not([type=radio]:not(:checked)), [tabindex="0"]')]
     return all.filter((element) => element.checkVisibility({ visibilityProperty: true }) && !element.disabled)
   }
-  window.nameOf = (element) =>
+  window.getAccessibleName = (element) =>
     [element.tagName, element.id, element.className, element.getAttribute('aria-label') ?? element.textContent.slice(0, 40)].join(' ')
   window.wanted = window.stops()
   window.reached = new Set()
@@ -246,7 +246,7 @@ const FOCUSED = `(() => {
   const style = getComputedStyle(shown)
   window.reached.add(element)
   return {
-    name: isNothing ? 'nothing' : window.nameOf(element),
+    name: isNothing ? 'nothing' : window.getAccessibleName(element),
     isVisible: isNothing || (style.outlineStyle !== 'none' && parseFloat(style.outlineWidth) >= 2),
     isStop: isNothing || window.stops().includes(element),
   }
@@ -255,7 +255,7 @@ const FOCUSED = `(() => {
 /** Elements that were added or removed in the meantime are ignored. */
 const MISSED = `window.stops()
   .filter((element) => window.wanted.includes(element) && !window.reached.has(element))
-  .map((element) => window.nameOf(element))`
+  .map((element) => window.getAccessibleName(element))`
 
 /** Moves through a live page with the tab key: every control must be reachable, and the focus always visible. */
 export async function checkTabStops(page: Page): Promise<void> {
