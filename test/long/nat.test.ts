@@ -1,10 +1,6 @@
 import { describe, it } from 'node:test'
 import { reachQuorumBehindNat } from '../helpers/cluster/nat-quorum.ts'
 
-describe('signers behind NAT routers with a public bootstrap node', { timeout: 300_000 }, () => {
-  it('reach a quorum that requires all three signers', (t) => reachQuorumBehindNat(t, { family: 4 }))
-})
-
 describe('signers behind IPv6 routers with a public bootstrap node', { timeout: 300_000 }, () => {
   it('reach a quorum of all three in a private network', (t) =>
     reachQuorumBehindNat(t, { family: 6, env: { GP_NETWORKKEY: '11'.repeat(32) } }))

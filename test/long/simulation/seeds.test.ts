@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { simulateDays } from '../../simulation/days/day-simulation.ts'
-import { simulateAgreementLiar } from '../../simulation/liar/agreement-runs.ts'
-import { simulateLiar } from '../../simulation/liar/liar-simulation.ts'
-import { simulateRemoval } from '../../simulation/members/removal-simulation.ts'
-import { runScenario } from '../../simulation/run-summary.ts'
-import { createRandomStreams } from '../../simulation/runtime/random-streams.ts'
-import { ALL_FAULTS } from '../../simulation/scenario.ts'
-import { FIXED_SEED, assertNoViolation, createScenarioOptions } from '../helpers/small-scenarios.ts'
+import { simulateDays } from '../../../simulation/days/day-simulation.ts'
+import { simulateAgreementLiar } from '../../../simulation/liar/agreement-runs.ts'
+import { simulateLiar } from '../../../simulation/liar/liar-simulation.ts'
+import { simulateRemoval } from '../../../simulation/members/removal-simulation.ts'
+import { runScenario } from '../../../simulation/run-summary.ts'
+import { createRandomStreams } from '../../../simulation/runtime/random-streams.ts'
+import { ALL_FAULTS } from '../../../simulation/scenario.ts'
+import { FIXED_SEED, assertNoViolation, createScenarioOptions } from '../../helpers/small-scenarios.ts'
 
 // The tests in test/simulation run the first seeds of each simulation. These tests continue from there.
 
