@@ -126,7 +126,8 @@ class DayNode implements DayTable, DaySigningHistory {
   async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
     this.#assertAvailable()
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
-    const createIds = (round: Round) => Array.from({ length: this.statementsPerRound }, () => createStatementId(round))
+    const createIds = (round: Round) =>
+      Array.from<StatementId>({ length: this.statementsPerRound }).fill(createStatementId(round))
     return rounds
       .filter((round) => !this.missingRounds.has(round) && round * this.#settings.intervalMs >= FIRST_DAY * DAY_MS)
       .map((round) => ({ pair: 'ETH-USD', source: 'coinbase', round, ids: createIds(round) }))
