@@ -172,10 +172,10 @@ export function createAudit(
 ): (event: TableEvent) => void {
   const { clock, random, counters, gauges, curve, shutdown, isBusy } = context
   const logger = context.logger.child('audit')
-  // The table writer reconnects regularly, so it notices if the address leads to another server.
+  // The table writer connects anew at least once a minute, so it notices if the address leads to another server.
   const reader = createRowReader(
     { counters, logger },
-    { url: url.reveal(), queryTimeoutMs: AUDIT_QUERY_TIMEOUT_MS, maxAgeMs: Infinity },
+    { url: url.reveal(), queryTimeoutMs: AUDIT_QUERY_TIMEOUT_MS, followsOtherPools: true },
   )
   shutdown.add('audit connection', () => reader.close())
 

@@ -45,13 +45,6 @@ export function createDurableDayTable(components: DurableDayTableComponents): Da
     }
   }
 
-  async function assertNoneMissing(rounds: RoundRange): Promise<void> {
-    const missingCount = await countMissing(rounds)
-    if (missingCount === 0) return
-    const message = `The database is missing ${missingCount} signed prices, which are being written again.`
-    throw new TableUnavailableError('other', message)
-  }
-
   return {
     /** Writes the copies from the disk to the table before reading it, in case the table has lost any of them. */
     async readSignedDays() {
@@ -76,11 +69,10 @@ export function createDurableDayTable(components: DurableDayTableComponents): Da
     },
 
     async readStatementsBetween(from, before) {
-      await assertNoneMissing({ from, before })
-      const statements = await table.readStatementsBetween(from, before)
-      // That query may have been the first to reach another server, so the check may have described the previous one.
-      await assertNoneMissing({ from, before })
-      return statements
+      const missingCount = await countMissing({ from, before })
+      if (missingCount === 0) return table.readStatementsBetween(from, before)
+      const message = `The database is missing ${missingCount} signed prices, which are being written again.`
+      throw new TableUnavailableError('other', message)
     },
   }
 }

@@ -87,12 +87,12 @@ interface PoolOptions {
    */
   readonly staysOnServer?: boolean
   /**
-   * A longer maximum age for regular background queries, which would otherwise need a new connection every time. The connections stay
-   * open while they are idle, but are still replaced as soon as another pool of this process reaches a different server.
+   * Keeps connections open until another pool of this process reaches a different server. It is meant for regular background queries,
+   * which would otherwise need a new connection every time.
    *
-   * @default {@link MAX_CONNECTION_AGE_MS}
+   * @default false
    */
-  readonly maxAgeMs?: number | undefined
+  readonly followsOtherPools?: boolean
 }
 
 interface Connection {
@@ -321,15 +321,15 @@ export class ConnectionPool {
       close()
       return
     }
-    const shouldStayOpen = this.#options.onConnectionLost !== undefined || this.#options.maxAgeMs !== undefined
+    const shouldStayOpen = this.#options.onConnectionLost !== undefined || this.#options.followsOtherPools === true
     this.#idle.set(connection, shouldStayOpen ? undefined : setTimeout(close, IDLE_TIMEOUT_MS))
   }
 
   /** Whether a connection is too old for another query, or leads to a server that the address has moved away from. */
   #isOutdated({ server, openedAtMs }: Connection): boolean {
-    const { staysOnServer = false, maxAgeMs = MAX_CONNECTION_AGE_MS } = this.#options
+    const { staysOnServer = false, followsOtherPools = false } = this.#options
     if (staysOnServer) return false
-    const isTooOld = this.#nowMs - openedAtMs >= maxAgeMs
+    const isTooOld = !followsOtherPools && this.#nowMs - openedAtMs >= MAX_CONNECTION_AGE_MS
     return isTooOld || !this.#servers.isCurrent(server)
   }
 

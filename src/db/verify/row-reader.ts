@@ -84,8 +84,8 @@ interface RowReaderOptions {
   readonly queryTimeoutMs?: number | undefined
   /** Whether to keep the connection if the address moves to another server, where rows have other positions. Defaults to false. */
   readonly staysOnServer?: boolean
-  /** How long to keep the connection, unless another pool of this process reaches a different server. */
-  readonly maxAgeMs?: number
+  /** Whether to keep the connection until another pool of this process reaches a different server. Defaults to false. */
+  readonly followsOtherPools?: boolean
 }
 
 /** The result of {@link READ_SIZES_SQL}. */
@@ -102,13 +102,13 @@ interface TableSizes {
  */
 export function createRowReader(
   { logger, counters }: { readonly logger: Logger; readonly counters?: Counters },
-  { url, queryTimeoutMs = Infinity, staysOnServer = false, maxAgeMs }: RowReaderOptions,
+  { url, queryTimeoutMs = Infinity, staysOnServer = false, followsOtherPools = false }: RowReaderOptions,
 ) {
   // With this setting, row-level security causes an error instead of hiding rows.
   const setting = 'row_security = off'
   const pool = new ConnectionPool(
     { logger },
-    { url, size: 1, statementTimeoutMs: queryTimeoutMs, setting, staysOnServer, maxAgeMs },
+    { url, size: 1, statementTimeoutMs: queryTimeoutMs, setting, staysOnServer, followsOtherPools },
   )
 
   function countQuery(label: string): void {

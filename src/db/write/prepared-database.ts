@@ -27,13 +27,8 @@ export interface SignerQuietPeriod {
 
 /** This allows one write and one read at the same time. */
 const POOL_SIZE = 2
-/**
- * The probe connection polls the table every minute, and connecting costs much more than a poll. It can be kept this long, because every
- * write uses a recent connection, and the probe follows if that reaches another server.
- */
-export const MAX_PROBE_AGE_MS = 300_000
 /** The probe connection only runs checks that take milliseconds, so it can have short timeouts that quickly detect a lost server. */
-const PROBE_POOL_OPTIONS = { size: 1, connectTimeoutMs: 3_000, statementTimeoutMs: 10_000, maxAgeMs: MAX_PROBE_AGE_MS }
+const PROBE_POOL_OPTIONS = { size: 1, connectTimeoutMs: 3_000, statementTimeoutMs: 10_000 }
 /** While a query is slow, this is how often we check whether the server is waiting for a standby. */
 const STANDBY_CHECK_INTERVAL_MS = 2_000
 /** The SQLSTATE that our trigger raises on an attempt to change the round length of a network that has prices. */

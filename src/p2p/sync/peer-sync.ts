@@ -1,5 +1,4 @@
 import { withTimeout } from '../../lib/async.ts'
-import { getBeatDelayMs } from '../../lib/beat.ts'
 import type { Components } from '../../lib/components.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Hex } from '../../protocol/hex.ts'
@@ -101,22 +100,15 @@ export class PeerSync {
     })
   }
 
-  #schedulePeriodicSync(maxDelayMs = Infinity): void {
-    const delayMs = this.#intervalMs * (1 + INTERVAL_JITTER * (this.#components.random() - 0.5))
-    this.#runAfter(Math.min(delayMs, maxDelayMs), () => this.#syncWithRandomPeer())
-  }
-
-  #syncWithRandomPeer(): void {
-    const { clock, streams, random } = this.#components
-    const peers = streams.peers().filter((peerId) => this.#isEligible(peerId))
-    const peerId = peers[Math.floor(random() * peers.length)]
-    if (peerId !== undefined && this.#isStillQuiet(peerId)) {
-      // The next session will probably be skipped too, which isn't worth a wakeup of its own.
-      this.#schedulePeriodicSync(getBeatDelayMs(clock))
-      return
-    }
-    this.#schedulePeriodicSync()
-    if (peerId !== undefined) this.#enqueue(peerId)
+  #schedulePeriodicSync(): void {
+    const { streams, random } = this.#components
+    const delayMs = this.#intervalMs * (1 + INTERVAL_JITTER * (random() - 0.5))
+    this.#runAfter(delayMs, () => {
+      this.#schedulePeriodicSync()
+      const peers = streams.peers().filter((peerId) => this.#isEligible(peerId))
+      const peerId = peers[Math.floor(random() * peers.length)]
+      if (peerId !== undefined && !this.#isStillQuiet(peerId)) this.#enqueue(peerId)
+    })
   }
 
   #isStillQuiet(peerId: string): boolean {

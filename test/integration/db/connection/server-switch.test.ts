@@ -3,7 +3,6 @@ import { type TestContext, describe, it } from 'node:test'
 import { withRowReader } from '../../../../src/cli/connect/database.ts'
 import { FailoverDetector } from '../../../../src/core/write/failover-detector.ts'
 import { ConnectionPool, MAX_CONNECTION_AGE_MS } from '../../../../src/db/connection/connection-pool.ts'
-import { MAX_PROBE_AGE_MS } from '../../../../src/db/write/prepared-database.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
@@ -68,7 +67,7 @@ describe('when the address moves to another server and the old one stays up', ()
 
   it('a background pool keeps its connection until another pool reaches the new server', async (t) => {
     const { green, proxy, clock } = await createBlueAndGreen(t)
-    const options = { url: proxy.url, size: 1, maxAgeMs: Infinity }
+    const options = { url: proxy.url, size: 1, followsOtherPools: true }
     const background = new ConnectionPool({ clock, logger: new RecordingLogger() }, options)
     defer(t, () => background.close())
     const readSession = () => background.queryOne('SELECT pg_backend_pid(), current_database()')
@@ -91,30 +90,16 @@ describe('when the address moves to another server and the old one stays up', ()
     const row = priceRow()
     await table.write([row])
 
-    await clock.advance(MAX_PROBE_AGE_MS)
+    await clock.advance(MAX_CONNECTION_AGE_MS)
     assert.equal((await table.readContents(ALL_ROUNDS)).committed.size, 1)
     assert.deepEqual([logger.at('warn'), onLost.mock.callCount()], [[], 0], 'replacing a connection is not an event')
 
     proxy.switchTo(green.url)
-    await clock.advance(MAX_PROBE_AGE_MS)
+    await clock.advance(MAX_CONNECTION_AGE_MS)
     assert.equal((await table.readContents(ALL_ROUNDS)).committed.size, 0)
     assert.deepEqual([logger.at('warn').length, onLost.mock.callCount()], [1, 1])
     assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['written'])
     assert.equal((await green.query('SELECT FROM signer_quiet_periods')).length, 1)
-  })
-
-  it('polls keep their connection, but follow as soon as a write reaches the new server', async (t) => {
-    const { green, proxy, clock } = await createBlueAndGreen(t)
-    const table = openPriceTable(green, { url: proxy.url, clock })
-    const readCommitted = async () => [...(await table.readContents(ALL_ROUNDS)).committed]
-    const [oldRow, newRow] = [priceRow({ price: price('1') }), priceRow({ price: price('2') })]
-    await table.write([oldRow])
-
-    proxy.switchTo(green.url)
-    await clock.advance(MAX_PROBE_AGE_MS - 1)
-    assert.deepEqual(await readCommitted(), [oldRow.attestation.id])
-    await table.write([newRow])
-    assert.deepEqual(await readCommitted(), [newRow.attestation.id])
   })
 
   it('a reconciliation starts even if the address has moved back before the next poll', async (t) => {

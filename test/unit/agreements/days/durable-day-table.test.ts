@@ -73,11 +73,4 @@ it('rewrites signed days that the database has lost, and computes no record whil
   await assert.rejects(days.readStatementsBetween(round(0), round(1)), { name: 'TableUnavailableError' })
   missing = 0
   assert.deepEqual(await days.readStatementsBetween(round(0), round(1)), [])
-
-  // The read itself is the first query to reach another server, which is missing rows.
-  t.mock.method(table, 'readStatementsBetween', async () => {
-    missing = 3
-    return []
-  })
-  await assert.rejects(days.readStatementsBetween(round(0), round(1)), { name: 'TableUnavailableError' })
 })
