@@ -148,10 +148,13 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
         for (let attempt = 0; attempt < 20; attempt++) await listener.publish(encodeMessage([valid], { attempt }))
         const rows = await untilCommitted(good, valid)
         for (const row of rows) assert.ok((await prove(row)).length >= 3)
-        const forwarded = listener.receivedOn(TOPICS.prices).flatMap((bytes) => PriceMessage.decode(bytes).attestations)
+        const listForwarded = () =>
+          listener.receivedOn(TOPICS.prices).flatMap((bytes) => PriceMessage.decode(bytes).attestations)
         const [signature = assert.fail()] = good.signatures.values()
-        assert.ok(forwarded.some(({ signatures: [first] }) => first !== undefined && equalBytes(first, signature)))
-        assert.ok(forwarded.every(({ pair }) => pair === 'ETH-USD'))
+        const isForwarded = (): boolean =>
+          listForwarded().some(({ signatures: [first] }) => first !== undefined && equalBytes(first, signature))
+        await network.until(isForwarded, 'the valid statement of the mixed message is forwarded')
+        assert.ok(listForwarded().every(({ pair }) => pair === 'ETH-USD'))
         for (const bytes of Object.values(invalid)) assert.ok(!wasReceived(bytes))
         const countCommits = ({ logger }: HonestNode): number =>
           logger.lines.filter(({ message: line, facts }) => line.startsWith('committed: ') && facts['id'] === valid.id)
