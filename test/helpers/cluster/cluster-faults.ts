@@ -154,11 +154,16 @@ export async function disconnectNode(
   const [node, host] = [nodes[number], hosts[number]]
   if (node === undefined || host === undefined) throw new Error(`there is no node ${number}`)
   await host.disconnect(cut)
+  const disconnectedAtMs = Date.now()
+  const listLaterProposals = () =>
+    log.records.filter(({ msg, time }) => msg.startsWith('proposed ') && Date.parse(time) > disconnectedAtMs)
   try {
-    await log.waitForRounds(1)
-    const from = log.records.length
-    await log.waitForRounds(rounds)
-    assert.deepEqual(log.findRecords(node.name, /^co-signed /, from), [], 'a disconnected node receives no statements')
+    await log.until(() => listLaterProposals().length > 0, 'a price is proposed')
+    await log.waitForRounds(1 + rounds)
+    // The node may still co-sign earlier proposals, because it waits for others that support their price.
+    const laterIds = new Set(listLaterProposals().map(({ id }) => id))
+    const coSigned = log.findRecords(node.name, /^co-signed /).filter(({ id }) => laterIds.has(id))
+    assert.deepEqual(coSigned, [], 'a disconnected node receives no statements')
   } finally {
     await host.reconnect()
   }
