@@ -8,8 +8,7 @@ import {
   defaultTopicScoreParams,
 } from '@chainsafe/libp2p-gossipsub/score'
 
-/** Each decay wakes the process up. The rates below are per second, so this only sets the size of the steps. */
-const DECAY_INTERVAL_SECONDS = 20
+const DECAY_INTERVAL_SECONDS = 10
 /** A counter that decays below this value is reset to 0. */
 const DECAY_TO_ZERO = 0.1
 /** A peer with n rejected messages on a topic loses this many points times n². */

@@ -1,7 +1,6 @@
 import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { withTimeout } from '../lib/async.ts'
-import { getBeatDelayMs } from '../lib/beat.ts'
 import type { Clock } from '../lib/clock.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 
@@ -76,20 +75,11 @@ function disconnectWhenUnresponsive(muxer: YamuxMuxer, connection: MessageStream
     signal: closed.signal,
     reason: () => new Error('the peer did not respond to a ping'),
   }
-  const pingTask = new ScheduledTask({ clock }, () => void ping())
-  let messagesSincePing = 0
-
-  async function ping(): Promise<void> {
-    messagesSincePing = 0
-    try {
-      await withTimeout(pingTimeout, (signal) => muxer.ping({ signal }))
-      // A peer that only responds, such as a bootstrap node, will need another ping. On the beat, that takes no extra wakeup.
-      const isStillSilent = messagesSincePing <= 1
-      if (isStillSilent && !closed.signal.aborted) pingTask.runWithin(getBeatDelayMs(clock))
-    } catch (error) {
+  const pingTask = new ScheduledTask({ clock }, () => {
+    withTimeout(pingTimeout, (signal) => muxer.ping({ signal })).catch((error: unknown) => {
       if (!closed.signal.aborted) connection.abort(error as Error)
-    }
-  }
+    })
+  })
 
   // Moving the timer while the process is awake anyway is cheaper than letting it fire for nothing.
   function postponePing(): void {
@@ -97,16 +87,11 @@ function disconnectWhenUnresponsive(muxer: YamuxMuxer, connection: MessageStream
     pingTask.runWithin(PING_AFTER_SILENCE_MS)
   }
 
-  function onMessage(): void {
-    messagesSincePing++
-    postponePing()
-  }
-
   postponePing()
   // The response to a ping also triggers this event.
-  connection.addEventListener('message', onMessage)
+  connection.addEventListener('message', postponePing)
   connection.addEventListener('close', () => {
-    connection.removeEventListener('message', onMessage)
+    connection.removeEventListener('message', postponePing)
     pingTask.cancel()
     closed.abort()
   })

@@ -23,19 +23,6 @@ function createTestMuxer(connection: MultiaddrConnection, clock: ManualClock) {
   return createMuxer({ clock }, {})().createStreamMuxer(connection)
 }
 
-/** Lets time pass, and returns the seconds in which the server received a frame. */
-async function recordPings({ clock, server }: Pair, durationSeconds: number): Promise<number[]> {
-  const seconds: number[] = []
-  let second = 0
-  server.addEventListener('message', () => void seconds.push(second))
-  // The mock connections deliver messages in later turns of the event loop.
-  for (second = 1; second <= durationSeconds; second++) {
-    await clock.advance(1_000)
-    await clock.settle()
-  }
-  return seconds
-}
-
 describe('the stream muxer', () => {
   it('disconnects a peer that sends nothing and does not respond to a ping', async () => {
     const { clock, client } = connect()
@@ -46,23 +33,19 @@ describe('the stream muxer', () => {
     assert.notEqual(client.status, 'open')
   })
 
-  it('keeps an idle connection to a responsive peer, and pings it on every beat', async () => {
+  it('keeps an idle connection to a responsive peer, with one ping per period of silence', async () => {
     const { clock, client, server } = connect()
     createTestMuxer(client, clock)
     createTestMuxer(server, new ManualClock())
-    const pingSeconds = await recordPings({ clock, client, server }, 70)
+    let pings = 0
+    server.addEventListener('message', () => void pings++)
+    // The mock connections deliver messages in later turns of the event loop.
+    for (let second = 0; second < 110; second++) {
+      await clock.advance(1_000)
+      await clock.settle()
+    }
     assert.equal(client.status, 'open')
-    assert.deepEqual(pingSeconds, [20, 22, 37, 52, 67])
-  })
-
-  it('stops pinging on the beat when the peer sends more than the response', async () => {
-    const { clock, client, server } = connect()
-    createTestMuxer(client, clock)
-    // Like a status on the peer's own beat, this frame arrives just before the response. It opens a stream.
-    server.addEventListener('message', () => void peer.createStream(), { once: true })
-    const peer = createTestMuxer(server, new ManualClock())
-    const pingSeconds = await recordPings({ clock, client, server }, 39)
-    assert.deepEqual(new Set(pingSeconds), new Set([20]))
+    assert.equal(pings, 5)
   })
 
   it('transfers more than one window, and sends a window update only after half of the window is used', async () => {
