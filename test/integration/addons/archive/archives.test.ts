@@ -40,7 +40,7 @@ describe('gossip-price publish', () => {
       const result = await runCli(['publish', 'prices', '--url', url, ...SIGNERS], { directory })
       assert.deepEqual([result.exitCode, result.stderr], [0, ''])
       assert.match(result.stdout, /without a signed record/)
-      // Also the versions, the index and the list of time-stamps.
+      // The count includes the versions, the index and the list of timestamps.
       assert.equal(requested.length, count + 3)
       for (const [path, text] of served) assert.equal(await readFile(join(directory, 'prices', path), 'utf8'), text)
     }

@@ -25,7 +25,7 @@ describe('gossip-price push', () => {
       await world.run(10 * MINUTE_MS)
       prices.push((await world.readStoredPrice(feed))?.price)
     }
-    // 0.5 % of 3,000 are 15; the last difference is smaller than 0.5 % of 3,015.
+    // 0.5% of 3,000 is 15. The last difference is less than 0.5% of 3,015.
     assert.deepEqual(
       prices,
       [3_000n, 3_000n, 3_015n, 3_015n].map((price) => price * ETHER),
