@@ -29,6 +29,7 @@ function describeNextPrice(state: PageState, { phase, signatureCount, quietLeftM
     return `The next price needs ${formatCount(missingSignatures, 'more signature')}.`
   }
   if (phase === 'writing') return 'The next price is being written to the database.'
+  if (phase === 'rejected') return "The database rejected the latest price. The node's log says why."
 
   let remainingMs = quietLeftMs
   if (phase !== 'quiet') {

@@ -62,6 +62,7 @@ const CURRENT_STEPS: Readonly<Record<Exclude<RoundPhase, 'blocked'>, number>> = 
   signing: 1,
   quiet: 3,
   writing: 4,
+  rejected: 4,
   written: 5,
 }
 
@@ -93,6 +94,7 @@ function getStepState(index: number, currentStep: number): RoundStep['state'] {
 }
 
 function formatWriteTime({ phase, result }: LiveRound, { prices }: PageState): string {
+  if (phase === 'rejected') return 'rejected'
   if (phase !== 'written') return 'not yet'
   const row = prices.find(({ id }) => id === result?.id)
   if (row === undefined) return 'done'
@@ -116,6 +118,8 @@ export function describePhase(round: LiveRound, state: PageState): string {
       return 'Agreed. Waiting for any late signatures.'
     case 'writing':
       return 'Signed, and waiting for the database.'
+    case 'rejected':
+      return "The database rejected the price. The node's log says why."
     case 'written':
       return describeResult(round.result?.prices.length ?? 0)
   }

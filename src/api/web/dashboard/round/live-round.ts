@@ -17,9 +17,10 @@ import { type PageState, getSettings, getQuietLeftMs } from '../state/page-state
  * - `signing`: signatures are arriving, and no proposal has a quorum yet
  * - `quiet`: a proposal has a quorum, and its quiet period is running
  * - `writing`: the quiet period is over, but the price is not in the database yet
+ * - `rejected`: the database rejected the row
  * - `written`: the price is in the database
  */
-export type RoundPhase = 'waiting' | 'blocked' | 'proposed' | 'signing' | 'quiet' | 'writing' | 'written'
+export type RoundPhase = 'waiting' | 'blocked' | 'proposed' | 'signing' | 'quiet' | 'writing' | 'rejected' | 'written'
 
 /**
  * The state of a signer's proposal:
@@ -198,8 +199,7 @@ function getPhase(
   { leading, result, canReachQuorum }: Pick<LiveRound, 'leading' | 'result'> & { readonly canReachQuorum: boolean },
 ): RoundPhase {
   if (result !== undefined) return result.unstored === undefined ? 'written' : 'writing'
-  // `parked` means that the database has rejected the statement's row.
-  if (leading?.phase === 'parked') return 'writing'
+  if (leading?.phase === 'parked') return 'rejected'
   if (leading !== undefined && hasQuorum(leading)) return getTimeUntilWriteMs(state, leading) > 0 ? 'quiet' : 'writing'
   if (!canReachQuorum) return 'blocked'
   if (leading === undefined) return 'waiting'

@@ -47,7 +47,7 @@ function isStalled({ phase, signers }: LiveRound): boolean {
   if (phase === 'waiting') return signers.some(({ status }) => status === 'no-proposal')
   // Only a proposal with the status `proposed` is still collecting signatures.
   if (phase === 'proposed' || phase === 'signing') return signers.every(({ status }) => status !== 'proposed')
-  return phase === 'blocked'
+  return phase === 'blocked' || phase === 'rejected'
 }
 
 function describeCountdown({ phase, quietLeftMs, nextRoundInMs }: LiveRound): string {

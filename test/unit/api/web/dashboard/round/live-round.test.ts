@@ -131,6 +131,11 @@ describe('the live round', () => {
     assert.match(summarize(state), /^0 writing: quorum /)
   })
 
+  it('does not wait for a row that the database has rejected', () => {
+    const rejected = createStatement([A, B, C], { phase: 'parked', quietEndsInMs: null })
+    assert.match(summarize(createState(30_100, { statements: [rejected] })), /^0 rejected: rejected /)
+  })
+
   it('reports missing proposals only after a grace period, which starts later for an on-chain source', () => {
     assert.equal(summarize(createState(5_000)), '-1 written: written written written written')
     assert.equal(summarize(createState(20_000)), '0 waiting: no-proposal no-proposal no-proposal no-proposal')
