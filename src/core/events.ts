@@ -17,7 +17,7 @@ export type NodeActivity =
   /** The database reported the outcome for a row that this node was waiting to write. This can happen during shutdown. */
   | { readonly kind: 'row'; readonly attestation: Attestation; readonly outcome: WriteOutcome }
   /** A signature arrived after its statement had closed. Emitted once per statement and signer. */
-  | { readonly kind: 'late-signature'; readonly id: StatementId; readonly signer: Address; readonly atMs: number }
+  | { readonly kind: 'late-signature'; readonly id: StatementId; readonly signer: Address }
   /** A valid status arrived. `listed` is true if its signer is in the network's signer set. */
   | { readonly kind: 'status'; readonly signed: SignedStatus; readonly listed: boolean }
   | { readonly kind: 'table'; readonly event: TableEvent }

@@ -49,8 +49,6 @@ export interface StatementSnapshot extends Attestation {
   readonly phase: Phase
   /** The wall-clock time at which each signature was added. Signatures that were restored from disk have no entry. */
   readonly signedAtMs: ReadonlyMap<Address, number>
-  /** Signatures that arrived after the statement had closed. */
-  readonly setAside: SignatureSet
   readonly refusals: ReadonlyMap<Address, SignedRefusal>
   /** The time until the row is due to be written, unless another signature arrives. Only set in `quorum` and `closed`. */
   readonly quietEndsInMs: number | undefined
@@ -276,7 +274,6 @@ export class StatementState {
       ...this.toAttestation(),
       phase: this.#phase,
       signedAtMs: new Map(this.#signedAtMs),
-      setAside: new Map(this.#setAside),
       refusals: new Map(this.#refusals),
       quietEndsInMs: this.hasQuorum ? Math.max(0, this.#getCommitTimeMs() - now.monoMs) : undefined,
       closesInMs: this.#getClosesInMs(now),

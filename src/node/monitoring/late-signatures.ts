@@ -56,9 +56,8 @@ export class LateSignatures {
     const arrivalTimes = this.#arrivalTimes.get(id) ?? new Map<Address, number>()
     if (arrivalTimes.has(signer) || arrivalTimes.size >= MAX_SIGNERS_PER_STATEMENT) return
 
-    const { wallMs: atMs } = clock.now()
-    arrivalTimes.set(signer, atMs)
+    arrivalTimes.set(signer, clock.now().wallMs)
     this.#arrivalTimes.set(id, arrivalTimes)
-    events.emit({ kind: 'late-signature', id, signer, atMs })
+    events.emit({ kind: 'late-signature', id, signer })
   }
 }
