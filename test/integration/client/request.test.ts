@@ -54,7 +54,9 @@ describe('client requests', () => {
     const end = new AbortController()
     t.after(() => end.abort())
     t.after(() => served.close())
-    const next = watchPrices('ETH-USD', { ...options, nodes: [served.url], signal: end.signal }).next()
+    // Without `onProblem`, the client would print a warning about the 503 responses.
+    const watchOptions = { ...options, nodes: [served.url], signal: end.signal, onProblem: () => undefined }
+    const next = watchPrices('ETH-USD', watchOptions).next()
     await closed.promise
     end.abort()
     assert.equal((await next).done, true)

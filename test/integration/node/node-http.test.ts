@@ -212,6 +212,7 @@ describe('the HTTP address of a node', { timeout: 300_000 }, () => {
     const { port } = occupied.address() as AddressInfo
     const directory = await temporaryDirectory(t)
     const child = fork(join(ROOT, 'dist/main.js'), ['node'], {
+      execArgv: [],
       cwd: directory,
       env: { PATH: process.env['PATH'], HOME: directory, GP_HTTPADDR: `127.0.0.1:${port}` },
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],

@@ -24,14 +24,20 @@ function compare(keccak256: typeof Keccak.keccak256): void {
 }
 
 it('keccak256 uses WebAssembly once it is ready', async (t) => {
-  const finish = t.mock.fn<(padding: number) => void>()
+  let wasmHashCount = 0
   t.mock.method(WebAssembly, 'instantiate', async (module: WebAssembly.Module) => {
     const { exports } = await instantiate(module)
-    finish.mock.mockImplementation(exports['Hash_Final'] as (padding: number) => void)
+    const originalFinish = exports['Hash_Final'] as (padding: number) => void
+    // This is not a mock function, because the copy of the module that other tests use may get this instance and keep it.
+    const finish = (padding: number): void => {
+      wasmHashCount++
+      originalFinish(padding)
+    }
     return { exports: { ...exports, Hash_Final: finish } }
   })
   const keccak256 = await load('allowed')
-  for (; finish.mock.callCount() === 0; await nextTurn()) compare(keccak256)
+  const hasUsedWasm = (): boolean => wasmHashCount > 0
+  for (; !hasUsedWasm(); await nextTurn()) compare(keccak256)
   compare(keccak256)
 })
 

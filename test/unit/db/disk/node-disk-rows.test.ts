@@ -30,15 +30,18 @@ import {
 let directory: string
 let disk: NodeDisk
 
-beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'node-disk-rows-'))
-  disk = openDisk()
-})
+/** Gives each test of a suite its own directory. */
+function useTemporaryDirectory(): void {
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), 'node-disk-rows-'))
+    disk = openDisk()
+  })
 
-afterEach(() => {
-  disk.close()
-  rmSync(directory, { recursive: true })
-})
+  afterEach(() => {
+    disk.close()
+    rmSync(directory, { recursive: true })
+  })
+}
 
 function openDisk(): NodeDisk {
   return new NodeDisk({ clock: new ManualClock(), logger: new RecordingLogger() }, { directory })
@@ -58,6 +61,8 @@ const createLaterRow = (rounds: number): PriceRow => priceRow({ observedAt: OBSE
 const [first, second, third] = [createLaterRow(0), createLaterRow(1), createLaterRow(2)]
 
 describe('pending rows on disk', () => {
+  useTemporaryDirectory()
+
   it('restores complete rows after a restart, ordered by observation time', () => {
     const extreme = priceRow({ observedAt: Number.MAX_SAFE_INTEGER, price: (10n ** 36n - 1n) as Price, network: 'b' })
     write({ keep: [extreme, second, first] })
@@ -136,6 +141,8 @@ describe('pending rows on disk', () => {
 const getRowIds = (rows: readonly PriceRow[]): StatementId[] => rows.map(({ attestation }) => attestation.id)
 
 describe('rows that were written to the database', () => {
+  useTemporaryDirectory()
+
   const all = { network: 'test-network', fromMs: 0, untilMs: Number.MAX_SAFE_INTEGER }
 
   it('are kept across a restart, in case the database loses them', () => {
@@ -191,6 +198,8 @@ const VERSION_1 = `
   PRAGMA application_id = 0x47506e64; PRAGMA user_version = 1; PRAGMA journal_mode = WAL;`
 
 describe('a database file from a release without pending rows', () => {
+  useTemporaryDirectory()
+
   it('is migrated with all its data', () => {
     disk.close()
     rmSync(directory, { recursive: true })
@@ -232,6 +241,8 @@ function openNearlyFullDatabase(): SqliteDatabase {
 }
 
 describe('a full disk', () => {
+  useTemporaryDirectory()
+
   it('rejects further rows, keeps stored ones, and accepts rows again when there is space', () => {
     const database = openNearlyFullDatabase()
     const store = createPendingRowStore(database)

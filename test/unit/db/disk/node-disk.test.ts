@@ -43,17 +43,20 @@ let directory: string
 let open: NodeDisk[]
 let logger: RecordingLogger
 
-beforeEach(() => {
-  parent = mkdtempSync(join(tmpdir(), 'node-disk-'))
-  directory = join(parent, 'data')
-  open = []
-  logger = new RecordingLogger()
-})
+/** Gives each test of a suite its own directory. */
+function useTemporaryDirectory(): void {
+  beforeEach(() => {
+    parent = mkdtempSync(join(tmpdir(), 'node-disk-'))
+    directory = join(parent, 'data')
+    open = []
+    logger = new RecordingLogger()
+  })
 
-afterEach(() => {
-  for (const disk of open) disk.close()
-  rmSync(parent, { recursive: true })
-})
+  afterEach(() => {
+    for (const disk of open) disk.close()
+    rmSync(parent, { recursive: true })
+  })
+}
 
 function openDisk(clock = new ManualClock()): NodeDisk {
   const disk = new NodeDisk({ clock, logger }, { directory })
@@ -97,6 +100,8 @@ function assertOpenFails(code: NodeDiskErrorCode, message: RegExp): void {
 }
 
 describe('signing history', () => {
+  useTemporaryDirectory()
+
   it('stores the statement and all signatures, and finds them by slot', () => {
     const { history } = openHistory()
     history.record([attested])
@@ -163,6 +168,8 @@ describe('signing history', () => {
 })
 
 describe('a failed write to the signing history', () => {
+  useTemporaryDirectory()
+
   const others = attest(statement({ pair: 'BTC-USD' }), alice, bob)
 
   it('stores none of its statements when one conflicts with a signed statement', () => {
@@ -195,6 +202,8 @@ function attestLater(rounds: number, pair = 'ETH-USD') {
 }
 
 describe('deleting old rounds from the signing history', () => {
+  useTemporaryDirectory()
+
   it('sets the low-water mark to the last deleted round', () => {
     const { history } = openHistory()
     history.record([attestLater(0), attestLater(1), attestLater(2)])
@@ -241,6 +250,8 @@ describe('deleting old rounds from the signing history', () => {
 })
 
 describe('a new signing history', () => {
+  useTemporaryDirectory()
+
   it('for a new key is complete from the beginning, even after a restart', () => {
     const { disk, history } = openHistory()
     assert.equal(history.completeFromMs, 0)
@@ -287,6 +298,8 @@ async function kill(running: ChildProcess): Promise<void> {
 }
 
 describe('node database', () => {
+  useTemporaryDirectory()
+
   const program = fileURLToPath(new URL('../../../helpers/db/record-signatures-until-killed.ts', import.meta.url))
   let child: ChildProcess | undefined
 
@@ -352,6 +365,8 @@ function listNameSuffixes(beginning: string): string[] {
 const TIME = '20250101T000000Z'
 
 describe('an unusable database file', () => {
+  useTemporaryDirectory()
+
   const unusableFiles = [
     {
       name: 'that is not a database',
@@ -439,6 +454,8 @@ function overwriteLastPage(): void {
 }
 
 describe('stored peers', () => {
+  useTemporaryDirectory()
+
   const peer = { peerId: '12D3KooWA', addresses: ['/ip4/10.0.0.1/tcp/8000', '/ip4/10.0.0.2/tcp/8000'] }
 
   it('are kept after a restart, with their addresses in order', () => {
