@@ -1,24 +1,24 @@
 /**
- * `npm test [-- OPTION... PATH...]`: runs Node's test runner with our global setup and reporter. A path is a test file, a
- * folder or a glob pattern. Options, written as `--name=value`, are passed on to the runner.
+ * `npm test [-- OPTION... PATH...]`: runs Node's test runner once for each group of test files, and prints one report.
+ * A path is a test file, a folder or a glob pattern. Options, written as `--name=value`, are passed on to the runner.
  */
-import { spawnSync } from 'node:child_process'
 import { globSync, statSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import process from 'node:process'
-
-const ROOT = dirname(import.meta.dirname)
+import { globalSetup, globalTeardown } from '../test/helpers/global-setup.ts'
+import { ROOT } from './build/files.ts'
+import { runGroup } from './test-run/run-group.ts'
+import { groupTestFiles } from './test-run/test-groups.ts'
+import { TestReport } from './test-run/test-report.ts'
 
 /** Everything except `test/long`. */
 const DEFAULT_PATHS = ['browser', 'e2e', 'integration', 'property', 'simulation', 'unit'].map((kind) =>
   join(ROOT, 'test', kind),
 )
 
-/** Many tests spend their time waiting for nodes or Postgres, so we run more test files at once than there are cores. */
+/** Many tests spend their time waiting for nodes or Postgres, so we run more processes at once than there are cores. */
 const CONCURRENCY = availableParallelism() + 2
-
-const TEST_TIMEOUT_MS = 600_000
 
 /** Exits if the path matches no test, because the runner would report success after running nothing. */
 function findTestFiles(path: string): readonly string[] {
@@ -33,7 +33,7 @@ function findTestFiles(path: string): readonly string[] {
     )
     process.exit(1)
   }
-  return files
+  return files.toSorted()
 }
 
 const args = process.argv.slice(2)
@@ -41,17 +41,18 @@ const options = args.filter((arg) => arg.startsWith('-'))
 const paths = args.filter((arg) => !arg.startsWith('-'))
 const files = (paths.length > 0 ? paths : DEFAULT_PATHS).flatMap(findTestFiles)
 
-const runnerArgs = [
-  '--test',
-  '--test-global-setup=test/helpers/global-setup.ts',
-  '--test-reporter=./test/helpers/reporter.ts',
-  `--test-concurrency=${CONCURRENCY}`,
-  `--test-timeout=${TEST_TIMEOUT_MS}`,
-  ...options,
-  ...files,
-]
-// Each file runs in its own process. With the cache, the processes don't all compile the same modules again.
-const env = { ...process.env, NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/gossip-price') }
-const { status, error } = spawnSync(process.execPath, runnerArgs, { cwd: ROOT, env, stdio: 'inherit' })
-if (error !== undefined) throw error
-process.exitCode = status ?? 1
+const report = new TestReport((text) => process.stdout.write(text))
+const remainingGroups = groupTestFiles(files).values()
+
+async function runRemainingGroups(): Promise<void> {
+  for (const group of remainingGroups) await runGroup(group, options, (message) => report.add(message))
+}
+
+await globalSetup()
+try {
+  await Promise.all(Array.from({ length: CONCURRENCY }, runRemainingGroups))
+} finally {
+  await globalTeardown()
+}
+report.printSummary()
+process.exitCode = report.hasFailures ? 1 : 0
