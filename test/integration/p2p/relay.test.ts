@@ -1,7 +1,15 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
+import { noise } from '@chainsafe/libp2p-noise'
+import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
+import { identify } from '@libp2p/identify'
+import { kadDHT } from '@libp2p/kad-dht'
+import { ping } from '@libp2p/ping'
+import { tcp } from '@libp2p/tcp'
+import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { Libp2p } from 'libp2p'
+import { type Libp2p, createLibp2p } from 'libp2p'
+import { DHT_PROTOCOL } from '../../../src/p2p/dht.ts'
 import { Libp2pNetwork, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
 import { HIDDEN, dialThrough, listConnections } from '../../helpers/p2p/relays.ts'
@@ -70,5 +78,90 @@ describe('relays', { timeout: 300_000 }, () => {
       await assert.rejects(dialThrough(restricted, bootstrap, banned), { name: 'DialDeniedError' })
       assert.deepEqual(listConnections(restricted, banned), [])
     }
+  })
+
+  /** A libp2p node without the code of this project. */
+  const startPlainNode = async (options: { readonly supportsDht: boolean; readonly listen?: readonly string[] }) => {
+    const node = await createLibp2p({
+      addresses: { listen: [...(options.listen ?? [])] },
+      transports: [tcp(), circuitRelayTransport()],
+      connectionEncrypters: [noise()],
+      streamMuxers: [yamux()],
+      services: {
+        identify: identify(),
+        ping: ping(),
+        ...(options.supportsDht ? { dht: kadDHT({ protocol: DHT_PROTOCOL, clientMode: false }) } : {}),
+      },
+    })
+    plainNodes.push(node)
+    return node
+  }
+
+  it('can be any node, not only bootstrap nodes', async () => {
+    const open = await network.startNode()
+    const nodes = await network.startNodes(2, { ...HIDDEN, bootstrap: [open.address] })
+    await waitUntilAllConnected([open, ...nodes])
+  })
+
+  it('are not used between nodes that can dial each other', async () => {
+    const bootstrap = await network.startBootstrap()
+    const nodes = await network.startNodes(4, { bootstrap: [bootstrap.address] })
+    await waitUntilAllConnected(nodes)
+    // On a busy machine a direct dial may fail at first.
+    await until(
+      () => nodes.every(({ host }) => host.getConnections().every(({ direct }) => direct)),
+      'all connections are direct',
+    )
+    for (const { host } of nodes)
+      assert.ok(host.getMultiaddrs().every((address) => !String(address).includes('circuit')))
+  })
+
+  it('are replaced by a direct connection that is opened later, without losing messages', async () => {
+    const bootstrap = await network.startBootstrap()
+    const open = await network.startNode({ idle: true })
+    const hidden = await network.startNode({ ...HIDDEN, idle: true })
+    await Promise.all([open, hidden].map(({ host }) => host.dial(multiaddr(bootstrap.address))))
+    await dialThrough(hidden, bootstrap, open)
+    await waitUntilAllConnected([open, hidden])
+    await hidden.publish('through the relay')
+    await until(() => open.received.length === 1, 'it is received')
+
+    await hidden.dial(open)
+    await until(() => {
+      const addresses = [...listConnections(open, hidden), ...listConnections(hidden, open)]
+      return addresses.length > 1 && addresses.every((address) => !address.includes('/p2p-circuit'))
+    }, 'they have only a direct connection')
+    const areConnected = (): boolean =>
+      open.host.services.pubsub.streamsOutbound.has(hidden.peerId) &&
+      hidden.host.services.pubsub.streamsOutbound.has(open.peerId)
+    await until(areConnected, 'they are connected again')
+    await Promise.all([open.publish('from open'), hidden.publish('from hidden')])
+    await until(
+      () => open.received.includes('from hidden') && hidden.received.includes('from open'),
+      'they receive messages of each other',
+    )
+  })
+
+  it("refuse peers that do not support the network's protocols", async () => {
+    const bootstrap = await network.startBootstrap()
+    const member = await network.startNode({ ...HIDDEN, bootstrap: [bootstrap.address] })
+    await until(() => member.host.getPeers().length === 1, 'it is connected')
+    const outsider = await startPlainNode({ supportsDht: false })
+    await outsider.dial(multiaddr(bootstrap.address))
+    await assert.rejects(dialThrough(outsider, bootstrap, member), /status PERMISSION_DENIED/)
+    await assert.rejects(dialThrough(member, bootstrap, { peerId: outsider.peerId.toString() }), /connect via relay/)
+  })
+
+  it('grant reservations to other libp2p implementations, which can then be dialed at their relay addresses', async () => {
+    const bootstrap = await network.startBootstrap()
+    const relay = `${bootstrap.address}/p2p/${bootstrap.peerId}/p2p-circuit`
+    const other = await startPlainNode({ supportsDht: true, listen: [relay] })
+    await until(() => other.getMultiaddrs().length > 0, 'it has an address at the relay')
+    const [address] = other.getMultiaddrs()
+    assert.ok(address)
+    const node = await network.startNode({ idle: true })
+    const connection = await node.host.dial(address)
+    assert.equal(connection.remotePeer.toString(), other.peerId.toString())
+    assert.equal(connection.limits, undefined)
   })
 })

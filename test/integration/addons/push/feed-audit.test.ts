@@ -9,14 +9,31 @@ import { readCompiledContract } from '../../../helpers/chain/compiled-contract.t
 import { readRepositoryFile } from '../../../helpers/documents.ts'
 import { THIEF } from '../../../helpers/chain/forge-price.ts'
 import { SIGNERS, createProposal, serve, getClosedServerUrl } from '../../../helpers/client/price-nodes.ts'
-import { INTERVAL_MS, price } from '../../../helpers/protocol/statements.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  attest,
+  bob,
+  carol,
+  dave,
+  price,
+  statement,
+  testSigner,
+} from '../../../helpers/protocol/statements.ts'
 import { toProvedPriceJson } from '../../../../src/api/formats/price-json.ts'
 import { FIRST_ROUND, MINUTE_MS, getUnsigned, prepare } from '../../../helpers/addons/push/audited-feed.ts'
+import { setSigners } from '../../../helpers/chain/push-world.ts'
 
 /** This release emits no `AnswerUpdated`. */
 const RELEASE_0_4 = {
   ...readCompiledContract('GossipPriceFeed'),
   bytecode: readRepositoryFile('test/helpers/chain/feed-of-release-0.4.hex').trim() as Hex,
+}
+
+/** Another signed proposal for the same round. */
+function getOther(observedAt: number) {
+  return attest(statement({ observedAt, price: price('3002'), proposer: bob.address }), bob, carol, dave)
 }
 
 describe('the audit of gossip-price push', () => {
@@ -65,6 +82,133 @@ describe('the audit of gossip-price push', () => {
     world.hasNodes = true
     await world.run(3 * MINUTE_MS)
     assert.deepEqual([sender.errors, sender.pusher.status.warnings], [[], []])
+  })
+
+  it('finds a price that was overwritten in the same block, in every process, even if log requests are limited to 10 blocks', async (t) => {
+    const { world, feed, sender, start, forge, submit } = await prepare(t)
+    const backup = await start({ delayMs: 2 * MINUTE_MS, servers: [world.addServer({ logBlocks: 10 })] })
+    await world.run(INTERVAL_MS)
+    await forge(1)
+    await submit(world.getProposal(2))
+    await world.run(3 * MINUTE_MS)
+    assert.equal((await world.readStoredPrice(feed))?.price, world.getPrice(2))
+    assert.deepEqual([sender, backup].map(getUnsigned), [[1], [1]])
+    assert.match(sender.errors.join(), /in transaction 0x/)
+    assert.deepEqual([world.countPaidTransactions(sender), world.countPaidTransactions(backup)], [1, 0])
+  })
+
+  it('rereads events that a lagging RPC endpoint omitted', async (t) => {
+    const { world, sender, forge, submit } = await prepare(t)
+    await world.run(INTERVAL_MS)
+    let omissions = 1
+    world.server.behaviour.forge = (method, result) => (method === 'eth_getLogs' && omissions-- > 0 ? [] : result)
+    await forge(1)
+    await submit(world.getProposal(2))
+    await world.run(4 * MINUTE_MS)
+    assert.deepEqual(getUnsigned(sender), [1])
+  })
+
+  it("warns if the RPC endpoint doesn't serve events, and still checks the stored price", async (t) => {
+    const { world, sender, forge } = await prepare(t)
+    world.server.behaviour.logBlocks = 0
+    await forge(1)
+    await world.run(8 * MINUTE_MS)
+    assert.deepEqual(getUnsigned(sender), [1])
+    assert.match(sender.pusher.status.warnings.join(), /eth_getLogs .* exceeds 0 blocks/)
+  })
+
+  it('waits until a future round has been written', async (t) => {
+    const { world, sender, forge } = await prepare(t)
+    await world.run(OBSERVED_AT + 2 * INTERVAL_MS - 55_000 - world.clock.now().wallMs)
+    await forge(2)
+    await world.run(80_000)
+    assert.deepEqual(sender.errors, [])
+    await world.run(MINUTE_MS)
+    assert.deepEqual(getUnsigned(sender), [2])
+  })
+
+  it('reports a price for a round in which the network signed nothing', async (t) => {
+    const { world, sender, forge } = await prepare(t)
+    world.missedRounds.add(2)
+    await world.run(INTERVAL_MS)
+    await forge(2)
+    await world.run(INTERVAL_MS - 2 * MINUTE_MS)
+    assert.deepEqual(sender.errors, [])
+    await world.run(4 * MINUTE_MS)
+    assert.deepEqual(getUnsigned(sender), [2])
+  })
+
+  it('reports a real price with a timestamp that makes it look fresher', async (t) => {
+    const { world, sender, forge } = await prepare(t)
+    await forge(1.1, { value: world.getPrice(1) })
+    await world.run(2 * MINUTE_MS)
+    assert.deepEqual(getUnsigned(sender), [1])
+  })
+
+  it('accepts any signed proposal, even one that is not written yet', async (t) => {
+    const { world, sender, submit } = await prepare(t)
+    const late = statement({
+      observedAt: OBSERVED_AT + INTERVAL_MS + 4_321,
+      price: price('3002'),
+      proposer: bob.address,
+    })
+    const signed = attest(late, bob, carol, dave)
+    for (const node of world.nodes) node.edit = (rows) => ({ ...rows, provisional: [signed] })
+    await submit(signed)
+    await world.run(2 * INTERVAL_MS)
+    assert.deepEqual(sender.alarms, [])
+  })
+
+  it('raises no alarm if a node hides the row, and withdraws one that it raised while the honest node was down', async (t) => {
+    const { world, sender, submit, honest, liar } = await prepare(t, { hasLiar: true })
+    liar.edit = ({ written }) => ({
+      written: written.map((row) => getOther(row.statement.observedAt)),
+      provisional: [],
+    })
+    await submit(world.getProposal(1))
+    await world.run(INTERVAL_MS)
+    assert.deepEqual(sender.alarms, [])
+
+    honest.isDown = true
+    await submit(world.getProposal(2))
+    await world.run(4 * MINUTE_MS)
+    assert.deepEqual(getUnsigned(sender), [2])
+    honest.isDown = false
+    await world.run(2 * MINUTE_MS)
+    assert.deepEqual(sender.pusher.status.problems, [])
+    assert.match(sender.alarms.join(), /false alarm/)
+  })
+
+  for (const pin of [false, true]) {
+    it(`is not silenced by a node that invents the row while the thief is the feed's signer, pin ${pin}`, async (t) => {
+      const { world, sender, forge, liar } = await prepare(t, { hasLiar: true, pin })
+      const forged = await forge(1, { restoresSigners: false })
+      liar.edit = (rows) => ({ ...rows, written: [...rows.written, forged] })
+      await world.run(3 * MINUTE_MS)
+      assert.deepEqual(getUnsigned(sender), [1])
+    })
+  }
+
+  it('with --pin, reports a price from a quorum of the feed that is not a quorum of the network', async (t) => {
+    const { world, feed, sender, submit, liar } = await prepare(t, { hasLiar: true, pin: true })
+    await setSigners(world.chain, feed, { signers: [alice, bob, THIEF], minimum: 2 })
+    const forged = attest(statement({ observedAt: OBSERVED_AT + INTERVAL_MS, price: price('1') }), alice, THIEF)
+    liar.edit = (rows) => ({ ...rows, written: [...rows.written, forged] })
+    await submit(forged)
+    await world.run(3 * MINUTE_MS)
+    assert.deepEqual(getUnsigned(sender), [1])
+  })
+
+  it('without --pin, does not mistake the prices of former signers for forgeries after a restart', async (t) => {
+    const { world, feed, sender, start } = await prepare(t)
+    const successors = [alice, testSigner(5), testSigner(6)]
+    world.getSigners = () => successors
+    sender.stop()
+    await setSigners(world.chain, feed, { signers: successors, minimum: 3 })
+    await world.run(INTERVAL_MS)
+    const restarted = await start()
+    await world.run(2 * INTERVAL_MS)
+    assert.deepEqual([restarted.errors, restarted.pusher.status.problems], [[], []])
   })
 })
 

@@ -6,15 +6,23 @@ import { openStream } from '../../../helpers/api/event-reader.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { createRowsInOneSlot } from '../../../helpers/db/price-history-contract.ts'
 import { requestWithRetry } from '../../../helpers/api/request-with-retry.ts'
-import { NodeNetwork } from '../../../helpers/cluster/running-node.ts'
+import { chooseLongRoundLength } from '../../../helpers/cluster/round-length.ts'
+import { NodeNetwork, type ObservedNode } from '../../../helpers/cluster/running-node.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
 import { HISTORY, SIGNERS, write } from '../../../helpers/p2p/sync-nodes.ts'
+import { freePorts } from '../../../helpers/ports.ts'
+import { prove, readTableRows } from '../../../helpers/protocol/row-proof.ts'
 
 const SLOT = createRowsInOneSlot(3)
 /** The root of an empty history. */
 const EMPTY_ROOT = '0xe3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'
 
-describe('synchronization between running nodes', { timeout: 480_000 }, () => {
+/** How often a comparison of histories with a peer had this outcome. */
+function countOutcomes({ counters }: ObservedNode, outcome: string): number {
+  return counters.count('gp_sync_history_total', { outcome, reason: '' })
+}
+
+describe('synchronization between running nodes', { timeout: 480_000, concurrency: true }, () => {
   it('fills in missing history in both directions, and every node reports the same root and who is online', async (t) => {
     const [here, there, empty] = [await createTestDatabase(t), await createTestDatabase(t), await createTestDatabase(t)]
     // The databases have different prices for one slot, and each has a statement that the other lacks.
@@ -83,5 +91,52 @@ describe('synchronization between running nodes', { timeout: 480_000 }, () => {
     await stream.until(() => countStreamed() === HISTORY.length + 1)
     // Rows are read in pages instead of one by one.
     assert.ok(late.counters.count('gp_sql_statements_total', { statement: 'read_prices_of' }) < 10)
+  })
+
+  it('transfers pending statements to a node that joins late, although gossipsub does not repeat them', async (t) => {
+    const [shared, own] = [await createTestDatabase(t), await createTestDatabase(t)]
+    const network = await NodeNetwork.open(t, {
+      databaseUrl: shared.url,
+      signers: 2,
+      env: {
+        GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}`,
+        GP_MINIMUMSIGNERCOUNT: '1',
+        GP_HISTORY: 'off',
+        GP_SYNCINTERVAL: '1',
+      },
+    })
+    const first = await network.startNode('node1')
+    await network.waitForCommits([first], 1)
+    // Without a price source it publishes nothing that would cause others to publish this round again.
+    const late = await network.startNode('node2', {
+      GP_BOOTSTRAPADDR: first.address,
+      GP_DATABASEURL: own.url,
+      GP_PRICEURL: `http://127.0.0.1:${await freePorts(1)}/`,
+    })
+    await network.waitForCommits([late], 1)
+    const [rows, expected] = [await readTableRows(own.url), await readTableRows(shared.url)]
+    assert.deepEqual(
+      rows.map(({ id }) => id),
+      expected.map(({ id }) => id),
+    )
+    await Promise.all(rows.map(prove))
+    assert.ok(late.counters.count('gp_sync_sessions_total', { outcome: 'taken' }) > 0)
+  })
+
+  it('reads no history when the nodes share a database', async (t) => {
+    const database = await createTestDatabase(t)
+    await write(database, HISTORY.slice(0, 10))
+    const env = { GP_SIGNERS: SIGNERS.join(','), GP_SYNCINTERVAL: '1' }
+    const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env })
+    const first = await network.startNode('one')
+    const nodes = [first, await network.startNode('two', { GP_BOOTSTRAPADDR: first.address })]
+    await network.until(
+      () => nodes.every((node) => countOutcomes(node, 'shared') >= 2),
+      'each has compared its history',
+    )
+    for (const { counters } of nodes) {
+      for (const statement of ['history_leaves', 'history_attestations'])
+        assert.equal(counters.count('gp_sql_statements_total', { statement }), 0, statement)
+    }
   })
 })

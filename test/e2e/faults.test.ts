@@ -1,10 +1,10 @@
 import { describe, it } from 'node:test'
-import { checkCluster } from '../../helpers/cluster/cluster-checks.ts'
-import { disconnectNode, stopAll } from '../../helpers/cluster/cluster-faults.ts'
-import { startCoinbaseMock } from '../../helpers/core/sources/coinbase-mock.ts'
-import { openNetwork, withoutNamespaces } from '../../helpers/cluster/namespace-network.ts'
-import { startOwnPostgres } from '../../helpers/db/postgres.ts'
-import { createProcessCluster } from '../../helpers/cluster/process-cluster.ts'
+import { checkCluster } from '../helpers/cluster/cluster-checks.ts'
+import { disconnectNode, stopAll } from '../helpers/cluster/cluster-faults.ts'
+import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
+import { openNetwork, withoutNamespaces } from '../helpers/cluster/namespace-network.ts'
+import { startOwnPostgres } from '../helpers/db/postgres.ts'
+import { createProcessCluster } from '../helpers/cluster/process-cluster.ts'
 
 const NODES = 4
 
