@@ -68,14 +68,16 @@ describe('several servers in a connection string', () => {
   })
 })
 
-describe('a database that waiting for a synchronous standby', () => {
+describe('a database that is waiting for a synchronous standby', () => {
   // Postgres itself does not end a commit that waits.
   it('is reported as the cause before any timeout expires', async (t) => {
     const postgres = await startOwnPostgres(t)
     const table = openPriceTable({ url: postgres.url, defer: (release) => defer(t, release) })
     await table.write([priceRow()])
     await query(postgres.url, `ALTER SYSTEM SET synchronous_standby_names = '*'`)
-    await query(postgres.url, 'SELECT pg_reload_conf()')
+    // After a reload instead of a restart, the setting would take effect at an unknown time.
+    await postgres.stop()
+    await postgres.start()
     const write = table.write([priceRow({ pair: 'BTC-USD' })])
     await assert.rejects(write, { code: 'other', message: /waiting for a synchronous standby/ })
   })
