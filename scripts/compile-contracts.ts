@@ -35,7 +35,12 @@ export interface ContractDescription {
  * @throws with the compiler's messages if there are errors or warnings
  */
 export async function compileContracts(evmVersion?: string): Promise<CompiledContracts> {
-  return compileSources(await readContractSources(), evmVersion)
+  return compileCached(toStandardJsonInput(await readContractSources(), { evmVersion }))
+}
+
+/** Compiles a user's contracts. Like Foundry and Hardhat by default, it doesn't use `viaIR`, which is several times slower. */
+export function compileSources(sources: Sources): Promise<CompiledContracts> {
+  return compileCached(toStandardJsonInput(sources, { viaIR: false }))
 }
 
 /** Creates solc's "standard JSON input" for the contracts. Block explorers need it to verify a deployed contract. */
@@ -49,9 +54,8 @@ export async function describeContracts(): Promise<Readonly<Record<string, Contr
   return runCompiler<ContractDescription>(input)
 }
 
-/** Like {@link compileContracts}, but for any source files. Compiling takes several seconds, so the results are cached. */
-export async function compileSources(sources: Sources, evmVersion?: string): Promise<CompiledContracts> {
-  const input = toStandardJsonInput(sources, { evmVersion })
+/** Compiling takes several seconds, so the results are cached. */
+async function compileCached(input: object): Promise<CompiledContracts> {
   const solcManifest = await readFile(join(import.meta.dirname, '../node_modules/solc/package.json'), 'utf8')
   const cacheKey = createHash('sha256').update(solcManifest).update(JSON.stringify(input)).digest('hex')
   const cacheFile = join(CACHE_DIRECTORY, `${cacheKey}.json`)
@@ -78,17 +82,19 @@ async function readContractSources(): Promise<Sources> {
 
 interface InputOptions {
   readonly evmVersion?: string | undefined
+  readonly viaIR?: boolean
   /** What the compiler should produce for each contract. */
   readonly outputs?: readonly string[]
 }
 
 function toStandardJsonInput(sources: Sources, options: InputOptions = {}): object {
-  const { evmVersion = compiler.settings.evmVersion, outputs = ['abi', 'evm.bytecode.object'] } = options
+  const { settings } = compiler
+  const { evmVersion = settings.evmVersion, viaIR = settings.viaIR, outputs = ['abi', 'evm.bytecode.object'] } = options
   const sourceEntries = Object.entries(sources).map(([file, content]) => [file, { content }])
   return {
     language: 'Solidity',
     sources: Object.fromEntries(sourceEntries),
-    settings: { ...compiler.settings, evmVersion, outputSelection: { '*': { '*': outputs } } },
+    settings: { ...settings, evmVersion, viaIR, outputSelection: { '*': { '*': outputs } } },
   }
 }
 
