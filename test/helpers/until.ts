@@ -20,6 +20,6 @@ export async function until<T>(
     const waitedMs = performance.now() - startMs
     if (waitedMs > timeoutMs) throw new Error(`timed out while waiting until ${what}`)
     // Many conditions are requests or queries, which use resources of the system under test.
-    await sleep(Math.min(Math.max(waitedMs / 20, 5), 250))
+    await sleep(Math.min(Math.max(waitedMs / 10, 10), 250))
   }
 }

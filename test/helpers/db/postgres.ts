@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
 import { type TestContext, after } from 'node:test'
-import { Client } from 'pg'
+import { Client, Pool } from 'pg'
 import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../../src/db/embedded/embedded-postgres.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
 import { defer } from '../defer.ts'
@@ -68,7 +68,7 @@ function queryServer(text: string, values: unknown[] = []): Promise<readonly obj
 
 export interface TestDatabase {
   readonly url: string
-  /** Runs one statement on a new connection. */
+  /** Runs a statement. Anything but a SELECT gets a new connection, so that it leaves no settings or locks behind. */
   query<R extends object>(text: string, values?: unknown[]): Promise<R[]>
   /** Ends the other connections to this database, or only those whose last statement was `statement`. */
   endOthers(statement?: string): Promise<void>
@@ -99,8 +99,13 @@ export async function createTestDatabase(
   const charset = encoding === undefined ? '' : `ENCODING '${encoding}' LOCALE_PROVIDER libc LOCALE 'C'`
   await queryServer(`CREATE DATABASE ${name} TEMPLATE ${template} STRATEGY FILE_COPY ${collation} ${charset}`)
   const url = replaceDatabaseName(await getServerUrl(), name)
+  // Tests often poll a table, and each new connection would start a Postgres process.
+  const readers = new Pool({ connectionString: url, application_name: READER_NAME, idleTimeoutMillis: 0 })
+  // The pool replaces a connection that the server has closed.
+  readers.on('error', () => undefined)
   defer(t, async () => {
     try {
+      await readers.end()
       await until(async () => {
         const connections = await queryServer('SELECT FROM pg_stat_activity WHERE datname = $1', [name])
         return connections.length === 0
@@ -111,7 +116,10 @@ export async function createTestDatabase(
   })
   return {
     url,
-    query: (text, values) => query(url, text, values),
+    async query<R extends object>(text: string, values: unknown[] = []): Promise<R[]> {
+      if (!/^\s*SELECT\b/.test(text)) return query<R>(url, text, values)
+      return (await readers.query(text, values)).rows as R[]
+    },
     defer: (release) => defer(t, release),
     async endOthers(statement) {
       const ended = await query<{ pid: number }>(url, END_OTHERS, [statement])
@@ -137,10 +145,13 @@ export async function createTestDatabase(
   }
 }
 
+const READER_NAME = 'test-reader'
+
 // Other test files use the same server, so only connections to this database may be ended.
 const END_OTHERS = `
 SELECT pid, pg_terminate_backend(pid) FROM pg_stat_activity
-WHERE datname = current_database() AND pid <> pg_backend_pid() AND query = coalesce($1, query)`
+WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_name <> '${READER_NAME}'
+  AND query = coalesce($1, query)`
 
 export interface OwnPostgres {
   /** Constant, so that restarts use the same one. */
