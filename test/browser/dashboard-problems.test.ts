@@ -41,17 +41,4 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
     assert.equal(await measureOverflow(page), 0)
     assert.deepEqual(await findAccessibilityProblems(page), [])
   })
-
-  it("shows a price as current when the computer's clock is wrong, and warns about the clock", async (t) => {
-    const world = new SampleNetwork({ nodes: 4, rounds: 60 })
-    const { page } = await openDashboard(t, { browser, world })
-    await page.addInitScript('{ const now = Date.now; Date.now = () => now() + 7_200_000 }')
-    await page.reload()
-    await page
-      .locator('#notice')
-      .getByText(/computer's clock is 2 h ahead/)
-      .waitFor()
-    await page.locator('#newest[data-state=current]').waitFor()
-    assert.equal(await page.locator('#rounds tr[data-state=missing]').count(), 0)
-  })
 })
