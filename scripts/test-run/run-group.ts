@@ -25,8 +25,13 @@ export async function runGroup(
   options: readonly string[],
   onMessage: (message: TestMessage) => void,
 ): Promise<void> {
-  // With the cache, the processes don't all compile the same modules again.
-  const env = { ...process.env, NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/gossip-price') }
+  const env = {
+    ...process.env,
+    // With the cache, the processes don't all compile the same modules again.
+    NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/gossip-price'),
+    // If this is called from a test, the runner would inherit the variable and ignore our reporter.
+    NODE_TEST_CONTEXT: undefined,
+  }
   const runner = spawn(process.execPath, [...RUNNER_ARGS, ...options, ...files], {
     cwd: ROOT,
     env,
