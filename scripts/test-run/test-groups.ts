@@ -3,20 +3,16 @@ import { ROOT } from '../build/files.ts'
 
 /** Test files that run in one process, one after the other. */
 export interface TestGroup {
-  /** The folder or file, relative to the repository. */
   readonly name: string
   readonly files: readonly string[]
 }
 
-/**
- * The other kinds of tests keep a process for each file. They mostly wait for real nodes, and the sensitivity test of the
- * simulator changes modules while they are loaded.
- */
-const GROUPED_KINDS = new Set(['browser', 'integration', 'property', 'unit'])
+/** Below these folders, the tests mirror the folders of `src/`. */
+const MIRRORING_KINDS = new Set(['integration', 'property', 'unit'])
 
 /**
- * Groups test files by subject, such as `test/unit/core`. Most files take longer to load and compile their imports than to
- * run their tests, and the files of one subject import the same modules.
+ * Groups test files by subject, such as `core` or `db`. Most files take longer to load and compile their imports than to run
+ * their tests, and the files of one subject import the same modules.
  */
 export function groupTestFiles(files: readonly string[]): readonly TestGroup[] {
   const groups = Map.groupBy(new Set(files), getGroupName)
@@ -25,7 +21,9 @@ export function groupTestFiles(files: readonly string[]): readonly TestGroup[] {
 
 function getGroupName(file: string): string {
   const path = relative(ROOT, file)
-  const folders = dirname(path).split(sep)
-  const [top, kind = ''] = folders
-  return top === 'test' && GROUPED_KINDS.has(kind) ? folders.slice(0, 3).join(sep) : path
+  const [, kind = '', subject = ''] = dirname(path).split(sep)
+  if (MIRRORING_KINDS.has(kind)) return `test/*/${subject}`
+  if (kind === 'browser') return 'test/browser'
+  // The other tests mostly wait for real nodes, and one test of the simulator changes modules while they are loaded.
+  return path
 }

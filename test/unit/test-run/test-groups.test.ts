@@ -10,15 +10,16 @@ function countFilesByGroup(...paths: string[]) {
 }
 
 describe('groupTestFiles', () => {
-  it('groups the files of one kind and subject, however deeply they are nested', () => {
+  it('groups the files of one subject, however deeply they are nested', () => {
     const counts = countFilesByGroup(
       'test/unit/core/a.test.ts',
       'test/unit/core/gossip/b.test.ts',
       'test/integration/core/c.test.ts',
-      'test/browser/d.test.ts',
+      'test/unit/db/d.test.ts',
       'test/browser/e.test.ts',
+      'test/browser/f.test.ts',
     )
-    assert.deepEqual(counts, { 'test/unit/core': 2, 'test/integration/core': 1, 'test/browser': 2 })
+    assert.deepEqual(counts, { 'test/*/core': 3, 'test/*/db': 1, 'test/browser': 2 })
   })
 
   it('gives each end-to-end, simulation and long test a process of its own', () => {
@@ -30,6 +31,6 @@ describe('groupTestFiles', () => {
   })
 
   it('runs a file only once if several paths match it', () => {
-    assert.deepEqual(countFilesByGroup('test/unit/lib/a.test.ts', 'test/unit/lib/a.test.ts'), { 'test/unit/lib': 1 })
+    assert.deepEqual(countFilesByGroup('test/unit/lib/a.test.ts', 'test/unit/lib/a.test.ts'), { 'test/*/lib': 1 })
   })
 })
