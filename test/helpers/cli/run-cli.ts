@@ -90,6 +90,8 @@ async function runHere(args: readonly string[], { stdin = '', ...options }: CliO
     Object.keys(lent).map((name) => [name, Object.getOwnPropertyDescriptor(process, name) ?? {}]),
   )
   const before = { env: { ...process.env }, directory: process.cwd(), exitCode: process.exitCode }
+  // The command `node` turns off stack traces, and replaces the listeners for unhandled rejections.
+  const { stackTraceLimit } = Error
   const listeners = new Map(process.eventNames().map((name) => [name, process.rawListeners(name)]))
   for (const [name, value] of Object.entries(lent)) Object.defineProperty(process, name, { value, configurable: true })
   replaceEnvironment(createEnvironment(options))
@@ -103,10 +105,20 @@ async function runHere(args: readonly string[], { stdin = '', ...options }: CliO
     replaceEnvironment(before.env)
     process.chdir(before.directory)
     process.exitCode = before.exitCode
-    for (const name of process.eventNames()) {
-      for (const listener of process.rawListeners(name)) {
-        if (listeners.get(name)?.includes(listener) !== true) process.off(name, listener as () => void)
-      }
+    Error.stackTraceLimit = stackTraceLimit
+    restoreListeners(listeners)
+  }
+}
+
+function restoreListeners(original: ReadonlyMap<string | symbol, readonly unknown[]>): void {
+  for (const name of new Set([...process.eventNames(), ...original.keys()])) {
+    const current: readonly unknown[] = process.rawListeners(name)
+    const wanted = original.get(name) ?? []
+    for (const listener of current) {
+      if (!wanted.includes(listener)) process.off(name, listener as () => void)
+    }
+    for (const listener of wanted) {
+      if (!current.includes(listener)) process.on(name, listener as () => void)
     }
   }
 }
