@@ -2,18 +2,45 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, it } from 'node:test'
+import { type TestContext, describe, it } from 'node:test'
+import type { ApiJson } from '../../../src/api/schemas/api-schemas.ts'
+import type { Environment } from '../../../src/config/variables.ts'
 import { toSentence } from '../../../src/lib/text.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
-import { type Responder, responders } from '../../helpers/core/sources/coinbase-mock.ts'
 import { chooseLongRoundLength } from '../../helpers/cluster/round-length.ts'
-import type { ObservedNode } from '../../helpers/cluster/running-node.ts'
+import { NodeNetwork, type ObservedNode } from '../../helpers/cluster/running-node.ts'
 import { openSmallDisk } from '../../helpers/cluster/small-disk.ts'
+import { startWeb3signerMock } from '../../helpers/core/keys/web3signer-mock.ts'
+import { type Responder, responders } from '../../helpers/core/sources/coinbase-mock.ts'
+import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { prove, readTableRows } from '../../helpers/protocol/row-proof.ts'
 import { alice } from '../../helpers/protocol/statements.ts'
-import { startWeb3signerMock } from '../../helpers/core/keys/web3signer-mock.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
-import { countProposals, getHealthCodes, openAlone } from '../../helpers/node/single-node.ts'
+
+interface Alone {
+  readonly database: TestDatabase
+  readonly network: NodeNetwork
+}
+
+/** A network in which one signature is a quorum, so that each node needs no other one. */
+async function openAlone(t: TestContext, env: Environment): Promise<Alone> {
+  const database = await createTestDatabase(t)
+  const quorum = { GP_MINIMUMSIGNERCOUNT: '1', GP_QUIETPERIOD: '0.1' }
+  const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env: { ...quorum, ...env } })
+  return { database, network }
+}
+
+function countProposals({ counters }: ObservedNode): number {
+  return counters.count('gp_statements_proposed_total', { pair: 'ETH-USD' })
+}
+
+/** Returns the codes of the problems that make a node unhealthy even if it is ready. */
+async function getHealthCodes({ httpUrl }: ObservedNode): Promise<string[]> {
+  const response = await fetch(`${httpUrl}/v1/network`)
+  const { health } = (await response.json()) as ApiJson<'Network'>
+  // Prices are unreadable for a moment while a new database is being migrated.
+  return health.problems.map(({ code }) => code).filter((code) => code !== 'unreadable')
+}
 
 async function isSigning({ httpUrl }: ObservedNode): Promise<boolean> {
   return (await fetch(`${httpUrl}/readyz/signing`)).ok

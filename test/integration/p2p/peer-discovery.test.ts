@@ -1,9 +1,17 @@
 import assert from 'node:assert/strict'
 import { promises as dns } from 'node:dns'
 import { afterEach, describe, it } from 'node:test'
-import { Libp2pNetwork, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
+import { Libp2pNetwork, type TestNode, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
-import { exchangeMessages } from '../../helpers/p2p/discovery.ts'
+
+/** Every node publishes a message, and receives the messages of all others. */
+async function exchangeMessages(nodes: readonly TestNode[], text: string): Promise<void> {
+  await Promise.all(nodes.map((node) => node.publish(`${text} ${node.peerId}`)))
+  const hasReceivedAll = ({ received, peerId }: TestNode): boolean => {
+    return nodes.every((other) => other.peerId === peerId || received.includes(`${text} ${other.peerId}`))
+  }
+  await until(() => nodes.every(hasReceivedAll), `all nodes receive "${text}"`)
+}
 
 const timeOut = (): Promise<number> => Promise.reject(new Error('timed out'))
 

@@ -3,6 +3,7 @@ import { afterEach, describe, it } from 'node:test'
 import { noise } from '@chainsafe/libp2p-noise'
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import { identify } from '@libp2p/identify'
+import type { Connection } from '@libp2p/interface'
 import { kadDHT } from '@libp2p/kad-dht'
 import { ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
@@ -10,9 +11,38 @@ import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { type Libp2p, createLibp2p } from 'libp2p'
 import { DHT_PROTOCOL } from '../../../src/p2p/dht.ts'
-import { Libp2pNetwork, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
+import {
+  Libp2pNetwork,
+  type NodeOptions,
+  type TestNode,
+  waitUntilAllConnected,
+} from '../../helpers/p2p/libp2p-network.ts'
+import { freePorts } from '../../helpers/ports.ts'
 import { until } from '../../helpers/until.ts'
-import { HIDDEN, dialThrough, listConnections } from '../../helpers/p2p/relays.ts'
+
+/** A node that does not listen, and announces an address at which it cannot be reached. */
+const HIDDEN: NodeOptions = { listen: [], announce: [`/ip4/127.0.0.1/tcp/${await freePorts(1)}`] }
+
+interface Peer {
+  readonly peerId: string
+}
+
+function listConnections(node: TestNode, { peerId }: Peer): readonly string[] {
+  return node.host
+    .getConnections()
+    .filter(({ remotePeer, status }) => remotePeer.toString() === peerId && status === 'open')
+    .map(({ remoteAddr }) => remoteAddr.toString())
+}
+
+/** Dials a peer through another one. */
+function dialThrough(
+  from: TestNode | Libp2p,
+  relay: Peer & { readonly address: string },
+  to: Peer,
+): Promise<Connection> {
+  const host = 'host' in from ? from.host : from
+  return host.dial(multiaddr(`${relay.address}/p2p/${relay.peerId}/p2p-circuit/p2p/${to.peerId}`))
+}
 
 describe('relays', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()

@@ -1,14 +1,19 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
-import type { Hex } from '../../../../src/protocol/hex.ts'
+import { type TestContext, describe, it } from 'node:test'
 import { createPushRegistry } from '../../../../src/addons/push/health-server.ts'
 import { requestNode } from '../../../../src/addons/push/node-requests.ts'
 import { lookUpPrice } from '../../../../src/addons/push/signed-price-lookup.ts'
+import { toProvedPriceJson } from '../../../../src/api/formats/price-json.ts'
+import type { Hex } from '../../../../src/protocol/hex.ts'
+import { encodeSubmitCalldata } from '../../../../src/protocol/proofs/price-calldata.ts'
 import { parseReportedSigners } from '../../../../src/protocol/signer-set.ts'
+import { getRoundAt } from '../../../../src/protocol/statement.ts'
+import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { readCompiledContract } from '../../../helpers/chain/compiled-contract.ts'
+import { THIEF, forgePrice, sendAsOwner } from '../../../helpers/chain/forge-price.ts'
+import { PushWorld, type TestPusher, deployFeed, setSigners } from '../../../helpers/chain/push-world.ts'
+import { SIGNERS, createProposal, getClosedServerUrl, serve } from '../../../helpers/client/price-nodes.ts'
 import { readRepositoryFile } from '../../../helpers/documents.ts'
-import { THIEF } from '../../../helpers/chain/forge-price.ts'
-import { SIGNERS, createProposal, serve, getClosedServerUrl } from '../../../helpers/client/price-nodes.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -21,9 +26,38 @@ import {
   statement,
   testSigner,
 } from '../../../helpers/protocol/statements.ts'
-import { toProvedPriceJson } from '../../../../src/api/formats/price-json.ts'
-import { FIRST_ROUND, MINUTE_MS, getUnsigned, prepare } from '../../../helpers/addons/push/audited-feed.ts'
-import { setSigners } from '../../../helpers/chain/push-world.ts'
+
+const MINUTE_MS = 60_000
+/** So long that only the audit makes a price due. */
+const CALM = { heartbeatMs: 24 * 60 * MINUTE_MS }
+const FIRST_ROUND = getRoundAt(OBSERVED_AT, INTERVAL_MS)
+const VERSION = firstVersion([alice, bob, carol, dave].map((signer) => [signer, '']))
+
+/** A feed that has the price of round 0, at a time when round 1 has been written. */
+async function prepare(
+  t: TestContext,
+  { hasLiar = false, pin = false, contract = readCompiledContract('GossipPriceFeed') } = {},
+) {
+  const world = await PushWorld.start(t)
+  const [honest = assert.fail('the world has no node')] = world.nodes
+  const liar = hasLiar ? world.addNode() : honest
+  world.versions = [VERSION]
+  const { dev } = world.chain
+  const feed = await deployFeed(dev, undefined, { contract })
+  const start = (options = {}) => world.addPusher(feed, { ...CALM, pin: pin ? VERSION.id : undefined, ...options })
+  const sender = await start()
+  await world.run(INTERVAL_MS + MINUTE_MS)
+  const forge = (round: number, options = {}) =>
+    forgePrice(dev, feed, { observedAt: OBSERVED_AT + round * INTERVAL_MS, ...options })
+  const submit = (signed: Parameters<typeof encodeSubmitCalldata>[0]) =>
+    sendAsOwner(dev, feed, encodeSubmitCalldata(signed))
+  return { world, feed, sender, start, forge, submit, honest, liar }
+}
+
+/** The rounds that a pusher reports as unsigned, counted from the first one. */
+function getUnsigned({ pusher }: TestPusher) {
+  return pusher.audit.unsignedPrices.map(({ round }) => round - FIRST_ROUND)
+}
 
 /** This release emits no `AnswerUpdated`. */
 const RELEASE_0_4 = {
@@ -32,7 +66,7 @@ const RELEASE_0_4 = {
 }
 
 /** Another signed proposal for the same round. */
-function getOther(observedAt: number) {
+function createOtherProposal(observedAt: number) {
   return attest(statement({ observedAt, price: price('3002'), proposer: bob.address }), bob, carol, dave)
 }
 
@@ -162,7 +196,7 @@ describe('the audit of gossip-price push', () => {
   it('raises no alarm if a node hides the row, and withdraws one that it raised while the honest node was down', async (t) => {
     const { world, sender, submit, honest, liar } = await prepare(t, { hasLiar: true })
     liar.edit = ({ written }) => ({
-      written: written.map((row) => getOther(row.statement.observedAt)),
+      written: written.map((row) => createOtherProposal(row.statement.observedAt)),
       provisional: [],
     })
     await submit(world.getProposal(1))

@@ -2,16 +2,28 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import type { SeenNode } from '../../../../src/api/web/dashboard/state/api-types.ts'
+import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import { openStream } from '../../../helpers/api/event-reader.ts'
-import { createTestDatabase } from '../../../helpers/db/postgres.ts'
-import { createRowsInOneSlot } from '../../../helpers/db/price-history-contract.ts'
 import { requestWithRetry } from '../../../helpers/api/request-with-retry.ts'
 import { chooseLongRoundLength } from '../../../helpers/cluster/round-length.ts'
 import { NodeNetwork, type ObservedNode } from '../../../helpers/cluster/running-node.ts'
-import { alice } from '../../../helpers/protocol/statements.ts'
-import { HISTORY, SIGNERS, write } from '../../../helpers/p2p/sync-nodes.ts'
+import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { createRowsInOneSlot } from '../../../helpers/db/price-history-contract.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { freePorts } from '../../../helpers/ports.ts'
 import { prove, readTableRows } from '../../../helpers/protocol/row-proof.ts'
+import { OBSERVED_AT, alice, bob, carol } from '../../../helpers/protocol/statements.ts'
+
+/** Rows of 60 hours, one per hour. */
+const HISTORY = Array.from({ length: 60 }, (_, index) =>
+  priceRow({ observedAt: OBSERVED_AT + (index + 1) * 3_600_000 }),
+)
+const SIGNERS = [alice, bob, carol].map(({ address }) => address)
+
+async function write(database: TestDatabase, rows: readonly PriceRow[]): Promise<void> {
+  await openPriceTable(database).write(rows)
+}
 
 const SLOT = createRowsInOneSlot(3)
 /** The root of an empty history. */
