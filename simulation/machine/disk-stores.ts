@@ -3,6 +3,7 @@
 import type { PendingRowStore } from '../../src/core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import type { SigningHistory } from '../../src/core/consensus/signer.ts'
+import type { SavedPeerClaims } from '../../src/p2p/notices/signer-peers.ts'
 import { type Round, type Slot, getSlotKey } from '../../src/protocol/statement.ts'
 import { type Disk, DiskError, type DiskWrite } from './disk.ts'
 
@@ -108,6 +109,13 @@ export function createPendingRowStore(handle: DiskHandle, onStored: (row: PriceR
       })
       for (const row of newRows) onStored(row)
     },
+  }
+}
+
+export function createPeerClaimStore(handle: DiskHandle): SavedPeerClaims {
+  return {
+    load: () => [...handle.disk.image.peerClaims.values()],
+    save: (claim) => writeIfAlive(handle, ({ peerClaims }) => peerClaims.set(claim.signer, claim)),
   }
 }
 

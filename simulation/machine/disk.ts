@@ -1,5 +1,7 @@
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import { CodedError } from '../../src/lib/errors.ts'
+import type { PeerClaim } from '../../src/p2p/notices/signer-peers.ts'
+import type { Address } from '../../src/protocol/address.ts'
 import type { Attestation, Round, StatementId } from '../../src/protocol/statement.ts'
 
 /** A fault that hits a write: the process crashes before, during or after it, or the disk is full. */
@@ -39,6 +41,8 @@ interface DiskImage {
   readonly rejected: Map<StatementId, string>
   /** Rows that the database has confirmed. They are kept so that they can be rewritten if the database loses them. */
   readonly written: Map<StatementId, PriceRow>
+  /** The last peer id that each signer has claimed. */
+  readonly peerClaims: Map<Address, PeerClaim>
 }
 
 /** One atomic write. It is applied once to the page cache, and again to the durable content when it is synced. */
@@ -95,15 +99,23 @@ export class Disk {
 }
 
 function createEmptyImage(): DiskImage {
-  return { signed: new Map(), lowWaterMarks: new Map(), outbox: new Map(), rejected: new Map(), written: new Map() }
+  return {
+    signed: new Map(),
+    lowWaterMarks: new Map(),
+    outbox: new Map(),
+    rejected: new Map(),
+    written: new Map(),
+    peerClaims: new Map(),
+  }
 }
 
-function copyImage({ signed, lowWaterMarks, outbox, rejected, written }: DiskImage): DiskImage {
+function copyImage({ signed, lowWaterMarks, outbox, rejected, written, peerClaims }: DiskImage): DiskImage {
   return {
     signed: new Map(signed),
     lowWaterMarks: new Map(lowWaterMarks),
     outbox: new Map(outbox),
     rejected: new Map(rejected),
     written: new Map(written),
+    peerClaims: new Map(peerClaims),
   }
 }

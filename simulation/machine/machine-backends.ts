@@ -3,6 +3,7 @@ import { createLocalSigner } from '../../src/core/keys/typed-data-signer.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import type { NodeBackends } from '../../src/node/gossip-node.ts'
 import type { ConnectOptions, PeerNetwork } from '../../src/node/peers.ts'
+import type { SavedPeerClaims } from '../../src/p2p/notices/signer-peers.ts'
 import type { PriceHistory } from '../../src/protocol/history.ts'
 import { createSimulatedTable } from '../database/database-connection.ts'
 import type { SimulatedDatabase } from '../database/database.ts'
@@ -10,7 +11,7 @@ import type { GossipPeer } from '../network/gossip-peer.ts'
 import { createSimulatedStreams } from '../network/request-streams.ts'
 import { drawHex } from '../runtime/random-streams.ts'
 import type { World } from '../world.ts'
-import { createPendingRowStore, createSigningHistory } from './disk-stores.ts'
+import { createPeerClaimStore, createPendingRowStore, createSigningHistory } from './disk-stores.ts'
 import type { NodeProcess, ProcessObserver } from './node-process.ts'
 import { createSimulatedSource } from './price-source.ts'
 
@@ -22,6 +23,7 @@ export interface BackendComponents {
 
 interface Backends extends Omit<NodeBackends, 'network'> {
   readonly connect: (options: ConnectOptions) => Promise<PeerNetwork>
+  readonly savedClaims: SavedPeerClaims
 }
 
 /**
@@ -60,6 +62,7 @@ export function createBackends(process: NodeProcess, components: BackendComponen
     key: createLocalSigner(world.curve, machine.key),
     signingHistory: createSigningHistory(diskHandle),
     pendingRows: createPendingRowStore(diskHandle, (row) => observer.onStored(process, row)),
+    savedClaims: createPeerClaimStore(diskHandle),
     evidence: { save: () => undefined },
     priceSource: {
       async fetch(pairs, signal) {
@@ -94,6 +97,7 @@ function joinNetwork(
     openTopic: (name) => createSimulatedTopic(localPeer, name),
     connectedPeers: () => localPeer.connectedPeers(),
     findBootstrapAddress: (peerId) => (world.bootstrapPeerIds.has(peerId) ? `/p2p/${peerId}` : undefined),
+    dialNow: (peerId) => network.dial(localPeer, peerId),
     hangUp(peerId) {
       observer.onDisconnect(process, peerId)
       localPeer.hangUp(peerId)

@@ -223,7 +223,8 @@ export class Machine implements MachineResources {
     const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, () => Promise.resolve()) })
     const context = { ...components, curve, verifier, settings, shutdown }
     const backends = createBackends(process, { world: this.#world, observer: this.#observer, random: this.#random })
-    const network = await joinPeers(context, backends.connect, { isBootstrap: this.#isBootstrap })
+    const savedClaims = this.#isBootstrap ? undefined : backends.savedClaims
+    const network = await joinPeers(context, backends.connect, { isBootstrap: this.#isBootstrap, savedClaims })
     this.#observer.onJoined?.(process, network)
     if (this.#isBootstrap) {
       const { counters, logger } = components

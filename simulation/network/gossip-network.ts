@@ -72,6 +72,11 @@ export class GossipNetwork implements PeerEnvironment {
     this.scheduler.after(MIN_FIRST_DIAL_DELAY_US * (1 + this.#topologyRandom()), dialAndRepeat)
   }
 
+  dial(peer: GossipPeer, remotePeerId: string): void {
+    const remote = this.findPeer(remotePeerId)
+    if (remote !== undefined && remote !== peer && !peer.isConnected(remotePeerId)) this.#connect(peer, remote)
+  }
+
   disconnect(peer: GossipPeer, remotePeerId: string): void {
     peer.removeLink(remotePeerId)
     this.findPeer(remotePeerId)?.removeLink(peer.peerId)

@@ -85,6 +85,7 @@ export async function openLibp2pNetwork(context: Libp2pContext, options: Libp2pO
         if (bootstrap) return BOOTSTRAP_GOAL
         return getPeerGoal?.() ?? DEFAULT_GOAL
       },
+      isSignerPeer: (peerId) => access?.isSignerPeer?.(peerId) ?? false,
       isAllowed(peerId) {
         const passesAllowList = allowedPeers.length === 0 || allowedPeers.includes(peerId)
         return passesAllowList && access?.isBanned(peerId) !== true
@@ -110,6 +111,7 @@ export async function openLibp2pNetwork(context: Libp2pContext, options: Libp2pO
     acceptWebSockets: (url) => acceptWebSockets(host, url),
     connectedPeers: () => [...peerList.connections().keys()],
     findBootstrapAddress: (peerId) => peerManager.findBootstrapAddress(peerId),
+    dialNow: (peerId) => peerManager.dialNow(peerId),
     hangUp: (peerId) => peerList.disconnect(peerId),
     start: () => peerManager.start(),
   }

@@ -5,9 +5,11 @@ import { type Topic, getTopicNames } from '../core/gossip/topics.ts'
 import { getTrafficLimits } from '../core/gossip/traffic-limits.ts'
 import type { PeerList } from '../p2p/connected-peers.ts'
 import type { AccessPolicy } from '../p2p/connection-gater.ts'
-import { NodeDirectory } from '../p2p/notices/node-directory.ts'
+import { NodeDirectory, type NodeDirectoryOptions } from '../p2p/notices/node-directory.ts'
+import { type SavedPeerClaims, SignerPeers } from '../p2p/notices/signer-peers.ts'
 import { type PeerGoal, getSignerPeerGoal } from '../p2p/peer-selection.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
+import type { Address } from '../protocol/address.ts'
 import { getSettingsAtTime } from '../protocol/network.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 import type { NetworkContext } from './components.ts'
@@ -33,6 +35,8 @@ export interface PeerNetwork {
   readonly peerList?: Pick<PeerList, 'peers'>
   /** Returns the configured bootstrap address that leads to a peer, if there is one. */
   findBootstrapAddress?(peerId: string): string | undefined
+  /** Dials a peer without waiting for its turn, unless it is connected or a dial is in progress. */
+  dialNow(peerId: string): void
   /** Closes all connections to a peer. */
   hangUp(peerId: string): void
   /** Starts looking for peers. */
@@ -44,10 +48,19 @@ export interface JoinedNetwork<Network extends PeerNetwork = PeerNetwork> {
   readonly peers: Network
   /** The latest status of each node. */
   readonly directory: NodeDirectory
+  /** The last known peer id of each signer. */
+  readonly signerPeers: SignerPeers
+  /** Returns the signers whose limits apply to a peer. It is empty for an unknown peer. */
+  readonly getPeerSigners: (peerId: string) => readonly Address[]
   readonly scores: PeerScores
   readonly incompatiblePeers: IncompatiblePeers
   readonly topics: Readonly<Record<TopicLabel, Topic>>
   readonly createInbox: (label: TopicLabel, validator: Validator) => Inbox
+}
+
+interface JoinOptions {
+  readonly isBootstrap: boolean
+  readonly savedClaims?: SavedPeerClaims | undefined
 }
 
 /**
@@ -57,7 +70,7 @@ export interface JoinedNetwork<Network extends PeerNetwork = PeerNetwork> {
 export async function joinPeers<Network extends PeerNetwork>(
   context: Pick<NetworkContext, 'clock' | 'counters' | 'logger' | 'settings'>,
   connect: (options: ConnectOptions) => Promise<Network>,
-  { isBootstrap }: { readonly isBootstrap: boolean },
+  { isBootstrap, savedClaims }: JoinOptions,
 ): Promise<JoinedNetwork<Network>> {
   const { clock, counters, settings } = context
   const logger = context.logger.child('peers')
@@ -65,12 +78,19 @@ export async function joinPeers<Network extends PeerNetwork>(
   let peers: Network | undefined
   const connectedPeers = (): readonly string[] => peers?.connectedPeers() ?? []
 
-  const directory = createDirectory({ clock, settings }, isBootstrap, connectedPeers)
+  const signerPeers = new SignerPeers({ clock, logger, settings, savedClaims })
+  const directory = new NodeDirectory(
+    { clock },
+    {
+      ...getDirectoryOptions(settings.signers.open, isBootstrap, connectedPeers),
+      onClaim: ({ signer, status: { peerId, sentAt } }) => signerPeers.record({ signer, peerId, sentAt }),
+    },
+  )
+  // In an open network, anybody can be a signer. So a peer counts as one only until its status expires, and is never protected.
+  const getPeerSigners = (peerId: string): readonly Address[] =>
+    settings.signers.open ? directory.getSigners(peerId) : signerPeers.getSigners(peerId)
   const getProtectedRoles = (peerId: string): readonly string[] => {
-    // In an open network, anybody can be a signer.
-    const claimants = settings.signers.open ? [] : directory.getLastClaimants(peerId)
-    const round = getRoundAt(clock.now().wallMs, settings.intervalMs)
-    const signers = claimants.filter((signer) => settings.signers.allows(signer, round))
+    const signers = signerPeers.getSigners(peerId)
     if (signers.length > 0) return signers
 
     const bootstrapAddress = peers?.findBootstrapAddress?.(peerId)
@@ -81,8 +101,7 @@ export async function joinPeers<Network extends PeerNetwork>(
       clock,
       counters,
       logger,
-      getPeerSigners: (peerId) => directory.getSigners(peerId),
-      wasSignerPeer: (peerId) => directory.wasSignerPeer(peerId),
+      getPeerSigners,
       getProtectedRoles,
       connectedPeers,
       hangUp: (peerId) => peers?.hangUp(peerId),
@@ -92,8 +111,9 @@ export async function joinPeers<Network extends PeerNetwork>(
 
   const getPeerGoal = (): PeerGoal => {
     const signerCount = settings.signers.getSizeAt(getRoundAt(clock.now().wallMs, settings.intervalMs))
-    const signerPeers = directory.getSignerPeers().filter((peerId) => peerId !== peers?.peerId)
-    return getSignerPeerGoal(signerCount, signerPeers)
+    const peerIds = settings.signers.open ? directory.getSignerPeers() : signerPeers.getPeers()
+    const otherPeerIds = peerIds.filter((peerId) => peerId !== peers?.peerId)
+    return getSignerPeerGoal(signerCount, otherPeerIds)
   }
   peers = await connect({
     access: scores,
@@ -115,18 +135,15 @@ export async function joinPeers<Network extends PeerNetwork>(
     const components = { clock, counters, logger: context.logger.child('inbox'), scores, incompatiblePeers }
     return new Inbox(components, { topic: topics[label], label, validator })
   }
-  return { peers, directory, scores, incompatiblePeers, topics, createInbox }
+  return { peers, directory, signerPeers, getPeerSigners, scores, incompatiblePeers, topics, createInbox }
 }
 
-function createDirectory(
-  { clock, settings }: Pick<NetworkContext, 'clock' | 'settings'>,
+function getDirectoryOptions(
+  open: boolean,
   isBootstrap: boolean,
   connectedPeers: () => readonly string[],
-): NodeDirectory {
-  const { open } = settings.signers
-  if (isBootstrap && open) {
-    // Without a signer list, a bootstrap node only keeps track of the nodes that are directly connected to it.
-    return new NodeDirectory({ clock }, { open: false, isConnected: (peerId) => connectedPeers().includes(peerId) })
-  }
-  return new NodeDirectory({ clock }, { open })
+): NodeDirectoryOptions {
+  // Without a signer list, a bootstrap node only keeps track of the nodes that are directly connected to it.
+  if (isBootstrap && open) return { open: false, isConnected: (peerId) => connectedPeers().includes(peerId) }
+  return { open }
 }

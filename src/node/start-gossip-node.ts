@@ -77,7 +77,7 @@ export async function startGossipNode(
   const network = await joinPeers(
     context,
     (options) => openLibp2pNetwork(context, { ...options, savedPeers: disk.peers }),
-    { isBootstrap: false },
+    { isBootstrap: false, savedClaims: disk.peerClaims },
   )
   const hasSignedVersions = agreementDriver !== undefined && agreementDriver.chain.length > 0
   const backends = {

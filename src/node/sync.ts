@@ -17,7 +17,7 @@ import type { JoinedNetwork } from './peers.ts'
 const HISTORY_VERIFICATION_TIME: TimeBudgetOptions = { burstMs: 500, share: 0.5 }
 
 interface SyncComponents {
-  readonly network: Pick<JoinedNetwork, 'directory' | 'scores' | 'incompatiblePeers'>
+  readonly network: Pick<JoinedNetwork, 'directory' | 'getPeerSigners' | 'scores' | 'incompatiblePeers'>
   readonly streams: RequestStreams
   readonly pool: PoolView
   readonly writer: Pick<TableWriter, 'write' | 'server'>
@@ -38,7 +38,7 @@ export function createSync(
   options: Pick<Config, 'syncIntervalMs' | 'historyMs'>,
 ): PeerSync {
   const { clock, random, counters, settings, verifier } = context
-  const { directory, scores, incompatiblePeers } = network
+  const { directory, getPeerSigners: getSigners, scores, incompatiblePeers } = network
   const logger = context.logger.child('sync')
 
   // In an open network, anybody could forge a history, so none is synced.
@@ -53,7 +53,6 @@ export function createSync(
     incompatiblePeers.recordProblem(peerId, { source: 'sync', code: violation.code })
     scores.penalize(peerId, violation)
   }
-  const getSigners = (peerId: string): readonly string[] => directory.getSigners(peerId)
   const server = createSyncServer(
     { clock, counters, logger, settings, pending: pool, table: writer, history, getSigners, scores, penalize },
     historyMs,

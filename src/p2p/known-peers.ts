@@ -29,6 +29,7 @@ export interface KnownPeer extends PeerAddresses {
 interface KnownPeersComponents extends Pick<Components, 'random' | 'logger'> {
   readonly savedPeers?: SavedPeers | undefined
   readonly isConnected: (peerId: string) => boolean
+  readonly isSignerPeer: (peerId: string) => boolean
 }
 
 /** The address book of the peer manager. It holds up to {@link MAX_KNOWN_PEERS} peers that can be dialed. */
@@ -53,25 +54,22 @@ export class KnownPeers {
 
   /** @returns whether the peer was added, which requires that it is new and that there is room for it */
   addDiscovered(peerId: string): boolean {
-    if (this.#peers.has(peerId) || this.#peers.size >= MAX_KNOWN_PEERS) return false
+    if (this.#peers.has(peerId)) return false
+    const hasRoom = this.#components.isSignerPeer(peerId) ? this.#makeRoom(peerId) : this.#peers.size < MAX_KNOWN_PEERS
+    if (!hasRoom) return false
     this.#set({ peerId, addresses: [], wasConnected: false })
     return true
   }
 
   /**
-   * Adds or updates a connected peer, and saves it to disk. If the list is full, this evicts a peer that has never been connected or
-   * whose last dial failed.
+   * Adds or updates a connected peer, and saves it to disk. If the list is full, the peer is added only if another can be evicted.
    */
   addConnected({ peerId, addresses }: PeerAddresses): void {
     const known = this.#peers.get(peerId)
     const isUnchanged = known?.wasConnected === true && known.addresses.join() === addresses.join()
     if (isUnchanged) return
 
-    if (known === undefined && this.#peers.size >= MAX_KNOWN_PEERS) {
-      const evicted = this.getAll().find((peer) => this.#isEvictable(peer))
-      if (evicted === undefined) return
-      this.forget(evicted.peerId)
-    }
+    if (known === undefined && !this.#makeRoom(peerId)) return
     this.#set({ peerId, addresses, wasConnected: true })
     this.#withSavedPeers((saved) => saved.save({ peerId, addresses }))
   }
@@ -81,9 +79,25 @@ export class KnownPeers {
     this.#withSavedPeers((saved) => saved.delete(peerId))
   }
 
-  #isEvictable({ peerId, wasConnected, dials }: KnownPeer): boolean {
-    if (dials.isRunning || this.#components.isConnected(peerId)) return false
-    return !wasConnected || dials.consecutiveFailures > 0
+  /** @returns whether there is room for the new peer */
+  #makeRoom(newPeerId: string): boolean {
+    if (this.#peers.size < MAX_KNOWN_PEERS) return true
+    const evicted = this.#findPeerToEvict(newPeerId)
+    if (evicted !== undefined) this.forget(evicted.peerId)
+    return evicted !== undefined
+  }
+
+  /**
+   * Prefers a peer that has never been connected or whose last dial failed. A signer's peer is never evicted, and can replace any other
+   * peer that is not in use.
+   */
+  #findPeerToEvict(newPeerId: string): KnownPeer | undefined {
+    const { isConnected, isSignerPeer } = this.#components
+    const unused = this.getAll().filter(
+      ({ peerId, dials }) => !dials.isRunning && !isConnected(peerId) && !isSignerPeer(peerId),
+    )
+    const unproven = unused.find(({ wasConnected, dials }) => !wasConnected || dials.consecutiveFailures > 0)
+    return unproven ?? (isSignerPeer(newPeerId) ? unused[0] : undefined)
   }
 
   /** Keeps the peer's existing retry schedule, if it has one. */

@@ -26,7 +26,7 @@ export interface PeerGoal {
  * has to forward it, which saves most of the traffic.
  *
  * @param signerCount - the size of the signer set, which is Infinity in an open network
- * @param signerPeers - the peer ids of the signers that are online
+ * @param signerPeers - the known peer ids of the other signers, including those that are offline
  */
 export function getSignerPeerGoal(signerCount: number, signerPeers: readonly string[]): PeerGoal {
   if (signerCount > MAX_FULL_MESH_SIZE) return { targetPeers: MIN_TARGET_PEERS, requiredPeers: [] }

@@ -88,7 +88,6 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
       counters,
       logger,
       getPeerSigners: () => [],
-      wasSignerPeer: () => false,
       getProtectedRoles: (peerId) =>
         peerManager.findBootstrapAddress(peerId) === undefined ? [] : [options.bootstrapAddress],
       connectedPeers: () => [],

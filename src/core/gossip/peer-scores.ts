@@ -48,10 +48,8 @@ export interface Sender {
 }
 
 export interface PeerScoresComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
-  /** Returns the allowed signers whose latest status claims this peer id. A dishonest signer can claim another's peer id. */
+  /** Returns the allowed signers whose last status claimed this peer id. A dishonest signer can claim another's peer id. */
   readonly getPeerSigners: (peerId: string) => readonly string[]
-  /** Whether any allowed signer has claimed this peer id since this node started. */
-  readonly wasSignerPeer: (peerId: string) => boolean
   /**
    * Returns the roles for which a peer is protected from bans: the listed signers whose last status claimed it, or else the bootstrap
    * address that leads to it. The result is empty for all other peers.
@@ -114,7 +112,7 @@ export class PeerScores {
     return this.#bans.has(peerId) && !this.#isProtected(peerId)
   }
 
-  /** Whether the latest status of an allowed signer claims this peer id. */
+  /** Whether the last status of an allowed signer claimed this peer id. */
   isSignerPeer(peerId: string): boolean {
     return this.#components.getPeerSigners(peerId).length > 0
   }
@@ -128,10 +126,9 @@ export class PeerScores {
   /** Decides whether to keep a new connection, and counts it against the limits for unknown peers. */
   admitsConnection(peerId: string): boolean {
     if (this.isBanned(peerId)) return false
-    const { wasSignerPeer, connectedPeers } = this.#components
-    if (this.isSignerPeer(peerId) || wasSignerPeer(peerId) || this.#isProtected(peerId)) return true
+    if (this.isSignerPeer(peerId) || this.#isProtected(peerId)) return true
 
-    const unknownPeers = connectedPeers().filter((other) => !this.isSignerPeer(other))
+    const unknownPeers = this.#components.connectedPeers().filter((other) => !this.isSignerPeer(other))
     if (unknownPeers.length >= MAX_UNKNOWN_PEERS) return false
     return this.#unknownConnections.take(1, this.#nowMs())
   }

@@ -8,9 +8,11 @@ import { MAX_CLOCK_SKEW_MS } from '../../core/consensus/timing.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import type { SavedPeers } from '../../p2p/known-peers.ts'
+import type { SavedPeerClaims } from '../../p2p/notices/signer-peers.ts'
 import type { Address } from '../../protocol/address.ts'
 import { createPendingRowStore, createSigningHistory } from './sqlite-attestations.ts'
 import { CURRENT_SCHEMA_VERSION, openOrReplaceDatabase } from './sqlite-file.ts'
+import { createPeerClaimStore, createPeerStore } from './sqlite-peers.ts'
 import { QuorumChangeStore } from './sqlite-quorums.ts'
 import { createDayBackup, createDaySigningHistory } from './sqlite-signed-days.ts'
 import type { SqliteDatabase } from './sqlite.ts'
@@ -47,6 +49,7 @@ export class NodeDisk {
   readonly file: string
   readonly pendingRows: PendingRowStore
   readonly peers: SavedPeers
+  readonly peerClaims: SavedPeerClaims
   readonly quorums: QuorumChangeStore
   readonly #database: SqliteDatabase
   readonly #clock: Clock
@@ -67,6 +70,7 @@ export class NodeDisk {
 
     this.pendingRows = createPendingRowStore(this.#database)
     this.peers = createPeerStore(this.#database)
+    this.peerClaims = createPeerClaimStore(this.#database)
     this.quorums = new QuorumChangeStore(this.#database)
   }
 
@@ -100,21 +104,6 @@ export class NodeDisk {
 
   close(): void {
     if (this.#database.isOpen) this.#database.close()
-  }
-}
-
-function createPeerStore(database: SqliteDatabase): SavedPeers {
-  return {
-    load() {
-      const rows = database.all<{ peer_id: string; addresses: string }>('SELECT peer_id, addresses FROM peers')
-      return rows.map((row) => ({ peerId: row.peer_id, addresses: JSON.parse(row.addresses) as string[] }))
-    },
-    save({ peerId, addresses }) {
-      database.write('REPLACE INTO peers (peer_id, addresses) VALUES (?, ?)', peerId, JSON.stringify(addresses))
-    },
-    delete(peerId) {
-      database.write('DELETE FROM peers WHERE peer_id = ?', peerId)
-    },
   }
 }
 

@@ -1,7 +1,6 @@
 import type { IgnoreCode } from '../../core/gossip/validation-result.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
-import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
 import { equalBytes } from '../../protocol/hex.ts'
 import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
@@ -21,9 +20,6 @@ const MAX_OPEN_NETWORK_NODES = 64
 const MAX_UNLISTED_NODES = 64
 /** Replaces {@link MAX_UNLISTED_NODES} on a node without a signer set, where all nodes are unlisted. It is enough for all connected peers. */
 const MAX_CONNECTED_NODES = 256
-// The recent peer ids of signers are remembered even after they go offline.
-const MAX_REMEMBERED_PEERS_PER_SIGNER = 4
-const MAX_REMEMBERED_SIGNERS = 1_024
 
 /** Another node, as described by its latest status. */
 export interface KnownNode extends SignedStatus {
@@ -41,6 +37,8 @@ export interface NodeDirectoryOptions {
    * connected peer, evicting disconnected peers if necessary, and uses the number of stored statuses as the size of the network.
    */
   readonly isConnected?: ((peerId: string) => boolean) | undefined
+  /** Called with every stored status of a listed signer. */
+  readonly onClaim?: ((signed: SignedStatus) => void) | undefined
 }
 
 /**
@@ -48,7 +46,7 @@ export interface NodeDirectoryOptions {
  * the signed message in which a node regularly describes itself. A signer is *listed* if it is in the network's signer set.
  *
  * A signer *claims* a peer id by putting it into its status. Each signer can claim only one peer id at a time, because it could
- * otherwise create any number of peer ids that all get a signer's privileges.
+ * otherwise create any number of peer ids that all get a signer's privileges. `SignerPeers` keeps a claim after its status has expired.
  */
 export class NodeDirectory {
   readonly #clock: Clock
@@ -58,7 +56,6 @@ export class NodeDirectory {
   #listedCount = 0
   /** The listed signers that claim each peer id, in the order in which they began to claim it. */
   readonly #signersByPeer = new Map<string, Set<Address>>()
-  readonly #recentPeersBySigner = new RecentMap<Address, readonly string[]>({ limit: MAX_REMEMBERED_SIGNERS })
 
   constructor({ clock }: { readonly clock: Clock }, options: NodeDirectoryOptions) {
     this.#clock = clock
@@ -96,7 +93,8 @@ export class NodeDirectory {
     this.#nodes.set(signer, { ...signed, listed, receivedAtMs: monoMs })
     if (listed) {
       this.#listedCount += 1
-      this.#recordClaim(signer, status.peerId)
+      getOrInsert(this.#signersByPeer, status.peerId, () => new Set()).add(signer)
+      this.#options.onClaim?.(signed)
     }
     return undefined
   }
@@ -139,23 +137,6 @@ export class NodeDirectory {
     )
   }
 
-  /** Returns the signers whose last status claimed a peer id, even if that status has expired or the signer has been removed. */
-  getLastClaimants(peerId: string): readonly Address[] {
-    const claimants: Address[] = []
-    for (const [signer, [lastPeerId]] of this.#recentPeersBySigner.entries()) {
-      if (lastPeerId === peerId) claimants.push(signer)
-    }
-    return claimants
-  }
-
-  /** Whether a peer id is among the last few that some signer has claimed since this node started. */
-  wasSignerPeer(peerId: string): boolean {
-    for (const peers of this.#recentPeersBySigner.values()) {
-      if (peers.includes(peerId)) return true
-    }
-    return false
-  }
-
   /** Returns all nodes whose status has not expired. */
   getNodes(): readonly KnownNode[] {
     this.#removeExpired()
@@ -192,12 +173,6 @@ export class NodeDirectory {
     if (sameSigner !== undefined || listed) return sameSigner
     // Anybody can create keys, so an unlisted peer gets only one entry, no matter which keys it signs with.
     return [...this.#nodes.values()].find((node) => !node.listed && node.status.peerId === status.peerId)
-  }
-
-  #recordClaim(signer: Address, peerId: string): void {
-    getOrInsert(this.#signersByPeer, peerId, () => new Set()).add(signer)
-    const recentPeers = new Set([peerId, ...(this.#recentPeersBySigner.get(signer) ?? [])])
-    this.#recentPeersBySigner.set(signer, [...recentPeers].slice(0, MAX_REMEMBERED_PEERS_PER_SIGNER))
   }
 
   /**

@@ -107,7 +107,7 @@ export class StatusReceiver implements Validator {
 
     const { signer } = recovered
     const verified = { status, signer, signature }
-    const listed = this.#isListed(signer, now.wallMs)
+    const listed = this.#knowsSigners && isListedAt(settings, signer, now.wallMs)
     // A replayed status makes this node's clock look ahead, so a forwarded status is a clock sample only if it is recent and comes
     // from a signer's peer. From its author, even a stale or early status counts, because the local clock may be the wrong one.
     const isForwardedBySigner = timeProblem === undefined && directory.findSigner(sender.peerId) !== undefined
@@ -119,15 +119,6 @@ export class StatusReceiver implements Validator {
       return ignore(timeProblem ?? 'signer-not-allowed')
     }
     return this.#store(verified, { listed, isAboutSender })
-  }
-
-  /** Also accepts the signers of the previous and next rounds, because the signer set can change between rounds and clocks differ. */
-  #isListed(signer: Address, wallMs: number): boolean {
-    if (!this.#knowsSigners) return false
-    const { signers, intervalMs } = this.#components.settings
-    const round = getRoundAt(wallMs, intervalMs)
-    const nearbyRounds = [round - 1, round, round + 1] as Round[]
-    return nearbyRounds.some((nearbyRound) => signers.allows(signer, nearbyRound))
   }
 
   #store(
@@ -145,6 +136,13 @@ export class StatusReceiver implements Validator {
     if (!listed) return ignore('signer-not-allowed')
     return isAboutSender ? acceptFromAuthor : accept
   }
+}
+
+/** Also accepts the signers of the previous and next rounds, because the signer set can change between rounds and clocks differ. */
+export function isListedAt({ signers, intervalMs }: SettingsByRound, signer: Address, wallMs: number): boolean {
+  const round = getRoundAt(wallMs, intervalMs)
+  const nearbyRounds = [round, round - 1, round + 1] as Round[]
+  return nearbyRounds.some((nearbyRound) => signers.allows(signer, nearbyRound))
 }
 
 function findTimeProblem(sentAt: number, wallMs: number): 'stale' | 'early' | undefined {

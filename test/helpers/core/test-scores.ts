@@ -13,8 +13,6 @@ export interface TestScores {
   readonly logger: RecordingLogger
   /** Peers of signers. */
   readonly signerPeers: Set<string>
-  /** Peers that used to belong to signers. */
-  readonly formerPeers: Set<string>
   /** The roles of the peers that are protected from bans. */
   readonly protectedRoles: Map<string, readonly string[]>
   readonly connected: string[]
@@ -30,7 +28,6 @@ export function createTestScores(
   const counters = new RecordingCounters()
   const logger = new RecordingLogger()
   const signerPeers = new Set<string>()
-  const formerPeers = new Set<string>()
   const protectedRoles = new Map<string, readonly string[]>()
   const connected: string[] = []
   const hungUp: string[] = []
@@ -40,7 +37,6 @@ export function createTestScores(
       counters,
       logger,
       getPeerSigners: (peerId) => (signerPeers.has(peerId) ? [`signer of ${peerId}`] : []),
-      wasSignerPeer: (peerId) => formerPeers.has(peerId),
       getProtectedRoles: (peerId) => protectedRoles.get(peerId) ?? [],
       connectedPeers: () => connected,
       hangUp: (peerId) => void hungUp.push(peerId),
@@ -49,7 +45,7 @@ export function createTestScores(
     },
     () => all,
   )
-  return { scores, clock, counters, logger, signerPeers, formerPeers, protectedRoles, connected, hungUp }
+  return { scores, clock, counters, logger, signerPeers, protectedRoles, connected, hungUp }
 }
 
 /** Uses up the time budget for verifying messages of unknown peers. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
-import { joinPeers } from '../../../src/node/peers.ts'
+import { describe, it, mock } from 'node:test'
+import { type ConnectOptions, joinPeers } from '../../../src/node/peers.ts'
 import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { type SignerEntry, createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { type Round, getRoundAt } from '../../../src/protocol/statement.ts'
@@ -23,19 +23,20 @@ async function join(signerEntries: readonly SignerEntry[]) {
     openTopic: () => silentTopic,
     connectedPeers: () => [],
     findBootstrapAddress: (peerId: string) => (peerId === 'bootstrap' ? '/dns/bootstrap/tcp/8000' : undefined),
+    dialNow() {},
     hangUp() {},
     start() {},
   }
-  const { scores, directory } = await joinPeers(context, async () => network, {
-    isBootstrap: false,
-  })
+  const connect = mock.fn(async (_options: ConnectOptions) => network)
+  const { scores, directory } = await joinPeers(context, connect, { isBootstrap: false })
+  const getPeerGoal = () => connect.mock.calls[0]?.arguments[0].getPeerGoal()
   directory.add(signStatus(alice, { peerId: 'alice' }), { listed: true })
 
   function isBannedForInvalidMessages(peerId: string): boolean {
     for (let count = 0; count < 5; count++) scores.penalize(peerId, { code: 'malformed', severity: 'grave' })
     return scores.isBanned(peerId)
   }
-  return { clock, directory, isBannedForInvalidMessages }
+  return { clock, directory, scores, getPeerGoal, isBannedForInvalidMessages }
 }
 
 describe('protection from bans', () => {
@@ -44,18 +45,35 @@ describe('protection from bans', () => {
     assert.deepEqual(['alice', 'bootstrap', 'stranger'].map(isBannedForInvalidMessages), [false, false, true])
   })
 
-  it("outlasts the signer's status, and ends when the signer is removed", async () => {
+  it("outlasts the signer's status, and ends once the signer's last round has stopped collecting signatures", async () => {
     const { clock, directory, isBannedForInvalidMessages } = await join([ALICE_UNTIL_NEXT_ROUND])
     await clock.advance(INTERVAL_MS)
     assert.deepEqual(directory.getSigners('alice'), [])
     assert.equal(isBannedForInvalidMessages('alice'), false)
 
-    await clock.advance(INTERVAL_MS)
+    await clock.advance(2 * INTERVAL_MS)
     assert.equal(isBannedForInvalidMessages('alice'), true)
   })
 
   it('does not cover the signers of an open network, where anybody can be one', async () => {
     const { isBannedForInvalidMessages } = await join([])
     assert.equal(isBannedForInvalidMessages('alice'), true)
+  })
+})
+
+describe('a signer whose status has expired', () => {
+  it("is still dialed, and keeps a signer's budgets", async () => {
+    const { clock, scores, getPeerGoal } = await join([ALICE_UNTIL_NEXT_ROUND])
+    await clock.advance(INTERVAL_MS)
+    assert.deepEqual(getPeerGoal()?.requiredPeers, ['alice'])
+    assert.equal(scores.getQueueKey('alice'), 'alice')
+    assert.equal(scores.createSender('alice').budget, undefined)
+  })
+
+  it('becomes an unknown peer in an open network', async () => {
+    const { clock, scores } = await join([])
+    assert.equal(scores.isSignerPeer('alice'), true)
+    await clock.advance(INTERVAL_MS)
+    assert.equal(scores.isSignerPeer('alice'), false)
   })
 })

@@ -34,6 +34,7 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
       pool: engine.pool,
       network: {
         scores,
+        getPeerSigners: () => [],
         incompatiblePeers: new IncompatiblePeers({ clock, logger, peers: () => [], scores }, settings),
         directory: new NodeDirectory({ clock }, { open }),
       },

@@ -47,12 +47,18 @@ class FakeHost extends EventTarget {
   onSearch = (): void => undefined
   readonly #connected = new Set<string>()
   readonly #discovered = new Set<string>()
+  readonly #identified = new Map<string, object>()
   readonly peerStore = {
     has: async (id: PeerId) => this.#discovered.has(id.toString()),
     get: async (id: PeerId) => ({ addresses: [{ multiaddr: getAddress(id.toString()) }] }),
   }
   readonly services = {
-    connectedPeers: { getIdentifyResult: (peerId: string) => ({ agentVersion: this.agents.get(peerId) }) },
+    connectedPeers: {
+      getIdentifyResult: (peerId: string) => ({
+        ...this.#identified.get(peerId),
+        agentVersion: this.agents.get(peerId),
+      }),
+    },
     dht: { getClosestPeers: (key: Uint8Array) => this.#search(key) },
   }
 
@@ -96,6 +102,7 @@ class FakeHost extends EventTarget {
 
   identify(peerId: string, ...listenAddrs: readonly string[]): void {
     const connection = { direction: 'inbound', remoteAddr: '/ip4/10.0.0.9/tcp/5' }
+    this.#identified.set(peerId, { peerId, connection, listenAddrs })
     this.#emit('peer:identify', { peerId, connection, listenAddrs })
   }
 
@@ -417,8 +424,51 @@ describe('PeerManager: signers', () => {
     assert.deepEqual(logger.at('error'), [])
   })
 
-  it('keeps dialing an unreachable signer for as long as it is online', async (t) => {
-    const { host, clock } = startManager(t, { requiredPeers: [B] })
+  /** Identifies as many strangers as the list of known peers has room for. */
+  function fillKnownPeers(host: FakeHost): void {
+    for (let index = 0; index < MAX_KNOWN_PEERS; index++) host.identify(`stranger-${index}`, '/ip4/10.0.0.7/tcp/1')
+  }
+
+  it('keeps the address of a signer that is down, however many strangers connect', async (t) => {
+    const savedPeers = createPeerStoreInMemory()
+    savedPeers.save({ peerId: B, addresses: [getAddress(B)] })
+    const { host, clock } = startManager(t, { savedPeers, requiredPeers: [B], isSignerPeer: (peerId) => peerId === B })
+    await clock.advance(1_000)
+    assert.ok(host.dials.includes(getAddress(B)))
+    fillKnownPeers(host)
+    assert.ok(savedPeers.load().some(({ peerId }) => peerId === B))
+  })
+
+  it("saves a signer's address when its first status arrives, although strangers have filled the list", async (t) => {
+    const savedPeers = createPeerStoreInMemory()
+    const signerPeers = new Set<string>()
+    const isSignerPeer = (peerId: string): boolean => signerPeers.has(peerId)
+    const { host, clock } = startManager(t, { savedPeers, targetPeers: 0, isSignerPeer })
+    fillKnownPeers(host)
+    host.connect(B)
+    host.identify(B, getAddress(B))
+    signerPeers.add(B)
+    await clock.advance(1_000)
+    assert.deepEqual(savedPeers.load().find(({ peerId }) => peerId === B)?.addresses, [getAddress(B)])
+    assert.equal(savedPeers.load().length, MAX_KNOWN_PEERS)
+  })
+
+  it('dials a signer immediately on request, despite its backoff, and only once at a time', async (t) => {
+    const { host, clock, manager } = startManager(t, { bootstrapAddresses: [], requiredPeers: [B] })
+    host.discover(B)
+    await clock.advance(600_000)
+    const dialCount = host.dials.length
+    host.online.set(getAddress(B), B)
+    manager.dialNow(B)
+    manager.dialNow(B)
+    await clock.settle()
+    manager.dialNow(B)
+    await clock.settle()
+    assert.deepEqual([host.connected, host.dials.length], [[B], dialCount + 1])
+  })
+
+  it('keeps dialing an unreachable signer forever', async (t) => {
+    const { host, clock } = startManager(t, { requiredPeers: [B], isSignerPeer: (peerId) => peerId === B })
     host.connect(A)
     host.discover(B)
     await clock.advance(2 * MAX_DIAL_FAILURES * 60_000)

@@ -132,13 +132,12 @@ describe('PeerScores: unknown peers', () => {
     assert.ok(admitted > 50 && admitted < 160, `${admitted} were admitted`)
   })
 
-  it('cannot use the connection slots reserved for current and former signer peers', () => {
-    const { scores, connected, signerPeers, formerPeers } = createTestScores()
+  it('cannot use the connection slots reserved for signers', () => {
+    const { scores, connected, signerPeers } = createTestScores()
     repeat(200, (peer) => connected.push(`peer ${peer}`))
     signerPeers.add('honest')
-    formerPeers.add('back again')
     const admits = (peer: string): boolean => scores.admitsConnection(peer)
-    assert.deepEqual([admits('one more'), admits('honest'), admits('back again')], [false, true, true])
+    assert.deepEqual([admits('one more'), admits('honest')], [false, true])
     connected.splice(0, 1, 'honest')
     assert.equal(admits('one more'), true)
   })

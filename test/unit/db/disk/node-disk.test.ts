@@ -465,6 +465,16 @@ describe('stored peers', () => {
     assert.deepEqual(openDisk().peers.load(), [peer])
   })
 
+  it("include each signer's last claim to a peer id after a restart", () => {
+    const disk = openDisk()
+    const claim = { signer: bob.address, peerId: '12D3KooWB', sentAt: 1_800_000_000_000 }
+    disk.peerClaims.save({ ...claim, peerId: '12D3KooWA', sentAt: 1 })
+    disk.peerClaims.save(claim)
+    disk.close()
+    const loaded = openDisk().peerClaims.load()
+    assert.deepEqual(structuredClone(loaded), [claim])
+  })
+
   it('have the addresses that were saved last', () => {
     const { peers } = openDisk()
     peers.save(peer)

@@ -76,14 +76,13 @@ describe('node directory', () => {
     assert.equal(directory.add(next, listed), undefined)
   })
 
-  it('removes a node after three intervals without a status, and still knows that its peer belonged to a signer', async () => {
+  it('removes a node after three intervals without a status', async () => {
     const { directory, clock } = createDirectory()
     directory.add(signStatus(alice, { peerId: 'one' }), listed)
     await clock.advance(3 * STATUS_INTERVAL_MS)
     assert.equal(isSignerPeer(directory, 'one'), true)
     await clock.advance(1)
     assert.equal(isSignerPeer(directory, 'one'), false)
-    assert.equal(directory.wasSignerPeer('one'), true)
     assert.deepEqual(directory.getNodes(), [])
     assert.equal(directory.add(signStatus(alice, { peerId: 'one' }), listed), undefined, 'the node is accepted again')
   })
@@ -102,33 +101,10 @@ describe('node directory', () => {
     assert.deepEqual(directory.getNodes(), [])
   })
 
-  it('remembers the four most recent peers of each signer', async () => {
-    const { directory, clock } = createDirectory()
-    let sequence = OBSERVED_AT
-    const receiveFrom = async (number: number): Promise<void> => {
-      sequence += 1
-      assert.equal(
-        directory.add({ ...signed, status: { ...signed.status, peerId: `${number}`, sequence } }, listed),
-        undefined,
-      )
-      await clock.advance(STATUS_INTERVAL_MS)
-    }
-    const signed = signStatus(alice)
-    for (let number = 0; number < 4; number++) await receiveFrom(number)
-    assert.equal(directory.wasSignerPeer('0'), true)
-    await receiveFrom(0)
-    await receiveFrom(4)
-    assert.deepEqual(
-      ['0', '1', '2'].map((peerId) => directory.wasSignerPeer(peerId)),
-      [true, false, true],
-    )
-  })
-
   it('does not treat the peer of a signer that is not allowed as a known peer of a signer', () => {
     const { directory } = createDirectory()
     assert.equal(directory.add(signStatus(bob, { peerId: 'one' }), { listed: false }), undefined)
     assert.equal(isSignerPeer(directory, 'one'), false)
-    assert.equal(directory.wasSignerPeer('one'), false)
     assert.equal(directory.getNodes().length, 1)
   })
 

@@ -234,6 +234,5 @@ describe('a node without a signing key or signer set', () => {
     const { directory, receive } = createReceiver([])
     await receive(alice, 'ofAlice')
     assert.equal(directory.findSigner('ofAlice'), undefined)
-    assert.equal(directory.wasSignerPeer('ofAlice'), false)
   })
 })

@@ -1,0 +1,38 @@
+// The tables in `node.sqlite` with which a restarted node finds and recognizes its peers.
+
+import type { SavedPeers } from '../../p2p/known-peers.ts'
+import type { PeerClaim, SavedPeerClaims } from '../../p2p/notices/signer-peers.ts'
+import type { SqliteDatabase } from './sqlite.ts'
+
+/** This table is created without a new schema version, so that earlier releases can still open the file. */
+const CREATE_CLAIMS_TABLE = `
+CREATE TABLE IF NOT EXISTS peer_claims (
+  signer  TEXT PRIMARY KEY,
+  peer_id TEXT    NOT NULL,
+  sent_at INTEGER NOT NULL
+) STRICT, WITHOUT ROWID`
+
+export function createPeerStore(database: SqliteDatabase): SavedPeers {
+  return {
+    load() {
+      const rows = database.all<{ peer_id: string; addresses: string }>('SELECT peer_id, addresses FROM peers')
+      return rows.map((row) => ({ peerId: row.peer_id, addresses: JSON.parse(row.addresses) as string[] }))
+    },
+    save({ peerId, addresses }) {
+      database.write('REPLACE INTO peers (peer_id, addresses) VALUES (?, ?)', peerId, JSON.stringify(addresses))
+    },
+    delete(peerId) {
+      database.write('DELETE FROM peers WHERE peer_id = ?', peerId)
+    },
+  }
+}
+
+export function createPeerClaimStore(database: SqliteDatabase): SavedPeerClaims {
+  database.exec(CREATE_CLAIMS_TABLE)
+  return {
+    load: () => database.all<PeerClaim>('SELECT signer, peer_id AS peerId, sent_at AS sentAt FROM peer_claims'),
+    save({ signer, peerId, sentAt }) {
+      database.write('REPLACE INTO peer_claims (signer, peer_id, sent_at) VALUES (?, ?, ?)', signer, peerId, sentAt)
+    },
+  }
+}
