@@ -391,6 +391,11 @@ describe('PeerManager', () => {
   })
 })
 
+/** Identifies as many strangers as the list of known peers has room for. */
+function fillKnownPeers(host: FakeHost): void {
+  for (let index = 0; index < MAX_KNOWN_PEERS; index++) host.identify(`stranger-${index}`, '/ip4/10.0.0.7/tcp/1')
+}
+
 describe('PeerManager: signers', () => {
   it('dials a signer although it has enough connections, and no other peer', async (t) => {
     const { host, clock } = startManager(t, { targetPeers: 1, requiredPeers: [B] })
@@ -423,11 +428,6 @@ describe('PeerManager: signers', () => {
     assert.ok(host.searches <= 6, `${host.searches} searches`)
     assert.deepEqual(logger.at('error'), [])
   })
-
-  /** Identifies as many strangers as the list of known peers has room for. */
-  function fillKnownPeers(host: FakeHost): void {
-    for (let index = 0; index < MAX_KNOWN_PEERS; index++) host.identify(`stranger-${index}`, '/ip4/10.0.0.7/tcp/1')
-  }
 
   it('keeps the address of a signer that is down, however many strangers connect', async (t) => {
     const savedPeers = createPeerStoreInMemory()
