@@ -28,11 +28,8 @@ export function createTopic({ host, logger, counters, receivesFrom }: TopicCompo
       pubsub.topicValidators.set(name, async (peerId, { data }) => {
         const from = peerId.toString()
         try {
-          const result = await validate(data, from)
-          if (wasDiscarded(result)) {
-            pubsub.forget(data)
-            pubsub.throttle.recordDiscarded(from, data.length)
-          }
+          const result = await pubsub.seenMessages.whileValidating({ topic: name, data }, () => validate(data, from))
+          if (wasDiscarded(result)) pubsub.throttle.recordDiscarded(from, data.length)
           // An author sends its message to all of its peers, so there is no need to forward it to those peers.
           if (isFromAuthor(result)) {
             const alreadyReached = pubsub

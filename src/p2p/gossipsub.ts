@@ -1,9 +1,8 @@
-import { hash } from 'node:crypto'
 import { type GossipSub, type GossipsubOpts, StrictNoSign, gossipsub } from '@chainsafe/libp2p-gossipsub'
 import type { PeerId, Stream } from '@libp2p/interface'
 import type { Clock } from '../lib/clock.ts'
-import { RecentMap } from '../lib/recent-map.ts'
 import { SCORE_THRESHOLDS, createPeerScoreParams } from './gossipsub-scores.ts'
+import { SeenMessages } from './gossipsub-seen.ts'
 import { ReadThrottle } from './read-throttle.ts'
 
 /** The largest RPC that a peer may send. It has room for all the messages that one IWANT can request. */
@@ -18,8 +17,6 @@ export const HEARTBEAT_INTERVAL_MS = 2_000
  * default of 4 to 6, because they forward more copies of each message until all nodes are connected.
  */
 const MAX_SIGNERS_IN_MESH = 8
-/** How many of the discarded messages are tracked. See {@link Gossipsub.forget}. */
-const MAX_DROPPED_MESSAGES = 16_384
 
 export interface GossipsubOptions {
   /** The only topics for which subscriptions and messages are accepted. */
@@ -37,14 +34,7 @@ export interface Gossipsub extends GossipSub {
   heartbeat(): Promise<void>
   /** The streams on which gossipsub sends, by peer id. Streams that are still being negotiated aren't included. */
   readonly streamsOutbound: Map<string, unknown>
-  /**
-   * Makes gossipsub treat a message as unseen, so that it is validated again when another peer sends it.
-   *
-   * Gossipsub ignores messages that it has seen, and marks them as seen before they are validated. Without this method, a peer could
-   * hide a message from this node for two minutes, by sending it during a flood so that it is dropped without validation. Or it
-   * could send the message on the wrong topic, and gossipsub would penalize everyone who later sends it on the right one.
-   */
-  forget(data: Uint8Array): void
+  seenMessages: SeenMessages
   /** Excludes peers from the forwarding of a message. Call this while the message is being validated. */
   skipWhenForwarding(data: Uint8Array, peerIds: readonly string[]): void
   readonly throttle: ReadThrottle
@@ -72,13 +62,12 @@ export function createGossipsub(
   { clock }: { readonly clock: Clock },
   options: GossipsubOptions,
 ): (components: GossipsubComponents) => Gossipsub {
-  // Gossipsub can't remove a message from its caches. Instead, `forget` changes the message's cache key by appending a counter.
-  const dropCounts = new RecentMap<string, number>({ limit: MAX_DROPPED_MESSAGES })
-  const toCacheKey = (messageId: Uint8Array): string => {
-    const id = Buffer.from(messageId).toString('base64')
-    return `${id}${dropCounts.get(id) ?? ''}`
-  }
-  const create = gossipsub({ ...createLibraryOptions(options), msgIdToStrFn: toCacheKey })
+  const seenMessages = new SeenMessages({ clock })
+  const create = gossipsub({
+    ...createLibraryOptions(options),
+    msgIdFn: (message) => seenMessages.computeId(message),
+    msgIdToStrFn: (messageId) => seenMessages.getCacheKey(messageId),
+  })
 
   return (components) => {
     // Gossipsub's handler passes each new stream's RPCs to `pipePeerReadStream` synchronously, but not the stream itself.
@@ -100,10 +89,7 @@ export function createGossipsub(
       return pipePeerReadStream(peerId, ignoreErrors(rpcs, isReplaced))
     }
 
-    pubsub.forget = (data) => {
-      const id = Buffer.from(computeMessageId(data)).toString('base64')
-      dropCounts.set(id, (dropCounts.get(id) ?? 0) + 1)
-    }
+    pubsub.seenMessages = seenMessages
 
     pubsub.skipWhenForwarding = (data, peerIds) => {
       skippedPeers.set(data, peerIds)
@@ -140,7 +126,6 @@ function createLibraryOptions({
 }: GossipsubOptions): Partial<GossipsubOpts> {
   const options: Partial<GossipsubOpts> = {
     globalSignaturePolicy: StrictNoSign,
-    msgIdFn: ({ data }) => computeMessageId(data),
     allowedTopics: [...topics],
     allowPublishToZeroTopicPeers: true,
     ignoreDuplicatePublishError: true,
@@ -186,8 +171,4 @@ async function* ignoreErrors<T>(items: AsyncIterable<T>, shouldIgnore: () => boo
   } catch (error) {
     if (!shouldIgnore()) throw error
   }
-}
-
-function computeMessageId(data: Uint8Array): Uint8Array {
-  return hash('sha256', data, 'buffer')
 }
