@@ -24,7 +24,7 @@ const DATABASE_SERVER_ID = `0x${'a5'.repeat(16)}` as const
 /** One valid request of each kind. The wire field `mark` is the id of the sender's database server. */
 const REQUESTS: readonly SyncRequest[] = [
   { kind: 'summary', range: RANGE, mark: DATABASE_SERVER_ID },
-  { kind: 'pending', after: FIRST_ID },
+  { kind: 'pending', after: FIRST_ID, ownProposals: true },
   { kind: 'content', ids: IDS },
   { kind: 'days', range: RANGE },
   { kind: 'leaves', range: RANGE, day: RANGE.fromDay, after: FIRST_ID },
@@ -37,8 +37,24 @@ function createResponses(): readonly SyncResponse[] {
   const addresses = signers.map(({ address }) => address)
   return [
     { kind: 'refused', code: 'flood' },
-    { kind: 'summary', pending: FIRST_ID, shared: true, mark: DATABASE_SERVER_ID, range: undefined, root: undefined },
-    { kind: 'summary', pending: SECOND_ID, shared: false, mark: undefined, range: RANGE, root: THIRD_ID },
+    {
+      kind: 'summary',
+      pending: FIRST_ID,
+      shared: true,
+      mark: DATABASE_SERVER_ID,
+      range: undefined,
+      root: undefined,
+      time: RANGE.untilMs,
+    },
+    {
+      kind: 'summary',
+      pending: SECOND_ID,
+      shared: false,
+      mark: undefined,
+      range: RANGE,
+      root: THIRD_ID,
+      time: undefined,
+    },
     {
       kind: 'pending',
       entries: [

@@ -58,7 +58,11 @@ export class LiarSync {
 
   /** Sends a recorded request, which may be changed. */
   sendRequest(twin: GossipPeer, peerId: string): void {
-    const recorded = this.#requests.draw(this.#knowledge.random) ?? { kind: 'pending', after: undefined }
+    const recorded = this.#requests.draw(this.#knowledge.random) ?? {
+      kind: 'pending',
+      after: undefined,
+      ownProposals: false,
+    }
     void this.#request(twin, peerId, this.#falsify(recorded))
   }
 
@@ -111,7 +115,15 @@ export class LiarSync {
       case 'summary': {
         const { range } = request
         const mark = request.mark && getOrInsert(this.#claimedServerIds, request.mark, (id) => this.#mutator.mutate(id))
-        return { kind: 'summary', pending: drawHash(), shared: false, mark, range, root: range && drawHash() }
+        return {
+          kind: 'summary',
+          pending: drawHash(),
+          shared: false,
+          mark,
+          range,
+          root: range && drawHash(),
+          time: Math.floor(this.#knowledge.nowMs),
+        }
       }
       case 'pending': {
         const ids = [...statements.keys()].slice(-MAX_PENDING_PER_PAGE).toSorted()

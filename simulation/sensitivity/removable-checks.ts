@@ -100,7 +100,7 @@ const ENTRIES_BY_FILE: Readonly<Record<string, readonly Entry[]>> = {
     ['status is from this process', 'status.instance === own?.instance'],
     ['status is stale', 'sentAt < wallMs - MAX_STATUS_AGE_MS'],
     ['status is early', 'sentAt > wallMs + MAX_STATUS_AHEAD_MS'],
-    ['status is from a signer', 'this.#isListed(signer, now.wallMs)', true],
+    ['status is from a signer', 'isListedAt(settings, signer, now.wallMs)', true],
     ['status is a clock sample', 'isAboutSender || isForwardedBySigner', true],
     ['status of an outsider is about its sender', '!listed && !isAboutSender'],
     ['status of an outsider is not forwarded', 'if («!listed») return ignore'],

@@ -5,19 +5,25 @@ import { type TimeBudgetOptions, TimeBudget } from '../core/gossip/signature-ver
 import type { TableWriter } from '../core/write/table-writer.ts'
 import { watchDatabaseCopies } from '../p2p/sync/database-copies.ts'
 import { HistorySync } from '../p2p/sync/history-sync.ts'
+import { MissingProposals } from '../p2p/sync/missing-proposals.ts'
+import { readPeerClock } from '../p2p/sync/peer-clock.ts'
 import { PeerSync } from '../p2p/sync/peer-sync.ts'
 import { getQuietState } from '../p2p/sync/quiet-state.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
+import { SyncPeer } from '../p2p/sync/sync-peer.ts'
 import { createSyncServer } from '../p2p/sync/sync-server.ts'
+import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
 import type { NetworkContext, TableBackend } from './components.ts'
-import type { JoinedNetwork } from './peers.ts'
+import type { JoinedNetwork, PeerNetwork } from './peers.ts'
 
 /** The CPU time for verifying history from peers. It leaves half of a core for the node's other work. */
 const HISTORY_VERIFICATION_TIME: TimeBudgetOptions = { burstMs: 500, share: 0.5 }
 
 interface SyncComponents {
-  readonly network: Pick<JoinedNetwork, 'directory' | 'getPeerSigners' | 'scores' | 'incompatiblePeers'>
+  readonly network: Pick<JoinedNetwork, 'directory' | 'signerPeers' | 'getPeerSigners' | 'scores' | 'incompatiblePeers'>
+  readonly peers: Pick<PeerNetwork, 'peerId' | 'dialNow'>
+  readonly localSigner: Address
   readonly streams: RequestStreams
   readonly pool: PoolView
   readonly writer: Pick<TableWriter, 'write' | 'server'>
@@ -25,20 +31,30 @@ interface SyncComponents {
   /** Returns the root of this node's history, as its status reports it. */
   readonly historyRoot: () => Hex | undefined
   /** The inbox of the prices topic, which also validates the statements in sync responses. */
-  readonly inbox: Pick<Inbox, 'receive'>
+  readonly inbox: Pick<Inbox, 'receive' | 'receiveUrgent'>
+  /** Aborts when the node stops. */
+  readonly signal: AbortSignal
+}
+
+/** The client side of the sync protocol. */
+export interface SyncClient {
+  /** Catches up with peers in the background. It sends no requests until it is started. */
+  readonly sessions: PeerSync
+  readonly missingProposals: MissingProposals
+  readonly readClock: (peerId: string) => Promise<number | undefined>
 }
 
 /**
  * Sets up both sides of the sync protocol, with which nodes catch up on statements and rows that they have missed. The server
- * side starts immediately. The returned client side sends no requests until it is started.
+ * side starts immediately.
  */
 export function createSync(
   context: Pick<NetworkContext, 'clock' | 'random' | 'counters' | 'logger' | 'settings' | 'verifier'>,
-  { network, streams, pool, writer, table: backend, historyRoot, inbox }: SyncComponents,
+  { network, peers, localSigner, streams, pool, writer, table: backend, historyRoot, inbox, signal }: SyncComponents,
   options: Pick<Config, 'syncIntervalMs' | 'historyMs'>,
-): PeerSync {
+): SyncClient {
   const { clock, random, counters, settings, verifier } = context
-  const { directory, getPeerSigners: getSigners, scores, incompatiblePeers } = network
+  const { directory, signerPeers, getPeerSigners: getSigners, scores, incompatiblePeers } = network
   const logger = context.logger.child('sync')
 
   // In an open network, anybody could forge a history, so none is synced.
@@ -54,7 +70,19 @@ export function createSync(
     scores.penalize(peerId, violation)
   }
   const server = createSyncServer(
-    { clock, counters, logger, settings, pending: pool, table: writer, history, getSigners, scores, penalize },
+    {
+      clock,
+      counters,
+      logger,
+      settings,
+      localSigner,
+      pending: pool,
+      table: writer,
+      history,
+      getSigners,
+      scores,
+      penalize,
+    },
     historyMs,
   )
   streams.serve(server)
@@ -66,15 +94,11 @@ export function createSync(
     history &&
     new HistorySync({ clock, counters, logger, settings, verifier, budget, history, table: writer }, historyMs)
   const maxStatusAgeMs = options.syncIntervalMs
-  return new PeerSync(
+  const client = { clock, counters, logger, settings, streams, penalize }
+  const sessions = new PeerSync(
     {
-      clock,
+      ...client,
       random,
-      counters,
-      logger,
-      settings,
-      streams,
-      penalize,
       isSignerPeer,
       formatPeer,
       pending: pool,
@@ -88,4 +112,19 @@ export function createSync(
     },
     { intervalMs: options.syncIntervalMs },
   )
+
+  const missingProposals = new MissingProposals({
+    ...client,
+    pool,
+    inbox,
+    findPeer(signer) {
+      const peerId = signer === localSigner ? undefined : signerPeers.findPeer(signer)
+      // A dishonest signer can claim this node's peer id.
+      return peerId === peers.peerId ? undefined : peerId
+    },
+    dial: (peerId) => peers.dialNow(peerId),
+    formatPeer,
+    signal,
+  })
+  return { sessions, missingProposals, readClock: (peerId) => readPeerClock(new SyncPeer(client, peerId, signal)) }
 }

@@ -5,7 +5,7 @@ import type { Address } from '../../protocol/address.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import type { SignedStatus } from '../../protocol/status.ts'
-import { ClockSamples, type OffsetRange } from './clock-samples.ts'
+import { ClockSamples, type OffsetRange, SAMPLE_SPACING_MS } from './clock-samples.ts'
 import { getCoSignWindowState } from './timing.ts'
 
 /** A comparison with a single signer can't show which of the two clocks is wrong. */
@@ -23,6 +23,8 @@ interface ClockMonitorOptions {
   readonly settings: SettingsByRound
   /** How long a signer's samples remain valid after its latest status. */
   readonly lifetimeMs: () => number
+  /** Asks a peer for its wall clock, without using gossip. Resolves with undefined if the peer doesn't report it. */
+  readonly readClock?: ((peerId: string) => Promise<number | undefined>) | undefined
 }
 
 export interface ClockOffset {
@@ -31,6 +33,8 @@ export interface ClockOffset {
   /** The number of signers that the clock was compared with. */
   readonly signers: number
 }
+
+type VerifiedStatus = Pick<SignedStatus, 'signer' | 'status'>
 
 interface SignerClock {
   /** The sequence number of the latest status. */
@@ -46,12 +50,17 @@ interface SignerClock {
  * A delayed status makes the local clock look ahead, but never behind. A clock that is behind is therefore reported
  * immediately, and a clock that is ahead only when several consecutive statuses agree (see {@link ClockSamples}). Nothing
  * is measured in an open network, where anybody can create signers.
+ *
+ * A peer that steadily delays statuses would look exactly like a clock that is ahead. This node would then stop proposing, and the
+ * other signers would take it to be down. So if a status seems late, its author is asked for the time, and the response counts instead.
  */
 export class ClockMonitor {
   readonly #components: Pick<Components, 'clock' | 'counters' | 'logger'>
   readonly #options: ClockMonitorOptions
   /** Entries are never removed, so that a replay of an older status is always recognized. */
   readonly #signerClocks = new Map<Address, SignerClock>()
+  /** When each signer was last asked for the time, on the monotonic clock. */
+  readonly #askedAtMs = new Map<Address, number>()
   /** The offset that the last warning reported, or undefined while the clock is correct. */
   #warnedOffsetMs: number | undefined
   #hasWarnedOfSuspendedProposals = false
@@ -67,7 +76,42 @@ export class ClockMonitor {
    * @param signed - a verified status from an allowed signer
    * @param receivedAt - when the status arrived, before it was queued for validation
    */
-  update(signed: Pick<SignedStatus, 'signer' | 'status'>, receivedAt: Instant): void {
+  update(signed: VerifiedStatus, receivedAt: Instant): void {
+    const { readClock } = this.#options
+    const seemsLate = receivedAt.wallMs - signed.status.sentAt >= WARNING_THRESHOLD_MS
+    if (!seemsLate || readClock === undefined) {
+      this.#recordAndLog(signed, receivedAt)
+      return
+    }
+    this.#askAuthor(signed, receivedAt, readClock).catch((error: unknown) =>
+      this.#components.logger.error("failed to read a signer's clock; please report this", { error }),
+    )
+  }
+
+  /** Records the time that the author of a status reports. If it reports none, the status is the best sample there is. */
+  async #askAuthor(
+    { signer, status }: VerifiedStatus,
+    receivedAt: Instant,
+    readClock: NonNullable<ClockMonitorOptions['readClock']>,
+  ): Promise<void> {
+    // A signer can put any peer id into its statuses, so their number must not determine the number of requests.
+    const sinceAskedMs = receivedAt.monoMs - (this.#askedAtMs.get(signer) ?? Number.NEGATIVE_INFINITY)
+    if (sinceAskedMs < SAMPLE_SPACING_MS || !this.#isNewSample({ signer, status })) return
+    this.#askedAtMs.set(signer, receivedAt.monoMs)
+
+    const reportedMs = await readClock(status.peerId)
+    if (reportedMs === undefined) this.#recordAndLog({ signer, status }, receivedAt)
+    else this.#recordAndLog({ signer, status: { ...status, sentAt: reportedMs } }, this.#components.clock.now())
+  }
+
+  #isNewSample({ signer, status }: VerifiedStatus): boolean {
+    const { localSigner, settings } = this.#options
+    if (settings.signers.open || signer === localSigner) return false
+    const known = this.#signerClocks.get(signer)
+    return known === undefined || status.sequence > known.sequence
+  }
+
+  #recordAndLog(signed: VerifiedStatus, receivedAt: Instant): void {
     const wasRecorded = this.recordStatus(signed, receivedAt)
     if (!wasRecorded || this.#options.localSigner === undefined) return
 
@@ -82,14 +126,11 @@ export class ClockMonitor {
    *
    * @returns false if the status was ignored, for example because a newer one from the same signer is known
    */
-  recordStatus({ signer, status }: Pick<SignedStatus, 'signer' | 'status'>, receivedAt: Instant): boolean {
-    const { localSigner, settings } = this.#options
-    if (settings.signers.open || signer === localSigner) return false
+  recordStatus({ signer, status }: VerifiedStatus, receivedAt: Instant): boolean {
+    if (!this.#isNewSample({ signer, status })) return false
 
     const { sequence, sentAt } = status
     const known = this.#signerClocks.get(signer)
-    if (known !== undefined && known.sequence >= sequence) return false
-
     const samples = known !== undefined && this.#isFresh(known, receivedAt) ? known.samples : new ClockSamples()
     samples.add(sentAt, receivedAt)
     this.#signerClocks.set(signer, { sequence, receivedAtMs: receivedAt.monoMs, samples })

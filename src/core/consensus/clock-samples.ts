@@ -9,7 +9,7 @@ const OFFSET_SAMPLES = 3
 /** The latest samples can agree by chance, so the jitter is also measured over a longer period. */
 const JITTER_SAMPLES = 8
 /** Statuses that arrive closer together, such as a backlog after the event loop was blocked, count as one sample. */
-const SAMPLE_SPACING_MS = STATUS_INTERVAL_MS / 2
+export const SAMPLE_SPACING_MS: number = STATUS_INTERVAL_MS / 2
 /** The delay of statuses varies by this much on a healthy network. */
 const NORMAL_JITTER_MS = 200
 /**

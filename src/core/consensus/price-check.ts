@@ -8,6 +8,8 @@ import {
   type RangeVerdict,
   type RoundProposals,
   confirmsPrice,
+  getPatienceMs,
+  getRequestIntervalMs,
   includesHonestProposer,
   isNearSignedPrice,
   judgeRange,
@@ -51,6 +53,8 @@ export interface PriceCheckComponents {
   readonly observations: LocalObservations
   readonly changes: ProposalChanges
   readonly clock: Clock
+  /** Requests the missing proposals for the statement's pair and round from their signers. They arrive like any other proposal. */
+  readonly requestMissingProposals: (statement: PriceStatement) => void
 }
 
 export interface PriceCheck {
@@ -103,11 +107,15 @@ export async function checkPrice(components: PriceCheckComponents, check: PriceC
   return { code: 'deviation', message: `${comparison}: ${cause}`, ownPrice: localPrice, isRoutine }
 }
 
+/**
+ * The range check is relaxed for signers that haven't proposed, but gossip may merely have failed to deliver their proposals. So once
+ * half of the patience has passed without a price, this keeps requesting them directly. The requests never prolong the wait.
+ */
 async function waitForRangeVerdict(
   components: PriceCheckComponents,
   check: PriceCheck,
 ): Promise<Exclude<RangeVerdict['kind'], 'wait'>> {
-  const { changes, clock } = components
+  const { changes, clock, requestMissingProposals } = components
   const { statement, settings, getProposals, isSignable, signal } = check
   await waitForRoundStart(components, check)
 
@@ -117,9 +125,16 @@ async function waitForRangeVerdict(
     const { monoMs, wallMs } = clock.now()
     const waitedMs = monoMs - startedAtMs
     const untilDeadlineMs = isSignable() ? deadlineMs - wallMs : 0
-    const verdict = judgeRange(statement, getProposals(), settings, { waitedMs, untilDeadlineMs })
+    const proposals = getProposals()
+    const verdict = judgeRange(statement, proposals, settings, { waitedMs, untilDeadlineMs })
     if (verdict.kind !== 'wait') return verdict.kind
-    await changes.waitForChange(statement, verdict.forMs, signal)
+
+    let untilRequestMs = Math.ceil(getPatienceMs(settings.intervalMs) / 2 - waitedMs)
+    if (untilRequestMs <= 0) {
+      if (proposals.withQuorum.length === 0) requestMissingProposals(statement)
+      untilRequestMs = getRequestIntervalMs(settings.intervalMs)
+    }
+    await changes.waitForChange(statement, Math.min(verdict.forMs, untilRequestMs), signal)
   }
 }
 

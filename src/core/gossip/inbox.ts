@@ -43,6 +43,8 @@ interface QueuedMessage {
   /** The id of the peer that sent or forwarded the message. */
   readonly from: string
   readonly receivedAt: Instant
+  /** See {@link Inbox.receiveUrgent}. */
+  readonly isUrgent: boolean
   readonly resolve: (result: ValidationResult) => void
 }
 
@@ -84,10 +86,26 @@ export class Inbox {
   }
 
   /** Validates a message from the peer `from`, whether it arrived on the topic or in a sync response. */
-  async receive(data: Uint8Array, from: string): Promise<ValidationResult> {
+  receive(data: Uint8Array, from: string): Promise<ValidationResult> {
+    return this.#receive(data, from, { isUrgent: false })
+  }
+
+  /**
+   * Like {@link receive}, but the message is exempt from the peer's rate limit and probation, and doesn't wait behind the peer's other
+   * messages. Other peers can influence all of those, by giving the peer messages to forward. The caller must limit the work.
+   */
+  receiveUrgent(data: Uint8Array, from: string): Promise<ValidationResult> {
+    return this.#receive(data, from, { isUrgent: true })
+  }
+
+  async #receive(
+    data: Uint8Array,
+    from: string,
+    { isUrgent }: { readonly isUrgent: boolean },
+  ): Promise<ValidationResult> {
     const { scores, incompatiblePeers, counters } = this.#components
     const { label } = this.#options
-    const result = await this.#enqueue(data, from)
+    const result = await this.#enqueue(data, from, { isUrgent })
 
     const code = result.kind === 'accept' ? 'new' : result.code
     counters.add('gp_messages_received_total', { topic: label, verdict: result.kind, code })
@@ -96,7 +114,11 @@ export class Inbox {
     return result
   }
 
-  #enqueue(data: Uint8Array, from: string): ValidationResult | Promise<ValidationResult> {
+  #enqueue(
+    data: Uint8Array,
+    from: string,
+    { isUrgent }: { readonly isUrgent: boolean },
+  ): ValidationResult | Promise<ValidationResult> {
     const { scores, clock } = this.#components
     const { validator, label } = this.#options
     if (data.length > validator.maxBytes) return reject('oversize')
@@ -104,12 +126,13 @@ export class Inbox {
     // Peers that are not known to belong to a signer share one rate limit and one turn in the queue. Statuses are exempt,
     // because a status is what identifies a signer's peer, and a flood from other peers must not be able to block it.
     const usesSharedLimit = label !== 'status'
-    if (!scores.admitsMessage(from, { bytes: data.length, isShared: usesSharedLimit })) return ignore('flood')
+    const isAdmitted = isUrgent || scores.admitsMessage(from, { bytes: data.length, isShared: usesSharedLimit })
+    if (!isAdmitted) return ignore('flood')
 
     const { promise, resolve } = Promise.withResolvers<ValidationResult>()
-    const message = { data, from, receivedAt: clock.now(), resolve }
-    const queueKey = usesSharedLimit ? scores.getQueueKey(from) : from
-    const dropped = this.#queue.push(queueKey, message)
+    const message = { data, from, receivedAt: clock.now(), isUrgent, resolve }
+    const senderKey = usesSharedLimit ? scores.getQueueKey(from) : from
+    const dropped = this.#queue.push(isUrgent ? `urgent ${from}` : senderKey, message)
     dropped?.resolve(ignore('overload'))
 
     if (!this.#isDraining) void this.#drainQueue()
@@ -131,7 +154,7 @@ export class Inbox {
       const validate = async (): Promise<ValidationResult> =>
         this.#retryInCanonicalEncoding(message, await this.#runValidator(message))
 
-      const budget = scores.findProbationBudget(message.from)
+      const budget = message.isUrgent ? undefined : scores.findProbationBudget(message.from)
       if (budget === undefined) return await validate()
       return budget.hasTime() ? await budget.spendAsync(validate) : ignore('budget')
     } catch (error) {

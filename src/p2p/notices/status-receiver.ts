@@ -39,6 +39,8 @@ interface StatusReceiverComponents extends Pick<Components, 'clock' | 'counters'
   readonly verifier: SignatureVerifier
   /** The identity of this node. Undefined if it has no signing key. */
   readonly own?: LocalIdentity | undefined
+  /** Asks a peer for its wall clock. See {@link ClockMonitor}. */
+  readonly readClock?: ((peerId: string) => Promise<number | undefined>) | undefined
 }
 
 export type ReceivedStatus = Extract<NodeActivity, { readonly kind: 'status' }>
@@ -64,7 +66,7 @@ export class StatusReceiver implements Validator {
   readonly #introductions = new TokenBuckets<string>(INTRODUCTION_RATE)
 
   constructor(components: StatusReceiverComponents) {
-    const { clock, counters, logger, settings, directory, own } = components
+    const { clock, counters, logger, settings, directory, own, readClock } = components
     this.#components = components
     // On a signing node, an open signer set means that anybody may sign. On a bootstrap node, it may just mean that none was configured.
     const isSigningNode = own !== undefined
@@ -75,6 +77,7 @@ export class StatusReceiver implements Validator {
         settings,
         localSigner: own?.signer,
         lifetimeMs: () => directory.getOfflineAfterMs(),
+        readClock,
       },
     )
     this.#warnAboutStatus = createStatusWarnings({ clock, counters, logger: logger.child('network') }, settings, own)

@@ -8,10 +8,14 @@ import type { RequestStreams } from './request-streams.ts'
 import { INCOMPATIBLE_PEER, SyncError, createTimeoutError } from './sync-error.ts'
 import { SyncPeer, type SyncPeerComponents } from './sync-peer.ts'
 
+/** This and the next limit apply separately to signers' peers and to all other peers, so that strangers can't crowd out signers. */
 export const MAX_CONCURRENT_SESSIONS = 5
 /** Syncing history is slow, so only some sessions do it. The others stay available for pending statements, which are urgent. */
 export const MAX_CONCURRENT_HISTORY_SESSIONS = 3
+/** Signers' peers are queued regardless of this limit. */
 const MAX_QUEUED_PEERS = 64
+/** While a signer is connected, a peer that isn't a signer gets a periodic session only in one of this many intervals. */
+export const INTERVALS_PER_STRANGER_SYNC = 5
 /** A session starts at a random time up to this long after a peer connects, which gives the peer time to identify this node. */
 export const CONNECT_JITTER_MS = 2_000
 /** The interval varies by this fraction in total, so that nodes that started together don't all sync at the same time. */
@@ -40,7 +44,7 @@ export interface PeerSyncComponents
 
 /**
  * Catches up on signed prices (*statements*) that gossip has failed to deliver. It runs a sync session with each peer that connects,
- * and with a random peer in every interval. A session first syncs the *pending* statements, whose rounds are still collecting
+ * and with a random signer in every interval. A session first syncs the *pending* statements, whose rounds are still collecting
  * signatures, and then the *history*, which is the rows in the database.
  *
  * A periodic session is skipped if the previous one with that peer found no difference, and both nodes have been quiet since.
@@ -50,6 +54,8 @@ export class PeerSync {
   readonly #intervalMs: number
   /** The running sessions, by peer id. */
   readonly #sessions = new Map<string, Promise<void>>()
+  /** The peers whose running session includes the history. */
+  readonly #historyPeers = new Set<string>()
   readonly #queuedPeers = new Set<string>()
   /** Whether a peer has turned out to use a different network or protocol version. It gets another chance when it reconnects. */
   readonly #incompatiblePeers = new RecentMap<string, boolean>({ limit: MAX_TRACKED_PEERS })
@@ -64,7 +70,7 @@ export class PeerSync {
   /** Resolves once this node has synced the pending statements of any peer. */
   readonly firstPendingSync = this.#firstPendingSync.promise
   #stopListening: (() => void) | undefined
-  #historySessionCount = 0
+  #intervalCount = 0
   #hasWarnedAboutQuorum = false
 
   constructor(components: PeerSyncComponents, { intervalMs }: { readonly intervalMs: number }) {
@@ -101,14 +107,27 @@ export class PeerSync {
   }
 
   #schedulePeriodicSync(): void {
-    const { streams, random } = this.#components
+    const { random } = this.#components
     const delayMs = this.#intervalMs * (1 + INTERVAL_JITTER * (random() - 0.5))
     this.#runAfter(delayMs, () => {
       this.#schedulePeriodicSync()
-      const peers = streams.peers().filter((peerId) => this.#isEligible(peerId))
-      const peerId = peers[Math.floor(random() * peers.length)]
-      if (peerId !== undefined && !this.#isStillQuiet(peerId)) this.#enqueue(peerId)
+      for (const peerId of this.#choosePeriodicPeers()) {
+        if (!this.#isStillQuiet(peerId)) this.#enqueue(peerId)
+      }
     })
+  }
+
+  /** Chooses a random signer, and sometimes another peer as well, which may have rows that the signers are missing. */
+  #choosePeriodicPeers(): readonly string[] {
+    const { streams, random, isSignerPeer } = this.#components
+    const eligible = streams.peers().filter((peerId) => this.#isEligible(peerId))
+    const signers = eligible.filter((peerId) => isSignerPeer(peerId))
+    const strangers = eligible.filter((peerId) => !isSignerPeer(peerId))
+
+    this.#intervalCount += 1
+    const includesStranger = signers.length === 0 || this.#intervalCount % INTERVALS_PER_STRANGER_SYNC === 0
+    const groups = includesStranger ? [signers, strangers] : [signers]
+    return groups.flatMap((group) => group[Math.floor(random() * group.length)] ?? [])
   }
 
   #isStillQuiet(peerId: string): boolean {
@@ -129,13 +148,14 @@ export class PeerSync {
   }
 
   #enqueue(peerId: string): void {
-    if (this.#queuedPeers.size < MAX_QUEUED_PEERS) this.#queuedPeers.add(peerId)
+    const hasRoom = this.#queuedPeers.size < MAX_QUEUED_PEERS || this.#components.isSignerPeer(peerId)
+    if (hasRoom) this.#queuedPeers.add(peerId)
     this.#startQueuedSessions()
   }
 
   #startQueuedSessions(): void {
     for (const peerId of this.#queuedPeers) {
-      if (this.#sessions.size >= MAX_CONCURRENT_SESSIONS) return
+      if (this.#countSameKind(this.#sessions.keys(), peerId) >= MAX_CONCURRENT_SESSIONS) continue
       this.#queuedPeers.delete(peerId)
       if (!this.#isEligible(peerId)) continue
 
@@ -145,6 +165,13 @@ export class PeerSync {
       })
       this.#sessions.set(peerId, session)
     }
+  }
+
+  /** Counts the signers among some peers if `peerId` is a signer, and the strangers otherwise. */
+  #countSameKind(peerIds: Iterable<string>, peerId: string): number {
+    const { isSignerPeer } = this.#components
+    const isSigner = isSignerPeer(peerId)
+    return [...peerIds].filter((other) => isSignerPeer(other) === isSigner).length
   }
 
   /** Never rejects. */
@@ -175,9 +202,9 @@ export class PeerSync {
     this.#quietPeers.delete(peerId)
 
     const peer = new SyncPeer(this.#components, peerId, signal)
-    const hasHistorySlot = this.#historySessionCount < MAX_CONCURRENT_HISTORY_SESSIONS
+    const hasHistorySlot = this.#countSameKind(this.#historyPeers, peerId) < MAX_CONCURRENT_HISTORY_SESSIONS
     const history = hasHistorySlot ? this.#components.history : undefined
-    if (history !== undefined) this.#historySessionCount += 1
+    if (history !== undefined) this.#historyPeers.add(peerId)
     try {
       // A summary contains one hash of the pending statements and one of the history. Without a range, it has only the first.
       const historyRequest = history?.createSummaryRequest()
@@ -201,7 +228,7 @@ export class PeerSync {
       if (result.reason === SESSION_TIMEOUT_REASON && totalCount > 0) this.#queuedPeers.add(peerId)
       return totalCount
     } finally {
-      if (history !== undefined) this.#historySessionCount -= 1
+      this.#historyPeers.delete(peerId)
     }
   }
 

@@ -6,6 +6,7 @@ import type { StatementView } from '../../core/consensus/statement-state.ts'
 import { type ValidationResult, wasDroppedUnvalidated } from '../../core/gossip/validation-result.ts'
 import type { Instant } from '../../lib/clock.ts'
 import { splitIntoChunks } from '../../lib/lists.ts'
+import type { Address } from '../../protocol/address.ts'
 import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { SyncError } from './sync-error.ts'
@@ -25,9 +26,20 @@ export interface PendingSyncComponents {
   readonly receive: (data: Uint8Array, peerId: string) => Promise<ValidationResult>
 }
 
-/** Lists the pending statements in the form in which peers compare them, sorted by id. */
-export function getPendingEntries(pool: Pick<PendingStatements, 'getPending'>, now: Instant): readonly PendingEntry[] {
-  const entries = Array.from(pool.getPending(now), (state): PendingEntry => {
+/**
+ * Lists the pending statements in the form in which peers compare them, sorted by id.
+ *
+ * @param proposer - lists only this signer's proposals
+ */
+export function getPendingEntries(
+  pool: Pick<PendingStatements, 'getPending'>,
+  now: Instant,
+  proposer?: Address,
+): readonly PendingEntry[] {
+  const states = pool
+    .getPending(now)
+    .filter(({ statement }) => proposer === undefined || statement.proposer === proposer)
+  const entries = states.map((state): PendingEntry => {
     const signers = acceptsSignatures(state) ? [...state.signatures.keys()].toSorted() : undefined
     return { id: state.id, signers }
   })
@@ -53,15 +65,21 @@ export function computePendingDigest(entries: readonly PendingEntry[]): Hex {
 /**
  * Downloads the pending statements and signatures that a peer has and this node is missing.
  *
+ * @param options.ownProposals - asks only for the peer's own proposals, and downloads no further signatures for known statements
  * @returns the number of statements that were requested
  * @throws {SyncError} if the peer fails or misbehaves
  * @throws the abort reason if the session is aborted
  */
-export async function syncPending({ pending, receive }: PendingSyncComponents, peer: SyncPeer): Promise<number> {
+export async function syncPending(
+  { pending, receive }: PendingSyncComponents,
+  peer: SyncPeer,
+  { ownProposals } = { ownProposals: false },
+): Promise<number> {
+  const isWanted = ownProposals ? isUnknown : hasNews
   let requestedCount = 0
   let cursor: StatementId | undefined
   for (let page = 0; page < MAX_PENDING_PAGES; page++) {
-    const { entries, more } = await peer.request({ kind: 'pending', after: cursor })
+    const { entries, more } = await peer.request({ kind: 'pending', after: cursor, ownProposals })
     const listedIds = entries.map(({ id }) => id)
     cursor = peer.checkPage(cursor, listedIds, more)
 
@@ -95,8 +113,12 @@ function assertProcessed(result: ValidationResult): void {
   }
 }
 
+function isUnknown(pool: PendingStatements, { id }: PendingEntry): boolean {
+  return pool.get(id) === undefined
+}
+
 /** Whether a peer's entry shows that the peer has a statement or signatures that this node is missing and can use. */
-function isWanted(pool: PendingStatements, { id, signers }: PendingEntry): boolean {
+function hasNews(pool: PendingStatements, { id, signers }: PendingEntry): boolean {
   const state = pool.get(id)
   if (state === undefined) return true
   // If the peer's copy accepts no more signatures, it has a quorum. That is useful only if the local copy has no quorum yet.

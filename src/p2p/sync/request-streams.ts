@@ -1,4 +1,4 @@
-import type { Stream } from '@libp2p/interface'
+import type { Connection, Stream } from '@libp2p/interface'
 import type { HostComponents } from '../host-types.ts'
 import { createMessageStream } from '../message-stream.ts'
 import { INCOMPATIBLE_PEER, SyncError, type SyncErrorCode } from './sync-error.ts'
@@ -90,7 +90,7 @@ export function createRequestStreams(
     },
 
     async request(peerId, request, signal) {
-      const connection = host.getConnections().find(({ remotePeer }) => remotePeer.toString() === peerId)
+      const connection = findBestConnection(host.getConnections(), peerId)
       if (connection === undefined) {
         // The peer can still be listed if its identify event arrived after its disconnect event.
         supportingPeers.delete(peerId)
@@ -124,6 +124,12 @@ export function createRequestStreams(
         .catch((error: unknown) => logger.error('failed to register a request handler; please report this', { error }))
     },
   }
+}
+
+/** Prefers a direct connection, because a relay can stall the connections that go through it. */
+function findBestConnection(connections: readonly Connection[], peerId: string): Connection | undefined {
+  const open = connections.filter(({ remotePeer, status }) => status === 'open' && remotePeer.toString() === peerId)
+  return open.find(({ direct }) => direct) ?? open[0]
 }
 
 function toSyncError(error: unknown): SyncError {

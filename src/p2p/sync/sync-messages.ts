@@ -37,8 +37,8 @@ const Ids = pb.message({ ids: pb.repeated(1, idType, MAX_IDS_PER_REQUEST) })
 const REQUESTS = {
   /** Requests one hash of the pending statements, and one of the history in `range`. `mark` is the sender's database server id. */
   summary: pb.optional(3, pb.message({ range: pb.optional(1, Range), mark: pb.optional(2, serverIdType) })),
-  /** Requests a page of the list of pending statements. */
-  pending: pb.optional(4, pb.message({ after: pb.optional(1, idType) })),
+  /** Requests a page of the list of pending statements. With `ownProposals`, the server may list only those that it has proposed. */
+  pending: pb.optional(4, pb.message({ after: pb.optional(1, idType), ownProposals: pb.sparse(2, pb.bool) })),
   /** Requests pending statements with their signatures. */
   content: pb.optional(5, Ids),
   /** Requests the hash of each day in a range of the history. */
@@ -77,6 +77,8 @@ const Summary = pb.message({
   range: pb.optional(4, Range),
   /** The hash of the history in that range. */
   root: pb.optional(5, hashType),
+  /** The responding node's wall clock. */
+  time: pb.optional(6, timeType),
 })
 const Day = pb.message<UtcDayHash>({
   day: pb.field(1, dayType),

@@ -5,6 +5,7 @@ import { REJECT_SEVERITIES } from '../../core/gossip/validation-result.ts'
 import { waitAtMost } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { type BucketOptions, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
+import type { Address } from '../../protocol/address.ts'
 import {
   type UtcDay,
   type HistoryRange,
@@ -47,6 +48,7 @@ const MAX_TRACKED_PEERS = 4_096
 
 export interface SyncServerComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly settings: SettingsByRound
+  readonly localSigner: Address
   /** The signed prices (statements) whose rounds are still collecting signatures. */
   readonly pending: PendingStatements
   /** The committed statements, or undefined if this node doesn't serve its history. */
@@ -143,8 +145,11 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
     return queryDatabase(() => readAncestors(history, request))
   }
 
-  function listPending({ after }: RequestOfKind<'pending'>): SyncResponse {
-    const entries = getPendingEntries(pending, clock.now()).filter(({ id }) => after === undefined || id > after)
+  function listPending({ after, ownProposals }: RequestOfKind<'pending'>): SyncResponse {
+    const proposer = ownProposals ? components.localSigner : undefined
+    const entries = getPendingEntries(pending, clock.now(), proposer).filter(
+      ({ id }) => after === undefined || id > after,
+    )
     const more = entries.length > MAX_PENDING_PER_PAGE
     return { kind: 'pending', entries: entries.slice(0, MAX_PENDING_PER_PAGE), more }
   }
@@ -159,6 +164,7 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
       mark: localServerId,
       range: undefined,
       root: undefined,
+      time: Math.floor(clock.now().wallMs),
     } as const
     const servedRange = range && intersectWithServedRange(range)
     if (history === undefined || usesSameDatabase || servedRange === undefined) return pendingOnly

@@ -112,6 +112,7 @@ export function createDriver(
           },
           clock,
           pool,
+          requestMissingProposals() {},
           getExpectedStatements: () => ({ signers: 1, pairs: expected.statements }),
           counters,
           logger,

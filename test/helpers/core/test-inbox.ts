@@ -32,6 +32,7 @@ export interface TestInbox extends TestScores {
   readonly inbox: {
     /** @param from - defaults to a signer's peer */
     receive(data: Uint8Array, from?: string): Promise<ValidationResult>
+    readonly receiveUrgent: Inbox['receiveUrgent']
   }
   /** Opens another inbox with the same validator. */
   openInbox(topic: Topic): Inbox
@@ -98,7 +99,10 @@ export function createTestInbox(
       { topic, label: 'prices', validator },
     )
   const behind = openInbox(silentTopic)
-  const inbox: TestInbox['inbox'] = { receive: (data, from = SIGNER_PEER) => behind.receive(data, from) }
+  const inbox: TestInbox['inbox'] = {
+    receive: (data, from = SIGNER_PEER) => behind.receive(data, from),
+    receiveUrgent: (data, from) => behind.receiveUrgent(data, from),
+  }
   const receive: TestInbox['receive'] = (...attestations) => inbox.receive(encodeMessage(attestations))
   return { ...work, openInbox, inbox, engine, curve, deliveries, receive }
 }

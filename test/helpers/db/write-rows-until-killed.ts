@@ -136,6 +136,7 @@ const driver = new EngineDriver(
         },
         clock,
         pool,
+        requestMissingProposals() {},
         getExpectedStatements: () => ({ signers: 1, pairs: Number.POSITIVE_INFINITY }),
         counters,
         logger,

@@ -24,7 +24,7 @@ import { HistoryInMemory } from '../db/history-in-memory.ts'
 import { ALLOWED, type TestInbox, createTestInbox } from '../core/test-inbox.ts'
 import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { UNLIMITED_BUDGET } from '../core/unlimited-budget.ts'
-import { INTERVAL_MS, OBSERVED_AT, statement } from '../protocol/statements.ts'
+import { INTERVAL_MS, OBSERVED_AT, alice, statement } from '../protocol/statements.ts'
 
 export const SETTINGS: NetworkSettings = {
   network: statement().network,
@@ -140,6 +140,7 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
   const respond = createSyncServer(
     {
       settings,
+      localSigner: alice.address,
       pending: engine.pool,
       history: historyMs === 0 ? undefined : table,
       table,

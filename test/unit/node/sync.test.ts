@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { noopMetrics } from '../../../src/lib/measurements.ts'
 import { createSync } from '../../../src/node/sync.ts'
 import { NodeDirectory } from '../../../src/p2p/notices/node-directory.ts'
+import { SignerPeers } from '../../../src/p2p/notices/signer-peers.ts'
 import { IncompatiblePeers } from '../../../src/core/gossip/incompatible-peers.ts'
 import { SignatureVerifier } from '../../../src/core/gossip/signature-verifier.ts'
 import { CONNECT_JITTER_MS } from '../../../src/p2p/sync/peer-sync.ts'
@@ -13,6 +14,7 @@ import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { createKeyedHashCurve } from '../../helpers/core/keys/keyed-hash-curve.ts'
 import { SETTINGS, decodeResponse, createTestSync } from '../../helpers/p2p/test-sync.ts'
+import { alice } from '../../helpers/protocol/statements.ts'
 
 const DAYS = encodeSyncRequest({ kind: 'days', range: { fromDay: 0 as UtcDay, untilMs: 1 } }, SETTINGS)
 
@@ -23,7 +25,7 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
   const serving: RequestHandler[] = []
   const components = { ...noopMetrics, clock, random: () => 0, counters, logger, onFatal: assert.fail }
   const verifier = new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() })
-  const syncer = createSync(
+  const { sessions: syncer } = createSync(
     { ...components, verifier, settings: createFixedSettings(settings) },
     {
       writer: table,
@@ -34,10 +36,14 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
       pool: engine.pool,
       network: {
         scores,
+        signerPeers: new SignerPeers({ clock, logger, settings: createFixedSettings(settings) }),
         getPeerSigners: () => [],
         incompatiblePeers: new IncompatiblePeers({ clock, logger, peers: () => [], scores }, settings),
         directory: new NodeDirectory({ clock }, { open }),
       },
+      peers: { peerId: 'local', dialNow() {} },
+      localSigner: alice.address,
+      signal: new AbortController().signal,
       inbox,
       historyRoot: () => undefined,
     },

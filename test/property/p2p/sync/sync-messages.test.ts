@@ -39,7 +39,7 @@ const kind = <const Kind extends string>(name: Kind) => fc.constant(name)
 
 const anyRequest: fc.Arbitrary<SyncRequest> = fc.oneof(
   fc.record({ kind: kind('summary'), range: optional(range), mark: optional(arbitraryHex(16)) }, plain),
-  fc.record({ kind: kind('pending'), after: optional(id) }, plain),
+  fc.record({ kind: kind('pending'), after: optional(id), ownProposals: fc.boolean() }, plain),
   fc.record({ kind: kind('content'), ids: fc.array(id, { maxLength: MAX_IDS_PER_REQUEST }) }, plain),
   fc.record({ kind: kind('days'), range }, plain),
   fc.record({ kind: kind('leaves'), range, day, after: optional(id) }, plain),
@@ -50,7 +50,13 @@ const anyResponse: fc.Arbitrary<SyncResponse> = fc.oneof(
   fc
     .tuple(
       fc.record(
-        { kind: kind('summary'), pending: arbitraryHex(32), shared: fc.boolean(), mark: optional(arbitraryHex(16)) },
+        {
+          kind: kind('summary'),
+          pending: arbitraryHex(32),
+          shared: fc.boolean(),
+          mark: optional(arbitraryHex(16)),
+          time: optional(untilMs),
+        },
         plain,
       ),
       optional(fc.record({ range, root: arbitraryHex(32) }, plain)),

@@ -80,7 +80,14 @@ function consider(
   }
   const settings = { ...ENGINE_SETTINGS, maxDeviation: 10n ** 7n, signers: closed }
   coSign(
-    { signer, observations, clock, pool: engine.engine.pool, changes: new ProposalChanges(clock) },
+    {
+      signer,
+      observations,
+      clock,
+      pool: engine.engine.pool,
+      changes: new ProposalChanges(clock),
+      requestMissingProposals() {},
+    },
     { id: received.id, statement: proposal, settings, ...options },
   ).then(note, (thrown: unknown) => note({ thrown }))
   return { engine, clock, history, requests, results }

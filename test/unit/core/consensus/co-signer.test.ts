@@ -72,7 +72,14 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   let contested = false
   const decide = async (one: PriceStatement, others = settings): Promise<ReturnType<typeof getOutcome>> => {
     const pool = { ...POOL, get: () => ({ isOpen: true, signatures }), isContested: () => contested }
-    const components = { signer, observations, clock, pool, changes: new ProposalChanges(clock) }
+    const components = {
+      signer,
+      observations,
+      clock,
+      pool,
+      changes: new ProposalChanges(clock),
+      requestMissingProposals() {},
+    }
     const result = coSign(components, { id: digest(one), statement: one, settings: others })
     await clock.settle()
     await clock.advance(0)
@@ -211,7 +218,7 @@ describe('the published refusal', () => {
     const changes = new ProposalChanges(clock)
     const requestSignature = async (one: PriceStatement) => {
       const result = coSign(
-        { signer, observations, clock, changes, pool: POOL },
+        { signer, observations, clock, changes, pool: POOL, requestMissingProposals() {} },
         { id: digest(one), statement: one, settings },
       )
       await clock.advance(0)
@@ -232,7 +239,7 @@ describe('a node refuses', () => {
       recheck: lookAgain,
     }
     const result = await coSign(
-      { signer, observations, clock, changes: new ProposalChanges(clock), pool: POOL },
+      { signer, observations, clock, changes: new ProposalChanges(clock), requestMissingProposals() {}, pool: POOL },
       { id: digest(proposed), statement: proposed, settings },
     )
     assert.deepEqual(result, { objection: { code: 'feed-down', message: 'api.coinbase.com does not answer' } })

@@ -378,6 +378,7 @@ describe('HistorySync: a peer with invalid responses', () => {
   const day = Math.floor(row.statement.observedAt / 86_400_000) as UtcDay
   const createSummary = (overrides: Partial<Extract<SyncResponse, { kind: 'summary' }>> = {}): SyncResponse => ({
     kind: 'summary',
+    time: undefined,
     pending: hash('00'),
     shared: false,
     mark: undefined,

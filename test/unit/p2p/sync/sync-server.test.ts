@@ -17,7 +17,7 @@ import { statement } from '../../../helpers/protocol/statements.ts'
 import { SETTINGS, type TestSync, decodeResponse, createTestSync } from '../../../helpers/p2p/test-sync.ts'
 
 const [ONE] = ALLOWED as [(typeof ALLOWED)[number]]
-const PENDING: SyncRequest = { kind: 'pending', after: undefined }
+const PENDING: SyncRequest = { kind: 'pending', after: undefined, ownProposals: false }
 const RANGE = { fromDay: 1 as UtcDay, untilMs: statement().observedAt + 172_800_000 }
 const DAYS: SyncRequest = { kind: 'days', range: RANGE }
 
