@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
   CONNECT_JITTER_MS,
+  INTERVALS_PER_STRANGER_SYNC,
   PeerSync,
   type PeerSyncComponents,
   MAX_CONCURRENT_SESSIONS,
@@ -277,5 +278,40 @@ describe('PeerSync', () => {
     await here.clock.advance(10 * INTERVAL_MS)
     assert.equal(here.streams.requests.length, 1)
     assert.deepEqual(here.logger.at('error'), [])
+  })
+})
+
+describe('PeerSync among strangers', () => {
+  const STRANGERS = Array.from({ length: 100 }, (_, index) => `stranger ${index}`)
+  const onlyOneSigner = { isSignerPeer: (peerId: string) => peerId === 'signer' }
+
+  it('syncs with a signer in every interval, and with a stranger now and then', async () => {
+    const here = createTestSync()
+    for (const name of STRANGERS) here.streams.connectLiar(name, () => undefined)
+    connectPeers(here, 'signer')
+    const syncer = createPeerSync(here, { ...onlyOneSigner, history: undefined })
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS)
+    here.streams.requests.splice(0)
+
+    await here.clock.advance(INTERVALS_PER_STRANGER_SYNC * INTERVAL_MS)
+    const queried = getQueriedPeers(here)
+    assert.equal(queried.filter((peerId) => peerId === 'signer').length, INTERVALS_PER_STRANGER_SYNC)
+    assert.equal(queried.filter((peerId) => peerId !== 'signer').length, 1)
+    await syncer.stop()
+  })
+
+  it("syncs a signer's history while strangers that never respond fill all sessions and the queue", async () => {
+    const here = createTestSync()
+    const there = createTestSync()
+    const row = createCommittedAttestation(10)
+    await there.table.write([{ attestation: row, lastSignedAtMs: 0 }])
+    for (const name of STRANGERS) here.streams.connect(name, () => new Promise(() => undefined))
+    here.streams.connect('signer', (request) => there.respond(request))
+    const syncer = createPeerSync(here, onlyOneSigner)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS)
+    assert.deepEqual(here.table.ids, [row.id])
+    await syncer.stop()
   })
 })
