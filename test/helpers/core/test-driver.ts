@@ -71,6 +71,8 @@ export function createDriver(
   const key = createLocalSigner(curve, signerKey)
   const signer = new Signer({ signingHistory: memory, clock, logger }, { key, intervalMs: settings.intervalMs })
   const published: StatementId[] = []
+  /** When missing proposals were requested, on the monotonic clock. */
+  const requestTimesMs: number[] = []
   /** The number of stored signatures of each statement when it was sent or its row was written. */
   const onDisk: (number | undefined)[] = []
   const sent: (Attestation | undefined)[] = []
@@ -112,7 +114,7 @@ export function createDriver(
           },
           clock,
           pool,
-          requestMissingProposals() {},
+          requestMissingProposals: () => void requestTimesMs.push(clock.now().monoMs),
           getExpectedStatements: () => ({ signers: 1, pairs: expected.statements }),
           counters,
           logger,
@@ -180,7 +182,7 @@ export function createDriver(
   const settle = (id: StatementId, outcome: WriteOutcome): void => {
     for (const row of rows) if (row.attestation.id === id) driver.settle(row, outcome)
   }
-  const recorded = { published, onDisk, sent, rows, inTable, refusals, evidence }
+  const recorded = { published, onDisk, sent, rows, inTable, refusals, evidence, requestTimesMs }
   return {
     driver,
     engine,

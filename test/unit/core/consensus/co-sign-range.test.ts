@@ -5,7 +5,7 @@ import { STRAGGLER_MS } from '../../../../src/core/consensus/honest-range.ts'
 import { LocalPrices } from '../../../../src/core/fetch/local-prices.ts'
 import { PAIR_INTERVAL_MS } from '../../../../src/core/fetch/recheck-scheduler.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
-import type { Attestation } from '../../../../src/protocol/statement.ts'
+import { type Attestation, getRoundAt } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { ScriptedFeed, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
@@ -289,5 +289,41 @@ describe('the only proposal from after a sharp move', () => {
     await node.receive(attest(createProposal(bob, '3000').statement, bob, carol))
     await node.clock.advance(DEADLINE_MS)
     assert.equal(node.getDecision(fresh), 'deviation')
+  })
+})
+
+describe('requests for missing proposals', () => {
+  it("are repeated in the second half of the patience, and don't delay the waiver if nothing arrives", async () => {
+    const node = createNode()
+    await node.propose()
+    const lone = createProposal(dave, '2973')
+    await node.receive(lone)
+    const startMs = node.clock.now().monoMs
+    await node.clock.advance(PATIENCE_MS)
+    assert.deepEqual(
+      node.requestTimesMs.map((atMs) => Math.round((atMs - startMs) / 100) / 10),
+      [10, 12.5, 15, 17.5],
+    )
+    assert.equal(node.getDecision(lone), 'signed')
+  })
+
+  it('continue until a signer counts as absent', async () => {
+    const node = createNode()
+    await node.propose()
+    await node.receive(createProposal(bob, '3000'))
+    await node.receive(createProposal(dave, '2973'))
+    await node.clock.advance(ABSENT_AFTER_MS - 1)
+    assert.ok(node.clock.now().monoMs - (node.requestTimesMs.at(-1) ?? 0) <= 2_500)
+  })
+
+  it('are not sent in a round that has a price', async () => {
+    const node = createNode({ ...createSettings([alice, bob, carol, dave]), intervalMs: 10_000 })
+    await node.propose()
+    const round = getRoundAt(OBSERVED_AT, 10_000)
+    await node.receive(attest({ ...createProposal(bob, '3000').statement, round }, bob, carol))
+    const outlier = attest({ ...createProposal(dave, '2973').statement, round }, dave)
+    await node.receive(outlier)
+    await node.clock.advance(STRAGGLER_MS)
+    assert.deepEqual([node.getDecision(outlier), node.requestTimesMs], ['deviation', []])
   })
 })
