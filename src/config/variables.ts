@@ -297,7 +297,7 @@ export const VARIABLES = {
     section: 'connections',
     default: '20',
     description:
-      'How often, in seconds, the node asks a connected peer for anything that it has missed. It asks less often while the round is complete and the peer reports nothing new.',
+      'How often, in seconds, the node asks another signer for anything that it has missed. It asks less often while the round is complete and the peer reports nothing new.',
     parse: parseSeconds,
   }),
   historyMs: define({
