@@ -18,7 +18,7 @@ export const MIN_MILLISECOND_TIMESTAMP = 1e11
 const MAX_QUOTED_LENGTH = 60
 
 /** The paths at which the various exchanges put their error messages. */
-const ERROR_MESSAGE_PATHS = ['errors.0.message', 'error.0', 'response_explanation', 'message']
+const ERROR_MESSAGE_PATHS = ['errors.0.message', 'error.0', 'response_explanation', 'message', 'error', 'error.message']
 
 /** Matches the error messages with which exchanges report a rate limit, even if the status is not 429. */
 const RATE_LIMIT_MESSAGE = /too many requests|rate.?limit|throttled/i

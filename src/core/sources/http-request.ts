@@ -166,6 +166,11 @@ function createStatusError(response: AxiosResponse<string>, { serverName, proxy 
 }
 
 function getStatusAdvice(status: number, proxy: Proxy | undefined): string {
+  if (status === 403 || status === 451) {
+    const advice = 'Connect from another address, or use other exchanges (GP_SOURCE). If you use an API key, check it'
+    if (proxy === undefined) return `the server is probably blocking this machine's IP address or its region. ${advice}`
+    return `the proxy forbids the request, or the server is blocking the proxy's IP address or its region. ${advice}`
+  }
   if (status < 500) return 'check GP_PAIRS and GP_PRICEURL'
   if (proxy === undefined) return 'the problem is on the server'
   return 'the problem is on the server, or the proxy cannot reach it'

@@ -158,6 +158,9 @@ describe('the Coinbase source', () => {
   const failures: readonly [title: string, responder: Responder, code: string, message?: RegExp][] = [
     ['HTTP 500', responders.status(500), 'http-status', / 500 "Something went wrong"/],
     ['HTTP 400', responders.status(400, 'Invalid currency'), 'http-status', / 400 "Invalid currency": .*GP_PAIRS/],
+    ['HTTP 403', responders.status(403), 'http-status', / 403 .*IP address or its region(?!.*GP_PAIRS)/],
+    ['HTTP 451', responders.status(451), 'http-status', / 451 .*IP address or its region(?!.*GP_PAIRS)/],
+    ['an error string', responders.json({ error: 'Not available here' }), 'error-answer', /"Not available here"/],
     ['HTTP 304', responders.status(304), 'http-status', / 304/],
     ['HTML', responders.html(), 'not-json'],
     ['invalid JSON', responders.text('{"data":'), 'not-json'],
