@@ -124,6 +124,7 @@ async function loadArchive(
   const { trust, nodes, pair } = settings
   let problems = [...nodeProblems]
   for (const node of nodes) {
+    // A failure is already among the problems, because the index was also requested when the node returned no price.
     const files = await openDayFiles(node, settings).catch(() => undefined)
     if (files === undefined) continue
     // An archive is not expected to have a current price.

@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 import { mapInParallel } from '../lib/async.ts'
-import { NodeError } from './price-error.ts'
-import { type Query, getResourceUrl, requestJson, withRetries } from './request.ts'
+import { NodeError, toNodeError } from './price-error.ts'
+import { type Query, getResourceUrl, isNotFound, requestJson, withRetries } from './request.ts'
 import type { Settings } from './settings.ts'
 
 const INITIAL_PAGE_SIZE = 100
@@ -44,20 +44,25 @@ const PageSchema = v.object({
  * Provisional prices (those not yet written to the node's database) are fetched first, so that a price that is written
  * between the two requests isn't missed.
  *
- * @throws {NodeError} if a request fails or a page is invalid
+ * @param onProvisionalError - called if the provisional prices can't be read. The other prices are still fetched
+ * @throws {NodeError} if any other request fails, or a page is invalid
  */
 export async function* fetchPricePages(
   node: string,
   settings: Settings,
   query: PriceQuery,
+  onProvisionalError: (error: NodeError) => void,
 ): AsyncGenerator<readonly unknown[], void, undefined> {
   const { pair, trust, provisional, signal } = settings
   const { endMs, isRange = false } = query
   let { firstRound } = query
 
   if (provisional) {
-    // Release 0.1 doesn't serve provisional prices.
-    const page = await fetchPage(node, settings, 'v1/prices/provisional', { pair }).catch(() => undefined)
+    const page = await fetchPage(node, settings, 'v1/prices/provisional', { pair }).catch((cause: unknown) => {
+      const error = toNodeError(cause)
+      // Release 0.1 doesn't serve provisional prices.
+      if (!isNotFound(error)) onProvisionalError(error)
+    })
     const rows = dropOlderRows(page?.rows ?? [], firstRound ?? 0)
     if (rows.length > 0) yield rows
   }

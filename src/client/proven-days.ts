@@ -273,9 +273,14 @@ export class ProvenDays {
   }
 
   async #openAllDayFiles(): Promise<readonly DayFiles[]> {
-    const opening = this.#sources.map(({ node }) => openDayFiles(node, this.#settings).catch(() => undefined))
-    const opened = await Promise.all(opening)
-    return opened.filter((files) => files !== undefined)
+    const opened: DayFiles[] = []
+    await mapInParallel(this.#sources, (source) =>
+      this.#tryWithSource(source, async () => {
+        const files = await openDayFiles(source.node, this.#settings)
+        if (files !== undefined) opened.push(files)
+      }),
+    )
+    return opened
   }
 
   async #readAllPairs(day: number): Promise<void> {

@@ -46,9 +46,12 @@ async function queryNode(
   const result = createEmptyResult(node)
   let oldestRound = Infinity
   let hasPrices = false
+  const onProvisionalError = ({ message }: NodeError): void => {
+    result.problem = { node, code: 'unreachable', message: `failed to read the provisional prices: ${message}` }
+  }
 
   try {
-    for await (const page of fetchPricePages(node, { ...settings, signal }, options)) {
+    for await (const page of fetchPricePages(node, { ...settings, signal }, options, onProvisionalError)) {
       hasPrices = true
       for (const row of page) {
         const listed = addRow(result, row, settings)
@@ -112,20 +115,29 @@ async function describeFailure(
   settings: Settings,
   signal: AbortSignal,
 ): Promise<NodeProblem> {
-  const isArchiveUrl = !signal.aborted && (await isArchive(node, error, settings))
+  const archiveProblem = signal.aborted ? undefined : await findArchiveProblem(node, error, settings)
   // The signal may also have been aborted during that check.
   if (signal.aborted) return { node, code: 'unreachable', message: TIMEOUT_MESSAGE }
-  if (isArchiveUrl) return { node, code: 'too-old', message: 'this is an archive, which only serves signed days' }
-  return toNodeProblem(node, error)
+  return archiveProblem ?? toNodeProblem(node, error)
 }
 
 /** Checks whether a request for prices failed because the URL is an archive: a static server with only signed days. */
-async function isArchive(node: string, { status, code }: NodeError, settings: Settings): Promise<boolean> {
+async function findArchiveProblem(
+  node: string,
+  { status, code }: NodeError,
+  settings: Settings,
+): Promise<NodeProblem | undefined> {
   const isClientError = status !== undefined && status < 500
-  if (code !== 'invalid' && !isClientError) return false
+  if (code !== 'invalid' && !isClientError) return undefined
 
-  const files = await openDayFiles(node, settings, settings.signal).catch(() => undefined)
-  return files !== undefined
+  try {
+    const files = await openDayFiles(node, settings, settings.signal)
+    return files && { node, code: 'too-old', message: 'this is an archive, which only serves signed days' }
+  } catch (cause) {
+    // An archive has no list of prices, so the failure of its index is what the user needs to know.
+    const { message } = toNodeError(cause)
+    return isClientError ? { node, code, message: `failed to read the index of signed days: ${message}` } : undefined
+  }
 }
 
 /**

@@ -75,6 +75,21 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page)], [[], 0])
   })
 
+  it("offers no proof while it can't load the network's versions, and does once it can", async (t) => {
+    const { url } = await serve(t)
+    const page = await openPhone(t, url)
+    await page.route('**/v1/network/versions', (route) => route.fulfill({ status: 502 }), { times: 1 })
+    const day = new Date(Date.now() - 3 * DAY_MS).toISOString().slice(0, 10)
+    await page.setInputFiles('#file', createUpload('april.csv', `Time,Amount\n${day}T10:05:00Z,2 ETH\n`))
+    await page.click('#confirm')
+    await page.locator('#result[data-state=bad]').waitFor()
+    assert.equal(await page.locator('#result a').count(), 0)
+
+    await page.click('#confirm')
+    await page.locator('#result[data-state=good]').waitFor()
+    assert.equal(await page.locator('#result a').count(), 2)
+  })
+
   it('values nothing until the review is confirmed, and saves the changes as a mapping', async (t) => {
     const { url } = await serve(t)
     const page = await openPhone(t, url)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import math
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
 from ._errors import NodeError
-from ._request import MAX_RETRIES, get_resource_url, get_retry_delay_seconds, request_json
+from ._request import MAX_RETRIES, get_resource_url, get_retry_delay_seconds, is_not_found, request_json
 from ._settings import Settings
 from ._time import to_datetime
 
@@ -39,13 +39,20 @@ class _Page:
     next_cursor: str | None
 
 
-def fetch_price_pages(node: str, settings: Settings, query: PriceQuery, stop: threading.Event) -> Iterator[list[Any]]:
+def fetch_price_pages(
+    node: str,
+    settings: Settings,
+    query: PriceQuery,
+    stop: threading.Event,
+    on_provisional_error: Callable[[NodeError], None],
+) -> Iterator[list[Any]]:
     """Yields a node's prices with their proofs, newest first, until the oldest requested round is complete.
 
     Provisional prices (those not yet written to the node's database) are fetched first, so that a price that is written
     between the two requests isn't missed.
 
-    :raises NodeError: if a request fails or a page is invalid
+    :param on_provisional_error: called if the provisional prices can't be read. The other prices are still fetched
+    :raises NodeError: if any other request fails, or a page is invalid
     """
     first_round = query.first_round
     filters = {"pair": settings.pair}
@@ -53,7 +60,7 @@ def fetch_price_pages(node: str, settings: Settings, query: PriceQuery, stop: th
         filters["to"] = to_datetime(query.end_ms).isoformat(timespec="milliseconds")
 
     if settings.provisional:
-        provisional_rows = _fetch_provisional_rows(node, settings, first_round or 0)
+        provisional_rows = _fetch_provisional_rows(node, settings, first_round or 0, on_provisional_error)
         if provisional_rows:
             yield provisional_rows
 
@@ -98,11 +105,15 @@ def fetch_price_pages(node: str, settings: Settings, query: PriceQuery, stop: th
         limit = min(2 * limit, _MAX_PAGE_SIZE)
 
 
-def _fetch_provisional_rows(node: str, settings: Settings, first_round: int) -> list[Any]:
+def _fetch_provisional_rows(
+    node: str, settings: Settings, first_round: int, on_error: Callable[[NodeError], None]
+) -> list[Any]:
     try:
         page = _fetch_page(node, settings, "v1/prices/provisional", {"pair": settings.pair})
-    except NodeError:
+    except NodeError as error:
         # Release 0.1 doesn't serve provisional prices.
+        if not is_not_found(error):
+            on_error(NodeError("unreachable", f"failed to read the provisional prices: {error}"))
         return []
     return [row for row in page.rows if row["round"] >= first_round]
 

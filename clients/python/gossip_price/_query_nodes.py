@@ -108,8 +108,12 @@ def _download(
     """Fills in `download`. It runs in its own thread, so it records errors instead of raising them."""
     oldest_round = math.inf
     has_prices = False
+
+    def on_provisional_error(error: NodeError) -> None:
+        download.error = error
+
     try:
-        for page in fetch_price_pages(download.node, settings, query, stop):
+        for page in fetch_price_pages(download.node, settings, query, stop, on_provisional_error):
             has_prices = True
             for row in page:
                 statement = _add_row(download, row, settings)
@@ -127,8 +131,7 @@ def _download(
     except Exception:
         download.error = NodeError("invalid", INVALID_LIST_MESSAGE)
 
-    if _is_archive(download, settings):
-        download.error = NodeError("too-old", "this is an archive, which only serves signed days")
+    download.error = _find_archive_error(download, settings) or download.error
     download.is_done = True
     on_update(download)
 
@@ -157,19 +160,22 @@ def _add_row(download: Download, row: Any, settings: Settings) -> ListedStatemen
     return statement
 
 
-def _is_archive(download: Download, settings: Settings) -> bool:
+def _find_archive_error(download: Download, settings: Settings) -> NodeError | None:
     """Checks whether the download failed because the URL is an archive: a static server with only signed days."""
     error = download.error
     if error is None or download.statements:
-        return False
+        return None
     is_client_error = error.status is not None and error.status < 500
     if error.code != "invalid" and not is_client_error:
-        return False
+        return None
 
     try:
-        return find_day_files(download.node, settings) is not None
-    except NodeError:
-        return False
+        files = find_day_files(download.node, settings)
+    except NodeError as index_error:
+        # An archive has no list of prices, so the failure of its index is what the user needs to know.
+        message = f"failed to read the index of signed days: {index_error}"
+        return NodeError(error.code, message) if is_client_error else None
+    return None if files is None else NodeError("too-old", "this is an archive, which only serves signed days")
 
 
 def _to_result(download: Download, query: PriceQuery) -> NodeResult:

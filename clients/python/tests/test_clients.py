@@ -36,6 +36,7 @@ class Nodes(ThreadingHTTPServer):
         self.rows: dict[str, list[str]] = {}
         self.provisional: dict[str, list[str]] = {}
         self.is_first_release = False
+        self.failing_path: str | None = None
         self.versions: list[str] = []
         self.streams = threading.Event()
 
@@ -51,7 +52,10 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         _, node, _, resource, *rest = urlsplit(self.path).path.split("/")
-        if resource == "days":
+        if self.server.failing_path is not None and self.server.failing_path in self.path:
+            self.send_error(503)
+            return
+        if resource == "days" or node == "archive":
             self.send_error(404)
             return
         is_provisional = rest == ["provisional"]
@@ -102,6 +106,18 @@ class ClientTest(unittest.TestCase):
         self.addCleanup(self.nodes.server_close)
         self.addCleanup(self.nodes.shutdown)
         self.addCleanup(self.nodes.streams.set)
+
+    def test_reports_a_failure_of_the_provisional_prices(self) -> None:
+        case = VECTORS["cases"][0]
+        self.nodes.failing_path = "/provisional"
+        found = latest_price("ETH-USD", nodes=[self.nodes.add(*case["nodes"][0])], provisional=True, **OPTIONS)
+        self.assertEqual(found.price, Decimal(case["price"]))
+        self.assertEqual([problem.code for problem in found.problems], ["unreachable"])
+
+    def test_reports_the_failure_of_an_archive_instead_of_its_missing_list_of_prices(self) -> None:
+        self.nodes.failing_path = "/days/"
+        with self.assertRaisesRegex(PriceError, "503"):
+            latest_price("ETH-USD", nodes=[f"http://127.0.0.1:{self.nodes.server_port}/archive"], **OPTIONS)
 
     def test_passes_the_shared_test_vectors(self) -> None:
         for case in VECTORS["cases"]:

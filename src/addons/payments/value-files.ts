@@ -1,3 +1,4 @@
+import { PriceError } from '../../client/index.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { SpreadsheetError } from './files/grid.ts'
 import type { NamedBytes } from './files/open-spreadsheet.ts'
@@ -139,7 +140,9 @@ export async function valueFiles(opened: OpenedPayments, request: ValueRequest):
   try {
     valued = await valuePayments(files, { pair, client, chain, ownPrices: answers.ownPrices, rates })
   } catch (error) {
-    if (isUnlistedPair && !(error instanceof SpreadsheetError)) throw createUnlistedPairError(pair, networkPairs)
+    const isOutage = error instanceof PriceError && error.code === 'unreachable'
+    if (isUnlistedPair && !isOutage && !(error instanceof SpreadsheetError))
+      throw createUnlistedPairError(pair, networkPairs)
     throw error
   }
   if (isUnlistedPair && valued.count === 0) throw createUnlistedPairError(pair, networkPairs)

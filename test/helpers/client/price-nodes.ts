@@ -99,7 +99,7 @@ export interface ServedPrice {
 
 interface ServedPrices {
   readonly prices: readonly ServedPrice[]
-  readonly provisional: readonly ServedPrice[]
+  readonly provisional: readonly ServedPrice[] | 'failing'
   /** Nodes of the first release have proofs at `/v1/prices/ID` only. */
   readonly isFirstRelease: boolean
 }
@@ -112,6 +112,7 @@ export function serve(t: TestContext, { prices, provisional, isFirstRelease }: S
     createServer(({ url = '' }, response) => {
       const isProvisional = url.includes('/provisional')
       if (isFirstRelease && (isProvisional || url.includes('proof='))) return void response.writeHead(400).end()
+      if (isProvisional && provisional === 'failing') return void response.writeHead(503).end()
       const single = prices.find(({ proof }) => url.includes(proof.id))
       const page = { prices: isProvisional ? provisional : listed, next: null }
       response.end(JSON.stringify(single ?? page))

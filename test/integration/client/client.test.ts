@@ -70,6 +70,13 @@ describe('latestPrice, against the test cases shared with the other clients', ()
 })
 
 describe('latestPrice', () => {
+  it('returns the written price, and reports a problem, if the provisional prices fail', async (t) => {
+    const { nodes, price: expected } = vectors.cases[0] ?? assert.fail()
+    const url = await serve(t, { prices: getVectorRows(nodes[0]), provisional: 'failing', isFirstRelease: false })
+    const { price, problems } = await latestPrice('ETH-USD', { ...vectors.options, nodes: [url], provisional: true })
+    assert.deepEqual([price, problems.map(({ code }) => code)], [expected, ['unreachable']])
+  })
+
   it("returns the median of all nodes' statements, with its signatures", async (t) => {
     const [low, middle, high] = [
       createProposal('3021.1', { proposer: bob }),

@@ -9,11 +9,11 @@ import { type TrustFlags, parseTrustFlags, withDefaultThreshold } from '../../..
 import { printNote } from '../../../cli/output/terminal.ts'
 import type { NodeProblem, PriceOptions } from '../../../client/client.d.ts'
 import { isLoopback } from '../../../lib/loopback.ts'
-import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
 import { formatSignerEntry } from '../../../protocol/signer-set.ts'
 import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
 import type { ChainPrices } from '../valuation/day-prices.ts'
 import type { ValueRequest } from '../value-files.ts'
+import { fetchNetwork, fetchVersions } from './value-network.ts'
 
 export interface PriceSourceFlags extends TrustFlags, RpcFlags {
   /** The nodes or archives to read prices from. */
@@ -24,6 +24,8 @@ export interface PaymentPriceSource extends Pick<ValueRequest, 'pairs' | 'client
   /** The network's signed versions, to embed in the proof. It is empty for a statically configured network. */
   readonly versions: readonly unknown[]
 }
+
+type NodeSource = Omit<PaymentPriceSource, 'versions'>
 
 /** The price source to use if no node is running. It provides no prices, so all of them are computed with `--rpc`. */
 const EMPTY_SOURCE: PaymentPriceSource = { pairs: [UNISWAP.pair], client: { nodes: [], signers: [] }, versions: [] }
@@ -36,16 +38,17 @@ const EMPTY_SOURCE: PaymentPriceSource = { pairs: [UNISWAP.pair], client: { node
  */
 export async function findPaymentPriceSource(flags: PriceSourceFlags): Promise<PaymentPriceSource> {
   const { rpc } = flags
-  if (rpc === undefined) return findNodeSource(flags)
+  if (rpc === undefined) return addVersions(await findNodeSource(flags))
 
-  let source = EMPTY_SOURCE
+  let nodeSource: NodeSource | undefined
   try {
-    source = await findNodeSource(flags)
+    nodeSource = await findNodeSource(flags)
   } catch (error) {
     // Only continue without a node if the user didn't specify one with --url.
     if (flags.url !== undefined || !(error instanceof CommandError)) throw error
     process.stderr.write(`${error.message}\nSo all prices are computed, and none is signed.\n`)
   }
+  const source = nodeSource === undefined ? EMPTY_SOURCE : await addVersions(nodeSource)
 
   const chain: ChainPrices = {
     chooseIntervalMs: (networkIntervalMs) => chooseIntervalMs(flags.interval, networkIntervalMs),
@@ -58,7 +61,12 @@ export async function findPaymentPriceSource(flags: PriceSourceFlags): Promise<P
   return { ...source, chain }
 }
 
-async function findNodeSource(flags: PriceSourceFlags): Promise<PaymentPriceSource> {
+async function addVersions(source: NodeSource): Promise<PaymentPriceSource> {
+  const { nodes, pin } = source.client
+  return { ...source, versions: await fetchVersions(nodes, pin) }
+}
+
+async function findNodeSource(flags: PriceSourceFlags): Promise<NodeSource> {
   const { url: urls } = flags
   const hasTrustFlags = flags.signers !== undefined || flags.pin !== undefined
   if (!hasTrustFlags && urls?.some((url) => !isLoopback(new URL(url)))) {
@@ -69,11 +77,8 @@ async function findNodeSource(flags: PriceSourceFlags): Promise<PaymentPriceSour
 
   const firstUrl = urls?.[0]
   const node = await findNode(firstUrl === undefined ? {} : { url: firstUrl })
-  const network = await node.get<ApiJson<'Network'>>('/v1/network').catch((error: unknown) => {
-    // An archive doesn't serve this route. We don't need the response if the user has specified the trusted signers.
-    if (hasTrustFlags) return undefined
-    throw error
-  })
+  const nodes = urls ?? [node.url]
+  const network = hasTrustFlags ? await fetchNetwork(nodes) : await node.get<ApiJson<'Network'>>('/v1/network')
 
   // Without trust flags, use the signers or the fingerprint that the local node reports in `client`.
   const trustOptions = hasTrustFlags ? toClientTrustOptions(flags) : network?.client
@@ -81,12 +86,9 @@ async function findNodeSource(flags: PriceSourceFlags): Promise<PaymentPriceSour
     throw new CommandError(`${node.url} does not report who signs its prices: specify the signers with --signers @FILE`)
   }
 
-  // Both nodes and archives serve this path.
-  const versions = await node.get<unknown>(`/${VERSIONS_PATH}`).catch(() => [])
   return {
     pairs: network?.constants?.pairs ?? [],
-    client: { nodes: urls ?? [node.url], ...trustOptions, onProblem: reportUnreachableNode } as PriceOptions,
-    versions: Array.isArray(versions) ? versions : [],
+    client: { nodes, ...trustOptions, onProblem: reportUnreachableNode } as PriceOptions,
   }
 }
 

@@ -3,7 +3,7 @@
  * questions about them, reviews the mapping (how each row is interpreted), and confirms. The files never leave the browser.
  */
 
-import { fetchJson } from '../../../api/web/dashboard/state/api-client.ts'
+import { fetchJson, formatError } from '../../../api/web/dashboard/state/api-client.ts'
 import { type Content, el, getElement, toNodes } from '../../../api/web/dashboard/ui/dom.ts'
 import { initDropZone } from '../../../api/web/site/drop-zone.ts'
 import { type HeaderNetwork, initThemeButton, showNetworkInHeader } from '../../../api/web/site/header.ts'
@@ -206,17 +206,27 @@ function addSuffix(name: string, suffix: string, newExtension?: string): string 
   return `${stem}${suffix}${newExtension ?? extension}`
 }
 
+/** Fetches the network's signed versions, without which the recipient can't check the proof against a fingerprint. */
+async function fetchVersions(): Promise<readonly unknown[]> {
+  try {
+    return await fetchJson<readonly unknown[]>('/v1/network/versions')
+  } catch (cause) {
+    const message = `Cannot load the network's member lists, which the proof must contain: ${formatError(cause)}. Try again.`
+    throw new Error(message, { cause })
+  }
+}
+
 /** Values the payments exactly as the review shows them, and creates the files to download. */
 async function valueReviewedPayments(payments: OpenedPayments): Promise<ShowOutcome> {
   showResult('working', 'Fetching prices…')
   const request = await createRequest()
+  const versions = await fetchVersions()
   const { valued, summary, contents } = await valueFiles(payments, request)
 
   const links = payments.files.map(({ name }, index) =>
     createDownloadLink(addSuffix(name, '-valued'), contents[index] as BlobPart, chosenFiles[index]?.type ?? ''),
   )
   if (valued.proof !== undefined) {
-    const versions = await fetchJson<readonly unknown[]>('/v1/network/versions').catch(() => [])
     // In a proof of payments, a "moment" is the time or day for which a payment needs a price.
     const proofPage = createMomentsPage(valued.proof, { nowMs: request.nowMs, versions })
     links.push(createDownloadLink(addSuffix(payments.files[0]?.name ?? '', '-proof', '.html'), proofPage, 'text/html'))

@@ -130,6 +130,8 @@ export function createArchiveFiles({ days, statements }: SampleDays, versions = 
 }
 
 export interface FileServer {
+  /** Requests for these paths get HTTP 503. */
+  readonly failingPaths: Set<string>
   readonly url: string
   /** The paths that were requested so far. */
   readonly requested: string[]
@@ -138,9 +140,11 @@ export interface FileServer {
 /** Starts a plain web server that serves these files under a path prefix. */
 export async function serveFiles(t: TestContext, files: ReadonlyMap<string, string>): Promise<FileServer> {
   const requested: string[] = []
+  const failingPaths = new Set<string>()
   const server = createServer(({ url = '' }, response) => {
     const path = url.replace(/^\/archive\//, '')
     requested.push(path)
+    if (failingPaths.has(path)) return void response.writeHead(503).end()
     const text = files.get(path.replace(/\?.*/, ''))
     response
       .writeHead(text === undefined ? 404 : 200, { 'content-type': 'text/html' })
@@ -148,5 +152,5 @@ export async function serveFiles(t: TestContext, files: ReadonlyMap<string, stri
   })
   defer(t, () => new Promise((resolve) => server.close(resolve).closeAllConnections()))
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/archive`, requested }
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/archive`, requested, failingPaths }
 }

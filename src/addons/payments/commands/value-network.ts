@@ -1,0 +1,78 @@
+/** Reads what `gossip-price value` needs to know about a network from its nodes or archives. */
+
+import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
+import { CommandError } from '../../../cli/errors.ts'
+import { NodeError } from '../../../client/price-error.ts'
+import { isNotFound, requestJson } from '../../../client/request.ts'
+import { isObject } from '../../../lib/json.ts'
+import { isErr } from '../../../lib/result.ts'
+import { redactUrls } from '../../../lib/secret-value.ts'
+import { escapeUnprintable } from '../../../lib/text.ts'
+import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
+import type { VersionId } from '../../../protocol/members/network-version.ts'
+import { buildPinnedChain } from '../../../protocol/members/pinned-chain.ts'
+import { verificationCurve } from '../../../protocol/recover-address.ts'
+
+const REQUEST_LIMITS = { timeoutMs: 15_000, signal: undefined }
+
+/**
+ * Returns the network's description, or undefined if the servers are archives, which don't have one.
+ *
+ * @throws {CommandError} if all servers fail
+ */
+export async function fetchNetwork(urls: readonly string[]): Promise<ApiJson<'Network'> | undefined> {
+  const responses = await requestFromAll(urls, 'v1/network', "the network's pairs")
+  return responses.find((response) => isObject(response)) as ApiJson<'Network'> | undefined
+}
+
+/**
+ * Returns the network's signed versions, without which the recipient can't check the proof against a fingerprint. The list is empty
+ * only if the network has none, because it is statically configured.
+ *
+ * @param pin - the fingerprint that the user trusts, if any
+ * @throws {CommandError} if the versions can't be read, or don't lead to `pin`
+ */
+export async function fetchVersions(urls: readonly string[], pin: string | undefined): Promise<readonly unknown[]> {
+  const responses = await requestFromAll(
+    urls,
+    VERSIONS_PATH,
+    "the network's member lists, which the proof must contain",
+  )
+  const lists = responses.filter((response): response is unknown[] => Array.isArray(response) && response.length > 0)
+  if (pin === undefined) return lists[0] ?? []
+
+  // A server may be behind, or dishonest.
+  const usable = lists.find((list) => !isErr(buildPinnedChain(verificationCurve, list, pin as VersionId)))
+  if (usable !== undefined) return usable
+  throw new CommandError(
+    `nothing was valued, because no server has returned member lists that lead to ${pin}. Check --pin and --url, or try again later`,
+  )
+}
+
+/**
+ * Requests a resource from all servers. A server that doesn't have it contributes undefined. One that fails is left out, because the
+ * client reports it when the prices are read.
+ *
+ * @param description - what the resource contains, for the error message
+ * @throws {CommandError} if all servers fail
+ */
+async function requestFromAll(urls: readonly string[], path: string, description: string): Promise<readonly unknown[]> {
+  const failures: string[] = []
+  const requests = urls.map(async (url) => {
+    const { origin, pathname } = new URL(url)
+    try {
+      return [await requestJson(`${origin}${pathname.replace(/\/*$/, '/')}${path}`, REQUEST_LIMITS)]
+    } catch (error) {
+      if (!(error instanceof NodeError)) throw error
+      if (isNotFound(error)) return [undefined]
+      failures.push(escapeUnprintable(`${redactUrls(url)}: ${error.message}`))
+      return []
+    }
+  })
+
+  const responses = (await Promise.all(requests)).flat()
+  if (responses.length > 0) return responses
+  throw new CommandError(
+    `nothing was valued, because of a failure to read ${description} (${failures.join('; ')}). Try again, or add another --url`,
+  )
+}
