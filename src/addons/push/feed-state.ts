@@ -166,7 +166,8 @@ export class FeedState {
       // Look for signers that the feed doesn't list. With `--pin`, that is unnecessary, because the network's members are known.
       if (price.id !== this.networkPrice?.id && this.network === undefined) {
         const priceSigners = await fetchPriceSigners(nodes, price.id)
-        this.unlistedSigners = priceSigners.filter((signer) => !signers.includes(signer))
+        // If the request fails, the finding about the previous price still stands.
+        this.unlistedSigners = (priceSigners ?? this.unlistedSigners).filter((signer) => !signers.includes(signer))
       }
       this.networkPrice = price
       this.problems.delete('nodes')

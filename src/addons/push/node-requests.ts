@@ -52,12 +52,15 @@ export function requestAnyNode(nodeUrls: readonly string[], path: string): Promi
 const WithSignaturesSchema = v.object({ signatures: v.nonNullish(v.unknown()) })
 const WithProofSchema = v.object({ proof: WithSignaturesSchema })
 
-/** Returns the verified signers of a price, according to the first node that responds. */
-export async function fetchPriceSigners(nodeUrls: readonly string[], priceId: string): Promise<readonly Address[]> {
+/** Returns the verified signers of a price, according to the first node that responds. Returns undefined if none does. */
+export async function fetchPriceSigners(
+  nodeUrls: readonly string[],
+  priceId: string,
+): Promise<readonly Address[] | undefined> {
   const price = await requestAnyNode(nodeUrls, `/v1/prices/${priceId}`)
   // The signatures are either in the field `proof` or at the top level of the response.
   const proof = v.is(WithProofSchema, price) ? price.proof : price
-  if (!v.is(WithSignaturesSchema, proof) || !Array.isArray(proof.signatures)) return []
+  if (!v.is(WithSignaturesSchema, proof) || !Array.isArray(proof.signatures)) return undefined
 
   const signers: Address[] = []
   for (const signature of proof.signatures) {

@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs'
+import { access, constants } from 'node:fs/promises'
 import { isIPv6 } from 'node:net'
 import * as v from 'valibot'
 import type { ApiJson } from '../../api/schemas/api-schemas.ts'
+import { getErrorCode } from '../../lib/errors.ts'
 import { isObject } from '../../lib/json.ts'
 import { escapeUnprintable, tryParseJson } from '../../lib/text.ts'
 import { CommandError } from '../errors.ts'
@@ -129,6 +131,10 @@ export async function findNode(flags: NodeFlags): Promise<NodeApi> {
   const localUrls = await findHttpAddresses(directories)
   if (dataDir !== undefined) {
     if (localUrls.length > 0) return findRespondingNode(localUrls)
+    const errorCode = await access(dataDir, constants.R_OK | constants.X_OK).catch(getErrorCode)
+    if (errorCode === 'EACCES') {
+      throw new CommandError(`cannot read ${dataDir} (EACCES): run the command as the node's user, or use --url URL`)
+    }
     throw new CommandError(`no node in ${dataDir} is serving HTTP: start it, or specify a node with --url URL`)
   }
 

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
+import { isObject } from '../../../lib/json.ts'
 import { redactUrls } from '../../../lib/secret-value.ts'
-import { escapeUnprintable } from '../../../lib/text.ts'
+import { escapeUnprintable, tryParseJson } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
 import { type NetworkResponse, type NodeApi, findNode, listWarnings } from '../../connect/node-api.ts'
 import { CommandError } from '../../errors.ts'
@@ -29,6 +30,8 @@ const DETAILS_TIMEOUT_MS = 1_000
 
 const PRICES_NOT_CHECKED =
   'Only readiness was checked, because /healthz did not respond as a node does. If the node is behind a proxy, forward that path too.'
+const WARNINGS_NOT_READ =
+  "The node's warnings could not be read, because /v1/network failed or timed out. Run this command again, or check the node's log."
 
 type CheckPath = '/livez' | '/readyz' | '/readyz/signing' | '/healthz'
 
@@ -81,7 +84,8 @@ async function checkHealth(flags: HealthFlags): Promise<void> {
   }
   const isNode = readinessProbe.result !== 'foreign'
   const healthProbe = isNode && shouldCheckPrices ? await probe(node, '/healthz') : undefined
-  const network = isNode && !isLivenessCheck ? await fetchNetwork(node) : undefined
+  const details = isNode && !isLivenessCheck ? await fetchNetwork(node) : undefined
+  const network = details === 'failed' ? undefined : details
 
   const isReady = readinessProbe.result === 'passed'
   // Undefined if we skipped `/healthz`, or if its response gave no verdict. Readiness alone then decides the result.
@@ -103,6 +107,8 @@ async function checkHealth(flags: HealthFlags): Promise<void> {
   const wasProbeInconclusive = healthProbe !== undefined && !hasHealthVerdict
   const isHiddenByProxy = wasProbeInconclusive && network === undefined && !isUnknownRoute(healthProbe)
   if (isHiddenByProxy) warnings.push(PRICES_NOT_CHECKED)
+  // A node that isn't ready has already given a reason, and may not be serving its API yet.
+  else if (details === 'failed' && isReady) warnings.push(WARNINGS_NOT_READ)
 
   const json: HealthJson = {
     ready: isReady,
@@ -135,9 +141,17 @@ async function probe(node: NodeApi, path: CheckPath): Promise<Probe> {
   return { status, result: status === 503 && isPlainText ? 'failed' : 'foreign', lines }
 }
 
-/** Returns undefined if the request fails, because a proxy may forward only the health checks. */
-function fetchNetwork(node: NodeApi): Promise<NetworkResponse | undefined> {
-  return node.get<NetworkResponse>('/v1/network', AbortSignal.timeout(DETAILS_TIMEOUT_MS)).catch(() => undefined)
+/** Returns undefined if the route doesn't exist, because a proxy may forward only the health checks. */
+async function fetchNetwork(node: NodeApi): Promise<NetworkResponse | 'failed' | undefined> {
+  try {
+    const { status, text } = await node.request('/v1/network', AbortSignal.timeout(DETAILS_TIMEOUT_MS))
+    if (status >= 500 || status === 429) return 'failed'
+    const body = tryParseJson(text)
+    return status === 200 && isObject(body) ? (body as unknown as NetworkResponse) : undefined
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error
+    return 'failed'
+  }
 }
 
 /**

@@ -536,6 +536,11 @@ describe('fetchPriceSigners', () => {
     const row = createProposal('3021.455')
     const node = await startNodeWithRows(t, row)
     const signers = await fetchPriceSigners([await getClosedServerUrl(), node.server.url], row.attestation.id)
-    assert.deepEqual(signers.toSorted(), [alice.address, bob.address, carol.address].toSorted())
+    assert.deepEqual(signers?.toSorted(), [alice.address, bob.address, carol.address].toSorted())
+  })
+
+  it('does not report an outage as a price without signers', async () => {
+    const { id } = createProposal('3021.455').attestation
+    assert.equal(await fetchPriceSigners([await getClosedServerUrl()], id), undefined)
   })
 })

@@ -272,6 +272,14 @@ describe('gossip-price health', { timeout: 300_000 }, () => {
     assert.deepEqual(founding, { exitCode: 1, stdout: 'waiting\n', stderr: '' })
   })
 
+  it("says so if the node's warnings can't be read, but not if a proxy hides them", async (t) => {
+    const checks: Record<string, [number, string]> = { '/readyz': [200, 'ready\n'], '/healthz': [200, 'healthy\n'] }
+    const failing = await checkServer(t, { ...checks, '*': [503, ''] })
+    assert.deepEqual([failing.exitCode, failing.stderr.includes('/v1/network')], [0, true])
+    const hidden = await checkServer(t, { ...checks, '*': [404, ''] })
+    assert.deepEqual([hidden.exitCode, hidden.stderr], [0, ''])
+  })
+
   it('does not pass silently if a proxy does not forward /healthz', async (t) => {
     const proxy: Record<string, [number, string]> = {
       '/readyz': [200, 'ready\n'],
