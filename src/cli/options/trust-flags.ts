@@ -4,6 +4,7 @@ import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import { parseOptionIfSet } from './config-values.ts'
 import { createIntegerParser, parseIntervalSeconds, parseVersionId } from './parsers.ts'
+import { createListOption } from './repeated-options.ts'
 
 /** How many trusted signers must have signed a price if `--threshold` is omitted. It equals a network's default quorum. */
 const DEFAULT_THRESHOLD = 3
@@ -23,12 +24,10 @@ export interface TrustFlags {
 
 /** Adds all {@link TrustFlags} except `--network`, which each command adds with its own help text. */
 export function addTrustFlags(command: Command): Command {
+  const signersHelp = 'the addresses that you trust, separated by commas, or @FILE; same format as GP_SIGNERS'
   const pinHelp = 'the fingerprint of a network that you trust; replaces --signers, --threshold and --interval'
   return command
-    .option(
-      '--signers <signers>',
-      'the addresses that you trust, separated by commas, or @FILE; same format as GP_SIGNERS',
-    )
+    .addOption(createListOption('--signers <signers>', signersHelp))
     .option(
       '--threshold <number>',
       'how many of those signers must have signed each price',

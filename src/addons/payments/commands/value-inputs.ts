@@ -9,11 +9,12 @@ import { type MappingFile, formatMappingFile, parseMappingFile } from '../mappin
 import { type Answers, QuestionError, formatOption, quoteArgument } from '../mapping/questions.ts'
 import { createMappingFile } from '../read-files.ts'
 import { type OpenedPayments, type ValueRequest, openPayments } from '../value-files.ts'
+import { type ListFlags, type ListOption, openWithListAnswers } from './value-lists.ts'
 import { type PaymentPriceSource, type PriceSourceFlags, findPaymentPriceSource } from './value-source.ts'
 import { warnAboutSavedGuesses } from './value-warnings.ts'
 
 /** The options of `gossip-price value`. Most of them are {@link Answers} to questions about the layout of the input files. */
-export interface ValueFlags extends PriceSourceFlags, JsonFlag, Answers {
+export interface ValueFlags extends PriceSourceFlags, JsonFlag, Omit<Answers, ListOption>, ListFlags {
   readonly pair?: string
   readonly check?: string
   readonly currency?: string
@@ -38,19 +39,22 @@ export async function withPaymentFiles(
     const rates = flags.rates === undefined ? undefined : await readInputFile(flags.rates)
     const mappingFile = flags.mapping === undefined ? undefined : await readMappingFile(flags.mapping)
     const source = await findPaymentPriceSource(flags)
-    const request = { ...source, answers: flags, mappingFile, rates, nowMs: systemClock.now().wallMs }
+    const request = { ...source, mappingFile, rates, nowMs: systemClock.now().wallMs }
+    const { otherSide, types, sent, sheet, ...singleAnswers } = flags
 
     // `--check` compares all valuation rules, so it shouldn't ask the user to choose one. We pass `close` as a placeholder,
     // because that rule also accepts dates without a time.
-    const answers: Answers = flags.check === undefined ? flags : { ...flags, rule: 'close' }
-    const opened = await openPayments(files, { ...request, answers })
+    const rule = flags.check === undefined ? flags.rule : 'close'
+    const opened = await openWithListAnswers({ otherSide, types, sent, sheet }, (listAnswers) =>
+      openPayments(files, { ...request, answers: { ...singleAnswers, ...listAnswers, rule } }),
+    )
 
     if (flags.saveMapping !== undefined) {
       await writeMappingFile(flags.saveMapping, formatMappingFile(createMappingFile(opened.files, mappingFile)))
-      const guesses = opened.files.flatMap(({ sheets }) => sheets).flatMap((sheet) => sheet.guesses)
+      const guesses = opened.files.flatMap(({ sheets }) => sheets).flatMap((paymentSheet) => paymentSheet.guesses)
       warnAboutSavedGuesses(guesses, flags.saveMapping)
     }
-    await processFiles(opened, request)
+    await processFiles(opened, { ...request, answers: singleAnswers })
   } catch (cause) {
     if (!(cause instanceof QuestionError)) throw cause
 

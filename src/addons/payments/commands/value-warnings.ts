@@ -12,6 +12,18 @@ interface CountedPayment {
   readonly value?: string
 }
 
+interface Totals {
+  readonly amount: string
+  readonly total: string | undefined
+}
+
+/** A guess, with the counted payments whose direction it decides. */
+interface AppliedGuess {
+  readonly guess: Guess
+  readonly sheet: PaymentSheet
+  readonly affected: readonly CountedPayment[]
+}
+
 /** An entry of `warnings` in the JSON output. */
 interface DirectionWarning {
   readonly code: 'assumed-direction'
@@ -21,7 +33,9 @@ interface DirectionWarning {
   readonly rows: readonly number[]
   readonly assumed: Guess['direction']
   /** What the output's `amount` and `total` would be if these rows went in the other direction. */
-  readonly otherwise: { readonly amount: string; readonly total: string | undefined }
+  readonly otherwise: Totals
+  /** Set if both sides of trades were guessed: the totals if the rows of all these guesses went in the other direction. */
+  readonly tradesReversed: Totals | undefined
   /** The arguments that settle the direction. */
   readonly flags: Readonly<Record<Guess['direction'], readonly string[]>>
 }
@@ -30,14 +44,27 @@ const DIRECTION_LABELS = { in: 'received', out: 'sent' } as const
 
 /** Prints a warning to standard error for each guess that affects the total, and returns the warnings for `--json`. */
 export function warnAboutGuesses(counted: readonly CountedPayment[], pair: string): readonly DirectionWarning[] {
-  const warnings: DirectionWarning[] = []
+  const guesses: AppliedGuess[] = []
   for (const [sheet, payments] of Map.groupBy(counted, (payment) => payment.sheet)) {
     for (const guess of sheet.guesses) {
       const rows = new Set(guess.rows)
       const affected = payments.filter(({ payment }) => rows.has(payment.row))
-      if (affected.length > 0) warnings.push(createWarning(guess, { sheet, affected, counted, pair }))
+      if (affected.length > 0) guesses.push({ guess, sheet, affected })
     }
   }
+
+  // In a table of NFT trades, "buy" and "sell" are both the wrong way round, so reversing just one of them gives a meaningless total.
+  const trades = guesses.filter(({ guess }) => guess.isTrade)
+  const hasBothSides = new Set(trades.map(({ guess }) => guess.direction)).size > 1
+  const tradesReversed = hasBothSides ? computeReversedTotals(trades, counted, pair) : undefined
+
+  const warnings = guesses.map((applied) =>
+    createWarning(applied, {
+      pair,
+      otherwise: computeReversedTotals([applied], counted, pair),
+      tradesReversed: applied.guess.isTrade ? tradesReversed : undefined,
+    }),
+  )
   for (const { message } of warnings) printNote(`Warning: ${message}`)
   return warnings
 }
@@ -54,31 +81,46 @@ export function warnAboutSavedGuesses(guesses: readonly Guess[], mappingPath: st
   }
 }
 
-interface WarningContext {
-  readonly sheet: PaymentSheet
-  readonly affected: readonly CountedPayment[]
-  readonly counted: readonly CountedPayment[]
-  readonly pair: string
-}
-
-function createWarning(guess: Guess, { sheet, affected, counted, pair }: WarningContext): DirectionWarning {
-  const [asset, currency] = pair.split('-')
-  const affectedSet = new Set(affected)
+/** Computes the totals of the counted payments, with the opposite direction for some of the guesses. */
+function computeReversedTotals(
+  reversed: readonly AppliedGuess[],
+  counted: readonly CountedPayment[],
+  pair: string,
+): Totals {
+  const [, currency = ''] = pair.split('-')
+  const affectedSet = new Set(reversed.flatMap(({ affected }) => affected))
   const reverseIfAffected = (payment: CountedPayment, decimal: string): string =>
     affectedSet.has(payment) ? negate(decimal) : decimal
 
   const amount = sumDecimals(counted.map((entry) => reverseIfAffected(entry, entry.payment.amount)))
   const values = counted.flatMap((entry) => (entry.value === undefined ? [] : reverseIfAffected(entry, entry.value)))
-  const total = values.length === 0 ? undefined : sumDecimals(values, getDecimalPlaces(currency ?? ''))
-  const totals = [`${formatGrouped(amount)} ${asset}`]
-  if (total !== undefined) totals.push(`${formatGrouped(total)} ${currency}`)
+  return { amount, total: values.length === 0 ? undefined : sumDecimals(values, getDecimalPlaces(currency)) }
+}
 
+function formatTotals({ amount, total }: Totals, pair: string): string {
+  const [asset, currency] = pair.split('-')
+  const formattedAmount = `${formatGrouped(amount)} ${asset}`
+  return total === undefined ? formattedAmount : `${formattedAmount}: ${formatGrouped(total)} ${currency}`
+}
+
+interface WarningTotals extends Pick<DirectionWarning, 'otherwise' | 'tradesReversed'> {
+  readonly pair: string
+}
+
+function createWarning(
+  { guess, sheet, affected }: AppliedGuess,
+  { pair, otherwise, tradesReversed }: WarningTotals,
+): DirectionWarning {
+  const tradesSentence =
+    tradesReversed === undefined
+      ? ''
+      : `With both sides of the trades reversed, as in a table of NFT trades, it would be ${formatTotals(tradesReversed, pair)}. `
   const flag = formatOption(guess.option)
   const [inAnswer = '', outAnswer = ''] = guess.answers
   const location = sheet.name === '' ? '' : `${sheet.name}: `
   const message =
     `${location}${guess.text}. It was taken as ${DIRECTION_LABELS[guess.direction]}. ` +
-    `Otherwise the total would be ${totals.join(': ')}. ` +
+    `Otherwise the total would be ${formatTotals(otherwise, pair)}. ${tradesSentence}` +
     `To settle this, pass ${flag} ${quoteArgument(inAnswer)} or ${flag} ${quoteArgument(outAnswer)}`
   return {
     code: 'assumed-direction',
@@ -86,7 +128,8 @@ function createWarning(guess: Guess, { sheet, affected, counted, pair }: Warning
     table: sheet.name || undefined,
     rows: affected.map(({ payment }) => payment.row + 1),
     assumed: guess.direction,
-    otherwise: { amount, total },
+    otherwise,
+    tradesReversed,
     flags: { in: [flag, inAnswer], out: [flag, outAnswer] },
   }
 }

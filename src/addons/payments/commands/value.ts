@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander'
 import { collectValues, createParser, parseNodeUrl, parsePair } from '../../../cli/options/parsers.ts'
+import { createListOption } from '../../../cli/options/repeated-options.ts'
 import { createRpcOption } from '../../../cli/options/rpc-flags.ts'
 import { addTrustFlags } from '../../../cli/options/trust-flags.ts'
 import { formatJsonLine, printLines, printNote } from '../../../cli/output/terminal.ts'
@@ -78,23 +79,38 @@ function addMappingOptions(command: Command): void {
       createParser(PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone),
     )
     .addOption(new Option('--rule <rule>', ruleHelp).choices(VALUATION_RULES).conflicts('check'))
-    .option('--time <column>', 'header or letter of the column with the times')
-    .option('--amount <column>', 'header or letter of the column with the amounts')
-    .option('--out <column>', 'header or letter of a separate column for outgoing amounts, or "none"')
-    .option('--asset <column>', 'header or letter of the column with the assets')
+    .addOption(createListOption('--time <column>', 'header or letter of the column with the times'))
+    .addOption(createListOption('--amount <column>', 'header or letter of the column with the amounts'))
+    .addOption(
+      createListOption('--out <column>', 'header or letter of a separate column for outgoing amounts, or "none"'),
+    )
+    .addOption(createListOption('--asset <column>', 'header or letter of the column with the assets'))
     .option('--unit <unit>', 'unit of the amounts, for example ETH or wei')
-    .option('--types <types>', 'types or statuses of the rows that are payments, for example "deposit,sale"')
-    .option('--sent <types>', 'types of the rows that are outgoing but have no minus sign, or "all" or "none"')
+    .option(
+      '--types <types>',
+      'types or statuses of the rows that are payments, for example "deposit,sale"',
+      collectValues,
+    )
+    .option(
+      '--sent <types>',
+      'types of the rows that are outgoing but have no minus sign, or "all" or "none"',
+      collectValues,
+    )
     .option('--treat <type=treatment>', 'count a type or status as in, out, signed or skip (repeatable)', collectValues)
     .option('--alias <name=asset>', 'another name for an asset, for example ETH2=ETH (repeatable)', collectValues)
     .option(
       '--other-side <column>',
       'columns or notes with the other side of each trade, and "none" to ignore the rest',
+      collectValues,
     )
     .option('--row <row=value>', 'set one row to skip, count, in, out, an amount or a time (repeatable)', collectValues)
     .option('--mapping <file>', 'read the tables with a saved mapping')
     .addOption(new Option('--save-mapping <file>', saveMappingHelp).conflicts('check'))
-    .option('--sheet <names>', 'sheets to read, for example "May,June" (default: all sheets with payments)')
+    .option(
+      '--sheet <names>',
+      'sheets to read, for example "May,June" (default: all sheets with payments)',
+      collectValues,
+    )
     .addOption(new Option('--dates <order>', 'order of day, month and year in dates').choices(DATE_ORDERS))
     .addOption(new Option('--decimal <mark>', 'decimal separator in amounts').choices(['point', 'comma']))
 }

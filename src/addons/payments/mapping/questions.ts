@@ -59,6 +59,8 @@ export interface Guess extends Question {
   readonly direction: 'in' | 'out'
   /** The indexes of the rows whose sign depends on the answer. */
   readonly rows: readonly number[]
+  /** Whether the word is one side of a trade, such as "buy" or "sell". */
+  readonly isTrade: boolean
 }
 
 /** A sheet with the assumptions that the user should know about. */

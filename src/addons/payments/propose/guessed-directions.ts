@@ -30,7 +30,7 @@ export function listGuessedTypes(
       const finding = `"${column.column}" says "${value}" in ${formatRowNumbers(indexes)}`
       const text = `${finding}, which can mean that "${amountColumn}" was received or sent`
       const answers = createAnswers(getSheetPrefix(draft) + nameValue(value, column, columns))
-      guesses.push({ option: 'treat', text, answers, direction, rows: indexes })
+      guesses.push({ option: 'treat', text, answers, direction, rows: indexes, isTrade: WORDS.trade.test(value) })
     }
   }
   return guesses
@@ -61,7 +61,8 @@ export function listGuessedAmounts(
 
     const text = `"${leg.source.column.name}" says "${word}" in row ${row.index + 1}, which can mean received or sent`
     const answers = createAnswers(formatRowKey(row.index, draft))
-    return { option: 'row', text, answers, direction: leg.isOutgoing ? 'out' : 'in', rows: [row.index] }
+    const direction = leg.isOutgoing ? 'out' : 'in'
+    return { option: 'row', text, answers, direction, rows: [row.index], isTrade: WORDS.trade.test(word) }
   })
 }
 

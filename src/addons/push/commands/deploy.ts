@@ -1,7 +1,8 @@
-import { type Command, Option } from 'commander'
+import type { Command } from 'commander'
 import { CommandError } from '../../../cli/errors.ts'
 import { parseOptionIfSet } from '../../../cli/options/config-values.ts'
 import { parsePair } from '../../../cli/options/parsers.ts'
+import { createListOption } from '../../../cli/options/repeated-options.ts'
 import { type JsonFlag, printLines, printNote } from '../../../cli/output/terminal.ts'
 import { createCommandLogger } from '../../../cli/runtime.ts'
 import { parseOption } from '../../../config/config.ts'
@@ -56,11 +57,13 @@ interface DeployFlags extends JsonFlag {
 export function register(command: Command): void {
   const signersHelp = 'the signers of a statically configured network; same format as GP_SIGNERS'
   addFeedOptions(command, SHARED_OPTIONS)
-    .addOption(new Option('--signers <signers>', signersHelp).conflicts('pin'))
+    .addOption(createListOption('--signers <signers>', signersHelp).conflicts('pin'))
     .option('--pair <pair>', "the feed's pair, for example ETH-USD (default: the network's only pair)", parsePair)
-    .option(
-      '--source <exchanges>',
-      "the new price source, if the network is about to switch to it; same format as GP_SOURCE (default: the network's source)",
+    .addOption(
+      createListOption(
+        '--source <exchanges>',
+        "the new price source, if the network is about to switch to it; same format as GP_SOURCE (default: the network's source)",
+      ),
     )
     .option(
       '--owner <address>',

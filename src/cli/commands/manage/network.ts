@@ -9,6 +9,7 @@ import { findNode } from '../../connect/node-api.ts'
 import { CommandError } from '../../errors.ts'
 import { type DataDirFlags, type NodeFlags, addDataDirFlag, addNodeFlags } from '../../options/flags.ts'
 import { collectValues, createIntegerParser } from '../../options/parsers.ts'
+import { createListOption } from '../../options/repeated-options.ts'
 import { addSubcommandHelp } from '../../output/help.ts'
 import { renderQrCodeIfItFits } from '../../output/qr-code.ts'
 import { printLines } from '../../output/terminal.ts'
@@ -78,9 +79,11 @@ export function register(network: Command): void {
     .option('--minimum <count>', 'the quorum: how many signatures a price needs', createIntegerParser(1, 64))
     .option('--add-pair <pair>', 'start signing this pair, for example BTC-USD (can be repeated)', collectValues)
     .option('--remove-pair <pair>', 'stop signing this pair (can be repeated)', collectValues)
-    .option(
-      '--source <names>',
-      `an exchange, several exchanges for their median, or ${UNISWAP.source}; same format as GP_SOURCE`,
+    .addOption(
+      createListOption(
+        '--source <names>',
+        `an exchange, several exchanges for their median, or ${UNISWAP.source}; same format as GP_SOURCE`,
+      ),
     )
     .option('--quiet-period <seconds>', 'how long to wait after the last signature before writing a price')
     .option(

@@ -113,3 +113,49 @@ it('value --check warns about an assumed direction', async (t) => {
   assert.deepEqual([warning.code, warning.rows, warning.otherwise], ['assumed-direction', [3], { amount: '2.4' }])
   assert.ok(stderr.includes(warning.message))
 })
+
+const NFT_TRADES = {
+  name: 'nfts.csv',
+  text: `Date (UTC),Type,Amount,Asset\n${DAY} 10:05,Buy,1,ETH\n${DAY} 11:05,Sell,3,ETH\n${DAY} 12:05,Payouts,0.5,ETH`,
+}
+
+it('value also shows the total with both "buy" and "sell" reversed', async (t) => {
+  const value = await setUp(t)
+  const { warnings } = JSON.parse((await value(NFT_TRADES, [])).stdout)
+  const { amount, total } = JSON.parse((await value(NFT_TRADES, ['--treat', 'buy=out', '--treat', 'sell=in'])).stdout)
+  assert.equal(amount, '1.5')
+  assert.deepEqual(
+    warnings.map(({ tradesReversed }: { tradesReversed: unknown }) => tradesReversed),
+    [{ amount, total }, { amount, total }, undefined],
+  )
+  assert.ok(warnings[0].message.includes('1.5 ETH'))
+})
+
+it('value adds up a repeated list option if its last value is not enough', async (t) => {
+  const value = await setUp(t)
+  const trades = {
+    name: 'trades.csv',
+    text: `Date (UTC),Pair,Side,Amount,Total\n${DAY} 10:05,LINK-ETH,Buy,100,0.5\n${DAY} 11:05,LINK-ETH,Buy,50,0.25`,
+  }
+  const flags = ['--amount', 'Amount', '--asset', 'Pair', '--treat', 'buy=in']
+  const listed = await value(trades, [...flags, '--other-side', 'Total,none'])
+  const repeated = await value(trades, [...flags, '--other-side', 'Total', '--other-side', 'none'])
+  assert.deepEqual([repeated.exitCode, repeated.stderr], [0, ''])
+  assert.deepEqual([JSON.parse(repeated.stdout).amount, JSON.parse(listed.stdout).amount], ['-0.75', '-0.75'])
+})
+
+it('value keeps the result of a repeated list option whose last value is enough, and warns', async (t) => {
+  const value = await setUp(t)
+  const { stdout, stderr } = await value(PAYOUTS, [
+    '--types',
+    'payouts',
+    '--types',
+    'deposit',
+    '--time',
+    'B',
+    '--time',
+    'A',
+  ])
+  assert.equal(JSON.parse(stdout).amount, '2')
+  assert.deepEqual(stderr.match(/--\w+ "\w+"/g), ['--time "B"', '--types "payouts"'])
+})
