@@ -10,6 +10,7 @@ import { loadPeerKey } from '../p2p/peer-key.ts'
 import { PeerManager } from '../p2p/peer-manager.ts'
 import { MIN_TARGET_PEERS, type PeerGoal } from '../p2p/peer-selection.ts'
 import { type RequestStreams, createRequestStreams } from '../p2p/sync/request-streams.ts'
+import { BYTE_RATE_WITHOUT_SIGNER_LIST } from '../p2p/unknown-peer-budget.ts'
 import { type AcceptWebSocket, acceptWebSockets } from '../p2p/websocket-listener.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 import { AGENT_VERSION, BOOTSTRAP_AGENT } from '../version.ts'
@@ -65,6 +66,7 @@ export async function openLibp2pNetwork(context: Libp2pContext, options: Libp2pO
       networkKey: config.networkKey?.reveal(),
       allowPeers: allowedPeers,
       access,
+      unknownPeersByteRate: bootstrap && settings.signers.open ? BYTE_RATE_WITHOUT_SIGNER_LIST : undefined,
       metrics: metrics && createLibp2pMetrics(metrics.registry),
       onHeartbeat: metrics && ((seconds) => recordHeartbeat(metrics.registry, seconds)),
       gossipsub: {

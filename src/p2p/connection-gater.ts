@@ -7,6 +7,10 @@ export interface AccessPolicy {
   admitsConnection?(peerId: string): boolean
   /** Whether the peer belongs to a known signer. By default, none does. */
   isSignerPeer?(peerId: string): boolean
+  /** Whether the peer shares the limits of unknown peers. By default, none does. */
+  isUnknownPeer?(peerId: string): boolean
+  /** Counts gossip from the peer, and returns for how many milliseconds to stop reading it. By default, there is no limit. */
+  chargeGossip?(peerId: string, bytes: number): number
   /** Returns what this node adds to gossipsub's own score for the peer. The default is 0. */
   getScore?(peerId: string): number
 }

@@ -1,9 +1,11 @@
 import { type GossipSub, type GossipsubOpts, StrictNoSign, gossipsub } from '@chainsafe/libp2p-gossipsub'
-import type { PeerId, Stream } from '@libp2p/interface'
+import type { PeerId } from '@libp2p/interface'
 import type { Clock } from '../lib/clock.ts'
 import { SCORE_THRESHOLDS, createPeerScoreParams } from './gossipsub-scores.ts'
 import { SeenMessages } from './gossipsub-seen.ts'
 import { ReadThrottle } from './read-throttle.ts'
+
+export const GOSSIPSUB_PROTOCOL_PREFIX = '/meshsub/'
 
 /** The largest RPC that a peer may send. It has room for all the messages that one IWANT can request. */
 const MAX_RPC_BYTES = 4 * 1024 * 1024
@@ -25,6 +27,8 @@ export interface GossipsubOptions {
   readonly signerCount?: number
   /** Returns what this node adds to a peer's score. */
   readonly getScore: (peerId: string) => number
+  /** See {@link ReadThrottle}. */
+  readonly chargeGossip: (peerId: string, bytes: number) => number
   readonly metrics?: NonNullable<GossipsubOpts['metricsRegister']> | undefined
 }
 
@@ -70,23 +74,18 @@ export function createGossipsub(
   })
 
   return (components) => {
-    // Gossipsub's handler passes each new stream's RPCs to `pipePeerReadStream` synchronously, but not the stream itself.
-    let incomingStream: Stream | undefined
-    const observedComponents = observeIncomingStreams(components, (stream) => (incomingStream = stream))
-
-    const pubsub = create(observedComponents) as unknown as Gossipsub & GossipsubInternals
+    const pubsub = create(components) as unknown as Gossipsub & GossipsubInternals
     const forwardMessage = pubsub.forwardMessage.bind(pubsub)
     const pipePeerReadStream = pubsub.pipePeerReadStream.bind(pubsub)
     const skippedPeers = new WeakMap<Uint8Array, readonly string[]>()
 
-    const throttle = new ReadThrottle({ clock })
+    const throttle = new ReadThrottle({ clock }, options.chargeGossip)
 
     pubsub.pipePeerReadStream = (peerId, source) => {
       const id = String(peerId)
-      const rpcs = incomingStream === undefined ? source : throttle.read(id, incomingStream, source)
       // Gossipsub drops a peer when one of its streams breaks. Hide the error if the peer has already replaced that stream.
       const isReplaced = (): boolean => pubsub.streamsInbound.get(id)?.source !== source
-      return pipePeerReadStream(peerId, ignoreErrors(rpcs, isReplaced))
+      return pipePeerReadStream(peerId, ignoreErrors(source, isReplaced))
     }
 
     pubsub.seenMessages = seenMessages
@@ -100,22 +99,6 @@ export function createGossipsub(
     }
     return Object.assign(pubsub, { throttle })
   }
-}
-
-/** Returns components that call `onStream` just before a stream is passed to a handler that was registered through them. */
-function observeIncomingStreams(
-  { privateKey, peerId, peerStore, connectionManager, logger, registrar }: GossipsubComponents,
-  onStream: (stream: Stream) => void,
-): GossipsubComponents {
-  const handle: typeof registrar.handle = (protocol, handler, options) => {
-    const observedHandler: typeof handler = (stream, connection) => {
-      onStream(stream)
-      return handler(stream, connection)
-    }
-    return registrar.handle(protocol, observedHandler, options)
-  }
-  const observedRegistrar = Object.assign(Object.create(registrar) as typeof registrar, { handle })
-  return { privateKey, peerId, peerStore, connectionManager, logger, registrar: observedRegistrar }
 }
 
 function createLibraryOptions({

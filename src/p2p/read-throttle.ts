@@ -1,56 +1,57 @@
 import type { Stream } from '@libp2p/interface'
-import { countTokens } from '../core/gossip/traffic-limits.ts'
 import type { Clock } from '../lib/clock.ts'
-import { TokenBuckets } from '../lib/token-bucket.ts'
+import { ScheduledTask } from '../lib/scheduled-task.ts'
+
+/** A discarded message counts as at least this long, because gossipsub remembers it for two minutes, however short it is. */
+const MIN_DISCARDED_MESSAGE_BYTES = 512
+
+/** Counts bytes against a peer's limit for gossip, and returns how many milliseconds it takes until the peer is within the limit again. */
+type ChargeGossip = (peerId: string, bytes: number) => number
 
 /**
- * How many of a peer's messages may be discarded before reading slows down, in the same tokens as the rate limit. `limit` is the number
- * of peers that are tracked.
- */
-export const DISCARD_RATE = { capacity: 2_048, refillPerSecond: 100, limit: 4_096 }
-
-/**
- * Slows down reading from a peer whose messages keep being discarded. Even those cost CPU time and memory, because they are decrypted,
- * hashed and remembered first. Other peers are banned long before this matters, but a signer or a bootstrap node stays connected.
+ * Slows down reading from a peer that sends more gossip than the whole network needs. It counts bytes before gossipsub decodes them, so
+ * it also covers duplicates and control messages.
+ *
+ * It pauses the peer's gossip streams and not its connection. A signer's connection also carries what that signer relays for others,
+ * and the requests on which the price guarantee rests.
  */
 export class ReadThrottle {
   readonly #clock: Clock
-  readonly #allowances = new TokenBuckets<string>(DISCARD_RATE)
+  readonly #charge: ChargeGossip
 
-  constructor({ clock }: { readonly clock: Clock }) {
+  constructor({ clock }: { readonly clock: Clock }, charge: ChargeGossip) {
     this.#clock = clock
+    this.#charge = charge
   }
 
   recordDiscarded(peerId: string, bytes: number): void {
-    this.#allowances.charge(peerId, countTokens(bytes), this.#clock.now().monoMs)
+    if (bytes < MIN_DISCARDED_MESSAGE_BYTES) this.#charge(peerId, MIN_DISCARDED_MESSAGE_BYTES - bytes)
   }
 
-  /** Passes on the items that arrive on a peer's stream, and pauses the stream while the peer's allowance is overdrawn. */
-  async *read<T>(peerId: string, stream: Stream, items: AsyncIterable<T>): AsyncGenerator<T> {
-    const closed = new AbortController()
-    stream.addEventListener('close', () => closed.abort(), { once: true })
-
-    let cancelResume: (() => void) | undefined
-    for await (const item of items) {
-      cancelResume?.()
-      const { monoMs } = this.#clock.now()
-      const pauseMs = this.#allowances.getBucket(peerId, monoMs).getDebtMs(monoMs)
-      if (pauseMs > 0) {
-        // Skip the backlog of a closed stream. The loop has to run to its end, because it throws if the stream broke.
-        if (closed.signal.aborted) continue
-        // A stream buffers whatever arrives. Pausing it stops the window updates, so that the peer has to wait.
-        if (stream.readStatus === 'readable') stream.pause()
-        // The promise rejects only if the stream closes.
-        await this.#clock.sleep(pauseMs, closed.signal).catch(() => undefined)
-      }
-      yield item
-
-      // Resume only when the backlog is empty, or it would grow. As long as there is one, the next item arrives before this timer fires.
-      if (stream.readStatus === 'paused') cancelResume = this.#clock.after(0, () => resumeIfPaused(stream))
+  /** Pauses an inbound stream whenever its peer is over the limit. Call this just before gossipsub gets the stream. */
+  watch(peerId: string, stream: Stream): void {
+    const resumeTask = new ScheduledTask({ clock: this.#clock }, () => {
+      // The peer's other streams may have used up the limit again.
+      const debtMs = this.#charge(peerId, 0)
+      if (debtMs > 0) resumeTask.runWithin(debtMs)
+      else if (stream.readStatus === 'paused') stream.resume()
+    })
+    const pause = (): void => {
+      if (stream.status !== 'open' || stream.readStatus !== 'readable') return
+      stream.pause()
+      resumeTask.runWithin(0)
     }
-  }
-}
 
-function resumeIfPaused(stream: Stream): void {
-  if (stream.readStatus === 'paused') stream.resume()
+    // A new stream must wait like the others. This also keeps its first bytes from reaching only the listener below.
+    pause()
+    stream.addEventListener('message', ({ data }) => {
+      // libp2p's `resume` emits buffered data first, and would undo a pause from within this listener.
+      if (this.#charge(peerId, data.byteLength) > 0) queueMicrotask(pause)
+    })
+    stream.addEventListener('close', () => {
+      resumeTask.cancel()
+      // Drop the backlog, or a peer could fill the memory with closed streams.
+      if (stream.readStatus === 'paused') void stream.closeRead()
+    })
+  }
 }

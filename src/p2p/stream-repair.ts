@@ -1,7 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
+import { GOSSIPSUB_PROTOCOL_PREFIX } from './gossipsub.ts'
 import type { HostComponents } from './host-types.ts'
-
-const GOSSIPSUB_PROTOCOL_PREFIX = '/meshsub/'
 
 // These constants count consecutive gossipsub heartbeats, of 2 seconds each, in which there was no stream to a peer.
 

@@ -15,7 +15,7 @@ import { MAX_RELAY_STREAMS } from './relay-server.ts'
  */
 export function createTransports(onListenError: (error: Error) => void): NonNullable<Libp2pOptions['transports']> {
   return [
-    reportListenErrors(createBatchingTcpTransport, onListenError),
+    reportListenErrors(createTcpTransport, onListenError),
     reportListenErrors(webSockets(), onListenError),
     createRelayTransport(),
   ]
@@ -46,25 +46,31 @@ function reportListenErrors<Components>(
   }
 }
 
-/** Private properties of libp2p's TCP connections, which their type declarations don't expose. */
-interface TcpConnection {
+/** Private properties of libp2p's TCP and WebSocket connections, which their type declarations don't expose. */
+interface RawConnection {
   readonly socket?: Socket
+  /** The methods exist on the inbound sockets of the `ws` package, but not on a standard WebSocket. */
+  readonly websocket?: { pause?(): void; resume?(): void; terminate?(): void }
   sendData(data: unknown): unknown
+  sendPause(): void
+  sendResume(): void
+  sendReset(): void
 }
 
-type Upgrade = (connection: TcpConnection, ...options: readonly unknown[]) => Promise<unknown>
+type Upgrade = (connection: RawConnection, ...options: readonly unknown[]) => Promise<unknown>
 
 interface UpgraderComponents {
   readonly upgrader: { upgradeInbound: Upgrade; upgradeOutbound: Upgrade }
 }
 
-/** Creates the TCP transport, and hooks into libp2p's upgrader to apply {@link batchWrites} to every new connection. */
-function createBatchingTcpTransport(components: Parameters<ReturnType<typeof tcp>>[0]): Transport {
+/** Creates the TCP transport, and hooks into libp2p's upgrader to adjust every new connection, whatever its transport. */
+function createTcpTransport(components: Parameters<ReturnType<typeof tcp>>[0]): Transport {
   const { upgrader } = components as unknown as UpgraderComponents
   for (const method of ['upgradeInbound', 'upgradeOutbound'] as const) {
     const upgrade = upgrader[method].bind(upgrader)
     upgrader[method] = (connection, ...options) => {
       batchWrites(connection)
+      addWebSocketBackpressure(connection)
       return upgrade(connection, ...options)
     }
   }
@@ -72,7 +78,7 @@ function createBatchingTcpTransport(components: Parameters<ReturnType<typeof tcp
 }
 
 /** Sends all writes of one event loop turn together. Otherwise libp2p sends each frame's length and content in separate packets. */
-function batchWrites(connection: TcpConnection): void {
+function batchWrites(connection: RawConnection): void {
   const { socket } = connection
   // WebSockets and relayed connections don't have a TCP socket here.
   if (!(socket instanceof Socket)) return
@@ -85,6 +91,15 @@ function batchWrites(connection: TcpConnection): void {
     }
     return sendData(data)
   }
+}
+
+/** libp2p keeps reading an inbound WebSocket after its connection has been paused, and even after it has been aborted. */
+function addWebSocketBackpressure(connection: RawConnection): void {
+  const { websocket } = connection
+  if (websocket?.terminate === undefined) return
+  connection.sendPause = () => websocket.pause?.()
+  connection.sendResume = () => websocket.resume?.()
+  connection.sendReset = () => websocket.terminate?.()
 }
 
 function describeListenError(address: string, error: unknown): string {

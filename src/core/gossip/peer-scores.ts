@@ -4,7 +4,7 @@ import { throttleWarnings } from '../../lib/throttle-warnings.ts'
 import { type BucketOptions, TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
 import { Bans, type Offense, Probations } from './sanctions.ts'
 import { TimeBudget, type TimeBudgetOptions } from './signature-verifier.ts'
-import { type TrafficLimits, countTokens } from './traffic-limits.ts'
+import { BYTES_PER_TOKEN, type TrafficLimits, countTokens } from './traffic-limits.ts'
 import type { Severity } from './validation-result.ts'
 
 /** The maximum number of peers for which rate limits and penalty points are remembered. */
@@ -32,7 +32,7 @@ const FORWARDING_SHARE = 0.5
 
 /** The CPU time for verifying the signatures that unknown peers send. */
 const UNKNOWN_PEERS_VERIFICATION_TIME: TimeBudgetOptions = { burstMs: 400, share: 0.2 }
-const MAX_UNKNOWN_PEERS = 200
+export const MAX_UNKNOWN_PEERS = 200
 /** The rate of new connections. The burst is large enough for a cluster whose nodes all start at the same time. */
 const UNKNOWN_CONNECTION_RATE: BucketOptions = { capacity: 64, refillPerSecond: 10 }
 /** Each ban uses up this many connection tokens, so an attacker that returns with new peer ids gets in only every four seconds. */
@@ -63,6 +63,8 @@ export interface PeerScoresComponents extends Pick<Components, 'clock' | 'counte
 interface MessageBuckets {
   /** The keys are the roles of protected peers, and the ids of all other peers. */
   readonly byPeer: TokenBuckets<string>
+  /** Everything on a peer's gossip streams, including duplicates and control messages. The keys are those of `byPeer`. */
+  readonly gossipByPeer: TokenBuckets<string>
   readonly sharedByUnknownPeers: TokenBucket
   /** What this node has forwarded to its peers. */
   readonly forwarded: TokenBucket
@@ -86,6 +88,7 @@ export class PeerScores {
   /** The limits rarely change. When they do, all peers start over with full buckets. */
   readonly #getMessageBuckets = memoize(({ messages }: TrafficLimits): MessageBuckets => ({
     byPeer: new TokenBuckets({ ...messages, limit: MAX_TRACKED_PEERS }),
+    gossipByPeer: new TokenBuckets({ ...messages, limit: MAX_TRACKED_PEERS }),
     sharedByUnknownPeers: new TokenBucket(messages, this.#nowMs()),
     forwarded: new TokenBucket(getForwardingLimit(messages), this.#nowMs()),
   }))
@@ -117,6 +120,11 @@ export class PeerScores {
     return this.#components.getPeerSigners(peerId).length > 0
   }
 
+  /** Whether the peer is neither a signer's nor a bootstrap node. */
+  isUnknownPeer(peerId: string): boolean {
+    return !this.isSignerPeer(peerId) && !this.#isProtected(peerId)
+  }
+
   /** Returns the application-specific part of a peer's gossipsub score. */
   getScore(peerId: string): number {
     if (this.#isProtected(peerId)) return PROTECTED_SCORE
@@ -126,7 +134,7 @@ export class PeerScores {
   /** Decides whether to keep a new connection, and counts it against the limits for unknown peers. */
   admitsConnection(peerId: string): boolean {
     if (this.isBanned(peerId)) return false
-    if (this.isSignerPeer(peerId) || this.#isProtected(peerId)) return true
+    if (!this.isUnknownPeer(peerId)) return true
 
     const unknownPeers = this.#components.connectedPeers().filter((other) => !this.isSignerPeer(other))
     if (unknownPeers.length >= MAX_UNKNOWN_PEERS) return false
@@ -142,9 +150,7 @@ export class PeerScores {
 
     const tokens = countTokens(bytes)
     const { byPeer, sharedByUnknownPeers } = this.#getMessageBuckets(this.#getLimits())
-    // A protected peer can't be banned, so a new peer id must not give it a full bucket.
-    const roles = this.#components.getProtectedRoles(peerId)
-    const accounts = roles.length > 0 ? roles : [peerId]
+    const accounts = this.#getRateLimitAccounts(peerId)
     const isWithinPeerLimit = accounts.some((account) => byPeer.take(account, tokens, this.#nowMs()))
     if (!isWithinPeerLimit) {
       this.#sanction(peerId, TOO_MANY_MESSAGES)
@@ -154,6 +160,30 @@ export class PeerScores {
     // Don't penalize a peer for exceeding the limit that all unknown peers share.
     if (!isShared || this.isSignerPeer(peerId)) return true
     return sharedByUnknownPeers.take(tokens, this.#nowMs())
+  }
+
+  /**
+   * Counts the bytes that arrive on a peer's gossip streams. The limit has room for as many bytes as the limit on messages, of which
+   * a correct node uses only half for forwarding. So nobody can make another peer exceed it.
+   *
+   * @returns for how long this node should stop reading the peer's gossip, in milliseconds
+   */
+  chargeGossip(peerId: string, bytes: number): number {
+    const nowMs = this.#nowMs()
+    const { gossipByPeer } = this.#getMessageBuckets(this.#getLimits())
+    const buckets = this.#getRateLimitAccounts(peerId).map((account) => gossipByPeer.getBucket(account, nowMs))
+    // A dishonest signer can claim another signer's peer, so charge the account that has the most left.
+    const bucket = buckets.reduce((best, other) => (other.available(nowMs) > best.available(nowMs) ? other : best))
+    bucket.charge(bytes / BYTES_PER_TOKEN, nowMs)
+
+    const pauseMs = Math.ceil(bucket.getDebtMs(nowMs))
+    if (pauseMs > 0) {
+      this.#throttledLogger.warn(
+        'a peer sends more gossip than the whole network needs, so this node reads it more slowly',
+        { peer: peerId },
+      )
+    }
+    return pauseMs
   }
 
   /** Decides whether to pass on another node's valid message. The limit leaves room for this node's own messages at every peer. */
@@ -207,6 +237,12 @@ export class PeerScores {
     const accounts = this.#getPenaltyAccounts(peerId)
     const wasCharged = accounts.some((account) => this.#penaltyAllowances.take(account, points, this.#nowMs()))
     if (!wasCharged) this.#sanction(peerId, offense)
+  }
+
+  /** A protected peer can't be banned, so a new peer id must not give it a full bucket. The result is never empty. */
+  #getRateLimitAccounts(peerId: string): readonly string[] {
+    const roles = this.#components.getProtectedRoles(peerId)
+    return roles.length > 0 ? roles : [peerId]
   }
 
   #getPenaltyAccounts(peerId: string): readonly string[] {

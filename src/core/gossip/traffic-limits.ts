@@ -13,7 +13,7 @@ export interface TrafficLimits {
 }
 
 /** A message costs one token of the rate limit per this many bytes, rounded up. */
-const BYTES_PER_TOKEN = 8_192
+export const BYTES_PER_TOKEN = 8_192
 
 /** These are added to the computed limits, so that even a small network tolerates nodes that restart several times. */
 const BASE_MESSAGE_ALLOWANCE: BucketOptions = { capacity: 128, refillPerSecond: 4 }

@@ -17,6 +17,7 @@ import { equalBytes, toHex } from '../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../src/protocol/noble-secp256k1.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
 import { responders } from '../../helpers/core/sources/coinbase-mock.ts'
+import { floodWithDuplicates, startKeylessPeer } from '../../helpers/p2p/duplicate-flood.ts'
 import {
   floodUntilBanned,
   measureMemory,
@@ -93,9 +94,9 @@ interface Explanation {
 
 describe('dishonest peers and signers', { timeout: 480_000 }, () => {
   it('can neither stop honest nodes nor get invalid rows into the table', async (t) => {
-    const insiders = testSigners(6)
-    const [alice, bob, carol, dave, erin, grace] = insiders
-    assert.ok(alice && bob && carol && dave && erin && grace)
+    const insiders = testSigners(7)
+    const [alice, bob, carol, dave, erin, grace, heidi] = insiders
+    assert.ok(alice && bob && carol && dave && erin && grace && heidi)
     const hostile = await openHostileNetwork(t, {
       intervalMs: chooseLongRoundLength() * 1_000,
       insiders,
@@ -287,6 +288,29 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
         await network.until(() => peer.connected() === 0, 'the banned peer is rejected')
       }
     })
+
+    await t.test(
+      "a new signer's first status arrives while an unknown peer floods a node with duplicates",
+      async () => {
+        const peer = await startKeylessPeer()
+        const stopping = new AbortController()
+        const flood = floodWithDuplicates(peer, {
+          address: node4.address,
+          topic: TOPICS.prices,
+          signal: stopping.signal,
+        })
+        try {
+          const isLimited = (): boolean => node4.logger.lines.some(({ facts }) => 'waitingConnections' in facts)
+          await network.until(isLimited, 'the unknown peers have used up their budget')
+          const newcomer = await rawPeer({ addresses: [node4.address], topics: [TOPICS.status] })
+          await announceSignerPeer({ ...hostile, nodes: [node4] }, { peer: newcomer, signer: heidi })
+        } finally {
+          stopping.abort()
+          await flood
+          await peer.stop()
+        }
+      },
+    )
 
     await t.test(
       "other signers' statements are still co-signed and committed, and every node stays ready",

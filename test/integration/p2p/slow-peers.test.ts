@@ -1,18 +1,10 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import type { Stream } from '@libp2p/interface'
-import { accept, ignore } from '../../../src/core/gossip/validation-result.ts'
-import { DISCARD_RATE } from '../../../src/p2p/read-throttle.ts'
-import {
-  Libp2pNetwork,
-  type NodeOptions,
-  type TestNode,
-  waitUntilAllConnected,
-} from '../../helpers/p2p/libp2p-network.ts'
+import { Libp2pNetwork, type TestNode, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
 
 const MESSAGE_BYTES = 64 * 1024
-const TOKENS_PER_MESSAGE = 8
 
 function findGossipStream({ host }: TestNode, direction: 'inbound' | 'outbound'): Stream {
   const streams = host.getConnections().flatMap((connection) => connection.streams)
@@ -28,9 +20,9 @@ describe('gossip between a fast and a slow peer', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
 
-  async function connectPair(receiverOptions: NodeOptions = {}) {
+  async function connectPair() {
     const sender = await network.startNode({ idle: true })
-    const receiver = await network.startNode({ idle: true, ...receiverOptions })
+    const receiver = await network.startNode({ idle: true })
     await sender.dial(receiver)
     await waitUntilAllConnected([sender, receiver])
     return { sender, receiver }
@@ -62,20 +54,5 @@ describe('gossip between a fast and a slow peer', { timeout: 300_000 }, () => {
       grantWindow(2 * MESSAGE_BYTES)
     }
     assert.notEqual(connection.status, 'open')
-  })
-
-  it('pauses reading from a peer whose messages are discarded, and loses none of its later messages', async (t) => {
-    const { sender, receiver } = await connectPair({
-      validate: async (text) => (text === 'valid' ? accept : ignore('flood')),
-    })
-    const pause = t.mock.method(findGossipStream(receiver, 'inbound'), 'pause')
-
-    for (let number = 0; pause.mock.callCount() === 0; number++) {
-      assert.ok(number * TOKENS_PER_MESSAGE < 10 * DISCARD_RATE.capacity, 'the stream was never paused')
-      await sender.publish(createLargeMessage(number))
-      await until(() => receiver.received.length > number, 'the message is received')
-    }
-    await sender.publish('valid')
-    await until(() => receiver.received.at(-1) === 'valid', 'the valid message is received')
   })
 })

@@ -1,75 +1,75 @@
 import assert from 'node:assert/strict'
-import { PassThrough } from 'node:stream'
 import { describe, it } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { Stream } from '@libp2p/interface'
-import { DISCARD_RATE, ReadThrottle } from '../../../src/p2p/read-throttle.ts'
-import { ManualClock } from '../../helpers/manual-clock.ts'
+import { ReadThrottle } from '../../../src/p2p/read-throttle.ts'
+import { createTestScores } from '../../helpers/core/test-scores.ts'
+import { FakeStream } from '../../helpers/p2p/fake-stream.ts'
 
-class FakeStream extends EventTarget {
-  readStatus = 'readable'
+const TOKEN_BYTES = 8_192
+const MESSAGE_LIMIT = { capacity: 10, refillPerSecond: 1 }
 
-  pause() {
-    this.readStatus = 'paused'
-  }
+function createThrottle() {
+  const { scores, clock, logger, protectedRoles } = createTestScores({}, { messages: MESSAGE_LIMIT })
+  const throttle = new ReadThrottle({ clock }, (peerId, bytes) => scores.chargeGossip(peerId, bytes))
 
-  resume() {
-    this.readStatus = 'readable'
-  }
-}
-
-/** Reads from a peer, and records each item as a discarded message that takes a second to pay off. */
-function readAndDiscard() {
-  const clock = new ManualClock()
-  const throttle = new ReadThrottle({ clock })
-  const stream = new FakeStream()
-  const source = new PassThrough({ objectMode: true })
-  const items: string[] = []
-  const discard = (count: number) => {
-    for (let index = 0; index < count; index++) throttle.recordDiscarded('peer', 100)
-  }
-  const reading = (async () => {
-    for await (const item of throttle.read('peer', stream as unknown as Stream, source)) {
-      items.push(item)
-      discard(DISCARD_RATE.refillPerSecond)
+  async function openStream(peerId: string) {
+    const stream = new FakeStream()
+    const peer = {
+      stream,
+      readTokens: 0,
+      async send(tokens: number): Promise<void> {
+        stream.onData(new Uint8Array(tokens * TOKEN_BYTES))
+        await clock.advance(0)
+      },
     }
-  })()
-  const receive = async (...newItems: string[]) => {
-    for (const item of newItems) source.write(item)
-    await nextTurn()
+    throttle.watch(peerId, stream)
+    stream.addEventListener('message', ({ data }) => (peer.readTokens += data.byteLength / TOKEN_BYTES))
+    await clock.advance(0)
+    return peer
   }
-  return { clock, stream, source, items, reading, discard, receive }
+  return { throttle, clock, logger, protectedRoles, openStream }
 }
 
 describe('ReadThrottle', () => {
-  it('reads without a pause while the peer is within its allowance', async () => {
-    const { stream, items, receive } = readAndDiscard()
-    await receive('a', 'b', 'c')
-    assert.deepEqual([items, stream.readStatus], [['a', 'b', 'c'], 'readable'])
+  it('pauses all streams of a peer that is over its limit, but not those of other peers', async () => {
+    const { clock, logger, openStream } = createThrottle()
+    const first = await openStream('flooder')
+    await first.send(15)
+    await first.send(1)
+    const second = await openStream('flooder')
+    await second.send(1)
+    const honest = await openStream('honest')
+    await honest.send(10)
+
+    await clock.advance(4_999)
+    assert.deepEqual([first.readTokens, second.readTokens, honest.readTokens], [15, 0, 10])
+    assert.equal(logger.at('warn').length, 1)
+    await clock.advance(2_000)
+    assert.deepEqual([first.readTokens, second.readTokens], [16, 1])
   })
 
-  it('paces a peer that has used up its allowance, and resumes the stream only when the backlog is empty', async () => {
-    const { clock, stream, items, discard, receive } = readAndDiscard()
-    discard(DISCARD_RATE.capacity)
-    await receive('a', 'b', 'c')
-    assert.deepEqual([items, stream.readStatus], [['a'], 'paused'])
-
-    await clock.advance(1_500)
-    assert.deepEqual([items, stream.readStatus], [['a', 'b'], 'paused'])
-
-    await clock.advance(1_000)
-    assert.deepEqual([items, stream.readStatus], [['a', 'b', 'c'], 'readable'])
+  it('counts a short message as 512 bytes if it is discarded', async () => {
+    const { throttle, openStream } = createThrottle()
+    for (let count = 0; count < 200; count++) throttle.recordDiscarded('flooder', 2)
+    const { stream } = await openStream('flooder')
+    assert.equal(stream.readStatus, 'paused')
   })
 
-  it('stops waiting when the stream closes, and skips the backlog', async () => {
-    const { stream, source, items, reading, discard, receive } = readAndDiscard()
-    discard(2 * DISCARD_RATE.capacity)
-    await receive('a', 'b', 'c')
+  it("keeps a signer's debt when it changes its peer id, and doesn't pass it to a peer that it claims", async () => {
+    const { protectedRoles, openStream } = createThrottle()
+    protectedRoles.set('old peer', ['liar']).set('new peer', ['liar']).set('honest peer', ['liar', 'honest'])
+    await (await openStream('old peer')).send(100)
 
-    stream.readStatus = 'closed'
-    stream.dispatchEvent(new Event('close'))
-    source.end()
-    await reading
-    assert.deepEqual(items, ['a'])
+    const [newPeer, honest] = [await openStream('new peer'), await openStream('honest peer')]
+    for (const peer of [newPeer, honest, honest]) await peer.send(1)
+    assert.deepEqual([newPeer.readTokens, honest.readTokens], [0, 2])
+  })
+
+  it('drops the backlog and the timer of a stream that closes', async () => {
+    const { clock, openStream } = createThrottle()
+    const flooder = await openStream('flooder')
+    await flooder.send(100)
+    await flooder.send(1)
+    flooder.stream.onRemoteReset()
+    assert.deepEqual([flooder.stream.readBufferLength, clock.pending], [0, 0])
   })
 })
