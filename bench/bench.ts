@@ -2,6 +2,7 @@ import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { getErrorMessage } from '../src/lib/errors.ts'
 import { measureCatchUp } from './catch-up.ts'
+import { measureDuplicateFlood } from './duplicate-flood.ts'
 import { measureFlood } from './flood.ts'
 import { measureLatestReaders } from './latest-readers.ts'
 import { measureColdStart, measureNodeCost } from './many-signers.ts'
@@ -122,6 +123,10 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     description: 'query times on a table of 2,000,000 rows (takes several minutes)',
     optional: true,
     measure: (workbench) => measureLargeTable(workbench, 2_000_000),
+  },
+  duplicates: {
+    description: 'CPU time of a signer while a peer without a key floods it with duplicates',
+    measure: measureDuplicateFlood,
   },
   flood: {
     description: 'memory before and after a flood of invalid messages',

@@ -33,6 +33,8 @@ export interface Network {
   readonly bootstrap: NodeProcess
   readonly signers: readonly NodeProcess[]
   readonly httpUrls: readonly string[]
+  /** The libp2p addresses of the signing nodes. */
+  readonly multiaddrs: readonly string[]
   /** The libp2p ports of all nodes. */
   readonly ports: ReadonlySet<number>
 }
@@ -134,6 +136,7 @@ async function createNetwork(
     bootstrap,
     signers,
     httpUrls: httpAddresses.map((address) => `http://${address}`),
+    multiaddrs: httpAddresses.map((_, index) => getMultiaddr(index + 1)),
     ports: new Set(Array.from({ length: signerCount + 1 }, (_, index) => firstPort + index)),
     async startSigner(index) {
       const signer = await startNode(dataDirectories[index] ?? '', {
