@@ -28,20 +28,25 @@ export async function bridgeStreams(
   }
 
   async function forward(from: Stream, to: Stream): Promise<void> {
+    // The iterator queues whatever arrives, without a limit.
+    let queuedBytes = 0
+    from.addEventListener('message', ({ data }) => (queuedBytes += data.byteLength))
+
     for await (const data of from) {
-      const canSendMore = to.send(data)
+      queuedBytes -= data.byteLength
+      to.send(data)
       const { monoMs } = clock.now()
       const rateLimit = getRateLimit()
       rateLimit?.charge(data.byteLength, monoMs)
       // A chunk may overdraw the budget. The delay is the time until the budget has recovered.
       const delayMs = rateLimit?.getDebtMs(monoMs) ?? 0
-      if (canSendMore && delayMs === 0) continue
 
+      const mustWait = to.writeBufferLength > 0 || delayMs > 0
       // The stream may have ended while its last chunks are still being forwarded. An ended stream can't be paused.
-      if (from.readStatus === 'readable') from.pause()
-      if (!canSendMore) await to.onDrain()
+      if (mustWait && from.readStatus === 'readable') from.pause()
+      if (to.writeBufferLength > 0) await waitUntilSent(to)
       if (delayMs > 0) await clock.sleep(delayMs, aborted.signal)
-      if (from.readStatus === 'paused') from.resume()
+      if (queuedBytes === 0 && from.readStatus === 'paused') from.resume()
     }
 
     cancelCloseTimeout ??= clock.after(CLOSE_TIMEOUT_MS, () =>
@@ -56,5 +61,20 @@ export async function bridgeStreams(
     abortBoth(error as Error)
   } finally {
     cancelCloseTimeout?.()
+  }
+}
+
+/** Waits until the write buffer is empty. libp2p's `onDrain` waits only the first time, and resolves immediately after that. */
+async function waitUntilSent(stream: Stream): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers<void>()
+  const onIdle = (): void => resolve()
+  const onClose = (): void => reject(new Error('one side of a relayed connection closed before it had read everything'))
+  stream.addEventListener('idle', onIdle)
+  stream.addEventListener('close', onClose)
+  try {
+    await promise
+  } finally {
+    stream.removeEventListener('idle', onIdle)
+    stream.removeEventListener('close', onClose)
   }
 }

@@ -101,6 +101,25 @@ describe('streams joined by a relay', { timeout: 120_000 }, () => {
     await until(() => received >= sent, 'all data is received')
   })
 
+  it('buffer no more than a few windows when the receiver stops reading for a second time', async (t) => {
+    const { near, far } = await createBridgedStreams(t)
+    let received = 0
+    far.addEventListener('message', ({ data }) => (received += data.byteLength))
+
+    let sent = 0
+    for (const time of ['first', 'second']) {
+      far.pause()
+      while (near.writeBufferLength < WINDOW) {
+        near.send(new Uint8Array(50_000))
+        sent += 50_000
+        assert.ok(sent - received < 8 * WINDOW, `${sent - received} bytes are buffered the ${time} time`)
+        await new Promise(setImmediate)
+      }
+      far.resume()
+      await until(() => received === sent, 'all data is received')
+    }
+  })
+
   it('are limited to the configured rate', async (t) => {
     const clock = new ManualClock()
     const limit = new TokenBucket({ capacity: 100_000, refillPerSecond: 50_000 }, clock.now().monoMs)
