@@ -3,6 +3,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { type BucketOptions, TokenBuckets } from '../lib/token-bucket.ts'
 import { equalBytes } from '../protocol/hex.ts'
 import { bridgeStreams } from './bridge-streams.ts'
+import { MAX_CONNECTIONS_PER_PEER } from './connection-limits.ts'
 import type { HostComponents } from './host-types.ts'
 import { createMessageStream } from './message-stream.ts'
 import {
@@ -179,11 +180,13 @@ async function openStopStream(target: Connection, source: Connection, signal: Ab
   }
 }
 
-/** Whether one more connection would stay within the relay's total limit and the limits of both peers. */
+/** Whether one more connection would stay within the relay's total limit, the limits of both peers, and the limit of the pair. */
 export function hasRoomFor({ peers, isKnown }: RelayedConnection, connections: readonly RelayedConnection[]): boolean {
   const { perPeer, total } = isKnown ? SIGNER_CONNECTION_LIMITS : UNKNOWN_CONNECTION_LIMITS
   const sameKind = connections.filter((other) => other.isKnown === isKnown)
   const countConnections = (peer: string): number => sameKind.filter((other) => other.peers.includes(peer)).length
+  const samePair = connections.filter((other) => peers.every((peer) => other.peers.includes(peer)))
+  if (samePair.length >= MAX_CONNECTIONS_PER_PEER) return false
   return sameKind.length < total && peers.every((peer) => countConnections(peer) < perPeer)
 }
 

@@ -30,3 +30,10 @@ it('unknown peers cannot use up the relay connections reserved for signers', () 
   assert.equal(unknownPeers.all.length, 256)
   assert.ok(hasRoomFor({ peers: ['signer', 'other signer'], isKnown: true }, unknownPeers.all))
 })
+
+it("one signer cannot use up another signer's relay connections", () => {
+  const fromLiar = { peers: ['liar', 'signer'] as const, isKnown: true }
+  const four = [fromLiar, fromLiar, fromLiar, fromLiar]
+  assert.deepEqual([hasRoomFor(fromLiar, four.slice(1)), hasRoomFor(fromLiar, four)], [true, false])
+  assert.ok(hasRoomFor({ peers: ['honest', 'signer'], isKnown: true }, four))
+})
