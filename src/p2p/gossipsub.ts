@@ -1,5 +1,5 @@
 import { type GossipSub, type GossipsubOpts, StrictNoSign, gossipsub } from '@chainsafe/libp2p-gossipsub'
-import type { PeerId } from '@libp2p/interface'
+import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import type { Clock } from '../lib/clock.ts'
 import { SCORE_THRESHOLDS, createPeerScoreParams } from './gossipsub-scores.ts'
 import { SeenMessages } from './gossipsub-seen.ts'
@@ -46,7 +46,8 @@ export interface Gossipsub extends GossipSub {
 
 /** Private properties of gossipsub, which its type declarations don't expose. */
 interface GossipsubInternals {
-  readonly streamsInbound: ReadonlyMap<string, { readonly source: AsyncIterable<unknown> }>
+  readonly streamsInbound: ReadonlyMap<string, { readonly rawStream: Stream }>
+  createOutboundStream(peerId: PeerId, connection: Connection): Promise<void>
   pipePeerReadStream(peerId: PeerId, source: AsyncIterable<unknown>): Promise<void>
   forwardMessage(
     id: string,
@@ -76,17 +77,12 @@ export function createGossipsub(
   return (components) => {
     const pubsub = create(components) as unknown as Gossipsub & GossipsubInternals
     const forwardMessage = pubsub.forwardMessage.bind(pubsub)
-    const pipePeerReadStream = pubsub.pipePeerReadStream.bind(pubsub)
     const skippedPeers = new WeakMap<Uint8Array, readonly string[]>()
 
     const throttle = new ReadThrottle({ clock }, options.chargeGossip)
 
-    pubsub.pipePeerReadStream = (peerId, source) => {
-      const id = String(peerId)
-      // Gossipsub drops a peer when one of its streams breaks. Hide the error if the peer has already replaced that stream.
-      const isReplaced = (): boolean => pubsub.streamsInbound.get(id)?.source !== source
-      return pipePeerReadStream(peerId, ignoreErrors(source, isReplaced))
-    }
+    keepPeersWhoseStreamBreaks(pubsub)
+    openStreamsConcurrently(pubsub)
 
     pubsub.seenMessages = seenMessages
 
@@ -98,6 +94,41 @@ export function createGossipsub(
       forwardMessage(id, message, source, new Set([...excludedPeers, ...skipped]))
     }
     return Object.assign(pubsub, { throttle })
+  }
+}
+
+/**
+ * Gossipsub drops a peer when its stream breaks, and then needs a new connection. But others can break an honest peer's stream, by making
+ * it forward more than fits into its buffer or into one RPC. So only the stream is reset, and the peer opens a new one.
+ */
+function keepPeersWhoseStreamBreaks(pubsub: GossipsubInternals): void {
+  const pipePeerReadStream = pubsub.pipePeerReadStream.bind(pubsub)
+  pubsub.pipePeerReadStream = (peerId, source) => {
+    const stream = pubsub.streamsInbound.get(String(peerId))?.rawStream
+    const rpcs = catchErrors(source, (error) => stream?.abort(error))
+    return pipePeerReadStream(peerId, rpcs)
+  }
+}
+
+/**
+ * Gossipsub opens its streams one after another. A peer that doesn't finish the negotiation, or whose bytes have to wait for the budget,
+ * would hold up the streams to all other peers. With this change, it holds up only its own.
+ */
+function openStreamsConcurrently(pubsub: GossipsubInternals): void {
+  const createOutboundStream = pubsub.createOutboundStream.bind(pubsub)
+  /** The attempts that are running or waiting. */
+  const attempts = new Map<Connection, Promise<void>>()
+
+  async function open(peerId: PeerId, connection: Connection): Promise<void> {
+    const earlierAttempts = [...attempts].filter(([{ remotePeer }]) => remotePeer.equals(peerId))
+    await Promise.all(earlierAttempts.map(([, attempt]) => attempt))
+    // This never rejects, and does nothing if an earlier attempt has succeeded.
+    await createOutboundStream(peerId, connection)
+    attempts.delete(connection)
+  }
+
+  pubsub.createOutboundStream = async (peerId, connection) => {
+    if (!attempts.has(connection)) attempts.set(connection, open(peerId, connection))
   }
 }
 
@@ -147,11 +178,11 @@ function createLibraryOptions({
   return options
 }
 
-/** Passes items through. If the source throws while `shouldIgnore` returns true, the iteration ends normally instead. */
-async function* ignoreErrors<T>(items: AsyncIterable<T>, shouldIgnore: () => boolean): AsyncGenerator<T> {
+/** Passes items through. If the source throws, this calls `onError` and ends normally. */
+async function* catchErrors<T>(items: AsyncIterable<T>, onError: (error: Error) => void): AsyncGenerator<T> {
   try {
     yield* items
   } catch (error) {
-    if (!shouldIgnore()) throw error
+    onError(error as Error)
   }
 }

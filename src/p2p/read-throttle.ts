@@ -34,7 +34,7 @@ export class ReadThrottle {
       // The peer's other streams may have used up the limit again.
       const debtMs = this.#charge(peerId, 0)
       if (debtMs > 0) resumeTask.runWithin(debtMs)
-      else if (stream.readStatus === 'paused') stream.resume()
+      else resume(stream)
     })
     const pause = (): void => {
       if (stream.status !== 'open' || stream.readStatus !== 'readable') return
@@ -53,5 +53,14 @@ export class ReadThrottle {
       // Drop the backlog, or a peer could fill the memory with closed streams.
       if (stream.readStatus === 'paused') void stream.closeRead()
     })
+  }
+}
+
+function resume(stream: Stream): void {
+  try {
+    if (stream.readStatus === 'paused') stream.resume()
+  } catch (error) {
+    // Resuming sends a window update, which fails if the connection is closing.
+    stream.abort(error as Error)
   }
 }

@@ -15,10 +15,11 @@ const DISCONNECT_DROPPED_PEER_AT_HEARTBEAT = 2
  * Makes sure that gossipsub has a stream to every connected peer, for as long as the node runs. Without a stream, gossipsub silently
  * sends the peer nothing. There are two ways in which that happens:
  *
- * - Gossipsub opens a stream when a peer has been identified. That can fail, or two nodes can dial each other at the same time and
- *   then close the connection that has the stream. Identifying the peer again makes gossipsub retry.
- * - Gossipsub drops a peer whose stream fails, for example because of an oversized message, but the connection stays open. Only a
- *   new connection helps, so the peer is disconnected, and the peer manager dials it again.
+ * - Gossipsub opens a stream when a peer has been identified. That can fail, the stream can be reset, or two nodes can dial each
+ *   other at the same time and then close the connection that has the stream.
+ *   Identifying the peer again makes gossipsub retry.
+ * - Gossipsub drops a peer that has disconnected, although it has just connected again. Only another connection helps, so the peer is
+ *   disconnected, and the peer manager dials it again.
  */
 export function repairTopicStreams({ host, logger }: HostComponents<'logger'>): void {
   const { pubsub, identify, connectedPeers } = host.services

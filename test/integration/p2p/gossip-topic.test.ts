@@ -145,17 +145,15 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     await waitForMessage(c, large)
   })
 
-  it('closes the connection of a peer that sends an oversized message, without validating it', async () => {
+  it('resets the stream of a peer that sends an oversized message, without validating it', async () => {
     const { a, b, c } = await startLine(async () => accept)
     const stream = await a.host.dialProtocol(b.host.peerId, '/meshsub/1.2.0')
     // The length prefix of 5 MiB as a varint; gossipsub itself refuses to send such a message.
     stream.send(Uint8Array.of(0x80, 0x80, 0xc0, 0x02))
-    await until(() => b.host.getConnections(a.host.peerId).length === 0, 'the connection is closed')
+    await until(() => stream.status === 'reset', 'the stream is reset')
     assert.deepEqual(b.received, [])
-    await a.dial(b)
-    await until(() => a.topic.countPeers() === 1 && b.topic.countPeers() === 2, 'the peer has reconnected')
-    await a.publish('after the reconnect')
-    await waitForMessage(c, 'after the reconnect')
+    await a.publish('on another stream')
+    await waitForMessage(c, 'on another stream')
   })
 
   it('publishes and validates identical bytes once', async () => {

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import type { Stream } from '@libp2p/interface'
 import { Libp2pNetwork, type TestNode, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
-import { until } from '../../helpers/until.ts'
 
 const MESSAGE_BYTES = 64 * 1024
 
