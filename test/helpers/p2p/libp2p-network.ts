@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { multiaddr } from '@multiformats/multiaddr'
+import type { Libp2pOptions } from 'libp2p'
 import { requireConfig } from '../../../src/config/config.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
 import { noopMetrics } from '../../../src/lib/measurements.ts'
@@ -45,6 +46,7 @@ export interface NodeOptions {
   readonly networkKey?: Uint8Array
   readonly allowPeers?: readonly string[]
   readonly access?: AccessPolicy
+  readonly clientTransports?: Libp2pOptions['transports']
   readonly privateKey?: Awaited<ReturnType<typeof generateKeyPair>>
   readonly savedPeers?: SavedPeers
   /** Dials no peers, unless a relayed connection can be replaced. */
@@ -136,6 +138,7 @@ export class Libp2pNetwork {
         networkKey: options.networkKey,
         allowPeers: options.allowPeers,
         access: options.access,
+        clientTransports: options.clientTransports,
       },
     )
     const topic = createTopic({ host, logger, counters, receivesFrom: options.receivesFrom }, TOPIC)

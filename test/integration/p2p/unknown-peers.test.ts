@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, afterEach, describe, it } from 'node:test'
 import type { Connection } from '@libp2p/interface'
+import { tcp } from '@libp2p/tcp'
 import { multiaddr } from '@multiformats/multiaddr'
 import { DAYS_PROTOCOL } from '../../../src/agreements/days/days-message.ts'
 import { accept } from '../../../src/core/gossip/validation-result.ts'
@@ -24,6 +25,28 @@ const MIB = 1024 * KIB
 const BUDGET = { burstBytes: MIB, bytesPerSecond: 96 * KIB }
 const SINK_PROTOCOL = '/test/sink'
 
+async function sendToSink(connection: Connection, bytes: number): Promise<void> {
+  const stream = await connection.newStream(SINK_PROTOCOL)
+  stream.send(new Uint8Array(bytes))
+}
+
+/** Floods a node until the test ends, and resolves when the node reports that the budget is used up. */
+async function startFlood(t: TestContext, { address, logger }: TestNode): Promise<void> {
+  const peer = await startKeylessPeer()
+  const stopping = new AbortController()
+  const flood = floodWithDuplicates(peer, { address, topic: TOPIC, signal: stopping.signal })
+  defer(t, async () => {
+    stopping.abort()
+    await flood
+    await peer.stop()
+  })
+  await until(() => logger.at('warn').length > 0, 'the budget is used up')
+}
+
+function createDayStreams({ host, counters, logger }: TestNode) {
+  return createRequestStreams({ host, counters, logger, clock: systemClock }, DAYS_PROTOCOL)
+}
+
 describe('the limits for unknown peers', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
@@ -43,28 +66,6 @@ describe('the limits for unknown peers', { timeout: 300_000 }, () => {
       assert.ok(sink.bytes <= allowedBytes, `${sink.bytes} bytes were read in ${seconds} s`)
     }
     return { node, signerPeers, protectedRoles, sink, assertWithinBudget }
-  }
-
-  async function sendToSink(connection: Connection, bytes: number): Promise<void> {
-    const stream = await connection.newStream(SINK_PROTOCOL)
-    stream.send(new Uint8Array(bytes))
-  }
-
-  /** Floods a node until the test ends, and resolves when the node reports that the budget is used up. */
-  async function startFlood(t: TestContext, { address, logger }: TestNode): Promise<void> {
-    const peer = await startKeylessPeer()
-    const stopping = new AbortController()
-    const flood = floodWithDuplicates(peer, { address, topic: TOPIC, signal: stopping.signal })
-    defer(t, async () => {
-      stopping.abort()
-      await flood
-      await peer.stop()
-    })
-    await until(() => logger.at('warn').length > 0, 'the budget is used up')
-  }
-
-  function createDayStreams({ host, counters, logger }: TestNode) {
-    return createRequestStreams({ host, counters, logger, clock: systemClock }, DAYS_PROTOCOL)
   }
 
   /** Starts a node that responds to every request with this many bytes. */
@@ -164,14 +165,15 @@ describe('the limits for unknown peers', { timeout: 300_000 }, () => {
     assert.equal((await response).length, 4 * MIB)
   })
 
-  it("don't apply to a bootstrap node's response, or to a node that is still joining", async (t) => {
+  it("don't apply to a bootstrap node's response, to a browser, or to a node that is still joining", async (t) => {
     const server = await startServer(4 * MIB)
     const { node, protectedRoles } = await startLimitedNode()
     protectedRoles.set(server.peerId, [server.address])
     // A node that joins or resyncs has no access policy.
     const joining = await network.startNode({ idle: true })
+    const browser = await startLimitedNode({ listen: [], clientTransports: [tcp()] })
 
-    for (const client of [node, joining]) {
+    for (const client of [node, joining, browser.node]) {
       await client.dial(server)
       const response = await createDayStreams(client).request(server.peerId, Uint8Array.of(1), t.signal)
       assert.deepEqual([response.length, client.logger.at('warn')], [4 * MIB, []])
