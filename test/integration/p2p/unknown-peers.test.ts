@@ -27,7 +27,8 @@ const SINK_PROTOCOL = '/test/sink'
 
 async function sendToSink(connection: Connection, bytes: number): Promise<void> {
   const stream = await connection.newStream(SINK_PROTOCOL)
-  stream.send(new Uint8Array(bytes))
+  // The node counts a chunk only when all of it has arrived.
+  for (let sent = 0; sent < bytes; sent += 16 * KIB) stream.send(new Uint8Array(16 * KIB))
 }
 
 /** Floods a node until the test ends, and resolves when the node reports that the budget is used up. */
