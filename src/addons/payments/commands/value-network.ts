@@ -2,18 +2,18 @@
 
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { CommandError } from '../../../cli/errors.ts'
-import { NodeError } from '../../../client/price-error.ts'
-import { isNotFound, requestJson } from '../../../client/request.ts'
+import { getErrorMessage } from '../../../lib/errors.ts'
 import { isObject } from '../../../lib/json.ts'
 import { isErr } from '../../../lib/result.ts'
 import { redactUrls } from '../../../lib/secret-value.ts'
-import { escapeUnprintable } from '../../../lib/text.ts'
+import { escapeUnprintable, tryParseJson } from '../../../lib/text.ts'
 import { VERSIONS_PATH } from '../../../protocol/days/day-files.ts'
 import type { VersionId } from '../../../protocol/members/network-version.ts'
 import { buildPinnedChain } from '../../../protocol/members/pinned-chain.ts'
 import { verificationCurve } from '../../../protocol/recover-address.ts'
 
-const REQUEST_LIMITS = { timeoutMs: 15_000, signal: undefined }
+const REQUEST_TIMEOUT_MS = 15_000
+const TOO_MANY_REQUESTS = 429
 
 /**
  * Returns the network's description, or undefined if the servers are archives, which don't have one.
@@ -61,11 +61,11 @@ async function requestFromAll(urls: readonly string[], path: string, description
   const requests = urls.map(async (url) => {
     const { origin, pathname } = new URL(url)
     try {
-      return [await requestJson(`${origin}${pathname.replace(/\/*$/, '/')}${path}`, REQUEST_LIMITS)]
+      return [await fetchResource(`${origin}${pathname.replace(/\/*$/, '/')}${path}`)]
     } catch (error) {
-      if (!(error instanceof NodeError)) throw error
-      if (isNotFound(error)) return [undefined]
-      failures.push(escapeUnprintable(`${redactUrls(url)}: ${error.message}`))
+      // `fetch` reports every connection problem as "fetch failed", with the details in `cause`.
+      const reason = getErrorMessage((error as Error).cause ?? error)
+      failures.push(escapeUnprintable(`${redactUrls(url)}: ${reason}`))
       return []
     }
   })
@@ -75,4 +75,15 @@ async function requestFromAll(urls: readonly string[], path: string, description
   throw new CommandError(
     `nothing was valued, because of a failure to read ${description} (${failures.join('; ')}). Try again, or add another --url`,
   )
+}
+
+/** Returns undefined if the server doesn't have the resource. Like the client, and unlike `NodeApi`, this follows redirects. */
+async function fetchResource(url: string): Promise<unknown> {
+  const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) })
+  const { ok, status } = response
+  const text = await response.text()
+  // Some static hosts answer every unknown path with an HTML page, and some object stores with 403 instead of 404.
+  if (ok) return tryParseJson(text)
+  if (status < 500 && status !== TOO_MANY_REQUESTS) return undefined
+  throw new Error(`HTTP ${status}`)
 }
