@@ -5,7 +5,9 @@ import { createDurableDayTable } from '../agreements/days/durable-day-table.ts'
 import { IncompleteRoundsMonitor } from '../agreements/days/incomplete-rounds.ts'
 import { type OpenDecisions, NO_OPEN_DECISIONS, registerDecisionMetrics } from '../agreements/members/open-decisions.ts'
 import type { EntryOptions } from '../agreements/members/saved-network.ts'
+import { StoredVersions } from '../agreements/members/stored-versions.ts'
 import type { SigningHistory } from '../core/consensus/signer.ts'
+import type { TableEvent } from '../core/events.ts'
 import { openRemoteSigner } from '../core/keys/remote-signer.ts'
 import { loadSigningKey } from '../core/keys/signing-key.ts'
 import { type TypedDataSigner, createLocalSigner } from '../core/keys/typed-data-signer.ts'
@@ -31,7 +33,7 @@ import { findRecentSignersInPool } from './monitoring/recent-signers.ts'
 import { startSourceProbe } from './monitoring/source-probe.ts'
 import { logFirstStart } from './monitoring/start-log.ts'
 import { joinPeers } from './peers.ts'
-import { type PostgresTable, createAudit, createVersionWriter, openTable } from './table.ts'
+import { type PostgresTable, createAudit, openTable } from './table.ts'
 import { assertRpcConfigured, openUniswapPool } from './uniswap-pool.ts'
 import { createGossipNodeView } from './views/gossip-node-view.ts'
 
@@ -94,7 +96,7 @@ export async function startGossipNode(
   const node = createGossipNode(context, backends, config)
 
   // Add the services that run alongside the price pipeline.
-  const notifyAudit = createAudit(context, {
+  const startAudit = createAudit(context, {
     url: table.url,
     expected: expectedRules,
     network: settings.network,
@@ -105,15 +107,12 @@ export async function startGossipNode(
   const { peers } = network
   agreementDriver?.connect({ ...peers.members, getOnlineSigners: () => getSignerAddresses(node, peers, clock.now()) })
   const { days, incompleteRounds, timestamper } = startSignedDays(context, { node, key, disk, table, peers })
-  const notifyVersionWriter = createVersionWriter(logger, table.table, versions)
-  node.events.subscribe((activity) => {
-    if (activity.kind !== 'table') return
-    notifyAudit(activity.event)
-    notifyVersionWriter(activity.event)
-    if (activity.event.kind === 'invalidated') {
-      days?.reload()
-      incompleteRounds?.compareSoon()
-    }
+  const storedVersions =
+    agreementDriver && new StoredVersions({ logger, curve: context.curve, table: table.table, local: agreementDriver })
+  onTableOpened({ shutdown, node, storedVersions }, () => {
+    startAudit()
+    days?.reload()
+    incompleteRounds?.compareSoon()
   })
 
   // Add monitoring and the HTTP API.
@@ -144,6 +143,7 @@ export async function startGossipNode(
     sources: () => priceSource.getLatestPrices(),
     getSourceProblem: priceSource.getSourceProblem,
     getDatabaseChange: table.getDatabaseChange,
+    getVersionConflict: () => storedVersions?.getConflict(),
     hasSigned: hasSignedPrices(signingHistory, key.address, config.settings),
     hasSourceProbeSucceeded: () => sourceProbe.hasSucceeded(),
     getDiskProblem: () => diskWatch.getProblem(),
@@ -167,6 +167,28 @@ export async function startGossipNode(
   node.start()
   logger.info(`listening on ${running.addresses.join(', ')}`)
   return running
+}
+
+interface TableListenerComponents extends Pick<NodeContext, 'shutdown'> {
+  readonly node: GossipNode
+  readonly storedVersions: StoredVersions | undefined
+}
+
+/**
+ * Calls `listener` when the database first responds, and whenever its contents may have been replaced. The stored versions are read
+ * before that, because everything else in the database is verified against the members that they list.
+ */
+function onTableOpened({ shutdown, node, storedVersions }: TableListenerComponents, listener: () => void): void {
+  let isStopping = false
+  shutdown.add('table listener', () => (isStopping = true))
+
+  async function handle(event: TableEvent): Promise<void> {
+    if (!isStopping) await storedVersions?.handle(event)
+    if (!isStopping && event.kind === 'invalidated') listener()
+  }
+  node.events.subscribe((activity) => {
+    if (activity.kind === 'table') void handle(activity.event)
+  })
 }
 
 /** Opens the signing key. `isNew` is true if the key was just generated, so that it can't have signed anything yet. */

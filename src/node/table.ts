@@ -12,9 +12,7 @@ import { TableAudit } from '../db/verify/table-audit.ts'
 import { rowToAttestation } from '../db/verify/validate-row.ts'
 import type { SignerQuietPeriod } from '../db/write/prepared-database.ts'
 import { PostgresPriceTable } from '../db/write/price-table.ts'
-import type { Logger } from '../lib/logger.ts'
 import { SecretValue } from '../lib/secret-value.ts'
-import type { VersionChain } from '../protocol/members/version-chain.ts'
 import type { PriceRulesLookup } from '../protocol/price-rules.ts'
 import type { NodeContext, TableBackend } from './components.ts'
 import { openDatabaseRecord } from './database-record.ts'
@@ -122,37 +120,6 @@ async function startNodePostgres(
   return postgres.url
 }
 
-/** Returns a handler for table events that stores the network's signed versions in the database whenever they have changed. */
-export function createVersionWriter(
-  logger: Logger,
-  table: Pick<PostgresPriceTable, 'saveVersions'>,
-  getVersions: () => VersionChain,
-): (event: TableEvent) => void {
-  let savedChain: VersionChain = []
-  let hasWarned = false
-
-  async function save(chain: VersionChain): Promise<void> {
-    try {
-      await table.saveVersions(chain)
-      hasWarned = false
-    } catch (error) {
-      savedChain = []
-      if (!hasWarned) logger.warn('failed to store the network versions in the database; will retry', { error })
-      hasWarned = true
-    }
-  }
-
-  return ({ kind }) => {
-    // After a failover or a restore, the database may have lost the versions.
-    if (kind === 'invalidated') savedChain = []
-
-    const chain = getVersions()
-    if (chain.length === 0 || chain === savedChain) return
-    savedChain = chain
-    void save(chain)
-  }
-}
-
 interface AuditOptions {
   readonly url: SecretValue<string>
   readonly expected: PriceRulesLookup
@@ -164,12 +131,12 @@ interface AuditOptions {
 /**
  * Creates the background audit, which slowly reads the whole table over and over, and reports invalid rows.
  *
- * @returns a handler for table events, which starts the audit once the database has responded
+ * @returns a function that starts the audit. Call it once the database has responded, because the tables may not exist until then
  */
 export function createAudit(
   context: Pick<NodeContext, 'clock' | 'random' | 'counters' | 'gauges' | 'logger' | 'curve' | 'shutdown' | 'isBusy'>,
   { url, expected, network, keep }: AuditOptions,
-): (event: TableEvent) => void {
+): () => void {
   const { clock, random, counters, gauges, curve, shutdown, isBusy } = context
   const logger = context.logger.child('audit')
   // The table writer connects anew at least once a minute, so it notices if the address leads to another server.
@@ -202,8 +169,5 @@ export function createAudit(
   gauges.watch('gp_audited_rows', () => audit.validatedRowCount)
   shutdown.add('audit', () => audit.stop())
 
-  return (event) => {
-    // This event first occurs once the database has responded. Before that, the tables may not exist.
-    if (event.kind === 'invalidated') audit.start()
-  }
+  return () => audit.start()
 }

@@ -2,7 +2,7 @@ import type { Network } from '../../api/web/dashboard/state/api-types.ts'
 import { shortenHex } from '../../api/web/dashboard/ui/format.ts'
 import { type Err, isErr } from '../../lib/result.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import type { VersionId } from '../../protocol/members/network-version.ts'
+import { type VersionId, createConfiguredVersion } from '../../protocol/members/network-version.ts'
 import { buildConfiguredChain, buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
 import { type VersionChain, createSettingsByRound, selectPreferredChain } from '../../protocol/members/version-chain.ts'
 import { type SignedVersionJson, toSignedVersionJson } from '../../protocol/members/version-json.ts'
@@ -101,7 +101,7 @@ export class TrustedNetwork {
   ): ReturnType<typeof buildPinnedChain> {
     const versions = [...this.versions, ...newVersions]
     if (this.#staticSettings !== undefined) {
-      return buildConfiguredChain(nobleSecp256k1, versions, this.#staticSettings, knownChain)
+      return buildConfiguredChain(nobleSecp256k1, versions, createConfiguredVersion(this.#staticSettings), knownChain)
     }
     return buildPinnedChain(nobleSecp256k1, versions, this.#pin as VersionId, knownChain)
   }

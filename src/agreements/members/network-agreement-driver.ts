@@ -23,7 +23,7 @@ import {
   getChangeId,
   getVersionChangeId,
 } from '../../protocol/members/network-version.ts'
-import type { VersionChain } from '../../protocol/members/version-chain.ts'
+import type { TrustRoot, VersionChain } from '../../protocol/members/version-chain.ts'
 import { parseNetworkChange } from '../../protocol/members/version-json.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
 import type { Round } from '../../protocol/statement.ts'
@@ -157,6 +157,24 @@ export class NetworkAgreementDriver implements MembershipControl {
     return this.#agreement.chain
   }
 
+  get root(): TrustRoot {
+    return this.#saved.root
+  }
+
+  /**
+   * Follows a longer chain that didn't come from a peer, and passes it on to the peers.
+   *
+   * @throws if the chain is invalid, or can't be saved
+   */
+  async adopt(chain: VersionChain): Promise<void> {
+    await this.#runExclusively(async () => {
+      const invalid = this.#agreement.receiveChain(chain, this.#getNowMs())
+      if (invalid !== undefined) throw new Error(invalid.error)
+      await this.#saveAgreement()
+    })
+    this.#exchange.scheduleBroadcast()
+  }
+
   /** Returns the join requests and proposed changes that await a decision from this node's operator. */
   getOpenDecisions(): OpenDecisions {
     return getOpenDecisions(this.#agreement, this.#joinRequests.getPending(this.#agreement.next.parent))
@@ -236,7 +254,6 @@ export class NetworkAgreementDriver implements MembershipControl {
     })
   }
 
-  /** Returns the signers that the connected peers claim to be. */
   /** Returns the other members with which this node has just signed the first version. Their nodes send no status until they have started. */
   #getStartingMembers(): readonly Address[] {
     const { localSigner } = this.#agreement
@@ -246,6 +263,7 @@ export class NetworkAgreementDriver implements MembershipControl {
     return [...signatures.keys()].filter((signer) => signer !== localSigner)
   }
 
+  /** Returns the signers that the connected peers claim to be. */
   #getConnectedSigners(): readonly Address[] {
     return this.#exchange.getPeers().flatMap((peerId) => this.#signersByPeer.get(peerId) ?? [])
   }

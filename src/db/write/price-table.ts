@@ -15,7 +15,7 @@ import {
 import { getErrorCode } from '../../lib/errors.ts'
 import { type StoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
-import type { NetworkVersion } from '../../protocol/members/network-version.ts'
+import type { NetworkVersion, VersionId } from '../../protocol/members/network-version.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import type { Price } from '../../protocol/price.ts'
@@ -26,7 +26,7 @@ import { PreparedDatabase } from './prepared-database.ts'
 import { FIND_SLOT_HOLDERS, FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES } from './price-sql.ts'
 import { classifyRowError, deferDiscardedRow, deferRowWithUsedId, isRowError } from './row-errors.ts'
 import { toRowParameters } from './stored-row.ts'
-import { encodeMemberNames } from './stored-version.ts'
+import { type VersionRow, decodeMemberNames, encodeMemberNames } from './stored-version.ts'
 
 /** Until a network's first price is written, another node can register a different round length. We then register ours again and retry. */
 const MAX_INSERT_ATTEMPTS = 3
@@ -112,6 +112,15 @@ export class PostgresPriceTable
       if (getErrorCode((error as Error).cause) !== SQL_STATE.untranslatableCharacter) throw error
       await this.#insertVersions(chain, encodeMemberNames)
     }
+  }
+
+  async readVersionsExcept(ids: readonly VersionId[]): Promise<readonly VersionRow[]> {
+    const select = `-- name: read_other_versions
+      SELECT document AS version, signatures
+      FROM public.network_versions
+      WHERE network = $1 AND id <> ALL ($2::text[])`
+    const rows = await this.#query<VersionRow>(select, [ids])
+    return rows.map(decodeMemberNames)
   }
 
   readSignedDays(): ReturnType<DayTable['readSignedDays']> {

@@ -43,6 +43,8 @@ export interface GossipNodeViewOptions extends NetworkViewOptions, ReadinessOpti
   readonly openDecisions: () => OpenDecisions
   /** Describes an unconfirmed switch from an external database to an embedded Postgres, if there is one. */
   readonly getDatabaseChange: () => string | undefined
+  /** Describes stored network versions that contradict each other, if this node can't tell which is genuine. */
+  readonly getVersionConflict: () => string | undefined
   /** Whether this node's key had signed prices in this network before the node started. */
   readonly hasSigned: boolean
 }
@@ -85,6 +87,7 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
     settings,
     prices: options.prices,
     getDatabaseChange: options.getDatabaseChange,
+    getVersionConflict: options.getVersionConflict,
     localSigner,
     getRemoval: () => describeRemoval(settings, { address: localSigner, hasSigned }, getCurrentRound()),
     isSignerListDisputed: () => hasQuorumWithOtherSigners(directory.getNodes(), settings, clock.now().wallMs),

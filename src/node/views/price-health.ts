@@ -43,6 +43,8 @@ export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'>
   readonly isSignerListDisputed: () => boolean
   /** Describes an unconfirmed switch from an external database to an embedded Postgres, if there is one. */
   readonly getDatabaseChange: () => string | undefined
+  /** Describes stored network versions that contradict each other, if this node can't tell which is genuine. */
+  readonly getVersionConflict: () => string | undefined
   readonly writer: Pick<MonitoredNode['writer'], 'getProblem'>
   readonly hasReachedDatabase: () => boolean
   readonly prices: Pick<PriceReader, 'getLatestRounds'>
@@ -132,6 +134,10 @@ export class PriceHealth {
     if (databaseChange !== undefined) {
       problems.push({ code: 'database-changed', pairs: [], sentence: toSentence(databaseChange) })
     }
+
+    const conflict = this.#options.getVersionConflict()
+    if (conflict !== undefined)
+      problems.push({ code: 'conflicting-versions', pairs: [], sentence: toSentence(conflict) })
 
     const removal = this.#options.getRemoval()
     if (removal !== undefined) problems.push({ code: 'removed', pairs: [], sentence: toSentence(removal) })

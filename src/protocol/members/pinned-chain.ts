@@ -2,16 +2,9 @@ import { isObject } from '../../lib/json.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import { isErr } from '../../lib/result.ts'
 import type { Address } from '../address.ts'
-import { type NetworkSettings, formatSignerLabel } from '../network.ts'
+import { formatSignerLabel } from '../network.ts'
 import type { Curve } from '../signature.ts'
-import {
-  type NetworkVersion,
-  type VersionId,
-  NO_VERSION,
-  createConfiguredVersion,
-  findMemberName,
-  getVersionId,
-} from './network-version.ts'
+import { type NetworkVersion, type VersionId, NO_VERSION, findMemberName, getVersionId } from './network-version.ts'
 import {
   type SignedVersion,
   type VersionChain,
@@ -75,14 +68,18 @@ export function buildPinnedChain(
   return extendChain(curve, supplied, { start: upToPin, known })
 }
 
-/** Like {@link buildPinnedChain}, but for a network that started out statically configured. Trust is based on its settings. */
+/**
+ * Like {@link buildPinnedChain}, but for a network that started out statically configured.
+ *
+ * @param configured - the trusted settings, from `createConfiguredVersion`
+ */
 export function buildConfiguredChain(
   curve: Curve,
   items: readonly unknown[],
-  settings: NetworkSettings,
+  configured: NetworkVersion,
   known: VersionChain = [],
 ): VersionChain | ChainError {
-  const root = { id: NO_VERSION, version: createConfiguredVersion(settings), signatures: new Map() }
+  const root = { id: NO_VERSION, version: configured, signatures: new Map() }
   const supplied = groupById([...known.map(toSignedVersionJson), ...items])
   const chain = extendChain(curve, supplied, { start: [root], known: [root, ...known] })
   // Remove the root again, because it only stands in for the configuration and is not a real version.

@@ -46,10 +46,12 @@ async function startNode(t: TestContext, database: TestDatabase) {
     settings: { network: 'test-network', intervalMs: INTERVAL_MS },
     writtenRows: pendingRows,
     onSettled: (row, outcome) => pendingRows.settle(row, outcome),
-    onEvent: (event) => audit(event),
+    onEvent(event) {
+      if (event.kind === 'invalidated') startAudit()
+    },
   })
   shutdown.add('writer', () => writer.stop())
-  const audit = createAudit(
+  const startAudit = createAudit(
     { ...components, curve: nobleSecp256k1, shutdown },
     {
       url: new SecretValue(database.url),

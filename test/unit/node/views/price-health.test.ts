@@ -30,6 +30,7 @@ function getProblemCodes(proposers: readonly string[], { nodesWithOtherList }: {
     localSigner: alice.address,
     getRemoval: () => undefined,
     getDatabaseChange: () => undefined,
+    getVersionConflict: () => undefined,
     isSignerListDisputed: () => hasQuorumWithOtherSigners(knownNodes as unknown as KnownNode[], settings, 0),
     writer: { getProblem: () => undefined },
     hasReachedDatabase: () => true,

@@ -1,0 +1,117 @@
+import type { TableEvent } from '../../core/events.ts'
+import { createSerialQueue } from '../../lib/async.ts'
+import type { Logger } from '../../lib/logger.ts'
+import { isErr } from '../../lib/result.ts'
+import type { VersionId } from '../../protocol/members/network-version.ts'
+import { type ChainError, buildConfiguredChain, buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
+import type { SignedVersion, TrustRoot, VersionChain } from '../../protocol/members/version-chain.ts'
+import type { Curve } from '../../protocol/signature.ts'
+
+export interface VersionTable {
+  /** Returns the network's stored versions except the given ones, as unverified JSON. */
+  readVersionsExcept(ids: readonly VersionId[]): Promise<readonly unknown[]>
+  saveVersions(chain: VersionChain): Promise<void>
+}
+
+/** The versions that this node follows. */
+export interface LocalVersions {
+  readonly root: TrustRoot
+  readonly chain: VersionChain
+  adopt(chain: VersionChain): Promise<void>
+}
+
+interface StoredVersionsComponents {
+  readonly logger: Logger
+  readonly curve: Curve
+  readonly table: VersionTable
+  readonly local: LocalVersions
+}
+
+/**
+ * Keeps a node's signed versions and those in its database in step, in both directions. Readers need the stored versions to verify
+ * the rows. And if every node is restored from a backup, only the database may know that the members have changed since then.
+ *
+ * The database is not trusted: a stored version counts only if it descends from what the node already trusts.
+ */
+export class StoredVersions {
+  readonly #components: StoredVersionsComponents
+  readonly #runExclusively = createSerialQueue()
+  /** The chain that the database was last compared with. It is undefined if another comparison is due. */
+  #comparedChain: VersionChain | undefined
+  #conflict: string | undefined
+  #isFailing = false
+
+  constructor(components: StoredVersionsComponents) {
+    this.#components = components
+  }
+
+  /** Call this with every table event. It resolves once the node has the stored versions, or has logged why not. */
+  handle({ kind }: TableEvent): Promise<void> {
+    return this.#runExclusively(async () => {
+      // After a failover or a restore, the database may have other versions than before.
+      if (kind === 'invalidated' || this.#comparedChain !== this.#components.local.chain) await this.#synchronize()
+    })
+  }
+
+  /** Describes stored versions that are validly signed but contradict each other, so that this node can't tell who the members are. */
+  getConflict(): string | undefined {
+    return this.#conflict
+  }
+
+  async #synchronize(): Promise<void> {
+    const { logger, table, local } = this.#components
+    this.#comparedChain = undefined
+    try {
+      await this.#adoptStored()
+      const { chain } = local
+      if (chain.length > 0) await table.saveVersions(chain)
+      this.#comparedChain = chain
+      this.#isFailing = false
+    } catch (error) {
+      if (!this.#isFailing) logger.warn('failed to exchange network versions with the database; will retry', { error })
+      this.#isFailing = true
+    }
+  }
+
+  async #adoptStored(): Promise<void> {
+    const { logger, curve, table, local } = this.#components
+    const items = await table.readVersionsExcept(local.chain.map(({ id }) => id))
+    const trusted = items.length === 0 ? local.chain : buildTrustedChain(curve, items, local)
+    if (isErr(trusted)) {
+      this.#conflict = describeConflict(trusted)
+      logger.error(this.#conflict)
+      return
+    }
+
+    this.#conflict = undefined
+    if (trusted.length > local.chain.length) {
+      logger.warn('the database has signed changes to the network that this node was missing, so it adopts them')
+      await local.adopt(trusted)
+    } else if (items.length > 0 && local.chain.length === 0) {
+      logger.warn(
+        'the database has versions of this network that do not descend from GP_SIGNERS, so this node ignores them. If the ' +
+          'members have signed a change, set GP_SIGNERS and the other settings to their values from before the first change',
+      )
+    }
+  }
+}
+
+/** Extends the node's chain with those of the unverified `items` that descend from it. */
+function buildTrustedChain(
+  curve: Curve,
+  items: readonly unknown[],
+  { root, chain }: LocalVersions,
+): VersionChain | ChainError {
+  if (root.kind === 'configured') return buildConfiguredChain(curve, items, root.version, chain)
+  // Any other node opens its database only once it has a version.
+  const pin = root.kind === 'version' ? root.id : (chain[0] as SignedVersion).id
+  return buildPinnedChain(curve, items, pin, chain)
+}
+
+function describeConflict({ rivals = [] }: ChainError): string {
+  const versions = rivals.map(({ id, signedBy }) => `${id}, signed by ${signedBy}`).join('; and ')
+  return (
+    `this node may have outdated members, because the database has two versions of the network that contradict each other: ${versions}. ` +
+    'Connect it to a member that has kept its data directory, or stop it and copy network.json from such a member'
+  )
+}

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { StoredVersions } from '../../../../src/agreements/members/stored-versions.ts'
+import type { SignedVersion, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
+import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
+import { TEST_CHAIN, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { alice, bob, carol, testCurve } from '../../../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+
+const [first, second] = TEST_CHAIN as [SignedVersion, SignedVersion]
+const MEMBERS = [alice, bob, carol]
+const OPENED = { kind: 'invalidated' } as const
+const COMMITTED = { kind: 'committed', rows: [] } as const
+
+/** A node with the chain `known`, whose database holds the versions `stored`. */
+function open(known: VersionChain, stored: readonly SignedVersion[] = []) {
+  const logger = new RecordingLogger()
+  const table = {
+    isDown: false,
+    saved: [] as VersionChain[],
+    async readVersionsExcept(ids: readonly string[]) {
+      if (table.isDown) throw new Error('down')
+      return stored.filter(({ id }) => !ids.includes(id)).map(toSignedVersionJson)
+    },
+    async saveVersions(chain: VersionChain) {
+      table.saved.push(chain)
+    },
+  }
+  const local = {
+    root: { kind: 'founder', founder: alice.address } as const,
+    chain: known,
+    async adopt(chain: VersionChain) {
+      local.chain = chain
+    },
+  }
+  const versions = new StoredVersions({ logger, curve: testCurve, table, local })
+  return { logger, table, local, versions, getIds: () => local.chain.map(({ id }) => id) }
+}
+
+describe('the versions in the database', () => {
+  it('are written once, and again after a failure, which logs one warning', async () => {
+    const { logger, table, local, versions } = open([first])
+    table.isDown = true
+    await versions.handle(COMMITTED)
+    await versions.handle(COMMITTED)
+    assert.deepEqual([table.saved.length, logger.lines.length], [0, 1])
+
+    table.isDown = false
+    await versions.handle(COMMITTED)
+    await versions.handle(COMMITTED)
+    local.chain = TEST_CHAIN
+    await versions.handle(COMMITTED)
+    assert.deepEqual(table.saved, [[first], TEST_CHAIN])
+
+    // The versions may be missing from a restored backup.
+    await versions.handle(OPENED)
+    assert.equal(table.saved.length, 3)
+  })
+
+  it('are adopted in any order, as far as the members have signed them', async () => {
+    const third = nextVersion(second, { quietPeriod: 5_000, firstRound: 20 }, MEMBERS)
+    const forged = nextVersion(third, { minimum: 1, firstRound: 30 }, [alice])
+    const { versions, getIds } = open([first], [forged, third, first, second])
+    await versions.handle(OPENED)
+    assert.deepEqual(getIds(), [first.id, second.id, third.id])
+    assert.equal(versions.getConflict(), undefined)
+  })
+
+  it('are a conflict if they contradict each other, until a peer supplies one of them', async () => {
+    const rival = nextVersion(first, { quietPeriod: 5_000, firstRound: 10 }, MEMBERS)
+    const { versions, local, getIds } = open([first], [first, second, rival])
+    await versions.handle(OPENED)
+    assert.deepEqual(getIds(), [first.id])
+    assert.match(versions.getConflict() ?? '', new RegExp(`${second.id}.*${rival.id}`))
+
+    local.chain = TEST_CHAIN
+    await versions.handle(COMMITTED)
+    assert.deepEqual([versions.getConflict(), getIds()], [undefined, [first.id, second.id]])
+  })
+})
