@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import {
+  STRAGGLER_MS,
+  getPatienceMs,
+  includesHonestProposer,
+  isLate,
+  judgeRange,
+} from '../../../../src/core/consensus/honest-range.ts'
+import type { PriceStatement } from '../../../../src/protocol/statement.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  type TestSigner,
+  alice,
+  bob,
+  carol,
+  dave,
+  price,
+  statement,
+} from '../../../helpers/protocol/statements.ts'
+
+const SETTINGS = createSettings([alice, bob, carol, dave])
+const PATIENCE_MS = getPatienceMs(INTERVAL_MS)
+
+function propose({ address }: TestSigner, amount: string, observedAt = OBSERVED_AT): PriceStatement {
+  return statement({ proposer: address, price: price(amount), observedAt })
+}
+
+/** Judges a proposal in a round without a price. */
+function judge(judged: PriceStatement, others: readonly PriceStatement[], waitedMs: number): string {
+  const proposals = { all: [judged, ...others], withQuorum: [] }
+  return judgeRange(judged, proposals, SETTINGS, { waitedMs, untilDeadlineMs: 1_000 }).kind
+}
+
+// In each test, dave makes a second proposal. For comparison, carol then makes that proposal instead.
+describe('the range check counts a signer with two proposals once', () => {
+  it('among the proposers at or below a price', () => {
+    const outcomes = [dave, carol].map((signer) =>
+      judge(propose(dave, '2980'), [propose(signer, '2970'), propose(alice, '3000'), propose(bob, '3000')], 0),
+    )
+    assert.deepEqual(outcomes, ['wait', 'pass'])
+  })
+
+  it('among the proposers at or above a price', () => {
+    const outcomes = [dave, carol].map((signer) =>
+      judge(propose(dave, '3020'), [propose(signer, '3030'), propose(alice, '3000'), propose(bob, '3000')], 0),
+    )
+    assert.deepEqual(outcomes, ['wait', 'pass'])
+  })
+
+  it('in a simultaneous quorum, which prevents the waiver', () => {
+    const outcomes = [dave, carol].map((signer) =>
+      judge(propose(alice, '3000'), [propose(dave, '3020'), propose(signer, '3030')], PATIENCE_MS),
+    )
+    assert.deepEqual(outcomes, ['pass', 'wait'])
+  })
+
+  it('when it determines how many signers are absent', () => {
+    const others = [propose(bob, '3020'), propose(dave, '3020')]
+    const outcomes = [dave, carol].map((signer) =>
+      judge(propose(alice, '3000'), [...others, propose(signer, '3030')], 2 * PATIENCE_MS),
+    )
+    assert.deepEqual(outcomes, ['needs-confirmation', 'wait'])
+  })
+
+  it('among the proposers that make a later proposal late', () => {
+    const later = propose(alice, '3000', OBSERVED_AT + STRAGGLER_MS + 1)
+    const signed = propose(bob, '3000')
+    const outcomes = [dave, carol].map((signer) => {
+      const all = [later, signed, propose(dave, '3000'), propose(signer, '3001')]
+      return isLate(later, { all, withQuorum: [signed] }, SETTINGS)
+    })
+    assert.deepEqual(outcomes, [false, true])
+  })
+
+  it('when it decides whether a proposer must be honest', () => {
+    const outcomes = [dave, carol].map((signer) =>
+      includesHonestProposer([propose(dave, '3000'), propose(signer, '3001')], SETTINGS),
+    )
+    assert.deepEqual(outcomes, [false, true])
+  })
+})
