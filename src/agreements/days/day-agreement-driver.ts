@@ -451,12 +451,10 @@ export class DayAgreementDriver {
 
   /** Reads as many of the records as fit into one message. */
   async #readRecordsForMessage(days: readonly DayNumber[]): Promise<readonly JsonObject[]> {
-    const { table } = this.#components
     const records: JsonObject[] = []
     let totalSize = 0
     for (const day of days) {
-      const unsaved = this.#unsavedRecords.get(day)
-      const rows = unsaved ? [toStoredDayJson(unsaved)] : await table.readStoredDays([day]).catch(() => undefined)
+      const rows = await this.#readRecord(day).catch(() => undefined)
       // If the database is unavailable, the peer still gets the other records.
       if (rows === undefined) continue
       // The table has lost this record, and may have lost others.
@@ -469,6 +467,17 @@ export class DayAgreementDriver {
       records.push(...rows)
     }
     return records
+  }
+
+  /** Returns one row, or none if the table has lost the record. */
+  async #readRecord(day: DayNumber): Promise<readonly JsonObject[]> {
+    const unsaved = this.#unsavedRecords.get(day)
+    if (unsaved !== undefined) return [toStoredDayJson(unsaved)]
+
+    const [row] = await this.#components.table.readStoredDays([day])
+    // Nobody has signed `historyDays`, so peers get the list that this node has checked instead of the stored one.
+    const historyDays = this.#agreement.get(day)?.historyDays ?? []
+    return row === undefined ? [] : [{ ...row, historyDays }]
   }
 
   #decodeMessage(curve: Curve, bytes: Uint8Array): DaysMessage {

@@ -22,6 +22,8 @@ const OPEN_DAYS = ANCESTOR_DELAY_DAYS - 1
  * sign it again. They handle at most this many lost records at a time, because every message carries the signatures of all of them.
  */
 export const MAX_LOST_DAYS = 32
+/** The most records that a node requests at a time because an unverified `historyDays` lists them. Any peer can make such a list up. */
+const MAX_UNKNOWN_DAYS = 1_024
 
 /** A signer's signed claim that it has computed a certain record for a day. It doesn't commit the signer to that record. */
 export interface Announcement extends VerifiedSignature {
@@ -164,7 +166,9 @@ export class DayAgreement {
 
       // The newest record already proves this one. Verifying every record's ancestors would take seconds for a year of records.
       if (this.#isDecided(dayNumber)) {
-        this.#complete.set(dayNumber, signedDay)
+        // Release 0.3 could store `historyDays` as a peer had sent it.
+        const historyDays = getPossibleAncestorDays(signedDay).filter((day) => this.#decided.has(day))
+        this.#complete.set(dayNumber, { ...signedDay, historyDays })
         continue
       }
 
@@ -214,10 +218,11 @@ export class DayAgreement {
     return [...unknownToPeer].flatMap((day) => this.#findRecord(day) ?? [])
   }
 
-  /** Returns the days whose records this node still needs in order to verify the ancestors of a newer record. */
+  /** Returns the days whose records this node needs next in order to verify the ancestors of a newer record, oldest first. */
   getUnknownDays(): readonly DayNumber[] {
-    const days = new Set([...this.#awaitingAncestors.values()].flatMap(({ historyDays }) => historyDays))
-    return [...days].filter((day) => this.#findRecord(day) === undefined)
+    const days = new Set([...this.#awaitingAncestors.values()].flatMap(getPossibleAncestorDays))
+    const unknownDays = [...days].filter((day) => this.#findRecord(day) === undefined)
+    return unknownDays.toSorted((a, b) => a - b).slice(0, MAX_UNKNOWN_DAYS)
   }
 
   /** Returns the days before `today` that can still be signed, oldest first. */
@@ -377,22 +382,24 @@ export class DayAgreement {
     if (this.#conflictsWithKnownRecords(unsignedDay)) return false
 
     const { isSigner, requiredSignatures } = this.#options.getSigners(dayNumber)
-    const known = this.get(dayNumber) ?? this.#candidates.find(dayNumber, unsignedDay.id)
-    const knownSignatures: SignatureSet = known?.signatures ?? new Map()
+    const complete = this.get(dayNumber)
+    const candidate = this.#candidates.find(dayNumber, unsignedDay.id)
+    const knownSignatures: SignatureSet = (complete ?? candidate)?.signatures ?? new Map()
     const newSignatures = new Map(
       [...received.signatures].filter(([signer]) => isSigner(signer) && !knownSignatures.has(signer)),
     )
     if (newSignatures.size === 0) return false
 
+    // A known copy comes first, because its `historyDays` has been verified.
     const merged = {
-      ...(this.get(dayNumber) ?? unsignedDay),
+      ...(complete ?? candidate?.unsignedDay ?? unsignedDay),
       signatures: new Map([...knownSignatures, ...newSignatures]),
     }
     const ancestors = this.#resolveAncestors(merged, earlier)
     if (merged.signatures.size >= requiredSignatures) return this.#addFullySigned(merged, ancestors, newSignatures)
 
     if (ancestors === undefined) return false
-    return this.#addToCandidate(unsignedDay, newSignatures)
+    return this.#addToCandidate(withAncestors(merged, ancestors), newSignatures)
   }
 
   /**
@@ -429,7 +436,7 @@ export class DayAgreement {
     // The ancestors are known, so the record wasn't accepted as genuine. It can still become complete if current signers add their
     // signatures. Keep it only if this day already has candidates, which means that it is still being signed.
     if (!this.#candidates.hasDay(dayNumber)) return false
-    return this.#addToCandidate(withoutRounds(signedDay), newSignatures)
+    return this.#addToCandidate(withAncestors(signedDay, ancestors), newSignatures)
   }
 
   /**
@@ -450,7 +457,7 @@ export class DayAgreement {
 
   #markComplete(signedDay: SignedDay, ancestors: readonly DayRecord[]): void {
     const dayNumber = signedDay.record.day
-    const complete = { ...signedDay, historyDays: ancestors.map((record) => record.day) }
+    const complete = { ...withAncestors(signedDay, ancestors), signatures: signedDay.signatures }
     this.#complete.set(dayNumber, complete)
     this.#candidates.deleteDay(dayNumber)
     this.#choice.deleteDay(dayNumber)
@@ -478,7 +485,9 @@ export class DayAgreement {
     const hasSignedAgain = this.#candidates
       .find(dayNumber, locallySignedRecord.id)
       ?.signatures.has(this.#options.localSigner)
-    return hasSignedAgain ? undefined : { kind: 'sign', day: locallySignedRecord }
+    // Without the ancestors, the signature would be dropped, and this task would come up again forever.
+    if (hasSignedAgain || this.#resolveAncestors(locallySignedRecord) === undefined) return undefined
+    return { kind: 'sign', day: locallySignedRecord }
   }
 
   /** As a side effect, this stores the computed record as a candidate, because announcements from peers contain only its id. */
@@ -528,11 +537,11 @@ export class DayAgreement {
    *
    * @returns undefined if a record is unknown, or the hash doesn't match
    */
-  #resolveAncestors({ record, historyDays }: UnsignedDay, earlier?: EarlierRecords): readonly DayRecord[] | undefined {
-    const days = [...new Set(historyDays)].toSorted((a, b) => a - b)
+  #resolveAncestors(unsignedDay: UnsignedDay, earlier?: EarlierRecords): readonly DayRecord[] | undefined {
+    const days = getPossibleAncestorDays(unsignedDay)
     const records = days.flatMap((day) => earlier?.get(day) ?? this.#findRecord(day) ?? [])
     const root = computeRecordsRoot(records.map(computeRecordId))
-    return root === record.history ? records : undefined
+    return root === unsignedDay.record.history ? records : undefined
   }
 
   /** Returns any known record of a day, even one that is incomplete or has been ruled out. */
@@ -599,6 +608,17 @@ export class DayAgreement {
 /** Whether the day `earlier` is old enough to be an ancestor of the record for `day`. */
 function isOldEnoughForAncestor(earlier: DayNumber, day: DayNumber): boolean {
   return earlier <= day - ANCESTOR_DELAY_DAYS
+}
+
+/** Returns the distinct days in an unverified `historyDays` that are old enough to be the record's ancestors, oldest first. */
+function getPossibleAncestorDays({ record, historyDays }: UnsignedDay): readonly DayNumber[] {
+  const days = historyDays.filter((day) => isOldEnoughForAncestor(day, record.day))
+  return [...new Set(days)].toSorted((a, b) => a - b)
+}
+
+/** Replaces `historyDays`, which isn't signed and may be padded, with the days of the record's verified ancestors. */
+function withAncestors({ id, record }: UnsignedDay, ancestors: readonly DayRecord[]): UnsignedDay {
+  return { id, record, historyDays: ancestors.map(({ day }) => day) }
 }
 
 /** Drops the `rounds` (lists of statement ids) that may come with a record. They can be megabytes per day, and records are kept forever. */

@@ -137,7 +137,7 @@ export function decodeDaysMessage(curve: Curve, bytes: Uint8Array, context: Days
     network,
     has: parseDayNumbers(json['has']),
     needs: parseDayNumbers(json['needs']),
-    complete: complete.map((item) => parseStoredDay(curve, item, network)),
+    complete: complete.map((item) => parseCompleteDay(curve, item, network)),
     earlier,
     announcements: announcements.map((item) => parseAnnouncement(curve, item, network, getAnnouncementDataToSign)),
     endorsements: endorsements.map((item) => parseAnnouncement(curve, item, network, getEndorsementDataToSign)),
@@ -161,6 +161,12 @@ function parseAnnouncement(
   const { day, id } = json
   const { digest } = getDataToSign(network, day, id)
   return { day, id, ...unwrap(parseAndVerifySignature(curve, digest, json)) }
+}
+
+/** The signed root doesn't depend on the order of the rounds, so they are put into the order in which nodes compute them. */
+function parseCompleteDay(curve: Curve, json: JsonObject, network: string): StoredDay {
+  const day = parseStoredDay(curve, json, network)
+  return { ...day, rounds: day.rounds.toSorted((a, b) => a.round - b.round || (a.pair < b.pair ? -1 : 1)) }
 }
 
 function parseIncompleteDay(curve: Curve, json: JsonObject, settings: SettingsByRound): SignedDay {

@@ -705,4 +705,35 @@ describe('DayAgreementDriver', () => {
     const named = SIGNERS.map(({ address }) => reason.includes(address))
     assert.deepEqual(named, [false, false, true, true])
   })
+
+  it('sends stored records without the padding that their historyDays has in the table', async (t) => {
+    const { nodes, clock } = startNodes(t, 1, 20.5)
+    const node = nodes[0] ?? assert.fail()
+    const first = createSignedDay(FIRST_DAY, SIGNERS)
+    const second = createSignedDay(FIRST_DAY + 8, SIGNERS, [first])
+    const days = [first, second, createSignedDay(FIRST_DAY + 16, SIGNERS, [first, second])]
+    for (const day of days) {
+      const historyDays = [...day.historyDays, ...day.historyDays, 7 as DayNumber]
+      node.stored.set(day.record.day, { ...day, historyDays })
+    }
+    await clock.advance(MINUTE_MS)
+
+    const response = await node.handler?.(encodeMessage({ needs: days.map(({ record }) => record.day) }), 'peer')
+    assert.deepEqual(JSON.parse(new TextDecoder().decode(response)).complete, days.map(toStoredDayJson))
+  })
+
+  it('stores the rounds of a record in their usual order, which the signatures do not cover', async (t) => {
+    const { nodes, clock } = startNodes(t, 1, 1.5)
+    const node = nodes[0] ?? assert.fail()
+    const rounds = [1, 2].flatMap((round) =>
+      ['BTC-USD', 'ETH-USD'].map((pair) => ({ pair, round: round as Round, ids: [createStatementId(round)] })),
+    )
+    const day = createSignedDay(FIRST_DAY, SIGNERS, [], rounds)
+    await node.handler?.(
+      encodeMessage({ complete: [toStoredDayJson({ ...day, rounds: rounds.toReversed() })] }),
+      'peer',
+    )
+    await clock.advance(MINUTE_MS)
+    assert.deepEqual(node.stored.get(day.record.day)?.rounds, rounds)
+  })
 })

@@ -239,13 +239,9 @@ describe('DayAgreement', () => {
     const second = complete(createDay(9, 2, [first]))
     const newest = complete(createDay(17, 3, [first, second]))
     const agreement = createAgreement()
-    const unread = {
-      ...second,
-      get historyDays(): never {
-        return assert.fail('its history was computed')
-      },
-    }
-    assert.equal(agreement.restore([first, unread, newest]), true)
+    // Computing the history of this record would fail.
+    const withoutHistoryDays = { ...second, historyDays: [] }
+    assert.equal(agreement.restore([first, withoutHistoryDays, newest]), true)
     assert.deepEqual(agreement.getCompleteDays(), [17, 9, 1])
   })
 
@@ -335,5 +331,79 @@ describe('DayAgreement', () => {
       agreement.addSignatures(newest)
       assert.deepEqual(agreement.get(newest.record.day)?.historyDays, [1])
     }
+  })
+})
+
+/** Adds repeated days, days without a record, and days that are too recent to be ancestors. */
+function pad<Day extends UnsignedDay>(day: Day): Day {
+  const padding = [...day.historyDays, 7, day.record.day + 1, Number.MAX_SAFE_INTEGER]
+  return { ...day, historyDays: [...day.historyDays, ...padding] as DayNumber[] }
+}
+
+describe('the unsigned list historyDays', () => {
+  const first = complete(createDay(2_000, 1))
+  const second = createDay(2_008, 2, [first])
+  const TODAY = 2_009 as DayNumber
+
+  function getPendingHistoryDays(agreement: DayAgreement, today = TODAY): unknown {
+    return agreement.getPending(today).days.map(({ historyDays }) => historyDays)
+  }
+
+  it('is passed on and saved without padding while a record has too few signatures', () => {
+    const agreement = createAgreement()
+    agreement.addSignatures(first)
+    announce(agreement, second, ...OTHERS)
+    const computed = createDay(2_008, 3, [first])
+    announce(agreement, computed, LOCAL)
+    agreement.addSignatures(complete(pad(second), [BOB, CAROL]))
+    assert.deepEqual(getPendingHistoryDays(agreement), [[2_000]])
+    assert.deepEqual(agreement.getNextTask([computed], 0), { kind: 'sign', day: second })
+  })
+
+  it('is passed on without padding while a fully signed record awaits current signers', () => {
+    const agreement = createAgreement()
+    agreement.addSignatures(first)
+    announce(agreement, second, BOB)
+    agreement.addSignatures(complete(pad(second), OTHERS))
+    assert.deepEqual(getPendingHistoryDays(agreement), [[2_000]])
+  })
+
+  it('does not replace the verified list when it arrives with the last signature', () => {
+    const agreement = createAgreement()
+    agreement.addSignatures(first)
+    agreement.addSignatures(complete(second, [LOCAL, BOB]))
+    agreement.addSignatures({ ...complete(second, [DAVE]), historyDays: [7 as DayNumber] })
+    assert.deepEqual([agreement.get(second.record.day)?.historyDays, agreement.getUnknownDays()], [[2_000], []])
+  })
+
+  it('makes a node request a limited number of days, which are all old enough to be ancestors', () => {
+    const agreement = createAgreement()
+    const historyDays = Array.from({ length: 65_536 }, (_, index) => (65_535 - index) as DayNumber)
+    agreement.addSignatures({ ...complete(second), historyDays })
+    assert.equal(agreement.getUnknownDays().length, 1_024)
+    agreement.addSignatures({ ...complete(second), historyDays: [2_000, 2_001] as DayNumber[] })
+    assert.deepEqual(agreement.getUnknownDays(), [2_000])
+  })
+
+  it('is passed on without the padding that release 1.1 saved in the signing history', () => {
+    const agreement = createAgreement([pad(second)])
+    agreement.addSignatures(first)
+    perform(agreement, [second])
+    assert.deepEqual(getPendingHistoryDays(agreement), [[2_000]])
+  })
+
+  it('does not keep a signer from signing a lost record again, if the padding lists a day that was signed later', () => {
+    const next = complete(createDay(2_009, 3, [first]))
+    const newest = complete(createDay(2_016, 4, [first, second]))
+    const agreement = createAgreement([pad(second)])
+    agreement.restore([first, next, newest])
+    perform(agreement, [])
+    assert.deepEqual(getPendingHistoryDays(agreement, 2_017 as DayNumber), [[2_000]])
+  })
+
+  it('does not make a signer sign a lost record forever if it does not match', () => {
+    const agreement = createAgreement([{ ...second, historyDays: [] }])
+    agreement.restore([first, complete(createDay(2_016, 4, [first, second]))])
+    assert.equal(agreement.getNextTask([], 0), undefined)
   })
 })
