@@ -29,6 +29,11 @@ const INVITATION_START = `${BECH32_PREFIX}1`
 const BECH32_ALPHABET = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l'
 /** Up to this length, the checksum can locate a single wrong character. */
 const MAX_LENGTH = 1_023
+const CHECKSUM_LENGTH = 6
+/** Each character encodes 5 bits. */
+const MAX_PAYLOAD_BYTES = Math.floor(((MAX_LENGTH - INVITATION_START.length - CHECKSUM_LENGTH) * 5) / 8)
+/** The length of an address has to fit into one byte. */
+const MAX_ADDRESS_BYTES = 255
 
 /** With more addresses, the invitation's QR code would be too large for a terminal. */
 const MAX_ADDRESSES = 6
@@ -43,6 +48,8 @@ const ALL_FLAGS = FLAG_PINS_VERSION | FLAG_HAS_NETWORK_KEY
 /**
  * Encodes an invitation as one line of bech32m. The payload consists of a byte of flags, the network's name, the pin, the network
  * key if there is one, and the addresses. The name and each address are preceded by their length in one byte.
+ *
+ * Addresses that don't fit are left out, because they can come from other members, who may announce host names of any length.
  */
 export function formatInvitation({ network, pin, addresses, networkKey }: Invitation): string {
   let flags = 0
@@ -56,7 +63,8 @@ export function formatInvitation({ network, pin, addresses, networkKey }: Invita
   const shortAddresses = [...new Set(addresses.map(shortenAddress))].slice(0, MAX_ADDRESSES)
   for (const address of shortAddresses) {
     const { bytes } = multiaddr(address)
-    payload.push(bytes.length, ...bytes)
+    const fits = bytes.length <= MAX_ADDRESS_BYTES && payload.length + 1 + bytes.length <= MAX_PAYLOAD_BYTES
+    if (fits) payload.push(bytes.length, ...bytes)
   }
   return bech32m.encode(BECH32_PREFIX, bech32m.toWords(Uint8Array.from(payload)), MAX_LENGTH)
 }

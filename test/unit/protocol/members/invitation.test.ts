@@ -80,4 +80,13 @@ describe('an invitation', () => {
     }
     assert.ok('error' in parseInvitationValue(text.slice(0, -5), files))
   })
+
+  it('leaves out the addresses that do not fit, because other members choose theirs', () => {
+    const [tooLong = '', ...long] = [300, 230, 231, 232].map((length) => `/dns4/${'a'.repeat(length)}/tcp/8000`)
+    const addresses = [tooLong, ...long, ...invitation.addresses]
+    assert.deepEqual(parseInvitation(formatInvitation({ ...invitation, addresses })), {
+      ...invitation,
+      addresses: [...long.slice(0, 2), ...invitation.addresses],
+    })
+  })
 })
