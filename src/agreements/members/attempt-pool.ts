@@ -17,7 +17,7 @@ const MAX_PROPOSED_VERSIONS = 16
 
 /** The state of the agreement on the next version, as members send it to each other. */
 export interface PendingVersion {
-  /** The contents of the changes, which approvals refer to only by id. */
+  /** The contents of the changes, which approvals refer to only by id. The change that the local operator approved comes first. */
   readonly changes: readonly NetworkChange[]
   readonly approvals: readonly SignedApproval[]
   readonly proposed: readonly ProposedVersion[]

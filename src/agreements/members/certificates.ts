@@ -74,7 +74,7 @@ export function isLockInForce({ signedNumber, signedChange }: Lock, certificates
  * Checks that a certificate has enough approvals, and that its version could follow `chain`. The caller must have verified its
  * signatures.
  *
- * @returns the certificate without the ancestors that are in `chain`, or undefined if it is invalid or for another position
+ * @returns the certificate with only the parts that are needed to check it, or undefined if it is invalid or for another position
  */
 export function checkCertificate(
   certificate: Certificate,
@@ -91,7 +91,15 @@ export function checkCertificate(
 
   const parent = ancestors.at(-1) ?? next.parent
   if (parent === undefined || !isSuccessor(certificate, parent)) return undefined
-  return { ...certificate, ancestors: ancestors.filter((ancestor) => !isInChain(ancestor, chain)) }
+
+  // The decoder may have kept signatures of other keys: it takes the electors from the versions in the same message, which a
+  // founder or former members can forge.
+  return {
+    ...certificate,
+    signatures: new Map([...certificate.signatures].filter(([signer]) => next.electors.includes(signer))),
+    approvals: next.selectAttemptApprovals(certificate),
+    ancestors: ancestors.filter((ancestor) => !isInChain(ancestor, chain)),
+  }
 }
 
 /** Updates the ancestors of a certificate when this node's chain is replaced by an equally long one. */

@@ -3,9 +3,15 @@ import type { VerificationBudget } from '../../core/gossip/signature-verifier.ts
 import { InvalidDataError } from '../../lib/errors.ts'
 import { type JsonObject, decodeJsonObject, parseObjectArray } from '../../lib/json.ts'
 import { unwrap } from '../../lib/result.ts'
+import { encodeUtf8 } from '../../lib/text.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { isHash, toHex } from '../../protocol/hex.ts'
-import { type VersionId, getVersionId, isMemberName } from '../../protocol/members/network-version.ts'
+import {
+  type NetworkChange,
+  type VersionId,
+  getVersionId,
+  isMemberName,
+} from '../../protocol/members/network-version.ts'
 import {
   type SignedVersion,
   type TrustRoot,
@@ -39,6 +45,9 @@ export const MEMBERS_PROTOCOL = {
   requestLimit: 1024 * 1024,
   responseLimit: 16 * 1024 * 1024,
 } as const
+
+/** A change with the most members and the longest names takes about 190 kB, and each member's approval can refer to two changes. */
+const MAX_CHANGES_BYTES = MEMBERS_PROTOCOL.requestLimit / 4
 
 /** The message with which two nodes synchronize their network versions, pending changes and join requests. */
 export interface MembersMessage {
@@ -82,7 +91,7 @@ export function encodeMembersMessage(message: MembersMessage): Uint8Array {
     sender,
     newest,
     versions: versions.map(toSignedVersionJson),
-    changes: pending.changes,
+    changes: selectChangesToSend(pending.changes),
     approvals: pending.approvals.map(toApprovalJson),
     proposed: pending.proposed.map(toProposedVersionJson),
     certificates: pending.certificates?.map(toCertificateJson),
@@ -117,6 +126,23 @@ export function decodeMembersMessage(curve: Curve, bytes: Uint8Array, context: M
  */
 export function decodeUnverifiedVersions(bytes: Uint8Array, network: string): readonly SignedVersionJson[] {
   return getUnverifiedVersions(decodeEnvelope(bytes, network))
+}
+
+/**
+ * Keeps a few dishonest members from pushing this node's requests over the size limit with the changes that they approve. The first
+ * change is always sent, followed by the smallest others. A peer that is missing a change gets it from the members that approve it.
+ */
+function selectChangesToSend(changes: readonly NetworkChange[]): readonly NetworkChange[] {
+  const sized = changes.map((change) => ({ change, bytes: encodeUtf8(JSON.stringify(change)).length }))
+  const byPriority = [...sized.slice(0, 1), ...sized.slice(1).toSorted((a, b) => a.bytes - b.bytes)]
+
+  const selected: NetworkChange[] = []
+  let totalBytes = 0
+  for (const { change, bytes } of byPriority) {
+    totalBytes += bytes
+    if (totalBytes <= MAX_CHANGES_BYTES) selected.push(change)
+  }
+  return selected
 }
 
 function toJoinRequestJson({ name, requestedAt, signer, signature }: SignedJoinRequest): JsonObject {

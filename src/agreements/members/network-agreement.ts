@@ -112,7 +112,7 @@ export class NetworkAgreement {
     const { approvals, proposed, certificates } = this.#pool
     const { change, signed } = this.#decisions
     const changes = [...this.#pool.changes]
-    if (change) changes.push(change)
+    if (change) changes.unshift(change)
     if (signed) changes.push(getVersionChange(signed))
 
     const changesById = new Map(changes.map((known) => [getChangeId(known), known]))

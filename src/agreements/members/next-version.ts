@@ -142,16 +142,21 @@ export class NextVersion {
   }
 
   /** Whether a version comes with enough approvals of the attempt that created it. */
-  isApproved({ version, approvals, signatures }: ProposedVersion): boolean {
+  isApproved(proposed: ProposedVersion): boolean {
+    return this.hasEnoughApprovals(this.selectAttemptApprovals(proposed), [...proposed.signatures.keys()])
+  }
+
+  /** Returns the electors' approvals of the attempt that created a version. Any others that come with it prove nothing. */
+  selectAttemptApprovals({ version, approvals }: ProposedVersion): readonly SignedApproval[] {
     const leader = approvals[0]?.approval.leader
-    const attemptApprovals = approvals.filter(
-      ({ approval }) =>
+    return approvals.filter(
+      ({ signer, approval }) =>
+        this.electors.includes(signer) &&
         approval.parent === version.parent &&
         approval.number === version.number &&
         approval.leader === leader &&
         approval.change === getVersionChangeId(version),
     )
-    return this.hasEnoughApprovals(attemptApprovals, [...signatures.keys()])
   }
 
   /**

@@ -21,7 +21,7 @@ import {
   REMOVAL,
   approveAsDave,
 } from '../../../helpers/agreements/members/attacked-drivers.ts'
-import { alice, bob, testCurve } from '../../../helpers/protocol/statements.ts'
+import { alice, bob, dave, testCurve, testSigner } from '../../../helpers/protocol/statements.ts'
 import { createApproval, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 
 const [second, repeat] = [2, 3].map((number) =>
@@ -55,6 +55,22 @@ test('a certificate only counts for its position in the chain, and with enough a
   }
   for (const [name, certificate] of Object.entries(invalid))
     assert.equal(check(certificate, [FIRST, second]), undefined, name)
+})
+
+test('a certificate is kept without the signatures and approvals that prove nothing', () => {
+  const valid = certify(second)
+  const change = getVersionChange(valid.version)
+  const stranger = testSigner(9)
+  const padded = {
+    ...valid,
+    ...signVersion(valid.version, [alice, stranger]),
+    approvals: [
+      createApproval(stranger, { parent: second, change }),
+      ...valid.approvals,
+      createApproval(dave, { parent: second, change, number: 6 }),
+    ],
+  }
+  assert.deepEqual(check(padded, [FIRST, second]), { ...valid, ...signVersion(valid.version, [alice]) })
 })
 
 test('a certificate stays valid when its parent is replaced by a repeat', () => {

@@ -3,15 +3,17 @@ import { describe, it } from 'node:test'
 import { TimeBudget } from '../../../../src/core/gossip/signature-verifier.ts'
 import { getJoinRequestData } from '../../../../src/agreements/members/join-requests.ts'
 import {
+  MEMBERS_PROTOCOL,
   type MembersMessage,
   type MembersMessageContext,
   decodeMembersMessage,
   encodeMembersMessage,
 } from '../../../../src/agreements/members/members-message.ts'
 import { NextVersion } from '../../../../src/agreements/members/next-version.ts'
+import type { Address } from '../../../../src/protocol/address.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
 import { getApprovalData } from '../../../../src/protocol/members/approval.ts'
-import { getVersionChangeId } from '../../../../src/protocol/members/network-version.ts'
+import { getVersionChange, getVersionChangeId } from '../../../../src/protocol/members/network-version.ts'
 import type { TrustRoot, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
 import { UNLIMITED_BUDGET } from '../../../helpers/core/unlimited-budget.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -137,5 +139,21 @@ describe('decoding a members message', () => {
     const second = signVersion(nextVersion(first, { minimum: 2, firstRound: 10 }, []).version, members)
     const decoded = read({ requests, versions: [second] }, {}, { budget })
     assert.deepEqual([decoded.requests, decoded.versions], [[], [second]])
+  })
+})
+
+describe('encoding a members message', () => {
+  it('leaves out the largest changes if they would make a request too long, but never the first change', () => {
+    const usual = getVersionChange(first.version)
+    const longList = Array.from({ length: 1_024 }, (_, index) => {
+      return { signer: `0x${String(index).padStart(40, '0')}` as Address, name: '€'.repeat(40) }
+    })
+    // Each of three dishonest members can refer to two changes in its approval.
+    const large = Array.from({ length: 7 }, (_, deviation) => ({ ...usual, members: longList, deviation }))
+    const bytes = encodeMembersMessage({ ...EMPTY, pending: { ...EMPTY.pending, changes: [...large, usual] } })
+
+    assert.ok(bytes.length <= MEMBERS_PROTOCOL.requestLimit / 2, `${bytes.length} bytes`)
+    const { changes } = JSON.parse(new TextDecoder().decode(bytes))
+    assert.deepEqual(changes.slice(0, 2), [large[0], usual])
   })
 })
