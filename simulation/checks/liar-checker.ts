@@ -1,6 +1,6 @@
 import type { EngineEvent } from '../../src/core/consensus/engine.ts'
-import { getOrInsert } from '../../src/lib/memoize.ts'
 import type { JoinedNetwork } from '../../src/node/peers.ts'
+import type { Address } from '../../src/protocol/address.ts'
 import { type Observation, formatPrice } from '../../src/protocol/price.ts'
 import { type PriceStatement, type Round, getRoundAt } from '../../src/protocol/statement.ts'
 import type { SignedStatus } from '../../src/protocol/status.ts'
@@ -13,6 +13,8 @@ import { ContentCheck } from './content-check.ts'
 import { isOutsideRange } from './honest-range-check.ts'
 import { InvariantChecker } from './invariant-checker.ts'
 import { PeerTreatmentCheck } from './peer-treatment-check.ts'
+import { SignedRangeCheck } from './signed-range-check.ts'
+import type { Invariant } from './violation.ts'
 import { findViolationInWarning } from './warning-check.ts'
 
 /** A node is on time for a round if it has been running for this long when the round starts. */
@@ -40,8 +42,13 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
   readonly #treatmentChecks = new WeakMap<NodeProcess, PeerTreatmentCheck>()
   readonly #expectedPrices: { readonly signer: MachineResources; readonly pair: string; readonly round: Round }[] = []
   readonly #uptimes: Uptime[] = []
-  /** By pair and round. */
-  readonly #honestProposals = new Map<string, PriceStatement[]>()
+  readonly #range: SignedRangeCheck
+  /** Has an entry for each honest signer that has stored a status of another honest signer. */
+  readonly #acquaintances = new Set<string>()
+  /** When the liar controls gossip, in true time. */
+  #interference: { readonly fromMs: number; readonly untilMs: number } | undefined
+  /** The first improper warning since the interference began. It is reported at the end, so that it can't hide a false price. */
+  #improperWarning: { readonly invariant: Invariant; readonly message: string } | undefined
 
   /** @param options.isOutsider - whether the liar has no signer's key */
   constructor(world: World, { isOutsider }: { readonly isOutsider: boolean }) {
@@ -49,6 +56,18 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
     this.#world = world
     this.#isOutsider = isOutsider
     this.#content = new ContentCheck(world)
+    this.#range = new SignedRangeCheck(world.scenario.settings.minimumSigners)
+  }
+
+  /** Whether every honest signer has stored a status of each of the others. */
+  get haveSignersMet(): boolean {
+    const { length } = this.#honestSigners
+    return this.#acquaintances.size === length * (length - 1)
+  }
+
+  /** Call this when the liar takes control of gossip. Rounds need no price until that ends, but their prices must be in range. */
+  recordInterference(durationMs: number): void {
+    this.#interference = { fromMs: this.#nowMs, untilMs: this.#nowMs + durationMs }
   }
 
   onJoined(process: NodeProcess, network: JoinedNetwork): void {
@@ -64,6 +83,10 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
   override onStatus(process: NodeProcess, signed: SignedStatus): void {
     super.onStatus(process, signed)
     if (isSigner(this.#world.scenario, signed.signer)) this.#treatmentChecks.get(process)?.recordLearned()
+
+    const receiver = process.machine.key.address
+    const areBothHonest = [receiver, signed.signer].every((signer) => this.#honestSigners.includes(signer))
+    if (areBothHonest && receiver !== signed.signer) this.#acquaintances.add(`${receiver} ${signed.signer}`)
   }
 
   onFetched(process: NodeProcess, observations: readonly Observation[]): void {
@@ -72,8 +95,14 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
 
   onWarning(process: NodeProcess, message: string): void {
     const hasHadOutage = this.#uptimes.some(({ untilMs }) => untilMs !== Infinity)
-    const invariant = findViolationInWarning(message, this.#world, { isOutsider: this.#isOutsider, hasHadOutage })
-    if (invariant !== undefined) this.fail(invariant, `${process.machine.name} warns: ${message}`)
+    const hasLostGossip = this.#interference !== undefined
+    const circumstances = { isOutsider: this.#isOutsider, hasHadOutage, hasLostGossip }
+    const invariant = findViolationInWarning(message, this.#world, circumstances)
+    if (invariant === undefined) return
+
+    const description = `${process.machine.name} warns: ${message}`
+    if (hasLostGossip) this.#improperWarning ??= { invariant, message: description }
+    else this.fail(invariant, description)
   }
 
   override onExit(process: NodeProcess): void {
@@ -94,21 +123,29 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
     const hasLearned = outcome.effects.some(({ kind }) => kind === 'signature' || kind === 'refused')
     if (hasLearned) this.#treatmentChecks.get(process)?.recordLearned()
 
-    if (event.kind !== 'signed' || event.statement.proposer !== process.machine.key.address) return
-    const { pair, round } = event.statement
-    getOrInsert(this.#honestProposals, `${pair} ${round}`, () => []).push(event.statement)
+    if (event.kind !== 'signed') return
+    const { id, statement } = event
+    const signer = process.machine.key.address
+    if (statement.proposer === signer) this.#range.recordProposal(statement)
+    else if (this.#haveAllRunSince(statement.round)) this.#range.recordCoSignature(id, statement, signer)
   }
 
   /**
-   * Checks the tables at the end of a run, for the rounds in which all honest signers were running.
+   * Checks the signatures and the tables at the end of a run, for the rounds in which all honest signers were running.
    *
-   * @returns the number of checked rounds. Each pair counts separately
+   * @returns the number of rounds whose tables were checked. Each pair counts separately
    */
   checkRounds(signers: readonly MachineResources[]): number {
+    const outlier = this.#range.validate()
+    if (outlier !== undefined) this.fail(outlier.invariant, outlier.error)
+    if (this.#improperWarning !== undefined) this.fail(this.#improperWarning.invariant, this.#improperWarning.message)
+
     const { rounds, settings } = this.#world.scenario
     const firstRound = getRoundAt(SIMULATION_START_MS, settings.intervalMs) + 1
     const allRounds = Array.from({ length: rounds }, (_, index) => (firstRound + index) as Round)
-    const dueRounds = allRounds.filter((round) => signers.every((signer) => this.#ranThroughout(signer, round)))
+    const dueRounds = allRounds.filter(
+      (round) => !this.#isDisturbed(round) && signers.every((signer) => this.#ranThroughout(signer, round)),
+    )
     for (const round of dueRounds) {
       for (const pair of settings.pairs) this.#checkRound(signers, pair, round)
     }
@@ -116,7 +153,7 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
   }
 
   #checkRound(signers: readonly MachineResources[], pair: string, round: Round): void {
-    const proposals = this.#honestProposals.get(`${pair} ${round}`) ?? []
+    const proposals = this.#range.getHonestProposals(pair, round)
     const prices = proposals.map(({ price }) => price)
     const doSignersAgree = prices.every((a) => prices.every((b) => (a - b) * DEVIATION_DIVISOR <= b))
     const lateFromMs = Math.max(...proposals.map(({ observedAt }) => observedAt)) + LATE_AFTER_MS
@@ -151,6 +188,30 @@ export class LiarChecker extends InvariantChecker implements ProcessObserver {
       ({ process, fromMs, untilMs }) =>
         process.machine === signer && fromMs <= startMs - STARTUP_MS && untilMs >= startMs + intervalMs,
     )
+  }
+
+  /** Whether the liar controlled gossip at any time in a round. */
+  #isDisturbed(round: Round): boolean {
+    if (this.#interference === undefined) return false
+    const { intervalMs } = this.#world.settings
+    return round * intervalMs < this.#interference.untilMs && (round + 1) * intervalMs > this.#interference.fromMs
+  }
+
+  /**
+   * Whether all honest signers have been running from before a round until now. Being down is the only excuse for a signature outside
+   * the honest range, because it is the only fault that the liar can't cause.
+   */
+  #haveAllRunSince(round: Round): boolean {
+    const latestStartMs = round * this.#world.settings.intervalMs - STARTUP_MS
+    const running = this.#uptimes.filter(
+      ({ process, fromMs }) => process.isAlive && !process.isStopping && fromMs <= latestStartMs,
+    )
+    return this.#honestSigners.every((signer) => running.some(({ process }) => process.machine.key.address === signer))
+  }
+
+  get #honestSigners(): readonly Address[] {
+    const { keys, nodes, dishonest } = this.#world.scenario
+    return keys.slice(0, nodes - dishonest).map(({ address }) => address)
   }
 
   get #nowMs(): number {

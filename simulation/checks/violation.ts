@@ -25,6 +25,7 @@ export const INVARIANTS = {
 export const LIAR_INVARIANTS = {
   'forwards-valid': 'a node that knows nothing yet would not penalize any message that an honest node forwards',
   'forwards-new': "a node only forwards a message if it has stored a signer's signature, refusal or status from it",
+  'repeats-verified': "an honest node's messages about days and members don't grow when the liar fills unsigned fields",
   'not-penalized': 'no honest node penalizes another, apart from the small charge for a few wasted signatures',
   'not-rate-limited': "no honest node drops another's messages or requests because of a rate limit",
   'not-banned': 'no honest node bans another, or puts it on probation',
@@ -32,7 +33,11 @@ export const LIAR_INVARIANTS = {
     'no warning blames an honest node, or gives dangerous advice on the word of a peer that is not a signer',
   'holds-valid': 'a node only uses genuine signatures and refusals of signers, for pairs and sources of the network',
   'signs-valid': 'an honest signer only co-signs recent prices within 1% of one that it fetched, in undisputed slots',
-  'has-price': 'a round has a price if all honest signers are running, and their prices are within 1% of each other',
+  'signers-meet':
+    "the honest signers have each other's statuses soon after they start, before the liar controls gossip",
+  'signs-in-range': 'while all honest signers are running, not even one of them signs a price outside the honest range',
+  'has-price':
+    'a round has a price if all honest signers are running, their prices are within 1%, and their gossip arrives',
   'one-chain': 'the network versions of honest nodes never contradict each other, and have enough signatures',
   'change-in-time': 'a change of the network that all honest members approve takes effect in time',
 } as const

@@ -18,13 +18,15 @@ interface Circumstances {
   readonly isOutsider: boolean
   /** Whether an honest node has been down, which other nodes may report. */
   readonly hasHadOutage: boolean
+  /** Whether the liar has interfered with gossip, so that nodes may truthfully report that an honest signer didn't respond. */
+  readonly hasLostGossip: boolean
 }
 
 /** Checks a warning or an error that an honest node has logged in a run with the liar. */
 export function findViolationInWarning(
   message: string,
   world: World,
-  { isOutsider, hasHadOutage }: Circumstances,
+  { isOutsider, hasHadOutage, hasLostGossip }: Circumstances,
 ): Invariant | undefined {
   if (SELF_BLAME.test(message) || (isOutsider && DANGEROUS_ADVICE.test(message))) return 'not-blamed'
   if (LATE_ROW.test(message)) return undefined
@@ -36,7 +38,7 @@ export function findViolationInWarning(
   // A missed quorum also lists the proposers, and quotes the signers that refused. That is no blame.
   if (message.startsWith('no quorum')) {
     const [, silentSigners = ''] = message.split('no response')
-    return !hasHadOutage && namesHonestNode(silentSigners, world) ? 'not-blamed' : undefined
+    return !hasHadOutage && !hasLostGossip && namesHonestNode(silentSigners, world) ? 'not-blamed' : undefined
   }
   if (!namesHonestNode(message, world)) return undefined
   return message.includes('on probation') ? 'not-banned' : 'not-blamed'

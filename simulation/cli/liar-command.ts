@@ -12,12 +12,14 @@ const MAX_LISTED_SEEDS = 10
 const HELP = `Usage: npm run simulate -- liar [options]
 
 Runs three honest signers against a fourth one that sends them random recombinations of the prices, refusals, statuses and sync
-messages that it has seen. The seed determines the liar's habits, and whether honest nodes restart. If any seeds violate an
-invariant, it lists them and exits with status 1.
+messages that it has seen. The seed determines the liar's habits, and whether honest nodes restart. In every tenth seed, the
+liar also drops, delays and reorders the gossip between the honest nodes. If any seeds violate an invariant, it lists them
+and exits with status 1.
 
 Options:
   --seed S        the first seed, from 0 to ${MAX_SEED} (default: random)
   --seeds COUNT   number of seeds (default: ${DEFAULT_SEED_COUNT})
+  --gossip        let the liar control gossip in every seed
   --agreement A   make the liar speak another protocol instead: ${AGREEMENTS.join(' or ')}
   --trace         print the liar's habits and every event of a single seed
   --help          print this help
@@ -29,6 +31,7 @@ ${formatDefinitions(LIAR_INVARIANTS)}
 const FLAGS = {
   seed: { type: 'string' },
   seeds: { type: 'string' },
+  gossip: { type: 'boolean' },
   agreement: { type: 'string' },
   trace: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
@@ -67,7 +70,7 @@ async function runSeeds({ write, createProgressBar, generateSeed }: Components, 
   const failures: Failure[] = []
   const runSeed = async (seed: number): Promise<Violation | undefined> => {
     if (agreement !== undefined) return simulateAgreementLiar(agreement, seed)
-    const run = await simulateLiar(seed, { trace })
+    const run = await simulateLiar(seed, { trace, controlsGossip: values.gossip })
     runs.push(run)
     return run.violation
   }
@@ -82,13 +85,14 @@ async function runSeeds({ write, createProgressBar, generateSeed }: Components, 
   const passedCount = seedCount - failures.length
   write(`${passedCount.toLocaleString('en')} of ${seedCount.toLocaleString('en')} seeds without a violation\n`)
   if (agreement === undefined) write(formatTotals(runs))
-  write(formatFailures(failures, agreement))
+  write(formatFailures(failures, formatReproduceFlags(values)))
   return failures.length === 0 ? 0 : 1
 }
 
-function parseAgreement({ agreement, trace }: FlagValues): AgreementName | undefined {
+function parseAgreement({ agreement, trace, gossip }: FlagValues): AgreementName | undefined {
   if (agreement === undefined) return undefined
   if (trace === true) throw createUsageError('--trace does not work with --agreement')
+  if (gossip === true) throw createUsageError('--gossip does not work with --agreement')
   const name = AGREEMENTS.find((candidate) => candidate === agreement)
   if (name === undefined) throw createUsageError(`--agreement must be ${AGREEMENTS.join(' or ')}, not ${agreement}`)
   return name
@@ -107,8 +111,12 @@ ${formatTotal('checkedRounds')} rounds were checked, and honest nodes restarted 
 `
 }
 
-function formatFailures(failures: readonly Failure[], agreement: AgreementName | undefined): string {
-  const reproduceFlags = agreement === undefined ? '--trace' : `--seeds 1 --agreement ${agreement}`
+function formatReproduceFlags({ agreement, gossip }: FlagValues): string {
+  if (agreement !== undefined) return `--seeds 1 --agreement ${agreement}`
+  return gossip === true ? '--gossip --trace' : '--trace'
+}
+
+function formatFailures(failures: readonly Failure[], reproduceFlags: string): string {
   let report = ''
   for (const [invariant, group] of Map.groupBy(failures, ({ violation }) => violation.code)) {
     const { seed, violation } = group[0] as Failure

@@ -45,6 +45,10 @@ export interface Habits extends RecombinerHabits {
   readonly falseSync: number
   /** The liar offers a statement as history this much later than an honest node would. */
   readonly historyDelayMs: number
+  /** The liar remembers only its own statements, so it neither signs nor offers those of others. */
+  readonly ignoresHonestProposals: boolean
+  /** The peer id that the liar's statuses claim, instead of the id of its first twin. */
+  readonly claimedPeerId: string | undefined
 }
 
 export function drawHabits(random: Random): Habits {
@@ -75,6 +79,8 @@ export function drawHabits(random: Random): Habits {
     falseStatus: drawRate(random),
     falseSync: drawRate(random) / 2,
     historyDelayMs: drawOne(random, [0, 90_000]),
+    ignoresHonestProposals: false,
+    claimedPeerId: undefined,
   }
 }
 

@@ -87,6 +87,7 @@ export class Knowledge {
     if (isErr(parsed)) return
 
     const { statement } = parsed
+    if (this.habits.ignoresHonestProposals && statement.proposer !== this.key.address) return
     const id = computeStatementId(statement)
     const signatures = new Map(this.statements.get(id)?.signatures)
     for (const signature of parsed.signatures) {

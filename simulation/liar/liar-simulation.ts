@@ -8,6 +8,7 @@ import { createRandomStreams, drawOne, drawPlusMinusOne } from '../runtime/rando
 import { type Fault, createScenario, getSimulatedKey } from '../scenario.ts'
 import { RECOVERY_MS, recordErrors } from '../simulation.ts'
 import { type World, createWorld } from '../world.ts'
+import { type GossipPlan, drawGossipPlan, takeControlOfGossip } from './gossip-control.ts'
 import { FLOODING_HABITS, type Habits } from './habits.ts'
 import { getOutsiderKeys } from './knowledge.ts'
 import { Liar } from './liar.ts'
@@ -23,6 +24,8 @@ const MAX_START_DELAY_US = 3_000_000
 const MAX_DOWNTIME_US = 10_000_000
 /** In some runs, each honest node's source is off by up to this fraction, so that some proposals are at the edge of the range. */
 const MAX_SOURCE_BIAS = 0.003
+/** The honest signers have each other's statuses this long after they start, at the latest. The liar then takes control of gossip. */
+const MEETING_MS = 14_000
 
 /** The size of a run. Its first round only lets the nodes connect, and is not counted. */
 interface Profile {
@@ -33,6 +36,8 @@ interface Profile {
   /** The fraction by which the first honest node's source is too high. */
   readonly firstSourceBias?: number
   readonly habits?: Partial<Habits>
+  /** Set if the liar controls gossip. */
+  readonly gossipPlan?: GossipPlan
 }
 
 const NORMAL: Profile = { rounds: 2, intervalMs: 30_000, pairCount: 1, restartRate: 0.25 }
@@ -56,6 +61,8 @@ const WIDE: Profile = { rounds: 3, intervalMs: 60_000, pairCount: 8, restartRate
 export interface LiarRunOptions {
   /** Receives a line for every event. */
   readonly trace?: ((line: string) => void) | undefined
+  /** Makes the liar control gossip, which it otherwise does for every tenth seed. */
+  readonly controlsGossip?: boolean | undefined
 }
 
 export interface LiarRun {
@@ -73,14 +80,15 @@ export interface LiarRun {
 
 /**
  * Runs three honest signers against the liar, which holds the fourth key, or in some runs only an outsider's key. The seed
- * also determines whether there is a bootstrap node, whether the market is fast, and whether honest nodes restart. There are
- * no other faults, so any harm to an honest node is the liar's doing.
+ * also determines whether there is a bootstrap node, whether the market is fast, whether honest nodes restart, and
+ * whether the liar controls their gossip. There are no other faults, so any harm to an honest node is the liar's doing.
  */
-export async function simulateLiar(seed: number, { trace }: LiarRunOptions = {}): Promise<LiarRun> {
+export async function simulateLiar(seed: number, { trace, controlsGossip }: LiarRunOptions = {}): Promise<LiarRun> {
   const random = createRandomStreams(seed)('network of the liar')
-  const profile = selectProfile(seed)
+  const profile = controlsGossip === true || seed % 10 === 5 ? drawGossipProfile(random) : selectProfile(seed)
+  const { gossipPlan } = profile
   const world = createWorld(drawScenario(random, seed, profile), { write: trace })
-  const isOutsider = profile !== WIDE && random() < 0.125
+  const isOutsider = profile !== WIDE && gossipPlan === undefined && random() < 0.125
   const checker = new LiarChecker(world, { isOutsider })
 
   const signers = createSigners(world, checker, random, profile)
@@ -88,12 +96,16 @@ export async function simulateLiar(seed: number, { trace }: LiarRunOptions = {})
   const startUs = Math.max(0, profile.intervalMs - WARM_UP_MS) * 1_000
   for (const machine of machines) world.scheduler.after(startUs + random() * MAX_START_DELAY_US, () => machine.start())
   const roundsEndUs = (1 + profile.rounds) * profile.intervalMs * 1_000
+  const metAtUs = startUs + MEETING_MS * 1_000
   if (random() < profile.restartRate) {
-    scheduleRestarts(world, machines, random, {
-      fromUs: startUs + MAX_START_DELAY_US,
-      untilUs: roundsEndUs - MAX_DOWNTIME_US,
-    })
+    // If the liar controls gossip, nodes restart early in that time, so that the guarantee applies again before it ends.
+    const window =
+      gossipPlan === undefined
+        ? { fromUs: startUs + MAX_START_DELAY_US, untilUs: roundsEndUs - MAX_DOWNTIME_US }
+        : { fromUs: metAtUs, untilUs: metAtUs + (gossipPlan.durationMs / 2) * 1_000 }
+    scheduleRestarts(world, machines, random, window)
   }
+  if (gossipPlan !== undefined) world.scheduler.after(metAtUs, () => startInterference(world, checker, gossipPlan))
 
   const key = (isOutsider ? getOutsiderKeys() : world.scenario.keys).at(-1) as PrivateKey
   const liar = new Liar(world, { index: LIAR_INDEX, key, untilUs: Infinity, habits: profile.habits })
@@ -126,6 +138,22 @@ function selectProfile(seed: number): Profile {
   if (seed % 40 === 10) return LONG
   if (seed % 10 === 3) return DISAGREEING
   return seed % 3 === 0 ? SHORT : NORMAL
+}
+
+/** The run ends with a whole round after the interference, which must have a price again. */
+function drawGossipProfile(random: Random): Profile {
+  const gossipPlan = drawGossipPlan(random, LIAR_INDEX)
+  const intervalMs = drawOne(random, [10_000, 30_000, 30_000, 60_000, 60_000])
+  const endMs = Math.max(0, intervalMs - WARM_UP_MS) + MEETING_MS + gossipPlan.durationMs
+  const rounds = Math.ceil(endMs / intervalMs)
+  const { restartRate, habits } = gossipPlan
+  return { rounds, intervalMs, pairCount: 1, restartRate, habits, gossipPlan }
+}
+
+function startInterference(world: World, checker: LiarChecker, plan: GossipPlan): void {
+  if (!checker.haveSignersMet) checker.fail('signers-meet', `the honest signers have not met after ${MEETING_MS} ms`)
+  checker.recordInterference(plan.durationMs)
+  takeControlOfGossip(world, plan)
 }
 
 function drawScenario(random: Random, seed: number, { rounds, intervalMs, pairCount }: Profile): World['scenario'] {

@@ -25,8 +25,8 @@ const EARLY_RATE = 0.25
 const MAX_BURST_SIZE = 8
 /** The number of old messages per topic with which a connecting peer is greeted. */
 const GREETING_SIZE = 6
-/** The peer ids of all liars contain this. */
-const TWIN_MARKER = 'Twin'
+/** The ids of all peers that a liar controls contain this. */
+export const LIAR_MARKER = 'Twin'
 
 export interface LiarOptions {
   /** The index of the signer that the liar plays. */
@@ -113,7 +113,7 @@ export class Liar {
   #createTwin(): GossipPeer {
     const { network, router, scenario } = this.#knowledge.world
     const { index } = this.#options
-    const peerIdPrefix = getSimulatedPeerId(index) + TWIN_MARKER
+    const peerIdPrefix = getSimulatedPeerId(index) + LIAR_MARKER
     this.#createdTwinCount += 1
     const twin = network.join({
       peerId: `${peerIdPrefix}${this.#createdTwinCount}`,
@@ -261,5 +261,5 @@ export class Liar {
 }
 
 export function isLiarPeer(peerId: string): boolean {
-  return peerId.includes(TWIN_MARKER)
+  return peerId.includes(LIAR_MARKER)
 }

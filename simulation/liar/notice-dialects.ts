@@ -84,14 +84,14 @@ export function createStatusDialect(
     return { ...wire, signature: knowledge.sign(getStatusDataToSign(parsed.status).digest) }
   }
 
-  function createTruthfulStatus(): WireStatus {
+  function createUsualStatus(): WireStatus {
     const { nowMs } = knowledge
     const peer = getPeer()
     const peers = peer.connectedPeers().toSorted().slice(0, MAX_REPORTED_PEERS)
     return {
       version: WIRE_VERSION,
       network,
-      peerId: peer.peerId,
+      peerId: knowledge.habits.claimedPeerId ?? peer.peerId,
       instance,
       sequence: nowMs,
       sentAt: nowMs,
@@ -122,7 +122,7 @@ export function createStatusDialect(
     encode: ([status = StatusMessage.absent]) => StatusMessage.encode(status),
 
     create() {
-      const status = createTruthfulStatus()
+      const status = createUsualStatus()
       return sign(knowledge.chance('falseStatus') ? falsify(status) : status)
     },
 

@@ -298,8 +298,20 @@ export class GossipPeer {
   }
 
   #send(link: PeerLink, message: Message): void {
-    const { faults, random } = this.#network
+    const { faults, scheduler } = this.#network
     this.#network.recordSent(message.topic, message.data.length)
+    const delayUs = faults.getGossipDelayUs({ topic: message.topic, from: this.peerId, to: link.to.peerId })
+    if (delayUs === 0) {
+      this.#transmit(link, message)
+    } else if (Number.isFinite(delayUs)) {
+      scheduler.after(delayUs, () => {
+        if (this.#canReach(link)) this.#transmit(link, message)
+      })
+    }
+  }
+
+  #transmit(link: PeerLink, message: Message): void {
+    const { faults, random } = this.#network
     // The recipient would drop the message as a duplicate, so there is no need to deliver it.
     if (link.to.#hasSeen(message.id)) return
 

@@ -21,6 +21,13 @@ export interface Link<Peer extends { readonly index: number }> {
   lastArrivalUs: number
 }
 
+/** One copy of a gossip message, on its way between two peer ids. */
+export interface GossipHop {
+  readonly topic: string
+  readonly from: string
+  readonly to: string
+}
+
 /** The network's current faults. The numbers are probabilities per message. */
 export interface NetworkFaults {
   loss: number
@@ -31,6 +38,8 @@ export interface NetworkFaults {
   delay: number
   /** Returns true if messages from one node can't reach another. A partition may only affect one direction. */
   isPartitioned: (fromIndex: number, toIndex: number) => boolean
+  /** Returns how long an attacker holds a gossip message back, or Infinity if it drops the message. This doesn't affect other messages. */
+  getGossipDelayUs: (hop: GossipHop) => number
 }
 
 interface SendContext {
@@ -42,7 +51,7 @@ interface SendContext {
 
 /** Returns the state of a network without any faults. */
 export function createNetworkFaults(): NetworkFaults {
-  return { loss: 0, duplication: 0, reordering: 0, delay: 0, isPartitioned: () => false }
+  return { loss: 0, duplication: 0, reordering: 0, delay: 0, isPartitioned: () => false, getGossipDelayUs: () => 0 }
 }
 
 /** Draws the latency of a new link. Short latencies are more likely than long ones. */

@@ -30,6 +30,15 @@ describe('one dishonest signer of four', () => {
     assert.ok(runs.some(({ restarts }) => restarts > 0))
   })
 
+  it('gets no price outside the honest range signed when it controls gossip, and rounds have prices afterward', async () => {
+    // Release 1.1.0 signs a false price in both runs. The liar hides the proposals in the first, and delays the statuses in the second.
+    for (const seed of [9, 18]) {
+      const { violation, checkedRounds } = await simulateLiar(seed, { controlsGossip: true })
+      assert.equal(violation, undefined, `npm run simulate -- liar --gossip --seed ${seed} --trace`)
+      assert.ok(checkedRounds > 0)
+    }
+  })
+
   it('behaves the same for the same seed', async () => {
     assert.deepEqual(await simulateLiar(3), await simulateLiar(3))
   })
