@@ -10,8 +10,8 @@ const LIAR_URL = new URL('../liar/', import.meta.url)
 const HOOK_NAME = 'evaluateRemovableCheck'
 
 export interface CheckSwitches {
-  /** The check that currently lets everything pass. */
-  removed: RemovableCheck | undefined
+  /** The checks that currently let everything pass. */
+  removed: readonly RemovableCheck[]
   /** The checks that have stopped something, or would have if they weren't removed. The caller may clear this. */
   readonly triggered: Set<RemovableCheck>
 }
@@ -57,11 +57,11 @@ export function installCheckSwitches(): CheckSwitches {
     },
   })
 
-  const switches: CheckSwitches = { removed: undefined, triggered: new Set() }
+  const switches: CheckSwitches = { removed: [], triggered: new Set() }
   const evaluate = (index: number, value: unknown): unknown => {
     const check = REMOVABLE_CHECKS[index] as RemovableCheck
     if (value !== check.passingValue) switches.triggered.add(check)
-    return check === switches.removed ? check.passingValue : value
+    return switches.removed.includes(check) ? check.passingValue : value
   }
   Object.assign(globalThis, { [HOOK_NAME]: evaluate })
   return switches

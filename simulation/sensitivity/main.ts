@@ -4,16 +4,11 @@
 
 import process from 'node:process'
 import { installCheckSwitches } from './check-switches.ts'
-import { REMOVABLE_CHECKS, type RemovableCheck } from './removable-checks.ts'
+import { type RemovableCheck, selectChecks } from './removable-checks.ts'
 
 const SEED_COUNT = 200
 
-const filters = process.argv.slice(2)
-const checks = REMOVABLE_CHECKS.filter(
-  ({ name }) => filters.length === 0 || filters.some((part) => name.includes(part)),
-)
-if (checks.length === 0) throw new Error(`no check has a name that contains ${filters.join(' or ')}`)
-
+const checks = selectChecks(process.argv.slice(2))
 const switches = installCheckSwitches()
 const { simulateLiar } = await import('../liar/liar-simulation.ts')
 
@@ -26,7 +21,7 @@ for (let seed = 1; seed <= SEED_COUNT && triggerCounts.size > 0; seed++) {
   for (const [check, count] of triggerCounts) {
     if (!triggered.has(check)) continue
     triggerCounts.set(check, count + 1)
-    switches.removed = check
+    switches.removed = [check]
     const { violation } = await simulateLiar(seed)
     if (violation === undefined) continue
 
@@ -43,7 +38,7 @@ console.log(
 
 /** Runs a seed with all checks in place. */
 async function findTriggeredChecks(seed: number): Promise<ReadonlySet<RemovableCheck>> {
-  switches.removed = undefined
+  switches.removed = []
   switches.triggered.clear()
   const { violation } = await simulateLiar(seed)
   if (violation !== undefined) throw new Error(`seed ${seed} fails even with all checks in place`, { cause: violation })

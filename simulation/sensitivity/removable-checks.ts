@@ -1,4 +1,5 @@
-// The checks that `npm run simulate:sensitivity` removes, one at a time: those of the three validators, and the range rules.
+// The checks that `npm run simulate:sensitivity` removes, one at a time: those of the three validators, the range rules, and
+// the direct requests with which a node avoids relying on gossip.
 
 export interface RemovableCheck {
   /** Relative to src/. */
@@ -128,7 +129,10 @@ const ENTRIES_BY_FILE: Readonly<Record<string, readonly Entry[]>> = {
   'core/consensus/price-check.ts': [
     ['range waits for the round to start', 'untilStartMs <= 0', true],
     ['range limits the deviation', '!isClose(localPrice)'],
+    ['direct request for a missing proposal', 'if («proposals.withQuorum.length === 0») requestMissingProposals'],
   ],
+  'core/consensus/clock-monitor.ts': [['direct request for the time', '!seemsLate', true]],
+  'p2p/notices/signer-peers.ts': [['direct request after a restart', 'saved.load()', []]],
   'core/consensus/co-signer.ts': [
     ['range leaves out contested slots', 'if («!pool.isContested(statement)») return undefined', true],
     ['range limits the age', "windowState === 'open'", true],
@@ -138,3 +142,15 @@ const ENTRIES_BY_FILE: Readonly<Record<string, readonly Entry[]>> = {
 export const REMOVABLE_CHECKS: readonly RemovableCheck[] = Object.entries(ENTRIES_BY_FILE).flatMap(([file, entries]) =>
   entries.map(([name, text, passingValue = false]) => ({ file, name, text, passingValue })),
 )
+
+/**
+ * Returns the checks whose names contain one of the filters, or all checks if there is no filter.
+ *
+ * @throws if no check matches
+ */
+export function selectChecks(filters: readonly string[]): readonly RemovableCheck[] {
+  if (filters.length === 0) return REMOVABLE_CHECKS
+  const checks = REMOVABLE_CHECKS.filter(({ name }) => filters.some((part) => name.includes(part)))
+  if (checks.length === 0) throw new Error(`no check has a name that contains ${filters.join(' or ')}`)
+  return checks
+}

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Invariant } from '../../simulation/checks/violation.ts'
+import type { LiarRunOptions } from '../../simulation/liar/liar-simulation.ts'
 import { installCheckSwitches, instrumentSources } from '../../simulation/sensitivity/check-switches.ts'
-import { REMOVABLE_CHECKS } from '../../simulation/sensitivity/removable-checks.ts'
+import { selectChecks } from '../../simulation/sensitivity/removable-checks.ts'
 
 // This throws if the list of checks no longer matches the source.
 const switches = installCheckSwitches()
@@ -9,25 +11,36 @@ const { simulateLiar } = await import('../../simulation/liar/liar-simulation.ts'
 
 const MAX_SEEDS = 100
 
-async function findFirstViolation(firstSeed: number) {
+/** The first seed normally suffices. The search goes on in case a change elsewhere alters what the seeds do. */
+async function isViolatedInSomeSeed(invariant: Invariant, firstSeed: number, options?: LiarRunOptions) {
   for (let seed = firstSeed; seed < firstSeed + MAX_SEEDS; seed++) {
-    const { violation } = await simulateLiar(seed)
-    if (violation !== undefined) return violation
+    const { violation } = await simulateLiar(seed, options)
+    if (violation?.code === invariant) return true
   }
-  return undefined
+  return false
 }
 
 describe('the newcomer check finds a validator that forwards', () => {
-  // The first seed normally suffices. The search goes on in case a change elsewhere alters what the seeds do.
   for (const [description, checkName, firstSeed] of [
-    ['known signatures in the wrong order', "price starts with the proposer's known signature", 24],
-    ['altered copies of a known refusal', 'refusal equals the known one', 7],
-    ['padded messages', 'message padding', 16],
+    ['known signatures in the wrong order', "price starts with the proposer's known signature", 59],
+    ['altered copies of a known refusal', 'refusal equals the known one', 21],
+    ['padded messages', 'message padding', 3],
   ] as const) {
     it(description, async () => {
-      switches.removed = REMOVABLE_CHECKS.find(({ name }) => name === checkName)
-      const violation = await findFirstViolation(firstSeed)
-      assert.equal(violation?.code, 'forwards-valid')
+      switches.removed = selectChecks([checkName])
+      assert.ok(await isViolatedInSomeSeed('forwards-valid', firstSeed))
+    })
+  }
+})
+
+describe('a liar that controls gossip gets a price outside the honest range signed', () => {
+  for (const [description, checkName, firstSeed] of [
+    ['if nodes do not request missing proposals', 'direct request for a missing proposal', 6],
+    ['if nodes trust the times in late statuses', 'direct request for the time', 18],
+  ] as const) {
+    it(description, async () => {
+      switches.removed = selectChecks([checkName])
+      assert.ok(await isViolatedInSomeSeed('honest-range', firstSeed, { controlsGossip: true }))
     })
   }
 })
