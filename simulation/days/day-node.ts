@@ -1,4 +1,5 @@
 import { DayAgreementDriver, type DaySigningHistory } from '../../src/agreements/days/day-agreement-driver.ts'
+import { DAYS_PROTOCOL } from '../../src/agreements/days/days-message.ts'
 import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import type { TypedDataSigner } from '../../src/core/keys/typed-data-signer.ts'
 import type { Random } from '../../src/lib/clock.ts'
@@ -72,7 +73,7 @@ export class DayNode {
       settings,
     })
     this.#process = { driver, clock }
-    driver.start(this.peer.createStreams(clock))
+    driver.start(this.peer.createStreams(clock, DAYS_PROTOCOL))
     this.peer.connect()
   }
 

@@ -1,8 +1,8 @@
 // What the liar and the newcomer check need to know about the days protocol.
 
-import { decodeDaysMessage } from '../../src/agreements/days/days-message.ts'
+import { DAYS_PROTOCOL, MAX_LIST_ITEMS, decodeDaysMessage } from '../../src/agreements/days/days-message.ts'
 import { type JsonObject, decodeJsonObject, isObject, parseObjectArray } from '../../src/lib/json.ts'
-import { parseDayRecord } from '../../src/protocol/days/day-json.ts'
+import { MAX_ANCESTORS, parseDayRecord } from '../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,
   type DayRecordId,
@@ -41,6 +41,14 @@ export function describeDaysProtocol(network: string): JsonProtocol {
       ['incomplete', 'complete'],
     ],
     indivisibleLists: ['has', 'needs', 'earlier'],
+    maxBytes: DAYS_PROTOCOL.requestLimit,
+    unsignedLists: {
+      has: { limit: MAX_ANCESTORS, filler: 'numbers' },
+      needs: { limit: MAX_ANCESTORS, filler: 'numbers' },
+      historyDays: { limit: MAX_ANCESTORS, filler: 'numbers' },
+      earlier: { limit: MAX_ANCESTORS, filler: 'copies' },
+      signatures: { limit: MAX_LIST_ITEMS, filler: 'signatures' },
+    },
   }
 }
 

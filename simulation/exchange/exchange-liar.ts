@@ -7,6 +7,7 @@ import { drawOne } from '../runtime/random-streams.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
 import type { ExchangePeer, MessageTap } from './exchange-peer.ts'
 import { type Fragment, type JsonProtocol, createJsonDialect } from './json-dialect.ts'
+import { JsonFiller } from './json-filler.ts'
 
 /** The honest nodes soon agree, so a lie only has a chance if it follows a message immediately. */
 const REACTION_DELAY_US = 1_000
@@ -40,8 +41,14 @@ export class ExchangeLiar implements MessageTap {
     const sign = (digest: Hex): Hex => toHex(curve.sign(fromHex(digest), key.privateKey.reveal()))
     this.#options = options
     // There are no bans in these protocols, so the liar can afford to change far more items than in gossip.
-    const habits = { ...drawRecombinerHabits(random), changeNewItem: drawOne(random, [0, 0.1, 0.5, 1]) }
-    const dialect = createJsonDialect(protocol, { address: key.address, sign }, random)
+    const habits = {
+      ...drawRecombinerHabits(random),
+      changeNewItem: drawOne(random, [0, 0.1, 0.5, 1]),
+      pad: drawOne(random, [0, 0.5]),
+    }
+    const filler = new JsonFiller(protocol, options)
+    const pad = (message: Uint8Array): Uint8Array => filler.fill(message)
+    const dialect = { ...createJsonDialect(protocol, { address: key.address, sign }, random), pad }
     this.#recombiner = new Recombiner(dialect, random, habits)
     this.#reactionRate = drawOne(random, [0.2, 0.5, 1])
     this.#distortionRate = drawOne(random, [0, 0.5, 1])

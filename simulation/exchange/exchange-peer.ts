@@ -1,5 +1,5 @@
 import type { Clock, Random } from '../../src/lib/clock.ts'
-import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
+import type { RequestHandler, RequestProtocol, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
 
 /** The one-way latency between two nodes. */
 const MIN_LATENCY_MS = 5
@@ -39,8 +39,8 @@ export class ExchangePeer {
     this.peerId = options.peerId
   }
 
-  /** Creates the streams for a new process, whose requests end with its clock. */
-  createStreams(clock: Clock): RequestStreams {
+  /** Creates the streams for a new process, whose requests end with its clock. Messages have the size limits of real streams. */
+  createStreams(clock: Clock, { requestLimit, responseLimit }: RequestProtocol): RequestStreams {
     const { random, shouldDropMessage } = this.#options
 
     /** Waits for one message to travel to or from the peer, and returns the peer. */
@@ -58,13 +58,15 @@ export class ExchangePeer {
         return () => undefined
       },
       serve: (handler) => {
-        this.#handler = handler
+        this.#handler = async (request, peerId) =>
+          request.length > requestLimit ? undefined : handler(request, peerId)
       },
       request: async (peerId, request) => {
         const peer = await transmit(peerId)
         const response = await peer.respond(this.tap?.onSend(request) ?? request, this)
         await transmit(peerId)
         if (response === undefined) throw new Error('the peer refused the request')
+        if (response.length > responseLimit) throw new Error('the response is too long')
         this.tap?.onReceive?.(response, peer)
         return response
       },

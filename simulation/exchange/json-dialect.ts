@@ -21,6 +21,17 @@ export interface JsonProtocol {
   readonly indivisibleLists: readonly string[]
   /** A list that the entries of other lists refer to. Every message includes the latest one that was received. */
   readonly referencedList?: string
+  /** The size limit of a request. */
+  readonly maxBytes: number
+  /** The lists whose length no signature covers, by their field name in the message or in one of its entries. */
+  readonly unsignedLists: Readonly<Record<string, UnsignedList>>
+}
+
+export interface UnsignedList {
+  /** The most items that a node accepts. */
+  readonly limit: number
+  /** What the list can be filled with: unused numbers, valid signatures of outsiders, or copies of its items. */
+  readonly filler: 'numbers' | 'signatures' | 'copies'
 }
 
 export interface JsonSigner {

@@ -2,6 +2,7 @@ import { type WireAttestation, toWireAttestation } from '../../src/core/gossip/p
 import { getOrInsert } from '../../src/lib/memoize.ts'
 import {
   MAX_PENDING_PER_PAGE,
+  SYNC_PROTOCOL,
   type SyncRequest,
   type SyncResponse,
   decodeSyncRequest,
@@ -18,8 +19,10 @@ import { drawHex, drawOne, drawWeighted } from '../runtime/random-streams.ts'
 import { type Knowledge, getOutsiderKeys } from './knowledge.ts'
 import { Mutator } from './mutator.ts'
 import { drawProposal } from './proposals.ts'
+import { createProtobufDisguises } from './protobuf-disguises.ts'
 import { Recent } from './recent.ts'
 import { type Recombiner, attempt } from './recombiner.ts'
+import { fillSyncMessage } from './sync-filler.ts'
 
 const REQUEST_TIMEOUT_US = 2_000_000
 const HASH_HEX_DIGITS = 64
@@ -81,17 +84,29 @@ export class LiarSync {
     if (origin === 'received') response = await this.#request(twin, honestPeerId, request)
 
     const sent = this.#falsify(response ?? this.#createResponse(request))
-    return attempt(() => encodeSyncResponse(sent, world.settings))
+    return this.#encode(sent, (message) => encodeSyncResponse(message, world.settings), SYNC_PROTOCOL.responseLimit)
   }
 
   #falsify<Message extends SyncRequest | SyncResponse>(message: Message): Message {
     return this.#knowledge.chance('falseSync') ? { ...this.#mutator.mutate(message), kind: message.kind } : message
   }
 
+  /** Sometimes fills the message's list, and then pads it to the size limit. Returns undefined if a change made it impossible to encode. */
+  #encode<Message extends SyncRequest | SyncResponse>(
+    message: Message,
+    encode: (message: Message) => Uint8Array,
+    maxBytes: number,
+  ): Uint8Array | undefined {
+    if (!this.#knowledge.chance('pad')) return attempt(() => encode(message))
+    const { random } = this.#knowledge
+    const { pad } = createProtobufDisguises(random, maxBytes)
+    return attempt(() => pad(encode(fillSyncMessage(message, random) as Message)))
+  }
+
   /** Sends a request, and records the response. Returns undefined if there is no valid response. */
   async #request(twin: GossipPeer, peerId: string, request: SyncRequest): Promise<SyncResponse | undefined> {
     const { router, network, settings, scheduler } = this.#knowledge.world
-    const data = attempt(() => encodeSyncRequest(request, settings))
+    const data = this.#encode(request, (message) => encodeSyncRequest(message, settings), SYNC_PROTOCOL.requestLimit)
     if (data === undefined) return undefined
 
     const streams = createSimulatedStreams({ localPeer: twin, router, findPeer: (id) => network.findPeer(id) })

@@ -19,8 +19,11 @@ const HARMLESS_SUFFIXES = [
   new BinaryWriter().tag(UNKNOWN_FIELD, WireType.StartGroup).tag(UNKNOWN_FIELD, WireType.EndGroup).finish(),
 ]
 
-/** @param maxBytes - the size limit of the message's topic */
-export function createProtobufDisguises(random: Random, maxBytes: number): Pick<Dialect<unknown>, 'pad' | 'reencode'> {
+/** @param maxBytes - the size limit of the message's topic or stream */
+export function createProtobufDisguises(
+  random: Random,
+  maxBytes: number,
+): Required<Pick<Dialect<unknown>, 'pad' | 'reencode'>> {
   return {
     pad(message) {
       const paddingBytes = maxBytes - message.length - MAX_FIELD_HEADER_BYTES

@@ -1,6 +1,7 @@
 import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import { createLocalSigner } from '../../src/core/keys/typed-data-signer.ts'
 import type { Random } from '../../src/lib/clock.ts'
+import { MEMBERS_PROTOCOL } from '../../src/agreements/members/members-message.ts'
 import { NetworkAgreementDriver } from '../../src/agreements/members/network-agreement-driver.ts'
 import type { SavedNetwork } from '../../src/agreements/members/saved-network.ts'
 import type { Secp256k1 } from '../../src/protocol/signature.ts'
@@ -60,7 +61,7 @@ export class DriverNode {
     const components = { clock, random, curve, save, logger: SILENT_LOGGER, key: createLocalSigner(curve, key) }
     const driver = new NetworkAgreementDriver(components, this.disk)
     this.#process = { driver, clock }
-    const streams = this.peer.createStreams(clock)
+    const streams = this.peer.createStreams(clock, MEMBERS_PROTOCOL)
     driver.connect({ streams, addresses: [], getOnlineSigners: () => new Map(), dialer: IDLE_DIALER })
     this.peer.connect()
   }

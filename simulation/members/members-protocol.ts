@@ -2,14 +2,15 @@
 
 import type { JsonObject } from '../../src/lib/json.ts'
 import { unwrap } from '../../src/lib/result.ts'
+import { MAX_LIST_ITEMS } from '../../src/agreements/members/approval-json.ts'
 import { type JoinRequest, getJoinRequestData } from '../../src/agreements/members/join-requests.ts'
-import { decodeMembersMessage } from '../../src/agreements/members/members-message.ts'
+import { MEMBERS_PROTOCOL, decodeMembersMessage } from '../../src/agreements/members/members-message.ts'
 import { NextVersion } from '../../src/agreements/members/next-version.ts'
 import type { SavedNetwork } from '../../src/agreements/members/saved-network.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import { type Approval, getApprovalData } from '../../src/protocol/members/approval.ts'
 import { getVersionId } from '../../src/protocol/members/network-version.ts'
-import { parseNetworkVersion } from '../../src/protocol/members/version-json.ts'
+import { MAX_MEMBERS, parseNetworkVersion } from '../../src/protocol/members/version-json.ts'
 import type { Curve } from '../../src/protocol/signature.ts'
 import { UNLIMITED_BUDGET } from '../../test/helpers/core/unlimited-budget.ts'
 import type { JsonProtocol } from '../exchange/json-dialect.ts'
@@ -27,6 +28,14 @@ export function describeMembersProtocol(network: string): JsonProtocol {
     similarLists: [['versions', 'proposed', 'certificates']],
     indivisibleLists: ['versions', 'changes'],
     referencedList: 'changes',
+    maxBytes: MEMBERS_PROTOCOL.requestLimit,
+    unsignedLists: {
+      changes: { limit: MAX_LIST_ITEMS, filler: 'copies' },
+      approvals: { limit: MAX_LIST_ITEMS, filler: 'copies' },
+      ancestors: { limit: MAX_LIST_ITEMS, filler: 'copies' },
+      // Only the size of the message limits this list. No version has more members than this.
+      signatures: { limit: MAX_MEMBERS, filler: 'signatures' },
+    },
   }
 }
 

@@ -1,6 +1,7 @@
 import { raceSignal } from '../../src/lib/async.ts'
 import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
 import { SyncError } from '../../src/p2p/sync/sync-error.ts'
+import { SYNC_PROTOCOL } from '../../src/p2p/sync/sync-messages.ts'
 import type { GossipPeer } from './gossip-peer.ts'
 
 /** Keeps track of which peers serve sync requests. A node sends those to catch up on messages that it missed. */
@@ -30,7 +31,8 @@ export interface StreamsComponents {
 
 /**
  * Creates a node's sync streams. Requests and responses travel over the same links as gossip, and suffer the same
- * faults. If either is lost, the request stays pending until its signal is aborted or the connection closes.
+ * faults. If either is lost, the request stays pending until its signal is aborted or the connection closes. Messages have the same size
+ * limits as on real streams.
  */
 export function createSimulatedStreams({ localPeer, router, findPeer }: StreamsComponents): RequestStreams {
   function servesRequests(peerId: string): boolean {
@@ -48,9 +50,11 @@ export function createSimulatedStreams({ localPeer, router, findPeer }: StreamsC
       const handler = remote && router.findHandler(remote)
       if (remote === undefined || handler === undefined) return
 
-      const response = await handler(data, localPeer.peerId)
+      // A real node resets the stream as soon as it reads the length of a request that is too long.
+      const response = data.length > SYNC_PROTOCOL.requestLimit ? undefined : await handler(data, localPeer.peerId)
       remote.sendDirect(localPeer.peerId, response?.length ?? 0, () => {
         if (response === undefined) reject(new SyncError('refused'))
+        else if (response.length > SYNC_PROTOCOL.responseLimit) reject(new SyncError('too-long'))
         else resolve(response)
       })
     }

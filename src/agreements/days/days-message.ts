@@ -41,7 +41,7 @@ export const DAYS_PROTOCOL = {
 /** The maximum number of complete records in a message. With four signers and one pair, each is about 40 kB. */
 export const MAX_RECORDS_PER_MESSAGE = 8
 /** The limit for the other lists in a message: 64 signers can announce 32 records for each of 7 days. */
-const MAX_LIST_ITEMS = 64 * 32 * 7
+export const MAX_LIST_ITEMS = 64 * 32 * 7
 /** A record contains one closing price per pair. There can be more than {@link MAX_PAIRS}, because the pairs can change during a day. */
 const MAX_CLOSES = 4 * MAX_PAIRS
 

@@ -27,7 +27,7 @@ export const MAX_STREAMS_PER_CONNECTION = 8
 /** An inbound stream is reset after this time, which is also how long a client waits for a response. */
 export const STREAM_TIMEOUT_MS = 10_000
 
-interface RequestProtocol {
+export interface RequestProtocol {
   /** The libp2p protocol id. */
   readonly name: string
   /** The maximum size of a request in bytes. */

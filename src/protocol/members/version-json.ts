@@ -31,7 +31,7 @@ import {
 import type { SignedVersion, VersionChain } from './version-chain.ts'
 
 /** The largest number of members in a version, including former members. */
-const MAX_MEMBERS = 1_024
+export const MAX_MEMBERS = 1_024
 const SIGNATURE_HEX = /^0x[0-9a-f]{130}$/
 
 /** A signed network version in the form in which nodes send it, store it and serve it from the HTTP API. */

@@ -29,6 +29,17 @@ describe('the liar', () => {
     }
   })
 
+  it('gets no price outside the honest range signed when it controls gossip', async () => {
+    for (let seed = 20; seed <= 39; seed++) {
+      const { violation } = await simulateLiar(seed, { controlsGossip: true })
+      assert.equal(violation, undefined, `npm run simulate -- liar --gossip --seed ${seed} --trace`)
+    }
+  })
+
+  it("can't make honest nodes repeat a list of days that it has filled", async () => {
+    assert.equal(await simulateAgreementLiar('days', 8), undefined)
+  })
+
   it("can't keep honest members from agreeing on each change in time", async () => {
     assert.equal(await simulateAgreementLiar('members', 2), undefined)
   })
