@@ -4,9 +4,11 @@ import { systemClock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import { getErrorCode } from '../../lib/errors.ts'
 import { closeClient, connectDatabase } from './connection.ts'
-import { toUnavailableError } from './database-errors.ts'
+import { type Diagnosis, toUnavailableError } from './database-errors.ts'
 import { describeDatabase } from './database-target.ts'
+import { disableLoadBalancing } from './load-balancing.ts'
 import { findLockHolder } from './lock-holder.ts'
+import { findReadOnlyCause } from './read-only-cause.ts'
 import { ServerTracker } from './server-tracker.ts'
 import { SQL_STATE, isConnectionFailure } from './sql-state.ts'
 
@@ -176,9 +178,7 @@ export class ConnectionPool {
     try {
       return await running
     } catch (error) {
-      const hasTimedOut = getErrorCode(error) === SQL_STATE.queryCanceled
-      const lockHolder = hasTimedOut ? await this.#findLockHolder() : undefined
-      throw toUnavailableError(error, this.#options.url, lockHolder)
+      throw toUnavailableError(error, this.#options.url, await this.#diagnose(error))
     } finally {
       this.#runningQueries.delete(running)
       const nextInQueue = this.#queue.shift()
@@ -251,7 +251,7 @@ export class ConnectionPool {
   ): Promise<R[]> {
     const pipeline = [
       client.query(this.#beginStatement),
-      client.query<R>(text, [...values]),
+      client.query<R>(disableLoadBalancing(text), [...values]),
       client.query('COMMIT'),
     ] as const
     // Even after an error, the connection is busy until the server has responded to all three statements.
@@ -299,6 +299,20 @@ export class ConnectionPool {
     } catch (error) {
       client.connection.stream.destroy()
       throw error
+    }
+  }
+
+  /** Looks up the cause of an error whose message doesn't identify it. */
+  async #diagnose(error: unknown): Promise<Diagnosis> {
+    switch (getErrorCode(error)) {
+      case SQL_STATE.queryCanceled:
+        return { lockHolder: await this.#findLockHolder() }
+      case SQL_STATE.readOnlyTransaction:
+        return {
+          readOnlyCause: await findReadOnlyCause(this.#components.logger, this.#options.url, this.#closing.signal),
+        }
+      default:
+        return {}
     }
   }
 
@@ -352,7 +366,7 @@ export class ConnectionPool {
 function isConnectionReusableAfter(error: unknown): boolean {
   // Unless the error came from the server, the state of the connection is unknown.
   if (!(error instanceof DatabaseError)) return false
-  // A read-only server is a standby. After a failover, a new connection may reach the new primary.
+  // A read-only server may be a standby. After a failover, a new connection may reach the new primary.
   if (error.code === SQL_STATE.readOnlyTransaction) return false
   return !isConnectionFailure(error.code ?? '')
 }

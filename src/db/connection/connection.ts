@@ -1,13 +1,14 @@
 import { once } from 'node:events'
+import { isIP } from 'node:net'
 import { type Client, DatabaseError } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { ConnectionStringError } from '../../lib/connection-string.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { toUnavailableError } from './database-errors.ts'
-import { resolveDatabaseTarget } from './database-target.ts'
+import { describeReadOnlyCause, toUnavailableError } from './database-errors.ts'
+import { type DatabaseServer, resolveDatabaseTarget } from './database-target.ts'
 import { warnAboutRequestedSchema } from './requested-schema.ts'
 import { type ConnectContext, type ConnectOptions, connectToServer } from './server-connection.ts'
-import { SQL_STATE, isAuthorizationFailure } from './sql-state.ts'
+import { SQL_STATE, isAuthorizationFailure, isConnectionFailure } from './sql-state.ts'
 
 const CLOSE_TIMEOUT_MS = 300
 /** Once one primary has responded, we wait this long for the other servers, in case one of them is a newer primary. */
@@ -29,6 +30,11 @@ interface ServerState {
   readonly startedAt: string
 }
 
+/** A server that doesn't satisfy `target_session_attrs`. */
+interface UnsuitableServer extends Pick<ServerState, 'attributes'> {
+  readonly server: DatabaseServer
+}
+
 /** An open connection to a server that accepts writes. */
 interface Primary {
   readonly client: Client
@@ -42,7 +48,7 @@ const loggedConflicts = new Set<string>()
 
 /**
  * Connects to Postgres. If the connection string lists several servers, this picks one that satisfies `target_session_attrs`,
- * as libpq does. With `await using`, the connection is closed at the end of the block.
+ * as libpq does. Also as in libpq, a host name counts as one server, however many addresses it has. With `await using`, the connection is closed at the end of the block.
  *
  * No session settings are changed, because a pooler may hand the session to another client after each transaction.
  *
@@ -94,7 +100,7 @@ async function connectToSuitableServer(context: ConnectContext): Promise<Client>
         const { attributes } = await readServerState(client)
         if (attributes.includes(requiredAttribute)) return client
         await closeClient(client)
-        failure = createNoSuitableServerError(requiredAttribute)
+        failure = createNoSuitableServerError(requiredAttribute, [{ server, attributes }])
       } catch (error) {
         signal?.throwIfAborted()
         if (wouldFailOnAllServers(error)) throw error
@@ -119,6 +125,7 @@ function wouldFailOnAllServers(error: unknown): boolean {
  */
 async function connectToNewestPrimary(context: ConnectContext, requiredAttribute: string): Promise<Client> {
   const primaries: Primary[] = []
+  const unsuitableServers: UnsuitableServer[] = []
   const failures: unknown[] = []
   const searchEnded = new AbortController()
   const signals = [searchEnded.signal]
@@ -130,6 +137,7 @@ async function connectToNewestPrimary(context: ConnectContext, requiredAttribute
       const client = await connectToServer({ ...context, signal }, server)
       const { startedAt, attributes } = await readServerState(client)
       const timeline = attributes.includes(requiredAttribute) ? await readTimeline(client) : undefined
+      if (timeline === undefined) unsuitableServers.push({ server, attributes })
       if (timeline === undefined || signal.aborted) {
         await closeClient(client)
         return
@@ -145,7 +153,7 @@ async function connectToNewestPrimary(context: ConnectContext, requiredAttribute
 
   primaries.sort((a, b) => a.timeline - b.timeline)
   const newest = primaries.at(-1)
-  if (newest === undefined) throw failures[0] ?? createNoSuitableServerError(requiredAttribute)
+  if (newest === undefined) throw failures[0] ?? createNoSuitableServerError(requiredAttribute, unsuitableServers)
   for (const { client } of primaries.slice(0, -1)) void closeClient(client)
   logCompetingPrimaries(context.logger, primaries, newest)
   return newest.client
@@ -164,9 +172,29 @@ function logCompetingPrimaries(logger: Logger, primaries: readonly Primary[], ch
   )
 }
 
-function createNoSuitableServerError(requiredAttribute: string): TableUnavailableError {
-  const message = `No Postgres server in the connection string satisfies target_session_attrs=${requiredAttribute}.`
-  return new TableUnavailableError('other', message)
+function createNoSuitableServerError(
+  requiredAttribute: string,
+  unsuitableServers: readonly UnsuitableServer[],
+): TableUnavailableError {
+  const sentences = [`No Postgres server in the connection string satisfies target_session_attrs=${requiredAttribute}.`]
+  const primary = unsuitableServers.find(({ attributes }) => attributes.includes('primary'))
+  const namedServer = unsuitableServers.find(({ server }) => isHostName(server))
+
+  if (requiredAttribute === 'read-write' && primary !== undefined) {
+    const { host, port } = primary.server
+    sentences.push(`The primary at ${host}:${port} is read-only.`, describeReadOnlyCause('setting'))
+  } else if (namedServer !== undefined) {
+    sentences.push(
+      `If ${namedServer.server.host} has the addresses of several servers, list each server separately, because only the ` +
+        'first address that accepts the connection is checked.',
+    )
+  }
+  return new TableUnavailableError('other', sentences.join(' '))
+}
+
+/** Whether the server's address is looked up by name. */
+function isHostName({ host, address }: DatabaseServer): boolean {
+  return address === undefined && isIP(host) === 0 && !host.startsWith('/')
 }
 
 /** Reads the server's role and start time. If the query fails, this closes the connection and rethrows. */
@@ -180,8 +208,17 @@ async function readServerState(client: Client): Promise<ServerState> {
   }
 }
 
-/** Returns the timeline, which increases with every promotion, or 0 on managed services that don't expose it. */
+/**
+ * Returns the timeline, which increases with every promotion, or 0 on managed services that don't expose it. If the connection fails,
+ * this closes it and rethrows.
+ */
 async function readTimeline(client: Client): Promise<number> {
-  const { rows } = await client.query<{ timeline: string }>(READ_TIMELINE).catch(() => ({ rows: [] }))
-  return Number.parseInt(rows[0]?.timeline ?? '0', 16)
+  try {
+    const { rows } = await client.query<{ timeline: string }>(READ_TIMELINE)
+    return Number.parseInt(rows[0]?.timeline ?? '0', 16)
+  } catch (error) {
+    if (error instanceof DatabaseError && !isConnectionFailure(error.code ?? '')) return 0
+    await closeClient(client)
+    throw error
+  }
 }

@@ -18,8 +18,18 @@ const MISSING_SCHEMA_STATES: ReadonlySet<string> = new Set([
   SQL_STATE.undefinedFunction,
 ])
 
+/** Why a server rejects writes: it is a standby, or the setting `default_transaction_read_only` is on. */
+export type ReadOnlyCause = 'standby' | 'setting'
+
+/** What further queries have revealed about a failure. */
+export interface Diagnosis {
+  /** Describes the connection whose lock made the query time out. */
+  readonly lockHolder?: string | undefined
+  readonly readOnlyCause?: ReadOnlyCause | undefined
+}
+
 /** What is known about a failed connection or query. */
-interface Failure {
+interface Failure extends Diagnosis {
   readonly error: unknown
   /** The message from the server or the operating system. */
   readonly reason: string
@@ -40,18 +50,18 @@ interface Explanation {
  * Turns any error from connecting to Postgres or querying it into one that tells the operator what failed and what to do.
  *
  * @param url - the database's connection string
- * @param lockHolder - describes the connection whose lock made the query time out, if there is one
  */
-export function toUnavailableError(error: unknown, url: string, lockHolder?: string): TableUnavailableError {
+export function toUnavailableError(error: unknown, url: string, diagnosis: Diagnosis = {}): TableUnavailableError {
   if (error instanceof TableUnavailableError) return error
   const failure: Failure = {
+    ...diagnosis,
     error,
     reason: getReason(error),
     sqlState: error instanceof DatabaseError ? (error.code ?? SQL_STATE.internalError) : '',
     database: describeDatabase(url),
     target: resolveDatabaseTarget(url),
   }
-  const { code = 'other', message } = explainFailure(failure, lockHolder)
+  const { code = 'other', message } = explainFailure(failure)
   return new TableUnavailableError(code, message, { cause: error })
 }
 
@@ -75,8 +85,8 @@ function getReason(error: unknown): string {
 }
 
 /** Returns the first explanation that applies. Here and in the functions below, the more specific checks must come first. */
-function explainFailure(failure: Failure, lockHolder: string | undefined): Explanation {
-  const { error, database, reason } = failure
+function explainFailure(failure: Failure): Explanation {
+  const { error, database, reason, lockHolder } = failure
   if (lockHolder !== undefined) {
     return {
       message:
@@ -233,7 +243,7 @@ function explainAccessError({ reason, sqlState, database, target }: Failure): Ex
 }
 
 /** Explains an error that is caused by the state of the schema or the server. */
-function explainServerState({ reason, sqlState, database }: Failure): Explanation | undefined {
+function explainServerState({ reason, sqlState, database, readOnlyCause }: Failure): Explanation | undefined {
   if (MISSING_SCHEMA_STATES.has(sqlState)) return { code: 'not-migrated', message: describeMissingMigration(database) }
 
   if (sqlState === SQL_STATE.duplicateTable) {
@@ -250,11 +260,7 @@ function explainServerState({ reason, sqlState, database }: Failure): Explanatio
     return { message: `Postgres at ${database} is out of disk space. Free some space on its disk.` }
   }
   if (sqlState === SQL_STATE.readOnlyTransaction) {
-    return {
-      message:
-        `Postgres at ${database} is read-only. Point GP_DATABASEURL at the primary server instead of a standby, or list all ` +
-        'servers and add target_session_attrs=read-write.',
-    }
+    return { message: `Postgres at ${database} is read-only. ${describeReadOnlyCause(readOnlyCause)}` }
   }
   return undefined
 }
@@ -280,6 +286,23 @@ function explainNetworkError({ error, reason, sqlState, database }: Failure): Ex
     }
   }
   return undefined
+}
+
+/** Returns complete sentences with the cause and the remedy. */
+export function describeReadOnlyCause(cause: ReadOnlyCause | undefined): string {
+  if (cause === 'standby') {
+    return (
+      'It is a standby: point GP_DATABASEURL at the primary server, or list all servers and add ' +
+      'target_session_attrs=read-write.'
+    )
+  }
+  if (cause === 'setting') {
+    return (
+      'The setting default_transaction_read_only is on. Providers turn it on when storage is nearly full, so check the ' +
+      "server's free space. Otherwise, turn it off for the server, the database and the role, or use a role that may write."
+    )
+  }
+  return 'Check that GP_DATABASEURL leads to the primary server, and that default_transaction_read_only is off.'
 }
 
 function describeMissingMigration(database: string): string {

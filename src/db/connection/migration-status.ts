@@ -3,6 +3,7 @@ import { basename, join } from 'node:path'
 import type { Client } from 'pg'
 import type { Logger } from '../../lib/logger.ts'
 import { PACKAGE_DIRECTORY } from '../../version.ts'
+import { disableLoadBalancing } from './load-balancing.ts'
 
 export const MIGRATIONS_DIRECTORY = join(PACKAGE_DIRECTORY, 'migrations')
 
@@ -75,7 +76,7 @@ export async function readMigrationStatus(client: Client): Promise<MigrationStat
 }
 
 async function readEntries(client: Client, table: string): Promise<readonly string[]> {
-  const { rows } = await client.query<{ name: string }>(`SELECT name FROM public.${table}`)
+  const { rows } = await client.query<{ name: string }>(disableLoadBalancing(`SELECT name FROM public.${table}`))
   return rows.map(({ name }) => name)
 }
 

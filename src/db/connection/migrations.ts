@@ -12,6 +12,7 @@ import { CREATE_INDEXES } from './indexes.ts'
 import { OUR_TABLES, findLockHolder } from './lock-holder.ts'
 import { assertServerVersion, explainMissingPrivilege, readPrivileges } from './migration-requirements.ts'
 import { MIGRATIONS_DIRECTORY, isNewDatabase, readMigrationStatus, recordMigrations } from './migration-status.ts'
+import { findReadOnlyCause } from './read-only-cause.ts'
 import { warnAboutDefaultSchema } from './requested-schema.ts'
 import { SQL_STATE } from './sql-state.ts'
 
@@ -101,6 +102,9 @@ export async function migrate(
     if (applied.length > 0) logger.info('migrated the database', { database: describeDatabase(url), applied })
     return applied
   } catch (error) {
+    if (hasSqlState(error, SQL_STATE.readOnlyTransaction)) {
+      throw toUnavailableError(error, url, { readOnlyCause: await findReadOnlyCause(logger, url) })
+    }
     if (!hasSqlState(error, SQL_STATE.insufficientPrivilege)) throw toUnavailableError(error, url)
     throw new TableUnavailableError(
       'not-migrated',

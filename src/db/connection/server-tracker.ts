@@ -1,5 +1,6 @@
 import type { Client } from 'pg'
 import { getOrInsert } from '../../lib/memoize.ts'
+import { disableLoadBalancing } from './load-balancing.ts'
 
 /** The start time tells a server apart even from its physical copies, which have the same system identifier. */
 const READ_SERVER_ID = `SELECT concat_ws(' ', extract(epoch FROM pg_postmaster_start_time()), current_database()) AS id`
@@ -22,7 +23,7 @@ export class ServerTracker {
 
   /** Returns the id of the server that a new connection has reached, and calls the listeners if it is a different one. */
   async identify(client: Client): Promise<string | undefined> {
-    const { rows } = await client.query<{ id: string }>(READ_SERVER_ID)
+    const { rows } = await client.query<{ id: string }>(disableLoadBalancing(READ_SERVER_ID))
     const server = rows[0]?.id
     const hasChanged = this.#currentServer !== undefined && this.#currentServer !== server
     this.#currentServer = server

@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process'
-import { accessSync, constants } from 'node:fs'
 import { chmod, writeFile } from 'node:fs/promises'
-import { delimiter, join } from 'node:path'
+import { join } from 'node:path'
 import process from 'node:process'
 import { createInterface } from 'node:readline'
 import type { TestContext } from 'node:test'
 import { freePorts } from '../ports.ts'
 import { defer } from '../defer.ts'
+import { findExecutable } from '../find-executable.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
 /** The user id for pgbouncer if the tests run as root, because it refuses to run as root. */
@@ -15,7 +15,7 @@ const MISSING = 'there is no pgbouncer here: apt-get install --no-install-recomm
 
 /** The `skip` option for pooler tests: the reason why they cannot run, or false if they can run or are required. */
 export const WITHOUT_POOLER: false | string =
-  findExecutable() === undefined && process.env['CI'] !== 'true' ? MISSING : false
+  findExecutable('pgbouncer') === undefined && process.env['CI'] !== 'true' ? MISSING : false
 
 /**
  * Starts a pgbouncer with default settings in front of a server.
@@ -28,7 +28,7 @@ export async function startPooler(
   url: string,
   { mode }: { readonly mode: 'session' | 'transaction' },
 ): Promise<string> {
-  const program = findExecutable()
+  const program = findExecutable('pgbouncer')
   if (program === undefined) throw new Error(MISSING)
   const directory = await temporaryDirectory(t)
   await chmod(directory, 0o755)
@@ -69,18 +69,4 @@ pool_mode = ${mode}
   void ended.then(() => up.reject(new Error(`pgbouncer ended:\n${output.join('\n')}`)))
   await up.promise
   return Object.assign(new URL(url), { hostname: '127.0.0.1', port: String(port) }).href
-}
-
-function findExecutable(): string | undefined {
-  const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin']
-  return folders.map((folder) => join(folder, 'pgbouncer')).find(isExecutable)
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK)
-    return true
-  } catch {
-    return false
-  }
 }

@@ -58,7 +58,8 @@ export async function startTestServer(): Promise<TestServer> {
 
 const createComponents = () => ({ logger: new RecordingLogger(), clock: systemClock })
 
-async function copyData(from: string, to: string): Promise<void> {
+/** Copies the files of a server that is not running. */
+export async function copyData(from: string, to: string): Promise<void> {
   await promisify(execFile)('cp', ['-a', join(from, 'data'), join(from, 'password'), to])
 }
 

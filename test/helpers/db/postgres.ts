@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -13,6 +13,7 @@ import {
   SERVER_URL,
   TEMPLATE,
   type TestServer,
+  copyData,
   prepareData,
   query,
   startTestServer,
@@ -156,18 +157,26 @@ WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_n
 export interface OwnPostgres {
   /** Constant, so that restarts use the same one. */
   readonly url: string
+  readonly directory: string
   start(): Promise<void>
   stop(): Promise<void>
 }
 
-/**
- * Starts a server for one test, which can stop it and restart it on the same port. It is removed after the test.
- *
- * @param options - with `isCopy: false`, the server gets its own system identifier
- */
-export async function startOwnPostgres(t: TestContext, { isCopy = true } = {}): Promise<OwnPostgres> {
+interface OwnPostgresOptions {
+  /** With false, the server gets its own system identifier. */
+  readonly isCopy?: boolean
+  /** Makes the server a standby that has the current data of this primary, and never receives any later changes. */
+  readonly standbyOf?: OwnPostgres
+}
+
+/** Starts a server for one test, which can stop it and restart it on the same port. It is removed after the test. */
+export async function startOwnPostgres(
+  t: TestContext,
+  { isCopy = true, standbyOf }: OwnPostgresOptions = {},
+): Promise<OwnPostgres> {
   const directory = await mkdtemp(join(tmpdir(), 'gossip-price-postgres-'))
-  if (isCopy) await prepareData(directory)
+  if (standbyOf !== undefined) await prepareStandby(standbyOf, directory)
+  else if (isCopy) await prepareData(directory)
   const components = { logger: new RecordingLogger(), clock: systemClock }
   let running: EmbeddedPostgres | undefined = await startEmbeddedPostgres(components, { directory, database: 'prices' })
   const { url, port } = running
@@ -181,9 +190,17 @@ export async function startOwnPostgres(t: TestContext, { isCopy = true } = {}): 
   })
   return {
     url,
+    directory,
     stop,
     async start() {
       running ??= await startEmbeddedPostgres(components, { directory, port, database: 'prices' })
     },
   }
+}
+
+async function prepareStandby(primary: OwnPostgres, directory: string): Promise<void> {
+  await primary.stop()
+  await copyData(primary.directory, directory)
+  await primary.start()
+  await writeFile(join(directory, 'data', 'standby.signal'), '')
 }

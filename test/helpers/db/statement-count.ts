@@ -98,7 +98,7 @@ export async function checkStatementCount(
 /** Unknown statements count as reads. */
 function classifyStatement(text: string): 'write' | 'read' | 'other' {
   // Each new connection identifies its server. That depends on the elapsed time, not on the number of rows.
-  if (/^SELECT concat_ws\(.*pg_postmaster_start_time/.test(text)) return 'other'
+  if (/SELECT concat_ws\(.*pg_postmaster_start_time/.test(text)) return 'other'
   if (/\b(INSERT|UPDATE|DELETE|MERGE|CREATE|ALTER)\b/i.test(text)) return 'write'
   return /^\s*(LISTEN|UNLISTEN|BEGIN|COMMIT|ROLLBACK|SET|RESET|DEALLOCATE|DISCARD)\b/i.test(text) ? 'other' : 'read'
 }

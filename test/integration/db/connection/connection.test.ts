@@ -67,6 +67,14 @@ describe('a connection string', () => {
     )
   })
 
+  it('explains that a host name counts as one server if that server does not satisfy target_session_attrs', async (t) => {
+    const url = new URL((await createTestDatabase(t)).url)
+    url.search = 'target_session_attrs=standby'
+    await assert.rejects(readDatabaseName(url.href), { code: 'other', message: /^(?!.*addresses)/ })
+    url.hostname = 'localhost'
+    await assert.rejects(readDatabaseName(url.href), { code: 'other', message: /localhost.*addresses/ })
+  })
+
   it('is completed from PG* variables, which do not override it', async (t) => {
     const { database, user, password, port, name, directory } = await createDatabaseWithUrlParts(t)
     const right = { PGHOST: '127.0.0.1', PGPORT: port, PGUSER: user, PGPASSWORD: password, PGDATABASE: name }

@@ -95,7 +95,7 @@ it('reconnects when the server becomes read-only, since another server may now b
   const { table } = openTableAt(t, database.url)
   const name = new URL(database.url).pathname.slice(1)
   await database.query(`ALTER DATABASE ${name} SET default_transaction_read_only = on`)
-  await assert.rejects(table.write([priceRow()]), /is read-only\. .*GP_DATABASEURL/)
+  await assert.rejects(table.write([priceRow()]), /is read-only/)
   await database.query(`SET transaction_read_only = off; ALTER DATABASE ${name} RESET ALL`)
   assert.deepEqual(getOutcomeKinds(await table.write([priceRow()]), [priceRow()]), ['written'])
 })

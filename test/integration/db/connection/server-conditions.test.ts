@@ -3,10 +3,12 @@ import { describe, it } from 'node:test'
 import { Client } from 'pg'
 import { ConnectionPool } from '../../../../src/db/connection/connection-pool.ts'
 import { closeClient, connectDatabase } from '../../../../src/db/connection/connection.ts'
+import { describeReadOnlyCause } from '../../../../src/db/connection/database-errors.ts'
 import { resolveDatabaseTarget } from '../../../../src/db/connection/database-target.ts'
 import { migrate } from '../../../../src/db/connection/migrations.ts'
 import { MultiNetworkReader } from '../../../../src/db/read/multi-network-reader.ts'
 import { systemClock } from '../../../../src/lib/clock.ts'
+import { getErrorMessage } from '../../../../src/lib/errors.ts'
 import { compareClocks } from '../../../../src/node/table.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'
@@ -43,6 +45,19 @@ it('nodes use READ COMMITTED even if the database defaults to SERIALIZABLE, whic
   defer(t, () => pool.close())
   const levels = await pool.query(`SELECT current_setting('transaction_isolation') AS level`, [])
   assert.deepEqual(levels, [{ level: 'read committed' }])
+})
+
+it('default_transaction_read_only is reported as the cause of a failed migration, write or connection', async (t) => {
+  const isBlamedOnSetting = (error: unknown): boolean =>
+    getErrorMessage(error).endsWith(describeReadOnlyCause('setting'))
+  for (const migrated of [false, true]) {
+    const database = await createTestDatabase(t, { migrated })
+    const name = resolveDatabaseTarget(database.url).database
+    await database.query(`ALTER DATABASE ${name} SET default_transaction_read_only = on`)
+    for (const url of [database.url, `${database.url}?target_session_attrs=read-write`]) {
+      await assert.rejects(openPriceTable(database, { url }).write([priceRow()]), isBlamedOnSetting)
+    }
+  }
 })
 
 describe('several servers in a connection string', () => {

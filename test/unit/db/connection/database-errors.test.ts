@@ -118,7 +118,7 @@ describe('a database or connection error', () => {
     ['a query timeout', new Error('Query read timeout'), 'unreachable', /^Timed out waiting for Postgres/],
     ['a server that is shutting down', createDatabaseError('57P01'), 'unreachable', /^Cannot connect to Postgres/],
     ['a server that is starting', createDatabaseError('57P03'), 'unreachable', /^Cannot connect to Postgres/],
-    ['a standby', createDatabaseError('25006'), 'other', /read-only\. Point GP_DATABASEURL at the primary/],
+    ['a read-only server', createDatabaseError('25006'), 'other', /primary.*default_transaction_read_only/],
     ['a full disk', createDatabaseError('53100'), 'other', /Free some space/],
     ['too many clients', createDatabaseError('53300', 'sorry, too many clients already'), 'other', /max_connections/],
     ['any other database error', createDatabaseError('XX000'), 'other', /Check the Postgres log/],
