@@ -5,6 +5,7 @@ import type { TableEvent } from '../core/events.ts'
 import { connectionFile } from '../db/connection/connection-file.ts'
 import { describeDatabase, clearPgVariables } from '../db/connection/database-target.ts'
 import { buildIndexes } from '../db/connection/indexes.ts'
+import { collectMissingStatistics } from '../db/connection/statistics.ts'
 import { startEmbeddedPostgres } from '../db/embedded/embedded-postgres.ts'
 import { PostgresPriceHistory } from '../db/read/price-history.ts'
 import { createRowReader } from '../db/verify/row-reader.ts'
@@ -46,7 +47,7 @@ export async function openTable(
   shutdown.add('table', () => table.close())
   const history = new PostgresPriceHistory({ clock, counters, logger }, { url, network, intervalMs })
   shutdown.add('history', () => history.close())
-  const scheduleIndexBuild = createIndexBuilder({ logger, shutdown }, url)
+  const scheduleMaintenance = createMaintenance({ logger, shutdown }, url)
 
   return {
     url: new SecretValue(url),
@@ -59,7 +60,7 @@ export async function openTable(
       history.handle(event)
       // This event first occurs once the database has responded. Before that, the tables may not exist.
       if (event.kind === 'invalidated') {
-        scheduleIndexBuild()
+        scheduleMaintenance()
         void record.save()
         void compareClocks({ clock, logger }, table)
       }
@@ -67,21 +68,27 @@ export async function openTable(
   }
 }
 
-/** Returns a function that builds any missing indexes in the background. Builds run one at a time, and end on shutdown. */
-function createIndexBuilder({ logger, shutdown }: Pick<NodeContext, 'logger' | 'shutdown'>, url: string): () => void {
+/** Returns a function that adds any missing indexes and statistics in the background. Runs never overlap, and end on shutdown. */
+function createMaintenance({ logger, shutdown }: Pick<NodeContext, 'logger' | 'shutdown'>, url: string): () => void {
   const stopping = new AbortController()
-  let lastBuild = Promise.resolve()
-  shutdown.add('index build', async () => {
+  const { signal } = stopping
+  let lastRun = Promise.resolve()
+  shutdown.add('table maintenance', async () => {
     stopping.abort()
-    await lastBuild
+    await lastRun
   })
 
-  const build = (): Promise<void> =>
-    buildIndexes({ logger }, { url, signal: stopping.signal }).catch((error: unknown) => {
-      if (!stopping.signal.aborted) logger.warn('failed to build indexes, so some queries will be slow', { error })
+  async function run(): Promise<void> {
+    await buildIndexes({ logger }, { url, signal }).catch((error: unknown) => {
+      if (!signal.aborted) logger.warn('failed to build indexes, so some queries will be slow', { error })
     })
+    await collectMissingStatistics({ logger }, { url, signal }).catch((error: unknown) => {
+      if (!signal.aborted)
+        logger.warn('failed to check the statistics of prices: if queries are slow, run ANALYZE', { error })
+    })
+  }
   return () => {
-    lastBuild = lastBuild.then(build)
+    lastRun = lastRun.then(run)
   }
 }
 

@@ -2,6 +2,7 @@ import type { PriceReader } from '../../db/read/price-reader.ts'
 import { MAX_DATE_MS } from '../../lib/text.ts'
 import { MAX_PAIRS, MAX_SIGNATURES } from '../../protocol/network.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
+import type { LogFailure } from '../failure-log.ts'
 import type { NodeView } from '../node-view.ts'
 import { HttpProblem } from '../problem.ts'
 import { type ApiResponse, type Routes, createJsonResponse, createTextResponse, withDefaults } from '../route.ts'
@@ -73,7 +74,7 @@ function createCheckResponse(successText: string, failures: readonly string[]): 
 const MAX_ROWS_PER_ROUND = MAX_PAIRS * MAX_SIGNATURES
 
 /** Creates the routes about the node's own state: its pending statements, its peers, and explanations of what happened. */
-export function createNodeRoutes(view: NodeView, prices: PriceReader | undefined): Routes {
+export function createNodeRoutes(view: NodeView, prices: PriceReader | undefined, logFailure: LogFailure): Routes {
   async function explainStatement(id: StatementId): Promise<ApiJson<'Story'>> {
     if (prices === undefined) return view.explainStatement(id, 'no table')
 
@@ -83,6 +84,7 @@ export function createNodeRoutes(view: NodeView, prices: PriceReader | undefined
     // While the database is down, the node can still explain a statement that it has in memory.
     const explanation = view.explainStatement(id, 'unavailable')
     if (explanation.phase === 'unknown') throw rowOrError
+    logFailure(rowOrError, '/v1/statements/:id/why')
     return explanation
   }
 
@@ -91,7 +93,10 @@ export function createNodeRoutes(view: NodeView, prices: PriceReader | undefined
     const toMs = Math.min((round + 1) * view.intervalMs, MAX_DATE_MS)
     const query = { fromMs, toMs, limit: MAX_ROWS_PER_ROUND }
     const pageOrError = await requireTable(prices).listPrices(query).catch(catchUnavailable)
-    return view.explainRound(round, pageOrError instanceof Error ? undefined : pageOrError)
+    if (!(pageOrError instanceof Error)) return view.explainRound(round, pageOrError)
+
+    logFailure(pageOrError, '/v1/rounds/:round/why')
+    return view.explainRound(round, undefined)
   }
 
   const defaults = { errorStatuses: [404] }

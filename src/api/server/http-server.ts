@@ -7,6 +7,7 @@ import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify }
 import type { Components } from '../../lib/components.ts'
 import { CodedError } from '../../lib/errors.ts'
 import type { AcceptWebSocket } from '../../p2p/websocket-listener.ts'
+import { type LogFailure, createFailureLog } from '../failure-log.ts'
 import { isPageRequest, renderProblemPage } from '../pages/problem-page.ts'
 import { getPathParameters, parseParameters } from '../parameters.ts'
 import { type HttpProblem, PROBLEM_TYPE, handleClientError, toProblem } from '../problem.ts'
@@ -73,6 +74,7 @@ export async function startServer(
   const isLoopbackOnly = isLoopbackHost(address.host)
   const acceptsHost = (header: string | undefined): boolean => !isLoopbackOnly || isAllowedHost(header, hosts)
   const accessControl = createAccessControl(clock, limits, acceptsHost)
+  const logFailure = createFailureLog({ clock, logger })
   const routeRoots = new Set(Object.keys(routes).map((path) => path.split('/', 2)[1] ?? ''))
   // Until this is set, a request for a WebSocket is treated like any other request.
   let acceptWebSocket: AcceptWebSocket | undefined
@@ -80,9 +82,8 @@ export async function startServer(
   /** Responds with a problem document, or with a page for a browser. The cause of an internal error is logged, but never sent to the client. */
   function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
     const problem = toProblem(error)
-    const path = request.routeOptions.url
-    if (problem.status === 500) logger.error('a request failed: please report this', { path, error })
-    else if (problem.cause !== undefined) logger.debug('a request failed', { path, error: problem.cause })
+    const refersToLog = problem.status === 500 || problem.cause !== undefined
+    if (refersToLog) logFailure(problem.cause ?? error, request.routeOptions.url)
 
     reply.code(problem.status).headers(problem.headers)
     if (isPageRequest(request.headers.accept)) {
@@ -142,7 +143,7 @@ export async function startServer(
     counters.add('gp_http_requests_total', { route, status: String(reply.statusCode) })
     if (route !== STREAM_PATH) histograms.observe('gp_http_request_seconds', reply.elapsedTime / 1_000, { route })
   })
-  for (const [path, route] of Object.entries(routes)) addRoute(app, path, route)
+  for (const [path, route] of Object.entries(routes)) addRoute(app, path, route, logFailure)
 
   await app.ready()
   await replaces?.handOver(app.server)
@@ -174,7 +175,7 @@ function rejectSchemas(): never {
   throw new Error('this server does not support Fastify schemas')
 }
 
-function addRoute(app: FastifyInstance, path: string, route: Endpoint): void {
+function addRoute(app: FastifyInstance, path: string, route: Endpoint, logFailure: LogFailure): void {
   const pathParameterNames = getPathParameters(path)
   // Outside the API the query is ignored, because monitoring tools and shared links add parameters of their own.
   const validatesQuery = path.startsWith('/v1/')
@@ -190,6 +191,12 @@ function addRoute(app: FastifyInstance, path: string, route: Endpoint): void {
         ...parseParameters(validatesQuery ? query : {}, route.query ?? [], route.required),
       }
       const response = await route.handle({ parameters, query, headers, ip })
+      if (response.body instanceof Readable) {
+        // Once a download has begun, Fastify only closes the connection, without calling the error handler.
+        response.body.once('error', (error) => {
+          if (reply.raw.headersSent) logFailure(error, request.routeOptions.url)
+        })
+      }
       return sendResponse(response, request, reply)
     },
   })

@@ -8,7 +8,7 @@ import { describeReadOnlyCause, toUnavailableError } from './database-errors.ts'
 import { type DatabaseServer, resolveDatabaseTarget } from './database-target.ts'
 import { warnAboutRequestedSchema } from './requested-schema.ts'
 import { type ConnectContext, type ConnectOptions, connectToServer } from './server-connection.ts'
-import { SQL_STATE, isAuthorizationFailure, isConnectionFailure } from './sql-state.ts'
+import { SQL_STATE, isAuthorizationFailure, isServerFailure } from './sql-state.ts'
 
 const CLOSE_TIMEOUT_MS = 300
 /** Once one primary has responded, we wait this long for the other servers, in case one of them is a newer primary. */
@@ -209,7 +209,7 @@ async function readServerState(client: Client): Promise<ServerState> {
 }
 
 /**
- * Returns the timeline, which increases with every promotion, or 0 on managed services that don't expose it. If the connection fails,
+ * Returns the timeline, which increases with every promotion, or 0 on managed services that don't expose it. If the server fails,
  * this closes it and rethrows.
  */
 async function readTimeline(client: Client): Promise<number> {
@@ -217,7 +217,7 @@ async function readTimeline(client: Client): Promise<number> {
     const { rows } = await client.query<{ timeline: string }>(READ_TIMELINE)
     return Number.parseInt(rows[0]?.timeline ?? '0', 16)
   } catch (error) {
-    if (error instanceof DatabaseError && !isConnectionFailure(error.code ?? '')) return 0
+    if (error instanceof DatabaseError && !isServerFailure(error.code ?? '')) return 0
     await closeClient(client)
     throw error
   }

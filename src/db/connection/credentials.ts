@@ -77,6 +77,12 @@ async function readPasswordFile(logger: Logger, file: string): Promise<readonly 
     return lines.filter((line) => line !== '' && !line.startsWith('#'))
   } catch (error) {
     if (error instanceof TextFileError) warnOnce(logger, error.message)
+    else if (getErrorCode(error) !== 'ENOENT') {
+      warnOnce(
+        logger,
+        `cannot read the password file ${file} (${getErrorCode(error)}): fix that, or set PGPASSWORD instead`,
+      )
+    }
     return []
   }
 }

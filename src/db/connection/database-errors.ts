@@ -256,6 +256,13 @@ function explainServerState({ reason, sqlState, database, readOnlyCause }: Failu
         'or wait for the running restore to finish.',
     }
   }
+  if (sqlState === SQL_STATE.queryCanceled) {
+    return {
+      message:
+        `A query in ${database} did not finish: ${reason}. Check the load on the server. If it was recently upgraded or ` +
+        'restored, run ANALYZE in that database.',
+    }
+  }
   if (sqlState === SQL_STATE.diskFull) {
     return { message: `Postgres at ${database} is out of disk space. Free some space on its disk.` }
   }

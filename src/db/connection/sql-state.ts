@@ -31,3 +31,8 @@ export function isConnectionFailure(sqlState: string): boolean {
 export function isAuthorizationFailure(sqlState: string): boolean {
   return sqlState.startsWith('28')
 }
+
+/** Whether the code means a problem with the connection, the transaction or the server, and not with a particular statement or row. */
+export function isServerFailure(sqlState: string): boolean {
+  return /^(?:08|25|40|53|55P03|57|58)/.test(sqlState)
+}

@@ -5,6 +5,7 @@ import { getErrorCode } from '../../lib/errors.ts'
 import type { Address } from '../../protocol/address.ts'
 import { ConnectionPool, type PoolComponents } from '../connection/connection-pool.ts'
 import { migrate } from '../connection/migrations.ts'
+import { isServerFailure } from '../connection/sql-state.ts'
 import { sqlEpochMs } from './price-sql.ts'
 
 export interface NetworkDatabaseOptions {
@@ -195,7 +196,8 @@ export class PreparedDatabase {
       return row?.identifier
     } catch (error) {
       // Some managed services don't provide this function.
-      if ((error as Error).cause instanceof DatabaseError) return undefined
+      const { cause } = error as Error
+      if (cause instanceof DatabaseError && !isServerFailure(cause.code ?? '')) return undefined
       throw error
     }
   }

@@ -1,6 +1,7 @@
 import { DatabaseError } from 'pg'
 import type { WriteResult } from '../../core/consensus/price-rows.ts'
 import type { StatementId } from '../../protocol/statement.ts'
+import { isServerFailure } from '../connection/sql-state.ts'
 
 /** The CHECK constraints that our migrations put on `prices` and `equivocations`. A row that violates one can never be stored. */
 export const ROW_CONSTRAINTS: ReadonlySet<string> = new Set([
@@ -21,8 +22,6 @@ const ROW_TABLES: ReadonlySet<string> = new Set(['prices', 'equivocations'])
 
 /** The SQLSTATE classes for data exceptions (22) and integrity constraint violations (23). */
 const DATA_ERROR = /^2[23]/
-/** The SQLSTATEs for problems with the connection, the transaction or the server. They affect all rows, not just one. */
-const SERVER_ERROR = /^(?:08|25|40|53|55P03|57|58)/
 
 /** Whether an insert may have failed because of one of its rows, in which case the other rows can still be written. */
 export function isRowError(error: unknown): error is DatabaseError {
@@ -31,7 +30,7 @@ export function isRowError(error: unknown): error is DatabaseError {
   if (DATA_ERROR.test(sqlState)) return true
   // `where` is the call stack of the failed function. A user's trigger can raise any error for a particular row.
   const isFromTrigger = error.where !== undefined
-  return isFromTrigger && !SERVER_ERROR.test(sqlState)
+  return isFromTrigger && !isServerFailure(sqlState)
 }
 
 /**

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { chmod, mkdir, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, symlink, writeFile } from 'node:fs/promises'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
@@ -146,6 +146,19 @@ it('the error for a wrong password says where the password came from without sho
   const special = await runPrices(`postgres://${user}:s3/cret@${server}`)
   assert.match(special, /--database=.*%2F %3F %23 and %40/)
   assert.doesNotMatch(ofCompose + special, /s3|cr\?et|cret/)
+})
+
+it('a password file that cannot be read causes a warning, unlike a missing one', async (t) => {
+  const url = new URL((await createTestDatabase(t)).url)
+  url.password = ''
+  const directory = await temporaryDirectory(t)
+  await symlink('loop', join(directory, 'loop'))
+  const recorder = new RecordingLogger()
+  for (const name of ['missing', 'loop']) {
+    url.searchParams.set('passfile', join(directory, name))
+    await assert.rejects(connectDatabase({ logger: recorder }, url.href), { code: 'wrong-password' })
+  }
+  assert.match(recorder.at('warn').join('\n'), /^.*ELOOP.*$/)
 })
 
 it('PGPASSWORD is used verbatim, also from .env', async (t) => {

@@ -6,6 +6,7 @@ import { closeClient, connectDatabase } from '../../../../src/db/connection/conn
 import { describeReadOnlyCause } from '../../../../src/db/connection/database-errors.ts'
 import { resolveDatabaseTarget } from '../../../../src/db/connection/database-target.ts'
 import { migrate } from '../../../../src/db/connection/migrations.ts'
+import { SQL_STATE } from '../../../../src/db/connection/sql-state.ts'
 import { MultiNetworkReader } from '../../../../src/db/read/multi-network-reader.ts'
 import { systemClock } from '../../../../src/lib/clock.ts'
 import { getErrorMessage } from '../../../../src/lib/errors.ts'
@@ -96,6 +97,21 @@ describe('a database that is waiting for a synchronous standby', () => {
     const write = table.write([priceRow({ pair: 'BTC-USD' })])
     await assert.rejects(write, { code: 'other', message: /waiting for a synchronous standby/ })
   })
+})
+
+it('a failure while reading the system identifier is an outage, unless the server hides the identifier', async (t) => {
+  const database = await createTestDatabase(t)
+  const failWith = (sqlState: string) =>
+    database.query(`
+      DROP FUNCTION IF EXISTS public.pg_control_system;
+      CREATE FUNCTION public.pg_control_system() RETURNS TABLE (system_identifier bigint) LANGUAGE plpgsql
+      AS $$ BEGIN RAISE SQLSTATE '${sqlState}'; END $$`)
+  const table = openPriceTable(database, { url: `${database.url}?options=-csearch_path=public,pg_catalog` })
+
+  await failWith(SQL_STATE.queryCanceled)
+  await assert.rejects(table.write([]), { code: 'other' })
+  await failWith(SQL_STATE.insufficientPrivilege)
+  await table.write([])
 })
 
 describe('the clock of a database', () => {

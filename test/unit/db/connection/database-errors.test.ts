@@ -119,6 +119,7 @@ describe('a database or connection error', () => {
     ['a server that is shutting down', createDatabaseError('57P01'), 'unreachable', /^Cannot connect to Postgres/],
     ['a server that is starting', createDatabaseError('57P03'), 'unreachable', /^Cannot connect to Postgres/],
     ['a read-only server', createDatabaseError('25006'), 'other', /primary.*default_transaction_read_only/],
+    ['a statement timeout', createDatabaseError('57014'), 'other', /ANALYZE/],
     ['a full disk', createDatabaseError('53100'), 'other', /Free some space/],
     ['too many clients', createDatabaseError('53300', 'sorry, too many clients already'), 'other', /max_connections/],
     ['any other database error', createDatabaseError('XX000'), 'other', /Check the Postgres log/],
