@@ -32,5 +32,9 @@ jobs:
       - name: Take ownership of the checkout
         run: chown -R root:root .
       - uses: azure/setup-helm@v4
+      # .ci/run uses it to install a pg_dump that is as new as the embedded Postgres.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - name: Check and test
         run: .ci/run

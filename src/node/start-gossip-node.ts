@@ -27,6 +27,7 @@ import { type EnteredContext, type NodeKey, enterNetwork } from './enter-network
 import { type GossipNode, createGossipNode } from './gossip-node.ts'
 import { serveNode } from './http-server.ts'
 import { type Libp2pNetwork, openLibp2pNetwork } from './libp2p-network.ts'
+import { LostDaysMonitor } from './monitoring/lost-days.ts'
 import { createDiskWatch } from './monitoring/node-disk-watch.ts'
 import { measureGossipNode, measureNode, measureStatements } from './monitoring/node-metrics.ts'
 import { findRecentSignersInPool } from './monitoring/recent-signers.ts'
@@ -109,10 +110,16 @@ export async function startGossipNode(
   const { days, incompleteRounds, timestamper } = startSignedDays(context, { node, key, disk, table, peers })
   const storedVersions =
     agreementDriver && new StoredVersions({ logger, curve: context.curve, table: table.table, local: agreementDriver })
+  const lostDays = new LostDaysMonitor(
+    { clock, logger: context.logger.child('postgres'), listStoredDays: () => table.table.listStoredDays() },
+    { dataDir: directory, network: settings.network, database: table.name },
+  )
+  shutdown.add('check for lost days', () => lostDays.stop())
   onTableOpened({ shutdown, node, storedVersions }, () => {
     startAudit()
     days?.reload()
     incompleteRounds?.compareSoon()
+    void lostDays.check()
   })
 
   // Add monitoring and the HTTP API.
@@ -136,6 +143,7 @@ export async function startGossipNode(
     peerList: peers.peerList,
     days,
     incompleteRounds,
+    lostDays,
     timestamper,
     stampRoots: config.stampRoots,
     openDecisions: getOpenDecisions,

@@ -1,3 +1,4 @@
+import { DAY_MS } from '../../lib/time.ts'
 import type { ConnectionPool } from '../connection/connection-pool.ts'
 import { sqlEpochMs } from './price-sql.ts'
 
@@ -150,3 +151,28 @@ SELECT document AS version, signatures
 FROM public.network_versions
 WHERE network = $1
 ORDER BY number`
+
+/**
+ * Lists the UTC days that have prices or a signed record. A round belongs to the day on which it starts. $2 is the round length in
+ * milliseconds. Instead of reading all rows, the query jumps through the index from one day of a pair to the next.
+ */
+export const LIST_STORED_DAYS = `-- name: list_stored_days
+WITH RECURSIVE priced_days (pair, day) AS (
+  (SELECT pair, round * $2::bigint / ${DAY_MS} FROM public.prices WHERE network = $1 ORDER BY pair, round LIMIT 1)
+  UNION ALL
+  SELECT next.*
+  FROM priced_days AS previous
+  CROSS JOIN LATERAL (
+    SELECT pair, round * $2::bigint / ${DAY_MS}
+    FROM public.prices
+    WHERE network = $1 AND (pair, round) > (previous.pair, ((previous.day + 1) * ${DAY_MS} - 1) / $2::bigint)
+    ORDER BY pair, round
+    LIMIT 1
+  ) AS next
+),
+days AS (
+  SELECT day FROM priced_days
+  UNION
+  SELECT unnest(ARRAY[first_round, end_round - 1]) * $2::bigint / ${DAY_MS} FROM public.signed_days WHERE network = $1
+)
+SELECT to_char(date '1970-01-01' + day::integer, 'YYYY-MM-DD') AS day FROM days`

@@ -21,7 +21,7 @@ import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import type { Price } from '../../protocol/price.ts'
 import { type Round, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import { SQL_STATE } from '../connection/sql-state.ts'
-import { READ_TIMESTAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
+import { LIST_STORED_DAYS, READ_TIMESTAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
 import { PreparedDatabase } from './prepared-database.ts'
 import { FIND_SLOT_HOLDERS, FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES } from './price-sql.ts'
 import { classifyRowError, deferDiscardedRow, deferRowWithUsedId, isRowError } from './row-errors.ts'
@@ -134,6 +134,12 @@ export class PostgresPriceTable
 
   readStoredDays(days: readonly DayNumber[]): ReturnType<DayTable['readStoredDays']> {
     return this.#query(READ_STORED_DAYS, [days])
+  }
+
+  /** Lists the UTC days, as `YYYY-MM-DD`, that have prices or a signed record. */
+  async listStoredDays(): Promise<readonly string[]> {
+    const rows = await this.#query<{ day: string }>(LIST_STORED_DAYS, [this.options.intervalMs])
+    return rows.map(({ day }) => day)
   }
 
   async saveDay(day: StoredDay, { from, before }: RoundRange): Promise<void> {

@@ -18,6 +18,7 @@ import type { SettingsByRound } from '../../protocol/network.ts'
 import { formatPrice } from '../../protocol/price.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
 import { AGENT_VERSION } from '../../version.ts'
+import type { LostDaysMonitor } from '../monitoring/lost-days.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
 import { type ReadinessOptions, createReadinessCheck, findSigningDelay } from '../monitoring/readiness.ts'
 import { describeRemoval } from '../monitoring/removed-signer.ts'
@@ -35,6 +36,8 @@ export interface GossipNodeViewOptions extends NetworkViewOptions, ReadinessOpti
   readonly days: Pick<DayAgreementDriver, 'getSignedDays' | 'getOverdueDays'> | undefined
   /** Tracks the rounds whose signed prices are missing from the table. It is undefined if the node doesn't sign days. */
   readonly incompleteRounds: Pick<IncompleteRoundsMonitor, 'getRounds' | 'describe'> | undefined
+  /** Tracks the days that have disappeared from the database. */
+  readonly lostDays: Pick<LostDaysMonitor, 'describe'>
   /** Undefined if the node doesn't request timestamps. */
   readonly timestamper: Pick<DayTimestamper, 'getProblem'> | undefined
   /** The certificates of additional timestamp authorities, in base64. */
@@ -200,7 +203,7 @@ function listPendingStatements({ node, clock, settings }: GossipNodeViewOptions)
 
 /** Lists everything that needs the operator's attention: decisions to make, and problems to fix or to raise with other members. */
 function listOperatorMessages(options: GossipNodeViewOptions, round: Round): readonly string[] {
-  const { node, versions, openDecisions, incompleteRounds, timestamper, getSourceProblem, settings } = options
+  const { node, versions, openDecisions, incompleteRounds, lostDays, timestamper, getSourceProblem, settings } = options
   const newestVersion = versions().at(-1)?.version
 
   const messages: string[] = []
@@ -213,7 +216,7 @@ function listOperatorMessages(options: GossipNodeViewOptions, round: Round): rea
 
   // The source is checked against the newest version, so that the operator is warned before that version takes effect.
   const sourceProblem = getSourceProblem(settings.at(newestVersion?.firstRound ?? round))
-  for (const problem of [sourceProblem, incompleteRounds?.describe(), timestamper?.getProblem()]) {
+  for (const problem of [sourceProblem, lostDays.describe(), incompleteRounds?.describe(), timestamper?.getProblem()]) {
     if (problem !== undefined) messages.push(toSentence(problem))
   }
   return [...messages, ...describeUnsignedDays(options)]

@@ -41,7 +41,10 @@ describe('removing old rows', { skip, timeout: 480_000 }, () => {
     const [publish, verifyArchive, remove, verifyTable = ''] = commands
     await runDocumented(publish)
     await runDocumented(verifyArchive)
+    const table = openPriceTable(database)
+    const daysBefore = new Set(await table.listStoredDays())
     const removal = await runDocumented(remove)
+    assert.deepEqual(new Set(await table.listStoredDays()), daysBefore, 'nodes do not report the days as lost')
 
     // The script uses the date of the database, which changes if the test runs at midnight.
     const [, firstKept = ''] =
@@ -59,8 +62,8 @@ describe('removing old rows', { skip, timeout: 480_000 }, () => {
       { network, day: formatDay(UNSIGNED_DAY as DayNumber, network) },
     ])
     assert.deepEqual(await database.query('SELECT id FROM equivocations UNION SELECT id FROM excluded_statements'), [])
-    for (const table of ['prices', 'equivocations'])
-      await assert.rejects(database.query(`DELETE FROM ${table}`), /append-only/)
+    for (const name of ['prices', 'equivocations'])
+      await assert.rejects(database.query(`DELETE FROM ${name}`), /append-only/)
 
     await runDocumented(verifyTable.replace('2026-03-01', firstKept))
     const whole = await run('verify', '--signers', SIGNERS.join(), '--network', network)
