@@ -205,6 +205,23 @@ tests:
               description: Run `gossip-price health` on that node or read its log for the cause. Rows are kept on the node's disk until the database accepts them.
               runbook: docs/operations.md#alerts
 
+  - name: a disk that fails briefly
+    interval: 15s
+    input_series:
+      - { series: 'gp_disk_available{instance="node1"}', values: 1x3 0 1x80 }
+      - { series: 'gp_disk_available{instance="node2"}', values: 1x84 }
+    alert_rule_test:
+      - { eval_time: 30s, alertname: DiskFails, exp_alerts: [] }
+      - eval_time: 11m
+        alertname: DiskFails
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: node1 }
+            exp_annotations:
+              summary: The data directory of node1 is full, corrupt or failing
+              description: Run `gossip-price health` on that node or read its log for the file and the remedy. A node cannot sign anything that it cannot save to disk.
+              runbook: docs/operations.md#alerts
+      - { eval_time: 18m, alertname: DiskFails, exp_alerts: [] }
+
   - name: no price in a whole round, of one pair of two
     interval: 15s
     input_series:

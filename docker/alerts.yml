@@ -73,6 +73,15 @@ groups:
           description: Run `gossip-price health` on that node or read its log for the cause. Rows are kept on the node's disk until the database accepts them.
           runbook: docs/operations.md#alerts
 
+      # The alert stays active for 15 minutes, because a disk may fail only once per round, when the node signs.
+      - alert: DiskFails
+        expr: min_over_time(gp_disk_available[15m]) == 0
+        labels: { severity: warning }
+        annotations:
+          summary: The data directory of {{ $labels.instance }} is full, corrupt or failing
+          description: Run `gossip-price health` on that node or read its log for the file and the remedy. A node cannot sign anything that it cannot save to disk.
+          runbook: docs/operations.md#alerts
+
       - alert: FeedFails
         expr: time() - gp_last_price_timestamp_seconds > on (job, instance) group_left () 1.5 * gp_interval_seconds
         for: 1m

@@ -172,6 +172,7 @@ export const METRICS = {
     'Inserts that found the same row (`present`) or a different statement in the same slot (`slot-taken`)',
     'outcome',
   ),
+  gp_disk_available: gauge('1 if the node can read and write its data directory, otherwise 0'),
   gp_table_available: gauge('1 if the database accepts rows, otherwise 0'),
   gp_table_failures_total: counter('Failed database operations, by reason', 'code'),
   gp_sql_statements_total: counter('SQL statements executed, by name', 'statement'),

@@ -161,6 +161,7 @@ export async function startGossipNode(
 
   measureNode(gauges, node.topics, view)
   measureGossipNode(node, view, { clock, gauges, settings })
+  gauges.watch('gp_disk_available', () => Number(diskWatch.getProblem() === undefined))
   gauges.watch('gp_incomplete_rounds', () => incompleteRounds?.getRounds().length ?? 0)
   if (agreementDriver === undefined) registerDecisionMetrics(gauges, getOpenDecisions)
   measureStatements(

@@ -1,4 +1,5 @@
 import type { Components } from '../../lib/components.ts'
+import { getErrorMessage } from '../../lib/errors.ts'
 import { type Result, isErr } from '../../lib/result.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { DAY_MS } from '../../lib/time.ts'
@@ -143,7 +144,11 @@ export class PendingRows {
     this.#scheduleWrite(0)
   }
 
-  /** Finds the rows in a time range that the database once confirmed, but that are missing from `present`. */
+  /**
+   * Finds the rows in a time range that the database once confirmed, but that are missing from `present`.
+   *
+   * @throws if the disk fails
+   */
   findLost(range: ObservedTimeRange, present: ReadonlySet<StatementId>): readonly PriceRow[] {
     const rows = this.#components.store.findLost(range, present, MAX_LOST_ROWS_PER_QUERY)
     return rows.filter(({ attestation: { id, statement } }) => {
@@ -213,8 +218,8 @@ export class PendingRows {
     if (this.#failureLoggedAtMs !== undefined && nowMs - this.#failureLoggedAtMs < REMINDER_MS) return
     this.#failureLoggedAtMs = nowMs
     logger.error(
-      'failed to write to GP_DATADIR, so the rows that are waiting for Postgres are only in memory; free disk space or repair the directory before the node stops',
-      { error, rows: this.#toKeep.size },
+      `failed to write to GP_DATADIR, so the rows that are waiting for Postgres are only in memory: ${getErrorMessage(error)}`,
+      { rows: this.#toKeep.size },
     )
   }
 }

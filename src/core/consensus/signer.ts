@@ -1,5 +1,6 @@
 import type { Clock, Instant } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
+import { getErrorMessage } from '../../lib/errors.ts'
 import type { Logger } from '../../lib/logger.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
@@ -18,7 +19,10 @@ import { SigningError, type TypedDataSigner } from '../keys/typed-data-signer.ts
 import type { Objection } from './objection.ts'
 import { MAX_CLOCK_SKEW_MS, getCoSignDeadlineMs, getCollectWindowEndMs, getOldestOpenRound } from './timing.ts'
 
-/** The on-disk record of what one key has signed. It keeps a node from signing two statements for a slot across restarts. */
+/**
+ * The on-disk record of what one key has signed. It keeps a node from signing two statements for a slot across restarts. Any method
+ * throws if the disk fails.
+ */
 export interface SigningHistory {
   /**
    * The wall-clock time from which this history is complete. Earlier rounds may have been signed with the same key from
@@ -61,6 +65,8 @@ interface QueuedWrite {
   readonly resolve: (objection: Objection | undefined) => void
 }
 
+const UNREADABLE_HISTORY: Objection = { code: 'disk', message: 'failed to read from GP_DATADIR' }
+
 /**
  * Signs price statements, and guarantees that the key never signs two different statements for the same slot (the same
  * proposer, pair and round).
@@ -89,7 +95,7 @@ export class Signer {
   /** The requests that are currently being signed, by slot. */
   readonly #inFlight = new Map<string, { readonly id: StatementId; readonly result: Promise<SignResult> }>()
   readonly #writeQueue: QueuedWrite[] = []
-  /** Whether the last write failed. An outage is logged only when it begins and when it ends. */
+  /** Whether the history has failed since the last successful write. An outage is logged only when it begins and when it ends. */
   #isDiskFailing = false
 
   constructor(
@@ -127,8 +133,14 @@ export class Signer {
     return this.#isKeyUsedElsewhere ? describeSharedKey(this.address) : undefined
   }
 
+  /** Returns false if the history is unreadable, in which case {@link sign} reports the failure. */
   hasSigned(slot: Slot): boolean {
-    return this.#signingHistory.findSignedInSlot(slot) !== undefined
+    try {
+      return this.#signingHistory.findSignedInSlot(slot) !== undefined
+    } catch (error) {
+      this.#logDiskFailure(error)
+      return false
+    }
   }
 
   /** Returns the reason why a statement can't be signed regardless of its price, if there is one. */
@@ -147,15 +159,12 @@ export class Signer {
       return { code: 'no-memory', message }
     }
 
-    const signedId = this.#signingHistory.findSignedInSlot(statement) ?? this.#inFlight.get(getSlotKey(statement))?.id
-    if (signedId !== undefined && signedId !== id) {
-      const message = `this node has already signed a different statement for this slot: ${signedId}`
-      return { code: 'slot-signed', message, signedInstead: signedId }
+    try {
+      return this.#findObjectionInHistory(id, statement)
+    } catch (error) {
+      this.#logDiskFailure(error)
+      return UNREADABLE_HISTORY
     }
-    if (statement.round <= this.#signingHistory.getLowWaterMark(statement)) {
-      return { code: 'old-round', message: 'the round is too old to be signed' }
-    }
-    return undefined
   }
 
   /** Signs a statement unless there is an objection. Concurrent requests for the same statement share one result. */
@@ -244,15 +253,32 @@ export class Signer {
     try {
       this.#signingHistory.forgetBefore(network, round)
     } catch (error) {
-      // Pruning can wait. A failing disk is logged as an error when there is something to sign.
+      // Pruning can wait. The node's disk watch reports the failure.
       this.#logger.debug('failed to delete old rounds from the signing history', { error })
     }
   }
 
+  #findObjectionInHistory(id: StatementId, statement: PriceStatement): Objection | undefined {
+    const signedId = this.#signingHistory.findSignedInSlot(statement) ?? this.#inFlight.get(getSlotKey(statement))?.id
+    if (signedId !== undefined && signedId !== id) {
+      const message = `this node has already signed a different statement for this slot: ${signedId}`
+      return { code: 'slot-signed', message, signedInstead: signedId }
+    }
+    if (statement.round <= this.#signingHistory.getLowWaterMark(statement)) {
+      return { code: 'old-round', message: 'the round is too old to be signed' }
+    }
+    return undefined
+  }
+
   async #signAndRecord({ id, statement, held }: SignRequest): Promise<SignResult> {
-    // Reuse an existing signature, because not every key produces the same signature twice.
-    const recordedSignature = this.#findRecordedSignature(id, statement)
-    if (recordedSignature !== undefined) return { signer: this.address, signature: recordedSignature }
+    try {
+      // Reuse an existing signature, because not every key produces the same signature twice.
+      const recordedSignature = this.#findRecordedSignature(id, statement)
+      if (recordedSignature !== undefined) return { signer: this.address, signature: recordedSignature }
+    } catch (error) {
+      this.#logDiskFailure(error)
+      return { objection: UNREADABLE_HISTORY }
+    }
 
     // A remote signer may sign even if we never get its response, so the slot must be reserved on disk first.
     if (this.#key.isRemote) {
@@ -293,14 +319,16 @@ export class Signer {
       if (this.#isDiskFailing) this.#logger.info('signing has resumed: GP_DATADIR is writable again')
       this.#isDiskFailing = false
     } catch (error) {
-      if (!this.#isDiskFailing) {
-        const message = 'cannot sign: failed to write to GP_DATADIR; free disk space or repair the directory'
-        this.#logger.error(message, { error })
-      }
-      this.#isDiskFailing = true
+      this.#logDiskFailure(error)
       objection = { code: 'disk', message: 'failed to write to GP_DATADIR' }
     }
     for (const { resolve } of writes) resolve(objection)
+  }
+
+  /** The error's message names the file and the remedy. */
+  #logDiskFailure(error: unknown): void {
+    if (!this.#isDiskFailing) this.#logger.error(`cannot sign: GP_DATADIR is failing: ${getErrorMessage(error)}`)
+    this.#isDiskFailing = true
   }
 
   #findRecordedSignature(id: StatementId, statement: PriceStatement): Signature | undefined {
@@ -329,8 +357,14 @@ export class Signer {
 
   /** Whether the history contains the statement, or may have contained it before its round was deleted. */
   #isCoveredBySigningHistory({ id, statement }: IdentifiedStatement): boolean {
-    if (this.#signingHistory.findSignedInSlot(statement) === id) return true
-    return statement.round <= this.#signingHistory.getLowWaterMark(statement)
+    try {
+      if (this.#signingHistory.findSignedInSlot(statement) === id) return true
+      return statement.round <= this.#signingHistory.getLowWaterMark(statement)
+    } catch (error) {
+      // An unreadable history is no evidence that another process uses the key.
+      this.#logDiskFailure(error)
+      return true
+    }
   }
 
   #stopSigning(): void {

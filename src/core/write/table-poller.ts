@@ -1,4 +1,6 @@
 import type { Clock } from '../../lib/clock.ts'
+import { getErrorMessage } from '../../lib/errors.ts'
+import type { Logger } from '../../lib/logger.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { NetworkSettings } from '../../protocol/network.ts'
 import { type Attestation, type Round, type StatementId, getRoundAt } from '../../protocol/statement.ts'
@@ -30,8 +32,16 @@ export type PollState =
   /** The node must never write to this table, so there are no further polls. This state is final. */
   | { readonly kind: 'unusable' }
 
+interface Comparison extends TableContents {
+  /** The rows that the database has lost, which have been queued. */
+  readonly lost: readonly PriceRow[]
+  /** Set if the node's disk couldn't be searched for lost rows. */
+  readonly diskFailure?: Error
+}
+
 interface TablePollerComponents {
   readonly clock: Clock
+  readonly logger: Logger
   readonly table: PriceTable
   readonly queue: WriteQueue
   readonly outage: TableOutage
@@ -146,7 +156,7 @@ export class TablePoller {
    *
    * @throws {TableUnavailableError}
    */
-  async compare(rounds: RoundRange): Promise<TableContents & { readonly lost: readonly PriceRow[] }> {
+  async compare(rounds: RoundRange): Promise<Comparison> {
     const { table, queue, outage, reporter, hasStopped, onLost } = this.#components
     const contents = await table.readContents(rounds)
     if (hasStopped()) return { ...contents, lost: [] }
@@ -162,12 +172,12 @@ export class TablePoller {
     const alreadyStored = queuedRows.filter(({ attestation: { id } }) => committed.has(id) || disputed.has(id))
     reporter.settle(alreadyStored, (id) => ({ kind: committed.has(id) ? 'present' : 'slot-taken' }))
 
-    const lost = this.#findLostRows(rounds, contents)
-    for (const row of lost) onLost(row)
+    const search = this.#findLostRows(rounds, contents)
+    for (const row of search.lost) onLost(row)
 
     // If there are rows to write, only a successful write proves that an outage is over.
     if (queue.scheduledCount === 0) outage.recordSuccess(0)
-    return { ...contents, lost }
+    return { ...contents, ...search }
   }
 
   #selectRecentRounds(): RoundRange {
@@ -183,14 +193,21 @@ export class TablePoller {
     return { from, before: nextRound }
   }
 
-  #findLostRows(rounds: RoundRange, { committed, disputed }: TableContents): readonly PriceRow[] {
-    const { writtenRows, queue } = this.#components
-    if (writtenRows === undefined) return []
+  /** A failure of the node's disk isn't thrown, because it is no outage of the database, and must not hold up new rows. */
+  #findLostRows(rounds: RoundRange, { committed, disputed }: TableContents): Pick<Comparison, 'lost' | 'diskFailure'> {
+    const { writtenRows, queue, logger } = this.#components
+    if (writtenRows === undefined) return { lost: [] }
 
     const { network, intervalMs } = this.#options
     const range = { network, fromMs: rounds.from * intervalMs, untilMs: rounds.before * intervalMs }
     const deferredIds = queue.deferred.list().map(({ row }) => row.attestation.id)
-    return writtenRows.findLost(range, new Set([...committed, ...disputed, ...deferredIds]))
+    try {
+      return { lost: writtenRows.findLost(range, new Set([...committed, ...disputed, ...deferredIds])) }
+    } catch (cause) {
+      const message = `this node cannot check whether the database has lost rows: ${getErrorMessage(cause)}`
+      logger.warn(message)
+      return { lost: [], diskFailure: new Error(message, { cause }) }
+    }
   }
 
   #getNextRound(): Round {

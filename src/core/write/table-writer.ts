@@ -1,6 +1,7 @@
 import { waitAtMost } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { StepLoop } from '../../lib/step-loop.ts'
+import { throttleWarnings } from '../../lib/throttle-warnings.ts'
 import { DAY_MS } from '../../lib/time.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { NetworkSettings } from '../../protocol/network.ts'
@@ -86,7 +87,18 @@ export class TableWriter {
     this.#outage = outage
     this.#reporter = reporter
     this.#poller = new TablePoller(
-      { clock, table, queue, outage, reporter, writtenRows, findAttestation, hasStopped, onLost },
+      {
+        clock,
+        logger: throttleWarnings({ clock, logger }),
+        table,
+        queue,
+        outage,
+        reporter,
+        writtenRows,
+        findAttestation,
+        hasStopped,
+        onLost,
+      },
       { network, intervalMs, roundsPerDay },
     )
     this.#loop = new StepLoop(clock, { getNextStepAtMs: () => this.#getNextStepAtMs(), step: () => this.#step() })
@@ -157,10 +169,11 @@ export class TableWriter {
    * Counts the rows in a range of rounds that this node still has to write. That includes any rows that the database has lost,
    * which this call finds and queues.
    *
-   * @throws {TableUnavailableError}
+   * @throws if the database is unavailable, or the node's disk is unreadable
    */
   async countMissing(rounds: RoundRange): Promise<number> {
-    await this.#poller.compare(rounds)
+    const { diskFailure } = await this.#poller.compare(rounds)
+    if (diskFailure !== undefined) throw diskFailure
     const queuedRounds = this.#queue.list().map(getQueuedRound)
     return queuedRounds.filter((round) => round >= rounds.from && round < rounds.before).length
   }

@@ -7,6 +7,7 @@ import type { SigningHistory } from '../../core/consensus/signer.ts'
 import { MAX_CLOCK_SKEW_MS } from '../../core/consensus/timing.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
+import { throttleWarnings } from '../../lib/throttle-warnings.ts'
 import type { SavedPeers } from '../../p2p/known-peers.ts'
 import type { SavedPeerClaims } from '../../p2p/notices/signer-peers.ts'
 import type { Address } from '../../protocol/address.ts'
@@ -15,7 +16,7 @@ import { CURRENT_SCHEMA_VERSION, openOrReplaceDatabase } from './sqlite-file.ts'
 import { createPeerClaimStore, createPeerStore } from './sqlite-peers.ts'
 import { QuorumChangeStore } from './sqlite-quorums.ts'
 import { createDayBackup, createDaySigningHistory } from './sqlite-signed-days.ts'
-import type { SqliteDatabase } from './sqlite.ts'
+import type { NodeDiskError, SqliteDatabase } from './sqlite.ts'
 
 const FILE_NAME = 'node.sqlite'
 
@@ -68,7 +69,7 @@ export class NodeDisk {
       )
     }
 
-    this.pendingRows = createPendingRowStore(this.#database)
+    this.pendingRows = createPendingRowStore(this.#database, throttleWarnings(components))
     this.peers = createPeerStore(this.#database)
     this.peerClaims = createPeerClaimStore(this.#database)
     this.quorums = new QuorumChangeStore(this.#database)
@@ -100,6 +101,11 @@ export class NodeDisk {
   checkWritable(): void {
     // SQLite performs this write even though the value stays the same.
     this.#database.exec(`PRAGMA user_version = ${CURRENT_SCHEMA_VERSION}`)
+  }
+
+  /** Returns the latest failed read or write since the previous call. Once the file was found to be corrupt, that is always returned. */
+  takeFailure(): NodeDiskError | undefined {
+    return this.#database.takeFailure()
   }
 
   close(): void {

@@ -1,6 +1,7 @@
 import { ROW_RETENTION_MS, type PendingRowStore } from '../../core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../core/consensus/price-rows.ts'
 import type { SigningHistory } from '../../core/consensus/signer.ts'
+import type { Logger } from '../../lib/logger.ts'
 import type { Address } from '../../protocol/address.ts'
 import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
 import type { Price } from '../../protocol/price.ts'
@@ -97,7 +98,7 @@ const MAX_FILE_BYTES = 1_000_000_000
 const EVICTED_SPAN_MS = 3_600_000
 
 /** Stores a node's rows in its SQLite file: in `outbox` until they are in Postgres, and then in `written` for two weeks. */
-export function createPendingRowStore(database: SqliteDatabase): PendingRowStore {
+export function createPendingRowStore(database: SqliteDatabase, logger: Logger): PendingRowStore {
   database.exec(CREATE_WRITTEN)
   return {
     loadWaiting() {
@@ -122,11 +123,15 @@ export function createPendingRowStore(database: SqliteDatabase): PendingRowStore
 
       const rows: PriceRow[] = []
       for (const { observed_at: observedAt, id } of lostKeys) {
+        const [record] = database.all<RowRecord>(SELECT_WRITTEN_ROW, observedAt, network, id)
         try {
-          const [record] = database.all<RowRecord>(SELECT_WRITTEN_ROW, observedAt, network, id)
           if (record !== undefined) rows.push(toPriceRow(record))
-        } catch {
-          // Our copy is corrupt. Other nodes have the row too, and will write it.
+        } catch (error) {
+          logger.warn(
+            `the database has lost a row whose copy in ${database.location()} is unreadable, so only another node can write it ` +
+              'again: check the disk for errors',
+            { id, error },
+          )
         }
       }
       return rows

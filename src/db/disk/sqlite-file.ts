@@ -116,11 +116,15 @@ export function openOrReplaceDatabase(
     if (!isReplaceable(error)) throw error
     const label = error.code === 'foreign' ? 'foreign' : 'damaged'
     const newName = moveAside(file, label, clock.now().wallMs)
+    const problem =
+      error.code === 'foreign'
+        ? error.message
+        : `${file} is corrupt: it contains this node's signing history and the rows that are not in Postgres yet`
     logger.error(
-      `${error.message}. It was moved to ${newName}, and the node continues with a new file. The node waits a full round ` +
+      `${problem}. It was moved to ${newName}, and the node continues with a new file. The node waits a full round ` +
         'before it signs, and rows that were pending in the old file are lost unless another node has them. Never restore ' +
         'that file or an older copy of it',
-      { file: newName, error },
+      { file: newName, error: error.cause },
     )
     return openDatabase(file)
   } finally {
@@ -170,7 +174,8 @@ function checkExistingFile(database: SqliteDatabase, file: string): number {
   if (database.getValue('PRAGMA application_id') !== APPLICATION_ID) {
     throw new NodeDiskError('foreign', `${file} is another program's database`)
   }
-  if (database.getValue('PRAGMA quick_check(1)') !== 'ok') throw createCorruptError(file)
+  // Unlike `quick_check`, this also finds an index that doesn't match its table, which would make writes fail after every restart.
+  if (database.getValue('PRAGMA integrity_check(1)') !== 'ok') throw createCorruptError(file)
   if (version > CURRENT_SCHEMA_VERSION) {
     const message = `${file} was written by a newer release of gossip-price: upgrade to that release or a later one`
     throw new NodeDiskError('newer', message)

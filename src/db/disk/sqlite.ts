@@ -24,6 +24,7 @@ export class NodeDiskError extends CodedError<NodeDiskErrorCode> {
 // These are SQLite's primary result codes: https://sqlite.org/rescode.html
 const SQLITE_BUSY = 5
 const SQLITE_READONLY = 8
+const SQLITE_IOERR = 10
 const SQLITE_CORRUPT = 11
 const SQLITE_FULL = 13
 const SQLITE_CONSTRAINT = 19
@@ -51,6 +52,12 @@ export function toNodeDiskError(cause: unknown, file: string): NodeDiskError {
       `${findMountPoint(file)} is not mounted read-only`
     return new NodeDiskError('read-only', message, { cause })
   }
+  if (code === SQLITE_IOERR) {
+    const message =
+      `cannot read or write ${file} (${(cause as Error).message}): check the disk at ${findMountPoint(file)}, its quota and ` +
+      'the system log. If the disk is failing, move GP_DATADIR to another one'
+    return new NodeDiskError('unusable', message, { cause })
+  }
   const message = `cannot use ${file} (${(cause as Error).message}): check GP_DATADIR`
   return new NodeDiskError('unusable', message, { cause })
 }
@@ -61,7 +68,9 @@ export function createInUseError(file: string, options?: ErrorOptions): NodeDisk
 }
 
 export function createCorruptError(file: string, options?: ErrorOptions): NodeDiskError {
-  const message = `${file} is corrupt: it contains this node's signing history and the rows that are not in Postgres yet`
+  const message =
+    `${file} is corrupt: restart the node, which replaces the file. If Postgres is down, wait until it is back, because ` +
+    'unwritten rows are lost with the file. Also check the disk for errors'
   return new NodeDiskError('corrupt', message, options)
 }
 
@@ -99,24 +108,33 @@ function findMountPoint(file: string): string {
   }
 }
 
-/** Node's SQLite database, with a cache of prepared statements and helpers for transactions. */
+/**
+ * Node's SQLite database, with a cache of prepared statements and helpers for transactions. If the file or the disk fails, its methods
+ * throw a {@link NodeDiskError}.
+ */
 export class SqliteDatabase extends DatabaseSync {
   readonly #statements = new Map<string, StatementSync>()
+  #failure: NodeDiskError | undefined
+
+  override exec(sql: string): void {
+    this.#recordFailures(() => super.exec(sql))
+  }
 
   /** Returns all rows of a query. */
   all<Row>(sql: string, ...values: readonly SQLInputValue[]): Row[] {
-    return this.#getStatement(sql).all(...values) as Row[]
+    return this.#recordFailures(() => this.#getStatement(sql).all(...values)) as Row[]
   }
 
   /** Returns the first column of the first row, or undefined if there are no rows. */
   getValue(sql: string, ...values: readonly SQLInputValue[]): unknown {
-    const row = this.#getStatement(sql).get(...values)
+    const row = this.#recordFailures(() => this.#getStatement(sql).get(...values))
     return row === undefined ? undefined : Object.values(row)[0]
   }
 
   /** Runs a statement and returns the number of changed rows. Call it only inside {@link transaction}. */
   run(sql: string, ...values: readonly SQLInputValue[]): number {
-    return Number(this.#getStatement(sql).run(...values).changes)
+    const { changes } = this.#recordFailures(() => this.#getStatement(sql).run(...values))
+    return Number(changes)
   }
 
   /** Runs a single statement in its own {@link transaction}. */
@@ -138,9 +156,26 @@ export class SqliteDatabase extends DatabaseSync {
     } catch (error) {
       // After some failures, such as a full disk, SQLite has already rolled back.
       if (this.isTransaction) this.exec('ROLLBACK')
+      throw error
+    }
+  }
+
+  /** Returns the latest failure since the previous call. Corruption doesn't go away, so it is returned by every later call too. */
+  takeFailure(): NodeDiskError | undefined {
+    const failure = this.#failure
+    if (failure?.code !== 'corrupt') this.#failure = undefined
+    return failure
+  }
+
+  #recordFailures<T>(operation: () => T): T {
+    try {
+      return operation()
+    } catch (error) {
       const code = getResultCode(error)
       if (code === undefined || code === SQLITE_CONSTRAINT) throw error
-      throw toNodeDiskError(error, this.location() ?? '')
+      const failure = toNodeDiskError(error, this.location() ?? '')
+      if (this.#failure?.code !== 'corrupt') this.#failure = failure
+      throw failure
     }
   }
 
@@ -166,6 +201,8 @@ export function lockFile(file: string, { waitMs = 0 }: { readonly waitMs?: numbe
   } catch (error) {
     database?.close()
     if (getResultCode(error) === SQLITE_BUSY) return undefined
-    throw toNodeDiskError(error, file)
+    const failure = toNodeDiskError(error, file)
+    if (failure.code !== 'corrupt') throw failure
+    throw new NodeDiskError('corrupt', `the lock file ${file} is corrupt: delete it`, { cause: error })
   }
 }

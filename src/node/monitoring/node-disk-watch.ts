@@ -20,14 +20,15 @@ export interface DiskWatch {
 }
 
 /**
- * Watches whether the data directory is writable, so that a problem is reported before the next round needs the disk.
+ * Watches whether the data directory is usable, so that a problem is reported before the next round needs the disk.
  *
  * Every check looks at free space and permissions, because SQLite keeps working on a full disk for a while, in the space that
- * its journal already occupies. A test write follows once a minute, or at every check while there is a problem.
+ * its journal already occupies. A test write follows once a minute, or at every check while there is a problem. Those checks can pass
+ * although the file is corrupt or larger writes fail, so any failure of the node's own reads and writes counts as a problem too.
  */
 export function createDiskWatch(
   { clock, logger }: Pick<Components, 'clock' | 'logger'>,
-  disk: Pick<NodeDisk, 'file' | 'checkWritable'>,
+  disk: Pick<NodeDisk, 'file' | 'checkWritable' | 'takeFailure'>,
 ): DiskWatch {
   const { file } = disk
   const stopping = new AbortController()
@@ -38,7 +39,9 @@ export function createDiskWatch(
 
   async function run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const problem = findProblem()
+      const checkProblem = findProblem()
+      const failure = disk.takeFailure()
+      const problem = checkProblem ?? failure?.message
       if (problem !== lastProblem) logChange(problem)
       lastProblem = problem
       await clock.sleep(getBeatDelayMs(clock), signal).catch(() => undefined)

@@ -198,7 +198,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     await network.until(() => node.readiness().includes(toSentence(full)), 'the node is not ready')
     const skipped = 'not proposed: failed to write to GP_DATADIR'
     await network.until(() => countLogged('info', skipped) >= 2, 'two rounds are skipped')
-    assert.equal(countLogged('error', 'cannot sign: failed to write to GP_DATADIR; '), 1)
+    assert.equal(countLogged('error', 'cannot sign: '), 1)
     assert.equal(countLogged('error', full), 1)
     await assert.rejects(network.startNode('node2', { GP_DATADIR: join(directory, 'new') }), {
       name: 'NodeDiskError',

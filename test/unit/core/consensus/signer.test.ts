@@ -87,6 +87,22 @@ describe('Signer', () => {
     assert.match(logger.at('error').join('\n'), /GP_DATADIR/)
   })
 
+  it('refuses to sign while its history is unreadable, and does not take its own signature for a foreign one', async (t) => {
+    const { clock, history, logger, signer, sign } = createSigner()
+    const later = statement({ round: round(proposed.round + 2), observedAt: OBSERVED_AT + 2 * INTERVAL_MS })
+    await clock.advance(2 * INTERVAL_MS)
+    t.mock.method(history, 'findSignedInSlot', () => {
+      throw new Error('REMEDY')
+    })
+
+    assert.equal(signer.hasSigned(later), false)
+    const result = await sign(later)
+    assert.equal('objection' in result && result.objection.code, 'disk')
+    signer.checkSeenSignature(attest(later, bob))
+    assert.equal(signer.getProblem(), undefined)
+    assert.match(logger.at('error').join('\n'), /^.*REMEDY$/)
+  })
+
   it('signs again after a disk failure, including another statement for the same slot, and logs each change', async () => {
     const { clock, history, logger, sign } = createSigner()
     const signsImmediately = async (one: PriceStatement): Promise<boolean> => {

@@ -51,6 +51,23 @@ describe('rows that a database has lost', () => {
     assert.equal(node.store.written.size, 3)
   })
 
+  it("cannot be counted while the node's disk is unreadable, which is no outage and holds up no new rows", async (t) => {
+    const { writer, store, table, clock, logger } = createNode(old)
+    const failure = new Error('REMEDY')
+    t.mock.method(store, 'findLost', () => {
+      throw failure
+    })
+    writer.start()
+    writer.enqueue(recent)
+    await clock.advance(30_000)
+
+    assert.deepEqual(table.writes.flat(), getRowIds([recent]))
+    assert.equal(writer.getProblem(), undefined)
+    assert.deepEqual(logger.at('error'), [])
+    assert.match(logger.at('warn').join('\n'), /^.*REMEDY$/)
+    await assert.rejects(writer.countMissing({ from: round(0), before: round(NOW) }), { cause: failure })
+  })
+
   it('are rewritten at startup if the database was restored while the node was down', async () => {
     const node = createNode(old)
     lose(node, old)

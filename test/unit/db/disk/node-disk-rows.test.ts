@@ -43,8 +43,8 @@ function useTemporaryDirectory(): void {
   })
 }
 
-function openDisk(): NodeDisk {
-  return new NodeDisk({ clock: new ManualClock(), logger: new RecordingLogger() }, { directory })
+function openDisk(logger = new RecordingLogger()): NodeDisk {
+  return new NodeDisk({ clock: new ManualClock(), logger }, { directory })
 }
 
 function reopen(): NodeDisk {
@@ -170,7 +170,10 @@ describe('rows that were written to the database', () => {
     const database = new SqliteDatabase(join(directory, 'node.sqlite'))
     database.prepare(`UPDATE written SET signatures = 'damage' WHERE id = ?`).run(first.attestation.id)
     database.close()
-    assert.deepEqual(reopen().pendingRows.findLost(all, new Set(), 10), [second])
+    const logger = new RecordingLogger()
+    disk = openDisk(logger)
+    assert.deepEqual(disk.pendingRows.findLost(all, new Set(), 10), [second])
+    assert.equal(logger.at('warn').length, 1)
   })
 
   it('can be stored in a file created by release 0.3, which that release can still open', () => {
@@ -245,7 +248,7 @@ describe('a full disk', () => {
 
   it('rejects further rows, keeps stored ones, and accepts rows again when there is space', () => {
     const database = openNearlyFullDatabase()
-    const store = createPendingRowStore(database)
+    const store = createPendingRowStore(database, new RecordingLogger())
     const keep = (rounds: number): void =>
       store.write({ keep: [createLaterRow(rounds)], release: [], reject: new Map() })
     let kept = 0

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
+import { NodeDiskError } from '../../../../src/db/disk/sqlite.ts'
 import { BEAT_INTERVAL_MS, getBeatDelayMs } from '../../../../src/lib/beat.ts'
 import { createDiskWatch } from '../../../../src/node/monitoring/node-disk-watch.ts'
 import { defer } from '../../../helpers/defer.ts'
@@ -10,12 +11,15 @@ import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
 /** Starts a watch on a beat; `checks` runs the given number of further checks. */
-async function startWatch(t: TestContext, disk: { tryToWrite(): void }) {
+async function startWatch(t: TestContext, disk: { tryToWrite(): void; failures?: NodeDiskError[] }) {
   const file = join(await temporaryDirectory(t), 'node.sqlite')
   await writeFile(file, '')
   const clock = new ManualClock()
   const logger = new RecordingLogger()
-  const watch = createDiskWatch({ clock, logger }, { file, checkWritable: () => disk.tryToWrite() })
+  const watch = createDiskWatch(
+    { clock, logger },
+    { file, checkWritable: () => disk.tryToWrite(), takeFailure: () => disk.failures?.shift() },
+  )
   defer(t, () => watch.stop())
   await clock.advance(getBeatDelayMs(clock))
   watch.start()
@@ -33,6 +37,19 @@ describe('disk watch', () => {
     await runChecks(1)
     assert.equal(writes, 2)
     assert.equal(watch.getProblem(), undefined)
+  })
+
+  it("reports a failure of the node's own reads and writes, even though its test write succeeds", async (t) => {
+    const failure = new NodeDiskError('unusable', 'the reason')
+    const { watch, logger, runChecks } = await startWatch(t, {
+      tryToWrite: () => undefined,
+      failures: [failure, failure],
+    })
+    await runChecks(1)
+    assert.equal(watch.getProblem(), failure.message)
+    await runChecks(1)
+    assert.equal(watch.getProblem(), undefined)
+    assert.equal(logger.at('error').length, 1)
   })
 
   it('retries at every check while writing fails, and logs the failure and the recovery once each', async (t) => {
