@@ -48,9 +48,9 @@ it('nodes use READ COMMITTED even if the database defaults to SERIALIZABLE, whic
   assert.deepEqual(levels, [{ level: 'read committed' }])
 })
 
+const isBlamedOnSetting = (error: unknown): boolean => getErrorMessage(error).endsWith(describeReadOnlyCause('setting'))
+
 it('default_transaction_read_only is reported as the cause of a failed migration, write or connection', async (t) => {
-  const isBlamedOnSetting = (error: unknown): boolean =>
-    getErrorMessage(error).endsWith(describeReadOnlyCause('setting'))
   for (const migrated of [false, true]) {
     const database = await createTestDatabase(t, { migrated })
     const name = resolveDatabaseTarget(database.url).database

@@ -4,12 +4,13 @@ import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 
+const createRow = (pair: string, time: string) => priceRow({ pair, observedAt: Date.parse(time) })
+
 it('lists each day on which any pair of the network has a price', async (t) => {
   const database = await createTestDatabase(t)
   const table = openPriceTable(database)
   assert.deepEqual(await table.listStoredDays(), [])
 
-  const createRow = (pair: string, time: string) => priceRow({ pair, observedAt: Date.parse(time) })
   await table.write([
     createRow('BTC-USD', '2025-01-05T12:00:00Z'),
     createRow('ETH-USD', '2025-01-01T00:00:00Z'),
