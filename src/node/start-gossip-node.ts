@@ -109,7 +109,8 @@ export async function startGossipNode(
   agreementDriver?.connect({ ...peers.members, getOnlineSigners: () => getSignerAddresses(node, peers, clock.now()) })
   const { days, incompleteRounds, timestamper } = startSignedDays(context, { node, key, disk, table, peers })
   const storedVersions =
-    agreementDriver && new StoredVersions({ logger, curve: context.curve, table: table.table, local: agreementDriver })
+    agreementDriver &&
+    new StoredVersions({ clock, logger, curve: context.curve, table: table.table, local: agreementDriver })
   const lostDays = new LostDaysMonitor(
     { clock, logger: context.logger.child('postgres'), listStoredDays: () => table.table.listStoredDays() },
     { dataDir: directory, network: settings.network, database: table.name },

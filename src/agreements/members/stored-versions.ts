@@ -1,11 +1,14 @@
 import type { TableEvent } from '../../core/events.ts'
 import { createSerialQueue } from '../../lib/async.ts'
-import type { Logger } from '../../lib/logger.ts'
+import type { Components } from '../../lib/components.ts'
 import { isErr } from '../../lib/result.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import { type ChainError, buildConfiguredChain, buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
 import type { SignedVersion, TrustRoot, VersionChain } from '../../protocol/members/version-chain.ts'
 import type { Curve } from '../../protocol/signature.ts'
+
+/** No table event occurs when an operator copies a backup into the database, so the versions are also compared this often. */
+const COMPARE_INTERVAL_MS = 600_000
 
 export interface VersionTable {
   /** Returns the network's stored versions except the given ones, as unverified JSON. */
@@ -20,8 +23,7 @@ export interface LocalVersions {
   adopt(chain: VersionChain): Promise<void>
 }
 
-interface StoredVersionsComponents {
-  readonly logger: Logger
+interface StoredVersionsComponents extends Pick<Components, 'clock' | 'logger'> {
   readonly curve: Curve
   readonly table: VersionTable
   readonly local: LocalVersions
@@ -38,8 +40,11 @@ export class StoredVersions {
   readonly #runExclusively = createSerialQueue()
   /** The chain that the database was last compared with. It is undefined if another comparison is due. */
   #comparedChain: VersionChain | undefined
+  /** On the monotonic clock. */
+  #comparedAtMs = Number.NEGATIVE_INFINITY
   #conflict: string | undefined
   #isFailing = false
+  #hasWarnedAboutUnrelated = false
 
   constructor(components: StoredVersionsComponents) {
     this.#components = components
@@ -48,8 +53,11 @@ export class StoredVersions {
   /** Call this with every table event. It resolves once the node has the stored versions, or has logged why not. */
   handle({ kind }: TableEvent): Promise<void> {
     return this.#runExclusively(async () => {
+      const { clock, local } = this.#components
+      const isDue =
+        this.#comparedChain !== local.chain || clock.now().monoMs - this.#comparedAtMs >= COMPARE_INTERVAL_MS
       // After a failover or a restore, the database may have other versions than before.
-      if (kind === 'invalidated' || this.#comparedChain !== this.#components.local.chain) await this.#synchronize()
+      if (isDue || kind === 'invalidated') await this.#synchronize()
     })
   }
 
@@ -59,8 +67,9 @@ export class StoredVersions {
   }
 
   async #synchronize(): Promise<void> {
-    const { logger, table, local } = this.#components
+    const { clock, logger, table, local } = this.#components
     this.#comparedChain = undefined
+    this.#comparedAtMs = clock.now().monoMs
     try {
       await this.#adoptStored()
       const { chain } = local
@@ -78,8 +87,9 @@ export class StoredVersions {
     const items = await table.readVersionsExcept(local.chain.map(({ id }) => id))
     const trusted = items.length === 0 ? local.chain : buildTrustedChain(curve, items, local)
     if (isErr(trusted)) {
-      this.#conflict = describeConflict(trusted)
-      logger.error(this.#conflict)
+      const conflict = describeConflict(trusted)
+      if (this.#conflict === undefined) logger.error(conflict)
+      this.#conflict = conflict
       return
     }
 
@@ -87,7 +97,8 @@ export class StoredVersions {
     if (trusted.length > local.chain.length) {
       logger.warn('the database has signed changes to the network that this node was missing, so it adopts them')
       await local.adopt(trusted)
-    } else if (items.length > 0 && local.chain.length === 0) {
+    } else if (items.length > 0 && local.chain.length === 0 && !this.#hasWarnedAboutUnrelated) {
+      this.#hasWarnedAboutUnrelated = true
       logger.warn(
         'the database has versions of this network that do not descend from GP_SIGNERS, so this node ignores them. If the ' +
           'members have signed a change, set GP_SIGNERS and the other settings to their values from before the first change',

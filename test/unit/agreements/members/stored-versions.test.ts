@@ -4,6 +4,7 @@ import { StoredVersions } from '../../../../src/agreements/members/stored-versio
 import type { SignedVersion, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import { TEST_CHAIN, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, bob, carol, testCurve } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
@@ -33,8 +34,9 @@ function open(known: VersionChain, stored: readonly SignedVersion[] = []) {
       local.chain = chain
     },
   }
-  const versions = new StoredVersions({ logger, curve: testCurve, table, local })
-  return { logger, table, local, versions, getIds: () => local.chain.map(({ id }) => id) }
+  const clock = new ManualClock()
+  const versions = new StoredVersions({ clock, logger, curve: testCurve, table, local })
+  return { clock, logger, table, local, versions, getIds: () => local.chain.map(({ id }) => id) }
 }
 
 describe('the versions in the database', () => {
@@ -64,6 +66,16 @@ describe('the versions in the database', () => {
     await versions.handle(OPENED)
     assert.deepEqual(getIds(), [first.id, second.id, third.id])
     assert.equal(versions.getConflict(), undefined)
+  })
+
+  it('are found within ten minutes after a backup is copied into the database', async () => {
+    const stored = [first]
+    const { clock, versions, getIds } = open([first], stored)
+    await versions.handle(OPENED)
+    stored.push(second)
+    await clock.advance(600_000)
+    await versions.handle(COMMITTED)
+    assert.deepEqual(getIds(), [first.id, second.id])
   })
 
   it('are a conflict if they contradict each other, until a peer supplies one of them', async () => {
