@@ -37,9 +37,14 @@ export function createServiceRoutes(
       summary: 'Signing check: whether the node is ready and has started to sign',
       description:
         'Returns `ready`, or status 503 with one reason per line. Wait for it before you restart the next signer. ' +
-        'It always fails on a node that is not a signer.',
+        'It always fails on a node that is not a signer. With the header `Tolerate-Source-Outage: true`, a node that has signed ' +
+        'since it started also passes while the price source is down for all signers.',
       content: { type: 'text/plain' },
-      handle: () => createCheckResponse('ready', view.getSigningFailures()),
+      handle({ headers }) {
+        // This is a header because older releases, which the Helm chart may still run, reject unknown query parameters.
+        const toleratesSourceOutage = headers['tolerate-source-outage'] === 'true'
+        return createCheckResponse('ready', view.getSigningFailures({ toleratesSourceOutage }))
+      },
     },
     '/healthz': {
       summary: 'Health check: whether prices are being written',

@@ -1,3 +1,4 @@
+import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import { getSourceDelayMs } from '../../core/consensus/timing.ts'
 import { formatSource } from '../../core/sources/exchanges.ts'
 import type { SourcePrice } from '../../core/sources/source-prices.ts'
@@ -87,6 +88,22 @@ export function findSigningDelay(
   return node.hasProposed()
     ? undefined
     : 'this node has not signed a price since it started: if this continues, check its log'
+}
+
+/**
+ * Whether the other signers have reached a quorum in a round after this node's last price. If they haven't, and this node's source is
+ * failing, then the source is down for everybody.
+ */
+export function isNetworkSigningWithoutNode(
+  node: Pick<MonitoredNode, 'lastPriceAtMs'> & { readonly engine: { readonly pool: Pick<PoolView, 'getPending'> } },
+  { clock, settings }: Pick<ReadinessOptions, 'clock' | 'settings'>,
+): boolean {
+  const now = clock.now()
+  const priceAgeMs = now.monoMs - (node.lastPriceAtMs() ?? Number.NEGATIVE_INFINITY)
+  const lastPriceRound = Math.floor((now.wallMs - priceAgeMs) / settings.intervalMs)
+  return node.engine.pool
+    .getPending(now)
+    .some(({ phase, statement }) => phase !== 'collecting' && statement.round > lastPriceRound)
 }
 
 function findPeerProblem(options: ReadinessOptions, startedAtMs: number): ReadinessProblem | undefined {

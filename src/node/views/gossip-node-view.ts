@@ -20,7 +20,12 @@ import { type Round, getRoundAt } from '../../protocol/statement.ts'
 import { AGENT_VERSION } from '../../version.ts'
 import type { LostDaysMonitor } from '../monitoring/lost-days.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
-import { type ReadinessOptions, createReadinessCheck, findSigningDelay } from '../monitoring/readiness.ts'
+import {
+  type ReadinessOptions,
+  createReadinessCheck,
+  findSigningDelay,
+  isNetworkSigningWithoutNode,
+} from '../monitoring/readiness.ts'
 import { describeRemoval } from '../monitoring/removed-signer.ts'
 import { hasQuorumWithOtherSigners, listSettingsMismatches } from '../monitoring/settings-mismatch.ts'
 import { type NetworkViewOptions, type RunningView, createNetworkView } from './network-view.ts'
@@ -101,10 +106,11 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
     rounds,
   })
 
+  const getReadinessProblems = createReadinessCheck(options)
   const view = createNetworkView(options, {
     directory,
     seenNodes,
-    getReadinessProblems: createReadinessCheck(options),
+    getReadinessProblems,
     priceHealth,
     describeRole: () => ({
       self: localSigner,
@@ -156,10 +162,13 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
 
   return {
     ...view,
-    getSigningFailures() {
+    getSigningFailures({ toleratesSourceOutage }) {
       const delay = findSigningDelay(node, options)
-      const failures = view.getReadinessFailures()
-      return delay === undefined ? failures : [...failures, toSentence(delay)]
+      if (delay !== undefined) return [...view.getReadinessFailures(), toSentence(delay)]
+
+      const hasOnlySourceProblems = getReadinessProblems().every(({ code }) => code === 'price')
+      const isTolerated = toleratesSourceOutage && hasOnlySourceProblems && !isNetworkSigningWithoutNode(node, options)
+      return isTolerated ? [] : view.getReadinessFailures()
     },
     getSignedDays: () => days?.getSignedDays() ?? [],
     getOverdueDays: () => days?.getOverdueDays() ?? [],

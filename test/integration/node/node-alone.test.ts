@@ -106,6 +106,16 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     }
   })
 
+  it('passes the signing check during an outage of its source only if the request tolerates that', async (t) => {
+    const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: '1', GP_HTTPADDR: '127.0.0.1:0' })
+    const node = await network.startNode('node1')
+    await network.waitForCommits([node], 1)
+    network.coinbase.always(responders.status(500))
+    await network.until(async () => !(await isSigning(node)), 'the node has noticed the outage')
+    const response = await fetch(`${node.httpUrl}/readyz/signing`, { headers: { 'Tolerate-Source-Outage': 'true' } })
+    assert.equal(await response.text(), 'ready\n')
+  })
+
   it('is never ready with a wrong price URL or an unreachable database', async (t) => {
     const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}` })
     const mistakes = [

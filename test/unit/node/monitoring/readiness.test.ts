@@ -4,11 +4,13 @@ import {
   type ReadinessOptions,
   createReadinessCheck,
   findSigningDelay,
+  isNetworkSigningWithoutNode,
 } from '../../../../src/node/monitoring/readiness.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
+import { TestEngine, attestFake } from '../../../helpers/core/test-engine.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { alice, bob, carol, INTERVAL_MS } from '../../../helpers/protocol/statements.ts'
+import { alice, bob, carol, dave, INTERVAL_MS, statement } from '../../../helpers/protocol/statements.ts'
 
 /** A mock node whose state the tests change, with its readiness check. */
 function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
@@ -192,5 +194,21 @@ describe('the signing check', () => {
     assert.ok(checkSigning({ completeFromMs }, clock)?.endsWith(formatTimeAgo(clock, -1)))
     await clock.advance(1)
     assert.equal(checkSigning({ completeFromMs }, clock), undefined)
+  })
+})
+
+describe('isNetworkSigningWithoutNode', () => {
+  it("is true only once a round after the node's last price has a quorum", () => {
+    const test = new TestEngine()
+    const { clock, engine } = test
+    const settings = createFixedSettings(createSettings([alice, bob, carol, dave]))
+    const isSigning = (priceAgeMs: number): boolean =>
+      isNetworkSigningWithoutNode({ engine, lastPriceAtMs: () => clock.now().monoMs - priceAgeMs }, { clock, settings })
+
+    const proposal = statement({ proposer: bob.address })
+    test.receive(attestFake(proposal, bob, carol))
+    assert.equal(isSigning(INTERVAL_MS), false)
+    test.receive(attestFake(proposal, bob, dave))
+    assert.deepEqual([isSigning(INTERVAL_MS), isSigning(0)], [true, false])
   })
 })
