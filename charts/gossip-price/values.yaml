@@ -1,9 +1,11 @@
 # See docs/kubernetes.md in the repository.
 
 image:
-  # Both are required. Build the image from the repository's Dockerfile, and push it to your registry.
+  # Build the image from the repository's Dockerfile, and push it to your registry.
   repository: ''
+  # At least one of these is required. A digest, such as sha256:4f5e…, takes precedence over the tag.
   tag: ''
+  digest: ''
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
@@ -51,6 +53,9 @@ persistence:
 
 # The single Postgres that runs unless there is an external database.
 postgres:
+  # By default, a Postgres that is already running stays when you switch to an external database. Set this to false once its rows are
+  # copied. With `helm template` or Argo CD, which can't see what is running, set it to true before you switch.
+  enabled: null
   image: postgres:17
   resources:
     requests: { cpu: 100m, memory: 256Mi }
@@ -58,7 +63,21 @@ postgres:
     size: 10Gi
     storageClass: ''
 
+# Let the Prometheus operator scrape the nodes, under the job name that the alerts in docker/alerts.yml expect.
+podMonitor:
+  enabled: false
+  # For example the labels by which your Prometheus selects its monitors.
+  labels: {}
+
 # These apply to all pods.
 podAnnotations: {}
+podLabels: {}
 nodeSelector: {}
 tolerations: []
+priorityClassName: ''
+# A podAntiAffinity replaces the default one, which spreads the signers over machines and zones.
+affinity: {}
+# Each field replaces the chart's default, and null removes it. OpenShift assigns the ids itself, so use this there:
+#
+#   podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null }
+podSecurityContext: {}

@@ -4,6 +4,7 @@
  *
  * Each value is stored twice, on the pod's volume and in the release's Secret, and is restored if either copy is lost. The chart
  * itself generates nothing, because a template can't tell whether a value already exists when Argo CD or `helm template` renders it.
+ * It doesn't even contain an empty Secret, which a forced upgrade would put in place of the filled one.
  * The key is generated on the volume, because only a key that is created together with its signing history can sign immediately.
  */
 import { execFileSync } from 'node:child_process'
@@ -23,9 +24,11 @@ interface Secret {
 
 const POLL_INTERVAL_MS = 1_000
 const REQUEST_TIMEOUT_MS = 30_000
+const HTTP_NOT_FOUND = 404
 const HTTP_CONFLICT = 409
 
-const { GP_DATADIR = '', SECRET_URL = '', TOKEN_FILE = '', POD_NAME = '', SIGNER_COUNT = '' } = process.env
+const { GP_DATADIR = '', POD_NAME = '', SIGNER_COUNT = '' } = process.env
+const { SECRET_URL = '', SECRET_LABELS = '{}', TOKEN_FILE = '' } = process.env
 const [program = '', ...programArgs] = process.argv.slice(2)
 /** For example `signer-2`. */
 const signerName = POD_NAME.slice(POD_NAME.lastIndexOf('signer-'))
@@ -71,47 +74,83 @@ function provisionKey(entries: Entries): void {
   entries.set(`${signerName}.password`, readFileSync(join(GP_DATADIR, 'signing-key.password'), 'utf8'))
 }
 
-/** Provides a value that all signers share. The Secret takes precedence, so that an operator can edit the value there. */
-function provisionShared(entries: Entries, name: string, generate: () => string | undefined): void {
+/**
+ * Provides a value that all signers share. The Secret takes precedence, so that an operator can edit the value there.
+ *
+ * A new value is generated only once every signer has stored its key. A signer adds the values from its volume in the same request,
+ * so until then, another signer may still have the value that is in use.
+ */
+function provisionShared(entries: Entries, name: string, generate: () => string): void {
   const savedValue = entries.get(name)
-  if (savedValue !== undefined) {
-    // Only the Secret's value is copied to the volume, because another signer may win the race to generate it.
-    writeToVolume(name, savedValue)
+  const localValue = readFromVolume(name)
+  if (savedValue === undefined) {
+    const value = localValue ?? (listMissingSigners(entries).length === 0 ? generate() : undefined)
+    if (value !== undefined) entries.set(name, value)
     return
   }
-  const value = readFromVolume(name) ?? generate()
-  if (value !== undefined) entries.set(name, value)
+
+  if (localValue !== undefined && localValue !== savedValue) {
+    writeToVolume(`${name}.previous`, localValue)
+    process.stdout.write(
+      `the Secret has a different ${name}: the old one is now in ${join(GP_DATADIR, name)}.previous\n`,
+    )
+  }
+  // Only the Secret's value is copied to the volume, because another signer may win the race to generate it.
+  writeToVolume(name, savedValue)
 }
 
-/** Returns undefined until all signers have stored their keys. */
-function createSignerList(entries: Entries): string | undefined {
-  const keystores = firstSigners.flatMap((name) => entries.get(`${name}.json`) ?? [])
-  return keystores.length === firstSigners.length ? keystores.map(getAddress).join(',') : undefined
+function listMissingSigners(entries: Entries): string[] {
+  return firstSigners.filter((name) => !entries.has(`${name}.json`))
 }
 
-async function requestSecret(method: 'GET' | 'PATCH', patch?: Secret): Promise<Response> {
-  const response = await fetch(SECRET_URL, {
+function createSignerList(entries: Entries): string {
+  return firstSigners.map((name) => getAddress(entries.get(`${name}.json`) ?? '')).join(',')
+}
+
+interface SecretRequest {
+  readonly method: 'GET' | 'PATCH'
+  /** An error status that the caller handles itself. */
+  readonly expectedStatus?: number
+  readonly contentType?: string
+  readonly body?: object
+}
+
+async function requestSecret({ method, expectedStatus, contentType, body }: SecretRequest): Promise<Response> {
+  const url = method === 'GET' ? SECRET_URL : `${SECRET_URL}?fieldManager=gossip-price`
+  const response = await fetch(url, {
     method,
-    ...(patch && { body: JSON.stringify(patch) }),
+    ...(body && { body: JSON.stringify(body) }),
     headers: {
       authorization: `Bearer ${readFileSync(TOKEN_FILE, 'utf8')}`,
-      'content-type': 'application/merge-patch+json',
+      ...(contentType && { 'content-type': contentType }),
     },
     signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
   }).catch((cause: unknown) => {
     throw new Error(`cannot reach ${SECRET_URL}: check that no NetworkPolicy blocks the Kubernetes API`, { cause })
   })
-  if (response.ok || response.status === HTTP_CONFLICT) return response
+  if (response.ok || response.status === expectedStatus) return response
   throw new Error(
-    `${method} ${SECRET_URL} failed with status ${response.status}. If the Secret or its Role was deleted, upgrade the release to ` +
+    `${method} ${SECRET_URL} failed with status ${response.status}. If the Role for this Secret was deleted, upgrade the release to ` +
       `create it again. The response was: ${await response.text()}`,
   )
+}
+
+/** Reads the Secret, and creates an empty one if there is none. */
+async function readSecret(): Promise<Secret> {
+  const response = await requestSecret({ method: 'GET', expectedStatus: HTTP_NOT_FOUND })
+  if (response.ok) return response.json()
+
+  // Unlike a POST, a server-side apply can be limited to one name by a Role, and keeps the data if another signer was faster.
+  const metadata = { name: SECRET_URL.split('/').at(-1), labels: JSON.parse(SECRET_LABELS) }
+  const body = { apiVersion: 'v1', kind: 'Secret', metadata }
+  const created = await requestSecret({ method: 'PATCH', contentType: 'application/apply-patch+yaml', body })
+  return created.json()
 }
 
 /** Brings the volume and the Secret in line with each other, and returns the Secret's entries. */
 async function synchronize(): Promise<Entries> {
   for (;;) {
-    const { metadata, data = {} }: Secret = await (await requestSecret('GET')).json()
+    const { metadata, data = {} } = await readSecret()
     const saved: Entries = new Map(
       Object.entries(data).map(([name, value]) => [name, Buffer.from(value, 'base64').toString()]),
     )
@@ -126,9 +165,11 @@ async function synchronize(): Promise<Entries> {
 
     // The version makes the request fail with a conflict if another signer has changed the Secret. Either way, read it again.
     const encoded = changes.map(([name, value]) => [name, Buffer.from(value).toString('base64')])
-    await requestSecret('PATCH', {
-      metadata: { resourceVersion: metadata.resourceVersion },
-      data: Object.fromEntries(encoded),
+    await requestSecret({
+      method: 'PATCH',
+      expectedStatus: HTTP_CONFLICT,
+      contentType: 'application/merge-patch+json',
+      body: { metadata: { resourceVersion: metadata.resourceVersion }, data: Object.fromEntries(encoded) },
     })
   }
 }
@@ -136,10 +177,12 @@ async function synchronize(): Promise<Entries> {
 let lastMessage = ''
 for (;;) {
   const entries = await synchronize()
-  if (firstSigners.length === 0 || entries.has('signers')) break
+  const hasSignerList = firstSigners.length === 0 || entries.has('signers')
+  if (hasSignerList && entries.has('postgres-password')) break
 
-  const missing = firstSigners.filter((name) => !entries.has(`${name}.json`))
-  const message = `waiting for the keys of ${missing.join(', ')}: if this continues, check why those pods are not starting`
+  const message =
+    `waiting for the keys of ${listMissingSigners(entries).join(', ')}. If those pods are not starting, check why. If they are already ` +
+    'running, the Secret has lost its contents: restore it from your backup, or delete one of those pods so that it refills the Secret'
   if (message !== lastMessage) process.stdout.write(`${message}\n`)
   lastMessage = message
   await sleep(POLL_INTERVAL_MS)

@@ -35,7 +35,7 @@ GP_BOOTSTRAP: true
 GP_BOOTSTRAPADDR: /dns/{{ $name }}-bootstrap.{{ $domain }}/tcp/8000,/dns/{{ $name }}-signer.{{ $domain }}/tcp/8000
 GP_ANNOUNCEADDR: /dns/$(POD_NAME).{{ $name }}-signer.{{ $domain }}/tcp/8000
 {{- end }}
-{{- if include "gossip-price.runsPostgres" $root }}
+{{- if not (include "gossip-price.usesExternalDatabase" $root) }}
 GP_DATABASEURL: postgres://postgres@{{ $name }}-postgres.{{ $domain }}:5432/prices
 PGPASSWORD: {{ include "gossip-price.fromSecret" (list $keys "postgres-password") }}
 {{- else if $values.database.existingSecret }}

@@ -23,31 +23,64 @@ namespace: {{ $root.Release.Namespace | quote }}
 labels:
   {{- include "gossip-price.selectorLabels" . | nindent 2 }}
   app.kubernetes.io/managed-by: {{ $root.Release.Service }}
-  helm.sh/chart: {{ $root.Chart.Name }}-{{ $root.Chart.Version }}
+  {{- /* A version may contain a plus sign and be of any length, but a label may not. */}}
+  helm.sh/chart: {{ printf "%s-%s" $root.Chart.Name $root.Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." }}
 {{- end }}
 
 {{/* Takes a list of the root context and the component's name. */}}
 {{- define "gossip-price.podMetadata" -}}
+{{- $selectorLabels := include "gossip-price.selectorLabels" . | fromYaml -}}
 labels:
-  {{- include "gossip-price.selectorLabels" . | nindent 2 }}
+  {{- merge $selectorLabels ((first .).Values.podLabels | default dict) | toYaml | nindent 2 }}
 {{- with (first .).Values.podAnnotations }}
 annotations:
   {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{/* The settings that all pods share. Takes a list of the root context and the id of the image's user. */}}
+{{/* Takes a list of two maps. Each key of the second replaces that of the first, or removes it if its value is null. */}}
+{{- define "gossip-price.override" -}}
+{{- $result := first . }}
+{{- range $key, $value := last . }}
+{{- if kindIs "invalid" $value }}{{ $_ := unset $result $key }}
+{{- else }}{{ $_ := set $result $key $value }}
+{{- end }}
+{{- end }}
+{{- toYaml $result }}
+{{- end }}
+
+{{/* Signers prefer separate machines and zones. */}}
+{{- define "gossip-price.signerAffinity" -}}
+podAntiAffinity:
+  preferredDuringSchedulingIgnoredDuringExecution:
+    {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+    - weight: 100
+      podAffinityTerm:
+        topologyKey: {{ . }}
+        labelSelector:
+          matchLabels:
+            {{- include "gossip-price.selectorLabels" (list $ "signer") | nindent 12 }}
+    {{- end }}
+{{- end }}
+
+{{/* The settings that all pods share. Takes a list of the root context, the id of the image's user, and the default affinity. */}}
 {{- define "gossip-price.podSpec" -}}
-{{- $values := (first .).Values -}}
+{{- $values := (first .).Values }}
+{{- $userId := index . 1 }}
+{{- $securityContext := dict "runAsNonRoot" true "runAsUser" $userId "runAsGroup" $userId "fsGroup" $userId }}
+{{- $_ := set $securityContext "fsGroupChangePolicy" "OnRootMismatch" }}
+{{- $_ := set $securityContext "seccompProfile" (dict "type" "RuntimeDefault") -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
-  runAsNonRoot: true
-  runAsUser: {{ last . }}
-  runAsGroup: {{ last . }}
-  fsGroup: {{ last . }}
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: { type: RuntimeDefault }
+  {{- include "gossip-price.override" (list $securityContext $values.podSecurityContext) | nindent 2 }}
+{{- with include "gossip-price.override" (list (last .) $values.affinity) | fromYaml }}
+affinity:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with $values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" }}
 {{- with get $values $field }}
 {{ $field }}:
@@ -65,7 +98,11 @@ securityContext:
 
 {{/* The settings of every container that runs the gossip-price image. */}}
 {{- define "gossip-price.container" -}}
-image: "{{ .Values.image.repository }}:{{ include "gossip-price.toText" .Values.image.tag }}"
+{{- $tag := include "gossip-price.toText" .Values.image.tag }}
+{{- if not (or $tag .Values.image.digest) }}
+{{- fail "image.tag is empty: set image.tag or image.digest" }}
+{{- end -}}
+image: "{{ .Values.image.repository }}{{ with $tag }}:{{ . }}{{ end }}{{ with .Values.image.digest }}@{{ . }}{{ end }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{ include "gossip-price.containerSecurity" . }}
 resources:
@@ -110,7 +147,25 @@ volumeMounts:
     {{- end }}
 {{- end }}
 
-{{/* Not empty if the release runs its own Postgres. */}}
+{{/* Not empty if the signers write to a database outside the release. */}}
+{{- define "gossip-price.usesExternalDatabase" -}}
+{{- if or .Values.database.existingSecret (.Values.env).GP_DATABASEURL }}true{{ end -}}
+{{- end }}
+
+{{/*
+Not empty if the release runs its own Postgres. After a switch to an external database, a Postgres that is running stays until it is
+turned off: the signers that haven't been replaced yet still need it, and so does whoever copies its rows.
+*/}}
 {{- define "gossip-price.runsPostgres" -}}
-{{- if not (or .Values.database.existingSecret (.Values.env).GP_DATABASEURL) }}true{{ end -}}
+{{- $enabled := .Values.postgres.enabled }}
+{{- if not (include "gossip-price.usesExternalDatabase" .) }}
+{{- if and (kindIs "bool" $enabled) (not $enabled) }}
+{{- fail "postgres.enabled is false, but there is no other database: set database.existingSecret" }}
+{{- end -}}
+true
+{{- else if kindIs "bool" $enabled }}
+{{- if $enabled }}true{{ end }}
+{{- else if lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-postgres" (include "gossip-price.fullname" .)) -}}
+true
+{{- end }}
 {{- end }}

@@ -15,7 +15,7 @@ spec:
     metadata:
       {{- include "gossip-price.podMetadata" $component | nindent 6 }}
     spec:
-      {{- include "gossip-price.podSpec" (list . 1000) | nindent 6 }}
+      {{- include "gossip-price.podSpec" (list . 1000 dict) | nindent 6 }}
       containers:
         - name: node
           {{- include "gossip-price.nodeContainer" . | nindent 10 }}

@@ -1,13 +1,6 @@
 {{- $name := include "gossip-price.fullname" . }}
 {{- $component := list . "keys" -}}
-# The signers fill this Secret. See files/provision.mts.
-apiVersion: v1
-kind: Secret
-metadata:
-  {{- include "gossip-price.metadata" $component | nindent 2 }}
-  annotations:
-    helm.sh/resource-policy: keep
----
+# The Secret with the keys is not part of the release, because a forced upgrade would replace it. See files/provision.mts.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -31,7 +24,7 @@ rules:
   - apiGroups: ['']
     resources: [secrets]
     resourceNames: [{{ $name }}-keys]
-    verbs: [get, patch]
+    verbs: [get, create, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -16,7 +16,7 @@ spec:
     metadata:
       {{- include "gossip-price.podMetadata" $component | nindent 6 }}
     spec:
-      {{- include "gossip-price.podSpec" (list . 999) | nindent 6 }}
+      {{- include "gossip-price.podSpec" (list . 999 dict) | nindent 6 }}
       containers:
         - name: postgres
           image: {{ .Values.postgres.image | quote }}

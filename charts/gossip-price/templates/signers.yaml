@@ -21,19 +21,9 @@ spec:
     metadata:
       {{- include "gossip-price.podMetadata" $component | nindent 6 }}
     spec:
-      {{- include "gossip-price.podSpec" (list . 1000) | nindent 6 }}
+      {{- $affinity := include "gossip-price.signerAffinity" . | fromYaml }}
+      {{- include "gossip-price.podSpec" (list . 1000 $affinity) | nindent 6 }}
       serviceAccountName: {{ $name }}-keys
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: {{ . }}
-                labelSelector:
-                  matchLabels:
-                    {{- include "gossip-price.selectorLabels" $component | nindent 20 }}
-            {{- end }}
       initContainers:
         - name: keys
           {{- include "gossip-price.container" . | nindent 10 }}
@@ -45,6 +35,8 @@ spec:
               valueFrom: { configMapKeyRef: { name: {{ $name }}-keys, key: signer-count } }
             - name: SECRET_URL
               value: https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/secrets/{{ $name }}-keys
+            - name: SECRET_LABELS
+              value: {{ include "gossip-price.selectorLabels" (list . "keys") | fromYaml | toJson | quote }}
             - { name: TOKEN_FILE, value: /provision/token }
             - { name: NODE_EXTRA_CA_CERTS, value: /provision/ca.crt }
           volumeMounts:
@@ -59,8 +51,17 @@ spec:
           env:
             {{- include "gossip-price.env" $component | nindent 12 }}
           readinessProbe:
-            # A rollout or an eviction must wait until the previous signer signs again. A new member can't sign until it is added.
-            httpGet: { path: {{ $isMember | ternary "/readyz" "/readyz/signing" }}, port: http }
+            {{- if $isMember }}
+            # A new member can't sign until it is added.
+            httpGet: { path: /readyz, port: http }
+            {{- else }}
+            # A rollout or an eviction must wait until the previous signer signs again. But an outage of the exchange must not take
+            # all signers out of the API's Service.
+            httpGet:
+              path: /readyz/signing
+              port: http
+              httpHeaders: [{ name: Tolerate-Source-Outage, value: 'true' }]
+            {{- end }}
             periodSeconds: 5
             timeoutSeconds: 5
       volumes:
@@ -101,6 +102,10 @@ kind: Service
 metadata:
   {{- include "gossip-price.metadata" (list . "api") | nindent 2 }}
 spec:
+  {{- if $isMember }}
+  # There is no other pod to route to, and a node that isn't ready can still serve past prices.
+  publishNotReadyAddresses: true
+  {{- end }}
   selector:
     {{- include "gossip-price.selectorLabels" $component | nindent 4 }}
   ports:

@@ -12,7 +12,7 @@ spec:
     metadata:
       {{- include "gossip-price.podMetadata" $component | nindent 6 }}
     spec:
-      {{- include "gossip-price.podSpec" (list . 1000) | nindent 6 }}
+      {{- include "gossip-price.podSpec" (list . 1000 dict) | nindent 6 }}
       containers:
         - name: prices
           {{- include "gossip-price.container" . | nindent 10 }}

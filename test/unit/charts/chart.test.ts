@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { parseAllDocuments } from 'yaml'
+import { parse, parseAllDocuments, stringify } from 'yaml'
 import { requireConfig } from '../../../src/config/config.ts'
+import { VERSION } from '../../../src/version.ts'
 import { ROOT } from '../../helpers/documents.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 const CHART = `${ROOT}charts/gossip-price`
 const IMAGE = { repository: 'registry.example.com/gossip-price', tag: '1' }
@@ -63,11 +67,83 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual(getEnv(member, 'signer')['GP_DATABASEURL'], { secretKeyRef: { name: 'database', key: 'url' } })
   })
 
-  it('renders the same manifests every time, and leaves the Secret empty', () => {
+  it('renders the same manifests every time, and no Secret that a forced upgrade could replace', () => {
     const manifests = render()
     assert.deepEqual(render(), manifests)
-    const secret = manifests.find(({ kind }) => kind === 'Secret')
-    assert.deepEqual([secret.data, secret.stringData], [undefined, undefined])
+    assert.ok(manifests.every(({ kind }) => kind !== 'Secret'))
+  })
+
+  it('has the version of the package', async () => {
+    const { version, appVersion } = parse(await readFile(join(CHART, 'Chart.yaml'), 'utf8'))
+    assert.deepEqual([version, appVersion], [VERSION, VERSION])
+  })
+
+  it('keeps Postgres running next to an external database if asked to, without using it', () => {
+    const manifests = render({ database: MEMBER.database, postgres: { enabled: true } })
+    assert.ok('postgres' in getWorkloads(manifests))
+    const { GP_DATABASEURL, PGPASSWORD } = getEnv(manifests, 'signer')
+    assert.deepEqual([GP_DATABASEURL, PGPASSWORD], [{ secretKeyRef: { name: 'database', key: 'url' } }, undefined])
+  })
+
+  it('routes to the API during an outage of the exchange', () => {
+    const { httpHeaders } = getWorkloads(render())['signer'].template.spec.containers[0].readinessProbe.httpGet
+    assert.deepEqual(httpHeaders, [{ name: 'Tolerate-Source-Outage', value: 'true' }])
+    const memberApi = render(MEMBER).find(({ metadata }) => metadata.name === 'gossip-price-api')
+    assert.equal(memberApi.spec.publishNotReadyAddresses, true)
+  })
+
+  it("applies a platform's settings to all pods, without changing their selectors", () => {
+    const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [] } }
+    const digest = `sha256:${'ab'.repeat(32)}`
+    const workloads = getWorkloads(
+      render({
+        simulate: true,
+        image: { repository: IMAGE.repository, digest },
+        podLabels: { team: 'prices', 'app.kubernetes.io/name': 'other' },
+        podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: 2_000 },
+        affinity: { nodeAffinity },
+        priorityClassName: 'critical',
+      }),
+    )
+    for (const { selector, template } of Object.values(workloads)) {
+      const { securityContext, affinity, priorityClassName } = template.spec
+      const { runAsUser, runAsGroup, fsGroup, runAsNonRoot } = securityContext
+      assert.deepEqual(template.metadata.labels, { ...selector.matchLabels, team: 'prices' })
+      assert.deepEqual([runAsUser, runAsGroup, fsGroup, runAsNonRoot], [undefined, undefined, 2_000, true])
+      assert.deepEqual([affinity.nodeAffinity, priorityClassName], [nodeAffinity, 'critical'])
+    }
+    const { affinity, containers } = workloads['signer'].template.spec
+    assert.ok(affinity.podAntiAffinity)
+    assert.equal(containers[0].image, `${IMAGE.repository}@${digest}`)
+  })
+
+  it('lets Prometheus scrape the nodes under the job name that the alerts use', async () => {
+    const monitor = render({ podMonitor: { enabled: true } }).find(({ kind }) => kind === 'PodMonitor')
+    const [{ targetLabel, replacement }] = monitor.spec.podMetricsEndpoints[0].relabelings
+    assert.ok((await readFile(`${ROOT}docker/alerts.yml`, 'utf8')).includes(`up{${targetLabel}="${replacement}"}`))
+  })
+
+  it('installs as a conditional dependency, with build metadata in its version', async (t) => {
+    const parent = await temporaryDirectory(t)
+    const copy = join(parent, 'charts', 'gossip-price')
+    const version = '1.0.0+0123abc'
+    await mkdir(copy, { recursive: true })
+    await cp(CHART, copy, { recursive: true })
+    await writeFile(join(copy, 'Chart.yaml'), stringify({ apiVersion: 'v2', name: 'gossip-price', version }))
+    const dependencies = [{ name: 'gossip-price', version, condition: 'gossip-price.enabled' }]
+    await writeFile(
+      join(parent, 'Chart.yaml'),
+      stringify({ apiVersion: 'v2', name: 'platform', version, dependencies }),
+    )
+
+    const input = JSON.stringify({ 'gossip-price': { enabled: true, image: IMAGE } })
+    const { status, stdout, stderr } = spawnSync('helm', ['template', parent, '--values', '-'], {
+      input,
+      encoding: 'utf8',
+    })
+    assert.equal(status, 0, stderr)
+    const labels = parseAllDocuments(stdout).map((document) => document.toJS().metadata.labels['helm.sh/chart'])
+    assert.deepEqual(new Set(labels), new Set(['gossip-price-1.0.0_0123abc']))
   })
 
   it('does not restart the signers when their number changes', () => {
@@ -120,7 +196,9 @@ describe('the Helm chart', { skip }, () => {
 
   it('rejects a missing image, a misspelled value, and a quorum that needs every signer', () => {
     const mistakes = [
-      { values: { image: { repository: '' } }, mention: /repository/ },
+      { values: { image: { ...IMAGE, repository: '' } }, mention: /repository/ },
+      { values: { image: { repository: IMAGE.repository } }, mention: /image\.tag/ },
+      { values: { postgres: { enabled: false } }, mention: /database\.existingSecret/ },
       { values: { simulated: true }, mention: /simulated/ },
       { values: { signers: 3 }, mention: /GP_MINIMUMSIGNERCOUNT/ },
       { values: { env: { GP_MINIMUMSIGNERCOUNT: '4' } }, mention: /GP_MINIMUMSIGNERCOUNT/ },
