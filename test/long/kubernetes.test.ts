@@ -2,10 +2,13 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { ROOT } from '../helpers/documents.ts'
+import { ROOT, readRepositoryFile } from '../helpers/documents.ts'
+import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
 const IMAGE = process.env['KUBERNETES_TEST_IMAGE'] ?? ''
 const CHART = `${ROOT}charts/gossip-price`
@@ -23,6 +26,8 @@ const COMMON_VALUES = [
 ]
 const NETWORK_VALUES = [...COMMON_VALUES, `--set=env.GP_FETCHPRICEINTERVAL=${ROUND_SECONDS},env.GP_QUIETPERIOD=2`]
 
+const KEYS_SECRET = 'team-gossip-price-keys'
+const POSTGRES_POD = 'team-gossip-price-postgres-0'
 const SIGNERS = 'statefulset/team-gossip-price-signer'
 const getSignerPodName = (index: number) => `team-gossip-price-signer-${index}`
 
@@ -33,9 +38,12 @@ async function run(program: string, args: string[]): Promise<string> {
 
 const kubectl = (...args: string[]) => run('kubectl', args)
 const helm = (...args: string[]) => run('helm', args)
-const cli = (pod: string, ...args: string[]) => kubectl('exec', pod, '-c', 'node', '--', '/app/entrypoint.sh', ...args)
-const query = (sql: string) =>
-  kubectl('exec', 'team-gossip-price-postgres-0', '--', 'psql', '-U', 'postgres', '-Atc', sql, 'prices')
+const cli = (pod: string, ...args: string[]) => kubectl('exec', pod, '-c', 'node', '--', 'gossip-price', ...args)
+const queryDatabase = (database: string, sql: string) =>
+  kubectl('exec', POSTGRES_POD, '--', 'psql', '-U', 'postgres', '-Atc', sql, database)
+/** The database that the signers of the release `team` write to. */
+let currentDatabase = 'prices'
+const query = (sql: string) => queryDatabase(currentDatabase, sql)
 const waitForRollout = (workload: string) => kubectl('rollout', 'status', workload, `--timeout=${TIMEOUT_MS}ms`)
 
 /** Polls until a condition holds. Commands fail while a pod is starting, so the last error is only reported after the timeout. */
@@ -99,11 +107,30 @@ async function waitForCheck(pod: string, path: string, pattern = /^ready$/): Pro
 }
 
 async function readKeysSecret(): Promise<Record<string, string>> {
-  return JSON.parse(await kubectl('get', 'secret', 'team-gossip-price-keys', '-o', 'jsonpath={.data}'))
+  return JSON.parse(await kubectl('get', 'secret', KEYS_SECRET, '-o', 'jsonpath={.data}'))
 }
 
 async function addMember(nameOrAddress: string, approvers: number[]): Promise<void> {
   for (const index of approvers) await cli(getSignerPodName(index), 'members', 'add', nameOrAddress)
+}
+
+/** Waits until a signer's `members` shows that a number of members is in effect, and that all of them are online. */
+async function waitForMembers(count: number): Promise<void> {
+  await waitUntil(`${count} members are online`, async () =>
+    (await cli(getSignerPodName(0), 'members')).includes(`${count} of ${count} members online`),
+  )
+}
+
+/** Returns the URL of a database in the chart's Postgres, as a stand-in for an external one. */
+async function getDatabaseUrl(database: string): Promise<string> {
+  const password = Buffer.from((await readKeysSecret())['postgres-password'] ?? '', 'base64').toString()
+  return `postgres://postgres:${password}@team-gossip-price-postgres/${database}`
+}
+
+/** Requests a path through the API's Service, as another pod would. */
+function requestApi(path: string): Promise<string> {
+  const script = `const response = await fetch('http://team-gossip-price-api:8080${path}'); console.log(response.status)`
+  return kubectl('exec', 'team-gossip-price-bootstrap-0', '--', 'node', '--input-type=module', '--eval', script)
 }
 
 // Each test continues with the network that the previous one has left.
@@ -166,11 +193,46 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
     await waitForProposal(getSignerPodName(2))
   })
 
+  it('keeps the keys in a forced upgrade', async () => {
+    const isHelm3 = (await helm('version', '--short')).startsWith('v3.')
+    const force = isHelm3 ? ['--force'] : ['--force-replace', '--server-side=false']
+    await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, ...force, ...WAIT)
+    assert.deepEqual(await readKeysSecret(), installedKeys)
+  })
+
+  it('generates no password while other signers have one, even if a signer and the Secret have both lost it', async () => {
+    const pod = getSignerPodName(3)
+    const { 'signer-3.json': key, 'signer-3.password': keyPassword } = installedKeys
+    const patch = [{ op: 'replace', path: '/data', value: { 'signer-3.json': key, 'signer-3.password': keyPassword } }]
+    await kubectl('patch', 'secret', KEYS_SECRET, '--type=json', `--patch=${JSON.stringify(patch)}`)
+    await kubectl('delete', `pvc/data-${pod}`, `pod/${pod}`)
+    await waitUntil('the signer waits', async () => (await kubectl('logs', pod, '-c', 'keys')).includes('waiting'))
+    assert.equal((await readKeysSecret())['postgres-password'], undefined)
+
+    await kubectl('delete', 'pod', getSignerPodName(0))
+    await waitForCheck(pod, '/readyz/signing')
+    assert.equal((await readKeysSecret())['postgres-password'], installedKeys['postgres-password'])
+  })
+
+  it('serves past prices and the dashboard while the exchange is down', async () => {
+    const exchange = 'deployment/team-gossip-price-prices'
+    await waitForRollout(SIGNERS)
+    await kubectl('scale', exchange, '--replicas=0')
+    for (const index of [0, 1, 2, 3]) await waitForCheck(getSignerPodName(index), '/readyz', /No price/)
+    // A pod leaves the Service after three failed probes, which take 15 seconds.
+    const lastRound = (await getCurrentRound()) + Math.ceil(30 / ROUND_SECONDS)
+    await waitUntil('the probes have run', async () => (await getCurrentRound()) > lastRound)
+    assert.deepEqual([await requestApi('/v1/prices'), await requestApi('/')], ['200', '200'])
+
+    await kubectl('scale', exchange, '--replicas=1')
+    await waitForProposal(getSignerPodName(0))
+  })
+
   it('keeps its keys and rows when it is uninstalled and installed again, even if the Secret is deleted', async () => {
     const firstRound = await query('SELECT min(round) FROM prices')
     await helm('uninstall', 'team', '--cascade=foreground', ...WAIT)
     assert.deepEqual(await readKeysSecret(), installedKeys)
-    await kubectl('delete', 'secret', 'team-gossip-price-keys')
+    await kubectl('delete', 'secret', KEYS_SECRET)
 
     await helm('install', 'team', CHART, ...NETWORK_VALUES, ...WAIT)
     await waitForProposal(getSignerPodName(0))
@@ -178,17 +240,52 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
     assert.equal(await query('SELECT min(round) FROM prices'), firstRound)
   })
 
-  it('lets a second release join with an invitation and an external database, and sign once it is added', async () => {
-    for (const index of [0, 1, 2])
-      await cli(getSignerPodName(index), 'network', 'create', 'gossip-price-simulated', '--adopt')
-    let invitation = ''
-    await waitUntil('the network has members', async () => {
-      invitation = await cli(getSignerPodName(0), 'network', 'invite')
-      return true
+  it('adds a signer without restarting the others', async () => {
+    const podIds = await getPodIds()
+    await assertNoRoundLost(async () => {
+      await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set=signers=5')
+      await waitForCheck(getSignerPodName(4), '/readyz')
+      await addMember(await cli(getSignerPodName(4), 'keys', 'show', '--address-only'), [0, 1, 2])
+      await waitForRollout(SIGNERS)
     })
+    await waitForProposal(getSignerPodName(4))
+    assert.equal(await getPodIds(), podIds)
+  })
+
+  it('removes a signer, and still has one to spare afterwards', async () => {
+    const address = await cli(getSignerPodName(4), 'keys', 'show', '--address-only')
+    await assertNoRoundLost(async () => {
+      for (const index of [0, 1, 2, 3]) await cli(getSignerPodName(index), 'members', 'remove', address)
+      await waitForMembers(4)
+      await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, ...WAIT)
+      await kubectl('delete', 'pod', getSignerPodName(1))
+      await waitForCheck(getSignerPodName(1), '/readyz/signing')
+    })
+  })
+
+  it('keeps the changes of members when all nodes are restored from a backup of the Secret', async (t) => {
+    const readVersion = async () => JSON.parse(await cli(getSignerPodName(0), 'members', '--json')).version
+    const version = await readVersion()
+    assert.ok(version)
+    const backup = join(await temporaryDirectory(t), 'keys.yaml')
+    await writeFile(backup, await kubectl('get', 'secret', KEYS_SECRET, '-o', 'yaml'))
+
+    await helm('uninstall', 'team', '--cascade=foreground', ...WAIT)
+    await kubectl('delete', 'pvc', '-l', 'app.kubernetes.io/component in (signer, bootstrap)')
+    await kubectl('delete', 'secret', KEYS_SECRET)
+    await kubectl('create', '-f', backup)
+    await helm('install', 'team', CHART, ...NETWORK_VALUES, ...WAIT)
+
+    assert.deepEqual(await readVersion(), version)
+    await waitForProposal(getSignerPodName(0))
+    await cli(getSignerPodName(0), 'verify')
+    assert.doesNotMatch(await kubectl('logs', getSignerPodName(0), '-c', 'node'), /FALSE ROW/)
+  })
+
+  it('lets a second release join with an invitation and an external database, and sign once it is added', async () => {
+    const invitation = await cli(getSignerPodName(0), 'network', 'invite')
     await query('CREATE DATABASE guest')
-    const password = Buffer.from(installedKeys['postgres-password'] ?? '', 'base64').toString()
-    const url = `postgres://postgres:${password}@team-gossip-price-postgres/guest`
+    const url = await getDatabaseUrl('guest')
     await kubectl(
       'create',
       'secret',
@@ -214,15 +311,32 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
     assert.match(await cli('guest-gossip-price-signer-0', 'prices'), /ETH-USD/)
   })
 
-  it('adds a signer without restarting the others', async () => {
+  it('moves to an external database without losing a round or a row, even after a wrong URL', async () => {
+    await query('CREATE DATABASE external')
+    const url = await getDatabaseUrl('external')
+    await kubectl('create', 'secret', 'generic', 'wrong', `--from-literal=url=${url}-typo`)
+    await kubectl('create', 'secret', 'generic', 'external', `--from-literal=url=${url}`)
+    const firstRound = await getCurrentRound()
+
     const podIds = await getPodIds()
-    await assertNoRoundLost(async () => {
-      await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set=signers=5')
-      await waitForCheck(getSignerPodName(4), '/readyz')
-      await addMember(await cli(getSignerPodName(4), 'keys', 'show', '--address-only'), [0, 1, 2, 3])
-      await waitForRollout(SIGNERS)
-    })
-    await waitForProposal(getSignerPodName(4))
+    await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set=database.existingSecret=wrong')
+    await waitForCheck(getSignerPodName(3), '/readyz/signing', /external-typo/)
+    await waitForProposal(getSignerPodName(0))
     assert.equal(await getPodIds(), podIds)
+
+    await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set=database.existingSecret=external', ...WAIT)
+    await waitForRollout(SIGNERS)
+    const [, script = ''] = /bash -o pipefail -c '([^']+)'/.exec(readRepositoryFile('docs/kubernetes.md')) ?? []
+    await kubectl('exec', POSTGRES_POD, '--', 'bash', '-o', 'pipefail', '-c', script, url)
+
+    const oldIds = await query('SELECT id FROM prices')
+    currentDatabase = 'external'
+    const lastRound = await getCurrentRound()
+    await waitForRow(`round > ${lastRound}`)
+    const newIds = new Set((await query('SELECT id FROM prices')).split('\n'))
+    const missingIds = oldIds.split('\n').filter((id) => !newIds.has(id))
+    assert.deepEqual(missingIds, [])
+    assert.equal(await query(`SELECT generate_series(${firstRound}, ${lastRound}) EXCEPT SELECT round FROM prices`), '')
+    await cli(getSignerPodName(0), 'verify')
   })
 })
