@@ -227,7 +227,8 @@ export class DayAgreementDriver {
       await this.#saveRecords()
       this.#isFailing = false
     }).catch((error: unknown) => {
-      if (!this.#isFailing) logger.warn('cannot sign days while the database is unavailable or incomplete', { error })
+      if (!this.#isFailing)
+        logger.warn("cannot sign days while the database or the node's disk fails, or rows are missing", { error })
       this.#isFailing = true
     })
     if (!this.#isStopped) this.#updateTask.runWithin(this.#getNextUpdateDelayMs())
