@@ -4,6 +4,7 @@
 #   COMPOSE_PROFILES=simulate docker compose up --wait    sign simulated prices instead
 #   COMPOSE_PROFILES=monitoring docker compose up --wait  also start Prometheus and Grafana
 #   docker compose up --build --wait                      rebuild and restart after an upgrade
+#   docker compose --profile '*' down                     stop everything, and keep the data
 #
 #   Dashboard   http://127.0.0.1:8080                             (DASHBOARD_PORT)
 #   Postgres    postgres://postgres:prices@127.0.0.1:5431/prices  (POSTGRES_PORT)
@@ -11,6 +12,8 @@
 #   Grafana     http://127.0.0.1:3000                             (GRAFANA_PORT)
 #
 # These ports only accept connections from this machine. The variables in parentheses change them.
+# A second checkout on the same machine needs other ports and its own COMPOSE_PROJECT_NAME in .env. Without that name, it
+# uses the image, containers and volumes of the first checkout.
 #
 # Separate several profiles with commas. Prices are only simulated if the `simulate` profile is active on every start, so
 # put COMPOSE_PROFILES=simulate in .env to keep them that way.
@@ -21,7 +24,7 @@ name: gossip-price
 
 # Only the `keys` service builds this image, because parallel builds of the same tag would collide.
 x-image: &image
-  image: gossip-price:local
+  image: ${COMPOSE_PROJECT_NAME:-gossip-price}:local
   pull_policy: never
   entrypoint: /app/compose.sh
 

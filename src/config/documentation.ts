@@ -44,6 +44,13 @@ const COMPOSE_SECTION: DocumentedSection = {
         'Comma-separated profiles to enable: simulate uses simulated prices and needs no exchange, and monitoring adds ' +
         'Prometheus and Grafana.',
     },
+    {
+      name: 'COMPOSE_PROJECT_NAME',
+      default: 'gossip-price',
+      description:
+        "Name of the cluster's image, and prefix of its containers and volumes. A second checkout on the same machine needs " +
+        'its own name and ports. Changing the name starts a new cluster, with new keys and an empty database.',
+    },
     { name: 'DASHBOARD_PORT', default: '8080', description: "Host port for node1's dashboard and HTTP API." },
     { name: 'POSTGRES_PORT', default: '5431', description: 'Host port for Postgres.' },
     { name: 'PROMETHEUS_PORT', default: '9090', description: 'Host port for Prometheus.' },
