@@ -6,6 +6,8 @@ import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { parse } from 'yaml'
 import { VARIABLE_NAMES } from '../../../src/config/variables.ts'
+import { loadConfig } from '../../helpers/cli/config-files.ts'
+import { Document, listDocuments } from '../../helpers/documents.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
@@ -22,11 +24,14 @@ interface Service {
 }
 
 const readRepositoryFile = (path: string): string => readFileSync(`${ROOT}${path}`, 'utf8')
-const { services } = parse(readRepositoryFile('docker-compose.yaml'), { merge: true }) as {
+const compose = parse(readRepositoryFile('docker-compose.yaml'), { merge: true }) as {
+  readonly name: string
   readonly services: Readonly<Record<string, Service>>
+  readonly volumes: Readonly<Record<string, unknown>>
 }
+const { services } = compose
 const getService = (name: string): Service => services[name] ?? assert.fail(`there is no service ${name}`)
-const ownImage = Object.keys(services).filter((name) => getService(name).image.startsWith('gossip-price'))
+const ownImage = Object.keys(services).filter((name) => getService(name).image.endsWith(':local'))
 const SIGNERS = ['node1', 'node2', 'node3', 'node4']
 
 /** Variables that must differ between nodes, or whose value the health checks depend on. */
@@ -90,6 +95,14 @@ describe('docker-compose.yaml', () => {
     }
   })
 
+  it('names the image, containers and volumes after the project, which is gossip-price by default', () => {
+    assert.equal(compose.name, 'gossip-price')
+    assert.equal(getService('keys').image, '${COMPOSE_PROJECT_NAME:-gossip-price}:local')
+    for (const [name, service] of Object.entries(services)) assert.ok(!('container_name' in service), name)
+    // Compose prefixes a volume with the project name, unless the volume has a `name` or is `external`.
+    for (const [name, options] of Object.entries(compose.volumes)) assert.equal(options, null, name)
+  })
+
   it('keeps the bundled Postgres password out of the URL, and does not use it for a database set by GP_DATABASEURL', () => {
     const clients = ownImage.filter((name) => 'GP_DATABASEURL' in (getService(name).environment ?? {}))
     assert.deepEqual(clients, ['migrate', ...SIGNERS])
@@ -123,5 +136,33 @@ describe('docker-compose.yaml', () => {
       const { status, stderr } = spawnSync('docker', ['compose', ...profiles, 'config', '--quiet'], { cwd: ROOT })
       assert.equal(status, 0, String(stderr))
     }
+  })
+})
+
+describe('the instructions for Docker Compose', () => {
+  const pages = [...listDocuments(), 'docker-compose.yaml']
+  const findLines = (pattern: RegExp): string[] =>
+    pages.flatMap((page) => readRepositoryFile(page).split('\n')).filter((line) => pattern.test(line))
+
+  it('stop the services of all profiles', () => {
+    const lines = findLines(/docker compose (--profile \S+ )?(down|stop)\b/)
+    assert.notDeepEqual(lines, [])
+    for (const line of lines) assert.match(line, /docker compose --profile '\*' (down|stop)/)
+  })
+
+  it('mention the project name wherever they delete the volumes', () => {
+    const paragraphs = pages.flatMap((page) => readRepositoryFile(page).split('\n\n'))
+    const deleting = paragraphs.filter((paragraph) => paragraph.includes('down --volumes'))
+    assert.notDeepEqual(deleting, [])
+    for (const paragraph of deleting) assert.match(paragraph, /COMPOSE_PROJECT_NAME/)
+  })
+
+  it('give short rounds a separate network, and a quiet period that fits into a round', () => {
+    const block = new Document('docs/operations.md').getBlock('### Use short rounds')
+    const env = Object.fromEntries(Array.from(block.matchAll(/(GP_\w+)=(\S+)/g), ([, name, value]) => [name, value]))
+    assert.ok('config' in loadConfig(env))
+    assert.equal(env['GP_NETWORK'], `gossip-price-${env['GP_FETCHPRICEINTERVAL']}s`)
+    assert.ok(Number(env['GP_QUIETPERIOD']) < Number(env['GP_FETCHPRICEINTERVAL']))
+    for (const name of Object.keys(env)) assert.equal(getService('node1').environment?.[name], null, name)
   })
 })
