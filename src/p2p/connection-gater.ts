@@ -1,4 +1,5 @@
-import type { ConnectionGater } from '@libp2p/interface'
+import type { ConnectionGater, PeerId } from '@libp2p/interface'
+import { DialError } from './dial-errors.ts'
 
 /** Decides at runtime how peers are treated, based on their behavior and on whether they belong to a signer. */
 export interface AccessPolicy {
@@ -30,7 +31,10 @@ export function createConnectionGater(allowPeers: readonly string[], access?: Ac
   return {
     // In browsers, libp2p would otherwise refuse to dial private addresses and WebSockets without TLS.
     denyDialMultiaddr: () => false,
-    denyDialPeer: isDenied,
+    denyDialPeer(peerId) {
+      assertContainsKey(peerId)
+      return isDenied(peerId)
+    },
     denyOutboundEncryptedConnection: isDenied,
     // A relayed peer is checked twice: here with the id that the relay reports, and below like any other inbound peer.
     denyInboundRelayedConnection: (_relay, peerId) => isDenied(peerId),
@@ -41,4 +45,14 @@ export function createConnectionGater(allowPeers: readonly string[], access?: Ac
       return !isAdmitted
     },
   }
+}
+
+/**
+ * If the dialed peer id is only the hash of a key, as with RSA, libp2p finishes the handshake before it notices that it has reached
+ * somebody else. A peer could pass such handshakes on to a signer, who would take them for new connections from this node. The signer
+ * would then close the real connection as surplus, and send its requests to that peer instead.
+ */
+function assertContainsKey({ publicKey }: PeerId): void {
+  if (publicKey !== undefined) return
+  throw new DialError('not-allowed', 'its peer id is not that of a gossip-price node, which starts with 12D3KooW')
 }

@@ -1,13 +1,21 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { connect } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
+import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Connection, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
+import { MAX_CONNECTIONS_PER_PEER } from '../../../src/p2p/connection-limits.ts'
+import { createMessageStream } from '../../../src/p2p/message-stream.ts'
+import { HOP_TYPE, HopResponse, MAX_RELAY_MESSAGE_BYTES, RELAY_STATUS } from '../../../src/p2p/relay-messages.ts'
 import { createTestScores } from '../../helpers/core/test-scores.ts'
 import { defer } from '../../helpers/defer.ts'
 import { GOSSIPSUB_PROTOCOL, encodeRpc, startKeylessPeer } from '../../helpers/p2p/duplicate-flood.ts'
 import { Libp2pNetwork, TOPIC, type TestNode, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
+
+/** Like every RSA peer id, this is the hash of a key, whereas an Ed25519 peer id contains the key itself. */
+const HASHED_PEER_ID = 'QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N'
 
 function findGossipStream({ streams }: Connection, direction: Stream['direction']): Stream {
   const gossipStreams = streams.filter(({ protocol }) => protocol === GOSSIPSUB_PROTOCOL)
@@ -97,5 +105,28 @@ describe("a signer's connection", { timeout: 300_000 }, () => {
     for (let count = 0; count < 6; count++) opened.push(await liar.host.dial(multiaddr(node.address), { force: true }))
     await until(() => opened.filter(({ status }) => status === 'open').length === 4, 'two connections are closed')
     assert.equal(connection.status, 'open')
+  })
+
+  it("isn't replaced by handshakes that a liar gets the signer to start for another peer id", async (t) => {
+    const { node, signer, connection } = await connectSigner()
+    const liar = await network.startNode({ idle: true })
+    // The liar relays to the node's TCP port, and doesn't pass on that the signer closes its side after the handshake.
+    await liar.host.unhandle(RELAY_V2_HOP_CODEC)
+    await liar.host.handle(RELAY_V2_HOP_CODEC, async (stream) => {
+      const messages = createMessageStream(stream, MAX_RELAY_MESSAGE_BYTES)
+      await messages.read()
+      await messages.write(
+        HopResponse.encode({ type: HOP_TYPE.status, reservation: undefined, status: RELAY_STATUS.ok }),
+      )
+      const socket = connect(Number(node.address.split('/').at(-1)), '127.0.0.1').on('error', () => undefined)
+      t.after(() => socket.destroy())
+      socket.on('data', (data: Buffer) => stream.writeStatus === 'writable' && stream.send(data))
+      messages.unwrap().addEventListener('message', ({ data }) => socket.write(data.subarray()))
+    })
+
+    const address = multiaddr(`${liar.address}/p2p/${liar.peerId}/p2p-circuit/p2p/${HASHED_PEER_ID}`)
+    for (let count = 0; count <= MAX_CONNECTIONS_PER_PEER; count++) await assert.rejects(signer.host.dial(address))
+    await signer.host.services.ping.ping(node.host.peerId)
+    assert.deepEqual([connection.status, node.host.getConnections().length], ['open', 1])
   })
 })
