@@ -211,12 +211,13 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
 
     await kubectl('delete', 'pod', getSignerPodName(0))
     await waitForCheck(pod, '/readyz/signing')
-    assert.equal((await readKeysSecret())['postgres-password'], installedKeys['postgres-password'])
+    await kubectl('rollout', 'restart', SIGNERS)
+    await waitForRollout(SIGNERS)
+    assert.deepEqual(await readKeysSecret(), installedKeys)
   })
 
   it('serves past prices and the dashboard while the exchange is down', async () => {
     const exchange = 'deployment/team-gossip-price-prices'
-    await waitForRollout(SIGNERS)
     await kubectl('scale', exchange, '--replicas=0')
     for (const index of [0, 1, 2, 3]) await waitForCheck(getSignerPodName(index), '/readyz', /No price/)
     // A pod leaves the Service after three failed probes, which take 15 seconds.
