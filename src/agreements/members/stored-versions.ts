@@ -107,7 +107,7 @@ export class StoredVersions {
   }
 }
 
-/** Extends the node's chain with those of the unverified `items` that descend from it. */
+/** Extends the node's chain with every version in the unverified `items` that descends from it. */
 function buildTrustedChain(
   curve: Curve,
   items: readonly unknown[],

@@ -361,7 +361,7 @@ export class Signer {
       if (this.#signingHistory.findSignedInSlot(statement) === id) return true
       return statement.round <= this.#signingHistory.getLowWaterMark(statement)
     } catch (error) {
-      // An unreadable history is no evidence that another process uses the key.
+      // An unreadable history does not show that another process uses the key.
       this.#logDiskFailure(error)
       return true
     }

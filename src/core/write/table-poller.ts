@@ -193,7 +193,7 @@ export class TablePoller {
     return { from, before: nextRound }
   }
 
-  /** A failure of the node's disk isn't thrown, because it is no outage of the database, and must not hold up new rows. */
+  /** A failure of the node's disk isn't thrown, because it is not a database outage, and must not hold up new rows. */
   #findLostRows(rounds: RoundRange, { committed, disputed }: TableContents): Pick<Comparison, 'lost' | 'diskFailure'> {
     const { writtenRows, queue, logger } = this.#components
     if (writtenRows === undefined) return { lost: [] }

@@ -111,7 +111,7 @@ export class MissingProposals {
 
   /**
    * Validates only the statements whose slot is empty. That makes it safe to bypass the limits: each signature that is verified either
-   * helps to fill a slot for good, or is in an invalid message, which ends the poll.
+   * helps to fill a slot permanently, or is in an invalid message, which ends the poll.
    */
   async #receive(data: Uint8Array, peerId: string): Promise<ValidationResult> {
     const { inbox, logger, formatPeer } = this.#components
