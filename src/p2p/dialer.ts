@@ -12,12 +12,12 @@ import type { PeerAddresses } from './known-peers.ts'
 /** The number of connected peers that are tried as relays for one dial. */
 const MAX_RELAYS_PER_DIAL = 4
 /** Network conditions change, so a node keeps trying to connect directly to a peer that it reaches through a relay. */
-const DIRECT_DIAL_BACKOFF: BackoffOptions = { firstMs: 60_000, capMs: 3_600_000 }
+export const DIRECT_DIAL_BACKOFF: BackoffOptions = { firstMs: 60_000, capMs: 3_600_000 }
 /**
  * How long a relayed connection stays open after a direct one has replaced it. Gossipsub may still be opening a stream on the relayed
  * connection, and wouldn't notice if that connection closed in the meantime.
  */
-const CONNECTION_OVERLAP_MS = 3_000
+export const CONNECTION_OVERLAP_MS = 3_000
 
 /** For each relayed connection, the schedule of the attempts to replace it. */
 const directDialSchedules = new WeakMap<Connection, RetrySchedule>()
@@ -122,7 +122,7 @@ function listRelays(host: GossipHost, targetId: string, allowedRelays: readonly 
   return [...addressesByRelay.values()]
 }
 
-function toDialTargets(addresses: readonly string[], peerId: string): Multiaddr[] {
+export function toDialTargets(addresses: readonly string[], peerId: string): Multiaddr[] {
   return addresses.slice(0, MAX_ADDRESSES_PER_PEER).map((address) => multiaddr(`${address}/p2p/${peerId}`))
 }
 

@@ -126,10 +126,13 @@ export function createRequestStreams(
   }
 }
 
-/** Prefers a direct connection, because a relay can stall the connections that go through it. */
-function findBestConnection(connections: readonly Connection[], peerId: string): Connection | undefined {
+/**
+ * Prefers a direct connection, because a relay can stall the connections that go through it. Of several, it takes the newest. The peer
+ * may have left an older one because it led through a proxy, which doesn't have to pass that news on.
+ */
+export function findBestConnection(connections: readonly Connection[], peerId: string): Connection | undefined {
   const open = connections.filter(({ remotePeer, status }) => status === 'open' && remotePeer.toString() === peerId)
-  return open.find(({ direct }) => direct) ?? open[0]
+  return open.toSorted((a, b) => a.timeline.open - b.timeline.open).findLast(({ direct }) => direct) ?? open[0]
 }
 
 function toSyncError(error: unknown): SyncError {

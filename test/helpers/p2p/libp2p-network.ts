@@ -51,6 +51,8 @@ export interface NodeOptions {
   readonly savedPeers?: SavedPeers
   /** Dials no peers, unless a relayed connection can be replaced. */
   readonly idle?: boolean
+  /** Whether the node takes all its peers for signers. */
+  readonly hasSignerPeers?: boolean
   readonly validate?: (text: string, from: string) => Promise<ValidationResult>
   /** @default the connections of other peers are unknown */
   readonly receivesFrom?: (peerId: string, author: string) => boolean
@@ -153,6 +155,7 @@ export class Libp2pNetwork {
       {
         bootstrapAddresses: options.bootstrap ?? [],
         getGoal: () => ({ targetPeers: options.idle === true ? 0 : 8, requiredPeers: [] }),
+        isSignerPeer: () => options.hasSignerPeers === true,
       },
     )
     topic.start(validate)
