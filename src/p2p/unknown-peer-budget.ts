@@ -11,7 +11,7 @@ const KIB = 1024
 const MIB = 1024 * KIB
 
 /** The bytes that a node reads from all unknown peers together. */
-export const UNKNOWN_PEERS_BYTE_RATE: BucketOptions = { capacity: MIB, refillPerSecond: 96 * KIB }
+export const UNKNOWN_PEERS_BYTE_RATE: BucketOptions = { capacity: MIB, refillPerSecond: 64 * KIB }
 /** A bootstrap node without a signer list knows nobody, so its budget must also cover the signers whose traffic it relays. */
 export const BYTE_RATE_WITHOUT_SIGNER_LIST: BucketOptions = { capacity: 8 * MIB, refillPerSecond: MIB }
 
@@ -22,7 +22,7 @@ const BYTES_PER_TURN = 2 * KIB
 /** Even the smallest packet costs a system call. */
 const MIN_BYTES_PER_TURN = 64
 /** While the budget is used up, reading continues at this interval. */
-const REFILL_INTERVAL_MS = 50
+const REFILL_INTERVAL_MS = 100
 /** What a connection has sent counts half as much after this time. Otherwise, an old connection would lose against every new one. */
 const USAGE_HALF_LIFE_MS = 60_000
 

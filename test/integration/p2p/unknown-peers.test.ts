@@ -22,7 +22,7 @@ import { until } from '../../helpers/until.ts'
 const KIB = 1024
 const MIB = 1024 * KIB
 /** The budget that docs/protocol.md specifies. */
-const BUDGET = { burstBytes: MIB, bytesPerSecond: 96 * KIB }
+const BUDGET = { burstBytes: MIB, bytesPerSecond: 64 * KIB }
 const SINK_PROTOCOL = '/test/sink'
 
 async function sendToSink(connection: Connection, bytes: number): Promise<void> {

@@ -73,7 +73,7 @@ describe('UnknownPeerBudget', () => {
     assert.equal(signer.readBytes, 500 + 2_000 * KIB)
 
     signerPeers.add('new signer')
-    await clock.advance(50)
+    await clock.advance(100)
     assert.equal(newSigner.readBytes, 2_000 * KIB)
   })
 
