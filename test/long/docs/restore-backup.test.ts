@@ -76,6 +76,8 @@ describe('restoring a backup with the commands from the manual', { skip, timeout
 
       const [, shellCommand = ''] = /^gossip-price psql -c '(.*)'\n$/.exec(MANUAL.getBlock('**2. Open a shell')) ?? []
       const runInShell = (stdin: string) => runProcess(['psql', '-c', shellCommand], { directory, env, stdin })
+      // A direct load restores `equivocations` without `prices`, which the audit reports if it runs at that moment.
+      nodes.expectErrors(node)
       await runInShell(format === 'plain' ? 'psql -f prices.dump' : 'pg_restore -d "$PGDATABASE" prices.dump')
 
       // Other tests use the same server, so the temporary database needs a unique name.
@@ -86,6 +88,8 @@ describe('restoring a backup with the commands from the manual', { skip, timeout
         assert.doesNotMatch(stderr, /error/i, attempt)
         assert.deepEqual(await readTables(database), original, attempt)
       }
+      const otherErrors = node.logger.at('error').filter((line) => !line.startsWith('FALSE ROW in table equivocations'))
+      assert.deepEqual(otherErrors, [])
       assert.deepEqual(await database.query('SELECT FROM pg_database WHERE datname = $1', [temporaryName]), [])
     })
   }
