@@ -1,7 +1,7 @@
 import type { Connection } from '@libp2p/interface'
 import { RetrySchedule } from '../lib/backoff.ts'
 import { getDialableAddresses, stripPeerId } from './addresses.ts'
-import { CONNECTION_OVERLAP_MS, DIRECT_DIAL_BACKOFF, toDialTargets } from './dialer.ts'
+import { DIRECT_DIAL_BACKOFF, closeAfterOverlap, toDialTargets } from './dialer.ts'
 import type { HostComponents } from './host-types.ts'
 import { DIAL_TIMEOUT_MS } from './host.ts'
 
@@ -11,8 +11,8 @@ interface Replacement {
 }
 
 /**
- * Moves a connection to an address that the peer itself announces. Addresses from the DHT or an invitation are not signed, so one may lead through a
- * dishonest peer's TCP proxy. Such a connection looks direct, but the proxy can stall it just as a relay can.
+ * Moves a connection to an address that the peer itself announces. Addresses from the DHT or an invitation are not signed, so one
+ * may lead through a dishonest peer's TCP proxy. Such a connection looks direct, but the proxy can stall it just as a relay can.
  *
  * If no announced address works, as with a forwarded port that the peer doesn't know about, the connection stays.
  */
@@ -42,7 +42,7 @@ export class AddressCheck {
     const replacement = this.#replacements.get(connection) ?? { dials: new RetrySchedule(random, DIRECT_DIAL_BACKOFF) }
     this.#replacements.set(connection, replacement)
     if (replacement.connection?.status === 'open') {
-      this.#closeAfterOverlap(connection, replacement.connection)
+      closeAfterOverlap(this.#components, connection, replacement.connection)
       return
     }
     const addresses = getDialableAddresses({ direction: 'outbound', remote, announced })
@@ -70,12 +70,5 @@ export class AddressCheck {
     } catch (error) {
       logger.debug('a signer is not reachable at the addresses that it announces', { peer, error })
     }
-  }
-
-  #closeAfterOverlap(old: Connection, replacement: Connection): void {
-    const { clock, logger } = this.#components
-    if (clock.now().wallMs - replacement.timeline.open < CONNECTION_OVERLAP_MS) return
-    logger.debug("moving a connection to the signer's own address", { peer: old.remotePeer.toString() })
-    old.close().catch((error: Error) => old.abort(error))
   }
 }

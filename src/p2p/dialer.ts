@@ -3,6 +3,7 @@ import type { Connection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { type BackoffOptions, RetrySchedule } from '../lib/backoff.ts'
+import type { Components } from '../lib/components.ts'
 import { MAX_ADDRESSES_PER_PEER, isRelayed, sortByReachability, stripPeerId } from './addresses.ts'
 import { DialError, describeDialError } from './dial-errors.ts'
 import type { GossipHost, HostComponents } from './host-types.ts'
@@ -14,10 +15,10 @@ const MAX_RELAYS_PER_DIAL = 4
 /** Network conditions change, so a node keeps trying to connect directly to a peer that it reaches through a relay. */
 export const DIRECT_DIAL_BACKOFF: BackoffOptions = { firstMs: 60_000, capMs: 3_600_000 }
 /**
- * How long a relayed connection stays open after a direct one has replaced it. Gossipsub may still be opening a stream on the relayed
+ * How long a connection stays open after a better one has replaced it. Gossipsub may still be opening a stream on the old
  * connection, and wouldn't notice if that connection closed in the meantime.
  */
-export const CONNECTION_OVERLAP_MS = 3_000
+const CONNECTION_OVERLAP_MS = 3_000
 
 /** For each relayed connection, the schedule of the attempts to replace it. */
 const directDialSchedules = new WeakMap<Connection, RetrySchedule>()
@@ -56,16 +57,13 @@ export function upgradeRelayedConnection(
   // The peer's addresses are known only once it has been identified.
   if (relayed.status !== 'open' || host.services.connectedPeers.getIdentifyResult(peerId) === undefined) return
 
-  const { wallMs, monoMs } = clock.now()
   const direct = host.getConnections(relayed.remotePeer).find((other) => other.direct && other.status === 'open')
   if (direct !== undefined) {
-    const overlapMs = wallMs - Math.max(relayed.timeline.open, direct.timeline.open)
-    if (overlapMs < CONNECTION_OVERLAP_MS) return
-    logger.debug('replacing a relayed connection with a direct one', { peer: peerId })
-    relayed.close().catch((error: Error) => relayed.abort(error))
+    closeAfterOverlap({ clock, logger }, relayed, direct)
     return
   }
 
+  const { monoMs } = clock.now()
   const schedule = directDialSchedules.get(relayed) ?? new RetrySchedule(random, DIRECT_DIAL_BACKOFF)
   directDialSchedules.set(relayed, schedule)
   if (!schedule.isDue(monoMs)) return
@@ -78,6 +76,18 @@ export function upgradeRelayedConnection(
   dialDirectly(host, { peerId, addresses: [] }, AbortSignal.timeout(DIAL_TIMEOUT_MS)).catch((error: unknown) =>
     logger.debug('a peer is only reachable through a relay', { peer: peerId, error }),
   )
+}
+
+/** Closes a connection once it and its replacement have both been open for {@link CONNECTION_OVERLAP_MS}. Call this regularly. */
+export function closeAfterOverlap(
+  { clock, logger }: Pick<Components, 'clock' | 'logger'>,
+  old: Connection,
+  replacement: Connection,
+): void {
+  const overlapMs = clock.now().wallMs - Math.max(old.timeline.open, replacement.timeline.open)
+  if (overlapMs < CONNECTION_OVERLAP_MS) return
+  logger.debug('replacing an indirect connection with a direct one', { peer: old.remotePeer.toString() })
+  old.close().catch((error: Error) => old.abort(error))
 }
 
 /** Dials the given addresses of a peer first, and then any others in libp2p's peer store. */
