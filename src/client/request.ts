@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import { raceSignal, withTimeout } from '../lib/async.ts'
 import { sleepUnlessAborted } from '../lib/backoff.ts'
 import { systemClock } from '../lib/clock.ts'
+import { getRootCauseMessage } from '../lib/errors.ts'
 import { parseRetryAfter } from '../lib/retry-after.ts'
 import { tryParseJson } from '../lib/text.ts'
 import { NodeError, TIMEOUT_MESSAGE, rethrowFrameworkError } from './price-error.ts'
@@ -175,13 +176,6 @@ async function fetchWithReconnect(url: string, init: RequestInit): Promise<Respo
 
 function isDroppedConnection(error: unknown): boolean {
   return /reset|closed|EPIPE/i.test(getRootCauseMessage(error))
-}
-
-/** In Node.js and Deno, the outermost error only says "fetch failed". */
-function getRootCauseMessage(error: unknown): string {
-  const { message, code, cause } = error as Partial<Error> & { readonly code?: string }
-  if (cause !== undefined) return getRootCauseMessage(cause)
-  return message || code || 'no response'
 }
 
 function toConnectionError(error: unknown, url: string): NodeError {

@@ -3,6 +3,13 @@ export function getErrorCode(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : String(error)
 }
 
+/** In Node.js and Deno, the outermost error only says "fetch failed". */
+export function getRootCauseMessage(error: unknown): string {
+  const { message, code, cause } = error as Partial<Error> & { readonly code?: string }
+  if (cause !== undefined) return getRootCauseMessage(cause)
+  return message || code || 'no response'
+}
+
 /** Returns a readable message for any thrown value. */
 export function getErrorMessage(error: unknown): string {
   // When connections to all addresses of a host fail, Node.js throws an AggregateError with an empty message.

@@ -2,7 +2,7 @@
 
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { CommandError } from '../../../cli/errors.ts'
-import { getErrorMessage } from '../../../lib/errors.ts'
+import { getRootCauseMessage } from '../../../lib/errors.ts'
 import { isObject } from '../../../lib/json.ts'
 import { isErr } from '../../../lib/result.ts'
 import { redactUrls } from '../../../lib/secret-value.ts'
@@ -63,9 +63,7 @@ async function requestFromAll(urls: readonly string[], path: string, description
     try {
       return [await fetchResource(`${origin}${pathname.replace(/\/*$/, '/')}${path}`)]
     } catch (error) {
-      // `fetch` reports every connection problem as "fetch failed", with the details in `cause`.
-      const reason = getErrorMessage((error as Error).cause ?? error)
-      failures.push(escapeUnprintable(`${redactUrls(url)}: ${reason}`))
+      failures.push(escapeUnprintable(`${redactUrls(url)}: ${getRootCauseMessage(error)}`))
       return []
     }
   })
