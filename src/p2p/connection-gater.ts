@@ -54,5 +54,5 @@ export function createConnectionGater(allowPeers: readonly string[], access?: Ac
  */
 function assertContainsKey({ publicKey }: PeerId): void {
   if (publicKey !== undefined) return
-  throw new DialError('not-allowed', 'its peer id is not that of a gossip-price node, which starts with 12D3KooW')
+  throw new DialError('not-allowed', 'it is not a gossip-price node, whose peer ids start with 12D3KooW')
 }

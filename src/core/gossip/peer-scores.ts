@@ -63,7 +63,7 @@ export interface PeerScoresComponents extends Pick<Components, 'clock' | 'counte
 interface MessageBuckets {
   /** The keys are the roles of protected peers, and the ids of all other peers. */
   readonly byPeer: TokenBuckets<string>
-  /** Everything on a peer's gossip streams, including duplicates and control messages. The keys are those of `byPeer`. */
+  /** Everything on a peer's gossip streams, including duplicates and control messages. It has the same keys as `byPeer`. */
   readonly gossipByPeer: TokenBuckets<string>
   readonly sharedByUnknownPeers: TokenBucket
   /** What this node has forwarded to its peers. */

@@ -48,7 +48,8 @@ const loggedConflicts = new Set<string>()
 
 /**
  * Connects to Postgres. If the connection string lists several servers, this picks one that satisfies `target_session_attrs`,
- * as libpq does. Also as in libpq, a host name counts as one server, however many addresses it has. With `await using`, the connection is closed at the end of the block.
+ * as libpq does. Also as in libpq, a host name counts as one server, however many addresses it has. With `await using`,
+ * the connection is closed at the end of the block.
  *
  * No session settings are changed, because a pooler may hand the session to another client after each transaction.
  *
