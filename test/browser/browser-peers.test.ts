@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { type TestContext, after, before, describe, it } from 'node:test'
+import { type TestContext, before, describe, it } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import { responders } from '../helpers/core/sources/coinbase-mock.ts'
 import {
   PHONE,
@@ -57,8 +57,6 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
   before(async () => {
     browser = await openBrowser()
   })
-
-  after(closeBrowser)
 
   /** Opens a node's peer page on a phone. `script` runs before the page's own scripts. */
   async function openPeer(t: TestContext, url: string, script = ''): Promise<Page> {

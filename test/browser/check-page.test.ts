@@ -1,12 +1,25 @@
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { edit } from '../helpers/addons/receipts/check-files.ts'
+import type { SignedVersion, VersionChain } from '../../src/protocol/members/version-chain.ts'
+import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
+import { createClosesPage, createReceipt } from '../../src/addons/receipts/write-file.ts'
+import { edit, readVector } from '../helpers/addons/receipts/check-files.ts'
 import { WITHOUT_BROWSER } from '../helpers/browser/chromium.ts'
-import { VERSION, getSampleFile } from '../helpers/addons/receipts/price-files.ts'
+import { VERSION, getSampleFile, proveCloses } from '../helpers/addons/receipts/price-files.ts'
 import { runCli } from '../helpers/cli/run-cli.ts'
-import { alice, bob, dave } from '../helpers/protocol/statements.ts'
+import {
+  alice,
+  bob,
+  dave,
+  INTERVAL_MS,
+  attest,
+  carol,
+  price,
+  statement,
+  testSigner,
+} from '../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import {
   PINNED,
@@ -16,6 +29,22 @@ import {
   getOverallSign,
   openPage,
 } from '../helpers/browser/check-page.ts'
+import { proveByDay } from '../helpers/protocol/signed-days.ts'
+import { TEST_CHAIN, firstVersion, nextVersion } from '../helpers/agreements/members/version-chains.ts'
+
+function createCopies(html: string): Readonly<Record<string, Buffer | string>> {
+  return {
+    same: html,
+    utf16: Buffer.from(`\uFEFF${html}`, 'utf16le'),
+    price: html.replace(/>(\d+)\.(\d+)</, '>4$1.$2<'),
+    shown: html.replace('</main>', '<p>4000.00</p></main>'),
+    hidden: html.replace('</style>', 'main{display:none}</style>'),
+    half: html.slice(0, html.length / 2),
+  }
+}
+
+/** The symbol that the page displays for each of the command's verdicts. */
+const SIGNS: Readonly<Record<string, string>> = { valid: '✓', 'NOT PROVEN': '!', INVALID: '✕' }
 
 describe('the check page', { skip: WITHOUT_BROWSER }, () => {
   it('shows the signed price for each kind of verdict, and one overall verdict', async (t) => {
@@ -68,5 +97,90 @@ describe('the check page', { skip: WITHOUT_BROWSER }, () => {
     assert.ok((await page.locator('#trust-error').innerText()).startsWith(`${bob.address.slice(0, -1)} `))
     assert.equal(await page.locator('article').count(), 0)
     await assertLooksRight(page, 'check-pasted')
+  })
+
+  it('gives the same verdicts as the command for files of every release and for modified copies', async (t) => {
+    const directory = await temporaryDirectory(t)
+    // None of these files has a record that conflicts with another file's record.
+    const legacy = ['5586858-price', '80a74b8d-closes-unsigned', 'd2fea960-payments', '3a9813aa-price-companies']
+    const originals = [
+      ...legacy.map((name) => readVector('files', name)),
+      getSampleFile('price'),
+      getSampleFile('payments'),
+    ]
+    const files = Object.fromEntries(
+      originals.flatMap((html, index) =>
+        Object.entries(createCopies(html)).map(([change, content]) => [`${change}-${index}.html`, content] as const),
+      ),
+    )
+    const network = 'test-network'
+    const { page } = await openPage(t, { client: { network, signers: SIGNERS, minimum: 3, intervalMs: INTERVAL_MS } })
+    await checkFiles(page, files)
+    const titles = await page.locator('article h2').allInnerTexts()
+    for (const [name, content] of Object.entries(files)) await writeFile(join(directory, name), content)
+    const trust = ['--signers', SIGNERS.join(), '--network', network, '--interval', `${INTERVAL_MS / 1_000}`]
+    const { stdout } = await runCli(['verify', ...Object.keys(files), ...trust], { directory })
+    for (const [index, name] of Object.keys(files).entries()) {
+      const [, verdict = ''] = new RegExp(`^${name}: (valid|NOT PROVEN|INVALID)`, 'm').exec(stdout) ?? []
+      assert.equal(titles[index]?.[0], SIGNS[verdict] ?? '?', `${name}: ${verdict}, ${titles[index]}`)
+      assert.equal(verdict === 'valid', /^(?:same|utf16)-/.test(name), name)
+    }
+  })
+
+  it('reports a receipt whose lines were wrapped as damaged in transit', async (t) => {
+    const { page } = await openPage(t, PINNED)
+    const wrapped = getSampleFile('price-with-names').replace(/.{990}/g, '$&\r\n')
+    const [card = ''] = await checkFiles(page, { 'mailed.html': wrapped })
+    assert.match(card, /! Not proven: damaged in transit.*3,021\.455 USD/s)
+    await assertLooksRight(page, 'check-wrapped')
+  })
+
+  it('rejects two receipts with conflicting records for the same day, even if they are checked one after the other', async (t) => {
+    const [first = '', second = ''] = ['3021.455', '4000'].map((amount) => {
+      const signed = attest(statement({ price: price(amount) }), alice, bob, carol)
+      return createReceipt(signed, { disputed: false, signedDay: proveByDay(signed) })
+    })
+    const { page } = await openPage(t, PINNED)
+    assert.match((await checkFiles(page, { 'a.html': first })).join(), /✓ Genuine/)
+    assert.match((await checkFiles(page, { 'b.html': second })).join(), /✕ .*two histories.*a\.html/s)
+    await checkFiles(page, { 'a.html': first, 'b.html': second })
+    assert.equal(await page.locator('article.bad').count(), 2)
+    assert.equal(await getOverallSign(page), '✕')
+  })
+
+  it('does not show proposals, disputed prices or empty files in green', async (t) => {
+    const { page } = await openPage(t, PINNED)
+    const [proposal = '', disputed = '', empty = ''] = await checkFiles(page, {
+      'proposal.html': getSampleFile('proposal'),
+      'disputed.html': getSampleFile('disputed'),
+      'days.html': createClosesPage(proveCloses('oo', { startMs: Date.UTC(2025, 5) }), { nowMs: 0 }),
+    })
+    assert.match(proposal, /! .*only a proposal/)
+    assert.match(disputed, /! .*disputed/)
+    assert.match(empty, /\? No signed price/)
+  })
+
+  it('keeps working when the members change, but does not accept members that only the file lists', async (t) => {
+    const [first] = TEST_CHAIN as [SignedVersion]
+    const joined = [dave, testSigner(5), testSigner(6)]
+    const members = joined.map(({ address }) => ({ signer: address, name: `new ${address.slice(2, 6)}` }))
+    const signed = attest(statement({ proposer: dave.address }), ...joined)
+    const next = nextVersion(first, { firstRound: 10, members }, [alice, bob, carol])
+    const invented = firstVersion(joined.map((signer) => [signer, 'oslo']))
+    const createWith = (...chain: VersionChain) =>
+      createReceipt(signed, { disputed: false, versions: chain.map(toSignedVersionJson) })
+    const { page } = await openPage(t, { client: { pin: first.id }, chain: [first] })
+    const [genuine = '', forged = ''] = await checkFiles(page, {
+      'genuine.html': createWith(first, next),
+      'forged.html': createWith(invented),
+    })
+    assert.match(genuine, /✓ /)
+    assert.match(forged, /✕ .*signed by 0 trusted signers/s)
+  })
+
+  it('does not call a price genuine if it does not know the signers', async (t) => {
+    const { page } = await openPage(t, { client: null })
+    const [text = ''] = await checkFiles(page, { 'price.html': getSampleFile('price') })
+    assert.match(text, new RegExp(`! .*${alice.address}`, 's'))
   })
 })

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { after, before, describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
 import { loadAssets } from '../../src/api/web/assets.ts'
 import { createHealthEvent, startApi } from '../helpers/api/test-api.ts'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import { waitUntilAllChecked, watchDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { startPathProxy } from '../helpers/api/path-proxy.ts'
 
@@ -15,8 +15,6 @@ describe('the dashboard behind a proxy', { skip: WITHOUT_BROWSER, timeout: 240_0
   before(async () => {
     browser = await openBrowser()
   })
-
-  after(closeBrowser)
 
   it('loads and receives live updates under a path prefix', async (t) => {
     const { server, node } = await startApi(t, { hosts: [PUBLIC], components: { files: await loadAssets() } })

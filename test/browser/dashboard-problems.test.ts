@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { after, before, describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import {
   PHONE,
   findAccessibilityProblems,
@@ -18,8 +18,6 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
   before(async () => {
     browser = await openBrowser()
   })
-
-  after(closeBrowser)
 
   it('explains only once why there is no price, and does not shrink the chart', async (t) => {
     const world = new SampleNetwork({ nodes: 4, rounds: 60 })
@@ -40,5 +38,18 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
     await page.setViewportSize(PHONE)
     assert.equal(await measureOverflow(page), 0)
     assert.deepEqual(await findAccessibilityProblems(page), [])
+  })
+
+  it("shows a price as current when the computer's clock is wrong, and warns about the clock", async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 60 })
+    const { page } = await openDashboard(t, { browser, world })
+    await page.addInitScript('{ const now = Date.now; Date.now = () => now() + 7_200_000 }')
+    await page.reload()
+    await page
+      .locator('#notice')
+      .getByText(/computer's clock is 2 h ahead/)
+      .waitFor()
+    await page.locator('#newest[data-state=current]').waitFor()
+    assert.equal(await page.locator('#rounds tr[data-state=missing]').count(), 0)
   })
 })

@@ -1,6 +1,6 @@
-import { after, before, describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import { loadDashboard, serveDashboard, watchDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { SampleNetwork } from '../helpers/browser/sample-network.ts'
@@ -16,8 +16,6 @@ describe('the dashboard in many tabs', { skip: WITHOUT_BROWSER, timeout: 240_000
   before(async () => {
     browser = await openBrowser()
   })
-
-  after(closeBrowser)
 
   it('shares one event stream, even after the first tab is closed or frozen', async (t) => {
     const world = new SampleNetwork({ rounds: 3 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { after, before, describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import { DESKTOP, findAccessibilityProblems, openDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { type Member, SampleNetwork } from '../helpers/browser/sample-network.ts'
 
@@ -11,8 +11,6 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
   before(async () => {
     browser = await openBrowser()
   })
-
-  after(closeBrowser)
 
   it('shows live updates, and marks invalid rows', async (t) => {
     const world = new SampleNetwork({ network: 'test-simulated', nodes: 4, rounds: 3 })

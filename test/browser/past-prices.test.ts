@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { after, before, describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import type { Browser, BrowserContextOptions } from 'playwright-core'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import {
   PHONE,
   findAccessibilityProblems,
@@ -21,8 +21,6 @@ describe('past prices on the dashboard', { skip: WITHOUT_BROWSER }, () => {
   before(async () => {
     browser = await openBrowser()
   })
-
-  after(closeBrowser)
 
   it('can be found on a phone by time, by link or by tapping, with an explanation when there is no price', async (t) => {
     const { page } = await openDashboard(t, { browser, world, context: ON_PHONE })

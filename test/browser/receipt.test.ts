@@ -7,7 +7,7 @@ import type { BrowserContextOptions, Page } from 'playwright-core'
 import { toSignedVersionJson } from '../../src/protocol/members/version-json.ts'
 import { createReceipt } from '../../src/addons/receipts/write-file.ts'
 import { getVerdict } from '../helpers/addons/receipts/check-files.ts'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import {
   PHONE,
   findAccessibilityProblems,
@@ -36,7 +36,6 @@ async function openFile(t: TestContext, html: string, options: BrowserContextOpt
   page.on('request', (request) => request.url() === href || problems.push(`requested ${request.url()}`))
   defer(t, async () => {
     await context.close()
-    closeBrowser()
     assert.deepEqual(problems, [])
   })
   await page.goto(href)

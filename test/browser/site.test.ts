@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { createCheckPage } from '../../src/addons/receipts/check-page.ts'
 import { WITHOUT_BROWSER } from '../helpers/browser/chromium.ts'
 import { findAccessibilityProblems, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
 import { SampleNetwork } from '../helpers/browser/sample-network.ts'
@@ -27,5 +28,40 @@ describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
     }
     await page.goto(`${url}peer`)
     assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), LINKS)
+  })
+
+  it('hide the links to prices on a bootstrap node', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 0 })
+    world.described = { ...world.described, role: 'bootstrap' }
+    const { page, url } = await openSite(t, world)
+    for (const path of ['', 'check', 'docs']) {
+      await page.goto(`${url}${path}`)
+      await findNavigation(page).locator('[data-page=payments]').waitFor({ state: 'hidden' })
+      assert.deepEqual(await findNavigation(page).getByRole('link').allInnerTexts(), ['Network', 'Check', 'API'])
+    }
+  })
+
+  it('start valuing a dropped file, and show one primary action at a time', async (t) => {
+    const { page, url } = await openSite(t, new SampleNetwork({ nodes: 4, rounds: 3 }))
+    await page.goto(`${url}value.html`)
+    const primaryActions = page.locator('.primary:visible')
+    assert.deepEqual(await primaryActions.allInnerTexts(), ['Choose files'])
+    // A drop next to the zone counts, too.
+    await page.evaluate(`{
+      const dataTransfer = new DataTransfer()
+      dataTransfer.items.add(new File(['Date,Amount\\n01/02/2026 10:00,1.5\\n'], 'april.csv'))
+      document.querySelector('h1').dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true }))
+    }`)
+    await page.locator('.drop-zone').getByText('april.csv').waitFor()
+    await page.locator('#questions').waitFor()
+    assert.equal(await primaryActions.count(), 1)
+    assert.equal(await primaryActions.getAttribute('type'), 'submit')
+  })
+
+  it('leave out the navigation in the offline check page', async () => {
+    const { text } = await createCheckPage({ network: 'test-simulated', client: null, versions: [] })
+    const [header] = /<header[^]*?<\/header>/.exec(text) ?? assert.fail('the page has no header')
+    assert.match(header, /Simulated prices/)
+    assert.doesNotMatch(header, /<nav|href=|src=/)
   })
 })

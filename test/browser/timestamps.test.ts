@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core'
 import { DAY_MS } from '../../src/lib/time.ts'
 import { toBase64 } from '../../src/protocol/hex.ts'
 import { createReceipt } from '../../src/addons/receipts/write-file.ts'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import { defer } from '../helpers/defer.ts'
 import { proveByDay } from '../helpers/protocol/signed-days.ts'
 import { alice, attest, bob, carol, statement } from '../helpers/protocol/statements.ts'
@@ -20,10 +20,7 @@ const NOT_CLAIMED = /Without an independent timestamp, all signers together coul
 async function openPage(t: TestContext): Promise<Page> {
   const context = await (await openBrowser()).newContext()
   context.setDefaultTimeout(TIMEOUT_MS)
-  defer(t, async () => {
-    await context.close()
-    closeBrowser()
-  })
+  defer(t, () => context.close())
   return context.newPage()
 }
 

@@ -5,7 +5,7 @@ import { startWaitingRoomServer } from '../../src/api/api-server.ts'
 import { noopMetrics } from '../../src/lib/measurements.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { loadAssets } from '../../src/api/web/assets.ts'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import { PHONE, findAccessibilityProblems, measureOverflow } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
 import { RecordingLogger } from '../helpers/recorders.ts'
@@ -31,7 +31,6 @@ it(
       { address: { host: '127.0.0.1', port: 0, tries: 1 }, hosts: [] },
     )
     const browser = await openBrowser()
-    defer(t, closeBrowser)
     const context = await browser.newContext({ viewport: PHONE })
     defer(t, () => context.close())
     context.setDefaultTimeout(TIMEOUT_MS)

@@ -1,10 +1,14 @@
+import { join } from 'node:path'
 import process from 'node:process'
+import { ROOT } from '../../scripts/build/files.ts'
 import { SERVER_URL, startTestServer, type TestServer } from './db/postgres-server.ts'
 
 let server: TestServer | undefined
 
 /** Builds `dist/`, and starts one Postgres for the whole test run. */
 export async function globalSetup(): Promise<void> {
+  // Each test file has a process of its own. With the cache, these don't all compile the same modules again.
+  process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/gossip-price')
   // Tests start their processes from `dist/`.
   await import('../../scripts/build.ts')
   server = await startTestServer()

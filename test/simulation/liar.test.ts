@@ -20,7 +20,7 @@ async function runCommand(args: string) {
 describe('one dishonest signer of four', () => {
   it('neither turns honest nodes against each other nor costs a price', async () => {
     const runs = []
-    for (let seed = 1; seed <= 4; seed++) {
+    for (let seed = 1; seed <= 8; seed++) {
       const run = await simulateLiar(seed)
       assert.equal(run.violation, undefined, `npm run simulate -- liar --seed ${seed} --trace`)
       runs.push(run)
@@ -36,6 +36,13 @@ describe('one dishonest signer of four', () => {
       const { violation, checkedRounds } = await simulateLiar(seed, { controlsGossip: true })
       assert.equal(violation, undefined, `npm run simulate -- liar --gossip --seed ${seed} --trace`)
       assert.ok(checkedRounds > 0)
+    }
+  })
+
+  it('gets no price outside the honest range signed in twenty more runs in which it controls gossip', async () => {
+    for (let seed = 20; seed <= 39; seed++) {
+      const { violation } = await simulateLiar(seed, { controlsGossip: true })
+      assert.equal(violation, undefined, `npm run simulate -- liar --gossip --seed ${seed} --trace`)
     }
   })
 

@@ -4,6 +4,6 @@ import { simulateAgreementLiar } from '../../simulation/liar/agreement-runs.ts'
 
 describe('honest members and the liar', () => {
   it('agree on each change in time, and store only signed versions', async () => {
-    assert.equal(await simulateAgreementLiar('members', 1), undefined)
+    for (const seed of [1, 2]) assert.equal(await simulateAgreementLiar('members', seed), undefined, `seed ${seed}`)
   })
 })

@@ -5,8 +5,8 @@ import { ALL_FAULTS } from '../../simulation/scenario.ts'
 import { WorkerPool } from '../../simulation/worker-pool.ts'
 import { FIXED_SEED, assertNoViolation, createScenarioOptions } from '../helpers/small-scenarios.ts'
 
-/** The seeds are fixed, so that failures are reproducible. test/long runs the next ones, and `npm run simulate` many more. */
-const SEEDS = 2
+/** The seeds are fixed, so that failures are reproducible. `npm run simulate` runs many more. */
+const SEEDS = 4
 
 describe('no statement is lost or written twice', () => {
   it(`in ${SEEDS} networks with every kind of fault`, async () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { simulateAgreementLiar } from '../../simulation/liar/agreement-runs.ts'
 import { createRandomStreams } from '../../simulation/runtime/random-streams.ts'
 import { ALL_FAULTS } from '../../simulation/scenario.ts'
 import { type DaySimulationResult, simulateDays } from '../../simulation/days/day-simulation.ts'
@@ -20,8 +21,12 @@ describe('nodes that sign days', () => {
   })
 
   it('never sign two records for a day, nor pass on an invalid entry, when one signer is the liar', async () => {
-    // test/long runs this seed for ten days.
     assert.ok((await run(4, { days: 3, dishonest: 1 })).unsignedDays <= 1)
+    assert.ok((await run(4, { days: 10, dishonest: 1 })).unsignedDays <= 3)
+  })
+
+  it("don't repeat a list of days that the liar has filled", async () => {
+    assert.equal(await simulateAgreementLiar('days', 8), undefined)
   })
 
   it("don't have to recover a lost record immediately if all of its signers have left", async () => {

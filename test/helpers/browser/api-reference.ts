@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import type { Locator, Page } from 'playwright-core'
 import { listLargeFiles, loadAssets } from '../../../src/api/web/assets.ts'
-import { closeBrowser, openBrowser } from './chromium.ts'
+import { openBrowser } from './chromium.ts'
 import { PHONE } from './dashboard-browser.ts'
 import { defer } from '../defer.ts'
 import { startPathProxy } from '../api/path-proxy.ts'
@@ -28,7 +28,6 @@ export async function openTab(t: TestContext): Promise<TestApi & { page: Page; u
   const api = await startApi(t, { hosts: [PUBLIC_HOST], components: { files } })
   const url = await startPathProxy(t, { url: api.server.url, path: '/eth/', host: PUBLIC_HOST })
   const browser = await openBrowser()
-  defer(t, closeBrowser)
   const context = await browser.newContext({ viewport: PHONE, colorScheme: 'light' })
   context.setDefaultTimeout(TIMEOUT_MS)
   const page = await context.newPage()

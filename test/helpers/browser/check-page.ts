@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test'
 import type { Page } from 'playwright-core'
 import type { ApiJson } from '../../../src/api/schemas/api-schemas.ts'
 import type { VersionChain } from '../../../src/protocol/members/version-chain.ts'
-import { closeBrowser, openBrowser } from './chromium.ts'
+import { openBrowser } from './chromium.ts'
 import { PHONE, findAccessibilityProblems, measureOverflow, takeScreenshot } from './dashboard-browser.ts'
 import { defer } from '../defer.ts'
 import { VERSION } from '../addons/receipts/price-files.ts'
@@ -32,7 +32,6 @@ export async function openPage(
   const problems: string[] = []
   defer(t, async () => {
     await context.close()
-    closeBrowser()
     assert.deepEqual(problems, [])
   })
   const page = await context.newPage()

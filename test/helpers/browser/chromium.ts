@@ -1,6 +1,7 @@
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import process from 'node:process'
+import { after } from 'node:test'
 import { type Browser, chromium } from 'playwright-core'
 import { TIMEOUT_MS } from '../until.ts'
 
@@ -13,29 +14,15 @@ const MISSING =
 export const WITHOUT_BROWSER: false | string =
   findExecutable() === undefined && process.env['CI'] !== 'true' ? MISSING : false
 
-/** How long an idle browser stays open for the next test file. */
-const KEPT_MS = 2_000
-
 let browser: Promise<Browser> | undefined
-let users = 0
-let closing: NodeJS.Timeout | undefined
 
-/** Returns this process's shared browser, which can only reach localhost. Release it with {@link closeBrowser}. */
+after(async () => {
+  await (await browser)?.close()
+})
+
+/** Returns the browser that the tests of a file share, which can only reach localhost. Tests must close their own pages. */
 export function openBrowser(): Promise<Browser> {
-  clearTimeout(closing)
-  users += 1
   return (browser ??= startBrowser())
-}
-
-/** Releases the browser, which closes once no test has used it for a while. Tests must close their own pages. */
-export function closeBrowser(): void {
-  users -= 1
-  if (users > 0) return
-  closing = setTimeout(() => {
-    const unused = browser
-    browser = undefined
-    void unused?.then((unusedBrowser) => unusedBrowser.close())
-  }, KEPT_MS)
 }
 
 async function startBrowser(): Promise<Browser> {

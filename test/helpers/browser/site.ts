@@ -1,7 +1,7 @@
 import type { TestContext } from 'node:test'
 import type { Page } from 'playwright-core'
 import { listLargeFiles, loadAssets } from '../../../src/api/web/assets.ts'
-import { closeBrowser, openBrowser } from './chromium.ts'
+import { openBrowser } from './chromium.ts'
 import { PHONE } from './dashboard-browser.ts'
 import { defer } from '../defer.ts'
 import { startPathProxy } from '../api/path-proxy.ts'
@@ -20,7 +20,6 @@ export async function openSite(t: TestContext, world: SampleNetwork): Promise<{ 
   const { server } = await startApi(t, { hosts: [PUBLIC_HOST], components: { view: world, prices, files } })
   const url = await startPathProxy(t, { url: server.url, path: '/eth/', host: PUBLIC_HOST })
   const browser = await openBrowser()
-  defer(t, closeBrowser)
   const context = await browser.newContext({ viewport: PHONE, colorScheme: 'light' })
   context.setDefaultTimeout(TIMEOUT_MS)
   defer(t, () => context.close())

@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
 import type { Page } from 'playwright-core'
 import { loadAssets } from '../../../src/api/web/assets.ts'
-import { closeBrowser, openBrowser } from './chromium.ts'
+import { openBrowser } from './chromium.ts'
 import { defer } from '../defer.ts'
 import { createArchiveFiles, createSampleDays } from '../db/verify/sample-archive.ts'
 import { alice, bob, carol } from '../protocol/statements.ts'
@@ -46,10 +46,7 @@ export async function serve(t: TestContext): Promise<Served> {
 export async function openPhone(t: TestContext, url: string): Promise<Page> {
   const browser = await openBrowser()
   const context = await browser.newContext({ viewport: { width: 390, height: 800 }, acceptDownloads: true })
-  defer(t, async () => {
-    await context.close()
-    closeBrowser()
-  })
+  defer(t, () => context.close())
   const page = await context.newPage()
   await page.goto(url)
   return page

@@ -6,7 +6,7 @@ import { readRepositoryFile } from '../documents.ts'
 import { runOrFail, runProgram } from './npm.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
-// These tests need no registry. test/long/install.test.ts installs the real package with all its dependencies.
+// These tests need no registry. test/release/install.test.ts installs the real package with all its dependencies.
 
 const INSTALL_SCRIPTS = ['dependencies', 'install', 'prepare', 'require-node'].map((name) => `scripts/${name}.js`)
 

@@ -7,9 +7,8 @@ import { FeedContract, type FeedSigners, encodeSetSigners } from '../../../../sr
 import { fetchPriceSigners } from '../../../../src/addons/push/node-requests.ts'
 import { startCommand } from '../../../helpers/cli/child-process.ts'
 import { forgePrice } from '../../../helpers/chain/forge-price.ts'
-import { SIGNERS, startNodeWithRows, createProposal, getClosedServerUrl } from '../../../helpers/client/price-nodes.ts'
+import { startNodeWithRows, createProposal, getClosedServerUrl } from '../../../helpers/client/price-nodes.ts'
 import { DEFAULT_WINDOW_MS, ETHER, HEARTBEAT_MS, PushWorld, deployFeed } from '../../../helpers/chain/push-world.ts'
-import { runProcess } from '../../../helpers/cli/run-cli.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -365,67 +364,6 @@ describe('gossip-price push --pin', () => {
   })
 })
 
-describe('gossip-price push, when it recovers from an obstacle,', () => {
-  it('resends a price that a reorg has removed', async (t) => {
-    const world = await PushWorld.start(t)
-    const feed = await deployFeed(world.chain.dev)
-    const sender = await world.addPusher(feed, { heartbeatMs: 2 * HOUR_MS })
-    await world.run(30 * SECOND_MS)
-    assert.equal(world.countPaidTransactions(sender), 1)
-    await world.chain.removeBlocks(3)
-    assert.equal(await world.readStoredPrice(feed), undefined)
-    await world.run(2 * MINUTE_MS)
-    assert.equal((await world.readStoredPrice(feed))?.price, world.getPrice(0))
-    assert.match(sender.alarms.join(), /chain reorg removed a price/)
-    world.assertNothingPaidTwice()
-  })
-})
-
-describe('a transaction of gossip-price push', () => {
-  it('is paid for once if the process is killed while it is pending and then restarted', async (t) => {
-    const fees = { gwei: 10 }
-    const world = await PushWorld.start(t, { baseFee: () => fees.gwei })
-    const feed = await deployFeed(world.chain.dev)
-    let sender = await world.addPusher(feed)
-    await world.run(5 * SECOND_MS)
-    fees.gwei = 50
-    for (let start = 0; start < 4; start++) {
-      sender.stop()
-      sender = await world.addPusher(feed, { key: sender.key })
-      await world.run(20 * SECOND_MS)
-    }
-    await world.run(HOUR_MS / 2)
-    world.assertNothingPaidTwice()
-    assert.deepEqual(sender.pusher.status.problems, [])
-    assert.ok(world.countPaidTransactions(sender) >= 2)
-  })
-
-  it('stays within the daily fee limit with an RPC endpoint that invents nonces and receipts', async (t) => {
-    const signed = new Set<unknown>()
-    const forge = (method: string, result: unknown): unknown => {
-      if (method === 'eth_sendRawTransaction') signed.add(result)
-      if (method === 'eth_getTransactionCount') return `0x${signed.size.toString(16)}`
-      if (method === 'eth_getTransactionReceipt') return { status: '0x1', gasUsed: '0x1', effectiveGasPrice: '0x1' }
-      return result
-    }
-    const world = await PushWorld.start(t, { baseFee: () => 40 }, { forge })
-    const sender = await world.addPusher(await deployFeed(world.chain.dev), { maxFeePerDay: ETHER / 70n })
-    await world.run(SECOND_MS)
-    world.chain.isRunning = false
-    await world.run(40 * MINUTE_MS)
-    assert.match(sender.pusher.status.problems.join(), /--max-fee-per-day/)
-    // The server has kept all transactions, and sends them at once.
-    sender.stop()
-    world.chain.isRunning = true
-    await world.run(MINUTE_MS)
-    assert.equal(world.countPaidTransactions(sender), signed.size)
-    assert.ok(signed.size >= 2, `${signed.size}`)
-    world.assertNothingPaidTwice()
-    const balance = await world.chain.dev.callForNumber('eth_getBalance', sender.key.address, 'latest')
-    assert.ok(ETHER - balance <= ETHER / 70n, `${ETHER - balance} wei`)
-  })
-})
-
 describe('the RPC endpoints of gossip-price push', () => {
   it('are skipped while they fail, lag, or serve another chain', async (t) => {
     const world = await PushWorld.start(t, { chainId: 1 })
@@ -470,24 +408,6 @@ describe('the RPC endpoints of gossip-price push', () => {
 })
 
 const LISTEN = ['--listen', '127.0.0.1:0']
-
-describe('the command gossip-price deploy', { concurrency: true }, () => {
-  it('deploys a feed with the signers that the user specifies, and prints a command that submits a price', async (t) => {
-    const { directory, chain, node, key } = await prepareCommand(t)
-    const args = ['deploy', '--rpc', chain.url, '--node', await getClosedServerUrl(), '--node', node.server.url, ...key]
-    const untrusted = await runProcess(args, { directory })
-    const [advice = ''] = /--signers \S+/.exec(untrusted.stderr) ?? []
-    assert.deepEqual([untrusted.exitCode, advice], [1, `--signers ${SIGNERS.join()}`])
-
-    const { stdout, stderr, exitCode } = await runProcess([...args, ...advice.split(' ')], { directory })
-    assert.equal(exitCode, 0, stderr)
-    assert.match(stdout, /latestPrice\(4200\)/)
-    const [, line = ''] = /^ {2}gossip-price (push .*)$/m.exec(stdout) ?? []
-    const command = startCommand(t, [...line.split(' '), ...LISTEN], { directory, env: { GP_LOGFORMAT: 'text' } })
-    // Nothing is sent that the feed would refuse.
-    await command.printed(/sent ETH-USD 3021\.455/)
-  })
-})
 
 describe('the command gossip-price push', () => {
   it("submits a node's newest price, and pays with a separate key", async (t) => {

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { DAY_MS } from '../../../../src/lib/time.ts'
-import type { ProposedVersion } from '../../../../src/agreements/members/next-version.ts'
-import type { Approval } from '../../../../src/protocol/members/approval.ts'
+import { DAY_MS } from '../../src/lib/time.ts'
+import type { ProposedVersion } from '../../src/agreements/members/next-version.ts'
+import type { Approval } from '../../src/protocol/members/approval.ts'
 import {
   type NetworkChange,
   getChangeId,
   getVersionChangeId,
   getVersionChange,
-} from '../../../../src/protocol/members/network-version.ts'
-import type { SignedVersion } from '../../../../src/protocol/members/version-chain.ts'
+} from '../../src/protocol/members/network-version.ts'
+import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
 import {
   type Pending,
   AttackedDrivers,
@@ -20,9 +20,9 @@ import {
   START_ROUND,
   approveAsDave,
   signAsDave,
-} from '../../../helpers/agreements/members/attacked-drivers.ts'
-import { type TestSigner, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
-import { nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+} from '../helpers/agreements/members/attacked-drivers.ts'
+import { type TestSigner, alice, bob, carol, dave } from '../helpers/protocol/statements.ts'
+import { nextVersion } from '../helpers/agreements/members/version-chains.ts'
 
 const CHANGE = { ...getVersionChange(FIRST.version), deviation: 1 }
 const OTHER = { ...getVersionChange(FIRST.version), deviation: 2 }

@@ -3,8 +3,12 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import { describe, it } from 'node:test'
+import type { ApiJson } from '../../src/api/schemas/api-schemas.ts'
 import { DEFAULT_CLUSTER_DIR } from '../../src/cli/cluster/cluster-plan.ts'
 import { connectionFile } from '../../src/db/connection/connection-file.ts'
+import { requestWithRetry } from '../helpers/api/request-with-retry.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
+import { watchDashboard } from '../helpers/browser/dashboard-browser.ts'
 import { type Command, CAN_LIST_PROCESSES, waitForExit, startCommand } from '../helpers/cli/child-process.ts'
 import { freePorts } from '../helpers/ports.ts'
 import { query } from '../helpers/db/postgres-server.ts'
@@ -66,8 +70,28 @@ describe('gossip-price cluster', OPTIONS, () => {
       assert.deepEqual([row.network, row.source], ['gossip-price-5s-simulated', 'simulated'])
     }
 
+    const [[, dashboard = ''] = []] = await cluster.printed(/^ *dashboard +(http:\/\/\S+)$/)
+
+    await t.test('serves the rows and their signatures through the API', async () => {
+      for (const { id, signatures } of rows) {
+        const response = await requestWithRetry(dashboard, `/v1/prices/${id}`)
+        const price = response.json() as ApiJson<'ProvedPrice'>
+        assert.equal(price.id, id)
+        assert.deepEqual(price.proof.signatures, signatures)
+      }
+    })
+
+    await t.test(
+      'shows a price on the dashboard, which the browser verifies',
+      { skip: WITHOUT_BROWSER },
+      async (subtest) => {
+        const { page } = await watchDashboard(subtest, { browser: await openBrowser(), options: { url: dashboard } })
+        await page.locator('#proof[data-check=valid]').waitFor()
+        assert.match(await page.locator('#amount').innerText(), /^[\d,]+\.\d+$/)
+      },
+    )
+
     await t.test('is found by the commands prices, status and why when they run in the same directory', async () => {
-      const [[, dashboard = ''] = []] = await cluster.printed(/^ *dashboard +(http:\/\/\S+)$/)
       const [prices, status, why] = await Promise.all([
         runCli(['prices', '--json'], { directory }),
         runCli(['status'], { directory }),

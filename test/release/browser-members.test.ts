@@ -4,7 +4,7 @@ import { describe, it } from 'node:test'
 import { freePorts } from '../helpers/ports.ts'
 import type { Membership } from '../../src/agreements/members/membership.ts'
 import { startCommand } from '../helpers/cli/child-process.ts'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
 import { PHONE } from '../helpers/browser/dashboard-browser.ts'
 import { defer } from '../helpers/defer.ts'
@@ -63,7 +63,6 @@ describe('a browser peer in a private network with members', { skip: WITHOUT_BRO
 
     const link = (await run('lagos', 'network', 'page', '--url', `http://${httpAddress}`)).trim()
     const browser = await openBrowser()
-    defer(t, closeBrowser)
     const page = await browser.newPage({ viewport: PHONE })
     defer(t, () => page.close())
     page.setDefaultTimeout(120_000)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { type TestContext, after, before, describe, it } from 'node:test'
+import { type TestContext, before, describe, it } from 'node:test'
 import type { Browser } from 'playwright-core'
 import type { Address } from '../../src/protocol/address.ts'
-import { WITHOUT_BROWSER, closeBrowser, openBrowser } from '../helpers/browser/chromium.ts'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import {
   DESKTOP,
   type OpenedDashboard,
@@ -35,8 +35,6 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   before(async () => {
     browser = await openBrowser()
   })
-
-  after(closeBrowser)
 
   const open = async (t: TestContext, world: SampleNetwork, context = {}): Promise<OpenedDashboard> =>
     openDashboard(t, { browser, world, context })

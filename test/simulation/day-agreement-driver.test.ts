@@ -4,27 +4,27 @@ import {
   DayAgreementDriver,
   type DayTable,
   type DaySigningHistory,
-} from '../../../../src/agreements/days/day-agreement-driver.ts'
-import type { RoundStatements } from '../../../../src/agreements/days/open-days.ts'
-import type { RequestHandler, RequestStreams } from '../../../../src/p2p/sync/request-streams.ts'
-import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
+} from '../../src/agreements/days/day-agreement-driver.ts'
+import type { RoundStatements } from '../../src/agreements/days/open-days.ts'
+import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
+import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,
   type DayRecordId,
   type UnsignedDay,
   getAnnouncementDataToSign,
   createUnsignedDay,
-} from '../../../../src/protocol/days/day-record.ts'
-import { MAX_RECORDS_BYTES } from '../../../../src/protocol/days/record-size.ts'
-import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
-import { type SettingsByRound, createFixedSettings } from '../../../../src/protocol/network.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
-import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
-import { defer } from '../../../helpers/defer.ts'
-import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
-import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { type TestSigner, testSigners } from '../../../helpers/protocol/statements.ts'
+} from '../../src/protocol/days/day-record.ts'
+import { MAX_RECORDS_BYTES } from '../../src/protocol/days/record-size.ts'
+import { fromHex, toHex } from '../../src/protocol/hex.ts'
+import { type SettingsByRound, createFixedSettings } from '../../src/protocol/network.ts'
+import { createSignerSet } from '../../src/protocol/signer-set.ts'
+import type { Round, StatementId } from '../../src/protocol/statement.ts'
+import { defer } from '../helpers/defer.ts'
+import { createKeyedHashCurve } from '../helpers/core/keys/keyed-hash-curve.ts'
+import { ManualClock } from '../helpers/manual-clock.ts'
+import { RecordingLogger } from '../helpers/recorders.ts'
+import { type TestSigner, testSigners } from '../helpers/protocol/statements.ts'
 
 const DAY_MS = 86_400_000
 /** The longest with which a day is signed within half an hour: nodes hash each round. */
