@@ -7,6 +7,9 @@ let server: TestServer | undefined
 
 /** Builds `dist/`, and starts one Postgres for the whole test run. */
 export async function globalSetup(): Promise<void> {
+  const ignoredOption = process.argv.find((argument) => argument.startsWith('--'))
+  if (ignoredOption !== undefined) throw new Error(`put the path of the tests first, before ${ignoredOption}`)
+
   // Each test file has a process of its own. With the cache, these don't all compile the same modules again.
   process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/gossip-price')
   // Tests start their processes from `dist/`.
