@@ -31,9 +31,8 @@ jobs:
       # The job runs as root, and git refuses to use a repository that belongs to another user.
       - name: Take ownership of the checkout
         run: chown -R root:root .
-      - uses: azure/setup-helm@v4
-      # .ci/run uses it to install a pg_dump that is as new as the embedded Postgres.
-      - uses: mamba-org/setup-micromamba@v2
+      # .ci/run uses it to install Helm, and a pg_dump that is as new as the embedded Postgres.
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Check and test
