@@ -339,12 +339,6 @@ export function computeRoundPath(pairRounds: readonly RoundContent[], round: Rou
   return computeMerklePath(hashRoundLeaves(pairRounds), hashRoundLeaf(round))
 }
 
-/** Computes the Merkle path from the root of a pair's subtree to the record's `prices`. */
-export function computePairPath(rounds: readonly RoundContent[], pair: string): readonly Uint8Array[] {
-  const pairRounds = rounds.filter((content) => content.pair === pair)
-  return computeMerklePath(computePairRoots(rounds), computePairRoot(pairRounds))
-}
-
 const hashRoundLeaves = /* @__PURE__ */ memoize((rounds: readonly RoundContent[]) => rounds.map(hashRoundLeaf))
 
 // These buffers are reused, because allocating a new one for each hash would add about 25% to the time.

@@ -1,10 +1,11 @@
 import type { ListedDays } from '../../../src/protocol/days/verify-day.ts'
 import type { StoredDay } from '../../../src/protocol/days/day-json.ts'
-import { computePairPath, getMedianId } from '../../../src/protocol/days/day-record.ts'
+import { getMedianId } from '../../../src/protocol/days/day-record.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
 import { toPriceTypedData } from '../../../src/protocol/typed-data.ts'
 import { type ProvingDay, proveDay, createProvingDay } from '../../../src/db/read/day-proofs.ts'
+import { computePairPath } from '../protocol/pair-path.ts'
 
 /**
  * Returns the response of `/v1/rounds/signed` for ETH-USD on some days.

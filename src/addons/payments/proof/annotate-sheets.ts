@@ -37,7 +37,7 @@ interface Valuation {
 
 /**
  * Creates the cells that are appended to the user's sheets, and the binding: a copy of the sheets' relevant cells that is
- * encrypted into the proof. `compareTables` later checks the sheets against that copy. See `binding.ts`.
+ * encrypted into the proof. `compareSheets` later checks the sheets against that copy. See `binding.ts`.
  */
 export function annotateSheets(
   sheets: readonly PaymentSheet[],

@@ -15,7 +15,6 @@ import {
   ANCESTOR_DELAY_DAYS,
   type RoundContent,
   getFirstRoundOfDay,
-  computePairPath,
   getMedianId,
 } from '../../../../src/protocol/days/day-record.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
@@ -24,6 +23,7 @@ import type { PriceStatement, Round, StatementId } from '../../../../src/protoco
 import { defer } from '../../defer.ts'
 import { signDay } from '../../protocol/signed-days.ts'
 import { INTERVAL_MS, type TestSigner, alice, digest, statement } from '../../protocol/statements.ts'
+import { computePairPath } from '../../protocol/pair-path.ts'
 
 const SETTINGS = { network: 'test-network', intervalMs: INTERVAL_MS }
 

@@ -8,7 +8,6 @@ import {
   type SignedDay,
   hashRecordLeaf,
   hashRoundLeaf,
-  computePairPath,
 } from '../../../../src/protocol/days/day-record.ts'
 import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
 import { collectValidSignatures } from '../../../../src/protocol/members/version-json.ts'
@@ -17,6 +16,7 @@ import { createSignerSet, parseSignerEntry } from '../../../../src/protocol/sign
 import { type StatementId, listSignatures } from '../../../../src/protocol/statement.ts'
 import { readRole, signDay } from '../../../helpers/protocol/signed-days.ts'
 import { type TestSigner, alice, bob, carol, dave, round } from '../../../helpers/protocol/statements.ts'
+import { computePairPath } from '../../../helpers/protocol/pair-path.ts'
 
 const [FORMER, PRESENT] = [[alice, bob, carol], [dave]] as const
 const IDS = [1, 2, 3, 4].map((number) => `0x${String(number).repeat(64)}` as StatementId)
