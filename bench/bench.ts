@@ -13,6 +13,7 @@ import { measurePrices } from './prices.ts'
 import { measureLargeTable } from './large-tables.ts'
 import { type Measurement, type SectionResult, describeMachine, formatHeader, formatSection } from './report.ts'
 import { measureRunningCost } from './running-cost.ts'
+import { measureSignatures } from './signatures.ts'
 import { measureSimulatedTraffic } from './simulated-traffic.ts'
 import { measureHelp, measureIdle, measureStart } from './start-and-idle.ts'
 import { measureVerify } from './verify.ts'
@@ -112,6 +113,10 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     description: 'requests that reach a node behind an nginx cache (requires nginx)',
     optional: true,
     measure: measureCache,
+  },
+  signatures: {
+    description: 'speed of each secp256k1 implementation (ignores --compare)',
+    measure: measureSignatures,
   },
   verify: { description: 'throughput of "gossip-price verify"', measure: measureVerify },
   'catch-up': { description: 'how fast a new node copies the history from its peers', measure: measureCatchUp },

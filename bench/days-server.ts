@@ -2,7 +2,7 @@
 
 import { createServer } from 'node:http'
 import { toProvedPriceJson } from '../src/api/formats/price-json.ts'
-import { loadSecp256k1 } from '../src/core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
 import { DAY_MS } from '../src/lib/time.ts'
 import { DAY_INDEX_PATH, type DayIndex, getDayFilePath, getAncestorIds } from '../src/protocol/days/day-files.ts'
 import { type DayNumber, computeRecordsPath } from '../src/protocol/days/day-record.ts'

@@ -1,6 +1,6 @@
 import type { PriceRow } from '../src/core/consensus/price-rows.ts'
 import { PostgresPriceTable } from '../src/db/write/price-table.ts'
-import { loadSecp256k1 } from '../src/core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
 import { splitIntoChunks } from '../src/lib/lists.ts'
 import { noopMetrics } from '../src/lib/measurements.ts'
 import { INTERVAL_MS, type TestSigner, attestBy, statement } from '../test/helpers/protocol/statements.ts'

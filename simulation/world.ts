@@ -1,4 +1,4 @@
-import { loadSecp256k1 } from '../src/core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
 import { type SettingsByRound, createFixedSettings } from '../src/protocol/network.ts'
 import type { Secp256k1 } from '../src/protocol/signature.ts'
 import { createKeyedHashCurve } from '../test/helpers/core/keys/keyed-hash-curve.ts'

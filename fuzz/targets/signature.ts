@@ -1,4 +1,4 @@
-import { loadSecp256k1 } from '../../src/core/keys/native-secp256k1.ts'
+import { WASM_SECP256K1, loadSecp256k1 } from '../../src/core/keys/load-secp256k1.ts'
 import { isErr } from '../../src/lib/result.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
@@ -7,16 +7,16 @@ import { attest, statement, testSigners } from '../../test/helpers/protocol/stat
 import { type Target, assertRule } from '../target.ts'
 
 const DIGEST_BYTES = 32
-/** Only one input in this many goes to the JavaScript implementation, because it takes 2 ms to recover a signer. */
-const JAVASCRIPT_SAMPLE_INTERVAL = 64
+/** Only one input in this many also goes to the slower implementations, because JavaScript takes 2 ms to recover a signer. */
+const SAMPLE_INTERVAL = 64
 
-const { curve, fallback: reasonForFallback } = loadSecp256k1()
-const hasNativeCurve = reasonForFallback === undefined
+const { curve } = loadSecp256k1()
+const otherCurves = [WASM_SECP256K1.load(), nobleSecp256k1]
 
-/** Each input is a 32-byte digest followed by a signature. The native and the JavaScript implementation must agree on it. */
+/** Each input is a 32-byte digest followed by a signature. All implementations must agree on it. */
 export const signature: Target = {
   name: 'signature',
-  description: `signature recovery with ${hasNativeCurve ? 'libsecp256k1 and ' : ''}@noble/secp256k1`,
+  description: `signature recovery with ${curve.implementation}, compared with the other implementations`,
   format: 'bytes',
   seeds: () =>
     testSigners(6).map((signer, index) => {
@@ -33,14 +33,15 @@ export const signature: Target = {
 
     // The sample depends only on the input, so that a failure can be replayed.
     const byteSum = digest.reduce((total, byte) => total + byte, 0)
-    const shouldUseJavaScript = byteSum % JAVASCRIPT_SAMPLE_INTERVAL === 0
-    if (!hasNativeCurve && !shouldUseJavaScript) return 'well-formed'
+    const isInSample = byteSum % SAMPLE_INTERVAL === 0
 
     const signed = { id: toHex(digest), signature: signatureBytes }
     const recovered = recoverSigner(curve, signed)
-    if (shouldUseJavaScript) {
-      const recoveredByNoble = recoverSigner(nobleSecp256k1, signed)
-      assertRule(JSON.stringify(recovered) === JSON.stringify(recoveredByNoble), 'both implementations agree')
+    if (isInSample) {
+      for (const otherCurve of otherCurves) {
+        const isSame = JSON.stringify(recoverSigner(otherCurve, signed)) === JSON.stringify(recovered)
+        assertRule(isSame, `${otherCurve.implementation} agrees with ${curve.implementation}`)
+      }
     }
     return isErr(recovered) ? recovered.error : 'recovered'
   },

@@ -1,10 +1,11 @@
 // The esbuild configuration of each bundle. The keys of `entryPoints` are the names of the output files.
 
-import { readFileSync, readdirSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import type { BuildOptions, Metafile, Plugin } from 'esbuild'
-import { DIST, ROOT, readManifest, writeDistFile } from './files.ts'
+import type { BuildOptions, Plugin } from 'esbuild'
+import { listBundledPackages } from './bundled-packages.ts'
+import { DIST, ROOT, writeDistFile } from './files.ts'
 import { omitUnusedCode } from './omit-unused-code.ts'
 
 const COMMON: BuildOptions = {
@@ -147,9 +148,9 @@ export const CLIENT_BROWSER: BuildOptions = {
 /**
  * Runs esbuild and writes its output files.
  *
- * @returns the licenses of the bundled packages, which must be distributed with them
+ * @returns the directories of the bundled packages
  */
-export async function writeBundle(options: BuildOptions): Promise<string> {
+export async function writeBundle(options: BuildOptions): Promise<readonly string[]> {
   // Imported here, so that checking whether `dist/` is up to date stays fast.
   const { build } = await import('esbuild')
   const { metafile, outputFiles } = await build({ ...options, metafile: true, write: false })
@@ -164,7 +165,7 @@ export async function writeBundle(options: BuildOptions): Promise<string> {
       writeDistFile(path, content)
     }
   }
-  return collectLicenses(metafile)
+  return listBundledPackages(metafile)
 }
 
 /**
@@ -176,19 +177,4 @@ function escapeNonAscii(script: string): string {
     const hexCode = character.charCodeAt(0).toString(16).padStart(4, '0')
     return `\\u${hexCode}`
   })
-}
-
-/** Matches the start of a module's path, up to the directory of the package that contains it. */
-const PACKAGE_DIRECTORY = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/
-
-function collectLicenses({ inputs }: Metafile): string {
-  const directories = new Set(Object.keys(inputs).flatMap((path) => PACKAGE_DIRECTORY.exec(path) ?? []))
-  return Array.from(directories, readLicense).join(`\n\n${'-'.repeat(80)}\n\n`)
-}
-
-function readLicense(directory: string): string {
-  const { name, license } = readManifest(directory)
-  const licenseFiles = readdirSync(join(ROOT, directory)).filter((file) => /^licen[cs]e/i.test(file))
-  const licenseTexts = licenseFiles.map((file) => readFileSync(join(ROOT, directory, file), 'utf8'))
-  return [`${String(name)}: ${String(license)}`, ...licenseTexts].join('\n\n')
 }

@@ -1,7 +1,7 @@
-// The files for browsers that are copied to `dist/` rather than bundled.
+// The files that are copied to `dist/` rather than bundled.
 
 import { readFileSync, readdirSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { insertSiteHeader } from '../../src/api/pages/site-header.ts'
@@ -13,6 +13,11 @@ const EXAMPLES_DIRECTORY = join(ROOT, 'examples')
 /** The fields of a Jupyter notebook that contain its code. */
 interface Notebook {
   readonly cells: readonly { readonly cell_type: string; readonly source: readonly string[] }[]
+}
+
+/** `tiny-secp256k1` reads its WebAssembly from the directory of its own code, which is `dist/` once that code is bundled. */
+export function copySecp256k1Wasm(): void {
+  writeDistFile('secp256k1.wasm', readFileSync(new URL('secp256k1.wasm', import.meta.resolve('tiny-secp256k1'))))
 }
 
 /** Copies the HTML pages and their assets, and inserts the shared header into each page. Stylesheets are bundled instead. */
@@ -43,13 +48,18 @@ function readExampleCode(name: string): string {
   return codeCells.map(({ source }) => source.join('')).join('\n\n')
 }
 
+/** Returns the directory of Swagger UI's package, relative to the root of the repository. */
+export function findSwaggerUi(): string {
+  return relative(ROOT, dirname(fileURLToPath(import.meta.resolve('swagger-ui-dist/package.json'))))
+}
+
 /**
  * Copies Swagger UI in compressed form, so that a node can send its files as they are, and needs no `node_modules` for them.
  *
  * @returns the licenses of Swagger UI and of the packages that it bundles
  */
 export function copySwaggerUi(): string {
-  const directory = dirname(fileURLToPath(import.meta.resolve('swagger-ui-dist/package.json')))
+  const directory = join(ROOT, findSwaggerUi())
   const readText = (name: string): string => readFileSync(join(directory, name), 'utf8')
 
   for (const name of ['swagger-ui-bundle.js', 'swagger-ui.css']) {

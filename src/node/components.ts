@@ -3,7 +3,7 @@ import type { Config } from '../config/config.ts'
 import type { ReadablePriceTable } from '../core/consensus/price-rows.ts'
 import type { TableEvent } from '../core/events.ts'
 import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
-import { loadSecp256k1 } from '../core/keys/native-secp256k1.ts'
+import { describeLoadedSecp256k1, hasUnexpectedFallback, loadSecp256k1 } from '../core/keys/load-secp256k1.ts'
 import { createTimeSlice } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import { createCachingCurve } from '../protocol/caching-curve.ts'
@@ -51,21 +51,13 @@ export function loadCurve({
   logger,
   counters,
 }: Pick<Components, 'clock' | 'logger' | 'counters'>): Pick<NodeContext, 'curve' | 'verifier'> {
-  const { curve: uncachedCurve, fallback } = loadSecp256k1()
+  const loaded = loadSecp256k1()
   // The audit reads back the rows whose signatures this node has just verified. Only the same digest and signature match the cache.
-  const curve = { ...uncachedCurve, ...createCachingCurve(uncachedCurve, MAX_CACHED_RECOVERIES) }
-  const { implementation } = curve
-  counters.add('gp_secp256k1_loaded_total', { implementation })
+  const curve = { ...loaded.curve, ...createCachingCurve(loaded.curve, MAX_CACHED_RECOVERIES) }
+  counters.add('gp_secp256k1_loaded_total', { implementation: curve.implementation })
 
-  if (fallback === undefined) {
-    logger.info(`signatures are verified by ${implementation}`)
-  } else if (fallback.code === 'not-loaded') {
-    logger.info(`signatures are verified by ${implementation}, which is slower than libsecp256k1: ${fallback.reason}`)
-  } else {
-    logger.warn(
-      `libsecp256k1 returns wrong results on this machine (${fallback.reason}): using ${implementation} instead`,
-    )
-  }
+  if (hasUnexpectedFallback(loaded)) logger.warn(describeLoadedSecp256k1(loaded))
+  else logger.info(describeLoadedSecp256k1(loaded))
 
   const verifier = new SignatureVerifier({ curve, yieldToEventLoop: createTimeSlice(clock, nextTurn) })
   return { curve, verifier }

@@ -9,7 +9,7 @@ import { type Secp256k1, joinSignature } from './signature.ts'
 hashes.sha256 = sha256
 hashes.hmacSha256 = (key, message) => hmac(sha256, key, message)
 
-/** The pure JavaScript implementation of secp256k1. It runs everywhere, and is the reference for the faster native one. */
+/** The pure JavaScript implementation of secp256k1. It runs everywhere, and is the reference for the faster ones. */
 export const nobleSecp256k1: Secp256k1 = {
   implementation: '@noble/secp256k1',
 

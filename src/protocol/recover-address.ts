@@ -1,6 +1,7 @@
 import * as noble from '@noble/secp256k1'
 import { type Address, publicKeyToAddress } from './address.ts'
 import { createCachingCurve } from './caching-curve.ts'
+import { getRecoveryId } from './signature.ts'
 import type { Signature } from './statement.ts'
 
 /**
@@ -8,9 +9,12 @@ import type { Signature } from './statement.ts'
  * `nobleSecp256k1` so that web pages that only verify signatures don't bundle the code for signing.
  */
 export function recoverAddress(digest: Uint8Array, signature: Signature): Address | undefined {
-  // Ethereum's format is r‖s‖v, where v is the recovery id plus 27. The library expects the recovery id first, followed by r‖s.
+  const recoveryId = getRecoveryId(signature)
+  if (recoveryId === undefined) return undefined
+
+  // Ethereum's format is r‖s‖v. The library expects the recovery id first, followed by r‖s.
   const nobleSignature = new Uint8Array(65)
-  nobleSignature[0] = (signature[64] ?? 0) - 27
+  nobleSignature[0] = recoveryId
   nobleSignature.set(signature.subarray(0, 64), 1)
   try {
     const publicKey = noble.recoverPublicKey(nobleSignature, digest, { prehash: false, isCompressed: false })

@@ -12,7 +12,7 @@ const V_OFFSET = 64
 
 const CURVE_ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141n
 
-/** The elliptic curve operations. There is a native and a JavaScript implementation, and both must pass the same test vectors. */
+/** The elliptic curve operations. The native, WebAssembly and JavaScript implementations must all pass the same test vectors. */
 export interface Secp256k1 {
   /** The name of the library, for the log. */
   readonly implementation: string
@@ -114,6 +114,12 @@ export function joinSignature(compactSignature: Uint8Array, recoveryId: number |
   // The ids 2 and 3 mean that r overflowed the curve order. That happens once in 2^127 signatures, and v can't express it.
   if (recoveryId !== 0 && recoveryId !== 1) throw new RangeError('this digest cannot be signed with v 27 or 28')
   return Uint8Array.of(...compactSignature, 27 + recoveryId)
+}
+
+/** Returns the recovery id that a signature's v stands for, or undefined if v is neither 27 nor 28. */
+export function getRecoveryId(signature: Signature): 0 | 1 | undefined {
+  const recoveryId = (signature[V_OFFSET] ?? 0) - 27
+  return recoveryId === 0 || recoveryId === 1 ? recoveryId : undefined
 }
 
 function readUint256(bytes: Uint8Array, offset: number): bigint {

@@ -1,5 +1,5 @@
 /** Verifies an archive's list of network versions, which records who the network's members were at each time. */
-import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'

@@ -6,7 +6,7 @@
  * anything else. All functions throw an `InvalidDataError` if a file was modified or is corrupt.
  */
 import * as v from 'valibot'
-import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import { type TrustSettings, createTrustedDayRules } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isAscending } from '../../lib/lists.ts'

@@ -1,4 +1,4 @@
-import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { isInvalidData } from '../../lib/errors.ts'
 import { type DayIndex, DAY_INDEX_PATH, VERSIONS_PATH, getIndexDays } from '../../protocol/days/day-files.ts'

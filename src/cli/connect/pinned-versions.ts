@@ -3,7 +3,7 @@
  * settings. Versions form a chain, so trusting one of them is enough to verify all the others, wherever they are read from.
  */
 
-import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'

@@ -7,7 +7,7 @@ import { tryParseJson } from '../../lib/text.ts'
 import { type Address, parseAddress } from '../../protocol/address.ts'
 import { keccak256 } from '../../protocol/keccak.ts'
 import { KeyError } from './key-error.ts'
-import { loadSecp256k1 } from './native-secp256k1.ts'
+import { loadSecp256k1 } from './load-secp256k1.ts'
 
 /** A secp256k1 private key, together with its Ethereum-style address. */
 export interface PrivateKey {

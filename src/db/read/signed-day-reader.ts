@@ -1,7 +1,7 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import { createSerialQueue } from '../../lib/async.ts'
 import { InvalidDataError, getErrorMessage } from '../../lib/errors.ts'
 import { splitIntoChunks } from '../../lib/lists.ts'

@@ -1,6 +1,6 @@
 /** The entry point of a `ValidationPool` thread. It responds to each batch of rows with the invalid rows in that batch. */
 import { parentPort, workerData } from 'node:worker_threads'
-import { loadSecp256k1 } from '../../core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import type { RawRow } from './row-sql.ts'
 import { type TrustSettings, createPriceRulesLookup } from './trust-settings.ts'
 import { findInvalidRows } from './validate-row.ts'

@@ -1,5 +1,5 @@
 import { keccak_256 } from '@noble/hashes/sha3.js'
-import { loadSecp256k1 } from '../../../src/core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../../src/core/keys/load-secp256k1.ts'
 import { SecretValue } from '../../../src/lib/secret-value.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import { fromHex } from '../../../src/protocol/hex.ts'

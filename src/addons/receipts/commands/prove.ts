@@ -17,7 +17,7 @@ import {
 import { STATEMENT_REF_HELP, parseStatementRef } from '../../../cli/options/statement-ref.ts'
 import { printLines } from '../../../cli/output/terminal.ts'
 import { writeOutputFile } from '../../../cli/output/write-files.ts'
-import { loadSecp256k1 } from '../../../core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
 import type { PriceReader } from '../../../db/read/price-reader.ts'
 import type { RowTable } from '../../../db/verify/row-sql.ts'
 import { findRowProblems, rowToAttestation } from '../../../db/verify/validate-row.ts'

@@ -10,7 +10,7 @@ import {
   writeKeyFiles,
 } from '../../../core/keys/key-files.ts'
 import { type PrivateKey, generatePrivateKey, toPrivateKey } from '../../../core/keys/keystore.ts'
-import { loadSecp256k1 } from '../../../core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
 import { openRemoteSigner } from '../../../core/keys/remote-signer.ts'
 import { type SigningKey, describeMissingKey, findSigningKey } from '../../../core/keys/signing-key.ts'
 import { systemClock } from '../../../lib/clock.ts'

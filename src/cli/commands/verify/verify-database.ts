@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { loadSecp256k1 } from '../../../core/keys/native-secp256k1.ts'
+import { describeLoadedSecp256k1, hasUnexpectedFallback, loadSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
 import { type ChainRow, compareWithChain, toChainRow } from '../../../db/verify/chain-comparison.ts'
 import type { RowReader } from '../../../db/verify/row-reader.ts'
 import type { RawRow, RowRange } from '../../../db/verify/row-sql.ts'
@@ -111,10 +111,9 @@ class DatabaseVerification {
     const { rpc, trusted, recordComparison } = this.#context
     const startMs = performance.now()
     const threadCount = chooseThreadCount(await this.#reader.countBlocks())
-    const { curve, fallback } = loadSecp256k1()
-    if (fallback !== undefined) {
-      process.stderr.write(`signatures are verified without libsecp256k1, about 30 times slower: ${fallback.reason}\n`)
-    }
+    const secp256k1 = loadSecp256k1()
+    if (hasUnexpectedFallback(secp256k1)) process.stderr.write(`${describeLoadedSecp256k1(secp256k1)}\n`)
+    const { curve } = secp256k1
 
     const pool = new ValidationPool({ threads: threadCount, trusted })
     try {

@@ -6,7 +6,7 @@ import {
   locateRecords,
 } from '../../../addons/receipts/conflicting-records.ts'
 import { VARIABLES } from '../../../config/variables.ts'
-import { loadSecp256k1 } from '../../../core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
 import { toInvalidDataError } from '../../../lib/errors.ts'
 import { getOrInsert } from '../../../lib/memoize.ts'
 import { escapeUnprintable, formatCount, formatList, formatUtcTime } from '../../../lib/text.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import {
   type MembersMessage,

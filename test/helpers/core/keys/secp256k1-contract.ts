@@ -160,8 +160,8 @@ function describeRecovery(curve: Secp256k1): void {
 
   it('rejects an r above the group order, which v 29 or 30 would mean', () => {
     const smallest = [...Array(16).keys()].map((index) => joinSignature({ r: BigInt(index + 1), s, v: 29 }))
-    assert.ok(smallest.some((signature) => curve.recover(DIGEST, signature) !== undefined))
     for (const signature of smallest) {
+      assert.equal(curve.recover(DIGEST, signature), undefined)
       assert.deepEqual(recoverFromDigest(curve, DIGEST, signature), { error: 'signature-v' })
     }
   })

@@ -1,4 +1,4 @@
-import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import type { PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'

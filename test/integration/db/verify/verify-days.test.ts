@@ -3,7 +3,7 @@ import { type TestContext, describe, it } from 'node:test'
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import type { PostgresPriceTable } from '../../../../src/db/write/price-table.ts'
 import { createRowReader } from '../../../../src/db/verify/row-reader.ts'
-import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import type { StoredDay } from '../../../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,

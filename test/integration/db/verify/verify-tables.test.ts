@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { type RowReader, createRowReader } from '../../../../src/db/verify/row-reader.ts'
-import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import type { RawRow, RowRange } from '../../../../src/db/verify/row-sql.ts'
 import { type InvalidRow, findInvalidRows } from '../../../../src/db/verify/validate-row.ts'
 import { type TrustSettings, createPriceRulesLookup } from '../../../../src/db/verify/trust-settings.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
+import { WASM_SECP256K1, loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { isErr } from '../../../../src/lib/result.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
@@ -17,7 +17,8 @@ import {
   negateS,
 } from '../../../helpers/core/keys/secp256k1-numbers.ts'
 
-const { curve: native, fallback } = loadSecp256k1()
+/** Without a native binary, both of these are WebAssembly. */
+const fastCurves = [loadSecp256k1().curve, WASM_SECP256K1.load()]
 
 const number = fc.oneof(
   { weight: 3, arbitrary: fc.bigInt({ min: 0n, max: LARGEST }) },
@@ -80,14 +81,16 @@ function recoverBothWays(curve: Secp256k1, digest: Uint8Array, signature: Signat
   return { checked, bare: curve.recover(digest, signature) }
 }
 
-describe('libsecp256k1 and @noble/secp256k1', { skip: fallback?.reason ?? false }, () => {
+describe('both builds of libsecp256k1 and @noble/secp256k1', () => {
   it('return the same result for modified signatures', () => {
     const seen = new Set<string>()
     fc.assert(
       fc.property(number, key, modification, (digest, privateKey, modify) => {
-        const signature = modify(native.sign(toBytes32(digest), toBytes32(privateKey)))
-        const results = recoverBothWays(native, toBytes32(digest), signature)
-        assert.deepEqual(results, recoverBothWays(nobleSecp256k1, toBytes32(digest), signature), toHex(signature))
+        const signature = modify(nobleSecp256k1.sign(toBytes32(digest), toBytes32(privateKey)))
+        const results = recoverBothWays(nobleSecp256k1, toBytes32(digest), signature)
+        for (const curve of fastCurves) {
+          assert.deepEqual(recoverBothWays(curve, toBytes32(digest), signature), results, curve.implementation)
+        }
         seen.add(isErr(results.checked) ? results.checked.error : 'signer')
       }),
       { numRuns: 100 },
@@ -100,10 +103,11 @@ describe('libsecp256k1 and @noble/secp256k1', { skip: fallback?.reason ?? false 
     fc.assert(
       fc.property(number, number, (digest, privateKey) => {
         const address = nobleSecp256k1.getAddress(toBytes32(privateKey))
-        assert.equal(native.getAddress(toBytes32(privateKey)), address)
+        for (const curve of fastCurves) assert.equal(curve.getAddress(toBytes32(privateKey)), address)
         if (address === undefined) return
-        const signature = native.sign(toBytes32(digest), toBytes32(privateKey))
-        assert.deepEqual(signature, nobleSecp256k1.sign(toBytes32(digest), toBytes32(privateKey)))
+        const signature = nobleSecp256k1.sign(toBytes32(digest), toBytes32(privateKey))
+        for (const curve of fastCurves)
+          assert.deepEqual(curve.sign(toBytes32(digest), toBytes32(privateKey)), signature)
       }),
       { numRuns: 30 },
     )

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Hex, hashTypedData, keccak256, recoverAddress, stringToHex } from 'viem'
-import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { InvalidDataError } from '../../../../src/lib/errors.ts'
 import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'

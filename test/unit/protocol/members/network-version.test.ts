@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { hashTypedData } from 'viem'
-import { loadSecp256k1 } from '../../../../src/core/keys/native-secp256k1.ts'
+import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { isErr } from '../../../../src/lib/result.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
 import { getDomain } from '../../../../src/protocol/eip712.ts'

@@ -1,28 +1,21 @@
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { arch, platform } from 'node:os'
 import { describe, it } from 'node:test'
-import { promisify } from 'node:util'
 import { getPublicKey, recoverPublicKey, sign } from '@noble/secp256k1'
+import { type Libsecp256k1, adaptLibsecp256k1 } from '../../../../src/core/keys/libsecp256k1.ts'
 import {
-  type Libsecp256k1,
-  type Secp256k1Fallback,
-  createNativeSecp256k1,
+  type LoadedSecp256k1,
+  NOBLE_SECP256K1,
+  WASM_SECP256K1,
+  createLibsecp256k1Candidate,
+  describeLoadedSecp256k1,
+  hasUnexpectedFallback,
   loadSecp256k1,
-} from '../../../../src/core/keys/native-secp256k1.ts'
+  selectSecp256k1,
+} from '../../../../src/core/keys/load-secp256k1.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
 import { toBytes32, joinSignature } from '../../../helpers/core/keys/secp256k1-numbers.ts'
-import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
-
-const run = promisify(execFile)
-
-const LOADER = new URL('../../../../src/core/keys/native-secp256k1.ts', import.meta.url).href
-
-interface Loaded {
-  readonly implementation: string
-  readonly fallback?: Secp256k1Fallback
-}
 
 /** Whether the package contains a binary for this platform. */
 const isBuiltForThis = ['linux-x64', 'darwin-arm64', 'win32-x64'].includes(`${platform()}-${arch()}`)
@@ -67,53 +60,58 @@ function recoverOr(refuse: () => Uint8Array): Libsecp256k1['ecdsaRecover'] {
   }
 }
 
+/** Selects an implementation as if the native binary were what `loadLibrary` returns. */
+function selectWithNative(loadLibrary: () => unknown): LoadedSecp256k1 {
+  const native = createLibsecp256k1Candidate('libsecp256k1', loadLibrary as () => Libsecp256k1)
+  return selectSecp256k1([native, WASM_SECP256K1, NOBLE_SECP256K1])
+}
+
 describe('loadSecp256k1', () => {
   it('returns libsecp256k1 on platforms with a binary', { skip: !isBuiltForThis }, () => {
-    const { curve, fallback } = loadSecp256k1()
-    assert.equal(fallback, undefined)
-    assert.equal(curve.implementation, 'libsecp256k1')
-  })
-
-  it('returns @noble/secp256k1, not the JavaScript fallback of the package, if the binary is missing', async (t) => {
-    const program = `
-      import { loadSecp256k1 } from ${JSON.stringify(LOADER)}
-      const { curve, fallback } = loadSecp256k1()
-      console.log(JSON.stringify({ implementation: curve.implementation, fallback }))`
-    const { stdout } = await run(process.execPath, ['--input-type=module', '--eval', program], {
-      env: { ...process.env, SECP256K1_PREBUILD: await temporaryDirectory(t) },
-    })
-    const { implementation, fallback } = JSON.parse(stdout) as Loaded
-    assert.equal(implementation, '@noble/secp256k1')
-    assert.equal(fallback?.code, 'not-loaded')
-    assert.match(fallback.reason, /^No native build [^\n]+$/)
-  })
-
-  it('returns @noble/secp256k1 and the first line of the error if no binary can be loaded', () => {
-    const reason = 'No native build was found for platform=plan9'
-    const load = createThrower(`${reason}\n    loaded from: somewhere\n`)
-    assert.deepEqual(loadSecp256k1({ load }), {
-      curve: nobleSecp256k1,
-      fallback: { code: 'not-loaded', reason },
-    })
-  })
-
-  for (const thing of [undefined, null, 'text', {}, { ecdsaSign: 1, ecdsaRecover: 2, publicKeyCreate: 3 }]) {
-    it(`returns @noble/secp256k1 if the loaded module is ${JSON.stringify(thing)}`, () => {
-      const { curve, fallback } = loadSecp256k1({ load: () => thing })
-      assert.equal(curve, nobleSecp256k1)
-      assert.equal(fallback?.code, 'wrong-answers')
-      assert.match(fallback.reason, /publicKeyCreate/)
-    })
-  }
-
-  it('returns the loaded library if it passes the self-test', () => {
-    const { curve, fallback } = loadSecp256k1({ load: () => mockLibrary })
-    assert.equal(fallback, undefined)
+    const { curve, skipped } = loadSecp256k1()
+    assert.deepEqual(skipped, [])
     assert.equal(curve.implementation, 'libsecp256k1')
   })
 })
 
-describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
+describe('selectSecp256k1', () => {
+  it('returns WebAssembly and the first line of the error if no binary can be loaded, which needs no warning', () => {
+    const reason = 'No native build was found for platform=plan9'
+    const loaded = selectWithNative(createThrower(`${reason}\n    loaded from: somewhere\n`))
+    assert.equal(loaded.curve.implementation, 'libsecp256k1-wasm')
+    assert.deepEqual(loaded.skipped, [{ implementation: 'libsecp256k1', code: 'not-loaded', reason }])
+    assert.equal(hasUnexpectedFallback(loaded), false)
+    assert.ok(describeLoadedSecp256k1(loaded).includes(reason))
+  })
+
+  for (const thing of [undefined, null, 'text', {}, { ecdsaSign: 1, ecdsaRecover: 2, publicKeyCreate: 3 }]) {
+    it(`returns WebAssembly if the loaded module is ${JSON.stringify(thing)}`, () => {
+      const { curve, skipped } = selectWithNative(() => thing)
+      assert.equal(curve.implementation, 'libsecp256k1-wasm')
+      assert.equal(skipped[0]?.code, 'wrong-answers')
+      assert.match(skipped[0].reason, /publicKeyCreate/)
+    })
+  }
+
+  it('returns the first library that passes the self-test, and loads no other', (t) => {
+    const load = t.mock.fn(WASM_SECP256K1.load)
+    const native = createLibsecp256k1Candidate('libsecp256k1', () => mockLibrary)
+    const { curve, skipped } = selectSecp256k1([native, { ...WASM_SECP256K1, load }])
+    assert.deepEqual(skipped, [])
+    assert.equal(curve.implementation, 'libsecp256k1')
+    assert.equal(load.mock.callCount(), 0)
+  })
+
+  it('throws if even the last resort fails the self-test', () => {
+    const broken = { ...nobleSecp256k1, recover: () => undefined }
+    assert.throws(
+      () => selectSecp256k1([{ ...NOBLE_SECP256K1, load: () => broken }]),
+      /@noble\/secp256k1.*wrong signer/,
+    )
+  })
+})
+
+describe('selectSecp256k1 falls back with a warning if the library', () => {
   const brokenLibraries: readonly {
     readonly name: string
     readonly overrides: Partial<Libsecp256k1>
@@ -150,28 +148,29 @@ describe('loadSecp256k1 returns @noble/secp256k1 if the library', () => {
   ]
   for (const { name, overrides, reason } of brokenLibraries) {
     it(name, () => {
-      const { curve, fallback } = loadSecp256k1({ load: () => ({ ...mockLibrary, ...overrides }) })
-      assert.equal(curve, nobleSecp256k1)
-      assert.equal(fallback?.code, 'wrong-answers')
-      assert.match(fallback.reason, reason)
+      const loaded = selectWithNative(() => ({ ...mockLibrary, ...overrides }))
+      assert.equal(loaded.curve.implementation, 'libsecp256k1-wasm')
+      assert.equal(loaded.skipped[0]?.code, 'wrong-answers')
+      assert.match(loaded.skipped[0].reason, reason)
+      assert.equal(hasUnexpectedFallback(loaded), true)
     })
   }
 })
 
-describe('createNativeSecp256k1', () => {
+describe('adaptLibsecp256k1', () => {
   const digest = toBytes32(1n)
   const key = toBytes32(2n)
 
   for (const recid of [2, 3]) {
     it(`rejects a signature with recovery id ${recid}, which v cannot represent`, () => {
       const library = { ...mockLibrary, ecdsaSign: () => ({ ...signDigest(digest, key), recid }) }
-      assert.throws(() => createNativeSecp256k1(library).sign(digest, key), RangeError)
+      assert.throws(() => adaptLibsecp256k1('mock', library).sign(digest, key), RangeError)
     })
   }
 
   it('throws an internal error of the library instead of reporting an unrecoverable signature', () => {
     const failing = createThrower('out of memory')
-    const curve = createNativeSecp256k1({ ...mockLibrary, ecdsaRecover: failing, publicKeyCreate: failing })
+    const curve = adaptLibsecp256k1('mock', { ...mockLibrary, ecdsaRecover: failing, publicKeyCreate: failing })
     assert.throws(() => curve.recover(digest, joinSignature({ r: 1n, s: 1n, v: 27 })), /out of memory/)
     assert.throws(() => curve.getAddress(key), /out of memory/)
   })
@@ -182,7 +181,7 @@ describe('createNativeSecp256k1', () => {
       seen.push(signedDigest)
       return signDigest(signedDigest, key)
     }
-    const curve = createNativeSecp256k1({ ...mockLibrary, ecdsaSign })
+    const curve = adaptLibsecp256k1('mock', { ...mockLibrary, ecdsaSign })
     curve.sign(new Uint8Array(32).fill(0xff), key)
     curve.sign(digest, key)
     assert.deepEqual(seen, [fromHex('0x000000000000000000000000000000014551231950b75fc4402da1732fc9bebe'), digest])
