@@ -8,7 +8,9 @@ let server: TestServer | undefined
 /** Builds `dist/`, and starts one Postgres for the whole test run. */
 export async function globalSetup(): Promise<void> {
   const ignoredOption = process.argv.find((argument) => argument.startsWith('--'))
-  if (ignoredOption !== undefined) throw new Error(`put the path of the tests first, before ${ignoredOption}`)
+  if (ignoredOption !== undefined) {
+    throw new Error(`Node.js would ignore ${ignoredOption}: pass one path or pattern, and then the options`)
+  }
 
   // Each test file has a process of its own. With the cache, these don't all compile the same modules again.
   process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/gossip-price')
