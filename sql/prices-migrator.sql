@@ -8,6 +8,8 @@
 --
 --   \password prices_migrator
 
+\set ON_ERROR_STOP on
+
 DO $$
 BEGIN
   CREATE ROLE prices_migrator LOGIN;

@@ -8,6 +8,8 @@
 --
 --   \password prices_reader
 
+\set ON_ERROR_STOP on
+
 DO $$
 BEGIN
   CREATE ROLE prices_reader LOGIN;

@@ -1,23 +1,89 @@
--- Creates the view rate, for programs that were written for the table of that name in the Go original
+-- Provides the prices under the name rate, for programs that were written for the table of that name in the Go original
 -- (https://github.com/RedBird96/gossip-price). Here, sign_data is a JSON array of all signers, and id is a hash, not a UUID.
 --
--- Those programs assume that every row is the price of ether, so the view shows only ETH-USD in one network. If your network
--- is not called gossip-price, change the name in the WHERE clause. It is safe to run this file again.
+-- In a new database, this file creates rate as a view. If the Go program's table exists, that table stays as it is, with its
+-- rows, privileges and everything that depends on it, and a trigger on prices adds each new price to it.
+--
+-- Those programs assume that every row is the price of ether, so rate gets only ETH-USD in one network. If your network is not
+-- called gossip-price, change network_name below. Run this file after a node has created its tables, as a role that owns both
+-- prices and rate. It changes nothing if it fails, and it is safe to run it again.
 --
 --   psql "$GP_DATABASEURL" -f sql/rate.sql
 
-CREATE OR REPLACE VIEW rate AS
-SELECT id, round(price, 2)::text AS price, first_signer, sign_data::text AS sign_data,
-       lastsigned_time AT TIME ZONE 'UTC' AS lastsigned_time, created_time AT TIME ZONE 'UTC' AS created_time
-  FROM prices
- WHERE pair = 'ETH-USD' AND network = 'gossip-price';
+\set ON_ERROR_STOP on
 
--- With the wrong network name, the view would be empty without any error.
 DO $$
+DECLARE
+  network_name CONSTANT text := 'gossip-price';
+
+  has_go_table CONSTANT boolean := EXISTS (SELECT FROM pg_tables WHERE schemaname = 'public' AND tablename = 'rate');
+  is_wrong_network boolean;
+  known_networks text;
+  copied_rows bigint;
 BEGIN
-  IF NOT EXISTS (SELECT FROM rate) AND EXISTS (SELECT FROM prices) THEN
-    RAISE WARNING 'The view rate is empty. Edit sql/rate.sql to use a network that has ETH-USD prices, and run it again.'
-      USING HINT = 'Networks in this database: ' || (SELECT string_agg(network, ', ' ORDER BY network) FROM networks);
+  IF to_regclass('public.prices') IS NULL THEN
+    RAISE EXCEPTION 'The database "%" has no table "prices".', current_database()
+      USING HINT = 'Start a node with this database or run gossip-price migrate, and then run this file again.';
   END IF;
+
+  EXECUTE format(
+    $view$
+      CREATE OR REPLACE VIEW %s AS
+      SELECT id, round(price, 2)::text AS price, first_signer, sign_data::text AS sign_data,
+             lastsigned_time AT TIME ZONE 'UTC' AS lastsigned_time, created_time AT TIME ZONE 'UTC' AS created_time
+        FROM public.prices
+       WHERE pair = 'ETH-USD' AND network = %L
+    $view$,
+    CASE WHEN has_go_table THEN 'public.rate_source' ELSE 'rate' END,
+    network_name
+  );
+
+  -- With the wrong network name, rate would get no prices, without any error.
+  IF EXISTS (SELECT FROM public.prices) THEN
+    is_wrong_network := NOT EXISTS (SELECT FROM public.prices WHERE pair = 'ETH-USD' AND network = network_name);
+  ELSE
+    is_wrong_network := (SELECT bool_and(network <> network_name) FROM public.networks);
+  END IF;
+  known_networks := 'Networks in this database: ' || (SELECT string_agg(network, ', ' ORDER BY network) FROM public.networks);
+
+  IF NOT has_go_table THEN
+    IF is_wrong_network THEN
+      RAISE WARNING 'The view rate is empty. Set network_name in sql/rate.sql to a network that has ETH-USD prices, and run it again.'
+        USING HINT = known_networks;
+    END IF;
+    RETURN;
+  END IF;
+
+  IF is_wrong_network THEN
+    RAISE EXCEPTION 'The network % has no ETH-USD prices. Set network_name in sql/rate.sql to a network that has, and run it again.',
+      network_name USING HINT = known_networks;
+  END IF;
+
+  -- The function runs with its owner's privileges, so the nodes' role needs none on rate.
+  CREATE OR REPLACE FUNCTION public.copy_price_to_rate() RETURNS trigger
+  LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $function$
+  BEGIN
+    -- Dropping the table one day must not stop the nodes from writing prices.
+    IF EXISTS (SELECT FROM pg_tables WHERE schemaname = 'public' AND tablename = 'rate') THEN
+      INSERT INTO public.rate (id, price, first_signer, sign_data, lastsigned_time, created_time)
+      SELECT * FROM public.rate_source WHERE id = NEW.id
+      ON CONFLICT (id) DO NOTHING;
+    END IF;
+    RETURN NULL;
+  END
+  $function$;
+  REVOKE ALL ON FUNCTION public.copy_price_to_rate() FROM PUBLIC;
+
+  -- Creating the trigger blocks the nodes' inserts until the commit, so no price is missed between it and the copy below.
+  CREATE OR REPLACE TRIGGER copy_price_to_rate AFTER INSERT ON public.prices
+  FOR EACH ROW EXECUTE FUNCTION public.copy_price_to_rate();
+
+  INSERT INTO public.rate (id, price, first_signer, sign_data, lastsigned_time, created_time)
+  SELECT * FROM public.rate_source
+  ON CONFLICT (id) DO NOTHING;
+  GET DIAGNOSTICS copied_rows = ROW_COUNT;
+
+  RAISE INFO 'The table rate keeps its rows, and now receives the ETH-USD prices of the network %. Prices added just now: %.',
+    network_name, copied_rows;
 END
 $$;
