@@ -288,7 +288,10 @@ export class DayAgreementDriver {
         const { isSigner, requiredSignatures } = getDaySigners(day.record.day, settings)
         const signerCount = [...day.signatures.keys()].filter(isSigner).length
         if (signerCount < requiredSignatures) {
-          throw new InvalidDataError(`too few signatures: expected ${requiredSignatures}, got ${signerCount}`)
+          throw new InvalidDataError(
+            `too few signatures: expected ${requiredSignatures}, got ${signerCount}. If you have raised GP_MINIMUMSIGNERCOUNT ` +
+              'since, continue under a new GP_NETWORK on all nodes',
+          )
         }
         days.push(day)
       } catch (error) {

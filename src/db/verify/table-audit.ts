@@ -66,6 +66,9 @@ const MAX_LOGGED_INVALID_ROWS = 100
 const RETRY_BACKOFF = { firstMs: 1_000, capMs: 60_000 }
 const CHANGED_ROW_ADVICE =
   'Someone inserted or changed this row by hand: check who has write access to the table, and run gossip-price verify to list all invalid rows'
+const TOO_FEW_SIGNERS_ADVICE =
+  'The signatures are genuine. If you have raised GP_MINIMUMSIGNERCOUNT since, continue under a new GP_NETWORK on all nodes, ' +
+  'which keeps the older rows apart. Otherwise someone inserted or changed this row by hand: check who has write access to the table'
 const UNLISTED_SIGNER_ADVICE =
   'The signatures are genuine, so GP_SIGNERS may be missing a former signer: list it on all nodes as ADDRESS@-ROUND, with its last round. ' +
   'If the address was never a signer, do not trust this row'
@@ -306,7 +309,7 @@ export class TableAudit {
 
     // Operators' scripts match the words FALSE ROW.
     const reasons = problems.map(({ message }) => message).join('; ')
-    const advice = hasOnlyUnlistedSigners(invalidRow) ? UNLISTED_SIGNER_ADVICE : CHANGED_ROW_ADVICE
+    const advice = getAdvice(invalidRow)
     logger.error(`FALSE ROW in table ${row.table}: ${reasons}. ${advice}`, { id: row.id, place: row.place })
     if (this.#reportedRows.size === MAX_LOGGED_INVALID_ROWS) {
       logger.error(
@@ -325,4 +328,10 @@ export class TableAudit {
   async #pause(ms: number): Promise<void> {
     await this.#components.clock.sleep(ms, this.#stopping.signal).catch(() => undefined)
   }
+}
+
+function getAdvice(invalidRow: InvalidRow): string {
+  if (hasOnlyUnlistedSigners(invalidRow)) return UNLISTED_SIGNER_ADVICE
+  const hasOnlyTooFewSigners = invalidRow.faults.every(({ code }) => code === 'below-threshold')
+  return hasOnlyTooFewSigners ? TOO_FEW_SIGNERS_ADVICE : CHANGED_ROW_ADVICE
 }

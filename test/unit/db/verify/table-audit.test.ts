@@ -115,6 +115,7 @@ describe('TableAudit', () => {
         [message.includes('GP_SIGNERS'), message.includes('by hand')],
         [pointsToSigners, !pointsToSigners],
       )
+      assert.equal(message.includes('GP_MINIMUMSIGNERCOUNT'), row === tooFewSigners)
     }
   })
 
