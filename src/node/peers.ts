@@ -35,6 +35,8 @@ export interface PeerNetwork {
   readonly peerList?: Pick<PeerList, 'peers'>
   /** Returns the configured bootstrap address that leads to a peer, if there is one. */
   findBootstrapAddress?(peerId: string): string | undefined
+  /** Whether this node knows an address at which to contact another node. If this method is missing, it does. */
+  hasPeerAddresses?(): boolean
   /** Dials a peer without waiting for its turn, unless it is connected or a dial is in progress. */
   dialNow(peerId: string): void
   /** Closes all connections to a peer. */

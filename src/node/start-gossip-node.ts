@@ -27,6 +27,7 @@ import { type EnteredContext, type NodeKey, enterNetwork } from './enter-network
 import { type GossipNode, createGossipNode } from './gossip-node.ts'
 import { serveNode } from './http-server.ts'
 import { type Libp2pNetwork, openLibp2pNetwork } from './libp2p-network.ts'
+import { scheduleIsolationLog } from './monitoring/isolation-log.ts'
 import { LostDaysMonitor } from './monitoring/lost-days.ts'
 import { createDiskWatch } from './monitoring/node-disk-watch.ts'
 import { measureGossipNode, measureNode, measureStatements } from './monitoring/node-metrics.ts'
@@ -175,6 +176,8 @@ export async function startGossipNode(
   view.start()
   diskWatch.start()
   node.start()
+  const findReachProblem = () => node.findReachProblem()
+  shutdown.add('isolation log', scheduleIsolationLog({ clock, logger, settings, findReachProblem }))
   logger.info(`listening on ${running.addresses.join(', ')}`)
   return running
 }

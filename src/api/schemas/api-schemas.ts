@@ -140,7 +140,7 @@ const Health = object({
   ready: boolean.describe('Whether the node passes its readiness check, `/readyz`'),
   sentences: sentence.list('The reasons why the node is not ready'),
   codes: string.list(
-    'A machine-readable code for each entry in `sentences`. The codes `signers`, `peers` and `mesh` indicate connectivity problems, and `starting` means that the price source or the database has not responded yet',
+    'A machine-readable code for each entry in `sentences`. The codes `signers`, `peers` and `mesh` indicate connectivity problems. `isolated` accompanies one of them if this node knows no peer to contact. `starting` means that the price source or the database has not responded yet',
   ),
   healthy: boolean.describe('Whether the node passes `/healthz`: it is ready, and `problems` is empty'),
   problems: object({

@@ -2,7 +2,7 @@ import type { ApiJson } from '../../api/schemas/api-schemas.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { formatCount, formatList } from '../../lib/text.ts'
 import type { KnownNode, NodeDirectory } from '../../p2p/notices/node-directory.ts'
-import type { Address } from '../../protocol/address.ts'
+import { type Address, toChecksumAddress } from '../../protocol/address.ts'
 import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 
@@ -27,12 +27,16 @@ export interface ReachProblem {
   readonly about: string
   /** The cause, and what to do about it. */
   readonly reason: string
+  /** True if this node has no connection, and no address at which to contact another node. */
+  readonly isIsolated?: boolean
 }
 
 export interface ReachabilityOptions {
   readonly directory: Pick<NodeDirectory, 'getNodes'>
   /** Returns the ids of all connected peers, including bootstrap nodes. */
   readonly connectedPeers: () => readonly string[]
+  /** Whether this node knows an address at which to contact another node. */
+  readonly hasPeerAddresses: () => boolean
   /** Returns the number of peers that receive this node's price messages. */
   readonly topicPeers: () => number
   readonly clock: Clock
@@ -58,7 +62,7 @@ interface Connectivity {
 
 /** Returns a function that explains why this node can't reach a quorum of signers, or returns undefined if it can. */
 export function createReachCheck(options: ReachabilityOptions): () => ReachProblem | undefined {
-  const { directory, connectedPeers, topicPeers, clock, settings, localSigner } = options
+  const { directory, connectedPeers, hasPeerAddresses, topicPeers, clock, settings, localSigner } = options
   const { signers, intervalMs } = settings
   return () => {
     const round = getRoundAt(clock.now().wallMs, intervalMs)
@@ -77,6 +81,11 @@ export function createReachCheck(options: ReachabilityOptions): () => ReachProbl
     const otherSigners = nodes.filter(({ signer, listed }) => listed && signer !== localSigner)
     if (isEnough(otherSigners.filter(({ status }) => connected.has(status.peerId)))) return undefined
 
+    const hasConnections = connected.size > 0
+    if (!hasConnections && !hasPeerAddresses()) {
+      return { about: 'isolated', reason: explainIsolation(options), isIsolated: true }
+    }
+
     const reachablePeers = findReachablePeers(connected, nodes)
     const reached = otherSigners.filter(({ status }) => reachablePeers.has(status.peerId))
     if (isEnough(reached)) return undefined
@@ -84,7 +93,6 @@ export function createReachCheck(options: ReachabilityOptions): () => ReachProbl
     const unconnected = otherSigners.filter(({ status }) => !reachablePeers.has(status.peerId))
     const online = new Set(otherSigners.map(({ signer }) => signer))
     const offline = signers.getSignersAt(round).filter((signer) => signer !== localSigner && !online.has(signer))
-    const hasConnections = connected.size > 0
     return {
       about: [hasConnections, hasTopicPeers, reached.length, unconnected.length, offline.length].join(' '),
       reason: explainConnectivity(
@@ -93,6 +101,24 @@ export function createReachCheck(options: ReachabilityOptions): () => ReachProbl
       ),
     }
   }
+}
+
+/** An isolated node can't tell whether it is meant to run alone, is missing a setting, or is the first node of its network. */
+function explainIsolation({ settings, localSigner }: ReachabilityOptions): string {
+  // With a list of signers, a quorum of one is bad advice: it would let each of them choose the price.
+  if (!settings.signers.open) {
+    return (
+      'this node has no peer to contact, so it is waiting for the other signers to connect to it. ' +
+      'If it should connect to them instead, set GP_BOOTSTRAPADDR'
+    )
+  }
+
+  // Without GP_SIGNERS, a quorum of one would let anybody who can connect write prices.
+  return (
+    'this node has no peer to contact. ' +
+    `To run it on its own, set GP_MINIMUMSIGNERCOUNT=1 and GP_SIGNERS=${toChecksumAddress(localSigner)}. ` +
+    'To join a network, set GP_BOOTSTRAPADDR. If it is the first node of a new network, start the others'
+  )
 }
 
 function explainConnectivity(connectivity: Connectivity, options: ReachabilityOptions): string {

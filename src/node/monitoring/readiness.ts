@@ -16,7 +16,7 @@ const SHORT_ROUND_MARGIN_MS = 10_000
 /** A row that has waited this long is a problem. Waiting for a turn to write, or for a retry, takes much less time. */
 const MAX_ROW_WAIT_MS = 300_000
 
-type PeerProblemCode = 'peers' | 'mesh' | 'signers'
+type PeerProblemCode = 'peers' | 'mesh' | 'signers' | 'isolated'
 type LocalProblemCode = 'price' | 'clock' | 'disk' | 'signer' | 'shared-key' | 'table' | 'waiting-row'
 
 /** A reason why a node can't do its work right now. */
@@ -56,11 +56,7 @@ export interface ReadinessOptions {
 /** Returns a function that lists everything that keeps a gossip node from doing its work. An empty list means it is ready. */
 export function createReadinessCheck(options: ReadinessOptions): () => readonly ReadinessProblem[] {
   const startedAtMs = options.clock.now().monoMs
-  return () => {
-    const peerProblem = findPeerProblem(options, startedAtMs)
-    const localProblems = listLocalProblems(options, startedAtMs)
-    return peerProblem === undefined ? localProblems : [peerProblem, ...localProblems]
-  }
+  return () => [...listPeerProblems(options, startedAtMs), ...listLocalProblems(options, startedAtMs)]
 }
 
 /**
@@ -106,7 +102,7 @@ export function isNetworkSigningWithoutNode(
     .some(({ phase, statement }) => phase !== 'collecting' && statement.round > lastPriceRound)
 }
 
-function findPeerProblem(options: ReadinessOptions, startedAtMs: number): ReadinessProblem | undefined {
+function listPeerProblems(options: ReadinessOptions, startedAtMs: number): readonly ReadinessProblem[] {
   const { node, clock, settings } = options
   const { monoMs, wallMs } = clock.now()
   const { minimumSigners } = getSettingsAtTime(settings, wallMs)
@@ -116,24 +112,32 @@ function findPeerProblem(options: ReadinessOptions, startedAtMs: number): Readin
   const reachProblem = node.findReachProblem()
   if (reachProblem !== undefined) {
     const isStartupOver = monoMs - startedAtMs > GRACE_MS
+    const requirement = `a quorum requires ${formatCount(minimumSigners, 'signer')}`
+    if (reachProblem.isIsolated === true) {
+      // `isolated` only adds the cause. Monitors that look for `peers` or `signers` must find them in this case too.
+      const reason = `${requirement}, but no other node is connected`
+      return [
+        { code: isStartupOver ? 'signers' : 'peers', reason },
+        { code: 'isolated', reason: reachProblem.reason },
+      ]
+    }
     if (isStartupOver) {
-      const reason = `a quorum requires ${formatCount(minimumSigners, 'signer')}, but ${reachProblem.reason}`
-      return { code: 'signers', about: reachProblem.about, reason }
+      return [{ code: 'signers', about: reachProblem.about, reason: `${requirement}, but ${reachProblem.reason}` }]
     }
 
     // Until the first statuses arrive, we don't know which peers are signers, so all we can do is count them.
     const requiredPeers = minimumSigners - 1
     if (peerCount < requiredPeers) {
       const reason = `this node is connected to ${formatCount(peerCount, 'other node')}, but a quorum requires ${formatCount(requiredPeers, 'other signer')}`
-      return { code: 'peers', about: peerCount, reason }
+      return [{ code: 'peers', about: peerCount, reason }]
     }
   }
 
   if (peerCount > 0 && topic.countMeshPeers() === 0) {
     const reason = 'this node is not exchanging messages with any peer yet: its gossipsub mesh is empty'
-    return { code: 'mesh', reason }
+    return [{ code: 'mesh', reason }]
   }
-  return undefined
+  return []
 }
 
 /** Lists the problems that have nothing to do with peers. */

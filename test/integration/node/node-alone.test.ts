@@ -75,6 +75,25 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     assert.match(message, / \d+ s, .* 60 s\. Set GP_FETCHPRICEINTERVAL to \d+,/)
   })
 
+  it('is told how to run alone if its quorum is three, and then commits with the same data directory', async (t) => {
+    const { network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}` })
+    const defaults = { GP_MINIMUMSIGNERCOUNT: '3', GP_BOOTSTRAPADDR: '' }
+    const firstRun = await network.startNode('node1', defaults)
+    const advisedSettings = [
+      ...firstRun
+        .readiness()
+        .join(' ')
+        .matchAll(/(?<name>GP_\w+)=(?<value>\w+)/g),
+    ]
+    const env = Object.fromEntries(advisedSettings.map(({ groups = {} }) => [groups['name'], groups['value']]))
+    assert.deepEqual(Object.keys(env), ['GP_MINIMUMSIGNERCOUNT', 'GP_SIGNERS'])
+    await firstRun.stop()
+
+    const waiting = await network.startNode('waiting', { ...defaults, GP_BOOTSTRAPADDR: '/ip4/127.0.0.1/tcp/1' })
+    assert.doesNotMatch(waiting.readiness().join(' '), /GP_MINIMUMSIGNERCOUNT/)
+    await network.waitForCommits([await network.startNode('node1', { ...defaults, ...env })], 1)
+  })
+
   it('signs nothing without a price, logs the reason, and resumes when the source recovers', async (t) => {
     // Longer than the request timeout, so that a server that hangs is detected within a round.
     const { database, network } = await openAlone(t, { GP_FETCHPRICEINTERVAL: '7' })

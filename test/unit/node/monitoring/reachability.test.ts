@@ -28,11 +28,13 @@ function findProblem(
     topicPeers = 2,
     settings = SETTINGS,
     allowedPeers,
+    hasPeerAddresses = true,
   }: {
     connected: readonly string[]
     topicPeers?: number
     settings?: typeof SETTINGS
     allowedPeers?: readonly string[]
+    hasPeerAddresses?: boolean
   },
 ): string | undefined {
   const nodes = received.map(({ signer, peers = [], listed = true }) => ({
@@ -43,6 +45,7 @@ function findProblem(
   const check = createReachCheck({
     directory: { getNodes: () => nodes },
     connectedPeers: () => connected,
+    hasPeerAddresses: () => hasPeerAddresses,
     topicPeers: () => topicPeers,
     clock: new ManualClock(),
     settings: createFixedSettings(settings),
@@ -128,6 +131,20 @@ describe('createReachCheck', () => {
       findProblem(both, { connected: [bob.address, carol.address], topicPeers: 0 }) ?? '',
       / not exchanging messages .* 2 signers /,
     )
+  })
+
+  it('suggests a quorum of one only to a node that has neither a peer to contact nor a list of signers', () => {
+    const open = { ...SETTINGS, signers: createSignerSet([]) }
+    const isolated = { connected: [], topicPeers: 0, hasPeerAddresses: false, settings: open }
+    const waysOut = new RegExp(`GP_MINIMUMSIGNERCOUNT=1 .*GP_SIGNERS=${alice.address}.*GP_BOOTSTRAPADDR`, 'i')
+    assert.match(findProblem([], isolated) ?? '', waysOut)
+
+    for (const difference of [{ settings: SETTINGS }, { hasPeerAddresses: true }, { connected: [BOOTSTRAP] }]) {
+      const problem = findProblem([], { ...isolated, ...difference }) ?? ''
+      assert.match(problem, /GP_BOOTSTRAPADDR/)
+      assert.doesNotMatch(problem, /GP_MINIMUMSIGNERCOUNT/)
+    }
+    assert.equal(findProblem([], { ...isolated, settings: { ...open, minimumSigners: 1 } }), undefined)
   })
 
   it('does not count an observer as a signer', () => {

@@ -19,6 +19,7 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     peers: 2,
     mesh: 2,
     reach: undefined as string | undefined,
+    isIsolated: false,
     priceAtMs: undefined as number | undefined,
     table: undefined as string | undefined,
     clock: undefined as string | undefined,
@@ -33,7 +34,8 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
   }
   const node: ReadinessOptions['node'] = {
     topics: { prices: { countPeers: () => found.peers, countMeshPeers: () => found.mesh } },
-    findReachProblem: () => (found.reach === undefined ? undefined : { about: found.reach, reason: found.reach }),
+    findReachProblem: () =>
+      found.reach === undefined ? undefined : { about: found.reach, reason: found.reach, isIsolated: found.isIsolated },
     writer: {
       countWaiting: () => 0,
       getOldestWaitMs: () => found.oldestMs,
@@ -108,6 +110,15 @@ describe('the readiness check', () => {
     found.reach = 'this node is connected to no other'
     assert.deepEqual(readiness(), ['signers'])
     assert.match(findProblems()[0]?.reason ?? '', / 3 .* this node is connected to no other$/)
+  })
+
+  it('adds the code isolated from the start if the node has no peer to contact', async () => {
+    const { clock, found, readiness } = createReadyNode()
+    Object.assign(found, { peers: 0, reach: 'this node has no peer to contact', isIsolated: true })
+    assert.deepEqual(readiness(), ['peers', 'isolated'])
+    await clock.advance(60_001)
+    found.priceAtMs = clock.now().monoMs
+    assert.deepEqual(readiness(), ['signers', 'isolated'])
   })
 
   it('reports a problem if no price arrives in the first minute of a round', async () => {

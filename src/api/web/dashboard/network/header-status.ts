@@ -1,6 +1,7 @@
 import { formatCount } from '../../../../lib/text.ts'
 import { showNetworkInHeader } from '../../site/header.ts'
 import {
+  describeIsolation,
   getPriceProblems,
   getReadinessProblems,
   getSignerAvailability,
@@ -31,6 +32,7 @@ export function getHeaderStatus(state: PageState): HeaderStatus {
   if (connection === 'lost') return { text: 'No connection', isHealthy: false }
   if (network === null) return { text: networkError ?? 'Connecting…', isHealthy: networkError === null }
   if (getReadinessProblems(state).local.length > 0) return NEEDS_ATTENTION
+  if (describeIsolation(state) !== '') return { text: 'No other nodes yet', isHealthy: false }
 
   const priceProblems = getPriceProblems(state)
   const overduePairs = priceProblems.filter(({ code }) => code === 'overdue').flatMap(({ pairs }) => pairs)

@@ -4,6 +4,7 @@ import {
   describeAwaitedSigners,
   getPriceProblems,
   getReadinessProblems,
+  isStarting,
   getSignerAvailability,
   getSignersAt,
 } from '../signers/signer-status.ts'
@@ -102,7 +103,7 @@ interface HealthReport {
 function renderHealth(state: PageState, network: Network): void {
   const { headline, problems, warnings } = getHealthReport(state, network)
   const hasProblems = problems.length > 0
-  const verdict = hasProblems ? createParagraph(headline, 'bad strong') : drawHealthyMessage(network)
+  const verdict = hasProblems ? createParagraph(headline, 'bad strong') : drawHealthyMessage(state, network)
   const messagesForOperator = network.requests
   setAttributes(getElement('health'), { class: hasProblems && 'verdict' })
   patchChildren(
@@ -135,7 +136,8 @@ function getHealthReport(state: PageState, { health, self }: Network): HealthRep
   }
 }
 
-function drawHealthyMessage({ role }: Network): HTMLElement {
+function drawHealthyMessage(state: PageState, { role, health }: Network): HTMLElement {
+  if (!health.ready && isStarting(state)) return createParagraph('This node is starting.')
   if (role === 'observer') {
     return createParagraph('This node is healthy. It is an observer, so it does not sign prices.')
   }

@@ -1,13 +1,13 @@
 /** Works out who the signers are, which of them are online, and whether there are enough for a quorum. */
 
 import { memoize } from '../../../../lib/memoize.ts'
-import { formatList } from '../../../../lib/text.ts'
+import { formatCount, formatList, toSentence } from '../../../../lib/text.ts'
 import { parseReportedSigners } from '../../../../protocol/signer-set.ts'
 import { getRoundAt } from '../../../../protocol/statement.ts'
 import { type NodeCondition, getNodeCondition, isOnline } from '../network/node-condition.ts'
 import type { Network } from '../state/api-types.ts'
 import { type PageState, getSettings } from '../state/page-state.ts'
-import { formatSigner } from '../ui/format.ts'
+import { formatSigner, localizeMessage } from '../ui/format.ts'
 import { formatTimeToMinute } from '../ui/time-format.ts'
 import { findRecentSigners } from './recent-signers.ts'
 
@@ -61,7 +61,7 @@ export function isStarting({ network, nodes, nowMs }: PageState): boolean {
 }
 
 /** The codes of readiness problems that other nodes can cause, by being offline or not yet discovered. */
-const PEER_PROBLEM_CODES: ReadonlySet<string> = new Set(['signers', 'peers', 'mesh'])
+const PEER_PROBLEM_CODES: ReadonlySet<string> = new Set(['signers', 'peers', 'mesh', 'isolated'])
 
 interface ReadinessProblems {
   /** Problems with this node itself. */
@@ -71,19 +71,27 @@ interface ReadinessProblems {
 }
 
 /** Returns the messages that explain why this node is not ready, split by their cause. */
-export function getReadinessProblems({ network, selfPeerId }: PageState): ReadinessProblems {
+export function getReadinessProblems(state: PageState): ReadinessProblems {
+  const { network, selfPeerId } = state
   const { sentences: messages = [], codes = [] } = network?.health ?? {}
-  // If this node has no connections at all, it may be the one that is cut off, so all problems are reported as local.
   const isConnected = network?.links.some(({ from }) => from === selfPeerId) === true
+  // If this node still has no connections after startup, it may be the one that is cut off, so all problems are reported as local.
+  const mayBeCutOff = !isConnected && !isStarting(state)
 
   const local: string[] = []
   const external: string[] = []
   for (const [index, message] of messages.entries()) {
     const code = codes[index] ?? ''
-    if (code === 'starting' || (isConnected && PEER_PROBLEM_CODES.has(code))) external.push(message)
+    if (code === 'starting' || (!mayBeCutOff && PEER_PROBLEM_CODES.has(code))) external.push(message)
     else local.push(message)
   }
   return { local, external }
+}
+
+/** Returns the node's advice if it has no peer to contact, and an empty string otherwise. */
+export function describeIsolation({ network, nowMs }: PageState): string {
+  const { sentences: messages = [], codes = [] } = network?.health ?? {}
+  return localizeMessage(messages[codes.indexOf('isolated')] ?? '', nowMs)
 }
 
 /** Whether a signer is online, but has not signed for several rounds. */
@@ -96,10 +104,13 @@ export function getPriceProblems({ network }: PageState): Network['health']['pro
   return network?.health.problems ?? []
 }
 
-/** Lists the offline signers that the network is waiting for. Returns an empty string if enough signers are online. */
+/**
+ * Lists the offline signers that the network is waiting for. Returns an empty string if enough signers are online, or if no offline
+ * signer is known, as in a new open network.
+ */
 export function describeAwaitedSigners(state: PageState): string {
   const { onlineCount, offline } = getSignerAvailability(state)
-  if (onlineCount >= getSettings(state).minimumSigners) return ''
+  if (onlineCount >= getSettings(state).minimumSigners || offline.length === 0) return ''
   const descriptions = offline.map((signer) => describeOfflineSigner(signer, state))
   return `The network is waiting for ${formatList(descriptions)}.`
 }
@@ -114,12 +125,15 @@ function describeOfflineSigner(signer: string, { network, nodes, nowMs }: PageSt
 
 /** Explains that too few signers are online for a new price. Returns an empty string if there are enough. */
 export function describeMissingQuorum(state: PageState): string {
-  const { signers, onlineCount } = getSignerAvailability(state)
+  const { signers, offline, onlineCount } = getSignerAvailability(state)
   const { minimumSigners } = getSettings(state)
   if (onlineCount >= minimumSigners) return ''
 
   const verb = onlineCount === 1 ? 'is' : 'are'
-  const shortage = `a price needs ${minimumSigners} signers, and ${onlineCount} of ${signers.length} ${verb} online`
+  const online = offline.length === 0 ? `only ${onlineCount}` : `${onlineCount} of ${signers.length}`
+  const shortage = `a price needs ${formatCount(minimumSigners, 'signer')}, and ${online} ${verb} online`
+  const isolation = describeIsolation(state)
+  if (isolation !== '') return `${toSentence(shortage)} ${isolation}`
   if (isStarting(state)) return `The network is starting: ${shortage}.`
-  return `Prices are paused: ${shortage}. ${describeAwaitedSigners(state)}`
+  return `Prices are paused: ${shortage}. ${describeAwaitedSigners(state)}`.trim()
 }

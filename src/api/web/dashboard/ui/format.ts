@@ -45,7 +45,8 @@ export function preventLineBreaks(text: string): string {
 
 /** Matches an address that is followed by its signer's name as a JSON string, for example `0x1d44 "Alice"`. */
 const NAMED_ADDRESS = /\b0x[0-9a-f]+ (?<quotedName>"(?:[^"\\]|\\.)*")/g
-const ADDRESS_OR_HASH = /\b0x[0-9a-f]{40,64}\b/g
+/** The value in `GP_SIGNERS=0x…` is left alone, because the reader has to copy it. */
+const ADDRESS_OR_HASH = /(?<!=)\b0x[0-9a-f]{40,64}\b/g
 const ISO_TIME = /\b\d{4}-\d\d-\d\dT[\d:.]+Z/g
 
 /**

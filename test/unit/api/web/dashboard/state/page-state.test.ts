@@ -15,6 +15,7 @@ import {
   describeActivity,
 } from '../../../../../../src/api/web/dashboard/signers/signer-activity.ts'
 import {
+  describeAwaitedSigners,
   describeMissingQuorum,
   getReadinessProblems,
   getSignerAvailability,
@@ -164,6 +165,41 @@ describe('the page during a database outage', () => {
     const collecting = { ...state, statements, rounds: [stored] }
     assert.deepEqual(withUnstoredRounds(withTime(collecting, state.statementsLoadedAtMs + 4_999)).rounds, [stored])
     assert.notDeepEqual(withUnstoredRounds(withTime(collecting, state.statementsLoadedAtMs + 5_000)).rounds, [stored])
+  })
+})
+
+describe('a node without peers', () => {
+  const advice = `Set GP_SIGNERS=0x${'a'.repeat(40)}.`
+
+  function createLoneState(codes: readonly string[], uptimeMs: number) {
+    const mocked = new SampleNetwork({ rounds: 0, nodes: 1 })
+    const { constants } = mocked.describe()
+    const sentences = codes.map((code) => (code === 'isolated' ? advice : 'No other node is connected.'))
+    mocked.uptimeMs = uptimeMs
+    mocked.described = {
+      signers: null,
+      links: [],
+      constants: constants && { ...constants, minimumSigners: 3 },
+      health: { ...createHealth(sentences), codes: [...codes] },
+    }
+    return withTime(createLoadedState(mocked), 0)
+  }
+
+  it('shows the complete advice of an isolated node from the start', () => {
+    const state = createLoneState(['peers', 'isolated'], 5_000)
+    assert.ok(describeMissingQuorum(state).endsWith(advice))
+    assert.equal(getHeaderStatus(state).isHealthy, false)
+  })
+
+  it('lists no missing signers if it knows none', () => {
+    const state = createLoneState(['signers'], 120_000)
+    assert.equal(describeAwaitedSigners(state), '')
+    assert.match(describeMissingQuorum(state), / 3 signers.* online\.$/)
+  })
+
+  it('needs attention only after its first minute', () => {
+    assert.deepEqual(getReadinessProblems(createLoneState(['peers'], 5_000)).local, [])
+    assert.equal(getReadinessProblems(createLoneState(['signers'], 120_000)).local.length, 1)
   })
 })
 
