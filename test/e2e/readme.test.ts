@@ -7,6 +7,7 @@ import { CAN_LIST_PROCESSES, startCommand } from '../helpers/cli/child-process.t
 import { Document } from '../helpers/documents.ts'
 import { freePorts } from '../helpers/ports.ts'
 import { prepareData, query } from '../helpers/db/postgres-server.ts'
+import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
 
@@ -20,7 +21,7 @@ const OPTIONS = { timeout: 300_000, skip: !CAN_LIST_PROCESSES && 'needs /proc to
 
 /** The code blocks of one section of the README. */
 function listBlocks(heading: string, language: string): string[] {
-  const [section = ''] = readme.text.split(`\n## ${heading}\n`)[1]?.split('\n## ') ?? []
+  const [section = ''] = readme.text.split(`# ${heading}\n`)[1]?.split('\n##') ?? []
   return [...section.matchAll(new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 'gs'))].map(([, block = '']) => block)
 }
 
@@ -35,6 +36,29 @@ function adaptCommands(commands: string, firstPort: number): string {
     .replaceAll(new RegExp(README_PORTS.join('|'), 'g'), (port) => String(firstPort + README_PORTS.indexOf(port)))
 }
 
+it('the README starts a single node that writes to an existing database', OPTIONS, async (t) => {
+  const database = await createTestDatabase(t, { migrated: false })
+  const firstPort = await freePorts(2)
+  const exchange = `127.0.0.1:${firstPort}`
+  await startCommand(t, ['simulate-prices', '--listen', exchange], { directory: await temporaryDirectory(t) }).printed(
+    new RegExp(exchange),
+  )
+
+  const [commands = ''] = listBlocks('A single node', 'sh')
+  const node = startCommand(t, [], {
+    directory: await temporaryDirectory(t),
+    env: {
+      GP_PRICEURL: `http://${exchange}/v2/exchange-rates`,
+      GP_CONNECTIONADDR: `/ip4/127.0.0.1/tcp/${firstPort + 1}`,
+      GP_HTTPADDR: '',
+      GP_QUIETPERIOD: '0.1',
+    },
+    through: ['sh', '-c', adaptCommands(commands, firstPort).replace(/postgres:\S+/, `'${database.url}'`), 'sh'],
+  })
+  await node.printed(/committed ETH-USD/)
+  assert.deepEqual(await database.query('SELECT pair FROM current_price'), [{ pair: 'ETH-USD' }])
+})
+
 it('the README starts a bootstrap node and three signers, and its queries return their prices', OPTIONS, async (t) => {
   const directory = await temporaryDirectory(t)
   const firstPort = await freePorts(README_PORTS.length)
@@ -44,7 +68,7 @@ it('the README starts a bootstrap node and three signers, and its queries return
       env: { GP_HTTPADDR: '' },
       through: ['sh', '-c', adaptCommands(commands, firstPort), 'sh'],
     })
-  const [createKeys = '', startNodes = '', listPrices = ''] = listBlocks('Your own nodes', 'sh')
+  const [createKeys = '', startNodes = '', listPrices = ''] = listBlocks('Four nodes', 'sh')
   const [selectRows = '', selectCurrentPrice = ''] = listBlocks('Querying prices', 'sql')
 
   assert.equal(await runInShell(createKeys).ended, 0)
