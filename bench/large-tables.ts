@@ -169,7 +169,6 @@ function getDateDaysAgo(days: number): string | undefined {
 
 /** Reads the queries in sql/queries.sql. Each is named after the first words of the comment above it. */
 function readDocumentedQueries(): readonly { readonly name: string; readonly sql: string }[] {
-  const [, queries = ''] = readRepositoryFile('sql/queries.sql').split('\\set ON_ERROR_STOP on')
-  const matches = queries.matchAll(/^-- (?<name>[^,:\n]*).*\n(?<sql>[^;\n][^;]*);/gm)
+  const matches = readRepositoryFile('sql/queries.sql').matchAll(/^-- (?<name>[^,:\n]*).*\n(?<sql>[^;\n][^;]*);/gm)
   return Array.from(matches, ({ groups }) => ({ name: groups?.['name'] ?? '', sql: groups?.['sql'] ?? '' }))
 }

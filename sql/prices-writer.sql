@@ -2,13 +2,11 @@
 --
 -- Run this file as an administrator in the prices database, after `gossip-price migrate`. It is safe to run it again.
 --
---   psql "$GP_DATABASEURL" -f sql/prices-writer.sql
+--   psql "$GP_DATABASEURL" -v ON_ERROR_STOP=1 -f sql/prices-writer.sql
 --
 -- Then set a password. Use this psql command, which keeps the password out of the server log:
 --
 --   \password prices_writer
-
-\set ON_ERROR_STOP on
 
 DO $$
 BEGIN

@@ -1,7 +1,5 @@
 -- Example queries for the pair ETH-USD. Replace 'gossip-price' with the name of your network, which is listed in the table
--- networks. To run them all: gossip-price psql -f sql/queries.sql
-
-\set ON_ERROR_STOP on
+-- networks. To run them all: gossip-price psql -v ON_ERROR_STOP=1 -f sql/queries.sql
 
 -- The current price and its age.
 SELECT price, now() - time AS age

@@ -5,11 +5,6 @@ import { fileURLToPath } from 'node:url'
 /** The directory of the repository. */
 export const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 
-/** Reads a file in `sql/` without its psql commands, so that it can be sent to the server directly. */
-export function readSqlFile(path: string): string {
-  return readRepositoryFile(path).replaceAll(/^\\set .*$/gm, '')
-}
-
 /** Reads a file, given its path relative to the root of the repository. */
 export function readRepositoryFile(path: string): string {
   return readFileSync(`${ROOT}${path}`, 'utf8')

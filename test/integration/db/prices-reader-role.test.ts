@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { startCommand } from '../../helpers/cli/child-process.ts'
-import { readSqlFile } from '../../helpers/documents.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
@@ -17,7 +17,7 @@ async function createReader(
   database: TestDatabase,
 ): Promise<{ url: string; role: string; run: () => Promise<unknown> }> {
   const { role, url } = await database.createRole()
-  const text = readSqlFile(FILE).replaceAll('prices_reader', role)
+  const text = readRepositoryFile(FILE).replaceAll('prices_reader', role)
   return { role, url, run: () => database.query(text) }
 }
 

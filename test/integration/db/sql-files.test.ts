@@ -8,15 +8,17 @@ import { query } from '../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { getOutcomeKinds, openPriceTable } from '../../helpers/db/price-tables.ts'
-import { ROOT, readRepositoryFile, readSqlFile } from '../../helpers/documents.ts'
+import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
 import { INTERVAL_MS, OBSERVED_AT, price } from '../../helpers/protocol/statements.ts'
 
 const network = 'gossip-price'
 /** The exit code of psql after an error in a script. */
 const SCRIPT_FAILED = 3
 
+/** Runs a script with the options from the command in its header. */
 function runPsql(url: string, script: string): { readonly status: number | null; readonly stderr: string } {
-  return spawnSync('psql', ['--no-psqlrc', url, '-f', '-'], { input: script, encoding: 'utf8' })
+  const variables = script.match(/-v ON_ERROR_STOP=1/)?.[0].split(' ') ?? []
+  return spawnSync('psql', ['--no-psqlrc', url, ...variables, '-f', '-'], { input: script, encoding: 'utf8' })
 }
 
 function runRateFile({ url }: TestDatabase): ReturnType<typeof runPsql> {
@@ -45,7 +47,7 @@ describe("sql/rate.sql in the Go program's database", { skip }, () => {
     const database = await createGoDatabase(t)
     const reader = await database.createRole()
     const writer = await database.createRole()
-    await database.query(readSqlFile('sql/prices-writer.sql').replaceAll('prices_writer', writer.role))
+    await database.query(readRepositoryFile('sql/prices-writer.sql').replaceAll('prices_writer', writer.role))
     await database.query(`CREATE VIEW report AS SELECT price FROM rate; GRANT SELECT ON rate, report TO ${reader.role}`)
     const table = openPriceTable(database, { network, url: writer.url })
 
@@ -88,7 +90,7 @@ describe("sql/rate.sql in the Go program's database", { skip }, () => {
   })
 })
 
-it('every file in sql/ makes psql fail after an error', { skip }, async (t) => {
+it('the command for every file in sql/ fails after an error', { skip }, async (t) => {
   const database = await createTestDatabase(t, { migrated: false })
   // This role can neither create roles nor find any tables.
   const { url } = await database.createRole()

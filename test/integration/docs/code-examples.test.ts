@@ -10,7 +10,7 @@ import { promisify } from 'node:util'
 import { migrate } from '../../../src/db/connection/migrations.ts'
 import { startApi } from '../../helpers/api/test-api.ts'
 import { defer } from '../../helpers/defer.ts'
-import { readRepositoryFile, readSqlFile } from '../../helpers/documents.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 import { openStream } from '../../helpers/api/event-reader.ts'
 import { startSilentServer } from '../../helpers/db/silent-server.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
@@ -119,7 +119,7 @@ describe('the files in sql/', () => {
       priceRow({ network, price: price('5'), observedAt: startMs, proposer: bob.address }),
     ])
     const results: Record<string, unknown>[][] = []
-    for (const text of readSqlFile('sql/queries.sql').split(';').slice(0, -1)) {
+    for (const text of readRepositoryFile('sql/queries.sql').split(';').slice(0, -1)) {
       results.push(await database.query(text))
     }
     const [current, atTime, days, final, chart, hours, disputed] = results
@@ -144,7 +144,7 @@ describe('the files in sql/', () => {
       SELECT id, round(price, 2)::text AS price, first_signer, sign_data::text AS sign_data,
         lastsigned_time AT TIME ZONE 'UTC' AS lastsigned_time, created_time AT TIME ZONE 'UTC' AS created_time
       FROM prices`)
-    await database.query(readSqlFile('sql/rate.sql'))
+    await database.query(readRepositoryFile('sql/rate.sql'))
     const [rate, ...others] = await database.query('SELECT id, price, first_signer FROM rate')
     assert.deepEqual([rate, others], [{ id: row.attestation.id, price: '3021.46', first_signer: alice.address }, []])
   })
@@ -159,7 +159,7 @@ describe('the files in sql/', () => {
     database.defer(() => database.query(`ALTER DATABASE ${name} OWNER TO CURRENT_USER`))
     /** Runs SQL that creates a role, under a name that only this test uses, because roles belong to the whole server. */
     const create = async (role: string): Promise<string> => {
-      const text = readSqlFile(`sql/${role.replace('_', '-')}.sql`)
+      const text = readRepositoryFile(`sql/${role.replace('_', '-')}.sql`)
       const own = `${role}_${name}`
       database.defer(() => database.query(`DROP OWNED BY ${own}; DROP ROLE ${own}`))
       await query(administrator.url, text.replaceAll(role, own))

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
 import { it } from 'node:test'
 import { createPostgresPriceReader } from '../../../../src/db/read/postgres-price-reader.ts'
 import { noopMetrics } from '../../../../src/lib/measurements.ts'
@@ -8,7 +9,6 @@ import { createRowReader } from '../../../../src/db/verify/row-reader.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
 import { buildPinnedChain } from '../../../../src/protocol/members/pinned-chain.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
-import { readSqlFile } from '../../../helpers/documents.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -68,7 +68,7 @@ it('completes versions that were stored with too few signatures, using only the 
   await openPriceTable(database).saveVersions([signVersion(first.version, [bob]), signVersion(second.version, [carol])])
 
   const { role, url } = await database.createRole()
-  const grants = readSqlFile('sql/prices-writer.sql')
+  const grants = await readFile(new URL('../../../../sql/prices-writer.sql', import.meta.url), 'utf8')
   await database.query(grants.replaceAll('prices_writer', role))
   await openPriceTable(database, { url }).saveVersions([first, signVersion(second.version, [alice, bob])])
 
