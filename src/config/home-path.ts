@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { quoteForShell } from '../lib/files.ts'
+import { quoteForShell } from '../lib/text.ts'
 
 /** The ways in which people write their home directory. A shell expands them, but nothing does in a `.env` file. */
 const HOME_PREFIX = /^(?:~|\$HOME|\$\{HOME\}|\$env:USERPROFILE|%USERPROFILE%)(?=[\\/]|$)/i

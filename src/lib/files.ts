@@ -13,13 +13,6 @@ export async function canChangeMode(file: string, ownerId: number): Promise<bool
   return errorCode !== 'EROFS'
 }
 
-/** Quotes a string, if necessary, so that a POSIX shell treats it as a single word. */
-export function quoteForShell(text: string): string {
-  const isSafe = /^[\w./:@%+,=-]+$/.test(text)
-  if (isSafe) return text
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`
-}
-
 interface AtomicWriteOptions {
   /** The file's permissions. By default they follow from the process's umask. */
   readonly mode?: number

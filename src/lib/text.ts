@@ -109,3 +109,10 @@ export function tryParseJson(text: string): unknown {
     return undefined
   }
 }
+
+/** Quotes a string, if necessary, so that a POSIX shell treats it as a single word. */
+export function quoteForShell(text: string): string {
+  const isSafe = /^[\w./:@%+,=-]+$/.test(text)
+  if (isSafe) return text
+  return `'${text.replaceAll("'", String.raw`'\''`)}'`
+}

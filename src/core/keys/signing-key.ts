@@ -1,4 +1,4 @@
-import { quoteForShell } from '../../lib/files.ts'
+import { quoteForShell } from '../../lib/text.ts'
 import type { Logger } from '../../lib/logger.ts'
 import type { SecretValue } from '../../lib/secret-value.ts'
 import { KeyError } from './key-error.ts'

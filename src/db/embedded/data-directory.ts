@@ -4,7 +4,8 @@ import { chmod, chown, mkdir, readFile, readdir, rename, rm, stat, writeFile } f
 import { dirname, join } from 'node:path'
 import process from 'node:process'
 import { getErrorCode } from '../../lib/errors.ts'
-import { ignoreMissingFile, quoteForShell, writeFileAtomically } from '../../lib/files.ts'
+import { ignoreMissingFile, writeFileAtomically } from '../../lib/files.ts'
+import { quoteForShell } from '../../lib/text.ts'
 import { type Binaries, EmbeddedPostgresError, USE_EXTERNAL_POSTGRES } from './binaries.ts'
 import { type ServerUser, runProgram, toStartError } from './server-user.ts'
 

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { normalizeValues } from '../../../src/config/environment.ts'
 import { expandHome } from '../../../src/config/home-path.ts'
-import { quoteForShell } from '../../../src/lib/files.ts'
+import { quoteForShell } from '../../../src/lib/text.ts'
 
 /** Returns the resolved path when no directory exists there yet. */
 function resolvePath(path: string): string {

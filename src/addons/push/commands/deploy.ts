@@ -10,7 +10,7 @@ import { parseSignerAddress } from '../../../config/parse-keys.ts'
 import type { Parser } from '../../../config/parse.ts'
 import { VARIABLES } from '../../../config/variables.ts'
 import { toSignedSource } from '../../../core/sources/exchanges.ts'
-import { quoteForShell } from '../../../lib/files.ts'
+import { quoteForShell } from '../../../lib/text.ts'
 import { redactUrls } from '../../../lib/secret-value.ts'
 import { FeedOptionReader, addFeedOptions, loadPushBundle, parseDuration } from './feed-options.ts'
 

@@ -1,8 +1,7 @@
 /** Formats what `gossip-price cluster` shows about itself: startup progress, addresses, and the commands to try next. */
 
 import { basename, dirname } from 'node:path'
-import { quoteForShell } from '../../../lib/files.ts'
-import { escapeUnprintable } from '../../../lib/text.ts'
+import { escapeUnprintable, quoteForShell } from '../../../lib/text.ts'
 import { type FormatOptions, PREFIX_COLORS } from '../../../node/monitoring/log-format.ts'
 import { PACKAGE_DIRECTORY } from '../../../version.ts'
 import { type ClusterOptions, DEFAULT_CLUSTER_DIR, getNodeNames } from '../../cluster/cluster-plan.ts'
