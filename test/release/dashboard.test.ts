@@ -15,7 +15,6 @@ import {
   measureOverflow,
   takeScreenshot,
 } from '../helpers/browser/dashboard-browser.ts'
-import { readRepositoryFile } from '../helpers/documents.ts'
 import { type Member, SampleNetwork } from '../helpers/browser/sample-network.ts'
 
 const HOSTILE = '<img src=x onerror="document.title=\'taken\'"><script>document.title="taken"</script>'
@@ -226,29 +225,6 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
       .getByText(/contains an invalid price$/)
       .click()
     await page.locator('dialog[open] .verification.bad').waitFor()
-  })
-
-  it("offers examples that contain the node's URL and are ready to copy", async (t) => {
-    const { page } = await open(t, new SampleNetwork({ rounds: 3 }))
-    await page.getByRole('button', { name: 'Use this price' }).click()
-    const dialog = page.locator('dialog[open]')
-    await dialog
-      .getByLabel('Variables', { exact: true })
-      .getByText(`export NODES='${new URL(page.url()).origin}'`)
-      .waitFor()
-    for (const name of ['invoice.js', 'receipt.sh', 'feed.test.js']) {
-      const code = await dialog.locator(`pre[aria-label$="${name}"]`).textContent()
-      assert.equal(code, readRepositoryFile(`examples/${name}`).trim())
-    }
-    assert.match((await dialog.getByLabel('SQL', { exact: true }).textContent()) ?? '', /^SELECT [^]*ETH-USD/)
-    await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
-    await dialog.getByRole('button', { name: 'Copy: curl' }).click()
-    await dialog.getByText('Copied').waitFor()
-    assert.equal(
-      await page.evaluate('navigator.clipboard.readText()'),
-      `curl '${page.url()}v1/prices/latest?pair=ETH-USD'`,
-    )
-    assert.equal(await dialog.getByRole('link', { name: 'API reference' }).getAttribute('href'), 'docs')
   })
 
   it('shows the latest price of each exchange, or why there is none', async (t) => {

@@ -1,112 +1,105 @@
-import { encodeQR } from 'qr'
 import { fetchJson } from '../state/api-client.ts'
 import type { Network } from '../state/api-types.ts'
-import { type Content, el, svg } from '../ui/dom.ts'
+import { type Content, el, toNodes } from '../ui/dom.ts'
 import { createCopyBlock, createParagraph } from '../ui/elements.ts'
-import { buildPeerPageLink } from './peer-page-link.ts'
+import { loadPhoneSection } from './phone-section.ts'
+import * as code from './usage-code.ts'
 
-/** The programs from `examples/` that the dialog shows, in order. The build copies their code to `examples.json`. */
-const EXAMPLES = [
-  { file: 'invoice.js', title: 'JavaScript', requiredPair: 'ETH-USD' },
-  { file: 'prices.ipynb', title: 'Python' },
-  { file: 'receipt.sh', title: 'Shell' },
-  { file: 'feed.test.js', title: 'Smart contracts' },
-]
+/** The code of the programs in `examples/`, by file name. The build writes it to `examples.json`. */
+type Programs = Readonly<Record<string, string>>
 
-/** Scanners need a blank border around a QR code. It is measured in squares of the code. */
-const QR_CODE_BORDER = 4
+/** The content of each tab, by its label. */
+type Tabs = Readonly<Record<string, Content>>
 
-/** Loads the content of the "Use this price" dialog: examples that read prices from this node, ready to be copied. */
+const TRUST_HINT =
+  'The client verifies the signatures. Both the package and the signers come from this node, so use one that you trust.'
+
+/** Loads the content of the "Use this price" dialog: examples that read prices from this node, one language at a time. */
 export async function loadUsageExamples(network: Network, pair: string): Promise<Content> {
-  const nodeUrl = new URL('.', location.href).href
-  const sqlCondition = `network = ${quoteSqlString(network.network)} AND pair = ${quoteSqlString(pair)}`
+  const target = { nodeUrl: new URL('.', location.href).href, network, pair }
+  const programs = await fetchJson<Programs>('/examples.json')
+  const { pin } = network
+  const tabs = {
+    ...createClientTabs(target, programs),
+    Shell: [createCopyBlock('curl', code.formatCurl(target)), createProgram(target, programs, 'receipt.sh')],
+    SQL: [createParagraph("Run this in the node's Postgres database."), createCopyBlock('SQL', code.formatSql(target))],
+    ...(typeof pin === 'string' && { Phone: await loadPhoneSection(target.nodeUrl, pin) }),
+  }
   return [
     network.simulated && createParagraph('These prices are simulated. Use them only for testing.'),
-    createParagraph('Prices are exact decimal strings. Parse them as decimals, not as floating-point numbers.'),
-    createCopyBlock('curl', `curl '${nodeUrl}v1/prices/latest?pair=${encodeURIComponent(pair)}'`),
-    createCopyBlock('SQL', `SELECT price, time FROM current_price\nWHERE ${sqlCondition};`),
-    await loadPhoneSection(nodeUrl, network),
-    await loadVerifyingExamples(nodeUrl, network, pair),
-    el('p', {}, 'For all routes, events and proof formats, see the ', el('a', { href: 'docs' }, 'API reference'), '.'),
-  ]
-}
-
-function quoteSqlString(text: string): string {
-  return `'${text.replaceAll("'", "''")}'`
-}
-
-/** Loads the example programs that verify signatures. */
-async function loadVerifyingExamples(
-  nodeUrl: string,
-  { network, signers, constants, client: trustOptions }: Network,
-  pair: string,
-): Promise<Content> {
-  // An open network has no list of signers to verify against.
-  if (!signers || trustOptions === null) return []
-  const codeByFile = await fetchJson<Readonly<Record<string, string>>>('/examples.json')
-  const { intervalMs = 0, minimumSigners = 0, pairs = [] } = constants ?? {}
-
-  const clientOptions = JSON.stringify({ nodes: [nodeUrl], ...trustOptions }, undefined, 2)
-  const clientSnippet = [
-    '// To install this package, see "JavaScript and TypeScript" in docs/clients.md.',
-    "import { latestPrice } from 'gossip-price-client'",
-    '',
-    `const { price } = await latestPrice(${JSON.stringify(pair)}, ${clientOptions})`,
-  ]
-  const variables = [
-    `export NODES='${nodeUrl.replace(/\/$/, '')}' NETWORK='${network}'`,
-    `export PAIR='${pair}' INTERVAL=${intervalMs / 1_000} MINIMUM=${minimumSigners}`,
-    `export SIGNERS='${signers.join(',')}'`,
-  ]
-
-  const programs: HTMLElement[] = []
-  for (const { file, title, requiredPair } of EXAMPLES) {
-    if (requiredPair !== undefined && !pairs.includes(requiredPair)) continue
-    // The build has turned the notebook's code cells into a script.
-    const displayedName = file.replace('.ipynb', '.py')
-    programs.push(createCopyBlock(`${title}: ${displayedName}`, codeByFile[file]?.trim() ?? ''))
-  }
-
-  return [
-    el('h3', {}, 'Programs that verify the signatures'),
-    createCopyBlock('Verified price in JavaScript', clientSnippet.join('\n')),
-    createParagraph(
-      'Save a program in an empty directory, and set these variables in a terminal there. The first lines of the program say what to install. ' +
-        'The list of signers comes from this node, so compare it with one that you trust.',
+    createTabs(tabs),
+    el(
+      'p',
+      { class: 'soft' },
+      'Prices are exact decimals, so avoid floating-point numbers. For all routes, events and proof formats, see the ',
+      el('a', { href: 'docs' }, 'API reference'),
+      '.',
     ),
-    createCopyBlock('Variables', variables.join('\n')),
-    programs,
   ]
 }
 
-/** Loads a link and a QR code for `/peer`, the page that joins the network from a browser. It requires the network's fingerprint (`pin`). */
-async function loadPhoneSection(nodeUrl: string, { pin }: Network): Promise<Content> {
-  if (typeof pin !== 'string') return []
-  const { addresses } = await fetchJson<{ readonly addresses: readonly string[] }>('/v1/peers')
-  const { link, isLocal } = buildPeerPageLink(nodeUrl, { addresses, pin })
-  return [
-    el('h3', {}, 'Follow prices on a phone'),
-    createParagraph(isLocal ? LOCAL_ONLY_HINT : SCAN_HINT),
-    !isLocal && drawQrCode(link),
-    el('p', {}, el('a', { href: link }, 'Open it in this browser')),
-  ]
-}
+/** Creates the tabs of the clients that verify signatures. An open network has none, because it has no signers to trust. */
+function createClientTabs(target: code.UsageTarget, programs: Programs): Tabs {
+  const { client: trust, constants } = target.network
+  if (trust === null) return {}
 
-const LOCAL_ONLY_HINT =
-  'This node only accepts connections from its own machine. Set GP_HTTPADDR=0.0.0.0:8080 to get a QR code for phones here.'
-const SCAN_HINT =
-  'Scan this code with a phone on the same network. Its browser then joins as a peer and verifies prices itself.'
-
-function drawQrCode(link: string): SVGElement {
-  const rows = encodeQR(link, 'raw', { ecc: 'low', border: QR_CODE_BORDER })
-  let darkSquares = ''
-  for (const [y, row] of rows.entries()) {
-    for (const [x, isDark] of row.entries()) {
-      if (isDark) darkSquares += `M${x} ${y}h1v1h-1z`
-    }
+  const canInvoice = constants?.pairs.includes('ETH-USD') === true
+  return {
+    JavaScript: [
+      createCopyBlock('Install', code.formatNpmInstall(target)),
+      createCopyBlock('price.mjs', code.formatJavaScript(target, trust)),
+      createParagraph(TRUST_HINT),
+      canInvoice && createProgram(target, programs, 'invoice.js'),
+      createProgram(target, programs, 'feed.test.js'),
+    ],
+    Python: [
+      createCopyBlock('Install', code.formatPipInstall(target)),
+      createCopyBlock('price.py', code.formatPython(target, trust)),
+      createParagraph(TRUST_HINT),
+      createProgram(target, programs, 'prices.ipynb'),
+    ],
   }
+}
 
-  const viewBox = `0 0 ${rows.length} ${rows.length}`
-  const attributes = { class: 'qr-code', viewBox, role: 'img', 'aria-label': 'QR code of the link below' }
-  return svg('svg', attributes, svg('path', { d: darkSquares }))
+const PROGRAM_PURPOSES = {
+  'invoice.js': 'Convert dollars to ETH',
+  'feed.test.js': 'Test a smart contract with this price',
+  'prices.ipynb': 'Load past prices with pandas',
+  'receipt.sh': 'Save a verified receipt',
+} as const
+
+/** Creates a collapsed section with a longer program, and with the environment variables that it reads. */
+function createProgram(target: code.UsageTarget, programs: Programs, file: keyof typeof PROGRAM_PURPOSES): Content {
+  const { signers } = target.network
+  if (!signers) return []
+
+  // The build has turned the notebook's code cells into a script.
+  const displayedName = file.replace('.ipynb', '.py')
+  return el(
+    'details',
+    {},
+    el('summary', {}, PROGRAM_PURPOSES[file]),
+    createParagraph('Set these variables in a terminal, save the program, and run the commands in its first lines.'),
+    createCopyBlock('Variables', code.formatVariables(target, signers)),
+    createCopyBlock(displayedName, programs[file]?.trim() ?? ''),
+  )
+}
+
+/** Creates a row of choices, and below it the content of the selected one. */
+function createTabs(tabs: Tabs): Content {
+  const panel = el('div', { class: 'usage-panel' })
+  const choices = Object.entries(tabs).map(([label, content], index) => {
+    const input = el('input', { type: 'radio', name: 'usage' })
+    const show = (): void => panel.replaceChildren(...toNodes(content))
+    input.addEventListener('change', show)
+    if (index === 0) {
+      input.checked = true
+      show()
+    }
+    return el('label', {}, input, el('span', {}, label))
+  })
+  return [
+    el('fieldset', { class: 'usage-tabs' }, el('legend', { class: 'visually-hidden' }, 'Language'), choices),
+    panel,
+  ]
 }
