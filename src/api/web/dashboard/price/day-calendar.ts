@@ -12,7 +12,12 @@ import { MONTH_FORMAT, formatWindow } from '../ui/time-format.ts'
 /** The summary of one day's prices. `day` is the date as YYYY-MM-DD. */
 export type Day = ApiJson<'Days'>['days'][number]
 
-const DAY_STATE_LABELS = { signed: 'signed', waiting: 'not signed yet', unsigned: 'not signed' } as const
+/** The labels mention the day's record, because its prices are signed whatever its state is. */
+const DAY_STATE_LABELS = {
+  signed: 'daily record signed',
+  waiting: 'daily record pending',
+  unsigned: 'no daily record',
+} as const
 
 type DayState = keyof typeof DAY_STATE_LABELS
 
@@ -215,8 +220,9 @@ function createDayButton(day: Day, state: PageState, isSelected: boolean, onclic
 function createDayDetails(day: Day, page: Page): readonly HTMLElement[] {
   const { open, high, low, close, rounds, missing, closeId } = day
   const window = getDayWindow(day.day)
-  let heading = `${formatWindow(window)}: ${DAY_STATE_LABELS[getDayState(day, page)]}, ${formatCount(rounds, 'price')}`
+  let heading = `${formatWindow(window)}: ${formatCount(rounds, 'signed price')}`
   if (missing !== 0) heading += `, ${missing.toLocaleString('en')} missing`
+  heading += `, ${DAY_STATE_LABELS[getDayState(day, page)]}`
 
   const decimals = chooseDecimals([open, high, low, close].filter((price) => price !== null))
   const format = (price: string | null): string | null => price && formatDisplayPrice(price, decimals)
