@@ -90,6 +90,26 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
     })
     network.coinbase.always(responders.ok())
 
+    await t.test("don't say that there is no price before a node has had time to send one", async () => {
+      const context = await browser.newContext()
+      defer(t, () => context.close())
+      context.setDefaultTimeout(timeout)
+      // With its connections unanswered and its timers stopped, the page stays in the state in which it starts.
+      await context.routeWebSocket(/./, () => undefined)
+      await context.clock.install({ time: Date.now() - timeout })
+      await context.clock.pauseAt(Date.now())
+      const page = await context.newPage()
+      await page.goto(`${node1.httpUrl}/peer`)
+      await page.locator('#trust').waitFor()
+      assert.equal(await page.locator('#amount').innerText(), 'Loading…')
+
+      await until(async () => {
+        await context.clock.fastForward(60_000)
+        return (await page.locator('#amount').innerText()) === 'No price yet'
+      }, 'the page gives up')
+      await page.close()
+    })
+
     await t.test('show which signers they trust, and fit on a phone screen', async () => {
       await first.locator('#trust[data-from=node]').waitFor()
       await first.goto(`${node1.httpUrl}/peer#${pin}`)

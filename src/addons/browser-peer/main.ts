@@ -24,6 +24,8 @@ const MAX_ANCESTORS = 7
 const RENDER_INTERVAL_MS = 1_000
 /** In a private network, the page prompts for the key again if it has no connection after this long. */
 const WRONG_KEY_TIMEOUT_MS = 15_000
+/** If no node has sent its history after this long, the page stops saying that it is loading. */
+const LOADING_TIMEOUT_MS = 30_000
 
 polyfillSha256()
 initThemeButton()
@@ -35,10 +37,12 @@ async function start(): Promise<void> {
   const { settings } = network
   let peers: readonly ConnectedPeer[] = []
   let pricePeer: PricePeer | undefined
+  let hasLoadingTimedOut = false
 
   const render = (): void => {
     const loadedUntilMs = pricePeer?.getLoadedUntilMs() ?? 0
-    renderPeerPage({ pinnedNetwork, settings, store, peers, loadedUntilMs }, Date.now())
+    const isLoading = loadedUntilMs === 0 && !hasLoadingTimedOut
+    renderPeerPage({ pinnedNetwork, settings, store, peers, loadedUntilMs, isLoading }, Date.now())
     if (network.versionConflict === undefined) return
     // `versionConflict` ends with advice on how to resolve the conflict. "Until then" means until it has been resolved.
     showProblem(
@@ -76,6 +80,7 @@ async function start(): Promise<void> {
     },
   })
 
+  setTimeout(() => (hasLoadingTimedOut = true), LOADING_TIMEOUT_MS)
   // A wrong key causes no error. It looks exactly like a node that doesn't respond.
   setTimeout(() => {
     if (isPrivate && peers.length === 0) void promptForNetworkKey({ isRetry: true }).then(() => location.reload())
@@ -157,5 +162,6 @@ if ('serviceWorker' in navigator) {
 
 start().catch((error: unknown) => {
   setText(getElement('summary'), 'Not connected')
+  if (getElement('newest').dataset['state'] === 'none') setText(getElement('amount'), 'Unavailable')
   showProblem(`${formatError(error)}.`)
 })

@@ -35,6 +35,8 @@ interface PeerState {
   readonly peers: readonly ConnectedPeer[]
   /** All prices from before this time have been loaded. */
   readonly loadedUntilMs: number
+  /** Whether the peer has only just started, and has not yet heard which prices the network has. */
+  readonly isLoading: boolean
 }
 
 let lastAnnouncedRound = 0
@@ -49,7 +51,7 @@ export function renderPeerPage(state: PeerState, nowMs: number): void {
   const decimals = chooseDecimals(prices.map(({ statement }) => formatPrice(statement.price)))
 
   patchChildren(getElement('lists'), drawPriceTable(prices, state, decimals, nowMs), drawConnectionTable(peers))
-  showConnectionStatus(peers.length)
+  showConnectionStatus(state)
   showNetworkInHeader({ simulated: isSimulatedNetwork(settings.network), role: pinnedNetwork.network.role })
   showText('link-error', validatePageLink(location.search, pairs)?.error ?? '')
   showPairs(pairs, pair)
@@ -113,14 +115,15 @@ function formatHostAndPort(multiaddr: string): string {
   return `${host}:${port}`
 }
 
-function showConnectionStatus(peerCount: number): void {
-  if (peerCount === 0) showText('summary', 'Not connected', { 'data-connection': 'connecting' })
-  else showText('summary', `Connected to ${formatCount(peerCount, 'node')}`, { 'data-connection': 'live' })
+function showConnectionStatus({ peers, isLoading }: PeerState): void {
+  if (peers.length > 0)
+    showText('summary', `Connected to ${formatCount(peers.length, 'node')}`, { 'data-connection': 'live' })
+  else showText('summary', isLoading ? 'Connecting…' : 'Not connected', { 'data-connection': 'connecting' })
 }
 
 function showLatestPrice(latest: Attestation | undefined, state: PeerState, decimals: number, nowMs: number): void {
   if (latest === undefined) {
-    showPrice('none', { currency: '', amount: 'No price yet', age: '' })
+    showPrice('none', { currency: '', amount: state.isLoading ? 'Loading…' : 'No price yet', age: '' })
     setText(getElement('proof'), '')
     return
   }
