@@ -125,11 +125,12 @@ function listPeerProblems(options: ReadinessOptions, startedAtMs: number): reado
       return [{ code: 'signers', about: reachProblem.about, reason: `${requirement}, but ${reachProblem.reason}` }]
     }
 
-    // Until the first statuses arrive, we don't know which peers are signers, so all we can do is count them.
+    // Until the first statuses arrive, we don't know which peers are signers, so all we can do is count them. The message
+    // has no count, because that of the topic omits bootstrap nodes and new connections, and would contradict the list of peers.
     const requiredPeers = minimumSigners - 1
     if (peerCount < requiredPeers) {
-      const reason = `this node is connected to ${formatCount(peerCount, 'other node')}, but a quorum requires ${formatCount(requiredPeers, 'other signer')}`
-      return [{ code: 'peers', about: peerCount, reason }]
+      const reason = `this node is still looking for the ${formatCount(requiredPeers, 'other signer')} that a quorum requires`
+      return [{ code: 'peers', reason }]
     }
   }
 
