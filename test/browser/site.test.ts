@@ -41,6 +41,31 @@ describe('the pages of a node', { skip: WITHOUT_BROWSER }, () => {
     }
   })
 
+  it('offer a sample on the payments page, all of whose payments have a price', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 8 })
+    const { page, url } = await openSite(t, world)
+    // The fingerprint of the mocked network is made up, so the page has to trust its signers instead.
+    const description = world.describe()
+    const client = { network: description.network, signers: description.signers }
+    await page.route('**/v1/network', (route) => route.fulfill({ json: { ...description, client } }))
+    await page.goto(`${url}value.html`)
+    await page.getByRole('button', { name: 'Try a sample' }).click()
+    await page.getByRole('button', { name: 'Confirm and value' }).click()
+    const result = page.locator('#result:is([data-state=good], [data-state=bad])')
+    assert.match(await result.innerText(), /^3 payments, 3\.7 ETH: /)
+    assert.equal(await result.getAttribute('data-state'), 'good')
+    assert.equal(await measureOverflow(page), 0)
+    assert.deepEqual(await findAccessibilityProblems(page), [])
+  })
+
+  it('explain that the sample needs a price if the network has none yet', async (t) => {
+    const { page, url } = await openSite(t, new SampleNetwork({ nodes: 4, rounds: 0 }))
+    await page.goto(`${url}value.html`)
+    await page.getByRole('button', { name: 'Try a sample' }).click()
+    await page.locator('#result[data-state=bad]').getByText('ETH-USD').waitFor()
+    assert.equal(await page.locator('#review').isVisible(), false)
+  })
+
   it('start valuing a dropped file, and show one primary action at a time', async (t) => {
     const { page, url } = await openSite(t, new SampleNetwork({ nodes: 4, rounds: 3 }))
     await page.goto(`${url}value.html`)

@@ -4,7 +4,7 @@
  */
 
 import { fetchJson, formatError } from '../../../api/web/dashboard/state/api-client.ts'
-import { type Content, el, getElement, toNodes } from '../../../api/web/dashboard/ui/dom.ts'
+import { type Content, el, getElement, showText, toNodes } from '../../../api/web/dashboard/ui/dom.ts'
 import { initDropZone } from '../../../api/web/site/drop-zone.ts'
 import { type HeaderNetwork, initThemeButton, showNetworkInHeader } from '../../../api/web/site/header.ts'
 import type { PinOptions, PriceOptions, SignerOptions } from '../../../client/client.d.ts'
@@ -20,10 +20,11 @@ import { createMappingFile } from '../read-files.ts'
 import { type OpenedPayments, type ValueRequest, openPayments, valueFiles } from '../value-files.ts'
 import { clearQuestions, readQuestionAnswers, replaceFlagsWithLabels, showQuestions } from './questions-view.ts'
 import { createReview } from './review-view.ts'
+import { createSampleCsv } from './sample-file.ts'
 
 /** The fields of `/v1/network` that the page needs. */
 interface NetworkResponse extends HeaderNetwork {
-  readonly constants: { readonly pairs: readonly string[] } | null
+  readonly constants: { readonly pairs: readonly string[]; readonly intervalMs: number } | null
   readonly client: SignerOptions | PinOptions | null
 }
 
@@ -273,7 +274,23 @@ async function startOver(files: readonly File[]): Promise<void> {
   })
 }
 
+/** Chooses a generated file, and shows its content, so that visitors can try the page without a file of their own. */
+async function trySample(): Promise<void> {
+  await runStep(async () => {
+    const { constants } = await networkResponse
+    if (constants === null) throw new Error("This node doesn't report its network's settings.")
+    const csv = await createSampleCsv(getElement('pair', HTMLSelectElement).value, constants.intervalMs)
+    return () => {
+      // A saved mapping describes another file.
+      setLoadedMapping(undefined)
+      void startOver([new File([csv], 'sample.csv', { type: 'text/csv' })])
+      showText('sample', csv.trim())
+    }
+  })
+}
+
 function setChosenFiles(files: readonly File[]): void {
+  showText('sample', '')
   // Settings that the user entered before choosing any file are meant for these files, so they are kept.
   const replacesEarlierFiles = chosenFiles.length > 0
   if (replacesEarlierFiles) {
@@ -316,6 +333,7 @@ getElement('save-mapping').addEventListener('click', () => {
   const name = addSuffix(reviewedPayments.files[0]?.name ?? '', '-mapping', '.json')
   createDownloadLink(name, content, 'application/json').click()
 })
+getElement('try-sample').addEventListener('click', () => void trySample())
 getElement('load-mapping').addEventListener('click', () => mappingInput.click())
 mappingInput.addEventListener('change', () => {
   const files = Array.from(mappingInput.files ?? [])

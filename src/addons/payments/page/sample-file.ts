@@ -1,0 +1,41 @@
+import { buildPath, fetchJson } from '../../../api/web/dashboard/state/api-client.ts'
+import { computeFinalTimeMs } from '../../../protocol/finality.ts'
+
+/** The fields of `/v1/rounds` that the sample needs. */
+interface RoundsResponse {
+  readonly rounds: readonly { readonly round: number; readonly time: string; readonly final: boolean }[]
+}
+
+/** The sample uses the oldest of this many rounds. With the default round length, their day is signed, so they can be proven. */
+const ROUND_COUNT = 300
+
+const PAYMENTS = [
+  { customer: 'Ada', amount: '1.2', status: 'paid' },
+  { customer: 'Grace', amount: '0.5', status: 'paid' },
+  { customer: 'Linus', amount: '0.8', status: 'failed' },
+  { customer: 'Edsger', amount: '2', status: 'paid' },
+]
+
+/**
+ * Creates a shop's CSV file with payments at times for which the node has prices. A file with fixed times would have no
+ * prices in a network that started later.
+ *
+ * @throws if the network has no final price for the pair yet
+ */
+export async function createSampleCsv(pair: string, intervalMs: number): Promise<string> {
+  const { rounds } = await fetchJson<RoundsResponse>(buildPath('/v1/rounds', { pair, limit: ROUND_COUNT }))
+  // The valuation doesn't rely on the node's word that a round is final, and may wait a little longer.
+  const finalRounds = rounds.filter(({ final, round }) => final && computeFinalTimeMs(round, intervalMs) <= Date.now())
+  const times = finalRounds.map(({ time }) => time).toReversed()
+  if (times.length === 0)
+    throw new Error(
+      `The sample needs a final price for ${pair}, but this node has none yet. A price becomes final a minute or two after the next round has ended.`,
+    )
+
+  const [asset = ''] = pair.split('-')
+  const rows = PAYMENTS.map(({ customer, amount, status }, index) => {
+    const time = times[index] ?? times.at(-1)
+    return [time, customer, asset, amount, status].join(',')
+  })
+  return ['Date,Customer,Asset,Amount,Status', ...rows, ''].join('\n')
+}
