@@ -35,8 +35,3 @@ export function isIP(host: string): number {
   if (host.includes(':')) return 6
   return /^\d+(?:\.\d+){3}$/.test(host) ? 4 : 0
 }
-
-/** Replaces `Socket` from `node:net`. A browser has no TCP sockets, so `instanceof Socket` is always false. */
-export const Socket: { readonly [Symbol.hasInstance]: (value: unknown) => boolean } = {
-  [Symbol.hasInstance]: () => false,
-}

@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
-import { afterEach, describe, it } from 'node:test'
+import { type Server, createServer as createHttpServer } from 'node:http'
+import { type AddressInfo, type Socket, createServer } from 'node:net'
+import { type TestContext, afterEach, describe, it } from 'node:test'
+import { multiaddr } from '@multiformats/multiaddr'
 import { stripPeerId } from '../../../src/p2p/addresses.ts'
 import { acceptWebSockets } from '../../../src/p2p/websocket-listener.ts'
 import { startHttpsProxy } from '../../helpers/core/sources/https-proxy.ts'
-import { Libp2pNetwork, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
+import { Libp2pNetwork, type TestNode, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
+
+const MIB = 1024 * 1024
+/** A close code of RFC 6455. */
+const MESSAGE_TOO_BIG = 1009
 
 async function findFreePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1')
@@ -17,9 +23,64 @@ async function findFreePort(): Promise<number> {
   return port
 }
 
+/** Starts an HTTP server that passes its WebSockets to a node. */
+async function startHttpServer(t: TestContext, { host }: TestNode): Promise<{ server: Server; port: number }> {
+  const server = createHttpServer().listen(0, '127.0.0.1')
+  t.after(() => server.close())
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  server.on('upgrade', acceptWebSockets(host, `http://127.0.0.1:${port}`))
+  return { server, port }
+}
+
+/** Sends one message that isn't a libp2p handshake, and returns the code with which the node closes the WebSocket. */
+async function sendInvalidMessage(port: number, bytes: number): Promise<number> {
+  const socket = new WebSocket(`ws://127.0.0.1:${port}`)
+  await once(socket, 'open')
+  socket.send(new Uint8Array(bytes).fill(1))
+  return new Promise((resolve) => socket.addEventListener('close', ({ code }) => resolve(code)))
+}
+
+describe('an inbound WebSocket', { timeout: 300_000 }, () => {
+  const network = new Libp2pNetwork()
+  afterEach(() => network.stop())
+
+  it('is closed without a crash after a message of more than 1 MiB, on either port', async (t) => {
+    const node = await network.startNode({ idle: true, listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
+    const libp2pPort = Number(node.address.split('/')[4])
+    const { port: httpPort } = await startHttpServer(t, node)
+    for (const port of [libp2pPort, httpPort]) {
+      assert.equal(await sendInvalidMessage(port, MIB + 1), MESSAGE_TOO_BIG)
+      assert.notEqual(await sendInvalidMessage(port, MIB), MESSAGE_TOO_BIG)
+    }
+  })
+
+  it('is destroyed when its connection is aborted, without waiting for the peer', async (t) => {
+    const [node, peer] = await network.startNodes(2, { idle: true })
+    assert.ok(node && peer)
+    const { server, port } = await startHttpServer(t, node)
+    const accepted = once(server, 'connection') as Promise<[Socket]>
+    await peer.host.dial(multiaddr(`/ip4/127.0.0.1/tcp/${port}/ws`))
+    const connection = await until(() => node.host.getConnections()[0], 'the peer is connected')
+    const [socket] = await accepted
+
+    connection.abort(new Error('the peer is banned'))
+    assert.equal(socket.destroyed, true)
+  })
+})
+
 describe("a node's HTTP server", { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
+
+  it('accepts peers, and does not keep libp2p from stopping', async (t) => {
+    const [node, peer] = await network.startNodes(2, { idle: true })
+    assert.ok(node && peer)
+    const { port } = await startHttpServer(t, node)
+    await peer.host.dial(multiaddr(`/ip4/127.0.0.1/tcp/${port}/ws`))
+    await waitUntilAllConnected([node, peer])
+    await node.stop()
+  })
 
   it('is also announced with its IPv4 addresses when it listens on all addresses', async () => {
     const { host } = await network.startNode({ idle: true })
@@ -46,7 +107,7 @@ describe('a node behind an HTTPS proxy', { timeout: 300_000 }, () => {
     await until(() => other.received.includes('hello'), 'it is received')
 
     const { addresses } = await other.host.peerStore.get(behind.host.peerId)
-    const received = addresses.find(({ multiaddr }) => multiaddr.toString().includes('/wss'))
+    const received = addresses.find((stored) => stored.multiaddr.toString().includes('/wss'))
     assert.ok(received, 'its public address is known')
     await other.host.dial(received.multiaddr, { force: true })
   })
