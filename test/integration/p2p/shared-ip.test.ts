@@ -21,7 +21,8 @@ describe('many nodes behind one IP address', { timeout: 300_000 }, () => {
         () => false,
       )
     await Promise.all(peers.map((peer) => until(() => isConnected(peer), 'a peer is connected')))
-    await until(() => middle.topic.countMeshPeers() >= 4, 'a mesh is formed')
+    // A peer that joins the mesh just after a message was forwarded would never get that message.
+    await until(() => middle.topic.countMeshPeers() === PEERS, 'all are in the mesh')
     await until(() => peers.every(({ topic }) => topic.countPeers() === 1), 'all are subscribed')
     await Promise.all(peers.map((peer) => peer.publish(peer.peerId)))
     await until(() => peers.every(({ received }) => received.length === PEERS - 1), 'all receive all messages')
