@@ -8,7 +8,7 @@ import type { FeedOptions } from '../src/addons/push/feed-options.ts'
 import { seededRandom } from '../test/helpers/seeded-random.ts'
 
 /**
- * Prints how many transactions `gossip-price push` sends in a year, for the table in docs/contracts.md. Run it with
+ * Prints how many transactions `gossip-price push` sends in a year, for the table in docs/feed-updates.md. Run it with
  * `node bench/push-year.ts`.
  *
  * The price follows a geometric random walk whose annual volatility is about the same as ether's.

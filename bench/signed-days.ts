@@ -102,7 +102,7 @@ export async function measureCache(workbench: Workbench): Promise<Measurement[]>
   }
 }
 
-/** The configuration from docs/operations.md, with all of nginx's files in `directory`. */
+/** The configuration from docs/api-access.md, with all of nginx's files in `directory`. */
 function renderNginxConfig(directory: string, port: number, nodeUrl: string): string {
   return `
 ${process.getuid?.() === 0 ? 'user root;' : ''}

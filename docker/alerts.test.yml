@@ -499,7 +499,7 @@ tests:
           - exp_labels: { severity: critical, instance: push, feed: '0x1', pair: ETH-USD }
             exp_annotations:
               summary: The ETH-USD feed 0x1 accepted a price that the network did not sign
-              description: The key of the feed's owner may be stolen. Pause the contracts that read the feed. /readyz of `gossip-price push` at push shows the price, and how to acknowledge this alert. See "If a feed stores a forged price" in docs/contracts.md.
+              description: The key of the feed's owner may be stolen. Pause the contracts that read the feed. /readyz of `gossip-price push` at push shows the price, and how to acknowledge this alert. See docs/forged-feed-prices.md.
               runbook: docs/operations.md#alerts
       - { eval_time: 65m, alertname: PushUnsignedPrice, exp_alerts: [] }
       - { eval_time: 12m, alertname: PushPriceUnverified, exp_alerts: [] }

@@ -227,7 +227,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The {{ $labels.pair }} feed {{ $labels.feed }} accepted a price that the network did not sign
-          description: The key of the feed's owner may be stolen. Pause the contracts that read the feed. /readyz of `gossip-price push` at {{ $labels.instance }} shows the price, and how to acknowledge this alert. See "If a feed stores a forged price" in docs/contracts.md.
+          description: The key of the feed's owner may be stolen. Pause the contracts that read the feed. /readyz of `gossip-price push` at {{ $labels.instance }} shows the price, and how to acknowledge this alert. See docs/forged-feed-prices.md.
           runbook: docs/operations.md#alerts
 
       - alert: PushPriceUnverified

@@ -25,7 +25,7 @@ export async function renderMetricsPage(): Promise<string> {
       INTRODUCTION,
       renderTable(nodeMetrics),
       '## gossip-price push\n',
-      '`gossip-price push`, which [keeps a price feed up to date](contracts.md#keep-a-feed-up-to-date), serves these metrics\nat its own `/metrics` endpoint.\n',
+      '`gossip-price push`, which [keeps a price feed up to date](feed-updates.md), serves these metrics\nat its own `/metrics` endpoint.\n',
       renderTable(listMetrics(createPushRegistry([]))),
       '## gossipsub\n',
       'These metrics and their descriptions come from the gossipsub library.\n',

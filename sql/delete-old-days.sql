@@ -1,5 +1,5 @@
 -- Deletes the rows of signed days that are older than keep_days. This cannot be undone. Publish an archive and set GP_HISTORY
--- first, as described under "Remove old rows" in docs/database.md. Then run this file with psql, as the owner of the tables:
+-- first, as described in docs/remove-old-rows.md. Then run this file with psql, as the owner of the tables:
 --
 --   gossip-price psql -v network=gossip-price -v keep_days=90 -f sql/delete-old-days.sql
 --

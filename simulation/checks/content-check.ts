@@ -12,7 +12,7 @@ import { isSigner } from '../scenario.ts'
 import type { World } from '../world.ts'
 import type { Invariant } from './violation.ts'
 
-// These limits restate docs/security.md. If they were imported from src/, a wrong limit there would pass the check.
+// These limits restate docs/honest-range.md. If they were imported from src/, a wrong limit there would pass the check.
 /** A signer only signs a price within 1% (1/100) of one that it fetched within a minute of the price's timestamp. */
 const DEVIATION_DIVISOR = 100n
 const MAX_AGE_MS = 60_000

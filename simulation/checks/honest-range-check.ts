@@ -7,7 +7,7 @@ import type { PriceStatement, StatementId } from '../../src/protocol/statement.t
 import type { NodeProcess } from '../machine/node-process.ts'
 import type { Scenario } from '../scenario.ts'
 
-// These limits restate docs/security.md. If they were imported from src/, a wrong limit there would pass the check.
+// These limits restate docs/honest-range.md. If they were imported from src/, a wrong limit there would pass the check.
 /** A price may lie up to 0.1% (1/1,000) outside the range of the honest proposals. */
 const TOLERANCE_DIVISOR = 1_000n
 /** A proposal that is observed or delivered this much later than the first one counts as late. */

@@ -32,10 +32,15 @@ export function listHeadings(text: string): string[] {
   return Array.from(headings, ([, heading = '']) => heading.replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1'))
 }
 
-/** Lists the anchors that GitHub generates for a document's headings. */
+/** Returns the anchor that GitHub generates for a heading. */
+export function toAnchor(heading: string): string {
+  const withoutPunctuation = heading.replaceAll(/[^\p{L}\p{N} _-]/gu, '')
+  return withoutPunctuation.toLowerCase().replaceAll(' ', '-')
+}
+
+/** Lists the anchors of a document's headings. */
 export function listAnchors(text: string): Set<string> {
-  const withoutPunctuation = listHeadings(text).map((heading) => heading.replaceAll(/[^\p{L}\p{N} _-]/gu, ''))
-  return new Set(withoutPunctuation.map((heading) => heading.toLowerCase().replaceAll(' ', '-')))
+  return new Set(listHeadings(text).map(toAnchor))
 }
 
 /** A document of this repository. Its tables and code blocks are found by the text before them. */

@@ -281,7 +281,7 @@ export class FeedAudit {
     price.verdict = 'unsigned'
     logger.error(
       `the feed accepted a price that the network did not sign: ${describePrice(price)}. The key of the feed's owner may be ` +
-        'stolen. See "If a feed stores a forged price" in docs/contracts.md',
+        'stolen. See docs/forged-feed-prices.md',
       { round, transaction },
     )
   }

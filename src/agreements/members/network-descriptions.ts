@@ -186,7 +186,7 @@ function getSourceWarnings({ source, deviation }: NetworkChange, before: Network
   if (isNewSource) {
     warnings.push(
       'Price feeds on blockchains are tied to one source, and will get no prices after this change. ' +
-        'Deploy new feeds first (docs/contracts.md).',
+        'Deploy new feeds first (docs/feed-updates.md).',
     )
   }
   return warnings

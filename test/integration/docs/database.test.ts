@@ -4,9 +4,11 @@ import { Document, findCodeSpans, stripBackticks } from '../../helpers/documents
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
-import { INTERVAL_MS } from '../../helpers/protocol/statements.ts'
+import { INTERVAL_MS, alice, bob, carol, price } from '../../helpers/protocol/statements.ts'
 
-const manual = new Document('docs/database.md')
+const queriesPage = new Document('docs/database.md')
+const schemaPage = new Document('docs/database-schema.md')
+const viewsPage = new Document('docs/database-views.md')
 
 type Relation = { name: string; kind: string; columns: string[][] }
 
@@ -28,9 +30,10 @@ const RELATIONS_QUERY = `
 
 /** `[name, type]` for each column in a relation's section, which either has a table or refers to another section. */
 function readDocumentedColumns(relation: string): string[][] {
-  const heading = `### \`${relation}\`\n`
-  const section = manual.text.split(heading)[1]?.split(/^#/m)[0]
-  assert.ok(section !== undefined, `docs/database.md has no section for ${relation}`)
+  const heading = `## \`${relation}\`\n`
+  const page = [schemaPage, viewsPage].find(({ text }) => text.includes(heading))
+  assert.ok(page !== undefined, `the manual has no section for ${relation}`)
+  const [section = ''] = page.text.split(heading)[1]?.split(/^#/m) ?? []
 
   const sameAs = /same\s+columns\s+as\s+\[`(?<relation>\w+)`\]/.exec(section)?.groups?.['relation']
   if (sameAs !== undefined) {
@@ -42,17 +45,17 @@ function readDocumentedColumns(relation: string): string[][] {
     })
   }
 
-  return manual.getTable(heading).map(([name, type, description]) => {
+  return page.getTable(heading).map(([name, type, description]) => {
     assert.ok(description, `${relation}.${name} has no description`)
     return [stripBackticks(name), stripBackticks(type)]
   })
 }
 
-describe('the schema reference in docs/database.md', () => {
+describe('the schema reference in the manual', () => {
   it('lists every table and view', async (t) => {
     const database = await createTestDatabase(t)
     const relations = await database.query<Relation>(RELATIONS_QUERY)
-    const documented = manual
+    const documented = schemaPage
       .getTable('## Tables\n')
       .map(([link = '', kind]) => [findCodeSpans(link)[0], kind] as const)
     assert.deepEqual(new Map(documented), new Map(relations.map(({ name, kind }) => [name, kind])))
@@ -73,13 +76,34 @@ describe('the introductory queries in the manual', () => {
     const observedAt = Date.UTC(2025, 0, 1) + INTERVAL_MS
     await openPriceTable(database, { network }).write([priceRow({ network, observedAt })])
 
-    const introduction = manual.text.slice(0, manual.text.indexOf('### Grafana'))
-    const databaseQueries = introduction.match(/^SELECT [^;]*/gm) ?? []
+    // The query for a given time has a test of its own, and Grafana's query contains a macro.
+    const sections = queriesPage.text
+      .split(/^## /m)
+      .filter((text) => !/^(?:The price at a given time|Grafana)\n/.test(text))
+    const databaseQueries = sections.flatMap((text) => text.match(/^SELECT [^;]*/gm) ?? [])
     const shellQueries = new Document('docs/cli.md').text.match(/(?<=psql -c ")[^"]*/g) ?? []
     assert.notEqual(databaseQueries.length, 0)
     assert.notEqual(shellQueries.length, 0)
     for (const query of [...databaseQueries, ...shellQueries]) {
       assert.notDeepEqual(await database.query(query), [], query)
     }
+  })
+
+  it('find the price of the last round at or before a given time', async (t) => {
+    const database = await createTestDatabase(t)
+    const network = 'gossip-price'
+    const roundStart = Date.parse('2026-11-20T14:00:00Z')
+    const median = priceRow({ network, price: price('3'), observedAt: roundStart + 1, proposer: bob.address })
+    await openPriceTable(database, { network }).write([
+      priceRow({ network, price: price('1'), observedAt: roundStart - INTERVAL_MS }),
+      priceRow({ network, price: price('2'), observedAt: roundStart, proposer: alice.address }),
+      median,
+      priceRow({ network, price: price('4'), observedAt: roundStart + 2, proposer: carol.address }),
+      priceRow({ network, price: price('5'), observedAt: roundStart + INTERVAL_MS }),
+      priceRow({ network, pair: 'BTC-USD', observedAt: roundStart + 3 }),
+    ])
+
+    const rows = await database.query(queriesPage.getBlock('## The price at a given time'))
+    assert.deepEqual(rows, [{ price: '3', time: new Date(roundStart + 1), id: median.attestation.id }])
   })
 })

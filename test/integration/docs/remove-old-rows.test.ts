@@ -13,20 +13,20 @@ import { alice, bob, carol } from '../../helpers/protocol/statements.ts'
 import { FIRST_DAY, TODAY, UNSIGNED_DAY, createHistory, createShell, network, skip } from '../../helpers/db/old-rows.ts'
 
 const SIGNERS = [alice, bob, carol].map(({ address }) => address)
-const [, SECTION = ''] = readRepositoryFile('docs/database.md').split('## Remove old rows\n')
+const MANUAL = readRepositoryFile('docs/remove-old-rows.md')
 
 describe('removing old rows', { skip, timeout: 480_000 }, () => {
   it('works with the commands from the manual while a node is running', async (t) => {
     const database = await createHistory(t)
     const run = await createShell(t, database)
-    const [, history = ''] = /^ +GP_HISTORY=(\d+)$/m.exec(SECTION) ?? assert.fail('the manual sets GP_HISTORY')
+    const [, history = ''] = /^ +GP_HISTORY=(\d+)$/m.exec(MANUAL) ?? assert.fail('the manual sets GP_HISTORY')
     const env = { GP_SIGNERS: SIGNERS.join(), GP_HISTORY: history, GP_SYNCINTERVAL: '2', GP_HTTPADDR: '127.0.0.1:0' }
     const nodes = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env })
     const node = await nodes.startNode('node')
     const { httpUrl = '' } = node
     await nodes.until(async () => (await fetch(`${httpUrl}/v1/days/index.json`)).ok, 'the node serves signed days')
 
-    const commands = Array.from(SECTION.matchAll(/^ +gossip-price (.*)$/gm), ([, command = '']) =>
+    const commands = Array.from(MANUAL.matchAll(/^ +gossip-price (.*)$/gm), ([, command = '']) =>
       command
         .replace('http://127.0.0.1:8080', httpUrl)
         .replace('ADDRESSES', SIGNERS.join())

@@ -14,7 +14,7 @@ import { Document, findCodeSpans, readRepositoryFile } from '../../helpers/docum
 import { alice, bob, carol } from '../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
-const MANUAL = new Document('docs/database.md')
+const MANUAL = new Document('docs/database-backups.md')
 const SIGNERS = [alice, bob, carol].map(({ address }) => address).join()
 const PATH = [process.env['POSTGRES_TOOLS'], process.env['PATH']].filter(Boolean).join(delimiter)
 
@@ -53,7 +53,7 @@ describe('restoring a backup with the commands from the manual', { skip, timeout
       const formerRole = `former_${format}`
       await database.query(`CREATE ROLE ${formerRole}; ALTER TABLE prices OWNER TO ${formerRole}`)
       await database.query(`GRANT SELECT ON networks TO ${formerRole}`)
-      const [backUp = ''] = findCodeSpans(MANUAL.getTable('### Back up')[0]?.[1] ?? '')
+      const [backUp = ''] = findCodeSpans(MANUAL.getTable('## Back up')[0]?.[1] ?? '')
       await promisify(execFile)('bash', ['-c', backUp.replace('=custom', `=${format}`)], { cwd: directory, env })
       await database.query(
         `REASSIGN OWNED BY ${formerRole} TO CURRENT_USER; DROP OWNED BY ${formerRole}; DROP ROLE ${formerRole}`,

@@ -158,7 +158,7 @@ describe('the instructions for Docker Compose', () => {
   })
 
   it('give short rounds a separate network, and a quiet period that fits into a round', () => {
-    const block = new Document('docs/operations.md').getBlock('### Use short rounds')
+    const block = new Document('docs/docker-compose.md').getBlock('## Use short rounds')
     const env = Object.fromEntries(Array.from(block.matchAll(/(GP_\w+)=(\S+)/g), ([, name, value]) => [name, value]))
     assert.ok('config' in loadConfig(env))
     assert.equal(env['GP_NETWORK'], `gossip-price-${env['GP_FETCHPRICEINTERVAL']}s`)

@@ -3,13 +3,13 @@ import { describe, it } from 'node:test'
 import { readCompiledContract } from '../../helpers/chain/compiled-contract.ts'
 import { readRepositoryFile } from '../../helpers/documents.ts'
 
-const MANUAL = readRepositoryFile('docs/contracts.md')
+const MANUAL = readRepositoryFile('docs/feed-consumers.md')
 
 function listFunctions(contract: Parameters<typeof readCompiledContract>[0]) {
   return readCompiledContract(contract).abi.flatMap((entry) => (entry.type === 'function' ? [entry.name] : []))
 }
 
-describe('docs/contracts.md', () => {
+describe('docs/feed-consumers.md', () => {
   it('lists the Chainlink functions that only the adapter provides', () => {
     const feed = listFunctions('GossipPriceFeed')
     const adapterOnly = listFunctions('ChainlinkAdapter').filter((name) => name !== 'feed' && !feed.includes(name))

@@ -4,6 +4,8 @@ import { dirname, join } from 'node:path'
 import { describe, it } from 'node:test'
 import { ROOT, listDocuments, findLinks, listAnchors, readRepositoryFile } from '../../helpers/documents.ts'
 
+const INDEX = 'docs/README.md'
+
 describe('links in documents', () => {
   for (const document of listDocuments()) {
     it(`point to existing files and headings: ${document}`, () => {
@@ -20,8 +22,21 @@ describe('links in documents', () => {
 })
 
 describe('README.md', () => {
-  it('links to every page', () => {
-    const pages = listDocuments().filter((name) => name !== 'README.md')
-    for (const page of pages) assert.ok(readRepositoryFile('README.md').includes(`](${page})`), page)
+  it('links to the index of the manual, and to the other documents in the root', () => {
+    const links = findLinks(readRepositoryFile('README.md'))
+    const rootDocuments = listDocuments().filter((name) => name !== 'README.md' && !name.startsWith('docs/'))
+    for (const page of [INDEX, ...rootDocuments]) assert.ok(links.includes(page), page)
+  })
+})
+
+describe(INDEX, () => {
+  it('lists every page of the manual', () => {
+    const listed = new Set(findLinks(readRepositoryFile(INDEX)).map((link) => `docs/${link}`))
+    const pages = listDocuments().filter((name) => name.startsWith('docs/') && name !== INDEX)
+    assert.notDeepEqual(pages, [])
+    assert.deepEqual(
+      pages.filter((page) => !listed.has(page)),
+      [],
+    )
   })
 })

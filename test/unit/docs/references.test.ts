@@ -5,7 +5,7 @@ import { it } from 'node:test'
 import { ROOT, listAnchors, listHeadings, readRepositoryFile } from '../../helpers/documents.ts'
 
 const CODE_FILES = [
-  '{src,scripts,docker,sql,migrations,examples,contracts,simulation,bench,fuzz}/**/*',
+  '{src,scripts,docker,charts,systemd,sql,migrations,examples,contracts,simulation,bench,fuzz}/**/*',
   'clients/python/gossip_price/*.py',
   '{Dockerfile,docker-compose.yaml,.env.example}',
 ]

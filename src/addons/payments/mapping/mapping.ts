@@ -101,7 +101,7 @@ const RowSchema = v.strictObject({
  * The sheet and its mapping fully determine the payments.
  *
  * A mapping is plain data. `--save-mapping` and proofs of payments store these fields as they are, so their names are part of a
- * file format. docs/payments.md describes it for users.
+ * file format. docs/payment-mappings.md describes it for users.
  *
  * Columns are identified by their header, or as `column C` if the header is missing or not unique.
  */

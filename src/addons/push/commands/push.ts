@@ -16,7 +16,7 @@ Runs until you stop it, and sends a new price to the feed when the price has mov
 pair, the signers and the round length are read from the contract. To create a feed, run "gossip-price deploy".
 
 The account in --key-file pays for the transactions, so it needs some ether. Use a separate key for it, not a node's signing key.
-docs/contracts.md estimates the yearly cost.
+docs/feed-updates.md estimates the yearly cost.
 
 To update several feeds, pass --feeds with a JSON file such as [{"feed": "0x…", "heartbeat": "1h"}, …]. Its fields have the same
 names as the options above, and the options are the defaults for every feed.

@@ -39,7 +39,8 @@ also shows whether this was the price of its round (the median), or one of the o
 With --html, the command writes a receipt, such as eth-usd-2026-12-20T10-10Z.html, and prints its name. The receipt shows the
 price and its signers in any browser. The recipient can check it on a /check page or with gossip-price verify.
 
---calldata and --past produce the input for GossipPriceFeed.submit and GossipPrice.pastPrice. See docs/contracts.md.
+--calldata and --past produce the input for GossipPriceFeed.submit and GossipPrice.pastPrice. See docs/feed-updates.md
+and docs/feed-consumers.md.
 
 Examples:
   gossip-price prove latest --html

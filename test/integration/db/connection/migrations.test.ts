@@ -169,7 +169,7 @@ it('dropped tables are reported with recovery instructions', async (t) => {
 
 it('the instructions for logical replication publish all tables except those that nodes fill on each server', async (t) => {
   const database = await createTestDatabase(t)
-  await database.query(/^CREATE PUBLICATION [^;]*/m.exec(readRepositoryFile('docs/database.md'))?.[0] ?? '')
+  await database.query(/^CREATE PUBLICATION [^;]*/m.exec(readRepositoryFile('docs/database-backups.md'))?.[0] ?? '')
   const others = await database.query(`
     SELECT tablename FROM pg_tables WHERE schemaname = 'public' EXCEPT SELECT tablename FROM pg_publication_tables ORDER BY 1`)
   assert.deepEqual(

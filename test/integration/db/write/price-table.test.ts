@@ -185,7 +185,8 @@ describe('writing rows', () => {
     assert.ok(result?.kind === 'deferred')
     assert.ok(result.reason.includes(id))
 
-    const [deleteRow = ''] = /^BEGIN;\nALTER TABLE prices[^`]*/m.exec(readDocument('docs/database.md')) ?? []
+    const [deleteRow = ''] =
+      /^BEGIN;\nALTER TABLE prices[^`]*/m.exec(readDocument('docs/database-administration.md')) ?? []
     await database.query(deleteRow.replace('0x…', id))
     assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['written'])
   })

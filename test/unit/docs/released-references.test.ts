@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict'
+import { posix } from 'node:path'
+import { describe, it } from 'node:test'
+import { findLinks, listDocuments, listHeadings, readRepositoryFile, toAnchor } from '../../helpers/documents.ts'
+
+// Released programs, alerts, charts and scripts refer to the manual, and can't be corrected. Never remove an entry from these lists.
+
+/** The pages of release 1.1.0, which include every page that an earlier release refers to. */
+const RELEASED_PAGES = [
+  'api.md',
+  'architecture.md',
+  'audit.md',
+  'cli.md',
+  'clients.md',
+  'concepts.md',
+  'configuration.md',
+  'contracts.md',
+  'database.md',
+  'decisions.md',
+  'kubernetes.md',
+  'metrics.md',
+  'networking.md',
+  'node.md',
+  'operations.md',
+  'payments.md',
+  'protocol.md',
+  'security.md',
+  'upgrading.md',
+  'variables.md',
+]
+
+interface ReleasedSection {
+  readonly page: string
+  readonly heading: string
+  /** The link to the section's text, if only a pointer is left under the heading. */
+  readonly movedTo?: string
+}
+
+/** The sections that a release refers to by title or by anchor, in any file except the manual, the README and the tests. */
+const RELEASED_SECTIONS: readonly ReleasedSection[] = [
+  { page: 'api.md', heading: 'Access', movedTo: 'api-access.md' },
+  { page: 'architecture.md', heading: 'Benchmarks' },
+  { page: 'architecture.md', heading: 'How much the liar finds' },
+  { page: 'architecture.md', heading: 'Simulator' },
+  { page: 'architecture.md', heading: 'Source folders' },
+  { page: 'architecture.md', heading: 'The liar' },
+  { page: 'cli.md', heading: 'Compute missing prices' },
+  { page: 'clients.md', heading: 'JavaScript and TypeScript' },
+  { page: 'contracts.md', heading: 'Chains', movedTo: 'feed-updates.md#chains' },
+  { page: 'contracts.md', heading: 'Gas' },
+  { page: 'contracts.md', heading: 'If a feed stores a forged price', movedTo: 'forged-feed-prices.md' },
+  { page: 'contracts.md', heading: 'Ownership' },
+  { page: 'database.md', heading: 'Remove old rows', movedTo: 'remove-old-rows.md' },
+  { page: 'decisions.md', heading: 'Operation' },
+  { page: 'networking.md', heading: 'Behind an HTTPS proxy' },
+  { page: 'operations.md', heading: 'Alerts' },
+  { page: 'protocol.md', heading: 'Elements that older releases read' },
+  { page: 'protocol.md', heading: 'Receipts and other proof files' },
+  { page: 'protocol.md', heading: 'Signed days' },
+  { page: 'protocol.md', heading: 'The honest range' },
+  { page: 'security.md', heading: 'A partner was hacked', movedTo: '#if-a-member-is-hacked' },
+  { page: 'security.md', heading: 'If a member is hacked' },
+  { page: 'upgrading.md', heading: 'Compatibility promise' },
+]
+
+/** Lists the links of a document, each as a path from the root of the repository with its anchor. */
+function resolveLinks(document: string): string[] {
+  return findLinks(readRepositoryFile(document)).map((link) =>
+    link.startsWith('#') ? `${document}${link}` : posix.join(posix.dirname(document), link),
+  )
+}
+
+describe('the references of earlier releases to the manual', () => {
+  it('lead to existing pages', () => {
+    const documents = listDocuments()
+    assert.deepEqual(
+      RELEASED_PAGES.filter((page) => !documents.includes(`docs/${page}`)),
+      [],
+    )
+  })
+
+  for (const { page, heading, movedTo } of RELEASED_SECTIONS) {
+    it(`lead to "${heading}" in ${page}`, () => {
+      const text = readRepositoryFile(`docs/${page}`)
+      assert.ok(listHeadings(text).includes(heading))
+      if (movedTo === undefined) return
+
+      const [pointer = ''] = text.split(`# ${heading}\n`)[1]?.split(/^#/m) ?? []
+      assert.deepEqual(findLinks(pointer), [movedTo])
+    })
+  }
+})
+
+describe('links in documents', () => {
+  it('lead directly to a section that has moved, and not to its pointer', () => {
+    const moved = RELEASED_SECTIONS.filter(({ movedTo }) => movedTo !== undefined)
+    const pointers = new Set(moved.map(({ page, heading }) => `docs/${page}#${toAnchor(heading)}`))
+    for (const document of listDocuments()) {
+      assert.deepEqual(
+        resolveLinks(document).filter((link) => pointers.has(link)),
+        [],
+        document,
+      )
+    }
+  })
+})
