@@ -38,9 +38,9 @@ function listImports(file: string): readonly Import[] {
   )
 }
 
-/** Returns the paths in the first column of the table that follows the marker in docs/architecture.md. */
-function readDocumentedPaths(marker: string): readonly string[] {
-  const [, text = ''] = readRepositoryFile('docs/architecture.md').split(`<!-- ${marker} -->`)
+/** Returns the paths in the first column of the table that follows the marker on a page. */
+function readDocumentedPaths(page: string, marker: string): readonly string[] {
+  const [, text = ''] = readRepositoryFile(page).split(`<!-- ${marker} -->`)
   const [table = ''] = text.split('\n\n')
   return Array.from(table.matchAll(/^\| `([\w./-]+)` \|/gm), ([, path = '']) => path)
 }
@@ -59,18 +59,25 @@ function assertImports(isCovered: (file: string) => boolean, isAllowed: (entry: 
 
 describe('docs/architecture.md', () => {
   it('has a map with every entry of src', () => {
-    assert.deepEqual(readDocumentedPaths('map').toSorted(), readdirSync(join(ROOT, 'src')).toSorted())
+    assert.deepEqual(
+      readDocumentedPaths('docs/architecture.md', 'map').toSorted(),
+      readdirSync(join(ROOT, 'src')).toSorted(),
+    )
   })
+})
 
+describe('docs/source-folders.md', () => {
   it('lists only folders that exist', () => {
-    const missing = readDocumentedPaths('folders').filter((folder) => !existsSync(join(ROOT, 'src', folder)))
+    const missing = readDocumentedPaths('docs/source-folders.md', 'folders').filter(
+      (folder) => !existsSync(join(ROOT, 'src', folder)),
+    )
     assert.deepEqual(missing, [])
   })
 })
 
 describe('the source', () => {
-  it('imports only from the same folder, and from the folders above it in docs/architecture.md', () => {
-    const folders = readDocumentedPaths('folders')
+  it('imports only from the same folder, and from the folders above it in docs/source-folders.md', () => {
+    const folders = readDocumentedPaths('docs/source-folders.md', 'folders')
     /** Returns the row of the innermost listed folder that contains the path, or -1. */
     const findLayer = (path: string): number => {
       const parent = posix.dirname(path)

@@ -2,8 +2,14 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { listDocuments, readRepositoryFile } from '../../helpers/documents.ts'
 
-const CONTRIBUTOR_PAGES = new Set(['CONTRIBUTING.md', 'docs/architecture.md', 'docs/decisions.md'])
+const CONTRIBUTOR_PAGES = new Set([
+  'CONTRIBUTING.md',
+  'docs/architecture.md',
+  'docs/simulator.md',
+  'docs/source-folders.md',
+])
 const USER_PAGES = listDocuments().filter((page) => !CONTRIBUTOR_PAGES.has(page))
+const UPGRADE_PAGES = new Set(['docs/upgrading.md', 'docs/upgrading-from-early-releases.md', 'docs/older-releases.md'])
 
 /** Matches a path below `test/`, except for the test vectors, which the package publishes. */
 const TEST_PATH = /\btest\/(?!vectors\/)[\w./-]+/g
@@ -29,8 +35,8 @@ describe('user pages', () => {
     assert.deepEqual(findInPages(USER_PAGES, SINCE_RELEASE), [])
   })
 
-  it('name releases only in docs/upgrading.md, or in a section called "Older releases"', () => {
-    const pages = USER_PAGES.filter((page) => page !== 'docs/upgrading.md')
+  it('name releases only on the pages about upgrades, or in a section called "Older releases"', () => {
+    const pages = USER_PAGES.filter((page) => !UPGRADE_PAGES.has(page))
     assert.deepEqual(findInPages(pages, RELEASE_NUMBER, readWithoutOlderReleases), [])
   })
 })
