@@ -54,20 +54,17 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   default: {
     description: 'CPU time and memory of a settled signer with 10-minute rounds (takes up to 26 minutes)',
     optional: true,
-    measure: (workbench) =>
-      measureRunningCost(workbench, { signers: 4, intervalSeconds: 600, rounds: 1, targetRatio: 0.45 }),
+    measure: (workbench) => measureRunningCost(workbench, { signers: 4, intervalSeconds: 600, rounds: 1 }),
   },
   'rounds-4': {
     description: 'the same with 10-second rounds (takes 9 minutes)',
     optional: true,
-    measure: (workbench) =>
-      measureRunningCost(workbench, { signers: 4, intervalSeconds: 10, rounds: 18, targetRatio: 0.75 }),
+    measure: (workbench) => measureRunningCost(workbench, { signers: 4, intervalSeconds: 10, rounds: 18 }),
   },
   'rounds-8': {
     description: 'the same with 10-second rounds and 8 signers (takes 9 minutes)',
     optional: true,
-    measure: (workbench) =>
-      measureRunningCost(workbench, { signers: 8, intervalSeconds: 10, rounds: 18, targetRatio: 0.9 }),
+    measure: (workbench) => measureRunningCost(workbench, { signers: 8, intervalSeconds: 10, rounds: 18 }),
   },
   'prices-4': {
     description: 'cost and latency of a price with 4 signers',

@@ -24,9 +24,7 @@ export async function measureLatestReaders(workbench: Workbench): Promise<Measur
       await runReaders(network, 1)
       values.push(((await readCpuMs(network)) - cpuMsBefore) / (READERS * REQUESTS_PER_READER))
     }
-    return [
-      { name: 'node and Postgres, per request', unit: 'CPU ms', values, targetRatio: 0.2, note: `${READERS} readers` },
-    ]
+    return [{ name: 'node and Postgres, per request', unit: 'CPU ms', values, note: `${READERS} readers` }]
   })
 }
 

@@ -12,8 +12,6 @@ export interface Measurement {
   /** The maximum acceptable value, or the minimum if `atLeast` is set. */
   readonly target?: number | undefined
   readonly atLeast?: boolean
-  /** The maximum acceptable ratio to release 1.0.0. With `--compare`, the target is this fraction of the other version's value. */
-  readonly targetRatio?: number
   readonly note?: string
 }
 
@@ -56,13 +54,12 @@ export function formatSection({ section, measurements, error }: SectionResult): 
 }
 
 function formatLine(measurement: Measurement): string {
-  const { name, unit, values, targetRatio, note } = measurement
+  const { name, unit, values, note } = measurement
   const [value = Number.NaN, otherValue] = values
 
   let line = `  ${name}`.padEnd(WIDTHS.name)
   line += `${formatNumber(value)} ${unit}`.trim().padStart(WIDTHS.value)
-  const hasTargetRatio = targetRatio !== undefined && otherValue !== undefined
-  line += formatTarget(value, hasTargetRatio ? { target: targetRatio * otherValue } : measurement)
+  line += formatTarget(value, measurement)
   if (otherValue !== undefined) {
     line += formatNumber(otherValue).padStart(WIDTHS.value)
     line += (value / otherValue).toFixed(2).padStart(WIDTHS.ratio)

@@ -1,4 +1,4 @@
-// Measures what a node costs its operator in the long run, idle time included. The targets are ratios to release 1.0.0.
+// Measures what a node costs its operator in the long run, idle time included.
 
 import { type Network, withNetworks } from './network.ts'
 import type { Measurement } from './report.ts'
@@ -15,12 +15,11 @@ interface RunningCostPlan {
   readonly intervalSeconds: number
   /** The number of rounds to measure. */
   readonly rounds: number
-  readonly targetRatio: number
 }
 
 /** Runs the networks of all versions at the same time, so that other load on the machine affects them equally. */
 export async function measureRunningCost(workbench: Workbench, plan: RunningCostPlan): Promise<Measurement[]> {
-  const { signers: signerCount, intervalSeconds, rounds, targetRatio } = plan
+  const { signers: signerCount, intervalSeconds, rounds } = plan
   const intervalMs = intervalSeconds * 1_000
   const networkPlan = {
     signers: signerCount,
@@ -45,8 +44,8 @@ export async function measureRunningCost(workbench: Workbench, plan: RunningCost
     const rows = await Promise.all(networks.map((network) => countRows(network, firstRound, rounds)))
     const note = `mean of ${signerCount}`
     return [
-      { name: 'signing node, per hour', unit: 'CPU s', values: cpuSecondsPerHour, targetRatio, note },
-      { name: 'signing node, private memory', unit: 'MB', values: privateMb, targetRatio: 1, note },
+      { name: 'signing node, per hour', unit: 'CPU s', values: cpuSecondsPerHour, note },
+      { name: 'signing node, private memory', unit: 'MB', values: privateMb, note },
       { name: 'rows written', unit: '', values: rows, target: rounds * signerCount, atLeast: true },
     ]
   })

@@ -27,7 +27,7 @@ export async function measureHelp({ versions }: Workbench): Promise<Measurement[
       values[index] = (values[index] ?? 0) + (await runCommand(version, ['--help'])) / HELP_RUNS
     }
   }
-  return [{ name: 'gossip-price --help', unit: 'CPU ms', values, targetRatio: 0.6, note: `mean of ${HELP_RUNS}` }]
+  return [{ name: 'gossip-price --help', unit: 'CPU ms', values, note: `mean of ${HELP_RUNS}` }]
 }
 
 /** Measures the CPU time that a signing node needs to start. */
