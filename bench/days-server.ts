@@ -2,7 +2,7 @@
 
 import { createServer } from 'node:http'
 import { toProvedPriceJson } from '../src/api/formats/price-json.ts'
-import { loadSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
 import { DAY_MS } from '../src/lib/time.ts'
 import { DAY_INDEX_PATH, type DayIndex, getDayFilePath, getAncestorIds } from '../src/protocol/days/day-files.ts'
 import { type DayNumber, computeRecordsPath } from '../src/protocol/days/day-record.ts'
@@ -15,7 +15,7 @@ import { HOST } from './node-process.ts'
 export const SIGNERS = testSigners(4)
 export const SETTINGS = { network: statement().network, intervalMs: INTERVAL_MS }
 export const PAIR = 'ETH-USD'
-export const attest = attestBy(loadSecp256k1().curve)
+export const attest = attestBy(getSecp256k1().curve)
 
 /** The maximum number of days in one response of `/v1/rounds/signed`. */
 const MAX_DAYS_PER_PAGE = 34

@@ -1,5 +1,5 @@
 import process from 'node:process'
-import { NATIVE_SECP256K1, NOBLE_SECP256K1, WASM_SECP256K1, loadSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
+import { NATIVE_SECP256K1, NOBLE_SECP256K1, WASM_SECP256K1, getSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
 import { keccak256 } from '../src/protocol/keccak.ts'
 import { nobleSecp256k1 } from '../src/protocol/noble-secp256k1.ts'
 import type { Secp256k1 } from '../src/protocol/signature.ts'
@@ -13,9 +13,9 @@ const TARGET_SLOWDOWN = 4
 
 /** Measures how fast each implementation of secp256k1 recovers the signer of a signature. */
 export async function measureSignatures(): Promise<Measurement[]> {
-  const { curve: fastest, skipped } = loadSecp256k1()
+  const { curve: fastest, skipped } = getSecp256k1()
   const [nativeFailure] = skipped
-  const wasm = WASM_SECP256K1.load()
+  const wasm = await WASM_SECP256K1.load()
 
   // The implementations take turns, so that changes in the machine's speed affect all of them. The medians leave out the first
   // runs, during which V8 is still optimizing.
@@ -43,7 +43,7 @@ function measureRecoveryRate(curve: Secp256k1): number {
   const signer = curve.getAddress(PRIVATE_KEY)
   const signedDigests = Array.from({ length: SIGNATURES_PER_RUN }, (_, index) => {
     const digest = keccak256(Uint8Array.of(index))
-    return { digest, signature: loadSecp256k1().curve.sign(digest, PRIVATE_KEY) }
+    return { digest, signature: getSecp256k1().curve.sign(digest, PRIVATE_KEY) }
   })
 
   const usageBefore = process.cpuUsage()

@@ -1,6 +1,6 @@
 import type { PriceRow } from '../src/core/consensus/price-rows.ts'
 import { PostgresPriceTable } from '../src/db/write/price-table.ts'
-import { loadSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
 import { splitIntoChunks } from '../src/lib/lists.ts'
 import { noopMetrics } from '../src/lib/measurements.ts'
 import { INTERVAL_MS, type TestSigner, attestBy, statement } from '../test/helpers/protocol/statements.ts'
@@ -17,7 +17,7 @@ interface SignedRowsOptions {
 
 /** Inserts valid rows. In each round, every signer proposes one statement, and all signers sign it. */
 export async function insertSignedRows(url: string, { signers, rounds, untilMs }: SignedRowsOptions): Promise<void> {
-  const attest = attestBy(loadSecp256k1().curve)
+  const attest = attestBy(getSecp256k1().curve)
   const createRoundRows = (round: number): PriceRow[] =>
     signers.map(({ address: proposer }, index) => {
       const observedAt = round * INTERVAL_MS + index

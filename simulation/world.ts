@@ -1,4 +1,4 @@
-import { loadSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../src/core/keys/load-secp256k1.ts'
 import { type SettingsByRound, createFixedSettings } from '../src/protocol/network.ts'
 import type { Secp256k1 } from '../src/protocol/signature.ts'
 import { createKeyedHashCurve } from '../test/helpers/core/keys/keyed-hash-curve.ts'
@@ -51,7 +51,7 @@ export function createWorld(
       isFast: scenario.faults.includes('market'),
       hasSharpMoves: scenario.faults.includes('cache'),
     }),
-    curve: createMemoizedCurve(scenario.realKeys ? loadSecp256k1().curve : createKeyedHashCurve()),
+    curve: createMemoizedCurve(scenario.realKeys ? getSecp256k1().curve : createKeyedHashCurve()),
     trace: createTrace({ nowUs: () => scheduler.nowUs, write }),
   }
 }

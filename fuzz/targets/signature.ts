@@ -1,4 +1,4 @@
-import { WASM_SECP256K1, loadSecp256k1 } from '../../src/core/keys/load-secp256k1.ts'
+import { WASM_SECP256K1, getSecp256k1 } from '../../src/core/keys/load-secp256k1.ts'
 import { isErr } from '../../src/lib/result.ts'
 import { fromHex, toHex } from '../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
@@ -10,8 +10,8 @@ const DIGEST_BYTES = 32
 /** Only one input in this many also goes to the slower implementations, because JavaScript takes 2 ms to recover a signer. */
 const SAMPLE_INTERVAL = 64
 
-const { curve } = loadSecp256k1()
-const otherCurves = [WASM_SECP256K1.load(), nobleSecp256k1]
+const { curve } = getSecp256k1()
+const otherCurves = [await WASM_SECP256K1.load(), nobleSecp256k1]
 
 /** Each input is a 32-byte digest followed by a signature. All implementations must agree on it. */
 export const signature: Target = {

@@ -23,7 +23,6 @@ function listArchiveFiles(): readonly string[] {
     ...programs,
     ...checkPage,
     ...docsPage,
-    'dist/secp256k1.wasm',
     'dist/solc-input.json',
     'dist/licenses.txt',
     'dist/sbom.cdx.json',

@@ -1,4 +1,4 @@
-// The files that are copied to `dist/` rather than bundled.
+// The files for browsers that are copied to `dist/` rather than bundled.
 
 import { readFileSync, readdirSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
@@ -13,11 +13,6 @@ const EXAMPLES_DIRECTORY = join(ROOT, 'examples')
 /** The fields of a Jupyter notebook that contain its code. */
 interface Notebook {
   readonly cells: readonly { readonly cell_type: string; readonly source: readonly string[] }[]
-}
-
-/** `tiny-secp256k1` reads its WebAssembly from the directory of its own code, which is `dist/` once that code is bundled. */
-export function copySecp256k1Wasm(): void {
-  writeDistFile('secp256k1.wasm', readFileSync(new URL('secp256k1.wasm', import.meta.resolve('tiny-secp256k1'))))
 }
 
 /** Copies the HTML pages and their assets, and inserts the shared header into each page. Stylesheets are bundled instead. */

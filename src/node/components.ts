@@ -3,7 +3,7 @@ import type { Config } from '../config/config.ts'
 import type { ReadablePriceTable } from '../core/consensus/price-rows.ts'
 import type { TableEvent } from '../core/events.ts'
 import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
-import { describeLoadedSecp256k1, hasUnexpectedFallback, loadSecp256k1 } from '../core/keys/load-secp256k1.ts'
+import { describeLoadedSecp256k1, hasUnexpectedFallback, getSecp256k1 } from '../core/keys/load-secp256k1.ts'
 import { createTimeSlice } from '../lib/async.ts'
 import type { Components } from '../lib/components.ts'
 import { createCachingCurve } from '../protocol/caching-curve.ts'
@@ -51,7 +51,7 @@ export function loadCurve({
   logger,
   counters,
 }: Pick<Components, 'clock' | 'logger' | 'counters'>): Pick<NodeContext, 'curve' | 'verifier'> {
-  const loaded = loadSecp256k1()
+  const loaded = getSecp256k1()
   // The audit reads back the rows whose signatures this node has just verified. Only the same digest and signature match the cache.
   const curve = { ...loaded.curve, ...createCachingCurve(loaded.curve, MAX_CACHED_RECOVERIES) }
   counters.add('gp_secp256k1_loaded_total', { implementation: curve.implementation })

@@ -1,5 +1,5 @@
 /** Verifies an archive's list of network versions, which records who the network's members were at each time. */
-import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
@@ -24,7 +24,7 @@ export interface VerifiedVersions {
 export function parseVersions(text: string): VersionChain {
   const json = tryParseJson(text)
   if (json === undefined) throw new InvalidDataError('it is not valid JSON')
-  const chain = parseVersionChain(loadSecp256k1().curve, json)
+  const chain = parseVersionChain(getSecp256k1().curve, json)
   if (isErr(chain)) throw new InvalidDataError(chain.error)
   return chain
 }

@@ -6,7 +6,7 @@
  * anything else. All functions throw an `InvalidDataError` if a file was modified or is corrupt.
  */
 import * as v from 'valibot'
-import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import { type TrustSettings, createTrustedDayRules } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isAscending } from '../../lib/lists.ts'
@@ -140,7 +140,7 @@ export class ArchiveVerifier {
 
   /** Verifies the signatures in an index, and that they cover all of its days. */
   verifyIndex(index: DayIndex): VerifiedIndex {
-    const { curve } = loadSecp256k1()
+    const { curve } = getSecp256k1()
     const intervalMs = this.#intervalMs ?? index.intervalMs
     const rules = createTrustedDayRules(this.#trusted, this.#network, intervalMs)
 

@@ -1,4 +1,4 @@
-import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { isInvalidData } from '../../lib/errors.ts'
 import { type DayIndex, DAY_INDEX_PATH, VERSIONS_PATH, getIndexDays } from '../../protocol/days/day-files.ts'
@@ -202,7 +202,7 @@ async function publishTimestamps(
   const { network, days, rules } = index
   const archiveTimestamps = archive.getTimestampSource(network)
   const sourceTimestamps = createFileTimestampSource(download, index)
-  const verifierOptions = { subtle: crypto.subtle, roots: [], curve: loadSecp256k1().curve }
+  const verifierOptions = { subtle: crypto.subtle, roots: [], curve: getSecp256k1().curve }
 
   let writtenCount = 0
   for (const day of await sourceTimestamps.listDays()) {

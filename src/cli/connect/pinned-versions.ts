@@ -3,7 +3,7 @@
  * settings. Versions form a chain, so trusting one of them is enough to verify all the others, wherever they are read from.
  */
 
-import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
@@ -120,7 +120,7 @@ function verifyAgainstPin(
   pin: VersionId,
   expectedNetwork: string | undefined,
 ): TrustSettings | ChainError {
-  const versions = buildPinnedChain(loadSecp256k1().curve, Array.isArray(json) ? json : [], pin)
+  const versions = buildPinnedChain(getSecp256k1().curve, Array.isArray(json) ? json : [], pin)
   if (isErr(versions)) return versions
 
   const { network, interval: intervalMs } = (versions[0] as SignedVersion).version

@@ -7,7 +7,7 @@ import { tryParseJson } from '../../lib/text.ts'
 import { type Address, parseAddress } from '../../protocol/address.ts'
 import { keccak256 } from '../../protocol/keccak.ts'
 import { KeyError } from './key-error.ts'
-import { loadSecp256k1 } from './load-secp256k1.ts'
+import { getSecp256k1 } from './load-secp256k1.ts'
 
 /** A secp256k1 private key, together with its Ethereum-style address. */
 export interface PrivateKey {
@@ -18,7 +18,7 @@ export interface PrivateKey {
 
 /** Returns the address of a private key, or undefined if the bytes are not a valid secp256k1 private key. */
 export function deriveAddress(bytes: Uint8Array): Address | undefined {
-  return loadSecp256k1().curve.getAddress(bytes)
+  return getSecp256k1().curve.getAddress(bytes)
 }
 
 /** @throws {KeyError} with the code `not-a-key` if the bytes are not a valid secp256k1 private key */

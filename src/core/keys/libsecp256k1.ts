@@ -4,7 +4,6 @@ import { createRequire } from 'node:module'
 import { type Address, publicKeyToAddress } from '../../protocol/address.ts'
 import { fromHex, toHex } from '../../protocol/hex.ts'
 import { type Secp256k1, getRecoveryId, joinSignature } from '../../protocol/signature.ts'
-import { requireTinySecp256k1 } from './require-tiny-secp256k1.cjs'
 
 /** The functions that we use, as `secp256k1/bindings.js` defines them. Invalid input makes them throw or return null. */
 export interface Libsecp256k1 {
@@ -13,9 +12,9 @@ export interface Libsecp256k1 {
     signature: Uint8Array,
     recid: 0 | 1,
     digest: Uint8Array,
-    compressed: boolean,
+    compressed: false,
   ) => Uint8Array | null
-  readonly publicKeyCreate: (privateKey: Uint8Array, compressed: boolean) => Uint8Array | null
+  readonly publicKeyCreate: (privateKey: Uint8Array, compressed: false) => Uint8Array | null
 }
 
 /**
@@ -27,31 +26,40 @@ export function loadNativeLibrary(): Libsecp256k1 {
   return createRequire(import.meta.url)('secp256k1/bindings.js') as Libsecp256k1
 }
 
-/** @throws if Node.js runs without WebAssembly, or if the `.wasm` file is missing */
-export function loadWasmLibrary(): Libsecp256k1 {
-  const { signRecoverable, recover, pointFromScalar } = requireTinySecp256k1()
+/**
+ * Compiles libsecp256k1 as WebAssembly. libauth reports an invalid key or signature by returning a message instead of the result.
+ *
+ * @throws if the module can't be compiled, or can't get its memory
+ */
+export async function loadWasmLibrary(): Promise<Libsecp256k1> {
+  // The package's index would load a whole Bitcoin Cash library, and compile four more WebAssembly modules.
+  const { instantiateSecp256k1 } = await import('@bitauth/libauth/build/lib/crypto/secp256k1.js')
+  // The random seed protects private keys against side channels. It doesn't affect any result.
+  const secp256k1 = await instantiateSecp256k1(crypto.getRandomValues(new Uint8Array(32)))
   return {
     ecdsaSign(digest, privateKey) {
-      const { signature, recoveryId } = signRecoverable(digest, privateKey)
-      return { signature, recid: recoveryId }
+      const result = secp256k1.signMessageHashRecoverableCompact(privateKey, digest)
+      if (typeof result === 'string') throw new Error(result)
+      return { signature: result.signature, recid: result.recoveryId }
     },
-    ecdsaRecover: (signature, recid, digest, compressed) => recover(digest, signature, recid, compressed),
-    publicKeyCreate: pointFromScalar,
+    ecdsaRecover: (signature, recid, digest) =>
+      keyOrNull(secp256k1.recoverPublicKeyUncompressed(signature, recid, digest)),
+    publicKeyCreate: (privateKey) => keyOrNull(secp256k1.derivePublicKeyUncompressed(privateKey)),
   }
+}
+
+function keyOrNull(result: Uint8Array | string): Uint8Array | null {
+  return typeof result === 'string' ? null : result
 }
 
 const PRIVATE_KEY_BYTES = 32
 const GROUP_ORDER = fromHex('0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141')
 
-/** The libraries' exact messages for an invalid key or signature. Any other error is a bug on our side. */
+/** The native library's exact messages for an invalid key or signature. Any other error is a bug on our side. */
 const INVALID_INPUT_MESSAGES: ReadonlySet<string> = new Set([
-  // secp256k1
   'Signature could not be parsed',
   'Public key could not be recover',
   'Private Key is invalid',
-  // tiny-secp256k1
-  'Expected Signature',
-  'Expected Private',
 ])
 
 /** Adapts libsecp256k1 so that its results match those of the JavaScript implementation byte for byte. */

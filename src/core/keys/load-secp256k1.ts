@@ -10,7 +10,7 @@ export interface Secp256k1Candidate {
   /** The name in the log and in the metrics. */
   readonly implementation: string
   /** @throws if the implementation is not available */
-  readonly load: () => Secp256k1
+  readonly load: () => Promise<Secp256k1>
 }
 
 export interface LoadedSecp256k1 {
@@ -31,21 +31,21 @@ export const NATIVE_SECP256K1 = createLibsecp256k1Candidate('libsecp256k1', load
 export const WASM_SECP256K1 = createLibsecp256k1Candidate('libsecp256k1-wasm', loadWasmLibrary)
 export const NOBLE_SECP256K1: Secp256k1Candidate = {
   implementation: nobleSecp256k1.implementation,
-  load: () => nobleSecp256k1,
+  load: () => Promise.resolve(nobleSecp256k1),
 }
 
 export function createLibsecp256k1Candidate(
   implementation: string,
-  loadLibrary: () => Libsecp256k1,
+  loadLibrary: () => Libsecp256k1 | Promise<Libsecp256k1>,
 ): Secp256k1Candidate {
-  return { implementation, load: () => adaptLibsecp256k1(implementation, loadLibrary()) }
+  return { implementation, load: async () => adaptLibsecp256k1(implementation, await loadLibrary()) }
 }
 
-let loaded: LoadedSecp256k1 | undefined
+// Loading WebAssembly is asynchronous, but most callers are not, so each thread chooses when it first imports this file.
+const loaded = await selectSecp256k1([NATIVE_SECP256K1, WASM_SECP256K1, NOBLE_SECP256K1])
 
-/** Returns the fastest implementation that works on this machine. They all give the same results. Each thread chooses once. */
-export function loadSecp256k1(): LoadedSecp256k1 {
-  loaded ??= selectSecp256k1([NATIVE_SECP256K1, WASM_SECP256K1, NOBLE_SECP256K1])
+/** Returns the fastest implementation that works on this machine. They all give the same results. */
+export function getSecp256k1(): LoadedSecp256k1 {
   return loaded
 }
 
@@ -54,11 +54,11 @@ export function loadSecp256k1(): LoadedSecp256k1 {
  *
  * @throws if no candidate works
  */
-export function selectSecp256k1(candidates: readonly Secp256k1Candidate[]): LoadedSecp256k1 {
+export async function selectSecp256k1(candidates: readonly Secp256k1Candidate[]): Promise<LoadedSecp256k1> {
   const skipped: SkippedSecp256k1[] = []
   for (const { implementation, load } of candidates) {
     try {
-      const curve = load()
+      const curve = await load()
       const failure = runSelfTest(curve)
       if (failure === undefined) return { curve, skipped }
       skipped.push({ implementation, code: 'wrong-answers', reason: failure.error })

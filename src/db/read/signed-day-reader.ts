@@ -1,7 +1,7 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { loadSecp256k1 } from '../../core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import { createSerialQueue } from '../../lib/async.ts'
 import { InvalidDataError, getErrorMessage } from '../../lib/errors.ts'
 import { splitIntoChunks } from '../../lib/lists.ts'
@@ -353,7 +353,7 @@ export class SignedDayReader {
     if (cached !== undefined) return cached
 
     const [row] = await this.query<ProvingDayRow>(sql.READ_PROVING_DAY, [id])
-    const { curve } = loadSecp256k1()
+    const { curve } = getSecp256k1()
     const signedDay = parseSignedDay(curve, row ?? {}, this.context.network)
     const provingDay = createProvingDay(signedDay, row?.historyIds ?? [])
     this.#provingDays.set(id, provingDay)

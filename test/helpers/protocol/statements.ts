@@ -1,5 +1,5 @@
 import { keccak_256 } from '@noble/hashes/sha3.js'
-import { loadSecp256k1 } from '../../../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../src/core/keys/load-secp256k1.ts'
 import { SecretValue } from '../../../src/lib/secret-value.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import { fromHex } from '../../../src/protocol/hex.ts'
@@ -14,7 +14,7 @@ export const INTERVAL_MS = 600_000
 export const OBSERVED_AT = Date.UTC(2025, 0, 1)
 
 /** The native implementation if it is available, because it is faster. Both create the same signatures. */
-export const { curve: testCurve } = loadSecp256k1()
+export const { curve: testCurve } = getSecp256k1()
 
 export interface TestSigner {
   readonly address: Address

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
-import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { extract } from 'tar'
-import { startCommand } from '../../helpers/cli/child-process.ts'
+import { type CommandOptions, startCommand } from '../../helpers/cli/child-process.ts'
 import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
 import { freePorts } from '../../helpers/ports.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
@@ -24,7 +23,7 @@ describe('the list of bundled packages', () => {
       'fastify',
       'ws',
       '@libp2p/yamux',
-      'tiny-secp256k1',
+      '@bitauth/libauth',
       '@fontsource-variable/inter',
       'swagger-ui-dist',
     ]
@@ -54,7 +53,11 @@ async function unpackArchive(t: TestContext): Promise<string> {
 }
 
 /** Starts an isolated node, and returns the log entry about its secp256k1 implementation. */
-async function readLogEntry(t: TestContext, dist: string, extraEnv = {}): Promise<{ level: string; msg: string }> {
+async function readLogEntry(
+  t: TestContext,
+  dist: string,
+  options: Partial<CommandOptions> = {},
+): Promise<{ level: string; msg: string }> {
   const closedPort = await freePorts(1)
   const env = {
     GP_LOGFORMAT: 'json',
@@ -63,9 +66,14 @@ async function readLogEntry(t: TestContext, dist: string, extraEnv = {}): Promis
     GP_CONNECTIONADDR: '/ip4/127.0.0.1/tcp/0',
     GP_BOOTSTRAPADDR: `/ip4/127.0.0.1/tcp/${closedPort}`,
     GP_HTTPADDR: '127.0.0.1:0',
-    ...extraEnv,
+    ...options.env,
   }
-  const node = startCommand(t, ['node'], { directory: await temporaryDirectory(t), main: join(dist, 'main.js'), env })
+  const node = startCommand(t, ['node'], {
+    ...options,
+    directory: await temporaryDirectory(t),
+    main: join(dist, 'main.js'),
+    env,
+  })
   const [match] = await node.printed(/signatures are verified by/)
   return JSON.parse(match?.input ?? '')
 }
@@ -73,7 +81,7 @@ async function readLogEntry(t: TestContext, dist: string, extraEnv = {}): Promis
 describe('a node without the native secp256k1', () => {
   it('uses WebAssembly, not the JavaScript fallback of the package, if there is no binary for its platform', async (t) => {
     const { level, msg } = await readLogEntry(t, join(ROOT, 'dist'), {
-      SECP256K1_PREBUILD: await temporaryDirectory(t),
+      env: { SECP256K1_PREBUILD: await temporaryDirectory(t) },
     })
     assert.equal(level, 'info')
     assert.match(msg, /by libsecp256k1-wasm.*No native build/)
@@ -84,11 +92,11 @@ describe('a node without the native secp256k1', () => {
     assert.match(msg, /by libsecp256k1-wasm/)
   })
 
-  it('warns and uses JavaScript if the WebAssembly file is missing too', async (t) => {
-    const dist = await unpackArchive(t)
-    await rm(join(dist, 'secp256k1.wasm'))
-    const { level, msg } = await readLogEntry(t, dist)
+  it('warns and uses JavaScript if the WebAssembly cannot be loaded either', async (t) => {
+    // The module needs 256 pages of memory.
+    const nodeArguments = ['--wasm-max-mem-pages=128']
+    const { level, msg } = await readLogEntry(t, await unpackArchive(t), { nodeArguments })
     assert.equal(level, 'warn')
-    assert.match(msg, /by @noble\/secp256k1.*secp256k1\.wasm/)
+    assert.match(msg, /by @noble\/secp256k1.*WebAssembly/)
   })
 })

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { requireConfig } from '../../../src/config/config.ts'
 import type { Environment } from '../../../src/config/variables.ts'
 import { generatePrivateKey } from '../../../src/core/keys/keystore.ts'
-import { loadSecp256k1 } from '../../../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../src/core/keys/load-secp256k1.ts'
 import { findSigningKey, loadSigningKey } from '../../../src/core/keys/signing-key.ts'
 import { createLocalSigner } from '../../../src/core/keys/typed-data-signer.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
@@ -33,7 +33,7 @@ const INVITATION: Invitation = {
   addresses: ['/ip4/127.0.0.1/tcp/8000'],
   networkKey: undefined,
 }
-const { curve } = loadSecp256k1()
+const { curve } = getSecp256k1()
 
 async function open(
   env: Environment,

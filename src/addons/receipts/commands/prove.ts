@@ -17,7 +17,7 @@ import {
 import { STATEMENT_REF_HELP, parseStatementRef } from '../../../cli/options/statement-ref.ts'
 import { printLines } from '../../../cli/output/terminal.ts'
 import { writeOutputFile } from '../../../cli/output/write-files.ts'
-import { loadSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
 import type { PriceReader } from '../../../db/read/price-reader.ts'
 import type { RowTable } from '../../../db/verify/row-sql.ts'
 import { findRowProblems, rowToAttestation } from '../../../db/verify/validate-row.ts'
@@ -115,7 +115,7 @@ async function readSignedPrice(databaseUrl: string, id: StatementId): Promise<Si
   const [row] = await withRowReader(databaseUrl, (reader) => reader.findById(id))
   if (row === undefined) throw new CommandError(`no row has the id ${id}: gossip-price prices --json lists ids`)
 
-  const problems = findRowProblems(row, loadSecp256k1()).map(({ message }) => message)
+  const problems = findRowProblems(row, getSecp256k1()).map(({ message }) => message)
   if (problems.length > 0) throw new CommandError(`the row ${id} of ${row.table} is invalid: ${problems.join('; ')}`)
   return { attestation: rowToAttestation(row), table: row.table }
 }

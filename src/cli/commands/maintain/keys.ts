@@ -10,7 +10,7 @@ import {
   writeKeyFiles,
 } from '../../../core/keys/key-files.ts'
 import { type PrivateKey, generatePrivateKey, toPrivateKey } from '../../../core/keys/keystore.ts'
-import { loadSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
 import { openRemoteSigner } from '../../../core/keys/remote-signer.ts'
 import { type SigningKey, describeMissingKey, findSigningKey } from '../../../core/keys/signing-key.ts'
 import { systemClock } from '../../../lib/clock.ts'
@@ -211,7 +211,7 @@ async function readKeyAddress(source: KeySource): Promise<{ readonly address: Ad
     return { address, origin: file ?? 'GP_PRIVATEKEY' }
   }
   const components = { clock: systemClock, random: Math.random, logger: createCommandLogger() }
-  const { address } = await openRemoteSigner(components, source, { curve: loadSecp256k1().curve, retryForMs: 0 })
+  const { address } = await openRemoteSigner(components, source, { curve: getSecp256k1().curve, retryForMs: 0 })
   return { address, origin: `the remote signer ${source.url.reveal().host}` }
 }
 

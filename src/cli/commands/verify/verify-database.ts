@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { describeLoadedSecp256k1, hasUnexpectedFallback, loadSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
+import { describeLoadedSecp256k1, hasUnexpectedFallback, getSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
 import { type ChainRow, compareWithChain, toChainRow } from '../../../db/verify/chain-comparison.ts'
 import type { RowReader } from '../../../db/verify/row-reader.ts'
 import type { RawRow, RowRange } from '../../../db/verify/row-sql.ts'
@@ -111,7 +111,7 @@ class DatabaseVerification {
     const { rpc, trusted, recordComparison } = this.#context
     const startMs = performance.now()
     const threadCount = chooseThreadCount(await this.#reader.countBlocks())
-    const secp256k1 = loadSecp256k1()
+    const secp256k1 = getSecp256k1()
     if (hasUnexpectedFallback(secp256k1)) process.stderr.write(`${describeLoadedSecp256k1(secp256k1)}\n`)
     const { curve } = secp256k1
 

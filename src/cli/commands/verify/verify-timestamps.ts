@@ -6,7 +6,7 @@ import {
   locateRecords,
 } from '../../../addons/receipts/conflicting-records.ts'
 import { VARIABLES } from '../../../config/variables.ts'
-import { loadSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
 import { toInvalidDataError } from '../../../lib/errors.ts'
 import { getOrInsert } from '../../../lib/memoize.ts'
 import { escapeUnprintable, formatCount, formatList, formatUtcTime } from '../../../lib/text.ts'
@@ -63,7 +63,7 @@ export class DayRecordComparison {
   constructor(flags: TimestampFlags) {
     this.#flags = flags
     const extraRoots = parseOptionIfSet('--stamp-roots', flags.stampRoots, VARIABLES.stampRoots) ?? []
-    this.timestampTrust = { subtle: crypto.subtle, roots: getTimestampRoots(extraRoots), curve: loadSecp256k1().curve }
+    this.timestampTrust = { subtle: crypto.subtle, roots: getTimestampRoots(extraRoots), curve: getSecp256k1().curve }
   }
 
   /**

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import {
   type MembersMessage,
@@ -35,7 +35,7 @@ export const REMOVAL: NetworkChange = {
   members: getVersionChange(FIRST.version).members.filter(({ signer }) => signer !== dave.address),
 }
 
-const { curve } = loadSecp256k1()
+const { curve } = getSecp256k1()
 const ROOT = { kind: 'version', id: FIRST.id } as const
 const { network } = FIRST.version
 

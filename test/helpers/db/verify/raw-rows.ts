@@ -1,4 +1,4 @@
-import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import type { PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
@@ -6,7 +6,7 @@ import type { RawRow } from '../../../../src/db/verify/row-sql.ts'
 import { type RowProblemCode, findRowProblems } from '../../../../src/db/verify/validate-row.ts'
 import { INTERVAL_MS, alice, attestBy, bob, carol, statement } from '../../protocol/statements.ts'
 
-const { curve } = loadSecp256k1()
+const { curve } = getSecp256k1()
 
 /** Creates attestations with fast fake signatures. */
 export const attestFast = attestBy(curve)

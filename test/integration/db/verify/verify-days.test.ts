@@ -3,7 +3,7 @@ import { type TestContext, describe, it } from 'node:test'
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import type { PostgresPriceTable } from '../../../../src/db/write/price-table.ts'
 import { createRowReader } from '../../../../src/db/verify/row-reader.ts'
-import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import type { StoredDay } from '../../../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,
@@ -37,7 +37,7 @@ import { startApi } from '../../../helpers/api/test-api.ts'
 import { TEST_CHAIN, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
 
 const NETWORK = 'test-network'
-const { curve: CURVE } = loadSecp256k1()
+const { curve: CURVE } = getSecp256k1()
 const SETTINGS = { network: NETWORK, intervalMs: INTERVAL_MS }
 const SIGNERS = [alice, bob, carol]
 const FORMER = [testSigner(21), testSigner(22), testSigner(23)]

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { type RowReader, createRowReader } from '../../../../src/db/verify/row-reader.ts'
-import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import type { RawRow, RowRange } from '../../../../src/db/verify/row-sql.ts'
 import { type InvalidRow, findInvalidRows } from '../../../../src/db/verify/validate-row.ts'
 import { type TrustSettings, createPriceRulesLookup } from '../../../../src/db/verify/trust-settings.ts'
@@ -39,7 +39,7 @@ function openRowReader(database: TestDatabase, { url = database.url }: { readonl
 
 async function verify(source: RowReader, { expected, range }: { expected?: PriceRulesLookup; range?: RowRange } = {}) {
   const found: InvalidRow[] = []
-  const findInvalid = (rows: readonly RawRow[]) => findInvalidRows(rows, { ...loadSecp256k1(), expected })
+  const findInvalid = (rows: readonly RawRow[]) => findInvalidRows(rows, { ...getSecp256k1(), expected })
   const result = await verifyTables({
     source,
     validate: async (rows) => findInvalid(rows),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import { toPrivateKey } from '../../../../src/core/keys/keystore.ts'
-import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { isErr } from '../../../../src/lib/result.ts'
 import { SecretValue } from '../../../../src/lib/secret-value.ts'
 import { JoinRequests, getJoinRequestData } from '../../../../src/agreements/members/join-requests.ts'
@@ -29,7 +29,7 @@ import { firstVersion, nextVersion } from '../../../helpers/agreements/members/v
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
-const { curve } = loadSecp256k1()
+const { curve } = getSecp256k1()
 const SETTINGS: NetworkSettings = {
   network: 'acme-eth',
   pairs: ['ETH-USD'],

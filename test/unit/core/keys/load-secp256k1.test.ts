@@ -10,7 +10,7 @@ import {
   createLibsecp256k1Candidate,
   describeLoadedSecp256k1,
   hasUnexpectedFallback,
-  loadSecp256k1,
+  getSecp256k1,
   selectSecp256k1,
 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
@@ -61,23 +61,23 @@ function recoverOr(refuse: () => Uint8Array): Libsecp256k1['ecdsaRecover'] {
 }
 
 /** Selects an implementation as if the native binary were what `loadLibrary` returns. */
-function selectWithNative(loadLibrary: () => unknown): LoadedSecp256k1 {
+function selectWithNative(loadLibrary: () => unknown): Promise<LoadedSecp256k1> {
   const native = createLibsecp256k1Candidate('libsecp256k1', loadLibrary as () => Libsecp256k1)
   return selectSecp256k1([native, WASM_SECP256K1, NOBLE_SECP256K1])
 }
 
-describe('loadSecp256k1', () => {
+describe('getSecp256k1', () => {
   it('returns libsecp256k1 on platforms with a binary', { skip: !isBuiltForThis }, () => {
-    const { curve, skipped } = loadSecp256k1()
+    const { curve, skipped } = getSecp256k1()
     assert.deepEqual(skipped, [])
     assert.equal(curve.implementation, 'libsecp256k1')
   })
 })
 
 describe('selectSecp256k1', () => {
-  it('returns WebAssembly and the first line of the error if no binary can be loaded, which needs no warning', () => {
+  it('returns WebAssembly and the first line of the error if no binary can be loaded, which needs no warning', async () => {
     const reason = 'No native build was found for platform=plan9'
-    const loaded = selectWithNative(createThrower(`${reason}\n    loaded from: somewhere\n`))
+    const loaded = await selectWithNative(createThrower(`${reason}\n    loaded from: somewhere\n`))
     assert.equal(loaded.curve.implementation, 'libsecp256k1-wasm')
     assert.deepEqual(loaded.skipped, [{ implementation: 'libsecp256k1', code: 'not-loaded', reason }])
     assert.equal(hasUnexpectedFallback(loaded), false)
@@ -85,27 +85,27 @@ describe('selectSecp256k1', () => {
   })
 
   for (const thing of [undefined, null, 'text', {}, { ecdsaSign: 1, ecdsaRecover: 2, publicKeyCreate: 3 }]) {
-    it(`returns WebAssembly if the loaded module is ${JSON.stringify(thing)}`, () => {
-      const { curve, skipped } = selectWithNative(() => thing)
+    it(`returns WebAssembly if the loaded module is ${JSON.stringify(thing)}`, async () => {
+      const { curve, skipped } = await selectWithNative(() => thing)
       assert.equal(curve.implementation, 'libsecp256k1-wasm')
       assert.equal(skipped[0]?.code, 'wrong-answers')
       assert.match(skipped[0].reason, /publicKeyCreate/)
     })
   }
 
-  it('returns the first library that passes the self-test, and loads no other', (t) => {
+  it('returns the first library that passes the self-test, and loads no other', async (t) => {
     const load = t.mock.fn(WASM_SECP256K1.load)
     const native = createLibsecp256k1Candidate('libsecp256k1', () => mockLibrary)
-    const { curve, skipped } = selectSecp256k1([native, { ...WASM_SECP256K1, load }])
+    const { curve, skipped } = await selectSecp256k1([native, { ...WASM_SECP256K1, load }])
     assert.deepEqual(skipped, [])
     assert.equal(curve.implementation, 'libsecp256k1')
     assert.equal(load.mock.callCount(), 0)
   })
 
-  it('throws if even the last resort fails the self-test', () => {
+  it('throws if even the last resort fails the self-test', async () => {
     const broken = { ...nobleSecp256k1, recover: () => undefined }
-    assert.throws(
-      () => selectSecp256k1([{ ...NOBLE_SECP256K1, load: () => broken }]),
+    await assert.rejects(
+      selectSecp256k1([{ ...NOBLE_SECP256K1, load: async () => broken }]),
       /@noble\/secp256k1.*wrong signer/,
     )
   })
@@ -147,8 +147,8 @@ describe('selectSecp256k1 falls back with a warning if the library', () => {
     },
   ]
   for (const { name, overrides, reason } of brokenLibraries) {
-    it(name, () => {
-      const loaded = selectWithNative(() => ({ ...mockLibrary, ...overrides }))
+    it(name, async () => {
+      const loaded = await selectWithNative(() => ({ ...mockLibrary, ...overrides }))
       assert.equal(loaded.curve.implementation, 'libsecp256k1-wasm')
       assert.equal(loaded.skipped[0]?.code, 'wrong-answers')
       assert.match(loaded.skipped[0].reason, reason)

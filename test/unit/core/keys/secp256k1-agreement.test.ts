@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { WASM_SECP256K1, loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
+import { WASM_SECP256K1, getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { isErr } from '../../../../src/lib/result.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
@@ -18,7 +18,7 @@ import {
 } from '../../../helpers/core/keys/secp256k1-numbers.ts'
 
 /** Without a native binary, both of these are WebAssembly. */
-const fastCurves = [loadSecp256k1().curve, WASM_SECP256K1.load()]
+const fastCurves = [getSecp256k1().curve, await WASM_SECP256K1.load()]
 
 const number = fc.oneof(
   { weight: 3, arbitrary: fc.bigInt({ min: 0n, max: LARGEST }) },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Hex, hashTypedData, keccak256, recoverAddress, stringToHex } from 'viem'
-import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { InvalidDataError } from '../../../../src/lib/errors.ts'
 import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
@@ -56,7 +56,7 @@ describe('findRowProblems: valid rows', () => {
       attestFast(statement({ observedAt: 0, pair: 'A-1', source: 'x.y_z-1', network: '0' }), alice, dave),
     ]) {
       const row = rawRow(attestation)
-      for (const curve of [nobleSecp256k1, loadSecp256k1().curve]) assert.deepEqual(findRowProblems(row, { curve }), [])
+      for (const curve of [nobleSecp256k1, getSecp256k1().curve]) assert.deepEqual(findRowProblems(row, { curve }), [])
       const { price: value, round: statementRound, observedAt, pair, source, proposer, network } = attestation.statement
       const hash = hashTypedData({
         domain: { name: 'gossip-price', version: '1', salt: keccak256(stringToHex(network)) },

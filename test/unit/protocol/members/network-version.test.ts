@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { hashTypedData } from 'viem'
-import { loadSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
+import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { isErr } from '../../../../src/lib/result.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
 import { getDomain } from '../../../../src/protocol/eip712.ts'
@@ -30,7 +30,7 @@ import {
   toSignedVersionJson,
 } from '../../../../src/protocol/members/version-json.ts'
 
-const { curve } = loadSecp256k1()
+const { curve } = getSecp256k1()
 const KEYS = [1, 2, 3, 4, 5].map((index) => new Uint8Array(32).fill(index))
 const SIGNERS = KEYS.map((key) => curve.getAddress(key) ?? assert.fail())
 const [A, B, C, D, E] = SIGNERS as [Address, Address, Address, Address, Address]
