@@ -162,6 +162,8 @@ export async function startServer(
       acceptWebSocket = accept
     },
     async close() {
+      // A WebSocket that is accepted from now on would keep the server open.
+      acceptWebSocket = undefined
       closeWebSockets()
       const cancelForcedClose = clock.after(limits.closeMs, () => app.server.closeAllConnections())
       await app.close()

@@ -62,6 +62,23 @@ describe("WebSockets on the HTTP API's port", () => {
     assert.equal((await sendRequest(url, '/livez')).status, 200)
   })
 
+  it('are refused once the server is closing, because they would keep it open', async (t) => {
+    const { server } = await startApi(t)
+    server.forwardWebSockets((_request, socket) => socket.end('HTTP/1.1 101 Switching Protocols\r\n\r\n'))
+    const socket = connect(Number(new URL(server.url).port), '127.0.0.1')
+    defer(t, () => socket.destroy())
+    // The response to the first request shows that the server has begun to read the second one.
+    socket.write('GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\nGET /livez HTTP/1.1\r\nHost: localhost\r\n')
+    let responses = ''
+    socket.on('data', (data) => (responses += String(data)))
+    await once(socket, 'data')
+
+    const closed = server.close()
+    socket.write('Connection: upgrade\r\nUpgrade: websocket\r\n\r\n')
+    await Promise.all([closed, once(socket, 'close')])
+    assert.doesNotMatch(responses, /Switching Protocols/)
+  })
+
   it('are refused while there is no handler, even if the server upgrades every request, as before Node.js 24.9', async (t) => {
     const server = createServer().listen(0, '127.0.0.1')
     defer(t, () => server[Symbol.asyncDispose]())
