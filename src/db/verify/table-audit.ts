@@ -66,9 +66,10 @@ const MAX_LOGGED_INVALID_ROWS = 100
 const RETRY_BACKOFF = { firstMs: 1_000, capMs: 60_000 }
 const CHANGED_ROW_ADVICE =
   'Someone inserted or changed this row by hand: check who has write access to the table, and run gossip-price verify to list all invalid rows'
+/** One dishonest signer can produce such a row, or anybody in an open network, so the harmless cause comes second. */
 const TOO_FEW_SIGNERS_ADVICE =
-  'The signatures are genuine. If you have raised GP_MINIMUMSIGNERCOUNT since, continue under a new GP_NETWORK on all nodes, ' +
-  'which keeps the older rows apart. Otherwise someone inserted or changed this row by hand: check who has write access to the table'
+  `Do not trust this price. ${CHANGED_ROW_ADVICE}. The only harmless cause is that the row is older than an increase of ` +
+  'GP_MINIMUMSIGNERCOUNT. In that case, continue under a new GP_NETWORK on all nodes, which keeps the older rows apart'
 const UNLISTED_SIGNER_ADVICE =
   'The signatures are genuine, so GP_SIGNERS may be missing a former signer: list it on all nodes as ADDRESS@-ROUND, with its last round. ' +
   'If the address was never a signer, do not trust this row'

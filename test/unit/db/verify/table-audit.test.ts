@@ -116,6 +116,8 @@ describe('TableAudit', () => {
         [pointsToSigners, !pointsToSigners],
       )
       assert.equal(message.includes('GP_MINIMUMSIGNERCOUNT'), row === tooFewSigners)
+      // A single dishonest signer can produce a row with too few signatures, so it needs the same search as a changed row.
+      assert.equal(message.includes('gossip-price verify'), !pointsToSigners)
     }
   })
 
