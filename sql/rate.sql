@@ -17,6 +17,7 @@ DECLARE
   has_go_table CONSTANT boolean := EXISTS (SELECT FROM pg_tables WHERE schemaname = 'public' AND tablename = 'rate');
   is_wrong_network boolean;
   known_networks text;
+  trigger_roles text;
   copied_rows bigint;
 BEGIN
   IF to_regclass('public.prices') IS NULL THEN
@@ -71,6 +72,17 @@ BEGIN
   END
   $function$;
   REVOKE ALL ON FUNCTION public.copy_price_to_rate() FROM PUBLIC;
+
+  -- Triggers on rate run inside that function, so whoever can create one gets the privileges of the function's owner.
+  SELECT string_agg(quote_ident(rolname), ', ' ORDER BY rolname) INTO trigger_roles
+    FROM pg_roles, pg_class AS rate, pg_proc AS copy_function
+   WHERE rate.oid = 'public.rate'::regclass AND copy_function.oid = 'public.copy_price_to_rate'::regproc
+     AND (pg_roles.oid = rate.relowner OR has_table_privilege(pg_roles.oid, rate.oid, 'TRIGGER'))
+     AND NOT pg_has_role(pg_roles.oid, copy_function.proowner, 'MEMBER');
+  IF trigger_roles IS NOT NULL THEN
+    RAISE WARNING 'These roles can create triggers on rate, which would run with the privileges of the role that ran this file: %.', trigger_roles
+      USING HINT = 'Make that role the owner of rate with ALTER TABLE rate OWNER TO, and revoke TRIGGER on rate from the others.';
+  END IF;
 
   -- Creating the trigger blocks the nodes' inserts until the commit, so no price is missed between it and the copy below.
   CREATE OR REPLACE TRIGGER copy_price_to_rate AFTER INSERT ON public.prices

@@ -80,6 +80,20 @@ describe("sql/rate.sql in the Go program's database", { skip }, () => {
     assert.deepEqual(await database.query('SELECT price FROM rate ORDER BY 1'), [{ price: '2.00' }, { price: '3.00' }])
   })
 
+  it("warns about roles that could run their own triggers on the table with the function's privileges", async (t) => {
+    const database = await createGoDatabase(t)
+    const { role } = await database.createRole()
+    await database.query(`GRANT SELECT, INSERT ON rate TO ${role}`)
+    assert.doesNotMatch(runRateFile(database).stderr, /WARNING/)
+
+    const warning = new RegExp(`WARNING.*${role}`)
+    await database.query(`GRANT ALL ON rate TO ${role}`)
+    assert.match(runRateFile(database).stderr, warning)
+    // An owner can always grant the privilege to itself again.
+    await database.query(`ALTER TABLE rate OWNER TO ${role}; REVOKE ALL ON rate FROM ${role}`)
+    assert.match(runRateFile(database).stderr, warning)
+  })
+
   it('fails and changes nothing if the network has another name', async (t) => {
     const database = await createGoDatabase(t)
     await openPriceTable(database, { network: 'acme' }).write([priceRow({ network: 'acme' })])
