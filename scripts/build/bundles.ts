@@ -112,6 +112,7 @@ export const PEER_PAGE: BuildOptions = {
   alias: {
     'node:crypto': NODE_SHIM,
     'node:dns': NODE_SHIM,
+    'node:https': NODE_SHIM,
     'node:net': NODE_SHIM,
     'node:os': NODE_SHIM,
     'node:path': NODE_SHIM,

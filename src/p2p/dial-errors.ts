@@ -34,9 +34,14 @@ const CODES_BY_CAUSE: Readonly<Record<string, DialErrorCode>> = {
   EPIPE: 'handshake',
 }
 
-/** Thrown when a dial can't even be passed to libp2p, for example because no address is known. */
+/** A failed dial whose cause is already known, for example that the peer has no address. */
 export class DialError extends CodedError<DialErrorCode> {
   override readonly name = 'DialError'
+}
+
+/** Wraps the reason why a WebSocket did not open, such as an untrusted certificate or an unexpected HTTP status. */
+export function createWebSocketError(cause: unknown): DialError {
+  return new DialError('no-web-socket', `${REASONS['no-web-socket']} (${getErrorMessage(cause)})`, { cause })
 }
 
 interface DialFailure {
@@ -62,7 +67,7 @@ export function describeDialError(error: unknown): DialFailure {
 }
 
 function classifyDialError(error: unknown): DialErrorCode {
-  // When a WebSocket fails to open, Node.js provides only an event without any details.
+  // When a WebSocket fails to open, a browser provides only an event without any details.
   if (error instanceof Event) return 'no-web-socket'
   if (!(error instanceof Error)) return 'other'
   if (error.name === 'EncryptionFailedError') {

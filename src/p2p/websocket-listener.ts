@@ -1,10 +1,8 @@
-import type { EventEmitter } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { Listener, MultiaddrConnection, Transport, Upgrader, UpgraderOptions } from '@libp2p/interface'
+import type { Listener, Transport, Upgrader } from '@libp2p/interface'
 import { getThinWaistAddresses } from '@libp2p/utils'
-import { type WebSocketsComponents, webSockets } from '@libp2p/websockets'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { GossipHost } from './host-types.ts'
 import { getInternal, replaceInternal } from './internals.ts'
@@ -24,60 +22,10 @@ interface Libp2pInternals {
 
 interface WebSocketListener extends Listener {
   server: { address(): { readonly address: string; readonly port: number } }
-  readonly wsServer: { readonly options: { maxPayload: number } }
   readonly onUpgrade: AcceptWebSocket
-  onWsServerConnection(websocket: EventEmitter, request: IncomingMessage): void
 }
 
-interface InboundWebSocketConnection extends MultiaddrConnection {
-  /** A socket of the `ws` package. A standard WebSocket, which libp2p uses to dial, doesn't have these methods. */
-  readonly websocket: { pause(): void; resume(): void; terminate(): void }
-  sendPause(): void
-  sendResume(): void
-  sendReset(): void
-}
-
-/** Honest peers send at most 64 KiB at a time. With the default limit, anybody could make the node buffer 100 MiB before the handshake. */
-const MAX_WEBSOCKET_MESSAGE_BYTES = 1024 * 1024
 const WEBSOCKET_TRANSPORT = '@libp2p/websockets'
-
-/** Creates the WebSocket transport, with limits on what a peer can make its listeners buffer. */
-export function createWebSocketTransport(components: WebSocketsComponents): Transport {
-  const transport = webSockets()(components)
-  const createListener = transport.createListener.bind(transport)
-  transport.createListener = (options) => {
-    const listener = createListener({ ...options, upgrader: withBackpressure(options.upgrader) }) as WebSocketListener
-    replaceInternal(getInternal(listener, 'wsServer').options, 'maxPayload', MAX_WEBSOCKET_MESSAGE_BYTES)
-    surviveInvalidFrames(listener)
-    return listener
-  }
-  return transport
-}
-
-/**
- * After an invalid or oversized frame, `ws` closes the socket and emits an error. libp2p doesn't listen for that error, so it would
- * crash the process.
- */
-function surviveInvalidFrames(listener: WebSocketListener): void {
-  const onConnection = getInternal(listener, 'onWsServerConnection').bind(listener)
-  replaceInternal(listener, 'onWsServerConnection', (websocket, request) => {
-    websocket.on('error', () => undefined)
-    onConnection(websocket, request)
-  })
-}
-
-/** libp2p keeps reading an inbound WebSocket after its connection has been paused, and even after it has been aborted. */
-function withBackpressure(upgrader: Upgrader): Upgrader {
-  // This is not `async`, because the listener would swallow a rejection about a missing property.
-  function upgradeInbound(connection: InboundWebSocketConnection, options: UpgraderOptions): Promise<void> {
-    const websocket = getInternal(connection, 'websocket')
-    replaceInternal(connection, 'sendPause', () => websocket.pause())
-    replaceInternal(connection, 'sendResume', () => websocket.resume())
-    replaceInternal(connection, 'sendReset', () => websocket.terminate())
-    return upgrader.upgradeInbound(connection, options)
-  }
-  return Object.assign(Object.create(upgrader) as Upgrader, { upgradeInbound })
-}
 
 /**
  * Lets peers connect to libp2p over WebSockets on the node's existing HTTP server, and announces that server's address. Browsers can

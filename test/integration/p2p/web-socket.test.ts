@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { type Server, createServer as createHttpServer } from 'node:http'
+import { type IncomingMessage, type Server, createServer as createHttpServer } from 'node:http'
 import { type AddressInfo, type Socket, createServer } from 'node:net'
 import { type TestContext, afterEach, describe, it } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -13,6 +14,8 @@ import { until } from '../../helpers/until.ts'
 const MIB = 1024 * 1024
 /** A close code of RFC 6455. */
 const MESSAGE_TOO_BIG = 1009
+const BINARY_FRAME = 0x82
+const HANDSHAKE_GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
 
 async function findFreePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1')
@@ -67,6 +70,81 @@ describe('an inbound WebSocket', { timeout: 300_000 }, () => {
     connection.abort(new Error('the peer is banned'))
     assert.equal(socket.destroyed, true)
   })
+})
+
+/** Makes a node dial a server that isn't a node, and returns that server's side of the connection, before any response. */
+async function dialRawServer(t: TestContext, { host }: TestNode) {
+  const server = createHttpServer().listen(0, '127.0.0.1')
+  t.after(() => server.close())
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+
+  const dial = new AbortController()
+  const failed = assert.rejects(host.dial(multiaddr(`/ip4/127.0.0.1/tcp/${port}/ws`), { signal: dial.signal }))
+  const [{ headers }, socket] = (await once(server, 'upgrade')) as [IncomingMessage, Socket]
+  t.after(() => socket.destroy())
+  const received: Buffer[] = []
+  socket.on('data', (data) => received.push(data))
+  socket.on('end', () => socket.destroy())
+  socket.on('error', () => socket.destroy())
+
+  /** Completes the handshake of RFC 6455, and waits for the node's first message. */
+  async function accept(frames = ''): Promise<void> {
+    const key = createHash('sha1').update(`${headers['sec-websocket-key']}${HANDSHAKE_GUID}`).digest('base64')
+    socket.write(
+      `HTTP/1.1 101 OK\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: ${key}\r\n\r\n${frames}`,
+      'latin1',
+    )
+    await once(socket, 'data')
+  }
+  return { headers, socket, received, accept, dial, failed }
+}
+
+describe('an outbound WebSocket', { timeout: 300_000 }, () => {
+  const network = new Libp2pNetwork()
+  afterEach(() => network.stop())
+
+  it('is closed without a crash as soon as a message of more than 1 MiB begins', async (t) => {
+    const { socket, received, accept, failed } = await dialRawServer(t, await network.startNode({ idle: true }))
+    await accept()
+    const header = Buffer.from([BINARY_FRAME, 127, 0, 0, 0, 0, 0, 0, 0, 0])
+    header.writeBigUInt64BE(BigInt(MIB + 1), 2)
+    socket.write(header)
+    await failed
+    await until(() => socket.destroyed, 'the socket is closed')
+
+    // The last frame has two bytes of header, a mask of four bytes, and the masked close code.
+    const frame = Buffer.concat(received).subarray(-8)
+    assert.equal(frame.readUInt16BE(2) ^ frame.readUInt16BE(6), MESSAGE_TOO_BIG)
+  })
+
+  it('loses no message that arrives together with the response, such as the nonce of a private network', async (t) => {
+    const { received, accept, dial, failed } = await dialRawServer(t, await network.startNode({ idle: true }))
+    const agreement = '\u0013/multistream/1.0.0\n\u0007/noise\n'
+    await accept(String.fromCodePoint(BINARY_FRAME, agreement.length) + agreement)
+    // The first message of Noise is a key of 32 bytes, in a masked frame of its own.
+    const frameHeader = Buffer.from([BINARY_FRAME, 0x80 + 32])
+    await until(() => Buffer.concat(received).includes(frameHeader), 'the node has begun the Noise handshake')
+    dial.abort()
+    await failed
+  })
+
+  it('offers no compression, with which a small message could fill the memory', async (t) => {
+    const { headers, dial, failed } = await dialRawServer(t, await network.startNode({ idle: true }))
+    dial.abort()
+    await failed
+    assert.equal(headers['sec-websocket-extensions'], undefined)
+  })
+
+  for (const stalledHandshake of ['WebSocket', 'libp2p']) {
+    it(`is destroyed when the dial is given up during the ${stalledHandshake} handshake`, async (t) => {
+      const { socket, accept, dial, failed } = await dialRawServer(t, await network.startNode({ idle: true }))
+      if (stalledHandshake === 'libp2p') await accept()
+      dial.abort()
+      await failed
+      await until(() => socket.destroyed, 'the socket is closed')
+    })
+  }
 })
 
 describe("a node's HTTP server", { timeout: 300_000 }, () => {
