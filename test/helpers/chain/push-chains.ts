@@ -60,8 +60,11 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
         // Each server is down in one round out of twelve. The first one is down while the price falls.
         world.server.behaviour.isDown = round % 12 === 3
         other.behaviour.isDown = round % 12 === 9
-        other.behaviour.lag = round % 12 === 0 ? 1 : 0
+        const isLagging = round % 12 === 0
+        other.behaviour.lag = isLagging ? 1 : 0
+        const earlierAlarmCount = sender.alarms.length
         await world.run(INTERVAL_MS)
+        assertExpectedAlarms(sender.alarms.slice(earlierAlarmCount), { isLagging })
       }
 
       const { payments } = world.chain
@@ -85,12 +88,20 @@ export function testChains({ first, rounds }: { readonly first: number; readonly
         return (payments.find((payment) => payment.blockMs > knownMs && isNear(payment))?.blockMs ?? Infinity) - knownMs
       })
       assert.ok(Math.max(...delays) <= MINUTE_MS, `outside the deviation for ${Math.max(...delays)} ms`)
-      // The only expected alarms are about servers that are down, or that lag for more than a minute.
-      for (const alarm of sender.alarms) assert.match(alarm, /HTTP 503|cannot be reached|has no block after/)
       assert.deepEqual([sender.pusher.status.problems, sender.pusher.status.warnings], [[], []])
       const [count, slowest] = [payments.length, Math.max(...delays) / 1_000]
       t.diagnostic(`${count} transactions, up to ${slowest} s after the nodes have a price`)
     })
+  }
+}
+
+/** The only expected alarms are about servers that are down, or that lag for more than a minute. */
+function assertExpectedAlarms(alarms: readonly string[], { isLagging }: { readonly isLagging: boolean }): void {
+  for (const alarm of alarms) {
+    // The virtual chain skips most empty blocks, so a lagging server's block can be a minute old. The pusher has no
+    // newer block if the request to the other server is lost.
+    if (isLagging && alarm.includes('the newest block is from')) continue
+    assert.match(alarm, /HTTP 503|cannot be reached|has no block after/)
   }
 }
 
