@@ -188,7 +188,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('#signed-days').click()
     const dialog = page.locator('dialog[open]')
     await dialog
-      .getByRole('button', { name: /^\d+ \w+ \d{4}: signed/ })
+      .getByRole('button', { name: /^\d+ \w+ \d{4}: daily record signed/ })
       .first()
       .waitFor()
     assert.deepEqual(await findAccessibilityProblems(page), [])
