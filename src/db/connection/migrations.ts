@@ -8,6 +8,7 @@ import type { Logger } from '../../lib/logger.ts'
 import { connectDatabase } from './connection.ts'
 import { createForeignTableError, toUnavailableError } from './database-errors.ts'
 import { describeDatabase } from './database-target.ts'
+import { warnAboutGoTable } from './go-table.ts'
 import { CREATE_INDEXES } from './indexes.ts'
 import { OUR_TABLES, findLockHolder } from './lock-holder.ts'
 import { assertServerVersion, explainMissingPrivilege, readPrivileges } from './migration-requirements.ts'
@@ -123,6 +124,7 @@ async function shouldMigrate(logger: Logger, url: string): Promise<boolean> {
   const status = await readMigrationStatus(client)
   const hasPending = status.pending.length > 0
   await checkTables(client, url, { allowMissing: hasPending })
+  await warnAboutGoTable(logger, client, url)
   if (!hasPending && status.hasMigrationsTable) return false
 
   // If only the migrations table is missing, we create it if we can, but the database is usable without it.

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
+import { migrate } from '../../../src/db/connection/migrations.ts'
 import { skip } from '../../helpers/db/old-rows.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
@@ -10,6 +11,7 @@ import { priceRow } from '../../helpers/db/price-rows.ts'
 import { getOutcomeKinds, openPriceTable } from '../../helpers/db/price-tables.ts'
 import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
 import { INTERVAL_MS, OBSERVED_AT, price } from '../../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../../helpers/recorders.ts'
 
 const network = 'gossip-price'
 /** The exit code of psql after an error in a script. */
@@ -101,6 +103,37 @@ describe("sql/rate.sql in the Go program's database", { skip }, () => {
     assert.equal(status, SCRIPT_FAILED)
     assert.match(stderr, /network_name[^]*acme/)
     assert.deepEqual(await database.query("SELECT to_regclass('rate_source') AS view"), [{ view: null }])
+  })
+})
+
+async function listWarnings(url: string): Promise<readonly string[]> {
+  const logger = new RecordingLogger()
+  await migrate({ logger }, { url })
+  return logger.at('warn')
+}
+
+describe('the warning about a table rate that gets no new rows', { skip }, () => {
+  it('is logged once by a node, even if its role may not read that table', async (t) => {
+    const database = await createGoDatabase(t)
+    const { role, url } = await database.createRole()
+    await database.query(readRepositoryFile('sql/prices-writer.sql').replaceAll('prices_writer', role))
+    const logger = new RecordingLogger()
+    await openPriceTable(database, { network, url, logger }).write([createRow(2)])
+    assert.match(logger.at('warn').join(), /sql\/rate\.sql/)
+    assert.deepEqual(await listWarnings(url), [])
+  })
+
+  it('is not logged after sql/rate.sql has run, whether rate is a table or a view', async (t) => {
+    for (const database of [await createGoDatabase(t), await createTestDatabase(t)]) {
+      assert.equal(runRateFile(database).status, 0)
+      assert.deepEqual(await listWarnings(database.url), [])
+    }
+  })
+
+  it("is not logged for another program's table of that name", async (t) => {
+    const database = await createTestDatabase(t)
+    await database.query('CREATE TABLE rate (percent numeric)')
+    assert.deepEqual(await listWarnings(database.url), [])
   })
 })
 
