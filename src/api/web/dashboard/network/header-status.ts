@@ -1,12 +1,12 @@
 import { formatCount } from '../../../../lib/text.ts'
 import { showNetworkInHeader } from '../../site/header.ts'
 import {
-  describeIsolation,
   getPriceProblems,
   getReadinessProblems,
   getSignerAvailability,
   isNotSigning,
   isStarting,
+  isWaitingForOtherNodes,
 } from '../signers/signer-status.ts'
 import type { PageState } from '../state/page-state.ts'
 import { showText } from '../ui/dom.ts'
@@ -31,8 +31,8 @@ export function getHeaderStatus(state: PageState): HeaderStatus {
   const { network, networkError, connection } = state
   if (connection === 'lost') return { text: 'No connection', isHealthy: false }
   if (network === null) return { text: networkError ?? 'Connecting…', isHealthy: networkError === null }
+  if (isWaitingForOtherNodes(state)) return { text: 'No other nodes yet', isHealthy: false }
   if (getReadinessProblems(state).local.length > 0) return NEEDS_ATTENTION
-  if (describeIsolation(state) !== '') return { text: 'No other nodes yet', isHealthy: false }
 
   const priceProblems = getPriceProblems(state)
   const overduePairs = priceProblems.filter(({ code }) => code === 'overdue').flatMap(({ pairs }) => pairs)

@@ -5,6 +5,7 @@ import {
   getPriceProblems,
   getReadinessProblems,
   isStarting,
+  isWaitingForOtherNodes,
   getSignerAvailability,
   getSignersAt,
 } from '../signers/signer-status.ts'
@@ -126,11 +127,14 @@ function getHealthReport(state: PageState, { health, self }: Network): HealthRep
   const priceProblems = getPriceProblems(state)
   // An overdue price is not necessarily caused by this node.
   const isOnlyOverdue = local.length === 0 && priceProblems.every(({ code }) => code === 'overdue')
+  let headline = 'This node needs attention.'
+  if (isWaitingForOtherNodes(state)) headline = 'This node is waiting for other nodes.'
+  else if (isOnlyOverdue) headline = 'Prices are overdue.'
 
   const waitingMessage = describeAwaitedSigners(state) || localize(external.join(' '))
   const othersNotSigning = health.notSigning.filter(({ signer }) => signer !== self)
   return {
-    headline: isOnlyOverdue ? 'Prices are overdue.' : 'This node needs attention.',
+    headline,
     problems: [...local, ...priceProblems.map(({ sentence }) => sentence)].map(localize),
     warnings: [waitingMessage, ...othersNotSigning.map(({ sentence }) => localize(sentence))],
   }

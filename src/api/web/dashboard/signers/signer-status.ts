@@ -72,11 +72,9 @@ interface ReadinessProblems {
 
 /** Returns the messages that explain why this node is not ready, split by their cause. */
 export function getReadinessProblems(state: PageState): ReadinessProblems {
-  const { network, selfPeerId } = state
-  const { sentences: messages = [], codes = [] } = network?.health ?? {}
-  const isConnected = network?.links.some(({ from }) => from === selfPeerId) === true
+  const { sentences: messages = [], codes = [] } = state.network?.health ?? {}
   // If this node still has no connections after startup, it may be the one that is cut off, so all problems are reported as local.
-  const mayBeCutOff = !isConnected && !isStarting(state)
+  const mayBeCutOff = !hasConnections(state) && !isStarting(state)
 
   const local: string[] = []
   const external: string[] = []
@@ -88,8 +86,26 @@ export function getReadinessProblems(state: PageState): ReadinessProblems {
   return { local, external }
 }
 
+function hasNoPriceYet({ isLoaded, roundsError, rounds }: PageState): boolean {
+  return isLoaded && roundsError === null && rounds.length === 0
+}
+
+/**
+ * Whether this node has neither a price nor a connection yet, and no other problem. That is no cause for alarm, because operators
+ * may take any amount of time to start the nodes of a new network.
+ */
+export function isWaitingForOtherNodes(state: PageState): boolean {
+  const codes = (state.network?.health.codes ?? []).filter((code) => code !== 'starting')
+  const hasOnlyPeerProblems = codes.length > 0 && codes.every((code) => PEER_PROBLEM_CODES.has(code))
+  return hasOnlyPeerProblems && hasNoPriceYet(state) && !hasConnections(state)
+}
+
+function hasConnections({ network, selfPeerId }: PageState): boolean {
+  return network?.links.some(({ from }) => from === selfPeerId) === true
+}
+
 /** Returns the node's advice if it has no peer to contact, and an empty string otherwise. */
-export function describeIsolation({ network, nowMs }: PageState): string {
+function describeIsolation({ network, nowMs }: PageState): string {
   const { sentences: messages = [], codes = [] } = network?.health ?? {}
   return localizeMessage(messages[codes.indexOf('isolated')] ?? '', nowMs)
 }
@@ -135,5 +151,6 @@ export function describeMissingQuorum(state: PageState): string {
   const isolation = describeIsolation(state)
   if (isolation !== '') return `${toSentence(shortage)} ${isolation}`
   if (isStarting(state)) return `The network is starting: ${shortage}.`
-  return `Prices are paused: ${shortage}. ${describeAwaitedSigners(state)}`.trim()
+  const summary = hasNoPriceYet(state) ? 'No price yet' : 'Prices are paused'
+  return `${summary}: ${shortage}. ${describeAwaitedSigners(state)}`.trim()
 }

@@ -197,7 +197,21 @@ describe('a node without peers', () => {
     assert.match(describeMissingQuorum(state), / 3 signers.* online\.$/)
   })
 
-  it('needs attention only after its first minute', () => {
+  it('raises no alarm while it waits for the first price, however long that takes', () => {
+    const early = getHeaderStatus(createLoneState(['peers'], 5_000))
+    assert.deepEqual(getHeaderStatus(createLoneState(['signers'], 600_000)), early)
+    assert.deepEqual(getHeaderStatus(createLoneState(['signers', 'isolated'], 600_000)), early)
+    assert.doesNotMatch(describeMissingQuorum(createLoneState(['signers'], 600_000)), /paused/)
+  })
+
+  it('raises an alarm if it has had prices, or has another problem', () => {
+    const withPrice = { ...createLoneState(['signers'], 600_000), rounds: [createPricedRound(3, '3021.4')] }
+    assert.match(getHeaderStatus(withPrice).text, /attention/)
+    assert.match(describeMissingQuorum(withPrice), /paused/)
+    assert.match(getHeaderStatus(createLoneState(['signers', 'disk'], 600_000)).text, /attention/)
+  })
+
+  it('may be cut off only after its first minute', () => {
     assert.deepEqual(getReadinessProblems(createLoneState(['peers'], 5_000)).local, [])
     assert.equal(getReadinessProblems(createLoneState(['signers'], 120_000)).local.length, 1)
   })
