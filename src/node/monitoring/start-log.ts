@@ -8,7 +8,7 @@ import type { Signer } from '../../core/consensus/signer.ts'
 import { formatSource } from '../../core/sources/exchanges.ts'
 import type { Components } from '../../lib/components.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { formatCount, formatUtcTime } from '../../lib/text.ts'
+import { formatUtcTime } from '../../lib/text.ts'
 import { getRecordSizeWarning } from '../../protocol/days/record-size.ts'
 import type { NetworkVersion } from '../../protocol/members/network-version.ts'
 import {
@@ -55,6 +55,8 @@ function logNetworkRisks(logger: Logger, settings: NetworkSettings, round: Round
     logger.warn(
       'this network is open: anybody can create enough signers for a quorum. Set GP_SIGNERS to the addresses you trust',
     )
+  } else if (maxSignerCount === 1) {
+    logger.info('this network has a single signer, so nobody else checks its prices')
   } else {
     if (isDisputePossible(minimumSigners, maxSignerCount)) warnAboutDisputes(logger, maxSignerCount, minimumSigners)
     logger.info(formatFaultTolerance(signers.getSizeAt(round), minimumSigners))
@@ -67,9 +69,8 @@ function logNetworkRisks(logger: Logger, settings: NetworkSettings, round: Round
 }
 
 function warnAboutDisputes(logger: Logger, signerCount: number, quorum: number): void {
-  const remedy = signerCount > 1 ? `A quorum of ${getMinSafeQuorum(signerCount)} prevents` : 'More signers prevent'
   logger.warn(
-    `with ${formatCount(signerCount, 'signer')} and a quorum of ${quorum}, one dishonest proposer can get a quorum for two different prices in the same round; both are then marked as disputed. ${remedy} that`,
+    `with ${signerCount} signers and a quorum of ${quorum}, one dishonest proposer can get a quorum for two different prices in the same round; both are then marked as disputed. A quorum of ${getMinSafeQuorum(signerCount)} prevents that`,
   )
 }
 
