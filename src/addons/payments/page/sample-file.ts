@@ -1,4 +1,5 @@
 import { buildPath, fetchJson } from '../../../api/web/dashboard/state/api-client.ts'
+import { formatTime } from '../../../api/web/dashboard/ui/time-format.ts'
 import { computeFinalTimeMs } from '../../../protocol/finality.ts'
 
 /** The fields of `/v1/rounds` that the sample needs. */
@@ -27,10 +28,10 @@ export async function createSampleCsv(pair: string, intervalMs: number): Promise
   // The valuation doesn't rely on the node's word that a round is final, and may wait a little longer.
   const finalRounds = rounds.filter(({ final, round }) => final && computeFinalTimeMs(round, intervalMs) <= Date.now())
   const times = finalRounds.map(({ time }) => time).toReversed()
-  if (times.length === 0)
-    throw new Error(
-      `The sample needs a final price for ${pair}, but this node has none yet. A price becomes final a minute or two after the next round has ended.`,
-    )
+  if (times.length === 0) {
+    const advice = formatRetryAdvice(rounds.at(-1)?.round, intervalMs)
+    throw new Error(`The sample needs a final price for ${pair}, but this node has none yet. ${advice}`)
+  }
 
   const [asset = ''] = pair.split('-')
   const rows = PAYMENTS.map(({ customer, amount, status }, index) => {
@@ -38,4 +39,13 @@ export async function createSampleCsv(pair: string, intervalMs: number): Promise
     return [time, customer, asset, amount, status].join(',')
   })
   return ['Date,Customer,Asset,Amount,Status', ...rows, ''].join('\n')
+}
+
+function formatRetryAdvice(oldestRound: number | undefined, intervalMs: number): string {
+  const nowMs = Date.now()
+  if (oldestRound !== undefined) {
+    const finalTimeMs = computeFinalTimeMs(oldestRound, intervalMs)
+    if (finalTimeMs > nowMs) return `Try again after ${formatTime(finalTimeMs, nowMs)}.`
+  }
+  return 'A price becomes final a minute or two after the next round has ended.'
 }
