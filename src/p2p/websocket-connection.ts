@@ -1,3 +1,4 @@
+import type { Duplex } from 'node:stream'
 import { AbstractMultiaddrConnection, type AbstractMultiaddrConnectionInit, type SendResult } from '@libp2p/utils'
 import type { WebSocket } from 'ws'
 import type { Bytes } from './connection-layer.ts'
@@ -20,6 +21,11 @@ export const WEBSOCKET_LIMITS = {
 const MAX_WRITE_BYTES = 128 * KIB
 /** Pings, pongs and empty messages never reach the budget for unknown peers. A proxy sends a few, and a peer sends data every 20 seconds. */
 const MAX_FRAMES_WITHOUT_DATA = 64
+/**
+ * The budget doesn't see the headers of frames either, and a message can have a thousand empty fragments. So the socket may receive only
+ * this many bytes per byte of data, plus a fixed allowance. The shortest message of an honest peer has 30 bytes and a header of 6.
+ */
+const MAX_SOCKET_BYTES = { perDataByte: 4, allowance: 4 * KIB }
 /** The close code of RFC 6455 for a socket that ended without a closing handshake. */
 const ABNORMAL_CLOSURE = 1006
 
@@ -28,6 +34,9 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
   readonly #websocket: WebSocket
   /** Since the last message with data. */
   #framesWithoutData = 0
+  #dataBytes = 0
+  /** What the socket had received before the chunk that `ws` is parsing. That chunk may also contain later messages. */
+  #parsedSocketBytes = 0
 
   constructor(websocket: WebSocket, init: AbstractMultiaddrConnectionInit) {
     super({ ...init, maxMessageSize: MAX_WRITE_BYTES })
@@ -40,6 +49,15 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
     websocket.on('close', (code: number) => {
       if (code === ABNORMAL_CLOSURE) this.onRemoteReset()
       else this.onTransportClosed()
+    })
+  }
+
+  /** Counts what the socket below the WebSocket receives. Call this before `ws` reads from it. */
+  watchSocket(socket: Duplex): void {
+    let receivedBytes = 0
+    socket.prependListener('data', (chunk: Buffer) => {
+      this.#parsedSocketBytes = receivedBytes
+      receivedBytes += chunk.length
     })
   }
 
@@ -71,7 +89,11 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
   #receive(data: Buffer): void {
     if (data.length === 0) return this.#countFrameWithoutData()
     this.#framesWithoutData = 0
-    this.onData(data)
+    this.#dataBytes += data.length
+
+    const maxSocketBytes = MAX_SOCKET_BYTES.perDataByte * this.#dataBytes + MAX_SOCKET_BYTES.allowance
+    if (this.#parsedSocketBytes > maxSocketBytes) this.abort(new Error('the WebSocket frames carry too little data'))
+    else this.onData(data)
   }
 
   #countFrameWithoutData(): void {

@@ -96,10 +96,10 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
       socket.destroy()
       return
     }
-    this.#websockets.handleUpgrade(request, socket, head, (websocket) => this.#upgrade(websocket, remoteAddr))
+    this.#websockets.handleUpgrade(request, socket, head, (websocket) => this.#upgrade(websocket, socket, remoteAddr))
   }
 
-  #upgrade(websocket: WebSocket, remoteAddr: Multiaddr): void {
+  #upgrade(websocket: WebSocket, socket: Duplex, remoteAddr: Multiaddr): void {
     const { upgrader, log, metrics } = this.#options
     const connection = new WebSocketConnection(websocket, {
       remoteAddr,
@@ -107,6 +107,7 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
       log,
       ...(metrics && { metrics: metrics.events, metricPrefix: `${this.#label} ` }),
     })
+    connection.watchSocket(socket)
     upgrader.upgradeInbound(connection, { signal: this.#closing.signal }).catch((error: unknown) => {
       metrics?.errors.increment({ [`${this.#label} inbound_upgrade`]: true })
       connection.abort(error as Error)

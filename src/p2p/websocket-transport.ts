@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
 import { globalAgent } from 'node:https'
 import {
   type ComponentLogger,
@@ -107,6 +108,7 @@ export class WebSocketTransport implements Transport {
       log: this.#log,
       ...(this.#dialerEvents && { metrics: this.#dialerEvents }),
     })
+    websocket.once('upgrade', ({ socket }: IncomingMessage) => connection.watchSocket(socket))
     try {
       await this.#waitUntilOpen(websocket, options.signal)
       return await options.upgrader.upgradeOutbound(connection, options)

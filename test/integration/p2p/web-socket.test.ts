@@ -15,6 +15,9 @@ const MIB = 1024 * 1024
 /** A close code of RFC 6455. */
 const MESSAGE_TOO_BIG = 1009
 const BINARY_FRAME = 0x82
+const FIRST_FRAGMENT = 0x02
+const MIDDLE_FRAGMENT = 0x00
+const LAST_FRAGMENT = 0x80
 /** With the mask that a client must send, and without a code. */
 const CLOSE_FRAME = Uint8Array.of(0x88, 0x80, 0, 0, 0, 0)
 const HANDSHAKE_GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
@@ -46,6 +49,33 @@ async function sendInvalidMessage(port: number, bytes: number): Promise<number> 
   return new Promise((resolve) => socket.addEventListener('close', ({ code }) => resolve(code)))
 }
 
+/** Opens a WebSocket to a node without a library, and returns both ends of the socket. */
+async function connectRawClient(t: TestContext, node: TestNode): Promise<{ peer: Socket; socket: Socket }> {
+  const { server, port } = await startHttpServer(t, node)
+  const accepted = once(server, 'connection') as Promise<[Socket]>
+  const peer = connect({ host: '127.0.0.1', port, allowHalfOpen: true })
+  t.after(() => peer.destroy())
+  peer.on('error', () => peer.destroy())
+  peer.write(
+    'GET / HTTP/1.1\r\nHost: node\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
+      `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${Buffer.alloc(16).toString('base64')}\r\n\r\n`,
+  )
+  const [[socket]] = await Promise.all([accepted, once(peer, 'data')])
+  return { peer, socket }
+}
+
+/**
+ * Returns messages of one byte, each in a thousand fragments. Their bytes announce a longer message of the protocol negotiation, so the
+ * node keeps waiting for more. Only a client must send a mask.
+ */
+function encodeFragmentFlood({ isMasked }: { isMasked: boolean }): Buffer {
+  const encodeFrame = (firstByte: number, data: number[] = []): number[] =>
+    isMasked ? [firstByte, 0x80 + data.length, 0, 0, 0, 0, ...data] : [firstByte, data.length, ...data]
+  const emptyFragments = Array.from({ length: 998 }, () => encodeFrame(MIDDLE_FRAGMENT)).flat()
+  const message = Buffer.from([...encodeFrame(FIRST_FRAGMENT), ...emptyFragments, ...encodeFrame(LAST_FRAGMENT, [127])])
+  return Buffer.alloc(120 * message.length, message)
+}
+
 describe('an inbound WebSocket', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
@@ -74,22 +104,21 @@ describe('an inbound WebSocket', { timeout: 300_000 }, () => {
   })
 
   it('is destroyed two seconds after a close frame, if the peer keeps its socket open', async (t) => {
-    const { server, port } = await startHttpServer(t, await network.startNode({ idle: true }))
-    const accepted = once(server, 'connection') as Promise<[Socket]>
-    const peer = connect({ host: '127.0.0.1', port, allowHalfOpen: true })
-    t.after(() => peer.destroy())
-    peer.write(
-      'GET / HTTP/1.1\r\nHost: node\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
-        `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${Buffer.alloc(16).toString('base64')}\r\n\r\n`,
-    )
-    const [[socket]] = await Promise.all([accepted, once(peer, 'data')])
-
+    const { peer, socket } = await connectRawClient(t, await network.startNode({ idle: true }))
     t.mock.timers.enable({ apis: ['setTimeout'] })
     peer.write(CLOSE_FRAME)
     await once(peer, 'end')
     t.mock.timers.tick(2_000)
     t.mock.timers.reset()
     assert.equal(socket.destroyed, true)
+  })
+
+  it('is destroyed before it has read a flood of empty fragments', async (t) => {
+    const { peer, socket } = await connectRawClient(t, await network.startNode({ idle: true }))
+    const flood = encodeFragmentFlood({ isMasked: true })
+    peer.write(flood)
+    await until(() => socket.destroyed, 'the socket is closed')
+    assert.ok(socket.bytesRead < flood.length, `the node has read ${socket.bytesRead} bytes`)
   })
 })
 
@@ -153,12 +182,18 @@ describe('an outbound WebSocket', { timeout: 300_000 }, () => {
     await failed
   })
 
-  for (const [name, frame] of Object.entries({ pings: 0x89, pongs: 0x8a, 'empty messages': BINARY_FRAME })) {
+  const floods = {
+    pings: Buffer.alloc(2_000, Uint8Array.of(0x89, 0)),
+    pongs: Buffer.alloc(2_000, Uint8Array.of(0x8a, 0)),
+    'empty messages': Buffer.alloc(2_000, Uint8Array.of(BINARY_FRAME, 0)),
+    'empty fragments': encodeFragmentFlood({ isMasked: false }),
+  }
+  for (const [name, flood] of Object.entries(floods)) {
     it(`is destroyed after a flood of ${name}, before the handshake times out`, async (t) => {
       const node = await network.startNode({ idle: true })
       const { socket, accept, failed } = await dialRawServer(t, node)
       await accept()
-      socket.write(Buffer.alloc(2_000, Uint8Array.of(frame, 0)))
+      socket.write(flood)
       assert.equal(describeDialError(await failed).code, 'handshake')
       assert.doesNotMatch(String(await failed), /timeout|aborted/i)
       await until(() => socket.destroyed, 'the socket is closed')
