@@ -19,7 +19,13 @@ import {
   type StatementId,
   inferIntervalSeconds,
 } from '../statement.ts'
-import { computeMerklePath, computeMerkleRoot, hashLeaf } from './merkle-tree.ts'
+import {
+  HASHES_PER_SLICE,
+  computeMerklePath,
+  computeMerkleRoot,
+  computeMerkleRootInSlices,
+  hashLeaf,
+} from './merkle-tree.ts'
 
 /** The number of days since the Unix epoch. Days are UTC days, except in simulated networks, where they last 60 rounds. */
 export type DayNumber = number & { readonly __brand: 'DayNumber' }
@@ -323,9 +329,6 @@ export function computePricesRoot(rounds: readonly RoundContent[]): Hex {
   return toHex(computeMerkleRoot(computePairRoots(rounds)))
 }
 
-/** Hashing this many rounds takes a few hundredths of a second. */
-export const ROUNDS_PER_SLICE = 2_000
-
 /** Like {@link computePricesRoot}, but lets other tasks run in between. The rounds in one message can take seconds to hash. */
 export async function computePricesRootInSlices(
   rounds: readonly RoundContent[],
@@ -338,11 +341,11 @@ export async function computePricesRootInSlices(
     for (const round of pairRounds) {
       leaves.push(hashRoundLeaf(round))
       hashedRounds += 1
-      if (hashedRounds % ROUNDS_PER_SLICE === 0) await yieldToEventLoop()
+      if (hashedRounds % HASHES_PER_SLICE === 0) await yieldToEventLoop()
     }
-    pairRoots.push(computeMerkleRoot(leaves))
+    pairRoots.push(await computeMerkleRootInSlices(leaves, yieldToEventLoop))
   }
-  return toHex(computeMerkleRoot(pairRoots))
+  return toHex(await computeMerkleRootInSlices(pairRoots, yieldToEventLoop))
 }
 
 /** Computes the root of each pair's subtree from the rounds of all pairs. */

@@ -14,6 +14,9 @@ const HASH_BYTES = 32
 const leafBuffer = new Uint8Array(HASH_BYTES)
 const pairBuffer = new Uint8Array(2 * HASH_BYTES)
 
+/** Hashing this many leaves or nodes takes a few hundredths of a second. */
+export const HASHES_PER_SLICE = 2_000
+
 /** Computes the leaf for an ABI-encoded value. */
 export function hashLeaf(encodedValue: Uint8Array): Uint8Array {
   leafBuffer.set(keccak256(encodedValue))
@@ -23,6 +26,19 @@ export function hashLeaf(encodedValue: Uint8Array): Uint8Array {
 /** Computes the root of one or more leaves. Their order doesn't matter. */
 export function computeMerkleRoot(leaves: readonly Uint8Array[]): Uint8Array {
   return buildTree(leaves).at(-1) as Uint8Array
+}
+
+/** Like {@link computeMerkleRoot}, but lets other tasks run in between. */
+export async function computeMerkleRootInSlices(
+  leaves: readonly Uint8Array[],
+  yieldToEventLoop: () => Promise<void>,
+): Promise<Uint8Array> {
+  const nodes = leaves.toSorted(compareHashes)
+  for (let pairIndex = 0; pairIndex < leaves.length - 1; pairIndex++) {
+    if (pairIndex > 0 && pairIndex % HASHES_PER_SLICE === 0) await yieldToEventLoop()
+    appendParent(nodes, pairIndex)
+  }
+  return nodes.at(-1) as Uint8Array
 }
 
 /**
@@ -57,10 +73,12 @@ export function computeRootFromPath(leaf: Uint8Array, path: readonly Uint8Array[
  */
 function buildTree(leaves: readonly Uint8Array[]): readonly Uint8Array[] {
   const nodes = leaves.toSorted(compareHashes)
-  for (let index = 0; index < nodes.length - 1; index += 2) {
-    nodes.push(hashPair(nodes[index] as Uint8Array, nodes[index + 1] as Uint8Array))
-  }
+  for (let pairIndex = 0; pairIndex < leaves.length - 1; pairIndex++) appendParent(nodes, pairIndex)
   return nodes
+}
+
+function appendParent(nodes: Uint8Array[], pairIndex: number): void {
+  nodes.push(hashPair(nodes[2 * pairIndex] as Uint8Array, nodes[2 * pairIndex + 1] as Uint8Array))
 }
 
 /**

@@ -10,11 +10,8 @@ import {
 import { InvalidDataError } from '../../../../src/lib/errors.ts'
 import { assertCheapToParse } from '../../../../src/lib/json-limits.ts'
 import { toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
-import {
-  type DayNumber,
-  ROUNDS_PER_SLICE,
-  getConfirmationDataToSign,
-} from '../../../../src/protocol/days/day-record.ts'
+import { type DayNumber, getConfirmationDataToSign } from '../../../../src/protocol/days/day-record.ts'
+import { HASHES_PER_SLICE } from '../../../../src/protocol/days/merkle-tree.ts'
 import { MAX_RECORDS_BYTES } from '../../../../src/protocol/days/record-size.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
 import { type NetworkSettings, createFixedSettings } from '../../../../src/protocol/network.ts'
@@ -95,7 +92,7 @@ describe('decoding a message about days', () => {
   })
 
   it('lets other tasks run while it hashes the rounds of a missing day, and refuses rounds that do not match', async (t) => {
-    const rounds = Array.from({ length: ROUNDS_PER_SLICE }, (_, index) => round(index)).flatMap((number) =>
+    const rounds = Array.from({ length: HASHES_PER_SLICE }, (_, index) => round(index)).flatMap((number) =>
       ['BTC-USD', 'ETH-USD'].map((pair) => ({ pair, round: number, ids: [ID] })),
     )
     const day = toStoredDayJson(signDay(YESTERDAY, rounds, { signers: SIGNERS }))
@@ -106,6 +103,17 @@ describe('decoding a message about days', () => {
 
     const forged = { ...day, rounds: rounds.slice(1) }
     await assert.rejects(decode(encodeDaysMessage({ ...EMPTY, complete: [forged] })), InvalidDataError)
+  })
+
+  it('also lets other tasks run while it builds the tree of a pair with many rounds', async (t) => {
+    const length = 2 * HASHES_PER_SLICE + 1
+    const rounds = Array.from({ length }, (_, index) => ({ pair: 'ETH-USD', round: round(index), ids: [ID] }))
+    const day = toStoredDayJson(signDay(YESTERDAY, rounds, { signers: SIGNERS }))
+    const yieldToEventLoop = t.mock.fn(() => Promise.resolve())
+    const { complete } = await decode(encodeDaysMessage({ ...EMPTY, complete: [day] }), yieldToEventLoop)
+    assert.deepEqual(complete[0]?.rounds, rounds)
+    // Twice for the leaves, and once for the nodes above them.
+    assert.equal(yieldToEventLoop.mock.callCount(), 3)
   })
 })
 
