@@ -1,9 +1,10 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import type { Stream } from '@libp2p/interface'
 import { DAYS_PROTOCOL } from '../src/agreements/days/days-message.ts'
 import { DHT_PROTOCOL } from '../src/p2p/dht.ts'
 import { writeOnlyMessage } from '../src/p2p/message-stream.ts'
+import { MAX_BUFFERED_BYTES_PER_PEER } from '../src/p2p/sync/buffered-bytes.ts'
 import { encodeClosestPeers } from '../test/helpers/p2p/dht-messages.ts'
 import { GOSSIPSUB_PROTOCOL } from '../test/helpers/p2p/duplicate-flood.ts'
 import {
@@ -61,16 +62,7 @@ const INPUTS: Readonly<Record<string, Input>> = {
       await sendRepeatedly(peer, new Uint8Array(MIB), 512)
     },
   },
-  'yamux pings': {
-    async send(peer) {
-      peer.muteMuxer()
-      await sendRepeatedly(
-        peer,
-        repeatFrames(5_000, () => PING),
-        1_000,
-      )
-    },
-  },
+  'yamux pings': { send: sendPings },
   'proposals for protocols': {
     async send(peer) {
       peer.muteMuxer()
@@ -90,14 +82,13 @@ const INPUTS: Readonly<Record<string, Input>> = {
     },
   },
   'a request of 31 MiB of {}': { send: (peer) => peer.request(DAYS_PROTOCOL.name, fillDaysMessage(31 * MIB, '{}')) },
-  // These two are just within the limits on JSON values.
+  // These three are just within the limits on JSON values.
   'full requests, 10-minute rounds': {
     intervalSeconds: 600,
-    send: (peer) => sendLongRequests(peer, '"twelve bytes"'.padEnd(36)),
+    send: (peer) => sendLongRequests(peer, fillDaysMessage(8.5 * MIB, '"twelve bytes"'.padEnd(36))),
   },
-  'full requests, 10-second rounds': {
-    send: (peer) => sendLongRequests(peer, '{},"twelve bytes","twelve bytes","twelve bytes"'.padEnd(60)),
-  },
+  'full requests, 10-second rounds': { send: (peer) => sendLongRequests(peer, encodeManyValues()) },
+  'the longest requests': { send: (peer) => sendLongRequests(peer, encodeLongValues()) },
   'a response of 31 MiB': {
     // The node sends a request as soon as the peer connects. The delay lets the status arrive first.
     serve: {
@@ -122,6 +113,17 @@ const INPUTS: Readonly<Record<string, Input>> = {
     async send(peer) {
       const stream = await peer.connection.newStream(GOSSIPSUB_PROTOCOL)
       await writeOnlyMessage(stream, encodeEmptyIhaves())
+    },
+  },
+  'a long response, requests and pings': {
+    serve: {
+      protocol: DAYS_PROTOCOL.name,
+      respond: (stream) => setTimeout(() => respond(stream, encodeLongList()), SETTLE_MS),
+    },
+    async send(peer) {
+      await sleep(2 * SETTLE_MS)
+      await sendLongRequests(peer, encodeManyValues())
+      await sendPings(peer)
     },
   },
 }
@@ -205,11 +207,17 @@ async function measureLongestStall(
 }
 
 /** Sends as many requests at a time as fit into the memory that a peer may use, until its rate limit is exhausted. */
-async function sendLongRequests(peer: HostilePeer, item: string): Promise<void> {
-  const request = fillDaysMessage(8.5 * MIB, item)
+async function sendLongRequests(peer: HostilePeer, request: Uint8Array): Promise<void> {
+  const length = Math.floor(MAX_BUFFERED_BYTES_PER_PEER / request.length)
   for (let count = 0; count < 4; count++) {
-    await Promise.allSettled(Array.from({ length: 4 }, () => peer.request(DAYS_PROTOCOL.name, request)))
+    await Promise.allSettled(Array.from({ length }, () => peer.request(DAYS_PROTOCOL.name, request)))
   }
+}
+
+async function sendPings(peer: HostilePeer): Promise<void> {
+  const pings = repeatFrames(5_000, () => PING)
+  peer.muteMuxer()
+  await sendRepeatedly(peer, pings, 1_000)
 }
 
 function waitUntilClosed({ connection }: HostilePeer): Promise<unknown> {
@@ -228,6 +236,15 @@ async function sendRepeatedly(peer: HostilePeer, bytes: Uint8Array, count: numbe
 function fillDaysMessage(bytes: number, item: string): Uint8Array {
   const start = JSON.stringify(EMPTY_REQUESTS.days).slice(0, -1)
   return Buffer.from(`${start},"filler":[${`${item},`.repeat(bytes / (Buffer.byteLength(item) + 1))}0]}`)
+}
+
+function encodeManyValues(): Uint8Array {
+  return fillDaysMessage(8.5 * MIB, '{},"twelve bytes","twelve bytes","twelve bytes"'.padEnd(60))
+}
+
+function encodeLongValues(): Uint8Array {
+  const string = `"${'x'.repeat(64)}"`
+  return fillDaysMessage(28 * MIB, `{},${string},${string},${string}`)
 }
 
 /** The items are almost as many as the limit on values allows. */
