@@ -17,6 +17,8 @@ if (Number(majorVersion) >= MIN_NODE_VERSION) await runProgram()
 else await switchToNewerNode()
 
 async function runProgram(): Promise<void> {
+  const isNode = process.argv[2] === 'node'
+  if (isNode) await limitHeapGrowth()
   await allowSlowHandshakes()
 
   const isRunningFromSource = import.meta.filename.endsWith('.ts')
@@ -26,7 +28,7 @@ async function runProgram(): Promise<void> {
 
   // A compile cache contains only the functions that its first process ran. A node runs very different code from the other
   // commands, so it gets a separate cache.
-  const cacheName = process.argv[2] === 'node' ? 'cache/node' : 'cache/commands'
+  const cacheName = isNode ? 'cache/node' : 'cache/commands'
   const { enableCompileCache } = await import('node:module')
   enableCompileCache(fileURLToPath(new URL(cacheName, distUrl)))
 
@@ -59,6 +61,15 @@ async function switchToNewerNode(): Promise<void> {
   child.on('exit', (code) => {
     process.exitCode = code ?? 1
   })
+}
+
+/**
+ * V8 lets the heap grow to four times its live size before it collects garbage, so a peer's long messages could take a node above 400 MB.
+ * The flag is set here because NODE_OPTIONS doesn't allow it. That must happen before the compile cache is enabled, which depends on the flags.
+ */
+async function limitHeapGrowth(): Promise<void> {
+  const { setFlagsFromString } = await import('node:v8')
+  setFlagsFromString('--heap-growing-percent=30')
 }
 
 /**
