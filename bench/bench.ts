@@ -5,7 +5,9 @@ import { measureCatchUp } from './catch-up.ts'
 import { measureDuplicateFlood } from './duplicate-flood.ts'
 import { measureFinality } from './finality.ts'
 import { measureFlood } from './flood.ts'
-import { measureHostileInputs } from './hostile-inputs.ts'
+import { HOSTILE_INPUTS } from './hostile-inputs.ts'
+import { HOSTILE_MESSAGES } from './hostile-messages.ts'
+import { measureInputs } from './input-cost.ts'
 import { measureLatestReaders } from './latest-readers.ts'
 import { measureColdStart, measureNodeCost } from './many-signers.ts'
 import { withNetworks } from './network.ts'
@@ -141,7 +143,11 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   },
   'hostile-inputs': {
     description: 'peak memory and longest standstill of a node to which a signer sends costly inputs',
-    measure: measureHostileInputs,
+    measure: (workbench) => measureInputs(workbench, HOSTILE_INPUTS),
+  },
+  'hostile-messages': {
+    description: 'the same for long or costly messages about signed days',
+    measure: (workbench) => measureInputs(workbench, HOSTILE_MESSAGES),
   },
   duplicates: {
     description: 'CPU time of a signer while a peer without a key floods it with duplicates',

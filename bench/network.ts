@@ -19,6 +19,8 @@ export interface NetworkPlan {
    * and tells the nodes to retry after that many seconds.
    */
   readonly getSourceOffSeconds?: (networkIndex: number) => number
+  /** Fills the database before the nodes start. */
+  readonly fillDatabase?: (url: string) => Promise<void>
   /** Additional variables for the signing nodes. */
   readonly settings?: Settings
   /** The versions to start. By default, all versions of the workbench. */
@@ -105,10 +107,11 @@ async function startSigners(
 async function createNetwork(
   workbench: Workbench,
   version: Version,
-  { signers: signerCount, absentSigners = [], settings }: NetworkPlan,
+  { signers: signerCount, absentSigners = [], settings, fillDatabase }: NetworkPlan,
   cleanups: Cleanup[],
 ): Promise<StartingNetwork> {
   const databaseUrl = await workbench.createDatabase(version)
+  await fillDatabase?.(databaseUrl)
 
   // The ports are the bootstrap node's, then one libp2p port per signer, then one HTTP port per signer.
   const firstPort = await workbench.findPorts(2 * signerCount + 1)
