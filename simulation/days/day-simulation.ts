@@ -148,7 +148,7 @@ class DaySimulation {
     const curve = createMemoizedCurve(createKeyedHashCurve())
     const shared = { scheduler: this.#scheduler, random, curve }
     const sharedTable = random() < 0.3 ? new SimulatedDayTable(PAIR_AND_SOURCE) : undefined
-    const decodeAsNewcomer = (message: Uint8Array): void => decodeDaysAsNewcomer(curve, message, settings)
+    const decodeAsNewcomer = (message: Uint8Array): Promise<void> => decodeDaysAsNewcomer(curve, message, settings)
 
     return getSimulatedKeys(count).map((key, index) => {
       const peer = new ExchangePeer({

@@ -1,13 +1,13 @@
 // What the liar and the newcomer check need to know about the days protocol.
 
-import { getDaysMessageLimits } from '../../src/agreements/days/days-message-limits.ts'
-import { DAYS_PROTOCOL, MAX_LIST_ITEMS, parseDaysMessage } from '../../src/agreements/days/days-message.ts'
+import { decodeDaysMessage } from '../../src/agreements/days/days-message-decoder.ts'
+import { MAX_LIST_ITEMS } from '../../src/agreements/days/days-message-limits.ts'
+import { DAYS_PROTOCOL } from '../../src/agreements/days/days-message.ts'
 import { type JsonObject, decodeJsonObject, isObject, parseObjectArray } from '../../src/lib/json.ts'
-import { MAX_ANCESTORS, assertPricesRoot, parseDayRecord } from '../../src/protocol/days/day-json.ts'
+import { MAX_ANCESTORS, parseDayRecord } from '../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,
   type DayRecordId,
-  computePricesRoot,
   computeRecordId,
   getAnnouncementDataToSign,
   getConfirmationDataToSign,
@@ -55,18 +55,21 @@ export function describeDaysProtocol(network: string): JsonProtocol {
 }
 
 /** @throws if a node that is interested in every day and every signer would drop the message */
-export function decodeDaysAsNewcomer(curve: Curve, message: Uint8Array, settings: SettingsByRound): void {
+export async function decodeDaysAsNewcomer(
+  curve: Curve,
+  message: Uint8Array,
+  settings: SettingsByRound,
+): Promise<void> {
   const { announcements, incomplete } = decodeJsonObject(message)
   const records = parseObjectArray(incomplete, Infinity).map(({ record }) => record)
   const datedEntries = [...parseObjectArray(announcements, Infinity), ...records.filter(isObject)]
   const acceptedDays = new Set(datedEntries.map(({ day }) => day))
-  const jsonLimits = getDaysMessageLimits(settings, 0 as DayNumber).json.response
-  const { complete } = parseDaysMessage(curve, message, {
+  await decodeDaysMessage(message, {
+    curve,
+    yieldIfDue: () => Promise.resolve(),
     settings,
     acceptedDays,
     isMissing: () => true,
     isCurrentSigner: () => true,
-    jsonLimits,
   })
-  for (const { record, rounds } of complete) assertPricesRoot(record, computePricesRoot(rounds))
 }

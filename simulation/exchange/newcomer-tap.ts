@@ -14,7 +14,7 @@ interface NewcomerTapOptions {
   /** The honest node's name in reports. */
   readonly name: string
   /** Decodes a message and verifies every part of it, like a node that skips nothing as known. */
-  readonly decodeAsNewcomer: (message: Uint8Array) => void
+  readonly decodeAsNewcomer: (message: Uint8Array) => Promise<void> | void
 }
 
 /**
@@ -32,6 +32,14 @@ export function createNewcomerTap({ scheduler, name, decodeAsNewcomer }: Newcome
     })
   }
 
+  async function checkMessage(message: Uint8Array): Promise<void> {
+    try {
+      await decodeAsNewcomer(message)
+    } catch (error) {
+      fail('forwards-valid', `${name} sent a message that a newcomer would drop: ${getErrorMessage(error)}`)
+    }
+  }
+
   return {
     onSend(message) {
       if (message.length > MAX_HONEST_BYTES)
@@ -39,11 +47,7 @@ export function createNewcomerTap({ scheduler, name, decodeAsNewcomer }: Newcome
       const text = new TextDecoder().decode(message)
       if (checkedMessages.has(text)) return message
       checkedMessages.set(text, true)
-      try {
-        decodeAsNewcomer(message)
-      } catch (error) {
-        fail('forwards-valid', `${name} sent a message that a newcomer would drop: ${getErrorMessage(error)}`)
-      }
+      void checkMessage(message)
       return message
     },
   }

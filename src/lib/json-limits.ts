@@ -1,19 +1,18 @@
 import { InvalidDataError } from './errors.ts'
 
 /** A number, `true`, `false` or `null` counts as this fraction of a value, because it costs much less than an object or a string. */
-export const SCALAR_WEIGHT = 0.25
+const SCALAR_WEIGHT = 0.25
 /** V8 creates a hidden class for each sequence of keys that an object begins with. Our messages have fewer than 200. */
 const MAX_KEY_SEQUENCES = 2_048
 const MAX_DEPTH = 32
 /** V8 hashes a longer string only by its length, so many of them take quadratic time as the keys of objects or of a `Map`. */
 const MAX_HASHED_LENGTH = 16_383
-/** Our messages have no such strings. */
-const MAX_LONG_STRINGS = 8
 
 /** A sequence of keys, as a map from the keys that have followed it to the longer sequences. */
 type KeySequence = Map<string, KeySequence>
 
 export interface JsonLimits {
+  readonly bytes: number
   /** The most objects and arrays, which cost the most memory. */
   readonly containers: number
   /** The most values of any kind, not counting keys. See also {@link SCALAR_WEIGHT}. */
@@ -24,14 +23,13 @@ export interface JsonLimits {
  * Checks in linear time that `JSON.parse` can handle a text cheaply. The length alone doesn't ensure that: 31 MiB of `{}` take more than
  * a gigabyte. Syntax errors are left to the parser.
  *
- * @throws {InvalidDataError} if there are too many values, different keys, long strings, or levels of nesting
+ * @throws {InvalidDataError} if there are too many values, different keys or levels of nesting, or a string is too long
  */
 export function assertCheapToParse(text: string, limits: JsonLimits): void {
   const noKeys: KeySequence = new Map()
   /** For each open object or array, the keys that it has had so far. */
   const open: KeySequence[] = []
   let keySequences = 0
-  let longStrings = 0
   let containers = 0
   let values = 0
   let stringStart = 0
@@ -54,8 +52,7 @@ export function assertCheapToParse(text: string, limits: JsonLimits): void {
       stringStart = index
       stringEnd = findEndOfString(text, index)
       index = stringEnd
-      if (stringEnd - stringStart - 1 > MAX_HASHED_LENGTH) longStrings += 1
-      if (longStrings > MAX_LONG_STRINGS) throw new InvalidDataError('the JSON has too many long strings')
+      if (stringEnd - stringStart - 1 > MAX_HASHED_LENGTH) throw new InvalidDataError('a JSON string is too long')
       values += 1
       isCounted = true
     } else if (character === ':') {

@@ -1,5 +1,8 @@
+import { InvalidDataError } from './errors.ts'
 import { type JsonLimits, assertCheapToParse } from './json-limits.ts'
 import { tryParseJson } from './text.ts'
+
+const UTF8_DECODER = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true })
 
 /** A JSON object whose fields have not been checked. */
 export type JsonObject = Readonly<Record<string, unknown>>
@@ -15,13 +18,23 @@ export function isStringArray(value: unknown): value is readonly string[] {
 
 /**
  * @param limits - bound the work for untrusted input. See {@link assertCheapToParse}
- * @throws if the bytes are not a JSON object in valid UTF-8, or would cost too much to parse
+ * @returns undefined if the bytes are missing
+ * @throws if the bytes are not JSON in valid UTF-8, or would cost too much to parse
  */
-export function decodeJsonObject(bytes: Uint8Array, limits?: JsonLimits): JsonObject {
-  const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+export function decodeJson(bytes: Uint8Array | undefined, limits?: JsonLimits): unknown {
+  if (bytes === undefined) return undefined
+  if (bytes.length > (limits?.bytes ?? Infinity)) throw new InvalidDataError('a JSON value is too long')
+  const text = UTF8_DECODER.decode(bytes)
   if (limits !== undefined) assertCheapToParse(text, limits)
   const json = tryParseJson(text)
-  if (!isObject(json)) throw new Error('expected a JSON object')
+  if (json === undefined) throw new InvalidDataError('the JSON is malformed')
+  return json
+}
+
+/** Like {@link decodeJson}, but also throws if the value is not an object. */
+export function decodeJsonObject(bytes: Uint8Array, limits?: JsonLimits): JsonObject {
+  const json = decodeJson(bytes, limits)
+  if (!isObject(json)) throw new InvalidDataError('expected a JSON object')
   return json
 }
 

@@ -4,7 +4,8 @@ import { createSerialQueue } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import type { JsonObject } from '../../lib/json.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
-import { type MessageKind, PeerExchange } from '../../p2p/sync/peer-exchange.ts'
+import { type YieldIfDue, createTimeSlicer } from '../../lib/time-slices.ts'
+import { PeerExchange } from '../../p2p/sync/peer-exchange.ts'
 import type { RequestStreams } from '../../p2p/sync/request-streams.ts'
 import type { Address } from '../../protocol/address.ts'
 import { createCachingCurve } from '../../protocol/caching-curve.ts'
@@ -29,14 +30,9 @@ import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Curve, Secp256k1 } from '../../protocol/signature.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import { DayAgreement, type DayAgreementOptions, type DayTask, MAX_LOST_DAYS } from './day-agreement.ts'
-import {
-  type DaysMessage,
-  type DaysMessageContext,
-  type OutgoingDaysMessage,
-  decodeDaysMessage,
-  encodeDaysMessage,
-} from './days-message.ts'
-import { MAX_RECORDS_PER_MESSAGE, getDaysMessageLimits } from './days-message-limits.ts'
+import { type DaysMessage, type OutgoingDaysMessage, encodeDaysMessage } from './days-message.ts'
+import { decodeDaysMessage } from './days-message-decoder.ts'
+import { MAX_RECORDS_PER_MESSAGE, getMaxRequestBytes } from './days-message-limits.ts'
 import { type ComputedDay, OpenDays, type StatementTable, getDayRounds } from './open-days.ts'
 import { type OverdueDay, explainOverdueDay, getOverdueDelayMs } from './overdue-days.ts'
 import { RecordReader, type RecordTable } from './record-reader.ts'
@@ -106,6 +102,7 @@ export class DayAgreementDriver {
   readonly #watchTask: ScheduledTask
   /** Runs one operation at a time, so that nothing can change between saving a decision and signing it. */
   readonly #runExclusively = createSerialQueue()
+  readonly #yieldIfDue: YieldIfDue
   readonly #startedAtMs: number
   #isStopped = false
   /** Whether the last update failed. Only the first of consecutive failures is logged. */
@@ -131,6 +128,7 @@ export class DayAgreementDriver {
   constructor(components: DriverComponents) {
     const { settings, key, signingHistory } = components
     this.#components = components
+    this.#yieldIfDue = createTimeSlicer(components.clock)
     this.#startedAtMs = components.clock.now().monoMs
     this.#agreement = new DayAgreement({
       localSigner: key.address,
@@ -146,8 +144,8 @@ export class DayAgreementDriver {
     const curve = createCachingCurve(components.curve, SIGNATURE_CACHE_SIZE)
     this.#exchange = new PeerExchange(components, {
       encode: encodeDaysMessage,
-      decode: (bytes, kind) => this.#decodeMessage(curve, bytes, kind),
-      getRequestLimit: () => getDaysMessageLimits(settings, this.#today).requestBytes,
+      decode: (bytes) => this.#decodeMessage(curve, bytes),
+      getRequestLimit: () => getMaxRequestBytes(settings, this.#today),
       createMessage: (peerMessage) => this.#createMessage(peerMessage),
       needsFollowUp: (followUp) => this.#containsCompleteRecords(followUp),
       onMessage: (message) => this.#handleMessage(message),
@@ -522,29 +520,32 @@ export class DayAgreementDriver {
     return row === undefined ? [] : [{ ...row, historyDays }]
   }
 
-  #decodeMessage(curve: Curve, bytes: Uint8Array, kind: MessageKind): Promise<DaysMessage> {
-    const { clock, settings } = this.#components
-    const context: DaysMessageContext = {
-      settings,
+  #decodeMessage(curve: Curve, bytes: Uint8Array): Promise<DaysMessage> {
+    return decodeDaysMessage(bytes, {
+      curve,
+      yieldIfDue: this.#yieldIfDue,
+      settings: this.#components.settings,
       acceptedDays: new Set([...this.#agreement.getWantedDays(this.#today), ...this.#agreement.getUnknownDays()]),
-      jsonLimits: getDaysMessageLimits(settings, this.#today).json[kind],
       isMissing: (day) => !this.#hasRecordWithRounds(day),
       isCurrentSigner: (signer) => this.#isCurrentSigner(signer),
-    }
-    return decodeDaysMessage(curve, bytes, context, () => clock.sleep(0))
+    })
   }
 
   async #handleMessage(message: DaysMessage): Promise<void> {
     await this.#runExclusively(async () => {
-      const hasChanged = this.#applyMessage(message)
+      const hasChanged = await this.#applyMessage(message)
       if (!hasChanged) return
       this.#exchange.scheduleBroadcast()
       await this.#signRecords()
     })
   }
 
-  /** @returns whether the message contained anything new */
-  #applyMessage(message: DaysMessage): boolean {
+  /**
+   * Other tasks can run between two records, because adding one hashes all of its ancestors.
+   *
+   * @returns whether the message contained anything new
+   */
+  async #applyMessage(message: DaysMessage): Promise<boolean> {
     const { complete, earlier, announcements, endorsements, confirmations, incomplete } = message
     const agreement = this.#agreement
     const results: boolean[] = []
@@ -554,6 +555,7 @@ export class DayAgreementDriver {
 
     // Newest first, because the newest record decides which earlier records are valid.
     for (const storedDay of complete.toSorted((a, b) => b.record.day - a.record.day)) {
+      await this.#yieldIfDue()
       results.push(agreement.addSignatures(storedDay, earlier))
       const accepted = agreement.get(storedDay.record.day)
       if (accepted?.id === storedDay.id) this.#queueSave({ ...accepted, rounds: storedDay.rounds })
@@ -564,7 +566,10 @@ export class DayAgreementDriver {
       results.push(agreement.addAnnouncement(announcement))
     }
     for (const endorsement of endorsements) results.push(agreement.addEndorsement(endorsement))
-    for (const signedDay of incomplete) results.push(agreement.addSignatures(signedDay))
+    for (const signedDay of incomplete) {
+      await this.#yieldIfDue()
+      results.push(agreement.addSignatures(signedDay))
+    }
     return results.includes(true)
   }
 

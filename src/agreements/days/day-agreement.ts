@@ -626,7 +626,7 @@ function isOldEnoughForAncestor(earlier: DayNumber, day: DayNumber): boolean {
 }
 
 /** Returns the distinct days in an unverified `historyDays` that are old enough to be the record's ancestors, oldest first. */
-function getPossibleAncestorDays({ record, historyDays }: UnsignedDay): readonly DayNumber[] {
+export function getPossibleAncestorDays({ record, historyDays }: UnsignedDay): readonly DayNumber[] {
   const days = historyDays.filter((day) => isOldEnoughForAncestor(day, record.day))
   return [...new Set(days)].toSorted((a, b) => a - b)
 }

@@ -51,7 +51,7 @@ export const MEMBERS_PROTOCOL = {
 const MAX_CHANGES_BYTES = MEMBERS_PROTOCOL.requestLimit / 4
 
 /** A response that is filled with the shortest possible entries for members has 186,000 containers and 650,000 values. */
-const JSON_LIMITS: JsonLimits = { containers: 200_000, values: 750_000 }
+const JSON_LIMITS: JsonLimits = { bytes: MEMBERS_PROTOCOL.responseLimit, containers: 200_000, values: 750_000 }
 /**
  * A response has more room than a request only for the sake of its `versions`. Its pending items are the same as in its sender's
  * requests, and are costly to hash.

@@ -21,14 +21,12 @@ const PAUSE_BEFORE_LONG_MESSAGE_MS = 50
  */
 const BROADCAST_RATE = { capacity: 25, refillPerSecond: 1 }
 
-export type MessageKind = 'request' | 'response'
-
 type ExchangeComponents = Pick<Components, 'clock' | 'random' | 'logger'>
 
 interface ExchangeOptions<Incoming, Outgoing> {
   readonly encode: (message: Outgoing) => Uint8Array
   /** @throws if the message is invalid */
-  readonly decode: (bytes: Uint8Array, kind: MessageKind) => Incoming | Promise<Incoming>
+  readonly decode: (bytes: Uint8Array) => Incoming | Promise<Incoming>
   /** Describes this node's state to a peer. `peerMessage` is what that peer has sent, or undefined if this node sends first. */
   readonly createMessage: (peerMessage: Incoming | undefined) => Outgoing | Promise<Outgoing>
   /** Whether to send `followUp` as a second request, because it contains something that the peer is missing. */
@@ -129,7 +127,7 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     if (!isWithinLimit) return undefined
 
     const { encode, createMessage } = this.#options
-    const peerMessage = await this.#receive(request, 'request', peerId)
+    const peerMessage = await this.#receive(request, peerId)
     return this.#respondInTurn(async () => encode(await createMessage(peerMessage)))
   }
 
@@ -142,7 +140,7 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     const send = async (message: Outgoing): Promise<Incoming> => {
       const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
       const response = await streams.request(peerId, encode(message), signal)
-      return this.#receive(response, 'response', peerId)
+      return this.#receive(response, peerId)
     }
 
     try {
@@ -156,17 +154,17 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     }
   }
 
-  async #receive(bytes: Uint8Array, kind: MessageKind, peerId: string): Promise<Incoming> {
+  async #receive(bytes: Uint8Array, peerId: string): Promise<Incoming> {
     const isLong = bytes.length > BYTES_PER_REQUEST
-    const message = await (isLong ? this.#decodeAfterPause(bytes, kind) : this.#options.decode(bytes, kind))
+    const message = await (isLong ? this.#decodeAfterPause(bytes) : this.#options.decode(bytes))
     await this.#options.onMessage(message, peerId)
     return message
   }
 
-  #decodeAfterPause(bytes: Uint8Array, kind: MessageKind): Promise<Incoming> {
+  #decodeAfterPause(bytes: Uint8Array): Promise<Incoming> {
     return this.#decodeInTurn(async () => {
       await this.#components.clock.sleep(PAUSE_BEFORE_LONG_MESSAGE_MS, this.#stopping.signal)
-      return this.#options.decode(bytes, kind)
+      return this.#options.decode(bytes)
     })
   }
 

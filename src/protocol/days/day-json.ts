@@ -41,7 +41,6 @@ const RoundContentSchema = v.object({
   // A day has many thousands of ids. Hashing a round rejects malformed ones, so they don't need to be checked twice.
   ids: v.custom<readonly StatementId[]>(isStringArray),
 })
-const RoundContentsSchema = v.pipe(v.array(RoundContentSchema), v.nonEmpty())
 
 /** Without this option, valibot would collect an issue for each item of a long, malformed list from a peer. */
 const STOP_AT_FIRST_ISSUE = { abortEarly: true }
@@ -99,7 +98,13 @@ export function parseDayRecord(json: unknown, network: string): DayRecord {
 
 /** @throws {InvalidDataError} if the list is empty or malformed */
 export function parseRoundContents(json: unknown): readonly RoundContent[] {
-  const result = v.safeParse(RoundContentsSchema, json, STOP_AT_FIRST_ISSUE)
+  if (!Array.isArray(json) || json.length === 0) throw new InvalidDataError('the rounds of a day are malformed')
+  return json.map(parseRoundContent)
+}
+
+/** @throws {InvalidDataError} if the round is malformed */
+export function parseRoundContent(json: unknown): RoundContent {
+  const result = v.safeParse(RoundContentSchema, json)
   if (!result.success) throw new InvalidDataError('the rounds of a day are malformed')
   return result.output
 }

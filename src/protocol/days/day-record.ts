@@ -4,7 +4,8 @@
  * must sign the record, and how its Merkle trees are built. "Signed days" in docs/protocol.md is the specification.
  */
 import { groupBy } from '../../lib/group-by.ts'
-import { memoize } from '../../lib/memoize.ts'
+import { getOrInsert, memoize } from '../../lib/memoize.ts'
+import type { YieldIfDue } from '../../lib/time-slices.ts'
 import { formatUtcTime } from '../../lib/text.ts'
 import { DAY_MS } from '../../lib/time.ts'
 import type { Address } from '../address.ts'
@@ -19,13 +20,7 @@ import {
   type StatementId,
   inferIntervalSeconds,
 } from '../statement.ts'
-import {
-  HASHES_PER_SLICE,
-  computeMerklePath,
-  computeMerkleRoot,
-  computeMerkleRootInSlices,
-  hashLeaf,
-} from './merkle-tree.ts'
+import { computeMerklePath, computeMerkleRoot, computeMerkleRootInSlices, hashLeaf } from './merkle-tree.ts'
 
 /** The number of days since the Unix epoch. Days are UTC days, except in simulated networks, where they last 60 rounds. */
 export type DayNumber = number & { readonly __brand: 'DayNumber' }
@@ -329,23 +324,17 @@ export function computePricesRoot(rounds: readonly RoundContent[]): Hex {
   return toHex(computeMerkleRoot(computePairRoots(rounds)))
 }
 
-/** Like {@link computePricesRoot}, but lets other tasks run in between. The rounds in one message can take seconds to hash. */
-export async function computePricesRootInSlices(
-  rounds: readonly RoundContent[],
-  yieldToEventLoop: () => Promise<void>,
-): Promise<Hex> {
-  const pairRoots: Uint8Array[] = []
-  let hashedRounds = 0
-  for (const pairRounds of groupBy(rounds, ({ pair }) => pair).values()) {
-    const leaves: Uint8Array[] = []
-    for (const round of pairRounds) {
-      leaves.push(hashRoundLeaf(round))
-      hashedRounds += 1
-      if (hashedRounds % HASHES_PER_SLICE === 0) await yieldToEventLoop()
-    }
-    pairRoots.push(await computeMerkleRootInSlices(leaves, yieldToEventLoop))
+/** Like {@link computePricesRoot}, but lets other tasks run in between, and keeps no round in memory once it is hashed. */
+export async function computePricesRootInSlices(rounds: Iterable<RoundContent>, yieldIfDue: YieldIfDue): Promise<Hex> {
+  const leavesByPair = new Map<string, Uint8Array[]>()
+  for (const round of rounds) {
+    getOrInsert(leavesByPair, round.pair, () => []).push(hashRoundLeaf(round))
+    await yieldIfDue()
   }
-  return toHex(await computeMerkleRootInSlices(pairRoots, yieldToEventLoop))
+
+  const pairRoots: Uint8Array[] = []
+  for (const leaves of leavesByPair.values()) pairRoots.push(await computeMerkleRootInSlices(leaves, yieldIfDue))
+  return toHex(await computeMerkleRootInSlices(pairRoots, yieldIfDue))
 }
 
 /** Computes the root of each pair's subtree from the rounds of all pairs. */

@@ -4,6 +4,7 @@
  */
 import { InvalidDataError } from '../../lib/errors.ts'
 import { memoize } from '../../lib/memoize.ts'
+import type { YieldIfDue } from '../../lib/time-slices.ts'
 import { equalBytes } from '../hex.ts'
 import { keccak256 } from '../keccak.ts'
 
@@ -13,9 +14,6 @@ const HASH_BYTES = 32
 // it can be hashed. Allocating a new array for each hash would therefore add about 50% to the time.
 const leafBuffer = new Uint8Array(HASH_BYTES)
 const pairBuffer = new Uint8Array(2 * HASH_BYTES)
-
-/** Hashing this many leaves or nodes takes a few hundredths of a second. */
-export const HASHES_PER_SLICE = 2_000
 
 /** Computes the leaf for an ABI-encoded value. */
 export function hashLeaf(encodedValue: Uint8Array): Uint8Array {
@@ -31,11 +29,11 @@ export function computeMerkleRoot(leaves: readonly Uint8Array[]): Uint8Array {
 /** Like {@link computeMerkleRoot}, but lets other tasks run in between. */
 export async function computeMerkleRootInSlices(
   leaves: readonly Uint8Array[],
-  yieldToEventLoop: () => Promise<void>,
+  yieldIfDue: YieldIfDue,
 ): Promise<Uint8Array> {
   const nodes = leaves.toSorted(compareHashes)
   for (let pairIndex = 0; pairIndex < leaves.length - 1; pairIndex++) {
-    if (pairIndex > 0 && pairIndex % HASHES_PER_SLICE === 0) await yieldToEventLoop()
+    await yieldIfDue()
     appendParent(nodes, pairIndex)
   }
   return nodes.at(-1) as Uint8Array

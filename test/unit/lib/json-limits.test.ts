@@ -3,8 +3,8 @@ import { describe, it } from 'node:test'
 import { InvalidDataError } from '../../../src/lib/errors.ts'
 import { assertCheapToParse } from '../../../src/lib/json-limits.ts'
 
-const UNLIMITED = { containers: Infinity, values: Infinity }
-const LONG_STRINGS = Array.from({ length: 9 }, (_, index) => String(index).padStart(16_384))
+const UNLIMITED = { bytes: Infinity, containers: Infinity, values: Infinity }
+const LONG_STRING = 'x'.repeat(16_384)
 
 function assertCounts(text: string, values: number): void {
   assertCheapToParse(text, { ...UNLIMITED, values })
@@ -35,8 +35,8 @@ describe('assertCheapToParse', () => {
     'few keys in many orders': JSON.stringify(
       Array.from({ length: 3_600 }, (_, index) => ({ [`a${index % 60}`]: 0, [`b${Math.floor(index / 60)}`]: 0 })),
     ),
-    'many long keys': JSON.stringify(LONG_STRINGS.map((key) => ({ [key]: 0 }))),
-    'many long strings': JSON.stringify(LONG_STRINGS),
+    'a long key': JSON.stringify({ [LONG_STRING]: 0 }),
+    'a long string': JSON.stringify([LONG_STRING]),
     'deep nesting': '['.repeat(33) + ']'.repeat(33),
   }
   for (const [name, text] of Object.entries(costly)) {

@@ -1,19 +1,24 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { getDaysMessageLimits } from '../../../../src/agreements/days/days-message-limits.ts'
+import { MAX_VERIFIED_PER_SIGNER, decodeDaysMessage } from '../../../../src/agreements/days/days-message-decoder.ts'
 import {
-  MAX_VERIFIED_PER_SIGNER,
-  type OutgoingDaysMessage,
-  decodeDaysMessage,
-  encodeDaysMessage,
-} from '../../../../src/agreements/days/days-message.ts'
+  PIECE_LIMITS,
+  getMaxAncestors,
+  getMaxRequestBytes,
+  getMaxRounds,
+} from '../../../../src/agreements/days/days-message-limits.ts'
+import { type OutgoingDaysMessage, encodeDaysMessage } from '../../../../src/agreements/days/days-message.ts'
 import { InvalidDataError } from '../../../../src/lib/errors.ts'
-import { assertCheapToParse } from '../../../../src/lib/json-limits.ts'
-import { toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
-import { type DayNumber, getConfirmationDataToSign } from '../../../../src/protocol/days/day-record.ts'
-import { HASHES_PER_SLICE } from '../../../../src/protocol/days/merkle-tree.ts'
+import { MAX_ANCESTORS, toSignedDayJson, toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
+import {
+  type DayNumber,
+  computePricesRoot,
+  computePricesRootInSlices,
+  getConfirmationDataToSign,
+} from '../../../../src/protocol/days/day-record.ts'
 import { MAX_RECORDS_BYTES } from '../../../../src/protocol/days/record-size.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
+import { MAX_MEMBERS } from '../../../../src/protocol/members/version-json.ts'
 import { type NetworkSettings, createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
@@ -28,6 +33,7 @@ const YESTERDAY = (TODAY - 1) as DayNumber
 const ID = `0x${'ab'.repeat(32)}` as StatementId
 const SIGNERS = [alice, bob, carol, dave]
 const SIGNED_DAY = signDay(YESTERDAY, [{ pair: 'ETH-USD', round: round(1), ids: [ID] }], { signers: [alice] })
+const COMPLETE_DAY = toStoredDayJson(signDay(YESTERDAY, SIGNED_DAY.rounds))
 const EMPTY: OutgoingDaysMessage = {
   network,
   has: [],
@@ -42,22 +48,27 @@ const EMPTY: OutgoingDaysMessage = {
 
 function createNetwork(changes: Partial<NetworkSettings> = {}) {
   const defaults = { network, intervalMs: 600_000, pairs: ['ETH-USD'] }
-  const settings = createFixedSettings({ ...createSettings(SIGNERS), ...defaults, ...changes })
-  return { settings, limits: getDaysMessageLimits(settings, TODAY) }
+  return createFixedSettings({ ...createSettings(SIGNERS), ...defaults, ...changes })
 }
 
-function decode(bytes: Uint8Array, yieldToEventLoop = () => Promise.resolve()) {
-  const { settings, limits } = createNetwork()
-  const context = { settings, acceptedDays: new Set([YESTERDAY]), isMissing: () => true, isCurrentSigner: () => true }
-  return decodeDaysMessage(testCurve, bytes, { ...context, jsonLimits: limits.json.response }, yieldToEventLoop)
+function decode(bytes: Uint8Array, changes = {}) {
+  return decodeDaysMessage(bytes, {
+    curve: testCurve,
+    yieldIfDue: () => Promise.resolve(),
+    settings: createNetwork(),
+    acceptedDays: new Set([YESTERDAY]),
+    isMissing: () => true,
+    isCurrentSigner: () => true,
+    ...changes,
+  })
 }
 
 function repeat<T>(count: number, item: T): T[] {
   return Array<T>(count).fill(item)
 }
 
-function encodeWithText(text: string): Uint8Array {
-  return Buffer.from(JSON.stringify({ ...EMPTY, text }))
+function encodeWith(fields: object): Uint8Array {
+  return Buffer.from(JSON.stringify({ ...EMPTY, ...fields }))
 }
 
 function confirm({ address, privateKey }: TestSigner) {
@@ -71,13 +82,45 @@ describe('decoding a message about days', () => {
     const bytes = Buffer.from(`{"network":"${network}","complete":[${'{},'.repeat((31 * MIB) / 3)}{}]}`)
     const parse = t.mock.method(JSON, 'parse')
     await assert.rejects(decode(bytes), InvalidDataError)
-    assert.equal(parse.mock.callCount(), 0)
+    assert.ok(parse.mock.calls.every(({ arguments: [text] }) => text.length < 100))
   })
 
-  it('refuses a long message with a character that would double its size in memory', async () => {
-    await decode(encodeWithText('€'))
-    await decode(encodeWithText('x'.repeat(8 * MIB)))
-    await assert.rejects(decode(encodeWithText(`€${'x'.repeat(8 * MIB)}`)), InvalidDataError)
+  const costly = repeat(PIECE_LIMITS.containers + 1, {})
+  const tooCostly = {
+    'a list of days': { has: costly },
+    'an announcement': { announcements: [{ costly }] },
+    'a long announcement': { announcements: [{ text: repeat(PIECE_LIMITS.bytes / 1_024, 'x'.repeat(1_024)) }] },
+    'a round': { complete: [{ ...COMPLETE_DAY, rounds: [{ ...SIGNED_DAY.rounds[0], costly }] }] },
+    'an earlier record': { complete: [COMPLETE_DAY], earlier: [{ ...SIGNED_DAY.record, costly }] },
+    'an incomplete record': { incomplete: [{ ...toSignedDayJson(SIGNED_DAY), costly }] },
+  }
+  for (const [name, fields] of Object.entries(tooCostly)) {
+    it(`refuses ${name} that would cost too much to parse`, () =>
+      assert.rejects(decode(encodeWith(fields)), InvalidDataError))
+  }
+
+  it('parses neither unknown fields nor the rounds of a day that it has, or that has too few signatures', async (t) => {
+    const rounds = ['never parsed']
+    const parse = t.mock.method(JSON, 'parse')
+    await decode(encodeWith({ addedLater: rounds }))
+    await decode(encodeWith({ complete: [{ ...COMPLETE_DAY, rounds }] }), { isMissing: () => false })
+    await decode(encodeWith({ complete: [{ ...toSignedDayJson(SIGNED_DAY), rounds }] }))
+    assert.ok(!parse.mock.calls.some(({ arguments: [text] }) => text.includes('never parsed')))
+  })
+
+  it('accepts indented JSON, and optional lists that are missing or null', async () => {
+    const json = { ...EMPTY, complete: [COMPLETE_DAY], earlier: null, endorsements: undefined, confirmations: null }
+    const { complete } = await decode(Buffer.from(`${JSON.stringify(json, undefined, 2)}\n`))
+    assert.deepEqual(complete.map(toStoredDayJson), [COMPLETE_DAY])
+  })
+
+  it('keeps only the newest possible ancestors of a record, and only their earlier records', async () => {
+    const historyDays = [...Array(TODAY).keys(), ...repeat(10_000, YESTERDAY - 8)]
+    const earlier = [0, YESTERDAY - 8].map((day) => ({ ...SIGNED_DAY.record, day }))
+    const decoded = await decode(encodeWith({ complete: [{ ...COMPLETE_DAY, historyDays }], earlier }))
+    const kept = historyDays.slice(0, YESTERDAY - 7).slice(-getMaxAncestors(createNetwork(), YESTERDAY))
+    assert.deepEqual(decoded.complete[0]?.historyDays, kept)
+    assert.deepEqual([...decoded.earlier.keys()], [YESTERDAY - 8, YESTERDAY])
   })
 
   it("verifies only a limited number of one signer's items, and still verifies other signers' items", async () => {
@@ -91,43 +134,57 @@ describe('decoding a message about days', () => {
     )
   })
 
-  it('lets other tasks run while it hashes the rounds of a missing day, and refuses rounds that do not match', async (t) => {
-    const rounds = Array.from({ length: HASHES_PER_SLICE }, (_, index) => round(index)).flatMap((number) =>
-      ['BTC-USD', 'ETH-USD'].map((pair) => ({ pair, round: number, ids: [ID] })),
+  it('sorts the rounds of a missing day, and refuses rounds that do not match its record', async () => {
+    const rounds = [1, 2, 3].flatMap((number) =>
+      ['BTC-USD', 'ETH-USD'].map((pair) => ({ pair, round: round(number), ids: [ID] })),
     )
-    const day = toStoredDayJson(signDay(YESTERDAY, rounds, { signers: SIGNERS }))
-    const yieldToEventLoop = t.mock.fn(() => Promise.resolve())
-    const { complete } = await decode(encodeDaysMessage({ ...EMPTY, complete: [day] }), yieldToEventLoop)
+    const day = toStoredDayJson(signDay(YESTERDAY, rounds))
+    const { complete } = await decode(encodeWith({ complete: [{ ...day, rounds: rounds.toReversed() }] }))
     assert.deepEqual(complete[0]?.rounds, rounds)
-    assert.equal(yieldToEventLoop.mock.callCount(), 2)
 
-    const forged = { ...day, rounds: rounds.slice(1) }
-    await assert.rejects(decode(encodeDaysMessage({ ...EMPTY, complete: [forged] })), InvalidDataError)
+    for (const forged of [rounds.slice(1), [], undefined]) {
+      await assert.rejects(decode(encodeWith({ complete: [{ ...day, rounds: forged }] })), InvalidDataError)
+    }
   })
 
-  it('also lets other tasks run while it builds the tree of a pair with many rounds', async (t) => {
-    const length = 2 * HASHES_PER_SLICE + 1
-    const rounds = Array.from({ length }, (_, index) => ({ pair: 'ETH-USD', round: round(index), ids: [ID] }))
-    const day = toStoredDayJson(signDay(YESTERDAY, rounds, { signers: SIGNERS }))
-    const yieldToEventLoop = t.mock.fn(() => Promise.resolve())
-    const { complete } = await decode(encodeDaysMessage({ ...EMPTY, complete: [day] }), yieldToEventLoop)
-    assert.deepEqual(complete[0]?.rounds, rounds)
-    // Twice for the leaves, and once for the nodes above them.
-    assert.equal(yieldToEventLoop.mock.callCount(), 3)
+  it('offers to yield after every few values that it parses', async (t) => {
+    const rounds = Array.from({ length: 50 }, (_, index) => ({ pair: 'ETH-USD', round: round(index), ids: [ID] }))
+    const bytes = encodeDaysMessage({
+      ...EMPTY,
+      complete: [toStoredDayJson(signDay(YESTERDAY, rounds))],
+      earlier: repeat(50, SIGNED_DAY.record),
+      confirmations: repeat(50, confirm(alice)),
+      incomplete: repeat(50, SIGNED_DAY),
+    })
+    const parse = t.mock.method(JSON, 'parse')
+    async function yieldIfDue() {
+      assert.ok(parse.mock.callCount() < 20)
+      parse.mock.resetCalls()
+    }
+    await decode(bytes, { yieldIfDue })
+    await yieldIfDue()
+  })
+
+  it('also offers to yield while it builds the tree of a pair', async (t) => {
+    const rounds = Array.from({ length: 50 }, (_, index) => ({ pair: 'ETH-USD', round: round(index), ids: [ID] }))
+    const yieldIfDue = t.mock.fn(() => Promise.resolve())
+    assert.equal(await computePricesRootInSlices(rounds, yieldIfDue), computePricesRoot(rounds))
+    // Once for each leaf, and once for each node above them.
+    assert.equal(yieldIfDue.mock.callCount(), 50 + 49)
   })
 })
 
 describe('the limits for messages about days', () => {
   it('are lower for requests in a small network, and grow with the pairs and with shorter rounds', () => {
     const pairs = Array.from({ length: 20 }, (_, index) => `ETH-Q${index}`)
-    const [small = 0, morePairs = 0, shortRounds] = [{}, { pairs }, { intervalMs: 5_000 }].map(
-      (changes) => createNetwork(changes).limits.requestBytes,
+    const [small = 0, morePairs = 0, shortRounds] = [{}, { pairs }, { intervalMs: 5_000 }].map((changes) =>
+      getMaxRequestBytes(createNetwork(changes), TODAY),
     )
     assert.ok(small < 16 * MIB && small < morePairs, `${small} and ${morePairs} bytes`)
     assert.equal(shortRounds, 32 * MIB)
   })
 
-  it('leave room for the largest message of a node that a dishonest signer has filled up', () => {
+  it('leave room for the largest message of a node that a dishonest signer has filled up', async () => {
     const historyDays = Array.from({ length: 3 * 365 }, (_, index) => (TODAY - index) as DayNumber)
     const honest = { ...signDay(YESTERDAY, SIGNED_DAY.rounds, { signers: SIGNERS }), historyDays }
     const invented = { ...SIGNED_DAY, historyDays, record: { ...SIGNED_DAY.record, closes: repeat(256, ID) } }
@@ -145,22 +202,26 @@ describe('the limits for messages about days', () => {
       incomplete: [...repeat(48 * 3 + 64, honest), ...repeat(48 * 4, invented)],
     })
 
-    const { limits } = createNetwork()
-    assert.ok(bytes.length <= limits.requestBytes, `${bytes.length} of ${limits.requestBytes} bytes`)
-    assertCheapToParse(new TextDecoder().decode(bytes), limits.json.request)
+    const maxBytes = getMaxRequestBytes(createNetwork(), TODAY)
+    assert.ok(bytes.length <= maxBytes, `${bytes.length} of ${maxBytes} bytes`)
+    await assert.doesNotReject(decode(bytes, { acceptedDays: new Set() }))
   })
 
-  const fullRecords = {
-    'of a network that once had more pairs': { ids: repeat(4, ID), changes: {} },
-    'without prices in 1-second rounds': { ids: [], changes: { intervalMs: 1_000 } },
-  }
-  for (const [name, { ids, changes }] of Object.entries(fullRecords)) {
-    it(`leave room for a response that is full of rounds ${name}`, () => {
-      const item = `${JSON.stringify({ pair: 'ETH-USD', round: 3_000_000, ids })},`
-      assertCheapToParse(
-        `[${item.repeat(MAX_RECORDS_BYTES / item.length)}0]`,
-        createNetwork(changes).limits.json.response,
-      )
-    })
-  }
+  it('leave room for a record with the most ancestors, pairs and signatures', async () => {
+    const largest = {
+      record: { ...SIGNED_DAY.record, closes: repeat(256, ID) },
+      historyDays: repeat(MAX_ANCESTORS, Number.MAX_SAFE_INTEGER),
+      signatures: repeat(MAX_MEMBERS, { signer: alice.address, signature: `0x${'ab'.repeat(65)}` }),
+    }
+    await assert.doesNotReject(decode(encodeWith({ incomplete: [largest] }), { acceptedDays: new Set() }))
+  })
+
+  it('leave room for the rounds of a day without prices, and of a network that once had more pairs', () => {
+    const getLimit = (intervalMs: number, pairsWithPrice: number) =>
+      getMaxRounds(createNetwork({ intervalMs }), { ...SIGNED_DAY.record, closes: repeat(pairsWithPrice, ID) })
+    const roundBytes = JSON.stringify({ pair: 'ETH-USD', round: 3_000_000, ids: repeat(4, ID) }).length
+    assert.ok(getLimit(1_000, 0) >= 86_400)
+    assert.ok(getLimit(10_000, 20) >= 20 * 8_640)
+    assert.ok(getLimit(600_000, 0) >= MAX_RECORDS_BYTES / roundBytes)
+  })
 })
