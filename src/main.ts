@@ -11,13 +11,15 @@ const MIN_NODE_VERSION = 24
 const EXIT_CONFIGURATION = 78
 /** The arguments that only print the list of commands or the version number. */
 const OVERVIEW_ARGUMENTS = new Set(['help', '--help', '-h', '--version', '-V'])
+/** The commands that run a node. */
+const NODE_COMMANDS = [['node'], ['join'], ['network', 'create']]
 
 const [majorVersion = '0'] = process.versions.node.split('.')
 if (Number(majorVersion) >= MIN_NODE_VERSION) await runProgram()
 else await switchToNewerNode()
 
 async function runProgram(): Promise<void> {
-  const isNode = process.argv[2] === 'node'
+  const isNode = NODE_COMMANDS.some((words) => words.every((word, index) => word === process.argv[2 + index]))
   if (isNode) await limitHeapGrowth()
   await allowSlowHandshakes()
 
@@ -64,12 +66,14 @@ async function switchToNewerNode(): Promise<void> {
 }
 
 /**
- * V8 lets the heap grow to four times its live size before it collects garbage, so a peer's long messages could take a node above 400 MB.
- * The flag is set here because NODE_OPTIONS doesn't allow it. That must happen before the compile cache is enabled, which depends on the flags.
+ * By default, V8 lets the old generation grow to four times its live size, and the young one to over 100 MB. The garbage from a peer's
+ * flood could then take a node to 400 MB. The flags are set here because NODE_OPTIONS doesn't allow them. That must happen before the
+ * compile cache is enabled, which depends on the flags.
  */
 async function limitHeapGrowth(): Promise<void> {
   const { setFlagsFromString } = await import('node:v8')
   setFlagsFromString('--heap-growing-percent=30')
+  setFlagsFromString('--semi-space-growth-factor=1')
 }
 
 /**
