@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { DAYS_PROTOCOL } from '../src/agreements/days/days-message.ts'
+import { MAX_BUFFERED_BYTES_PER_PEER } from '../src/p2p/sync/buffered-bytes.ts'
 import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../src/protocol/days/day-json.ts'
 import type { DayNumber, RoundContent } from '../src/protocol/days/day-record.ts'
 import type { Round, StatementId } from '../src/protocol/statement.ts'
@@ -15,6 +16,7 @@ const KIB = 1024
 const MIB = 1024 * KIB
 const DAYS = DAYS_PROTOCOL.name
 const NETWORK = 'bench'
+const ID = `0x${'ab'.repeat(32)}` as StatementId
 const ROUNDS_PER_DAY = 8_640
 const TODAY = Math.floor(Date.now() / 86_400_000)
 const HISTORY_DAYS = 3 * 365
@@ -24,16 +26,10 @@ const RESPONSE_MS = 3_000
 /** Costly messages about signed days, which are the longest messages of any protocol. */
 export const HOSTILE_MESSAGES: Readonly<Record<string, Input>> = {
   'a request of 31 MiB of {}': { send: (peer) => peer.request(DAYS, fillMessage(31 * MIB, '{}')) },
-  // These three are just within the limits on JSON values.
-  'full requests, 10-minute rounds': {
-    plan: { intervalSeconds: 600 },
-    send: (peer) => sendRequests(peer, fillMessage(8.5 * MIB, '"twelve bytes"'.padEnd(36))),
-  },
-  'full requests, 10-second rounds': { send: (peer) => sendRequests(peer, encodeManyValues()) },
-  'the longest requests': { send: (peer) => sendRequests(peer, encodeLongValues()) },
+  'the longest requests': { send: (peer) => sendRequests(peer, encodeLongStrings()) },
   'unfinished requests': {
     async send(first, connectAgain) {
-      const request = new BinaryWriter().bytes(encodeLongValues()).finish()
+      const request = new BinaryWriter().bytes(encodeLongStrings()).finish()
       for (let peer = first; ; peer = await connectAgain()) {
         const stream = await peer.connection.newStream(DAYS)
         stream.send(request.subarray(0, -1))
@@ -41,12 +37,13 @@ export const HOSTILE_MESSAGES: Readonly<Record<string, Input>> = {
       }
     },
   },
-  'responses of 31 MiB': respondRepeatedly(encodeLongList),
+  'responses with empty objects': respondRepeatedly(encodeEmptyObjects),
+  'responses with distinct keys': respondRepeatedly(encodeDistinctKeys),
   'responses with long keys': respondRepeatedly(encodeLongKeys),
   'responses with wide objects': respondRepeatedly(encodeWideObjects),
-  'responses with fractions': respondRepeatedly(() => fillMessage(13 * MIB, `[${'0.5,'.repeat(50_000)}null]`)),
-  'a missing day, many rounds': respondRepeatedly(() => encodeMissingDay({ rounds: createRounds(TODAY, 85_000, 4) })),
-  'a missing day, many ids': respondRepeatedly(() => encodeMissingDay({ rounds: createRounds(TODAY, 1, 460_000) })),
+  'responses with fractions': respondRepeatedly(() => fillMessage(31 * MIB, `[${'0.5,'.repeat(90_000)}null]`)),
+  'a missing day, many rounds': respondRepeatedly(() => encodeMissingDay({ rounds: createRounds(TODAY, 79_000, 4) })),
+  'a missing day, many ids': respondRepeatedly(() => encodeMissingDay({ rounds: createRounds(TODAY, 20, 23_000) })),
   'a missing day, many ancestors': respondRepeatedly(encodeInventedAncestors),
   'requests for eight full days': {
     plan: { fillDatabase: (url) => insertDays(url, signRecentDays()) },
@@ -59,10 +56,10 @@ export const HOSTILE_MESSAGES: Readonly<Record<string, Input>> = {
     send: (peer) => sendRequests(peer, encodeInventedRecords()),
   },
   'a response, requests and pings': {
-    responses: () => ({ [DAYS]: encodeLongList() }),
+    responses: () => ({ [DAYS]: encodeLongStrings() }),
     async send(peer) {
       await sleep(RESPONSE_MS)
-      await sendRequests(peer, encodeManyValues())
+      await sendRequests(peer, encodeEmptyObjects())
       await sendPings(peer)
       await waitUntilClosed(peer)
     },
@@ -84,43 +81,53 @@ function respondRepeatedly(encodeResponse: () => Uint8Array): Input {
 
 /** Sends four batches, each with as many requests as a node accepts at a time. */
 async function sendRequests(peer: HostilePeer, request: Uint8Array): Promise<void> {
-  const length = Math.min(8, Math.floor((36 * MIB) / request.length))
+  const length = Math.min(8, Math.floor(MAX_BUFFERED_BYTES_PER_PEER / request.length))
   for (let count = 0; count < 4; count++) {
     await Promise.allSettled(Array.from({ length }, () => peer.request(DAYS, request)))
     await sleep(100)
   }
 }
 
-/** Returns a valid message with an additional field, which repeats `item` until the message has about this length. */
+/** Returns a message of about this length, whose announcements repeat `item`. A node has to parse each one before it can skip it. */
 function fillMessage(bytes: number, item: string): Uint8Array {
-  const start = JSON.stringify(EMPTY_REQUESTS.days).slice(0, -1)
-  return Buffer.from(`${start},"filler":[${`${item},`.repeat(bytes / (Buffer.byteLength(item) + 1))}0]}`)
+  return encodeAnnouncements(`${item},`.repeat(bytes / (Buffer.byteLength(item) + 1)).slice(0, -1))
 }
 
-function encodeManyValues(): Uint8Array {
-  return fillMessage(8.5 * MIB, '{},"twelve bytes","twelve bytes","twelve bytes"'.padEnd(60))
+function encodeAnnouncements(items: string): Uint8Array {
+  const otherFields = JSON.stringify({ ...EMPTY_REQUESTS.days, announcements: undefined }).slice(1, -1)
+  return Buffer.from(`{${otherFields},"announcements":[${items}]}`)
 }
 
-function encodeLongValues(): Uint8Array {
-  const string = `"${'x'.repeat(64)}"`
-  return fillMessage(28 * MIB, `{},${string},${string},${string}`)
+// The items of the following messages are just within the limits for one piece of a message.
+
+function encodeEmptyObjects(): Uint8Array {
+  return fillMessage(28 * MIB, `[${'{},'.repeat(2_000)}0]`)
 }
 
-/** The items are almost as many as the limit on values allows. */
-function encodeLongList(): Uint8Array {
-  return fillMessage(31 * MIB, JSON.stringify(Array(4).fill('x'.repeat(45))))
+/** One character beyond Latin-1 doubles the memory for a string. */
+function encodeLongStrings(): Uint8Array {
+  return fillMessage(28 * MIB, JSON.stringify(Array(23_000).fill('€'.padEnd(80))))
 }
 
-/** The keys differ only at their ends, and all have the same hash in V8. */
+/** V8 creates a hidden class for each of these objects. */
+function encodeDistinctKeys(): Uint8Array {
+  const items = Array.from({ length: 1_000 }, (_, itemIndex) => {
+    const objects = Array.from({ length: 2_000 }, (__, index) => `{"${itemIndex}-${index}":0}`)
+    return `[${objects.join()}]`
+  })
+  return encodeAnnouncements(items.join())
+}
+
+/** The keys differ only at their ends. */
 function encodeLongKeys(): Uint8Array {
-  const filler = Array.from({ length: 1_900 }, (_, index) => `{"${String(index).padStart(16 * KIB)}":0}`)
-  return Buffer.from(`{"filler":[${filler.join()}]}`)
+  const items = Array.from({ length: 1_900 }, (_, index) => `{"${String(index).padStart(16 * KIB - 1)}":0}`)
+  return encodeAnnouncements(items.join())
 }
 
 /** V8 stores an object with this many keys as a hash table. */
 function encodeWideObjects(): Uint8Array {
   const fields = Array.from({ length: 700 }, (_, index) => `"k${index}":0`)
-  return fillMessage(28 * MIB, `{${fields.join()}}`)
+  return fillMessage(31 * MIB, `[${`{${fields.join()}},`.repeat(130)}0]`)
 }
 
 /** Anybody can pass on a record with valid signatures, and replace the parts that have to be hashed to be checked. */
@@ -130,8 +137,8 @@ function encodeMissingDay(changes: object, earlier: readonly object[] = []): Uin
 }
 
 function encodeInventedAncestors(): Uint8Array {
-  const { record } = signShortDay(0)
-  const historyDays = Array.from({ length: 20_000 }, (_, day) => day)
+  const record = { ...signShortDay(0).record, closes: Array(100).fill(ID) }
+  const historyDays = Array.from({ length: 4_000 }, (_, day) => day)
   const earlier = historyDays.map((day) => ({ ...record, day }))
   return encodeMissingDay({ historyDays }, earlier)
 }
@@ -147,7 +154,7 @@ function encodeInventedRecords(): Uint8Array {
 }
 
 function createRounds(day: number, count: number, idsPerRound: number): readonly RoundContent[] {
-  const ids = Array<StatementId>(idsPerRound).fill(`0x${'ab'.repeat(32)}` as StatementId)
+  const ids = Array<StatementId>(idsPerRound).fill(ID)
   const firstRound = day * ROUNDS_PER_DAY
   return Array.from({ length: count }, (_, index) => ({ pair: 'ETH-Q1', round: (firstRound + index) as Round, ids }))
 }
