@@ -78,8 +78,21 @@ export function createSerialQueue(): <T>(task: () => Promise<T> | T) => Promise<
   let previous: Promise<unknown> = Promise.resolve()
   return (task) => {
     const result = previous.then(task)
-    previous = result.catch(() => undefined)
+    // The queue must not keep the last result in memory.
+    previous = Promise.allSettled([result]).then(() => undefined)
     return result
+  }
+}
+
+/** Like {@link createSerialQueue}, but with a separate queue for each key. A key is forgotten when its queue is empty. */
+export function createSerialQueues(): <T>(key: string, task: () => Promise<T>) => Promise<T> {
+  const lastTasks = new Map<string, Promise<unknown>>()
+  return (key, task) => {
+    const result = (lastTasks.get(key) ?? Promise.resolve()).then(task, task)
+    lastTasks.set(key, result)
+    return result.finally(() => {
+      if (lastTasks.get(key) === result) lastTasks.delete(key)
+    })
   }
 }
 

@@ -10,6 +10,8 @@ export interface AccessPolicy {
   isSignerPeer?(peerId: string): boolean
   /** Whether the peer shares the limits of unknown peers. By default, none does. */
   isUnknownPeer?(peerId: string): boolean
+  /** Returns a key that stays the same when a signer changes its peer id. The default is the peer id. */
+  getAccount?(peerId: string): string
   /** Counts gossip from the peer, and returns for how many milliseconds to stop reading it. By default, there is no limit. */
   chargeGossip?(peerId: string, bytes: number): number
   /** Returns what this node adds to gossipsub's own score for the peer. The default is 0. */

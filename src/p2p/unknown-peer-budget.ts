@@ -26,6 +26,8 @@ const TURN_SHARE = 1 / 32
 export const SETTLE_MS = 5
 /** While the budget is used up, reading continues at this interval. */
 const REFILL_INTERVAL_MS = 100
+/** A turn normally overdraws the budget by far less than it refills in this time. */
+const MAX_DEBT_MS = 2_000
 /** What a connection has cost counts half as much after this time. Otherwise, an old connection would lose against every new one. */
 const USAGE_HALF_LIFE_MS = 60_000
 
@@ -103,6 +105,16 @@ export class UnknownPeerBudget {
       this.#runningTasks -= 1
       this.#endOfMeasurement.runWithin(SETTLE_MS)
     }
+  }
+
+  /**
+   * Whether costly work for a peer should be refused. One turn can read many short requests, and responding to all of them could leave
+   * a debt that keeps every unknown peer waiting for minutes.
+   */
+  isOverBudget(peerId: string): boolean {
+    if (!this.appliesTo(peerId)) return false
+    this.#chargeCpuTime()
+    return this.#bucket.getDebtMs(this.#nowMs()) > MAX_DEBT_MS
   }
 
   #takeTurn(): void {

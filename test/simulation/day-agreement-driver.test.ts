@@ -5,6 +5,8 @@ import {
   type DayTable,
   type DaySigningHistory,
 } from '../../src/agreements/days/day-agreement-driver.ts'
+import { DayAgreement } from '../../src/agreements/days/day-agreement.ts'
+import { SLICE_MS } from '../../src/lib/time-slices.ts'
 import type { RoundStatements } from '../../src/agreements/days/open-days.ts'
 import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
 import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../src/protocol/days/day-json.ts'
@@ -874,6 +876,37 @@ describe('DayAgreementDriver', () => {
 
     const response = await node.handler?.(encodeMessage({ needs: days.map(({ record }) => record.day) }), 'peer')
     assert.deepEqual(JSON.parse(new TextDecoder().decode(response)).complete, days.map(toStoredDayJson))
+  })
+
+  it('sends only a few megabytes of records at a time, and a new node still gets them all', async (t) => {
+    const { nodes, clock } = startNodes(t, 1, 5.5)
+    const node = nodes[0] ?? assert.fail()
+    const ids = Array<StatementId>(10_000).fill(createStatementId(1))
+    const rounds = range(0, 4).map((round) => ({ pair: 'ETH-USD', round: round as Round, ids }))
+    for (const day of range(FIRST_DAY, FIRST_DAY + 5))
+      node.stored.set(day as DayNumber, createSignedDay(day, SIGNERS, [], rounds))
+    await clock.advance(MINUTE_MS)
+    const response = await node.handler?.(encodeMessage({}), 'peer')
+    assert.equal(JSON.parse(new TextDecoder().decode(response)).complete.length, 2)
+
+    const late = new DayNode(clock, SIGNERS[1] ?? assert.fail(), nodes)
+    nodes.push(late)
+    await clock.advance(MINUTE_MS)
+    assert.deepEqual(listStoredDays(late), range(0, 5))
+  })
+
+  it('lets timers run while it adds the records of a message', async (t) => {
+    const { nodes, clock } = startNodes(t, 1, 1.5)
+    const events: string[] = []
+    t.mock.method(DayAgreement.prototype, 'addSignatures', () => {
+      events.push('record')
+      clock.after(0, () => events.push('timer'))
+      clock.compute(SLICE_MS)
+      return false
+    })
+    const incomplete = Array(6).fill(toSignedDayJson(createSignedDay(FIRST_DAY, SIGNERS.slice(1, 2))))
+    await Promise.all([nodes[0]?.handler?.(encodeMessage({ incomplete }), 'peer'), clock.advance(1_000)])
+    assert.ok(events.indexOf('timer') < events.lastIndexOf('record'), events.join())
   })
 
   it('stores the rounds of a record in their usual order, which the signatures do not cover', async (t) => {

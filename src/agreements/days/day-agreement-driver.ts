@@ -50,6 +50,8 @@ const SIGNATURE_CACHE_SIZE = 16_384
 const SAVE_DELAY_MS = 1_000
 /** Records of this many past days are sent to every peer that is missing them. Older records are sent only on request. */
 const RECENT_DAYS = 2 * ANCESTOR_DELAY_DAYS
+/** No further record is added to a message of this size. Anybody can request records, and reading them takes several times their size. */
+const ENOUGH_RECORDS_BYTES = 4 * 1024 * 1024
 /** How many outdated records are kept after recomputing a day, in case the other signers still finish signing one of them. */
 const MAX_SUPERSEDED_RECORDS = 32
 
@@ -489,7 +491,7 @@ export class DayAgreementDriver {
     return [...new Set([...requestedDays, ...newToPeer])].filter((day) => this.#hasRecordWithRounds(day))
   }
 
-  /** Reads as many of the records as fit into one message. */
+  /** Reads as many of the records as belong in one message. The peer requests the others as soon as it has saved these. */
   async #readRecordsForMessage(days: readonly DayNumber[]): Promise<readonly JsonObject[]> {
     const records: JsonObject[] = []
     let totalSize = 0
@@ -505,6 +507,7 @@ export class DayAgreementDriver {
       if (totalSize + size > MAX_RECORDS_BYTES) continue
       totalSize += size
       records.push(...rows)
+      if (totalSize >= ENOUGH_RECORDS_BYTES) break
     }
     return records
   }

@@ -116,6 +116,14 @@ export class PeerScores {
     return !this.isSignerPeer(peerId) && !this.#isProtected(peerId)
   }
 
+  /**
+   * Returns a key for limits that a new peer id must not reset. A signer that falsely claims another signer's peer changes that peer's
+   * key, but can't get the same key for a peer of its own.
+   */
+  getAccount(peerId: string): string {
+    return this.#getRateLimitAccounts(peerId).toSorted().join()
+  }
+
   /** Returns the application-specific part of a peer's gossipsub score. */
   getScore(peerId: string): number {
     if (this.#isProtected(peerId)) return PROTECTED_SCORE

@@ -12,23 +12,36 @@ export interface Reservation {
 
 /** Limits the memory for a peer's requests and responses. The limit per message isn't enough, because a peer can have dozens of streams. */
 export class BufferedBytes {
-  readonly #byPeer = new Map<string, number>()
+  readonly #getAccount: (peerId: string) => string
+  readonly #byAccount = new Map<string, number>()
+
+  /** @param getAccount - returns whose limit a peer currently uses, so that a signer can't get more room with a new peer id */
+  constructor(getAccount: (peerId: string) => string) {
+    this.#getAccount = getAccount
+  }
 
   reserve(peerId: string): Reservation {
-    let reservedBytes = 0
-    const change = (bytes: number): number => {
-      reservedBytes += bytes
-      const totalBytes = (this.#byPeer.get(peerId) ?? 0) + bytes
-      if (totalBytes === 0) this.#byPeer.delete(peerId)
-      else this.#byPeer.set(peerId, totalBytes)
-      return totalBytes
-    }
+    // A peer's account can change while its message arrives.
+    const reservedByAccount = new Map<string, number>()
     return {
-      add(bytes) {
-        if (change(bytes) <= MAX_BUFFERED_BYTES_PER_PEER) return
+      add: (bytes) => {
+        const account = this.#getAccount(peerId)
+        addToTotal(reservedByAccount, account, bytes)
+        if (addToTotal(this.#byAccount, account, bytes) <= MAX_BUFFERED_BYTES_PER_PEER) return
         throw new SyncError('too-long', 'the messages to and from the peer are too long together')
       },
-      release: () => void change(-reservedBytes),
+      release: () => {
+        for (const [account, bytes] of reservedByAccount) addToTotal(this.#byAccount, account, -bytes)
+        reservedByAccount.clear()
+      },
     }
   }
+}
+
+/** @returns the account's new total */
+function addToTotal(totals: Map<string, number>, account: string, bytes: number): number {
+  const total = (totals.get(account) ?? 0) + bytes
+  if (total === 0) totals.delete(account)
+  else totals.set(account, total)
+  return total
 }

@@ -1,8 +1,9 @@
-import { createSerialQueue } from '../../lib/async.ts'
+import { createSerialQueue, createSerialQueues } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
 import type { RequestStreams } from './request-streams.ts'
+import { SyncError } from './sync-error.ts'
 
 /** A short delay before a broadcast, so that several changes are sent together. */
 const BROADCAST_DELAY_MS = 50
@@ -54,8 +55,10 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
   readonly #stopping = new AbortController()
   readonly #broadcastTask: ScheduledTask
   readonly #periodicTask: ScheduledTask
-  /** Creates one response at a time, because a short request can call for a long response. */
-  readonly #respondInTurn = createSerialQueue()
+  /** Processes one message of each peer at a time, so that no peer can fill the queues that all peers share. */
+  readonly #processInTurn = createSerialQueues()
+  /** Creates one reply at a time, because a short message can call for a long reply. */
+  readonly #replyInTurn = createSerialQueue()
   readonly #decodeInTurn = createSerialQueue()
   #streams: RequestStreams | undefined
 
@@ -120,15 +123,18 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     return Math.min(affordableBytes, this.#options.getRequestLimit?.() ?? Infinity)
   }
 
-  /** @returns the response, or undefined if the peer has exceeded its rate limit */
+  /** @returns the response, or undefined if the peer has exceeded its rate limit or is no longer waiting */
   async #handleRequest(request: Uint8Array, peerId: string): Promise<Uint8Array | undefined> {
     const cost = Math.ceil(request.length / BYTES_PER_REQUEST)
     const isWithinLimit = this.#requestLimits.take(peerId, cost, this.#nowMs)
     if (!isWithinLimit) return undefined
 
-    const { encode, createMessage } = this.#options
-    const peerMessage = await this.#receive(request, peerId)
-    return this.#respondInTurn(async () => encode(await createMessage(peerMessage)))
+    const deadlineMs = this.#nowMs + REQUEST_TIMEOUT_MS
+    return this.#processInTurn(peerId, async () => {
+      if (this.#nowMs > deadlineMs) return undefined
+      const peerMessage = await this.#receive(request, peerId)
+      return this.#options.encode(await this.#createReply(peerMessage, peerId))
+    })
   }
 
   /** Never rejects. */
@@ -137,21 +143,34 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     const streams = this.#streams
     if (streams === undefined) return
 
-    const send = async (message: Outgoing): Promise<Incoming> => {
+    const send = async <T>(request: Uint8Array, processResponse: (response: Uint8Array) => Promise<T>): Promise<T> => {
       const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
-      const response = await streams.request(peerId, encode(message), signal)
-      return this.#receive(response, peerId)
+      const processed = Promise.withResolvers<void>()
+      const response = await streams.request(peerId, request, signal, processed.promise)
+      return this.#processInTurn(peerId, () => processResponse(response)).finally(processed.resolve)
     }
 
     try {
-      const peerMessage = await send(await createMessage(undefined))
-      const followUp = await createMessage(peerMessage)
-      if (needsFollowUp(followUp, peerMessage)) await send(followUp)
+      const followUp = await send(encode(await createMessage(undefined)), async (response) => {
+        const peerMessage = await this.#receive(response, peerId)
+        const reply = await this.#createReply(peerMessage, peerId)
+        return needsFollowUp(reply, peerMessage) ? encode(reply) : undefined
+      })
+      if (followUp !== undefined) await send(followUp, (response) => this.#receive(response, peerId))
       onResponse?.()
     } catch (error) {
       if (this.#stopping.signal.aborted) return
       this.#components.logger.debug('failed to exchange messages with a peer', { peer: peerId, error })
     }
+  }
+
+  /** A reply is either the response to a peer's request, or the second request of an exchange. */
+  #createReply(peerMessage: Incoming, peerId: string): Promise<Outgoing> {
+    return this.#replyInTurn(() => {
+      const isOverBudget = this.#streams?.isOverBudget?.(peerId) ?? false
+      if (isOverBudget) throw new SyncError('refused', 'the unknown peers have used up their budget')
+      return this.#options.createMessage(peerMessage)
+    })
   }
 
   async #receive(bytes: Uint8Array, peerId: string): Promise<Incoming> {

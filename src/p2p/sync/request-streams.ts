@@ -1,4 +1,5 @@
 import type { Connection, Stream } from '@libp2p/interface'
+import type { AccessPolicy } from '../connection-gater.ts'
 import type { HostComponents } from '../host-types.ts'
 import { readOnlyMessage, writeOnlyMessage } from '../message-stream.ts'
 import { BufferedBytes } from './buffered-bytes.ts'
@@ -15,10 +16,14 @@ export interface RequestStreams {
   /** Calls `listener` whenever a peer that supports the protocol connects, until the returned function is called. */
   onPeer(listener: (peerId: string) => void): () => void
   /**
+   * @param processed - resolves when the caller has processed the response. Until then, the response counts against the peer's memory,
+   *   and an unknown peer pays for the CPU time
    * @throws {SyncError} if there is no response
    * @throws the abort reason if `signal` is aborted
    */
-  request(peerId: string, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>
+  request(peerId: string, request: Uint8Array, signal: AbortSignal, processed?: Promise<void>): Promise<Uint8Array>
+  /** Whether the peer is unknown, and such peers have used much more than their budget. By default, there is no budget. */
+  isOverBudget?(peerId: string): boolean
   /**
    * Registers the handler for incoming requests. Call this only once.
    *
@@ -48,14 +53,19 @@ const CODES_BY_LIBP2P_ERROR: Readonly<Record<string, SyncErrorCode>> = {
   StreamBufferError: 'too-long',
 }
 
+interface StreamsComponents extends HostComponents<'clock' | 'counters' | 'logger'> {
+  readonly access?: AccessPolicy | undefined
+}
+
 /** Implements {@link RequestStreams} with libp2p. Each request opens a stream that carries one message in each direction. */
 export function createRequestStreams(
-  { host, clock, counters, logger }: HostComponents<'clock' | 'counters' | 'logger'>,
+  { host, clock, counters, logger, access }: StreamsComponents,
   { name, requestLimit, responseLimit }: RequestProtocol = SYNC_PROTOCOL,
 ): RequestStreams {
   const supportingPeers = new Set<string>()
   const listeners = new Set<(peerId: string) => void>()
-  const bufferedBytes = new BufferedBytes()
+  const bufferedBytes = new BufferedBytes((peerId) => access?.getAccount?.(peerId) ?? peerId)
+  const { unknownPeers } = host.services
 
   host.addEventListener('peer:identify', ({ detail }) => {
     const peerId = detail.peerId.toString()
@@ -79,7 +89,7 @@ export function createRequestStreams(
     const reservation = bufferedBytes.reserve(peerId)
     try {
       const request = await readOnlyMessage(stream, { maxBytes, onChunk: reservation.add })
-      const response = await host.services.unknownPeers.chargeWhile(peerId, () => handler(request, peerId))
+      const response = await unknownPeers.chargeWhile(peerId, () => handler(request, peerId))
       if (response === undefined) throw new SyncError('refused', 'the request was refused without a response')
       reservation.add(response.length)
       await writeOnlyMessage(stream, response)
@@ -102,7 +112,9 @@ export function createRequestStreams(
       return () => listeners.delete(listener)
     },
 
-    async request(peerId, request, signal) {
+    isOverBudget: (peerId) => unknownPeers.isOverBudget(peerId),
+
+    async request(peerId, request, signal, processed) {
       const connection = findBestConnection(host.getConnections(), peerId)
       if (connection === undefined) {
         // The peer can still be listed if its identify event arrived after its disconnect event.
@@ -113,17 +125,20 @@ export function createRequestStreams(
       const reservation = bufferedBytes.reserve(peerId)
       let stream: Stream | undefined
       try {
+        reservation.add(request.length)
         stream = await connection.newStream(name, { signal, maxOutboundStreams: MAX_STREAMS_PER_CONNECTION })
         const [response] = await Promise.all([
           readOnlyMessage(stream, { maxBytes: responseLimit, signal, onChunk: reservation.add }),
           writeOnlyMessage(stream, request, signal),
         ])
+        if (processed === undefined) reservation.release()
+        else void unknownPeers.chargeWhile(peerId, () => processed.then(reservation.release))
         return response
       } catch (error) {
+        reservation.release()
         signal.throwIfAborted()
         throw toSyncError(error)
       } finally {
-        reservation.release()
         // Don't rely on the peer to close its side.
         if (stream !== undefined && stream.status !== 'closed') {
           stream.abort(new SyncError('broken', 'the request has ended'))

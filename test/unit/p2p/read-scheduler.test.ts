@@ -62,6 +62,21 @@ describe('the CPU time of unknown peers', () => {
   /** The burst, and a minute's share. */
   const ALLOWED_MS = 267 + 6_000
 
+  it('is over budget while a running task has left a large debt, but never for a signer', async () => {
+    const { clock, cpu, budget, signerPeers, connect } = createBudget()
+    signerPeers.add('signer')
+    const stranger = await connect('stranger')
+    stranger.send(12)
+    await budget.chargeWhile('stranger', async () => {
+      cpu.ms += 300
+      assert.equal(budget.isOverBudget('stranger'), false)
+      cpu.ms += 700
+      assert.deepEqual([budget.isOverBudget('other stranger'), budget.isOverBudget('signer')], [true, false])
+    })
+    await clock.advance(10_000)
+    assert.equal(budget.isOverBudget('stranger'), false)
+  })
+
   const costs: Readonly<Record<string, (test: ReturnType<typeof createBudget>) => unknown>> = {
     'while their bytes are read': ({ cpu }) => (cpu.ms += 100),
     'in a timer without a delay': ({ clock, cpu }) => clock.after(0, () => (cpu.ms += 100)),

@@ -155,9 +155,29 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
 
     const first = send()
     await received.promise
-    await assert.rejects(send(), { code: 'broken' })
+    await assert.rejects(send(), { code: 'too-long' })
+    // These streams don't know about the first request, so it is the server that refuses.
+    const otherStreams = createRequestStreams(
+      { ...client, host: client.node.host, logger: new RecordingLogger() },
+      protocol,
+    )
+    await assert.rejects(otherStreams.request(server.node.peerId, large, NO_ABORT), { code: 'broken' })
     response.resolve(REQUEST)
     assert.deepEqual([await first, await send()], [REQUEST, REQUEST])
+  })
+
+  it('count a response against the memory of its peer until it is processed', async () => {
+    const large = new Uint8Array(MAX_BUFFERED_BYTES_PER_PEER / 2 + 1)
+    const protocol = { name: '/test/large', requestLimit: 10, responseLimit: large.length }
+    const [client, server] = await startPair(async () => large, { protocol })
+    const processed = Promise.withResolvers<void>()
+    const send = () => client.streams.request(server.node.peerId, REQUEST, NO_ABORT, processed.promise)
+
+    await send()
+    await assert.rejects(send(), { code: 'too-long' })
+    processed.resolve()
+    await until(() => server.clock.pending === 0, 'the server has closed its streams')
+    assert.equal((await send()).length, large.length)
   })
 
   it('time out when the other side does not close its stream after the response', async () => {

@@ -116,7 +116,7 @@ describe('decoding a message about days', () => {
 
   it('keeps only the newest possible ancestors of a record, and only their earlier records', async () => {
     const historyDays = [...Array(TODAY).keys(), ...repeat(10_000, YESTERDAY - 8)]
-    const earlier = [0, YESTERDAY - 8].map((day) => ({ ...SIGNED_DAY.record, day }))
+    const earlier = Array.from([0, YESTERDAY - 8], (day) => ({ ...SIGNED_DAY.record, day }))
     const decoded = await decode(encodeWith({ complete: [{ ...COMPLETE_DAY, historyDays }], earlier }))
     const kept = historyDays.slice(0, YESTERDAY - 7).slice(-getMaxAncestors(createNetwork(), YESTERDAY))
     assert.deepEqual(decoded.complete[0]?.historyDays, kept)

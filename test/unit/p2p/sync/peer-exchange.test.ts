@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { PeerExchange } from '../../../../src/p2p/sync/peer-exchange.ts'
+import {
+  type RequestHandler,
+  type RequestStreams,
+  STREAM_TIMEOUT_MS,
+} from '../../../../src/p2p/sync/request-streams.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+
+const MESSAGE = Uint8Array.of(1)
+
+/** Processing a message takes `processingMs`, and every response calls for a second request. */
+function startExchange(t: TestContext, processingMs: number, streams: Partial<RequestStreams> = {}) {
+  const clock = new ManualClock()
+  const senders: string[] = []
+  const exchange = new PeerExchange<Uint8Array>(
+    { clock, random: () => 0.5, logger: new RecordingLogger() },
+    {
+      encode: (message) => message,
+      decode: (bytes) => bytes,
+      createMessage: () => MESSAGE,
+      needsFollowUp: () => true,
+      onMessage(_message, peerId) {
+        senders.push(peerId)
+        return clock.sleep(processingMs)
+      },
+    },
+  )
+  let handler: RequestHandler
+  exchange.connect({
+    peers: () => ['peer'],
+    onPeer: () => () => undefined,
+    request: async () => MESSAGE,
+    serve: (requestHandler) => void (handler = requestHandler),
+    ...streams,
+  })
+  t.after(() => exchange.stop())
+  return { clock, exchange, senders, requestAs: (peerId: string) => handler(MESSAGE, peerId) }
+}
+
+describe('PeerExchange', () => {
+  it('processes one request of each peer at a time, and drops those that have timed out while waiting', async (t) => {
+    const { clock, senders, requestAs } = startExchange(t, 0.6 * STREAM_TIMEOUT_MS)
+    const responses = Promise.all(['flooder', 'flooder', 'flooder', 'honest'].map(requestAs))
+    await clock.advance(2 * STREAM_TIMEOUT_MS)
+    assert.deepEqual(await responses, [MESSAGE, MESSAGE, undefined, MESSAGE])
+    assert.deepEqual(senders, ['flooder', 'honest', 'flooder'])
+  })
+
+  it('sends neither a response nor a second request to a peer that is over budget, until it no longer is', async (t) => {
+    let isOverBudget = true
+    const request = t.mock.fn(async () => MESSAGE)
+    const { clock, exchange, requestAs } = startExchange(t, 0, { request, isOverBudget: () => isOverBudget })
+    exchange.scheduleBroadcast()
+    await Promise.all([assert.rejects(requestAs('peer'), { code: 'refused' }), clock.advance(1_000)])
+    assert.equal(request.mock.callCount(), 1)
+
+    isOverBudget = false
+    const [response] = await Promise.all([requestAs('peer'), clock.advance(0)])
+    assert.deepEqual(response, MESSAGE)
+  })
+
+  it('reports when it has processed each response', async (t) => {
+    let processedCount = 0
+    const { clock, exchange } = startExchange(t, 1_000, {
+      async request(_peerId, _request, _signal, processed) {
+        void processed?.then(() => (processedCount += 1))
+        return MESSAGE
+      },
+    })
+    exchange.scheduleBroadcast()
+    for (const expected of [0, 1, 2]) {
+      await clock.advance(1_000)
+      assert.equal(processedCount, expected)
+    }
+  })
+})
