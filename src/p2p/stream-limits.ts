@@ -1,6 +1,7 @@
 import { RELAY_V2_HOP_CODEC, RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Stream } from '@libp2p/interface'
 import { DHT_PROTOCOL } from './dht.ts'
+import { IDENTIFY_PROTOCOL } from './libp2p-messages.ts'
 
 const KIB = 1024
 
@@ -13,7 +14,7 @@ const MAX_SENT_MESSAGES = 32
 
 /** The protocols of libp2p whose streams begin with, or consist of, a *short exchange*, and the most that a peer may send in that. */
 const SHORT_EXCHANGE_BYTES: ReadonlyMap<string, number> = new Map([
-  ['/ipfs/id/1.0.0', 128 * KIB],
+  [IDENTIFY_PROTOCOL, 128 * KIB],
   ['/ipfs/ping/1.0.0', 32 * KIB],
   [DHT_PROTOCOL, 32 * KIB],
   [RELAY_V2_HOP_CODEC, 32 * KIB],
