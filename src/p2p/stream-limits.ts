@@ -21,13 +21,15 @@ const SHORT_EXCHANGE_BYTES: ReadonlyMap<string, number> = new Map([
   [RELAY_V2_STOP_CODEC, 32 * KIB],
 ])
 const RELAY_PROTOCOLS: ReadonlySet<string> = new Set([RELAY_V2_HOP_CODEC, RELAY_V2_STOP_CODEC])
-/** Before a relay stream carries a connection, a node sends two messages to agree on the protocol, and one about the connection. */
-const RELAY_OPENING_MESSAGES = 3
+/** Before a relay stream carries a connection, a node sends one request or response. */
+const RELAY_OPENING_MESSAGES = 1
 
 interface Usage {
   /** What has arrived since the stream was last known to hold nothing. */
   heldBytes: number
   sentMessages: number
+  /** These are counted separately, because the peer decides how many messages the negotiation takes. */
+  sentAfterNegotiation: number
 }
 
 /**
@@ -63,10 +65,11 @@ export class StreamLimits {
   }
 
   #watch(stream: Stream): Usage {
-    const usage: Usage = { heldBytes: 0, sentMessages: 0 }
+    const usage: Usage = { heldBytes: 0, sentMessages: 0, sentAfterNegotiation: 0 }
     this.#usages.set(stream, usage)
     stream.addEventListener('idle', () => {
       usage.sentMessages += 1
+      if (!isNegotiating(stream)) usage.sentAfterNegotiation += 1
       const isLimited = isNegotiating(stream) || isShortExchange(stream, usage)
       if (isLimited && usage.sentMessages > MAX_SENT_MESSAGES) {
         stream.abort(new Error('the peer has sent too many requests on one stream'))
@@ -93,8 +96,8 @@ function isNegotiating({ protocol }: Stream): boolean {
   return protocol === ''
 }
 
-function isShortExchange({ protocol }: Stream, { sentMessages }: Usage): boolean {
-  if (RELAY_PROTOCOLS.has(protocol)) return sentMessages <= RELAY_OPENING_MESSAGES
+function isShortExchange({ protocol }: Stream, { sentAfterNegotiation }: Usage): boolean {
+  if (RELAY_PROTOCOLS.has(protocol)) return sentAfterNegotiation <= RELAY_OPENING_MESSAGES
   return SHORT_EXCHANGE_BYTES.has(protocol)
 }
 

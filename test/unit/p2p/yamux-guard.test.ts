@@ -146,6 +146,16 @@ describe('the streams of a connection', () => {
     assert.equal(stream.status, 'open')
   })
 
+  it("don't count as a relayed connection just because the negotiation took many messages", () => {
+    const { stream, receive } = connect().open('')
+    readAll(stream)
+    receive(20)
+    for (let count = 0; count < 10; count++) stream.send(Uint8Array.of(1))
+    stream.protocol = RELAY_V2_STOP_CODEC
+    receive(32 * KIB)
+    assert.equal(stream.status, 'aborted')
+  })
+
   for (const [name, protocol] of Object.entries({ 'the negotiation': '', 'the DHT': DHT_PROTOCOL })) {
     it(`carry at most 32 responses in ${name}`, () => {
       const { stream, receive } = connect().open(protocol)
