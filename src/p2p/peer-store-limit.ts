@@ -1,6 +1,26 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
+import type { Libp2pOptions } from 'libp2p'
+import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
+import { createTimeSlicer } from '../lib/time-slices.ts'
 import { MAX_KNOWN_PEERS } from './known-peers.ts'
+import { MAX_STORED_ADDRESSES } from './libp2p-messages.ts'
+import type { UnknownPeerBudget } from './unknown-peer-budget.ts'
+
+/**
+ * A peer can queue a thousand writes to the peer store by opening streams, and libp2p would run them without a break. Each write parses
+ * and filters all addresses of that peer, so the filter is where the event loop gets its turn.
+ */
+export function getPeerStoreOptions(clock: Clock, budget: UnknownPeerBudget): NonNullable<Libp2pOptions['peerStore']> {
+  const yieldIfDue = createTimeSlicer(clock)
+  return {
+    maxAddresses: MAX_STORED_ADDRESSES,
+    async addressFilter(peerId) {
+      await budget.chargeWhile(peerId.toString(), yieldIfDue)
+      return true
+    },
+  }
+}
 
 /**
  * Limits how many disconnected peers stay in libp2p's peer store, by deleting those that were updated longest ago.

@@ -23,7 +23,7 @@ const MAX_WRITE_BYTES = 128 * KIB
 const MAX_FRAMES_WITHOUT_DATA = 64
 /**
  * The budget doesn't see the headers of frames either, and a message can have a thousand empty fragments. So the socket may receive only
- * this many bytes per byte of data, plus a fixed allowance. The shortest message of an honest peer has 30 bytes and a header of 6.
+ * this many bytes per byte of data, plus a fixed allowance. An honest peer's frames have more data than headers.
  */
 const MAX_SOCKET_BYTES = { perDataByte: 4, allowance: 4 * KIB }
 /** The close code of RFC 6455 for a socket that ended without a closing handshake. */
