@@ -1,9 +1,15 @@
 import type { Stream } from '@libp2p/interface'
 import type { Clock } from '../lib/clock.ts'
+import { getOrInsert } from '../lib/memoize.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 
 /** A discarded message counts as at least this long, because gossipsub remembers it for two minutes, however short it is. */
 const MIN_DISCARDED_MESSAGE_BYTES = 512
+/**
+ * A peer sends on one stream, but the stream that it has just replaced may still carry data. With more, it could complete an RPC on each
+ * of them at the same time, and gossipsub would process them all without a break.
+ */
+const MAX_STREAMS_PER_PEER = 2
 
 /** Counts bytes against a peer's limit for gossip, and returns how many milliseconds it takes until the peer is within the limit again. */
 type ChargeGossip = (peerId: string, bytes: number) => number
@@ -18,6 +24,8 @@ type ChargeGossip = (peerId: string, bytes: number) => number
 export class ReadThrottle {
   readonly #clock: Clock
   readonly #charge: ChargeGossip
+  /** The open streams on all connections of each peer, oldest first. */
+  readonly #streamsByPeer = new Map<string, Set<Stream>>()
 
   constructor({ clock }: { readonly clock: Clock }, charge: ChargeGossip) {
     this.#clock = clock
@@ -30,6 +38,7 @@ export class ReadThrottle {
 
   /** Pauses an inbound stream whenever its peer is over the limit. Call this just before gossipsub gets the stream. */
   watch(peerId: string, stream: Stream): void {
+    this.#limitStreams(peerId, stream)
     const resumeTask = new ScheduledTask({ clock: this.#clock }, () => {
       // The peer's other streams may have used up the limit again.
       const debtMs = this.#charge(peerId, 0)
@@ -52,6 +61,19 @@ export class ReadThrottle {
       // Drop the backlog, or a peer could fill the memory with closed streams.
       if (stream.readStatus === 'paused') void stream.closeRead()
     })
+  }
+
+  #limitStreams(peerId: string, newStream: Stream): void {
+    // A stream that is already closed would never be removed.
+    if (newStream.status !== 'open') return
+    const streams = getOrInsert(this.#streamsByPeer, peerId, () => new Set()).add(newStream)
+    newStream.addEventListener('close', () => {
+      streams.delete(newStream)
+      if (streams.size === 0) this.#streamsByPeer.delete(peerId)
+    })
+
+    const [oldest] = streams
+    if (streams.size > MAX_STREAMS_PER_PEER) oldest?.abort(new Error('the peer has opened newer gossip streams'))
   }
 }
 

@@ -14,7 +14,6 @@ export const GOSSIPSUB_PROTOCOL = '/meshsub/1.2.0'
 /** A message of a future protocol version. A node ignores it without a penalty, and every further copy is a duplicate. */
 const IGNORED_MESSAGE = Uint8Array.of(8, 2)
 const COPIES_PER_RPC = 5_000
-const STREAMS = 16
 const POLL_MS = 10
 
 /** Starts a libp2p peer without a signing key, which accepts gossip streams but doesn't run gossipsub. The caller stops it. */
@@ -42,7 +41,7 @@ export function encodeRpc(topic: string, data: Uint8Array, copies = 1): Uint8Arr
   return new BinaryWriter().bytes(rpc.finish()).finish()
 }
 
-/** Sends duplicates to a node on 16 streams, as fast as the node reads them, and reconnects if necessary. Ends when `signal` aborts. */
+/** Sends duplicates to a node on two streams, as fast as the node reads them, and reconnects if necessary. Ends when `signal` aborts. */
 export async function floodWithDuplicates(
   peer: Libp2p,
   { address, topic, signal }: { readonly address: string; readonly topic: string; readonly signal: AbortSignal },
@@ -57,12 +56,11 @@ export async function floodWithDuplicates(
   }
 
   async function flood(connection: Connection): Promise<void> {
-    const opening = Array.from({ length: STREAMS }, () => connection.newStream(GOSSIPSUB_PROTOCOL, { signal }))
-    const streams = await Promise.all(opening)
+    const first = await connection.newStream(GOSSIPSUB_PROTOCOL, { signal })
     // Send one copy first. Copies that arrive while it is being validated would be validated too, and get the peer banned.
-    streams[0]?.send(encodeRpc(topic, IGNORED_MESSAGE))
-    streams.push(await connection.newStream(GOSSIPSUB_PROTOCOL, { signal }))
-    await Promise.all(streams.slice(1).map(keepSending))
+    first.send(encodeRpc(topic, IGNORED_MESSAGE))
+    const second = await connection.newStream(GOSSIPSUB_PROTOCOL, { signal })
+    await Promise.all([first, second].map(keepSending))
   }
 
   while (!signal.aborted) {

@@ -64,6 +64,17 @@ describe('ReadThrottle', () => {
     assert.deepEqual([newPeer.readTokens, honest.readTokens], [0, 2])
   })
 
+  it('keeps only the two newest open streams of each peer', async () => {
+    const { openStream } = createThrottle()
+    const peers = [await openStream('honest'), await openStream('flooder'), await openStream('flooder')]
+    for (let count = 0; count < 3; count++) (await openStream('honest')).stream.onRemoteReset()
+    peers.push(await openStream('flooder'))
+    assert.deepEqual(
+      peers.map(({ stream }) => stream.status),
+      ['open', 'aborted', 'open', 'open'],
+    )
+  })
+
   it('drops the backlog and the timer of a stream that closes', async () => {
     const { clock, openStream } = createThrottle()
     const flooder = await openStream('flooder')
