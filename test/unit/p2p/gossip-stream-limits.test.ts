@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { BinaryWriter } from '@bufbuild/protobuf/wire'
+import { RPC as RpcCodec } from '@chainsafe/libp2p-gossipsub/message'
 import {
   MAX_CHUNKS_PER_RPC,
   MAX_UNSENT_RPCS,
@@ -46,6 +48,21 @@ describe('an inbound gossip stream', () => {
       stream.onData(Uint8Array.of(byte))
       await clock.advance(RPC_TIMEOUT_MS / 4)
     }
+    assert.equal(stream.status, 'aborted')
+  })
+
+  it('is reset if an RPC has more fields than full lists of messages and ids', () => {
+    const messageIDs = Array.from({ length: 5_000 }, () => new Uint8Array(32))
+    const ihave = ['prices', 'status', 'refusals'].map((topicID) => ({ topicID, messageIDs }))
+    const control = RpcCodec.encode({
+      control: { ihave, iwant: [{ messageIDs }], graft: [], prune: [], idontwant: [] },
+    })
+    const messages = RpcCodec.encode({ messages: messageIDs.map((data) => ({ topic: 'prices', data })) })
+
+    const { stream } = openInbound()
+    stream.onData(new BinaryWriter().bytes(Buffer.concat([messages, control])).finish())
+    assert.equal(stream.status, 'open')
+    stream.onData(new BinaryWriter().bytes(Buffer.concat([control, control, control])).finish())
     assert.equal(stream.status, 'aborted')
   })
 
