@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
+import { BinaryWriter } from '@bufbuild/protobuf/wire'
+import { RPC } from '@chainsafe/libp2p-gossipsub/message'
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Connection, Stream } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
@@ -49,6 +51,21 @@ describe("a signer's connection", { timeout: 300_000 }, () => {
     await until(() => inbound.readStatus === 'paused' || outbound.writeBufferLength === 0, 'the node stops reading')
     await signer.host.services.ping.ping(node.host.peerId)
     assert.deepEqual([inbound.readStatus, outbound.writeBufferLength > 0], ['paused', true])
+  })
+
+  it('does not cause a write to the peer store for each GRAFT that is refused', async (t) => {
+    const { node, connection } = await connectSigner()
+    const merge = t.mock.method(node.host.peerStore, 'merge')
+    let prunes = 0
+    node.host.services.pubsub.addEventListener('gossipsub:prune', () => (prunes += 1))
+
+    const topics = [{ topicID: TOPIC, peers: [] }]
+    const rpc = RPC.encode({ control: { graft: topics, prune: topics, ihave: [], iwant: [], idontwant: [] } })
+    const outbound = findGossipStream(connection, 'outbound')
+    for (let count = 0; count < 50; count++) outbound.send(new BinaryWriter().bytes(rpc).finish())
+    await until(() => prunes > 5, 'the node has refused several GRAFTs')
+    const tagWrites = merge.mock.calls.filter(({ arguments: [, { tags = {} }] }) => TOPIC in tags)
+    assert.equal(tagWrites.length, 0)
   })
 
   it('keeps its peer in gossipsub when the gossip stream is reset because its buffer is full', async () => {
