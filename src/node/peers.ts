@@ -70,7 +70,7 @@ interface JoinOptions {
  * on each other: scores decide who may connect, a ban closes connections, and the directory knows which peers are signers.
  */
 export async function joinPeers<Network extends PeerNetwork>(
-  context: Pick<NetworkContext, 'clock' | 'counters' | 'logger' | 'settings'>,
+  context: Pick<NetworkContext, 'clock' | 'counters' | 'logger' | 'settings' | 'verifier'>,
   connect: (options: ConnectOptions) => Promise<Network>,
   { isBootstrap, savedClaims }: JoinOptions,
 ): Promise<JoinedNetwork<Network>> {
@@ -133,7 +133,15 @@ export async function joinPeers<Network extends PeerNetwork>(
     refusals: peers.openTopic(topicNames.refusals),
   }
   const createInbox = (label: TopicLabel, validator: Validator): Inbox => {
-    const components = { clock, counters, logger: context.logger.child('inbox'), scores, incompatiblePeers }
+    const { yieldToEventLoop } = context.verifier
+    const components = {
+      clock,
+      counters,
+      logger: context.logger.child('inbox'),
+      scores,
+      incompatiblePeers,
+      yieldToEventLoop,
+    }
     return new Inbox(components, { topic: topics[label], label, validator })
   }
   return { peers, directory, signerPeers, getPeerSigners, scores, incompatiblePeers, topics, createInbox }

@@ -135,7 +135,7 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
     settings,
   )
   const inbox = new Inbox(
-    { clock, counters, logger, scores, incompatiblePeers: { recordValidation: () => undefined } },
+    { clock, counters, logger, scores, yieldToEventLoop, incompatiblePeers: { recordValidation: () => undefined } },
     { topic, label: 'prices', validator },
   )
 

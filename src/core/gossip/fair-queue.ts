@@ -9,6 +9,10 @@ export class FairQueue<T> {
     this.#limit = limit
   }
 
+  get size(): number {
+    return this.#size
+  }
+
   /** Adds an item. If the queue is full, it drops and returns the newest item of the sender that has the most items. */
   push(sender: string, item: T): T | undefined {
     const senderItems = this.#itemsBySender.get(sender) ?? []

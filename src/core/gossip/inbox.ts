@@ -29,6 +29,8 @@ export interface Validator {
 interface InboxComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly scores: PeerScores
   readonly incompatiblePeers: Pick<IncompatiblePeers, 'recordValidation'>
+  /** Called between queued messages, because even one that needs no signature check can take milliseconds to decode. */
+  readonly yieldToEventLoop?: () => Promise<void>
 }
 
 export interface InboxOptions {
@@ -142,6 +144,7 @@ export class Inbox {
     this.#isDraining = true
     for (let message = this.#queue.shift(); message !== undefined; message = this.#queue.shift()) {
       message.resolve(await this.#validate(message))
+      if (this.#queue.size > 0) await this.#components.yieldToEventLoop?.()
     }
     this.#isDraining = false
   }

@@ -66,13 +66,14 @@ export type Recovery = ReturnType<typeof recoverSigner> | Err<'budget'>
  * before they call this class. A signature that was valid but not accepted, for example from a non-signer, is cached here.
  */
 export class SignatureVerifier {
+  /** Other work on the same messages calls this too, so that it shares the verifier's time slice. */
+  readonly yieldToEventLoop: () => Promise<void>
   readonly #curve: Secp256k1
-  readonly #yieldToEventLoop: () => Promise<void>
   readonly #signerCache = new RecentMap<string, Address>({ limit: MAX_REMEMBERED_SIGNATURES })
 
   constructor(components: { readonly curve: Secp256k1; readonly yieldToEventLoop: () => Promise<void> }) {
     this.#curve = components.curve
-    this.#yieldToEventLoop = components.yieldToEventLoop
+    this.yieldToEventLoop = components.yieldToEventLoop
   }
 
   /** Recovers the address that made a signature. Without a budget, there is no time limit. */
@@ -83,7 +84,7 @@ export class SignatureVerifier {
     if (cachedSigner !== undefined) return { signer: cachedSigner }
     if (budget?.hasTime() === false) return { error: 'budget' }
 
-    await this.#yieldToEventLoop()
+    await this.yieldToEventLoop()
     const recover = (): Recovery => recoverSigner(this.#curve, signed)
     return budget === undefined ? recover() : budget.spend(recover)
   }

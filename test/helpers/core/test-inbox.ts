@@ -95,7 +95,7 @@ export function createTestInbox(
   )
   const openInbox = (topic: Topic): Inbox =>
     new Inbox(
-      { scores, incompatiblePeers: { recordValidation: () => undefined }, clock, counters, logger },
+      { scores, incompatiblePeers: { recordValidation: () => undefined }, clock, counters, logger, yieldToEventLoop },
       { topic, label: 'prices', validator },
     )
   const behind = openInbox(silentTopic)

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it, mock } from 'node:test'
+import { SignatureVerifier } from '../../../src/core/gossip/signature-verifier.ts'
 import { type ConnectOptions, joinPeers } from '../../../src/node/peers.ts'
 import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { type SignerEntry, createSignerSet } from '../../../src/protocol/signer-set.ts'
@@ -7,7 +8,7 @@ import { type Round, getRoundAt } from '../../../src/protocol/statement.ts'
 import { silentTopic } from '../../helpers/core/silent-topic.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { LOCAL_SETTINGS, signStatus } from '../../helpers/p2p/test-notices.ts'
-import { INTERVAL_MS, OBSERVED_AT, alice } from '../../helpers/protocol/statements.ts'
+import { INTERVAL_MS, OBSERVED_AT, alice, testCurve } from '../../helpers/protocol/statements.ts'
 import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
 
 const ROUND = getRoundAt(OBSERVED_AT, INTERVAL_MS)
@@ -17,7 +18,8 @@ const ALICE_UNTIL_NEXT_ROUND = { address: alice.address, fromRound: undefined, t
 async function join(signerEntries: readonly SignerEntry[]) {
   const clock = new ManualClock({ wallMs: OBSERVED_AT })
   const settings = createFixedSettings({ ...LOCAL_SETTINGS.at(ROUND), signers: createSignerSet(signerEntries) })
-  const context = { clock, settings, logger: new RecordingLogger(), counters: new RecordingCounters() }
+  const verifier = new SignatureVerifier({ curve: testCurve, yieldToEventLoop: () => Promise.resolve() })
+  const context = { verifier, clock, settings, logger: new RecordingLogger(), counters: new RecordingCounters() }
   const network = {
     peerId: 'local',
     openTopic: () => silentTopic,

@@ -424,3 +424,12 @@ describe('the result code when the validation time budget is exceeded', () => {
     assert.deepEqual(await node.inbox.receive(late, 'unknown peer'), { kind: 'ignore', code: 'budget' })
   })
 })
+
+describe('a queue of messages', () => {
+  it('lets other tasks run, even if no signature is verified', async (t) => {
+    const yieldToEventLoop = t.mock.fn(() => Promise.resolve())
+    const node = createTestInbox({ yieldToEventLoop })
+    await Promise.all([node.receive(unknownPair), node.receive(unknownPair), node.receive(unknownPair)])
+    assert.equal(yieldToEventLoop.mock.callCount(), 2)
+  })
+})
