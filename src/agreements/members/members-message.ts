@@ -10,6 +10,7 @@ import { isHash, toHex } from '../../protocol/hex.ts'
 import {
   type NetworkChange,
   type VersionId,
+  getVersionChangeId,
   getVersionId,
   isMemberName,
 } from '../../protocol/members/network-version.ts'
@@ -220,6 +221,9 @@ function parseJoinRequest(curve: Curve, json: JsonObject, network: string): Sign
  * the first version that has too few signatures from its *electors*, the members of its parent. The signatures of that version's
  * own members, and the versions after it, aren't worth verifying.
  *
+ * Parsing also stops after a version that contradicts the local chain, because `chooseChain` rejects it whatever follows. A founder needs
+ * no other member to sign such a version, and could continue it with any number of versions and keys.
+ *
  * @returns the parsed versions, and in `next` the rules for the version after the last sufficiently signed one
  */
 function parseOfferedVersions(
@@ -231,14 +235,14 @@ function parseOfferedVersions(
   const trustedIds = addAncestorIds([...pins, ...chain.map(({ id }) => id)], items)
   const versions: SignedVersion[] = []
   let { next } = context
+  // The first offered version can branch off anywhere in the local chain.
+  const firstPosition = chain.findIndex(({ id }) => id === items[0]?.version.parent) + 1
 
-  for (const item of items) {
+  for (const [index, item] of items.entries()) {
     const previous = versions.at(-1)
     let rules = next
     if (previous === undefined) {
-      // The first offered version can branch off anywhere in the local chain.
-      const parentIndex = chain.findIndex(({ id }) => id === item.version.parent)
-      rules = new NextVersion({ root }, chain.slice(0, parentIndex + 1))
+      rules = new NextVersion({ root }, chain.slice(0, firstPosition))
     } else if (item.version.parent !== previous.id) {
       throw new InvalidDataError('versions do not follow each other')
     }
@@ -251,6 +255,8 @@ function parseOfferedVersions(
     } else {
       versions.push(signed)
       if (!hasRequiredSignatures(signed, rules)) break
+      const local = chain[firstPosition + index]
+      if (local !== undefined && getVersionChangeId(local.version) !== getVersionChangeId(signed.version)) break
     }
     next = new NextVersion({ root }, versions)
   }

@@ -145,6 +145,19 @@ describe('decoding a members message', () => {
 })
 
 describe('a costly members message', () => {
+  it('is not verified beyond a version that contradicts the local chain', () => {
+    const puppets = [alice, ...strangers]
+    const rival = firstVersion(puppets.map((signer) => [signer, '']))
+    const successor = nextVersion(rival, { minimum: 2, firstRound: 10 }, puppets)
+    const root = { kind: 'founder', founder: alice.address } as const
+    const decoded = read({ versions: [rival, successor] }, { root })
+    assert.deepEqual(
+      decoded.versions.map(({ id }) => id),
+      [rival.id],
+    )
+    assert.equal(decoded.verified, read({ versions: [rival] }, { root }).verified)
+  })
+
   it('is refused before it is parsed if it has too many values', (t) => {
     const bytes = Buffer.from(`{"network":"${network}","versions":[${'{},'.repeat(1_000_000)}{}]}`)
     const parse = t.mock.method(JSON, 'parse')
