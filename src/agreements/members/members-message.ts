@@ -4,11 +4,9 @@ import { InvalidDataError } from '../../lib/errors.ts'
 import { type JsonObject, decodeJsonObject, parseObjectArray } from '../../lib/json.ts'
 import type { JsonLimits } from '../../lib/json-limits.ts'
 import { unwrap } from '../../lib/result.ts'
-import { encodeUtf8 } from '../../lib/text.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { isHash, toHex } from '../../protocol/hex.ts'
 import {
-  type NetworkChange,
   type VersionId,
   getVersionChangeId,
   getVersionId,
@@ -48,8 +46,8 @@ export const MEMBERS_PROTOCOL = {
   responseLimit: 16 * 1024 * 1024,
 } as const
 
-/** A change with the most members and the longest names takes about 190 kB, and each member's approval can refer to two changes. */
-const MAX_CHANGES_BYTES = MEMBERS_PROTOCOL.requestLimit / 4
+/** The room for changes, and for proposed versions. With the most members and the longest names, one of them takes 190 to 250 kB. */
+const MAX_LIST_BYTES = MEMBERS_PROTOCOL.requestLimit / 4
 
 /** A response that is filled with the shortest possible entries for members has 186,000 containers and 650,000 values. */
 const JSON_LIMITS: JsonLimits = { bytes: MEMBERS_PROTOCOL.responseLimit, containers: 200_000, values: 750_000 }
@@ -101,7 +99,7 @@ export function encodeMembersMessage(message: MembersMessage): Uint8Array {
     sender,
     newest,
     versions: versions.map(toSignedVersionJson),
-    changes: selectChangesToSend(pending.changes),
+    changes: selectWithinLimit(pending.changes),
     approvals: pending.approvals.map(toApprovalJson),
     proposed: pending.proposed.map(toProposedVersionJson),
     certificates: pending.certificates?.map(toCertificateJson),
@@ -139,18 +137,20 @@ export function decodeUnverifiedVersions(bytes: Uint8Array, network: string): re
 }
 
 /**
- * Keeps a few dishonest members from pushing this node's requests over the size limit with the changes that they approve. The first
- * change is always sent, followed by the smallest others. A peer that is missing a change gets it from the members that approve it.
+ * Selects the first of some changes or versions, followed by as many of the smallest others as fit into {@link MAX_LIST_BYTES}.
+ *
+ * This keeps a few dishonest members from pushing this node's requests over the size limit with the changes that they approve, and limits
+ * what a peer can make this node hash. A node that is missing a change gets it from the members that approve it.
  */
-function selectChangesToSend(changes: readonly NetworkChange[]): readonly NetworkChange[] {
-  const sized = changes.map((change) => ({ change, bytes: encodeUtf8(JSON.stringify(change)).length }))
+function selectWithinLimit<T>(items: readonly T[]): readonly T[] {
+  const sized = items.map((item) => ({ item, bytes: new TextEncoder().encode(JSON.stringify(item)).length }))
   const byPriority = [...sized.slice(0, 1), ...sized.slice(1).toSorted((a, b) => a.bytes - b.bytes)]
 
-  const selected: NetworkChange[] = []
+  const selected: T[] = []
   let totalBytes = 0
-  for (const { change, bytes } of byPriority) {
+  for (const { item, bytes } of byPriority) {
     totalBytes += bytes
-    if (totalBytes <= MAX_CHANGES_BYTES) selected.push(change)
+    if (totalBytes <= MAX_LIST_BYTES) selected.push(item)
   }
   return selected
 }
@@ -182,12 +182,16 @@ function parsePending(curve: Curve, json: JsonObject, network: string, next: Nex
   if (pendingBytes > MAX_PENDING_BYTES) throw new InvalidDataError('the pending changes are too long')
 
   const electorate = { network, electors: next.electors, parentId: next.parentId }
-  const changes = parseObjectArray(json['changes'], MAX_LIST_ITEMS).map((item) => unwrap(parseNetworkChange(item)))
+  const changeItems = selectWithinLimit(parseObjectArray(json['changes'], MAX_LIST_ITEMS))
+  const changes = changeItems.map((item) => unwrap(parseNetworkChange(item)))
   const approvals = parseApprovals(curve, json['approvals'], electorate)
 
+  const proposedItems = parseObjectArray(json['proposed'], MAX_LIST_ITEMS).filter(hasVersionOutline)
+  // The version that the sender has learned of last has priority.
+  const selectedVersions = selectWithinLimit(proposedItems.map(({ version }) => version).toReversed())
   const proposed: ProposedVersion[] = []
-  for (const item of parseObjectArray(json['proposed'], MAX_LIST_ITEMS)) {
-    if (!hasVersionOutline(item) || item.version.parent !== next.parentId) continue
+  for (const item of proposedItems) {
+    if (!selectedVersions.includes(item.version) || item.version.parent !== next.parentId) continue
     const { id, version, signatures } = parseWithRequiredSignatures(curve, item, next)
     if (signatures.size === 0) throw new InvalidDataError('a proposed version is not signed by any elector')
     proposed.push({ id, version, signatures, approvals: parseApprovals(curve, item['approvals'], electorate) })

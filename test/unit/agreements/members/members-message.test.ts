@@ -44,7 +44,7 @@ const EMPTY: MembersMessage = {
 
 /** Reads a message as a node that has `chain`. @returns what it has read, and how many signatures it has verified */
 function read(
-  message: Partial<MembersMessage>,
+  message: Partial<MembersMessage> | Uint8Array,
   { root = { kind: 'version', id: first.id }, chain = [first] }: { root?: TrustRoot; chain?: VersionChain } = {},
   changes: Partial<MembersMessageContext> = {},
 ): MembersMessage & { readonly verified: number } {
@@ -56,7 +56,8 @@ function read(
   const pins = root.kind === 'version' ? [root.id] : []
   const next = new NextVersion({ root }, chain)
   const wanted = { network, root, chain, next, pins, budget: UNLIMITED_BUDGET, ...changes }
-  const decoded = decodeMembersMessage({ recover }, encodeMembersMessage({ ...EMPTY, ...message }), wanted)
+  const bytes = message instanceof Uint8Array ? message : encodeMembersMessage({ ...EMPTY, ...message })
+  const decoded = decodeMembersMessage({ recover }, bytes, wanted)
   return { ...decoded, verified }
 }
 
@@ -163,6 +164,31 @@ describe('a costly members message', () => {
     const parse = t.mock.method(JSON, 'parse')
     assert.throws(() => decodeUnverifiedVersions(bytes, network), InvalidDataError)
     assert.equal(parse.mock.callCount(), 0)
+  })
+
+  it('has only one of its huge changes and proposed versions parsed, and all of the small ones', () => {
+    const longList = Array.from({ length: 1_000 }, (_, index) => {
+      return { signer: `0x${String(index).padStart(40, '0')}` as Address, name: '€'.repeat(40) }
+    })
+    const proposed = [longList, toUnnamedMembers(members), longList].map((list, index) => {
+      const change = { members: list, deviation: index, firstRound: 10 }
+      return Object.assign(nextVersion(first, change, [alice]), { approvals: [] })
+    })
+    const json = JSON.parse(
+      Buffer.from(encodeMembersMessage({ ...EMPTY, pending: { ...EMPTY.pending, proposed } })).toString(),
+    )
+    // The encoder would leave out a change.
+    json.changes = proposed.map(({ version }) => getVersionChange(version))
+
+    const { pending } = read(Buffer.from(JSON.stringify(json)))
+    assert.deepEqual(
+      pending.changes.map(({ deviation }) => deviation),
+      [0, 1],
+    )
+    assert.deepEqual(
+      pending.proposed.map(({ version }) => version.deviation),
+      [1, 2],
+    )
   })
 
   it('is refused if its pending items are far longer than a request can be', () => {
