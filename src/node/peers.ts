@@ -30,6 +30,8 @@ export interface PeerNetwork {
   openTopic(name: string): Topic
   /** The streams for sync requests, which go to individual peers rather than through gossip. */
   readonly syncStreams?: RequestStreams
+  /** Runs a task that a peer has caused. If the peer is unknown, its CPU time counts against the budget of such peers. */
+  readonly chargeWhile?: <T>(peerId: string, task: () => Promise<T>) => Promise<T>
   connectedPeers(): readonly string[]
   /** Details about the connected peers, such as their software. */
   readonly peerList?: Pick<PeerList, 'peers'>

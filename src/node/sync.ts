@@ -22,7 +22,7 @@ const HISTORY_VERIFICATION_TIME: TimeBudgetOptions = { burstMs: 500, share: 0.5 
 
 export interface SyncComponents {
   readonly network: Pick<JoinedNetwork, 'directory' | 'signerPeers' | 'getPeerSigners' | 'scores' | 'incompatiblePeers'>
-  readonly peers: Pick<PeerNetwork, 'peerId' | 'dialNow'>
+  readonly peers: Pick<PeerNetwork, 'peerId' | 'dialNow' | 'chargeWhile'>
   readonly localSigner: Address
   readonly streams: RequestStreams
   readonly pool: PoolView
@@ -90,9 +90,13 @@ export function createSync(
   const isSignerPeer = (peerId: string): boolean => getSigners(peerId).length > 0
   const formatPeer = (peerId: string): string => directory.formatPeer(peerId, settings)
   const budget = new TimeBudget({ clock }, HISTORY_VERIFICATION_TIME)
+  const { chargeWhile } = peers
   const historySync =
     history &&
-    new HistorySync({ clock, counters, logger, settings, verifier, budget, history, table: writer }, historyMs)
+    new HistorySync(
+      { clock, counters, logger, settings, verifier, budget, chargeWhile, history, table: writer },
+      historyMs,
+    )
   const maxStatusAgeMs = options.syncIntervalMs
   const client = { clock, counters, logger, settings, streams, penalize }
   const sessions = new PeerSync(

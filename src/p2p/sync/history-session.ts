@@ -18,6 +18,7 @@ import { type SettingsByRound, MAX_SIGNATURES } from '../../protocol/network.ts'
 import { findPriceProblems } from '../../protocol/price-rules.ts'
 import type { Attestation, Signature, SignatureSet, StatementId } from '../../protocol/statement.ts'
 import { computeStatementId } from '../../protocol/typed-data.ts'
+import type { UnknownPeerBudget } from '../unknown-peer-budget.ts'
 import { SyncError } from './sync-error.ts'
 import { MAX_IDS_PER_REQUEST, MAX_LEAVES_PER_PAGE } from './sync-messages.ts'
 import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
@@ -45,6 +46,8 @@ export interface HistorySyncComponents extends Pick<Components, 'clock' | 'count
   readonly verifier: Pick<SignatureVerifier, 'recover'>
   /** Limits the time spent on verifying history. Pass undefined if the process has nothing else to do. */
   readonly budget: VerificationBudget | undefined
+  /** Makes an unknown peer pay for the verification of its rows. By default, no peer pays. */
+  readonly chargeWhile?: UnknownPeerBudget['chargeWhile'] | undefined
 }
 
 /** What happened to the rows that a session downloaded. */
@@ -155,8 +158,16 @@ export class HistorySession {
    * never change, so those are checked.
    */
   async #fetchAttestations(ids: readonly StatementId[]): Promise<FetchedAttestations> {
-    const { network, intervalMs } = this.#components.settings
     const { messages } = await this.#request({ kind: 'attestations', ids })
+    const verify = (): Promise<FetchedAttestations> => this.#verifyAttestations(ids, messages)
+    return this.#components.chargeWhile?.(this.#peer.peerId, verify) ?? verify()
+  }
+
+  async #verifyAttestations(
+    ids: readonly StatementId[],
+    messages: readonly Uint8Array[],
+  ): Promise<FetchedAttestations> {
+    const { network, intervalMs } = this.#components.settings
     const outstandingIds = new Set(ids)
     const valid: Attestation[] = []
 

@@ -69,6 +69,20 @@ describe('HistorySync', () => {
     assert.deepEqual(here.streams.kinds, ['summary'])
   })
 
+  it('charges the verification of rows to the peer that sent them', async () => {
+    const { here, there } = createTwoNodes()
+    await write(there, ...createRounds(2))
+    const payers: string[] = []
+    const history = here.openHistory({
+      chargeWhile(peerId, task) {
+        payers.push(peerId)
+        return task()
+      },
+    })
+    assert.equal((await syncWith(here, { history })).written, 2)
+    assert.deepEqual(payers, ['there'])
+  })
+
   it('copies the complete history into an empty table', async () => {
     const { here, there, sync } = createTwoNodes()
     await write(there, ...createRounds(2 * ROUNDS_A_DAY))
