@@ -3,8 +3,11 @@ import type { Clock } from '../lib/clock.ts'
 import { getOrInsert } from '../lib/memoize.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
 
-/** A discarded message counts as at least this long, because gossipsub remembers it for two minutes, however short it is. */
-const MIN_DISCARDED_MESSAGE_BYTES = 512
+/**
+ * A discarded message counts as at least this long, because remembering it takes about 1 kB for minutes, however short it is. This is half
+ * of what the limit allows for each message, so an honest peer stays within the limit even if all of its messages are discarded.
+ */
+const MIN_DISCARDED_MESSAGE_BYTES = 4_096
 /**
  * A peer sends on one stream, but the stream that it has just replaced may still carry data. With more, it could complete an RPC on each
  * of them at the same time, and gossipsub would process them all without a break.

@@ -47,9 +47,9 @@ describe('ReadThrottle', () => {
     assert.deepEqual([first.readTokens, second.readTokens], [16, 1])
   })
 
-  it('counts a short message as 512 bytes if it is discarded', async () => {
+  it('counts a short message as 4 KiB if it is discarded', async () => {
     const { throttle, openStream } = createThrottle()
-    for (let count = 0; count < 200; count++) throttle.recordDiscarded('flooder', 2)
+    for (let count = 0; count < 21; count++) throttle.recordDiscarded('flooder', 2)
     const { stream } = await openStream('flooder')
     assert.equal(stream.readStatus, 'paused')
   })
