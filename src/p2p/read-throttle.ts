@@ -1,4 +1,4 @@
-import type { Stream } from '@libp2p/interface'
+import type { Stream, StreamMessageEvent } from '@libp2p/interface'
 import type { Clock } from '../lib/clock.ts'
 import { getOrInsert } from '../lib/memoize.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
@@ -13,6 +13,8 @@ const MIN_DISCARDED_MESSAGE_BYTES = 4_096
  * of them at the same time, and gossipsub would process them all without a break.
  */
 const MAX_STREAMS_PER_PEER = 2
+/** Gossipsub processes a chunk without a break, and a whole frame can hold ten thousand messages or GRAFTs. */
+const MAX_SLICE_BYTES = 16 * 1024
 
 /** Counts bytes against a peer's limit for gossip, and returns how many milliseconds it takes until the peer is within the limit again. */
 type ChargeGossip = (peerId: string, bytes: number) => number
@@ -39,8 +41,13 @@ export class ReadThrottle {
     if (bytes < MIN_DISCARDED_MESSAGE_BYTES) this.#charge(peerId, MIN_DISCARDED_MESSAGE_BYTES - bytes)
   }
 
-  /** Pauses an inbound stream whenever its peer is over the limit. Call this just before gossipsub gets the stream. */
-  watch(peerId: string, stream: Stream): void {
+  /**
+   * Pauses an inbound stream whenever its peer is over the limit, and between the slices of a long chunk. Call this just before gossipsub
+   * gets the stream, and before any other listener is added.
+   *
+   * @param onSlice - called when the rest of a chunk is left for a later turn of the event loop
+   */
+  watch(peerId: string, stream: Stream, onSlice?: () => void): void {
     this.#limitStreams(peerId, stream)
     const resumeTask = new ScheduledTask({ clock: this.#clock }, () => {
       // The peer's other streams may have used up the limit again.
@@ -57,6 +64,11 @@ export class ReadThrottle {
     // A new stream must wait like the others. This also keeps its first bytes from reaching only the listener below.
     pause()
     stream.addEventListener('message', ({ data }) => {
+      if (data.byteLength > MAX_SLICE_BYTES) {
+        pause()
+        putBackRest(stream, data)
+        onSlice?.()
+      }
       if (this.#charge(peerId, data.byteLength) > 0) pause()
     })
     stream.addEventListener('close', () => {
@@ -78,6 +90,16 @@ export class ReadThrottle {
     const [oldest] = streams
     if (streams.size > MAX_STREAMS_PER_PEER) oldest?.abort(new Error('the peer has opened newer gossip streams'))
   }
+}
+
+/** Shortens a chunk to one slice for all later listeners, and returns the rest to the stream's buffer. */
+function putBackRest(stream: Stream, chunk: StreamMessageEvent['data']): void {
+  // libp2p always delivers a list.
+  if (stream.readStatus !== 'paused' || chunk instanceof Uint8Array) return
+  const slice = chunk.sublist(0, MAX_SLICE_BYTES)
+  stream.unshift(chunk.sublist(MAX_SLICE_BYTES))
+  chunk.consume(chunk.byteLength)
+  chunk.append(slice)
 }
 
 /** Resumes a stream if it is still paused. It never throws. */

@@ -33,18 +33,34 @@ describe('ReadThrottle', () => {
   it('pauses all streams of a peer that is over its limit, but not those of other peers', async () => {
     const { clock, logger, openStream } = createThrottle()
     const first = await openStream('flooder')
-    await first.send(15)
+    await first.send(12)
     await first.send(1)
     const second = await openStream('flooder')
     await second.send(1)
     const honest = await openStream('honest')
     await honest.send(10)
 
-    await clock.advance(4_999)
-    assert.deepEqual([first.readTokens, second.readTokens, honest.readTokens], [15, 0, 10])
+    await clock.advance(1_999)
+    assert.deepEqual([first.readTokens, second.readTokens, honest.readTokens], [12, 0, 10])
     assert.equal(logger.at('warn').length, 1)
     await clock.advance(2_000)
-    assert.deepEqual([first.readTokens, second.readTokens], [16, 1])
+    assert.deepEqual([first.readTokens, second.readTokens], [13, 1])
+  })
+
+  it('passes on a long chunk in slices, each in its own turn of the event loop', async () => {
+    const { clock, openStream } = createThrottle()
+    const { stream } = await openStream('peer')
+    const slices: Uint8Array[] = []
+    stream.addEventListener('message', ({ data }) => slices.push(data.subarray()))
+
+    const chunk = Buffer.alloc(9 * TOKEN_BYTES, 'pattern')
+    stream.onData(chunk)
+    assert.deepEqual(
+      slices.map(({ length }) => length),
+      [2 * TOKEN_BYTES],
+    )
+    await clock.advance(0)
+    assert.deepEqual([Buffer.concat(slices), stream.readStatus], [chunk, 'readable'])
   })
 
   it('counts a short message as 4 KiB if it is discarded', async () => {
