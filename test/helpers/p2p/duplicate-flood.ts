@@ -13,7 +13,7 @@ export const GOSSIPSUB_PROTOCOL = '/meshsub/1.2.0'
 
 /** A message of a future protocol version. A node ignores it without a penalty, and every further copy is a duplicate. */
 const IGNORED_MESSAGE = Uint8Array.of(8, 2)
-const COPIES_PER_RPC = 5_000
+const COPIES_PER_RPC = 1_000
 const POLL_MS = 10
 
 /** Starts a libp2p peer without a signing key, which accepts gossip streams but doesn't run gossipsub. The caller stops it. */

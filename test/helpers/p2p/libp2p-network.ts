@@ -40,6 +40,7 @@ const ANY_PORT = '/ip4/127.0.0.1/tcp/0'
 const AGENT = 'gossip-price/0.0.0'
 
 export interface NodeOptions {
+  readonly signerCount?: number
   readonly bootstrap?: readonly string[]
   readonly listen?: readonly string[]
   readonly announce?: readonly string[]
@@ -134,7 +135,7 @@ export class Libp2pNetwork {
         listen: options.listen ?? [ANY_PORT],
         announce: options.announce,
         agentVersion: AGENT,
-        gossipsub: { topics: [TOPIC] },
+        gossipsub: { topics: [TOPIC], signerCount: options.signerCount ?? Infinity },
         networkKey: options.networkKey,
         allowPeers: options.allowPeers,
         access: options.access,

@@ -68,6 +68,19 @@ describe("a signer's connection", { timeout: 300_000 }, () => {
     assert.equal(tagWrites.length, 0)
   })
 
+  it('has an RPC with thousands of messages dropped in a small network', async () => {
+    const node = await network.startNode({ idle: true, signerCount: 4 })
+    const signer = await network.startNode({ idle: true })
+    const connection = await signer.host.dial(multiaddr(node.address))
+    await waitUntilAllConnected([node, signer])
+
+    const outbound = findGossipStream(connection, 'outbound')
+    outbound.send(encodeRpc(TOPIC, Buffer.from('too many'), 2_000))
+    outbound.send(encodeRpc(TOPIC, Buffer.from('many'), 1_024))
+    await until(() => node.received.includes('many'), 'the second RPC is received')
+    assert.equal(node.received.includes('too many'), false)
+  })
+
   it('keeps its peer in gossipsub when the gossip stream is reset because its buffer is full', async () => {
     const { node, signer, connection } = await connectSigner()
     findGossipStream(connection, 'outbound').abort(new Error('the buffer is full'))
