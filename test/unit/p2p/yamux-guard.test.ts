@@ -75,13 +75,13 @@ describe('a yamux frame', () => {
 })
 
 describe('a connection', () => {
-  it('opens only 1,024 streams for 1 MiB of frames that open and reset one, also if the peer reconnects', async () => {
+  it('opens only 256 streams for 1 MiB of frames that open and reset one, also if the peer reconnects', async () => {
     const { clock, socket, factory, streams, open } = connect()
     socket.onData(repeatFrames(Math.floor(MIB / 12), (index) => encodeOpenAndReset(2 * index + 1)))
     const secondSocket = new FakeStream()
     factory.createStreamMuxer(secondSocket).addEventListener('stream', ({ detail }) => streams.push(detail))
     secondSocket.onData(encodeOpen(1))
-    assert.equal(streams.length, 1_024)
+    assert.equal(streams.length, 256)
 
     await clock.advance(2)
     assert.equal(open('/test').stream.status, 'open')
@@ -90,9 +90,9 @@ describe('a connection', () => {
   it('is closed if its peer keeps sending pings without reading the responses', async () => {
     const { clock, socket } = connect()
     socket.sendData = ({ byteLength }) => ({ sentBytes: byteLength, canSendMore: false })
-    for (let second = 0; second < 33; second++) {
+    for (let second = 0; second < 66; second++) {
       assert.equal(socket.status, 'open')
-      socket.onData(repeatFrames(500, () => PING))
+      socket.onData(repeatFrames(250, () => PING))
       await clock.advance(1_000)
     }
     assert.equal(socket.status, 'aborted')
