@@ -86,6 +86,8 @@ function decodePrefix(start: Uint8Array): { readonly prefixBytes: number; readon
   let messageBytes = 0
   for (const [index, byte] of start.subarray(0, MAX_PREFIX_BYTES).entries()) {
     messageBytes += (byte % CONTINUATION_BIT) * CONTINUATION_BIT ** index
+    // libp2p skips only the shortest form of a prefix, so after a longer one it would read other messages than those checked here.
+    if (byte === 0 && index > 0) throw new InvalidDataLengthLengthError('the length prefix of a message is padded')
     if (byte < CONTINUATION_BIT) return { prefixBytes: index + 1, messageBytes }
   }
   if (start.length < MAX_PREFIX_BYTES) return undefined

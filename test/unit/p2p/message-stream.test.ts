@@ -30,6 +30,10 @@ describe('length-prefixed messages', () => {
     await assert.rejects(read(10, [0xff, 0xff], [0xff, 0xff], [0xff]), { name: 'InvalidDataLengthLengthError' })
   })
 
+  it('are rejected if their prefix is longer than necessary', async () => {
+    await assert.rejects(read(10, [0x81, 0x00, 7]), { name: 'InvalidDataLengthLengthError' })
+  })
+
   it('are rejected when they are incomplete', async () => {
     await assert.rejects(read(10, [2, 1]), { name: 'UnexpectedEOFError' })
     await assert.rejects(read(10), { name: 'UnexpectedEOFError' })
