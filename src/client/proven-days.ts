@@ -1,6 +1,7 @@
-import { createBrowserTimeSlice, mapInParallel } from '../lib/async.ts'
+import { mapInParallel } from '../lib/async.ts'
 import { InvalidDataError } from '../lib/errors.ts'
 import { type Range, groupIntoRanges } from '../lib/ranges.ts'
+import { createBrowserTimeSlice } from '../lib/time-slices.ts'
 import type { Address } from '../protocol/address.ts'
 import { parseDayRecord } from '../protocol/days/day-json.ts'
 import {

@@ -1,5 +1,5 @@
-import { createBrowserTimeSlice } from '../lib/async.ts'
 import { groupBy } from '../lib/group-by.ts'
+import { createBrowserTimeSlice } from '../lib/time-slices.ts'
 import { findMedianStatement } from './median.ts'
 import type { NodeResult } from './node-result.ts'
 import { type ListedStatement, validateSignatures } from './verify-statement.ts'

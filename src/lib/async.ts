@@ -1,4 +1,4 @@
-import { type Clock, systemClock } from './clock.ts'
+import type { Clock } from './clock.ts'
 
 /** The longest delay that `setTimeout` supports. A timer with a longer delay fires immediately. */
 export const MAX_TIMER_MS = 2 ** 31 - 1
@@ -116,39 +116,4 @@ export async function mapInParallel<T, Mapped>(
   }
   await Promise.all(Array.from({ length: MAX_PARALLEL_CALLS }, runWorker))
   return results
-}
-
-/** However busy the event loop is, a time slice never lasts longer than this. */
-const MAX_SLICE_MS = 1_000
-
-/**
- * Splits a long task into time slices, so that it doesn't block the event loop. A busy event loop can't starve the task: after
- * yielding to other tasks for some time, the task gets an equally long slice, and therefore about half of the CPU time.
- *
- * @param yieldToEventLoop - resolves when the event loop has run other tasks
- * @param minSliceMs - how long the task runs before it yields to an idle event loop
- * @returns a function that yields when the time slice is over, and resolves immediately otherwise
- */
-export function createTimeSlice(
-  clock: Pick<Clock, 'now'>,
-  yieldToEventLoop: () => Promise<unknown>,
-  minSliceMs = 8,
-): () => Promise<void> {
-  let sliceEndMs = clock.now().monoMs + minSliceMs
-  return async () => {
-    const yieldedAtMs = clock.now().monoMs
-    if (yieldedAtMs < sliceEndMs) return
-    await yieldToEventLoop()
-    const resumedAtMs = clock.now().monoMs
-    const sliceMs = Math.max(minSliceMs, Math.min(MAX_SLICE_MS, resumedAtMs - yieldedAtMs))
-    sliceEndMs = resumedAtMs + sliceMs
-  }
-}
-
-/** Browsers delay each timer by a few milliseconds, so shorter slices would waste much of the time. */
-const BROWSER_SLICE_MS = 50
-
-/** Creates a time slice that also works in browsers, where a long computation would freeze the page and drop connections. */
-export function createBrowserTimeSlice(): () => Promise<void> {
-  return createTimeSlice(systemClock, () => systemClock.sleep(0), BROWSER_SLICE_MS)
 }

@@ -2,7 +2,7 @@ import type { Libp2p, PeerId } from '@libp2p/interface'
 import type { Libp2pOptions } from 'libp2p'
 import type { Clock } from '../lib/clock.ts'
 import type { Logger } from '../lib/logger.ts'
-import { createTimeSlicer } from '../lib/time-slices.ts'
+import { createFixedTimeSlice } from '../lib/time-slices.ts'
 import { MAX_KNOWN_PEERS } from './known-peers.ts'
 import { MAX_STORED_ADDRESSES } from './libp2p-messages.ts'
 import type { UnknownPeerBudget } from './unknown-peer-budget.ts'
@@ -12,7 +12,7 @@ import type { UnknownPeerBudget } from './unknown-peer-budget.ts'
  * and filters all addresses of that peer, so the filter is where the event loop gets its turn.
  */
 export function getPeerStoreOptions(clock: Clock, budget: UnknownPeerBudget): NonNullable<Libp2pOptions['peerStore']> {
-  const yieldIfDue = createTimeSlicer(clock)
+  const yieldIfDue = createFixedTimeSlice(clock)
   return {
     maxAddresses: MAX_STORED_ADDRESSES,
     async addressFilter(peerId) {

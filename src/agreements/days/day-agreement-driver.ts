@@ -4,7 +4,7 @@ import { createSerialQueue } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import type { JsonObject } from '../../lib/json.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
-import { type YieldIfDue, createTimeSlicer } from '../../lib/time-slices.ts'
+import { type YieldIfDue, createFixedTimeSlice } from '../../lib/time-slices.ts'
 import { PeerExchange } from '../../p2p/sync/peer-exchange.ts'
 import type { RequestStreams } from '../../p2p/sync/request-streams.ts'
 import type { Address } from '../../protocol/address.ts'
@@ -130,7 +130,7 @@ export class DayAgreementDriver {
   constructor(components: DriverComponents) {
     const { settings, key, signingHistory } = components
     this.#components = components
-    this.#yieldIfDue = createTimeSlicer(components.clock)
+    this.#yieldIfDue = createFixedTimeSlice(components.clock)
     this.#startedAtMs = components.clock.now().monoMs
     this.#agreement = new DayAgreement({
       localSigner: key.address,

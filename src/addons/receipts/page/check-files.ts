@@ -1,6 +1,6 @@
 /** Checks the files that the user has dropped on the check page, first one by one and then against each other. */
 
-import { createBrowserTimeSlice } from '../../../lib/async.ts'
+import { createBrowserTimeSlice } from '../../../lib/time-slices.ts'
 import type { PriceList } from '../../../protocol/proofs/price-list.ts'
 import type { TimestampVerifierOptions } from '../../../protocol/timestamps/verify-timestamps.ts'
 import type { NamedBytes } from '../../payments/files/open-spreadsheet.ts'
