@@ -1,6 +1,7 @@
 import { createSerialQueue, createSerialQueues } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
+import { type YieldIfDue, createFixedTimeSlice } from '../../lib/time-slices.ts'
 import { TokenBucket, TokenBuckets } from '../../lib/token-bucket.ts'
 import type { RequestStreams } from './request-streams.ts'
 import { SyncError } from './sync-error.ts'
@@ -14,8 +15,6 @@ const REQUEST_TIMEOUT_MS = 10_000
 const REQUEST_RATE = { capacity: 60, refillPerSecond: 2, limit: 512 }
 /** For the rate limit, a request's size is rounded up to whole MiB, and each MiB counts as one request. */
 const BYTES_PER_REQUEST = 1024 * 1024
-/** A message of more than one MiB is decoded after this pause, so that a peer can't hold up the event loop with several at once. */
-const PAUSE_BEFORE_LONG_MESSAGE_MS = 50
 /**
  * The rate of this node's broadcasts. Each sends up to two requests per peer, so this stays within the peers' {@link REQUEST_RATE}.
  * Without this limit, a peer that keeps producing updates could make honest nodes drop each other's requests.
@@ -59,12 +58,15 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
   readonly #processInTurn = createSerialQueues()
   /** Creates one reply at a time, because a short message can call for a long reply. */
   readonly #replyInTurn = createSerialQueue()
-  readonly #decodeInTurn = createSerialQueue()
+  /** Processes one long message at a time. Several peers often send the same data, which is skipped once this node has it. */
+  readonly #receiveInTurn = createSerialQueue()
+  readonly #yieldIfDue: YieldIfDue
   #streams: RequestStreams | undefined
 
   constructor(components: ExchangeComponents, options: ExchangeOptions<Incoming, Outgoing>) {
     this.#components = components
     this.#options = options
+    this.#yieldIfDue = createFixedTimeSlice(components.clock)
     this.#broadcastLimit = new TokenBucket(BROADCAST_RATE, this.#nowMs)
     this.#broadcastTask = new ScheduledTask(components, () => this.#broadcast())
     this.#periodicTask = new ScheduledTask(components, () => this.#exchangeWithRandomPeer())
@@ -173,18 +175,16 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     })
   }
 
-  async #receive(bytes: Uint8Array, peerId: string): Promise<Incoming> {
+  #receive(bytes: Uint8Array, peerId: string): Promise<Incoming> {
+    const receive = async (): Promise<Incoming> => {
+      await this.#yieldIfDue()
+      const message = await this.#options.decode(bytes)
+      this.#stopping.signal.throwIfAborted()
+      await this.#options.onMessage(message, peerId)
+      return message
+    }
     const isLong = bytes.length > BYTES_PER_REQUEST
-    const message = await (isLong ? this.#decodeAfterPause(bytes) : this.#options.decode(bytes))
-    await this.#options.onMessage(message, peerId)
-    return message
-  }
-
-  #decodeAfterPause(bytes: Uint8Array): Promise<Incoming> {
-    return this.#decodeInTurn(async () => {
-      await this.#components.clock.sleep(PAUSE_BEFORE_LONG_MESSAGE_MS, this.#stopping.signal)
-      return this.#options.decode(bytes)
-    })
+    return isLong ? this.#receiveInTurn(receive) : receive()
   }
 
   get #nowMs(): number {

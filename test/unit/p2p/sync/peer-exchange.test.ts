@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { SLICE_MS } from '../../../../src/lib/time-slices.ts'
 import { PeerExchange } from '../../../../src/p2p/sync/peer-exchange.ts'
 import {
   type RequestHandler,
@@ -22,9 +23,9 @@ function startExchange(t: TestContext, processingMs: number, streams: Partial<Re
       decode: (bytes) => bytes,
       createMessage: () => MESSAGE,
       needsFollowUp: () => true,
-      onMessage(_message, peerId) {
+      async onMessage(_message, peerId) {
         senders.push(peerId)
-        return clock.sleep(processingMs)
+        if (processingMs > 0) await clock.sleep(processingMs)
       },
     },
   )
@@ -60,6 +61,17 @@ describe('PeerExchange', () => {
     isOverBudget = false
     const [response] = await Promise.all([requestAs('peer'), clock.advance(0)])
     assert.deepEqual(response, MESSAGE)
+  })
+
+  it('lets the event loop run after a request that took long to process', async (t) => {
+    const { clock, senders, requestAs } = startExchange(t, 0)
+    await requestAs('peer')
+    clock.compute(SLICE_MS)
+    const second = requestAs('peer')
+    await clock.settle()
+    assert.equal(senders.length, 1)
+    await clock.advance(0)
+    assert.deepEqual(await second, MESSAGE)
   })
 
   it('reports when it has processed each response', async (t) => {
