@@ -1,7 +1,5 @@
 import { InvalidDataError } from './errors.ts'
 
-/** A number, `true`, `false` or `null` counts as this fraction of a value, because it costs much less than an object or a string. */
-const SCALAR_WEIGHT = 0.25
 /** V8 creates a hidden class for each sequence of keys that an object begins with. Our messages have fewer than 200. */
 const MAX_KEY_SEQUENCES = 2_048
 const MAX_DEPTH = 32
@@ -15,7 +13,7 @@ export interface JsonLimits {
   readonly bytes: number
   /** The most objects and arrays, which cost the most memory. */
   readonly containers: number
-  /** The most values of any kind, not counting keys. See also {@link SCALAR_WEIGHT}. */
+  /** The most values of any kind, not counting keys. */
   readonly values: number
 }
 
@@ -67,7 +65,7 @@ export function assertCheapToParse(text: string, limits: JsonLimits): void {
       containers += 1
       values += 1
     } else if (character === ',' || character === '}' || character === ']') {
-      if (!isCounted) values += SCALAR_WEIGHT
+      if (!isCounted) values += 1
       isCounted = character !== ','
       if (isCounted) open.pop()
     }

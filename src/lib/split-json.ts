@@ -1,6 +1,7 @@
 // Splits JSON into its fields or items without parsing them, so that a long message can be parsed one small piece at a time.
 // The pieces are views of the original bytes. Their own syntax is checked only when they are parsed or split.
 
+import { concatBytes } from '@noble/hashes/utils.js'
 import { InvalidDataError } from './errors.ts'
 import { decodeJson } from './json.ts'
 import type { JsonLimits } from './json-limits.ts'
@@ -21,13 +22,9 @@ const MAX_FIELDS = 64
 const KEY_LIMITS: JsonLimits = { bytes: 1_024, containers: 0, values: 1 }
 
 /** The unparsed values of an object's fields, by key. */
-export type JsonFields = ReadonlyMap<string, Uint8Array>
+type JsonFields = ReadonlyMap<string, Uint8Array>
 
-/**
- * Leaves out the fields that are null, which is how Go encodes an optional list that is empty.
- *
- * @throws {InvalidDataError} if the bytes are not an object, or it has too many fields
- */
+/** @throws {InvalidDataError} if the bytes are not an object, or it has too many fields */
 export function splitJsonObject(bytes: Uint8Array): JsonFields {
   const fields = new Map<string, Uint8Array>()
   for (const field of splitAtCommas(stripBrackets(bytes, OBJECT_START, OBJECT_END), MAX_FIELDS)) {
@@ -35,7 +32,7 @@ export function splitJsonObject(bytes: Uint8Array): JsonFields {
     const key = decodeJson(field.subarray(0, colon), KEY_LIMITS)
     const value = trim(field.subarray(colon + 1))
     if (typeof key !== 'string' || value.length === 0) throw new InvalidDataError('a JSON field is malformed')
-    if (!isNull(value)) fields.set(key, value)
+    fields.set(key, value)
   }
   return fields
 }
@@ -44,6 +41,21 @@ export function splitJsonObject(bytes: Uint8Array): JsonFields {
 export function splitJsonArray(bytes: Uint8Array | undefined, maxItems: number): Generator<Uint8Array> {
   if (bytes === undefined) throw new InvalidDataError('a JSON array is missing')
   return splitAtCommas(stripBrackets(bytes, ARRAY_START, ARRAY_END), maxItems)
+}
+
+/** Returns the JSON of an array with only the first items that fit into `maxBytes`. */
+export function truncateJsonArray(bytes: Uint8Array, maxBytes: number): Uint8Array {
+  if (bytes.length <= maxBytes) return bytes
+  const content = stripBrackets(bytes, ARRAY_START, ARRAY_END)
+  let keptBytes = 0
+  while (keptBytes < content.length) {
+    const itemStart = keptBytes === 0 ? 0 : keptBytes + 1
+    const itemEnd = findSeparator(content, COMMA, itemStart)
+    if (itemEnd === itemStart) throw new InvalidDataError('an item of a JSON array is missing')
+    if (itemEnd > maxBytes) break
+    keptBytes = itemEnd
+  }
+  return concatBytes(Uint8Array.of(ARRAY_START), content.subarray(0, keptBytes), Uint8Array.of(ARRAY_END))
 }
 
 function stripBrackets(bytes: Uint8Array, opening: number, closing: number): Uint8Array {
@@ -94,6 +106,6 @@ function trim(bytes: Uint8Array): Uint8Array {
   return bytes.subarray(start, end)
 }
 
-function isNull(value: Uint8Array): boolean {
+export function isJsonNull(value: Uint8Array): boolean {
   return value.length === 'null'.length && String.fromCharCode(...value) === 'null'
 }

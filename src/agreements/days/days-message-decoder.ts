@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { type JsonObject, decodeJson, decodeJsonObject, parseObjectArray } from '../../lib/json.ts'
 import { unwrap } from '../../lib/result.ts'
-import { splitJsonArray, splitJsonObject } from '../../lib/split-json.ts'
+import { isJsonNull, splitJsonArray, splitJsonObject } from '../../lib/split-json.ts'
 import { encodeUtf8 } from '../../lib/text.ts'
 import type { YieldIfDue } from '../../lib/time-slices.ts'
 import type { Address } from '../../protocol/address.ts'
@@ -52,8 +52,6 @@ import {
  * 16 days, and a message has its signature on the records of at most 112 days.
  */
 export const MAX_VERIFIED_PER_SIGNER = { announcements: 512, records: 128 }
-/** Stands in for the fields that older releases don't send. */
-const EMPTY_LIST = encodeUtf8('[]')
 
 /** The unparsed JSON of a list, or undefined if its field is missing. */
 type JsonList = Uint8Array | undefined
@@ -100,21 +98,26 @@ export async function decodeDaysMessage(bytes: Uint8Array, context: DaysMessageC
     has: parseDayNumbers(decodeField('has')),
     needs: parseDayNumbers(decodeField('needs')),
     complete,
-    earlier: await decodeEarlierRecords(fields.get('earlier') ?? EMPTY_LIST, complete, context),
+    earlier: await decodeEarlierRecords(defaultToEmpty(fields.get('earlier')), complete, context),
     announcements: await decodeAnnouncements(fields.get('announcements'), context, {
       isNeeded: isFromSignerOfAcceptedDay,
       getDataToSign: getAnnouncementDataToSign,
     }),
-    endorsements: await decodeAnnouncements(fields.get('endorsements') ?? EMPTY_LIST, context, {
+    endorsements: await decodeAnnouncements(defaultToEmpty(fields.get('endorsements')), context, {
       isNeeded: isFromSignerOfAcceptedDay,
       getDataToSign: getEndorsementDataToSign,
     }),
-    confirmations: await decodeAnnouncements(fields.get('confirmations') ?? EMPTY_LIST, context, {
+    confirmations: await decodeAnnouncements(defaultToEmpty(fields.get('confirmations')), context, {
       isNeeded: ({ signer }) => isCurrentSigner(signer as Address),
       getDataToSign: getConfirmationDataToSign,
     }),
     incomplete: await decodeIncompleteDays(fields.get('incomplete'), context),
   }
+}
+
+/** Older releases don't send some of the lists, and Go encodes an empty list as null. */
+function defaultToEmpty(list: JsonList): Uint8Array {
+  return list === undefined || isJsonNull(list) ? encodeUtf8('[]') : list
 }
 
 /** The rounds, which are most of a message, are parsed only for a missing day whose record has enough valid signatures. */

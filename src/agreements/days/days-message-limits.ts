@@ -24,7 +24,7 @@ export const MAX_CLOSES: number = 4 * MAX_PAIRS
 /** The limit for the lists of signed items in a message: 64 signers can announce 32 records for each of 7 days. */
 export const MAX_LIST_ITEMS: number = 64 * 32 * 7
 /** A message is parsed in pieces. The largest is a record with {@link MAX_ANCESTORS} days and the signatures of 1,024 members. */
-export const PIECE_LIMITS: JsonLimits = { bytes: 2 * 1024 * 1024, containers: 2_048, values: 24_000 }
+export const PIECE_LIMITS: JsonLimits = { bytes: 2 * 1024 * 1024, containers: 2_048, values: 72_000 }
 
 /** The days about which a node sends announcements and signatures: the recent ones without a record, and the lost ones. */
 const PENDING_DAYS = 2 * ANCESTOR_DELAY_DAYS + MAX_LOST_DAYS

@@ -1,8 +1,7 @@
 import * as v from 'valibot'
 import type { VerificationBudget } from '../../core/gossip/signature-verifier.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
-import { type JsonObject, decodeJsonObject, parseObjectArray } from '../../lib/json.ts'
-import type { JsonLimits } from '../../lib/json-limits.ts'
+import { type JsonObject, parseObjectArray } from '../../lib/json.ts'
 import { unwrap } from '../../lib/result.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { isHash, toHex } from '../../protocol/hex.ts'
@@ -38,24 +37,22 @@ import {
 } from './approval-json.ts'
 import type { PendingVersion } from './attempt-pool.ts'
 import { type SignedJoinRequest, getJoinRequestData } from './join-requests.ts'
+import {
+  MAX_REQUEST_BYTES,
+  MAX_RESPONSE_BYTES,
+  getMaxVersionsBytes,
+  parseMembersJson,
+} from './members-message-limits.ts'
 import { type ProposedVersion, NextVersion } from './next-version.ts'
 
 export const MEMBERS_PROTOCOL = {
   name: '/gossip-price/members/1',
-  requestLimit: 1024 * 1024,
-  responseLimit: 16 * 1024 * 1024,
+  requestLimit: MAX_REQUEST_BYTES,
+  responseLimit: MAX_RESPONSE_BYTES,
 } as const
 
 /** The room for changes, and for proposed versions. With the most members and the longest names, one of them takes 190 to 250 kB. */
 const MAX_LIST_BYTES = MEMBERS_PROTOCOL.requestLimit / 4
-
-/** A response that is filled with the shortest possible entries for members has 186,000 containers and 650,000 values. */
-const JSON_LIMITS: JsonLimits = { bytes: MEMBERS_PROTOCOL.responseLimit, containers: 200_000, values: 750_000 }
-/**
- * A response has more room than a request only for the sake of its `versions`. Its pending items are the same as in its sender's
- * requests, and are costly to hash.
- */
-const MAX_PENDING_BYTES = 2 * MEMBERS_PROTOCOL.requestLimit
 
 /** The message with which two nodes synchronize their network versions, pending changes and join requests. */
 export interface MembersMessage {
@@ -115,8 +112,8 @@ export function encodeMembersMessage(message: MembersMessage): Uint8Array {
  * @throws if an item that isn't skipped is malformed or has an invalid signature
  */
 export function decodeMembersMessage(curve: Curve, bytes: Uint8Array, context: MembersMessageContext): MembersMessage {
-  const { network } = context
-  const json = decodeEnvelope(bytes, network)
+  const { network, chain, pins } = context
+  const json = decodeEnvelope(bytes, network, getMaxVersionsBytes(chain, pins))
   const { newest, sender } = json
   if (!v.is(NewestSchema, newest)) throw new InvalidDataError('newest is not a hash')
   if (!v.is(SenderSchema, sender)) throw new InvalidDataError('sender is not an address')
@@ -133,7 +130,7 @@ export function decodeMembersMessage(curve: Curve, bytes: Uint8Array, context: M
  * @throws if the message is malformed or is for a different network
  */
 export function decodeUnverifiedVersions(bytes: Uint8Array, network: string): readonly SignedVersionJson[] {
-  return getUnverifiedVersions(decodeEnvelope(bytes, network))
+  return getUnverifiedVersions(decodeEnvelope(bytes, network, MAX_RESPONSE_BYTES))
 }
 
 /**
@@ -159,8 +156,8 @@ function toJoinRequestJson({ name, requestedAt, signer, signature }: SignedJoinR
   return { name, requestedAt, signer, signature: toHex(signature) }
 }
 
-function decodeEnvelope(bytes: Uint8Array, network: string): JsonObject {
-  const json = decodeJsonObject(bytes, JSON_LIMITS)
+function decodeEnvelope(bytes: Uint8Array, network: string, maxVersionsBytes: number): JsonObject {
+  const json = parseMembersJson(bytes, maxVersionsBytes)
   // Check this first, because signatures for a different network would just look invalid.
   if (json['network'] !== network) throw new InvalidDataError('the message is for a different network')
   return json
@@ -178,9 +175,6 @@ function hasVersionOutline(item: unknown): item is JsonObject & SignedVersionJso
 
 /** Parses the items that concern the version after `next.parent`, and skips those for other positions in the chain. */
 function parsePending(curve: Curve, json: JsonObject, network: string, next: NextVersion): PendingVersion {
-  const pendingBytes = JSON.stringify([json['changes'], json['proposed'], json['certificates']]).length
-  if (pendingBytes > MAX_PENDING_BYTES) throw new InvalidDataError('the pending changes are too long')
-
   const electorate = { network, electors: next.electors, parentId: next.parentId }
   const changeItems = selectWithinLimit(parseObjectArray(json['changes'], MAX_LIST_ITEMS))
   const changes = changeItems.map((item) => unwrap(parseNetworkChange(item)))

@@ -8,12 +8,12 @@ const LONG_STRING = 'x'.repeat(16_384)
 
 function assertCounts(text: string, values: number): void {
   assertCheapToParse(text, { ...UNLIMITED, values })
-  assert.throws(() => assertCheapToParse(text, { ...UNLIMITED, values: values - 0.1 }), InvalidDataError)
+  assert.throws(() => assertCheapToParse(text, { ...UNLIMITED, values: values - 1 }), InvalidDataError)
 }
 
 describe('assertCheapToParse', () => {
-  it('counts objects, arrays and strings as one value, other values as a quarter, and keys not at all', () => {
-    assertCounts('{"a": ["x", {"b": "y"}], "c": [1, 2.5, true, null]}', 7)
+  it('counts values of every kind, but not keys', () => {
+    assertCounts('{"a": ["x", {"b": "y"}], "c": [1, 2.5, true, null]}', 10)
   })
 
   it('also counts objects and arrays by themselves', () => {

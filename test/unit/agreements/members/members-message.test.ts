@@ -61,6 +61,12 @@ function read(
   return { ...decoded, verified }
 }
 
+/** Reads a message in which each version takes 600 kB. */
+function readPadded(versions: VersionChain, node: Parameters<typeof read>[1]) {
+  const text = Buffer.from(encodeMembersMessage({ ...EMPTY, versions })).toString()
+  return read(Buffer.from(text.replaceAll('"version":', '"version":'.padEnd(600_000))), node).versions
+}
+
 function toUnnamedMembers(signers: readonly TestSigner[]) {
   return signers.map(({ address }) => ({ signer: address, name: '' }))
 }
@@ -163,7 +169,17 @@ describe('a costly members message', () => {
     const bytes = Buffer.from(`{"network":"${network}","versions":[${'{},'.repeat(1_000_000)}{}]}`)
     const parse = t.mock.method(JSON, 'parse')
     assert.throws(() => decodeUnverifiedVersions(bytes, network), InvalidDataError)
-    assert.equal(parse.mock.callCount(), 0)
+    assert.ok(parse.mock.calls.every(({ arguments: [text] }) => text.length < 100))
+  })
+
+  it('has only about 1 MiB of new versions parsed, unless the node is still missing its pinned version', () => {
+    const second = nextVersion(first, { minimum: 2, firstRound: 10 }, members)
+    const third = nextVersion(second, { minimum: 3, firstRound: 20 }, members)
+
+    assert.deepEqual(readPadded([second, third], { chain: [first] }), [second])
+    assert.deepEqual(readPadded([third], { chain: [first, second] }), [third])
+    const all = [first, second, third]
+    assert.deepEqual(readPadded(all, { chain: [], root: { kind: 'version', id: third.id } }), all)
   })
 
   it('has only one of its huge changes and proposed versions parsed, and all of the small ones', () => {
