@@ -146,7 +146,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     measure: (workbench) => measureInputs(workbench, HOSTILE_INPUTS),
   },
   'hostile-messages': {
-    description: 'the same for long or costly messages about signed days',
+    description: 'the same for long or costly messages about signed days and members',
     measure: (workbench) => measureInputs(workbench, HOSTILE_MESSAGES),
   },
   duplicates: {

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { DAYS_PROTOCOL } from '../src/agreements/days/days-message.ts'
@@ -68,6 +69,13 @@ export const HOSTILE_INPUTS: Readonly<Record<string, Input>> = {
     responses: () => ({ [DHT_PROTOCOL]: encodeClosestPeers(600) }),
     send: waitUntilClosed,
   },
+  'a DHT request with a long key': {
+    async send(peer) {
+      const findNode = new BinaryWriter().tag(1, WireType.Varint).uint32(4)
+      const sha256Multihash = new BinaryWriter().uint32(0x12).bytes(randomBytes(30_000)).finish()
+      await peer.request(DHT_PROTOCOL, findNode.tag(2, WireType.LengthDelimited).bytes(sha256Multihash).finish())
+    },
+  },
   'gossip with 2 million ids': {
     async send(peer) {
       const stream = await peer.connection.newStream(GOSSIPSUB_PROTOCOL)
@@ -94,9 +102,11 @@ async function sendRepeatedly(peer: HostilePeer, bytes: Uint8Array, count: numbe
 function encodeEmptyIhaves(): Uint8Array {
   const ihave = new BinaryWriter()
   for (let count = 0; count < 5_000; count++) ihave.tag(2, WireType.LengthDelimited).bytes(new Uint8Array(0))
-  const ihaveBytes = ihave.finish()
 
-  const control = new BinaryWriter()
-  for (let count = 0; count < 400; count++) control.tag(1, WireType.LengthDelimited).bytes(ihaveBytes)
-  return new BinaryWriter().tag(3, WireType.LengthDelimited).bytes(control.finish()).finish()
+  const control = new BinaryWriter().tag(1, WireType.LengthDelimited).bytes(ihave.finish()).finish()
+
+  // The library's limits start over with each control field.
+  const rpc = new BinaryWriter()
+  for (let count = 0; count < 400; count++) rpc.tag(3, WireType.LengthDelimited).bytes(control)
+  return rpc.finish()
 }

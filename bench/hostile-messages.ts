@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { DAYS_PROTOCOL } from '../src/agreements/days/days-message.ts'
+import { MEMBERS_PROTOCOL } from '../src/agreements/members/members-message.ts'
 import { MAX_BUFFERED_BYTES_PER_PEER } from '../src/p2p/sync/buffered-bytes.ts'
 import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../src/protocol/days/day-json.ts'
 import type { DayNumber, RoundContent } from '../src/protocol/days/day-record.ts'
@@ -23,7 +24,7 @@ const HISTORY_DAYS = 3 * 365
 /** The time for the node to read a long response. */
 const RESPONSE_MS = 3_000
 
-/** Costly messages about signed days, which are the longest messages of any protocol. */
+/** Costly messages in the JSON protocols, which are about signed days and about members. */
 export const HOSTILE_MESSAGES: Readonly<Record<string, Input>> = {
   'a request of 31 MiB of {}': { send: (peer) => peer.request(DAYS, fillMessage(31 * MIB, '{}')) },
   'the longest requests': { send: (peer) => sendRequests(peer, encodeLongStrings()) },
@@ -41,7 +42,7 @@ export const HOSTILE_MESSAGES: Readonly<Record<string, Input>> = {
   'responses with distinct keys': respondRepeatedly(encodeDistinctKeys),
   'responses with long keys': respondRepeatedly(encodeLongKeys),
   'responses with wide objects': respondRepeatedly(encodeWideObjects),
-  'responses with fractions': respondRepeatedly(() => fillMessage(31 * MIB, `[${'0.5,'.repeat(90_000)}null]`)),
+  'responses with fractions': respondRepeatedly(() => fillMessage(31 * MIB, `[${'0.5,'.repeat(70_000)}null]`)),
   'a missing day, many rounds': respondRepeatedly(() => encodeMissingDay({ rounds: createRounds(TODAY, 79_000, 4) })),
   'a missing day, many ids': respondRepeatedly(() => encodeMissingDay({ rounds: createRounds(TODAY, 20, 23_000) })),
   'a missing day, many ancestors': respondRepeatedly(encodeInventedAncestors),
@@ -55,8 +56,9 @@ export const HOSTILE_MESSAGES: Readonly<Record<string, Input>> = {
     plan: { fillDatabase: (url) => insertDays(url, signLongHistory()) },
     send: (peer) => sendRequests(peer, encodeInventedRecords()),
   },
-  'a response, requests and pings': {
-    responses: () => ({ [DAYS]: encodeLongStrings() }),
+  'responses with 15 MiB of versions': respondRepeatedly(encodeLongVersions, MEMBERS_PROTOCOL.name),
+  'two responses, requests and pings': {
+    responses: () => ({ [DAYS]: encodeLongStrings(), [MEMBERS_PROTOCOL.name]: encodeLongVersions() }),
     async send(peer) {
       await sleep(RESPONSE_MS)
       await sendRequests(peer, encodeEmptyObjects())
@@ -67,9 +69,9 @@ export const HOSTILE_MESSAGES: Readonly<Record<string, Input>> = {
 }
 
 /** A node sends a request to every peer that connects. */
-function respondRepeatedly(encodeResponse: () => Uint8Array): Input {
+function respondRepeatedly(encodeResponse: () => Uint8Array, protocol: string = DAYS): Input {
   return {
-    responses: () => ({ [DAYS]: encodeResponse() }),
+    responses: () => ({ [protocol]: encodeResponse() }),
     async send(_peer, connectAgain) {
       for (;;) {
         await sleep(RESPONSE_MS)
@@ -106,7 +108,7 @@ function encodeEmptyObjects(): Uint8Array {
 
 /** One character beyond Latin-1 doubles the memory for a string. */
 function encodeLongStrings(): Uint8Array {
-  return fillMessage(28 * MIB, JSON.stringify(Array(23_000).fill('€'.padEnd(80))))
+  return fillMessage(28 * MIB, JSON.stringify(Array(70_000).fill('€'.padEnd(24))))
 }
 
 /** V8 creates a hidden class for each of these objects. */
@@ -127,7 +129,12 @@ function encodeLongKeys(): Uint8Array {
 /** V8 stores an object with this many keys as a hash table. */
 function encodeWideObjects(): Uint8Array {
   const fields = Array.from({ length: 700 }, (_, index) => `"k${index}":0`)
-  return fillMessage(31 * MIB, `[${`{${fields.join()}},`.repeat(130)}0]`)
+  return fillMessage(31 * MIB, `[${`{${fields.join()}},`.repeat(100)}0]`)
+}
+
+function encodeLongVersions(): Uint8Array {
+  const version = Object.fromEntries(Array.from({ length: 700 }, (_, index) => [`€${index}`, 0.5]))
+  return encodeJson({ ...EMPTY_REQUESTS.members, versions: Array.from({ length: 1_750 }, () => ({ version })) })
 }
 
 /** Anybody can pass on a record with valid signatures, and replace the parts that have to be hashed to be checked. */
