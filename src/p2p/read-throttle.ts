@@ -48,6 +48,12 @@ export class ReadThrottle {
    * @param onSlice - called when the rest of a chunk is left for a later turn of the event loop
    */
   watch(peerId: string, stream: Stream, onSlice?: () => void): void {
+    if (stream.status !== 'open') {
+      // The peer has reset the stream since the negotiation. It can't be paused, and no close event would free its data.
+      void stream.closeRead()
+      return
+    }
+
     this.#limitStreams(peerId, stream)
     const resumeTask = new ScheduledTask({ clock: this.#clock }, () => {
       // The peer's other streams may have used up the limit again.
@@ -79,8 +85,6 @@ export class ReadThrottle {
   }
 
   #limitStreams(peerId: string, newStream: Stream): void {
-    // A stream that is already closed would never be removed.
-    if (newStream.status !== 'open') return
     const streams = getOrInsert(this.#streamsByPeer, peerId, () => new Set()).add(newStream)
     newStream.addEventListener('close', () => {
       streams.delete(newStream)

@@ -99,4 +99,17 @@ describe('ReadThrottle', () => {
     flooder.stream.onRemoteReset()
     assert.deepEqual([flooder.stream.readBufferLength, clock.pending], [0, 0])
   })
+
+  it('drops the data of a stream that was reset before it could be paused', async () => {
+    const { throttle, clock } = createThrottle()
+    const stream = new FakeStream()
+    stream.onData(new Uint8Array(100 * TOKEN_BYTES))
+    stream.onRemoteReset()
+
+    let readBytes = 0
+    throttle.watch('flooder', stream)
+    stream.addEventListener('message', ({ data }) => (readBytes += data.byteLength))
+    await clock.advance(0)
+    assert.deepEqual([readBytes, stream.readBufferLength], [0, 0])
+  })
 })
