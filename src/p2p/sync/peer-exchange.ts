@@ -11,6 +11,9 @@ const BROADCAST_DELAY_MS = 50
 /** The average time between exchanges with a random peer. They recover any updates that broadcasts have failed to deliver. */
 const PERIODIC_EXCHANGE_MS = 300_000
 const REQUEST_TIMEOUT_MS = 10_000
+/** The time until a failed exchange is retried. It is enough for a peer's budget for unknown peers to refill. */
+const RETRY_DELAY_MS = 20_000
+export const MAX_RETRIES = 3
 /** The rate of requests that this node processes from one peer. `limit` is the number of peers that are tracked. */
 const REQUEST_RATE = { capacity: 60, refillPerSecond: 2, limit: 512 }
 /** For the rate limit, a request's size is rounded up to whole MiB, and each MiB counts as one request. */
@@ -54,6 +57,9 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
   readonly #stopping = new AbortController()
   readonly #broadcastTask: ScheduledTask
   readonly #periodicTask: ScheduledTask
+  readonly #retryTask: ScheduledTask
+  /** The peers with which an exchange has failed, each with the number of retries that are left. */
+  readonly #pendingRetries = new Map<string, number>()
   /** Processes one message of each peer at a time, so that no peer can fill the queues that all peers share. */
   readonly #processInTurn = createSerialQueues()
   /** Creates one reply at a time, because a short message can call for a long reply. */
@@ -70,6 +76,7 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     this.#broadcastLimit = new TokenBucket(BROADCAST_RATE, this.#nowMs)
     this.#broadcastTask = new ScheduledTask(components, () => this.#broadcast())
     this.#periodicTask = new ScheduledTask(components, () => this.#exchangeWithRandomPeer())
+    this.#retryTask = new ScheduledTask(components, () => this.#retryFailedExchanges())
   }
 
   /** Returns the connected peers that support the protocol. */
@@ -101,6 +108,7 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     this.#stopping.abort(new Error('the node is stopping'))
     this.#broadcastTask.cancel()
     this.#periodicTask.cancel()
+    this.#retryTask.cancel()
   }
 
   #broadcast(): void {
@@ -113,6 +121,15 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     const peerId = peers[Math.floor(this.#components.random() * peers.length)]
     if (peerId !== undefined) void this.#exchange(peerId)
     this.#schedulePeriodicExchange()
+  }
+
+  /** Catching up takes a series of exchanges, each of which triggers the next. A single failure would interrupt that for minutes. */
+  #retryFailedExchanges(): void {
+    for (const peerId of this.getPeers()) {
+      const retriesLeft = this.#pendingRetries.get(peerId) ?? 0
+      if (retriesLeft > 0) void this.#exchange(peerId, retriesLeft - 1)
+    }
+    this.#pendingRetries.clear()
   }
 
   #schedulePeriodicExchange(): void {
@@ -140,7 +157,7 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
   }
 
   /** Never rejects. */
-  async #exchange(peerId: string): Promise<void> {
+  async #exchange(peerId: string, retriesLeft = MAX_RETRIES): Promise<void> {
     const { encode, createMessage, needsFollowUp, onResponse } = this.#options
     const streams = this.#streams
     if (streams === undefined) return
@@ -163,6 +180,9 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
     } catch (error) {
       if (this.#stopping.signal.aborted) return
       this.#components.logger.debug('failed to exchange messages with a peer', { peer: peerId, error })
+      if (retriesLeft === 0) return
+      this.#pendingRetries.set(peerId, retriesLeft)
+      this.#retryTask.runWithin(RETRY_DELAY_MS)
     }
   }
 

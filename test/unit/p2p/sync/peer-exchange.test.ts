@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { SLICE_MS } from '../../../../src/lib/time-slices.ts'
-import { PeerExchange } from '../../../../src/p2p/sync/peer-exchange.ts'
+import { MAX_RETRIES, PeerExchange } from '../../../../src/p2p/sync/peer-exchange.ts'
 import {
   type RequestHandler,
   type RequestStreams,
@@ -11,6 +11,11 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 const MESSAGE = Uint8Array.of(1)
+const BEFORE_PERIODIC_EXCHANGE_MS = 240_000
+
+function timeOut(): Promise<Uint8Array> {
+  return Promise.reject(new Error('the request timed out'))
+}
 
 /** Processing a message takes `processingMs`, and every response calls for a second request. */
 function startExchange(t: TestContext, processingMs: number, streams: Partial<RequestStreams> = {}) {
@@ -87,5 +92,25 @@ describe('PeerExchange', () => {
       await clock.advance(1_000)
       assert.equal(processedCount, expected)
     }
+  })
+
+  it('retries the failed exchanges with a peer together, and stops when that succeeds', async (t) => {
+    const request = t.mock.fn(timeOut)
+    const { clock, exchange, senders } = startExchange(t, 0, { request })
+    for (let count = 0; count < 3; count++) {
+      exchange.scheduleBroadcast()
+      await clock.advance(1_000)
+    }
+    request.mock.mockImplementation(async () => MESSAGE)
+    await clock.advance(BEFORE_PERIODIC_EXCHANGE_MS)
+    assert.deepEqual(senders, ['peer', 'peer'])
+  })
+
+  it('retries only a few times if a peer never responds', async (t) => {
+    const request = t.mock.fn(timeOut)
+    const { clock, exchange } = startExchange(t, 0, { request })
+    exchange.scheduleBroadcast()
+    await clock.advance(BEFORE_PERIODIC_EXCHANGE_MS)
+    assert.equal(request.mock.callCount(), 1 + MAX_RETRIES)
   })
 })
