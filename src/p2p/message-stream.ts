@@ -78,7 +78,12 @@ export async function readOnlyMessage(stream: Stream, { maxBytes, signal, onChun
 /** Sends the only message of a stream, and closes its writing side as soon as the peer has let all of it through. */
 export async function writeOnlyMessage(stream: Stream, message: Uint8Array, signal?: AbortSignal): Promise<void> {
   stream.send(new BinaryWriter().bytes(message).finish())
-  await stream.close(signal && { signal })
+  // libp2p's `close` never settles if this node aborts the stream while data is still waiting to be sent.
+  const failure = Promise.withResolvers<never>()
+  stream.addEventListener('close', ({ error }) => {
+    if (error !== undefined) failure.reject(error)
+  })
+  await Promise.race([stream.close(signal && { signal }), failure.promise])
 }
 
 /** @returns undefined if the prefix is incomplete */

@@ -55,3 +55,13 @@ describe('length-prefixed messages', () => {
     assert.equal(stream.readBufferLength, 0)
   })
 })
+
+describe('writeOnlyMessage', () => {
+  it('fails if the stream is aborted while the peer is not reading', async () => {
+    const stream = new FakeStream()
+    stream.onMuxerNeedsDrain()
+    const writing = writeOnlyMessage(stream, Uint8Array.of(1))
+    stream.abort(new Error('the stream timed out'))
+    await assert.rejects(writing, /the stream timed out/)
+  })
+})
