@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MAX_VERIFIED_PER_SIGNER, decodeDaysMessage } from '../../../../src/agreements/days/days-message-decoder.ts'
 import {
+  MAX_CLOSES,
   PIECE_LIMITS,
   getMaxAncestors,
   getMaxRequestBytes,
@@ -98,6 +99,14 @@ describe('decoding a message about days', () => {
     it(`refuses ${name} that would cost too much to parse`, () =>
       assert.rejects(decode(encodeWith(fields)), InvalidDataError))
   }
+
+  it('refuses a record with too many pairs before it verifies a signature', async (t) => {
+    const recover = t.mock.fn(testCurve.recover)
+    const record = { ...SIGNED_DAY.record, closes: repeat(MAX_CLOSES + 1, ID) }
+    const bytes = encodeWith({ incomplete: [{ ...toSignedDayJson(SIGNED_DAY), record }] })
+    await assert.rejects(decode(bytes, { curve: { recover } }), InvalidDataError)
+    assert.equal(recover.mock.callCount(), 0)
+  })
 
   it('parses neither unknown fields nor the rounds of a day that it has, or that has too few signatures', async (t) => {
     const rounds = ['never parsed']
