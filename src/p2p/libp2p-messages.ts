@@ -58,7 +58,7 @@ const id = converted(bytes, {
   write: (value) => value,
 })
 
-/** Unusable addresses are left out instead of being refused, because an honest peer may be passing on those of another. */
+/** Unusable addresses are dropped without an error, because an honest peer may have learned them from somebody else. */
 function addressList(number: number): Field<readonly Uint8Array[]> {
   const list = repeated(number, bytes, Infinity)
   return {
