@@ -1,9 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import { RELAY_V2_HOP_CODEC, RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
+import type { Stream } from '@libp2p/interface'
+import { lpStream } from '@libp2p/utils'
 import { DAYS_PROTOCOL } from '../src/agreements/days/days-message.ts'
 import { DHT_PROTOCOL } from '../src/p2p/dht.ts'
 import { writeOnlyMessage } from '../src/p2p/message-stream.ts'
+import { HOP_TYPE, HopRequest, RELAY_STATUS, StopResponse } from '../src/p2p/relay-messages.ts'
 import { encodeClosestPeers } from '../test/helpers/p2p/dht-messages.ts'
 import { GOSSIPSUB_PROTOCOL } from '../test/helpers/p2p/duplicate-flood.ts'
 import {
@@ -14,7 +18,7 @@ import {
   encodeOpenAndReset,
   repeatFrames,
 } from '../test/helpers/p2p/yamux-frames.ts'
-import type { HostilePeer } from './hostile-peer.ts'
+import { EMPTY_REQUESTS, type HostilePeer, encodeJson } from './hostile-peer.ts'
 import { type Input, waitUntilClosed } from './input-cost.ts'
 
 const KIB = 1024
@@ -59,9 +63,22 @@ export const HOSTILE_INPUTS: Readonly<Record<string, Input>> = {
     async send(peer) {
       const stream = await peer.connection.newStream(DAYS_PROTOCOL.name)
       stream.send(new BinaryWriter().uint32(4 * MIB).finish())
-      peer.muteMuxer()
-      const frames = repeatFrames(5_000, () => encodeData(Number(stream.id), Uint8Array.of(0)))
-      await sendRepeatedly(peer, frames, 200)
+      await sendSingleBytes(peer, stream)
+    },
+  },
+  'relayed data, byte by byte': {
+    responses: () => ({
+      [RELAY_V2_STOP_CODEC]: StopResponse.encode({ status: RELAY_STATUS.ok }),
+      // A node relays only between peers that support one of its own protocols.
+      [DAYS_PROTOCOL.name]: encodeJson(EMPTY_REQUESTS.days),
+    }),
+    async send(source, connectAgain) {
+      const target = await connectAgain()
+      const messages = lpStream(await source.connection.newStream(RELAY_V2_HOP_CODEC))
+      const peer = { id: target.peerId.toMultihash().bytes }
+      await messages.write(HopRequest.encode({ type: HOP_TYPE.connect, peer }))
+      await messages.read()
+      await sendSingleBytes(source, messages.unwrap())
     },
   },
   'DHT responses with 600 peers': {
@@ -88,6 +105,13 @@ export async function sendPings(peer: HostilePeer): Promise<void> {
   const pings = repeatFrames(5_000, () => PING)
   peer.muteMuxer()
   await sendRepeatedly(peer, pings, 1_000)
+}
+
+/** Sends a million frames with one byte each. 5,000 of them fit into a Noise message, which a node processes without a break. */
+async function sendSingleBytes(peer: HostilePeer, stream: Stream): Promise<void> {
+  const frames = repeatFrames(5_000, () => encodeData(Number(stream.id), Uint8Array.of(0)))
+  peer.muteMuxer()
+  await sendRepeatedly(peer, frames, 200)
 }
 
 async function sendRepeatedly(peer: HostilePeer, bytes: Uint8Array, count: number): Promise<void> {

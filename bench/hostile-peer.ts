@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { noise } from '@chainsafe/libp2p-noise'
 import { identify } from '@libp2p/identify'
-import type { Connection, MessageStream, StreamHandler, StreamMuxerFactory } from '@libp2p/interface'
+import type { Connection, MessageStream, PeerId, StreamHandler, StreamMuxerFactory } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -18,6 +18,7 @@ const MAX_RESPONSE_BYTES = 32 * 1024 * 1024
 
 /** A libp2p peer with one connection, on which it can also send frames that no real muxer would. */
 export interface HostilePeer {
+  readonly peerId: PeerId
   readonly connection: Connection
   /** Sends bytes below the muxer, in a Noise message of their own. It waits while the node doesn't read. */
   sendRaw(bytes: Uint8Array): Promise<void>
@@ -50,6 +51,7 @@ export async function connectHostilePeer(
   const { stream: below, mute } = await secured.promise
 
   return {
+    peerId: host.peerId,
     connection,
     muteMuxer: mute,
 

@@ -18,7 +18,10 @@ const POLL_MS = 50
 export interface Input {
   /** By default, rounds take 10 seconds, so that the limits for messages about days are high. */
   readonly plan?: Partial<NetworkPlan>
-  /** @param connectAgain - opens a further connection as the same signer, under a new peer id */
+  /**
+   * @param connectAgain - opens a further connection as the same signer, under a new peer id. That peer stays unknown if the node has
+   *   accepted a status of the signer within the last half of a status interval
+   */
   readonly send: (peer: HostilePeer, connectAgain: () => Promise<HostilePeer>) => Promise<unknown>
   /** Returns the responses to the node's own requests, by protocol. */
   readonly responses?: () => Readonly<Record<string, Uint8Array>>

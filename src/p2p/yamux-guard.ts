@@ -2,11 +2,14 @@ import type { MessageStream, Stream } from '@libp2p/interface'
 import { type Bytes, ConnectionLayer } from './connection-layer.ts'
 import { FrameAssembler } from './frame-assembler.ts'
 import { StreamLimits } from './stream-limits.ts'
+import { WriteBatcher } from './write-batcher.ts'
 
 // The format of a frame: https://github.com/hashicorp/yamux/blob/master/spec.md#framing
 const HEADER_BYTES = 12
 const OFFSETS = { type: 1, flags: 2, streamId: 4, length: 8 }
 const DATA_TYPE = 0
+/** The last frame of a connection. */
+const GO_AWAY_TYPE = 3
 /** Marks a frame that opens a stream, or a ping that expects a response. */
 const SYN_FLAG = 1
 
@@ -31,6 +34,7 @@ interface GuardOptions {
  */
 export class YamuxGuard extends ConnectionLayer {
   readonly #assembler = new FrameAssembler(measureFrame)
+  readonly #batcher = new WriteBatcher((data) => super.send(data))
   readonly #admitsSyn: GuardOptions['admitsSyn']
   readonly #streamLimits: StreamLimits
   #unsentFrames = 0
@@ -45,7 +49,10 @@ export class YamuxGuard extends ConnectionLayer {
   override send(frame: Bytes): boolean {
     this.#unsentFrames = this.writeBufferLength === 0 ? 1 : this.#unsentFrames + 1
     if (this.#unsentFrames > MAX_UNSENT.frames) this.abort(new Error('the peer does not read what it is sent'))
-    return super.send(frame)
+    this.#batcher.add(frame)
+    // libp2p may close the socket before the burst ends.
+    if (getFrameType(frame) === GO_AWAY_TYPE) this.#batcher.flush()
+    return this.writeStatus === 'writable' && !this.writableNeedsDrain
   }
 
   protected receive(data: Bytes): void {
@@ -65,11 +72,15 @@ export class YamuxGuard extends ConnectionLayer {
 
 function measureFrame(start: Uint8Array): number | undefined {
   if (start.length < HEADER_BYTES) return undefined
-  if (start[OFFSETS.type] !== DATA_TYPE) return HEADER_BYTES
+  if (getFrameType(start) !== DATA_TYPE) return HEADER_BYTES
 
   const dataBytes = toDataView(start).getUint32(OFFSETS.length)
   if (dataBytes > STREAM_WINDOW_BYTES) throw new Error(`a frame of ${dataBytes} bytes is longer than a stream's window`)
   return HEADER_BYTES + dataBytes
+}
+
+function getFrameType(frame: Bytes): number | undefined {
+  return frame instanceof Uint8Array ? frame[OFFSETS.type] : frame.get(OFFSETS.type)
 }
 
 function toDataView({ buffer, byteOffset }: Uint8Array): DataView {

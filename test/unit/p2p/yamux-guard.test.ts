@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Stream } from '@libp2p/interface'
 import { DHT_PROTOCOL } from '../../../src/p2p/dht.ts'
 import { createMuxer } from '../../../src/p2p/muxer.ts'
+import { MAX_BATCH_BYTES, UNBATCHED_FRAMES } from '../../../src/p2p/write-batcher.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { FakeStream } from '../../helpers/p2p/fake-stream.ts'
 import {
@@ -35,7 +37,7 @@ function connect() {
       socket.onData(repeatFrames(frames, () => encodeData(id, new Uint8Array(bytes))))
     return { stream, receive }
   }
-  return { clock, socket, factory, streams, open }
+  return { clock, socket, factory, muxer, streams, open }
 }
 
 function readAll(stream: Stream): number[] {
@@ -44,6 +46,15 @@ function readAll(stream: Stream): number[] {
     for (const chunk of data instanceof Uint8Array ? [data] : data) chunkLengths.push(chunk.length)
   })
   return chunkLengths
+}
+
+function recordWrites(socket: FakeStream): Uint8Array[] {
+  const writes: Uint8Array[] = []
+  socket.send = (data) => {
+    writes.push(data.subarray())
+    return true
+  }
+  return writes
 }
 
 describe('a yamux frame', () => {
@@ -96,6 +107,58 @@ describe('a connection', () => {
       await clock.advance(1_000)
     }
     assert.equal(socket.status, 'aborted')
+  })
+})
+
+describe('a burst of small frames', () => {
+  it('is acknowledged in a few writes', async () => {
+    const { socket, open } = connect()
+    const { stream, receive } = open('/test')
+    readAll(stream)
+    const writes = recordWrites(socket)
+    receive(1, 5_000)
+    await nextTurn()
+    assert.equal(Buffer.concat(writes).length, 5_000 * 12)
+    assert.equal(writes.length, UNBATCHED_FRAMES + 4)
+  })
+
+  it('is sent in order and in a few writes, also from a loop that awaits each frame', async () => {
+    const { socket, open } = connect()
+    const { stream } = open('/test')
+    // The first frame has a flag that acknowledges the stream.
+    stream.send(Uint8Array.of(0))
+    await nextTurn()
+
+    const writes = recordWrites(socket)
+    const chunks = Array.from({ length: 1_000 }, (_, index) => Buffer.alloc(index === 500 ? MAX_BATCH_BYTES : 1, index))
+    for (const chunk of chunks) stream.send(await Promise.resolve(chunk))
+    await nextTurn()
+    assert.deepEqual(Buffer.concat(writes), Buffer.concat(chunks.map((chunk) => encodeData(1, chunk))))
+    assert.equal(writes.length, UNBATCHED_FRAMES + 2)
+  })
+
+  it('is written completely before the muxer has closed', async () => {
+    const { socket, muxer, open } = connect()
+    const { stream } = open('/test')
+    await nextTurn()
+    const writes = recordWrites(socket)
+    for (let count = 0; count < 100; count++) stream.send(Buffer.from(`frame ${count}`))
+    await muxer.close()
+    assert.ok(Buffer.concat(writes).includes('frame 99'))
+  })
+
+  it('is stopped by a full socket, and continues when that has drained', async () => {
+    const { socket, open } = connect()
+    const { stream } = open('/test')
+    for (let count = 0; count < UNBATCHED_FRAMES; count++) stream.send(Uint8Array.of(0))
+    socket.send = () => false
+    for (let sent = 0; stream.send(new Uint8Array(KIB)); sent += KIB) assert.ok(sent < MAX_BATCH_BYTES)
+
+    stream.send(Buffer.from('the rest'))
+    const writes = recordWrites(socket)
+    socket.safeDispatchEvent('drain')
+    await nextTurn()
+    assert.ok(Buffer.concat(writes).includes('the rest'))
   })
 })
 

@@ -1,0 +1,48 @@
+import type { Bytes } from './connection-layer.ts'
+
+/** This many frames of a burst are written immediately, so that normal traffic never waits. */
+export const UNBATCHED_FRAMES = 16
+/** A batch is written when it reaches this length, so that a sender soon notices if the socket is full. */
+export const MAX_BATCH_BYTES: number = 16 * 1024
+
+/**
+ * Joins the small frames of a burst into a few writes, and keeps their order. A *burst* lasts until the next `process.nextTick`, so no
+ * frame waits for the event loop.
+ *
+ * Each write costs an encryption and a system call. One Noise message can hold 5,000 data frames, and yamux responds to each of them
+ * with a window update. A relay also forwards each of them.
+ */
+export class WriteBatcher {
+  readonly #write: (data: Bytes) => void
+  #batch: Bytes[] = []
+  #batchBytes = 0
+  #framesInBurst = 0
+
+  /** @param write - must not throw */
+  constructor(write: (data: Bytes) => void) {
+    this.#write = write
+  }
+
+  add(frame: Bytes): void {
+    // Unlike a microtask, this also waits for a loop that awaits one frame after another.
+    if (this.#framesInBurst === 0) process.nextTick(() => this.#endBurst())
+    this.#framesInBurst += 1
+    this.#batch.push(frame)
+    this.#batchBytes += frame.byteLength
+    if (this.#framesInBurst <= UNBATCHED_FRAMES || this.#batchBytes >= MAX_BATCH_BYTES) this.flush()
+  }
+
+  flush(): void {
+    const frames = this.#batch
+    const [first] = frames
+    if (first === undefined) return
+    this.#batch = []
+    this.#batchBytes = 0
+    this.#write(frames.length === 1 ? first : Buffer.concat(frames.map((frame) => frame.subarray())))
+  }
+
+  #endBurst(): void {
+    this.#framesInBurst = 0
+    this.flush()
+  }
+}
