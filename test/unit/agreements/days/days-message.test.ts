@@ -101,7 +101,7 @@ describe('decoding a message about days', () => {
   }
 
   it('refuses a record with too many pairs before it verifies a signature', async (t) => {
-    const recover = t.mock.fn(testCurve.recover)
+    const recover = t.mock.fn()
     const record = { ...SIGNED_DAY.record, closes: repeat(MAX_CLOSES + 1, ID) }
     const bytes = encodeWith({ incomplete: [{ ...toSignedDayJson(SIGNED_DAY), record }] })
     await assert.rejects(decode(bytes, { curve: { recover } }), InvalidDataError)
