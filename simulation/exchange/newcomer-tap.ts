@@ -14,7 +14,7 @@ interface NewcomerTapOptions {
   /** The honest node's name in reports. */
   readonly name: string
   /** Decodes a message and verifies every part of it, like a node that skips nothing as known. */
-  readonly decodeAsNewcomer: (message: Uint8Array) => Promise<void> | void
+  readonly decodeAsNewcomer: (message: Uint8Array) => Promise<void>
 }
 
 /**

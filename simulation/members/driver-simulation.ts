@@ -112,7 +112,8 @@ class DriverSimulation {
     const root = { kind: 'version', id: pin.id } as const
     const disk = { network, name: '', addresses: [], networkKey: undefined, root, chain, decisions: NO_DECISIONS }
     const node = new DriverNode({ ...shared, key, peer, disk })
-    const decodeAsNewcomer = (message: Uint8Array): void => decodeMembersAsNewcomer(this.#curve, message, node.disk)
+    const decodeAsNewcomer = (message: Uint8Array): Promise<void> =>
+      decodeMembersAsNewcomer(this.#curve, message, node.disk)
     peer.tap = createNewcomerTap({ ...shared, name: key.address, decodeAsNewcomer })
     return node
   }

@@ -49,12 +49,20 @@ function getVersionDigest({ version }: JsonObject): Hex {
  * @param sender - the network as the message's sender has saved it
  * @throws if any of those nodes would drop the message
  */
-export function decodeMembersAsNewcomer(curve: Curve, message: Uint8Array, sender: SavedNetwork): void {
+export async function decodeMembersAsNewcomer(curve: Curve, message: Uint8Array, sender: SavedNetwork): Promise<void> {
   const { network, root } = sender
   const pins = root.kind === 'version' ? [root.id] : []
   for (let length = 0; length <= sender.chain.length; length++) {
     const chain = sender.chain.slice(0, length)
     const next = new NextVersion({ root }, chain)
-    decodeMembersMessage(curve, message, { network, root, chain, next, pins, budget: UNLIMITED_BUDGET })
+    await decodeMembersMessage(curve, message, {
+      network,
+      root,
+      chain,
+      next,
+      pins,
+      budget: UNLIMITED_BUDGET,
+      yieldIfDue: () => Promise.resolve(),
+    })
   }
 }

@@ -1,7 +1,6 @@
 // Splits JSON into its fields or items without parsing them, so that a long message can be parsed one small piece at a time.
 // The pieces are views of the original bytes. Their own syntax is checked only when they are parsed or split.
 
-import { concatBytes } from '@noble/hashes/utils.js'
 import { InvalidDataError } from './errors.ts'
 import { decodeJson } from './json.ts'
 import type { JsonLimits } from './json-limits.ts'
@@ -41,21 +40,6 @@ export function splitJsonObject(bytes: Uint8Array): JsonFields {
 export function splitJsonArray(bytes: Uint8Array | undefined, maxItems: number): Generator<Uint8Array> {
   if (bytes === undefined) throw new InvalidDataError('a JSON array is missing')
   return splitAtCommas(stripBrackets(bytes, ARRAY_START, ARRAY_END), maxItems)
-}
-
-/** Returns the JSON of an array with only the first items that fit into `maxBytes`. */
-export function truncateJsonArray(bytes: Uint8Array, maxBytes: number): Uint8Array {
-  if (bytes.length <= maxBytes) return bytes
-  const content = stripBrackets(bytes, ARRAY_START, ARRAY_END)
-  let keptBytes = 0
-  while (keptBytes < content.length) {
-    const itemStart = keptBytes === 0 ? 0 : keptBytes + 1
-    const itemEnd = findSeparator(content, COMMA, itemStart)
-    if (itemEnd === itemStart) throw new InvalidDataError('an item of a JSON array is missing')
-    if (itemEnd > maxBytes) break
-    keptBytes = itemEnd
-  }
-  return concatBytes(Uint8Array.of(ARRAY_START), content.subarray(0, keptBytes), Uint8Array.of(ARRAY_END))
 }
 
 function stripBrackets(bytes: Uint8Array, opening: number, closing: number): Uint8Array {

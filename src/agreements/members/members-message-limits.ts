@@ -3,20 +3,29 @@
 import { InvalidDataError } from '../../lib/errors.ts'
 import { type JsonObject, decodeJson } from '../../lib/json.ts'
 import type { JsonLimits } from '../../lib/json-limits.ts'
-import { splitJsonObject, truncateJsonArray } from '../../lib/split-json.ts'
+import { splitJsonArray, splitJsonObject } from '../../lib/split-json.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import type { VersionChain } from '../../protocol/members/version-chain.ts'
 
 export const MAX_REQUEST_BYTES: number = 1024 * 1024
 export const MAX_RESPONSE_BYTES: number = 16 * MAX_REQUEST_BYTES
 
-/** A response that is filled with the shortest possible entries for members has 186,000 containers and 930,000 values. */
-const VERSIONS_LIMITS: JsonLimits = { bytes: MAX_RESPONSE_BYTES, containers: 200_000, values: 1_000_000 }
+/** Versions are parsed one at a time. With the most members and all of their signatures, one has about 2,000 containers and 8,000 values. */
+export const VERSION_LIMITS: JsonLimits = { bytes: MAX_REQUEST_BYTES, containers: 8_192, values: 32_768 }
+/** Every version takes more than 256 bytes. */
+const MAX_VERSIONS = MAX_RESPONSE_BYTES / 256
 /** The other fields of a response are the same as in its sender's requests. The limit on bytes applies to all of them together. */
 const OTHER_FIELD_LIMITS: JsonLimits = { bytes: 2 * MAX_REQUEST_BYTES, containers: 40_000, values: 200_000 }
 const OTHER_FIELDS = ['network', 'sender', 'newest', 'changes', 'approvals', 'proposed', 'certificates', 'requests']
 /** The most that a version takes as JSON: its settings and pairs, and the entry and signature of each member. */
 const VERSION_BYTES = { settings: 4_096, perMember: 512 }
+
+export interface MembersEnvelope {
+  /** The known fields except `versions`. Their contents have not been checked. */
+  readonly json: JsonObject
+  /** The unparsed JSON of each version, oldest first. */
+  readonly versions: readonly Uint8Array[]
+}
 
 /**
  * Returns how much of a message's `versions` a node parses: enough for its own chain, and for a request full of newer versions. It
@@ -31,12 +40,8 @@ export function getMaxVersionsBytes(chain: VersionChain, pins: readonly VersionI
   return bytes
 }
 
-/**
- * Parses the known fields of a message, without checking their contents.
- *
- * @throws if the JSON is malformed, or would cost too much to parse
- */
-export function parseMembersJson(bytes: Uint8Array, maxVersionsBytes: number): JsonObject {
+/** @throws if the JSON is malformed, or would cost too much to parse */
+export function splitMembersMessage(bytes: Uint8Array, maxVersionsBytes: number): MembersEnvelope {
   const fields = splitJsonObject(bytes)
   const versions = fields.get('versions')
   if (versions === undefined) throw new InvalidDataError('versions are missing')
@@ -44,8 +49,16 @@ export function parseMembersJson(bytes: Uint8Array, maxVersionsBytes: number): J
     throw new InvalidDataError('the pending changes are too long')
 
   const otherFields = OTHER_FIELDS.map((name) => [name, decodeJson(fields.get(name), OTHER_FIELD_LIMITS)] as const)
-  return {
-    ...Object.fromEntries(otherFields),
-    versions: decodeJson(truncateJsonArray(versions, maxVersionsBytes), VERSIONS_LIMITS),
+  return { json: Object.fromEntries(otherFields), versions: takeFirstVersions(versions, maxVersionsBytes) }
+}
+
+function takeFirstVersions(list: Uint8Array, maxBytes: number): readonly Uint8Array[] {
+  const versions: Uint8Array[] = []
+  let totalBytes = 0
+  for (const version of splitJsonArray(list, MAX_VERSIONS)) {
+    totalBytes += version.length
+    if (totalBytes > maxBytes) break
+    versions.push(version)
   }
+  return versions
 }

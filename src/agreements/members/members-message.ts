@@ -1,11 +1,13 @@
 import * as v from 'valibot'
 import type { VerificationBudget } from '../../core/gossip/signature-verifier.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
-import { type JsonObject, parseObjectArray } from '../../lib/json.ts'
+import { type JsonObject, decodeJson, parseObjectArray } from '../../lib/json.ts'
 import { unwrap } from '../../lib/result.ts'
+import type { YieldIfDue } from '../../lib/time-slices.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { isHash, toHex } from '../../protocol/hex.ts'
 import {
+  type NetworkVersion,
   type VersionId,
   getVersionChangeId,
   getVersionId,
@@ -40,8 +42,10 @@ import { type SignedJoinRequest, getJoinRequestData } from './join-requests.ts'
 import {
   MAX_REQUEST_BYTES,
   MAX_RESPONSE_BYTES,
+  type MembersEnvelope,
+  VERSION_LIMITS,
   getMaxVersionsBytes,
-  parseMembersJson,
+  splitMembersMessage,
 } from './members-message-limits.ts'
 import { type ProposedVersion, NextVersion } from './next-version.ts'
 
@@ -77,6 +81,7 @@ export interface MembersMessageContext {
   readonly pins: readonly VersionId[]
   /** Limits the time spent on verifying join requests, which anybody can sign. */
   readonly budget: VerificationBudget
+  readonly yieldIfDue: YieldIfDue
 }
 
 const NewestSchema = v.nullable(v.custom<VersionId>(isHash))
@@ -111,26 +116,30 @@ export function encodeMembersMessage(message: MembersMessage): Uint8Array {
  *
  * @throws if an item that isn't skipped is malformed or has an invalid signature
  */
-export function decodeMembersMessage(curve: Curve, bytes: Uint8Array, context: MembersMessageContext): MembersMessage {
+export async function decodeMembersMessage(
+  curve: Curve,
+  bytes: Uint8Array,
+  context: MembersMessageContext,
+): Promise<MembersMessage> {
   const { network, chain, pins } = context
-  const json = decodeEnvelope(bytes, network, getMaxVersionsBytes(chain, pins))
+  const { json, versions: offered } = decodeEnvelope(bytes, network, getMaxVersionsBytes(chain, pins))
   const { newest, sender } = json
   if (!v.is(NewestSchema, newest)) throw new InvalidDataError('newest is not a hash')
   if (!v.is(SenderSchema, sender)) throw new InvalidDataError('sender is not an address')
 
-  const { versions, next } = parseOfferedVersions(curve, getUnverifiedVersions(json), context)
+  const { versions, next } = await parseOfferedVersions(curve, offered, context)
   const pending = parsePending(curve, json, network, next)
   const requests = parseJoinRequests(curve, json['requests'], context)
   return { network, sender, newest, versions, pending, requests }
 }
 
 /**
- * Returns the versions in a message without verifying or fully parsing them.
+ * Returns the versions in a request without verifying or fully parsing them.
  *
  * @throws if the message is malformed or is for a different network
  */
 export function decodeUnverifiedVersions(bytes: Uint8Array, network: string): readonly SignedVersionJson[] {
-  return getUnverifiedVersions(decodeEnvelope(bytes, network, MAX_RESPONSE_BYTES))
+  return decodeEnvelope(bytes, network, MAX_REQUEST_BYTES).versions.map(decodeUnverifiedVersion)
 }
 
 /**
@@ -156,16 +165,17 @@ function toJoinRequestJson({ name, requestedAt, signer, signature }: SignedJoinR
   return { name, requestedAt, signer, signature: toHex(signature) }
 }
 
-function decodeEnvelope(bytes: Uint8Array, network: string, maxVersionsBytes: number): JsonObject {
-  const json = parseMembersJson(bytes, maxVersionsBytes)
+function decodeEnvelope(bytes: Uint8Array, network: string, maxVersionsBytes: number): MembersEnvelope {
+  const envelope = splitMembersMessage(bytes, maxVersionsBytes)
   // Check this first, because signatures for a different network would just look invalid.
-  if (json['network'] !== network) throw new InvalidDataError('the message is for a different network')
-  return json
+  if (envelope.json['network'] !== network) throw new InvalidDataError('the message is for a different network')
+  return envelope
 }
 
-function getUnverifiedVersions({ versions }: JsonObject): readonly SignedVersionJson[] {
-  if (Array.isArray(versions) && versions.every(hasVersionOutline)) return versions
-  throw new InvalidDataError('versions are malformed')
+function decodeUnverifiedVersion(bytes: Uint8Array): SignedVersionJson {
+  const json = decodeJson(bytes, VERSION_LIMITS)
+  if (hasVersionOutline(json)) return json
+  throw new InvalidDataError('a version is malformed')
 }
 
 /** This checks only that `version` is an object. Callers may compare the fields, but must parse them before any other use. */
@@ -224,22 +234,25 @@ function parseJoinRequest(curve: Curve, json: JsonObject, network: string): Sign
  *
  * @returns the parsed versions, and in `next` the rules for the version after the last sufficiently signed one
  */
-function parseOfferedVersions(
+async function parseOfferedVersions(
   curve: Curve,
-  items: readonly SignedVersionJson[],
+  offered: readonly Uint8Array[],
   context: MembersMessageContext,
-): { readonly versions: VersionChain; readonly next: NextVersion } {
-  const { root, chain, pins } = context
-  const trustedIds = addAncestorIds([...pins, ...chain.map(({ id }) => id)], items)
+): Promise<{ readonly versions: VersionChain; readonly next: NextVersion }> {
+  const { root, chain, yieldIfDue } = context
+  const trustedIds = await findTrustedIds(offered, context)
   const versions: SignedVersion[] = []
   let { next } = context
-  // The first offered version can branch off anywhere in the local chain.
-  const firstPosition = chain.findIndex(({ id }) => id === items[0]?.version.parent) + 1
+  let firstPosition = 0
 
-  for (const [index, item] of items.entries()) {
+  for (const [index, bytes] of offered.entries()) {
+    await yieldIfDue()
+    const item = decodeUnverifiedVersion(bytes)
     const previous = versions.at(-1)
     let rules = next
     if (previous === undefined) {
+      // The first offered version can branch off anywhere in the local chain.
+      firstPosition = chain.findIndex(({ id }) => id === item.version.parent) + 1
       rules = new NextVersion({ root }, chain.slice(0, firstPosition))
     } else if (item.version.parent !== previous.id) {
       throw new InvalidDataError('versions do not follow each other')
@@ -282,22 +295,27 @@ function hasRequiredSignatures({ version, signatures }: SignedVersion, rules: Ne
 }
 
 /**
- * Extends a list of trusted version ids with the ids of their ancestors among `items`. A version contains the id of its parent, so a
- * trusted version makes its parent trusted too. The items are therefore visited from newest to oldest.
+ * Returns the ids of the pins, of the local chain, and of their ancestors among the offered versions. A version contains the id of its
+ * parent, so a trusted version makes its parent trusted too. The versions are therefore visited from newest to oldest.
  *
- * Hashing is slow, so apart from the last item, a version is hashed only if the `parent` field of its successor is a trusted id.
+ * Hashing is slow, so apart from the last version, one is hashed only if its successor names a trusted id as its parent.
  */
-function addAncestorIds(ids: readonly VersionId[], items: readonly SignedVersionJson[]): ReadonlySet<VersionId> {
-  const trustedIds = new Set(ids)
-  for (const [index, { version }] of [...items.entries()].toReversed()) {
-    const claimedId = items[index + 1]?.version.parent
-    const isLastItem = claimedId === undefined
-    if (isLastItem) {
+async function findTrustedIds(
+  offered: readonly Uint8Array[],
+  { chain, pins, yieldIfDue }: MembersMessageContext,
+): Promise<ReadonlySet<VersionId>> {
+  const trustedIds = new Set([...pins, ...chain.map(({ id }) => id)])
+  let successor: NetworkVersion | undefined
+  for (const bytes of offered.toReversed()) {
+    await yieldIfDue()
+    const { version } = decodeUnverifiedVersion(bytes)
+    if (successor === undefined) {
       if (trustedIds.has(computeVersionId(version))) trustedIds.add(version.parent)
-    } else if (trustedIds.has(claimedId)) {
-      if (computeVersionId(version) !== claimedId) break
+    } else if (trustedIds.has(successor.parent)) {
+      if (computeVersionId(version) !== successor.parent) break
       trustedIds.add(version.parent)
     }
+    successor = version
   }
   return trustedIds
 }

@@ -9,6 +9,7 @@ import { isErr } from '../../lib/result.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { formatUtcTime } from '../../lib/text.ts'
 import { throttleWarnings } from '../../lib/throttle-warnings.ts'
+import { createFixedTimeSlice } from '../../lib/time-slices.ts'
 import { PeerExchange } from '../../p2p/sync/peer-exchange.ts'
 import type { RequestStreams } from '../../p2p/sync/request-streams.ts'
 import { type Address, toChecksumAddress } from '../../protocol/address.ts'
@@ -127,11 +128,12 @@ export class NetworkAgreementDriver implements MembershipControl {
     const { network, root } = saved
     const curve = createCachingCurve(components.curve)
     const budget = new TimeBudget(components, JOIN_REQUEST_BUDGET)
+    const yieldIfDue = createFixedTimeSlice(components.clock)
     // A *pin* is a version id that this node trusts because it came from an invitation.
     const pins = [root, components.invitation?.pin].filter((pin) => pin?.kind === 'version').map(({ id }) => id)
     const getContext = (): MembersMessageContext => {
       const { chain, next } = this.#agreement
-      return { network, root, chain, next, pins, budget }
+      return { network, root, chain, next, pins, budget, yieldIfDue }
     }
     this.#exchange = new PeerExchange(components, {
       encode: encodeMembersMessage,

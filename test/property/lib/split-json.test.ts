@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
 import { InvalidDataError } from '../../../src/lib/errors.ts'
 import { decodeJson } from '../../../src/lib/json.ts'
-import { splitJsonArray, splitJsonObject, truncateJsonArray } from '../../../src/lib/split-json.ts'
+import { splitJsonArray, splitJsonObject } from '../../../src/lib/split-json.ts'
 
 const strings = fc.string({ unit: fc.constantFrom('"', '\\', ',', ':', '[', ']', '{', '}', ' ', '€') })
 const values = fc.oneof(fc.jsonValue({ maxDepth: 3 }), strings, fc.array(strings))
@@ -33,18 +33,6 @@ describe('splitting JSON', () => {
       assert.deepEqual(parseFields(text), expected)
     })
     fc.assert(property, { seed: 1 })
-  })
-
-  it('truncates an array after the last item that fits', () => {
-    const property = fc.property(fc.array(values), fc.nat(200), (items, maxBytes) => {
-      const fitting = items.filter(
-        (_, index) => Buffer.byteLength(JSON.stringify(items.slice(0, index + 1))) - '[]'.length <= maxBytes,
-      )
-      const truncated = truncateJsonArray(Buffer.from(JSON.stringify(items)), maxBytes)
-      assert.equal(Buffer.from(truncated).toString(), JSON.stringify(fitting))
-    })
-    fc.assert(property, { seed: 1 })
-    assert.throws(() => truncateJsonArray(Buffer.from('[,,,]'), 2), InvalidDataError)
   })
 
   it('refuses malformed arrays and objects', () => {

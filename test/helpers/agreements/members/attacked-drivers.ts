@@ -119,11 +119,19 @@ export class AttackedDrivers {
     return this.#decode(to, response ?? assert.fail('there is no response'))
   }
 
-  #decode(from: TestSigner, bytes: Uint8Array): Pending {
+  async #decode(from: TestSigner, bytes: Uint8Array): Promise<Pending> {
     const { chain } = this.getDriver(from)
     const next = new NextVersion({ root: ROOT }, chain)
-    const context = { network, root: ROOT, chain, next, pins: [], budget: UNLIMITED_BUDGET }
-    return decodeMembersMessage(this.#curve, bytes, context).pending
+    const context = {
+      network,
+      root: ROOT,
+      chain,
+      next,
+      pins: [],
+      budget: UNLIMITED_BUDGET,
+      yieldIfDue: () => Promise.resolve(),
+    }
+    return (await decodeMembersMessage(this.#curve, bytes, context)).pending
   }
 
   #start(member: TestSigner): void {
@@ -162,7 +170,9 @@ export class AttackedDrivers {
         return () => this.#peerListeners.delete(member)
       },
       request: async (peerId, request) => {
-        if (peerId === dave.address) reaction = this.onBroadcast?.(member, this.#decode(member, request))
+        if (peerId === dave.address) {
+          reaction = this.#decode(member, request).then((pending) => this.onBroadcast?.(member, pending))
+        }
         await reaction
         const peer = this.#getPeers(member).find(({ address }) => address === peerId)
         const response = peer && (await this.#handlers.get(peer)?.(request, member.address))

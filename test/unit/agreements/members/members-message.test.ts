@@ -11,6 +11,7 @@ import {
   decodeUnverifiedVersions,
   encodeMembersMessage,
 } from '../../../../src/agreements/members/members-message.ts'
+import { VERSION_LIMITS } from '../../../../src/agreements/members/members-message-limits.ts'
 import { NextVersion } from '../../../../src/agreements/members/next-version.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
@@ -43,11 +44,11 @@ const EMPTY: MembersMessage = {
 }
 
 /** Reads a message as a node that has `chain`. @returns what it has read, and how many signatures it has verified */
-function read(
+async function read(
   message: Partial<MembersMessage> | Uint8Array,
   { root = { kind: 'version', id: first.id }, chain = [first] }: { root?: TrustRoot; chain?: VersionChain } = {},
   changes: Partial<MembersMessageContext> = {},
-): MembersMessage & { readonly verified: number } {
+): Promise<MembersMessage & { readonly verified: number }> {
   let verified = 0
   const recover: typeof testCurve.recover = (...signed) => {
     verified++
@@ -55,16 +56,25 @@ function read(
   }
   const pins = root.kind === 'version' ? [root.id] : []
   const next = new NextVersion({ root }, chain)
-  const wanted = { network, root, chain, next, pins, budget: UNLIMITED_BUDGET, ...changes }
+  const wanted = {
+    network,
+    root,
+    chain,
+    next,
+    pins,
+    budget: UNLIMITED_BUDGET,
+    yieldIfDue: () => Promise.resolve(),
+    ...changes,
+  }
   const bytes = message instanceof Uint8Array ? message : encodeMembersMessage({ ...EMPTY, ...message })
-  const decoded = decodeMembersMessage({ recover }, bytes, wanted)
+  const decoded = await decodeMembersMessage({ recover }, bytes, wanted)
   return { ...decoded, verified }
 }
 
 /** Reads a message in which each version takes 600 kB. */
-function readPadded(versions: VersionChain, node: Parameters<typeof read>[1]) {
+async function readPadded(versions: VersionChain, node: Parameters<typeof read>[1]) {
   const text = Buffer.from(encodeMembersMessage({ ...EMPTY, versions })).toString()
-  return read(Buffer.from(text.replaceAll('"version":', '"version":'.padEnd(600_000))), node).versions
+  return (await read(Buffer.from(text.replaceAll('"version":', '"version":'.padEnd(600_000))), node)).versions
 }
 
 function toUnnamedMembers(signers: readonly TestSigner[]) {
@@ -72,11 +82,11 @@ function toUnnamedMembers(signers: readonly TestSigner[]) {
 }
 
 describe('decoding a members message', () => {
-  it('verifies only the signatures of electors', () => {
+  it('verifies only the signatures of electors', async () => {
     const everybody = [...strangers, ...members]
     const second = nextVersion(first, { members: toUnnamedMembers([...members, dave]), firstRound: 10 }, everybody)
     const third = nextVersion(second, { minimum: 2, firstRound: 20 }, [...strangers, alice, bob, dave])
-    const { versions, verified } = read({ versions: [second, third] })
+    const { versions, verified } = await read({ versions: [second, third] })
     assert.deepEqual(
       versions.map(({ signatures }) => new Set(signatures.keys())),
       [members, [alice, bob, dave]].map((signers) => new Set(signers.map(({ address }) => address))),
@@ -84,36 +94,36 @@ describe('decoding a members message', () => {
     assert.equal(verified, 6)
   })
 
-  it('does not verify versions whose members were never approved', () => {
+  it('does not verify versions whose members were never approved', async () => {
     const invented = nextVersion(first, { members: toUnnamedMembers(strangers), firstRound: 10 }, strangers)
     const next = nextVersion(invented, { minimum: 2, firstRound: 20 }, strangers)
     const other = firstVersion(strangers.map((signer) => [signer, '']))
     const founder = { kind: 'founder', founder: alice.address } as const
     for (const offered of [
-      read({ versions: [invented, next] }),
-      read({ versions: [other] }),
-      read({ versions: [other] }, { chain: [] }),
-      read({ versions: [other] }, { chain: [], root: founder }),
+      await read({ versions: [invented, next] }),
+      await read({ versions: [other] }),
+      await read({ versions: [other] }, { chain: [] }),
+      await read({ versions: [other] }, { chain: [], root: founder }),
     ]) {
       assert.deepEqual([offered.versions.length, offered.verified], [1, 0])
     }
     const pending = { ...EMPTY.pending, proposed: [{ ...invented, approvals: [] }] }
-    assert.throws(() => read({ pending }), /not signed by any elector/)
+    await assert.rejects(read({ pending }), /not signed by any elector/)
   })
 
-  it('gives a joining node all versions up to the pinned one, with their signatures', () => {
+  it('gives a joining node all versions up to the pinned one, with their signatures', async () => {
     const second = nextVersion(first, { members: toUnnamedMembers([bob, carol, dave]), firstRound: 10 }, members)
     const third = nextVersion(second, { minimum: 2, firstRound: 20 }, [bob, carol, dave])
     const versions = [first, second, third]
     for (const pin of versions) {
-      const joined = read({ versions }, { root: { kind: 'version', id: pin.id }, chain: [] })
+      const joined = await read({ versions }, { root: { kind: 'version', id: pin.id }, chain: [] })
       assert.deepEqual(joined.versions, versions)
     }
-    const founded = read({ versions }, { root: { kind: 'founder', founder: alice.address }, chain: [] })
+    const founded = await read({ versions }, { root: { kind: 'founder', founder: alice.address }, chain: [] })
     assert.deepEqual(founded.versions, versions)
   })
 
-  it('checks approvals against the versions in the same message', () => {
+  it('checks approvals against the versions in the same message', async () => {
     const second = nextVersion(first, { members: toUnnamedMembers([...members, dave]), firstRound: 10 }, members)
     const proposed = nextVersion(second, { minimum: 2, firstRound: 20 }, [dave])
     const change = getVersionChangeId(proposed.version)
@@ -125,17 +135,17 @@ describe('decoding a members message', () => {
       signature: testCurve.sign(fromHex(getApprovalData(signed).digest), privateKey.reveal()),
     }))
     const pending = { changes: [], approvals, proposed: [{ ...proposed, approvals }] }
-    const decoded = read({ versions: [second], pending })
+    const decoded = await read({ versions: [second], pending })
     assert.deepEqual(decoded.pending, {
       changes: [],
       approvals: approvals.slice(0, 1),
       proposed: [{ ...proposed, approvals: approvals.slice(0, 1) }],
       certificates: [],
     })
-    assert.deepEqual(read({ pending }).pending, EMPTY.pending)
+    assert.deepEqual((await read({ pending })).pending, EMPTY.pending)
   })
 
-  it('skips join requests while the verification budget is used up', () => {
+  it('skips join requests while the verification budget is used up', async () => {
     const clock = new ManualClock()
     const budget = new TimeBudget({ clock }, { burstMs: 1, share: 0.2 })
     const [name, requestedAt] = ['lagos', 1]
@@ -143,26 +153,26 @@ describe('decoding a members message', () => {
     const requests = strangers.map(({ address, privateKey }) => {
       return { name, requestedAt, signer: address, signature: testCurve.sign(digest, privateKey.reveal()) }
     })
-    assert.deepEqual(read({ requests }, {}, { budget }).requests, requests)
+    assert.deepEqual((await read({ requests }, {}, { budget })).requests, requests)
     budget.spend(() => clock.compute(10))
     const second = signVersion(nextVersion(first, { minimum: 2, firstRound: 10 }, []).version, members)
-    const decoded = read({ requests, versions: [second] }, {}, { budget })
+    const decoded = await read({ requests, versions: [second] }, {}, { budget })
     assert.deepEqual([decoded.requests, decoded.versions], [[], [second]])
   })
 })
 
 describe('a costly members message', () => {
-  it('is not verified beyond a version that contradicts the local chain', () => {
+  it('is not verified beyond a version that contradicts the local chain', async () => {
     const puppets = [alice, ...strangers]
     const rival = firstVersion(puppets.map((signer) => [signer, '']))
     const successor = nextVersion(rival, { minimum: 2, firstRound: 10 }, puppets)
     const root = { kind: 'founder', founder: alice.address } as const
-    const decoded = read({ versions: [rival, successor] }, { root })
+    const decoded = await read({ versions: [rival, successor] }, { root })
     assert.deepEqual(
       decoded.versions.map(({ id }) => id),
       [rival.id],
     )
-    assert.equal(decoded.verified, read({ versions: [rival] }, { root }).verified)
+    assert.equal(decoded.verified, (await read({ versions: [rival] }, { root })).verified)
   })
 
   it('is refused before it is parsed if it has too many values', (t) => {
@@ -172,17 +182,42 @@ describe('a costly members message', () => {
     assert.ok(parse.mock.calls.every(({ arguments: [text] }) => text.length < 100))
   })
 
-  it('has only about 1 MiB of new versions parsed, unless the node is still missing its pinned version', () => {
+  it('is refused before a version with too many values is parsed', async (t) => {
+    const costly = Array(VERSION_LIMITS.values).fill(0)
+    const bytes = encodeMembersMessage({
+      ...EMPTY,
+      versions: [{ ...first, version: { ...first.version, pairs: costly } }],
+    })
+    const parse = t.mock.method(JSON, 'parse')
+    await assert.rejects(read(bytes), InvalidDataError)
+    assert.ok(parse.mock.calls.every(({ arguments: [text] }) => text.length < 100))
+  })
+
+  it('lets a joining node yield before each version that it parses', async (t) => {
+    const second = nextVersion(first, { minimum: 2, firstRound: 10 }, members)
+    const versions = [first, second, nextVersion(second, { minimum: 3, firstRound: 20 }, members)]
+    const parse = t.mock.method(JSON, 'parse')
+    async function yieldIfDue() {
+      const parsedText = parse.mock.calls.map(({ arguments: [text] }) => text).join()
+      assert.ok([...parsedText.matchAll(/"parent"/g)].length <= 1)
+      parse.mock.resetCalls()
+    }
+    const joined = await read({ versions }, { chain: [], root: { kind: 'version', id: second.id } }, { yieldIfDue })
+    await yieldIfDue()
+    assert.deepEqual(joined.versions, versions)
+  })
+
+  it('has only about 1 MiB of new versions parsed, unless the node is still missing its pinned version', async () => {
     const second = nextVersion(first, { minimum: 2, firstRound: 10 }, members)
     const third = nextVersion(second, { minimum: 3, firstRound: 20 }, members)
 
-    assert.deepEqual(readPadded([second, third], { chain: [first] }), [second])
-    assert.deepEqual(readPadded([third], { chain: [first, second] }), [third])
+    assert.deepEqual(await readPadded([second, third], { chain: [first] }), [second])
+    assert.deepEqual(await readPadded([third], { chain: [first, second] }), [third])
     const all = [first, second, third]
-    assert.deepEqual(readPadded(all, { chain: [], root: { kind: 'version', id: third.id } }), all)
+    assert.deepEqual(await readPadded(all, { chain: [], root: { kind: 'version', id: third.id } }), all)
   })
 
-  it('has only one of its huge changes and proposed versions parsed, and all of the small ones', () => {
+  it('has only one of its huge changes and proposed versions parsed, and all of the small ones', async () => {
     const longList = Array.from({ length: 1_000 }, (_, index) => {
       return { signer: `0x${String(index).padStart(40, '0')}` as Address, name: '€'.repeat(40) }
     })
@@ -196,7 +231,7 @@ describe('a costly members message', () => {
     // The encoder would leave out a change.
     json.changes = proposed.map(({ version }) => getVersionChange(version))
 
-    const { pending } = read(Buffer.from(JSON.stringify(json)))
+    const { pending } = await read(Buffer.from(JSON.stringify(json)))
     assert.deepEqual(
       pending.changes.map(({ deviation }) => deviation),
       [0, 1],
@@ -207,13 +242,13 @@ describe('a costly members message', () => {
     )
   })
 
-  it('is refused if its pending items are far longer than a request can be', () => {
+  it('is refused if its pending items are far longer than a request can be', async () => {
     const proposed = {
       ...first,
       version: { ...first.version, source: 'x'.repeat(3 * MEMBERS_PROTOCOL.requestLimit) },
       approvals: [],
     }
-    assert.throws(() => read({ pending: { ...EMPTY.pending, proposed: [proposed] } }), InvalidDataError)
+    await assert.rejects(read({ pending: { ...EMPTY.pending, proposed: [proposed] } }), InvalidDataError)
   })
 })
 
