@@ -67,8 +67,17 @@ export const HOSTILE_INPUTS: Readonly<Record<string, Input>> = {
     },
   },
   'relayed data, byte by byte': {
+    handlers: {
+      async [RELAY_V2_STOP_CODEC](stream) {
+        const messages = lpStream(stream)
+        await messages.read()
+        await messages.write(StopResponse.encode({ status: RELAY_STATUS.ok }))
+        // A node accepts only 32 frames from the source until it has relayed something from the target.
+        await messages.write(Uint8Array.of(0))
+        messages.unwrap().addEventListener('message', () => undefined)
+      },
+    },
     responses: () => ({
-      [RELAY_V2_STOP_CODEC]: StopResponse.encode({ status: RELAY_STATUS.ok }),
       // A node relays only between peers that support one of its own protocols.
       [DAYS_PROTOCOL.name]: encodeJson(EMPTY_REQUESTS.days),
     }),
@@ -77,8 +86,19 @@ export const HOSTILE_INPUTS: Readonly<Record<string, Input>> = {
       const messages = lpStream(await source.connection.newStream(RELAY_V2_HOP_CODEC))
       const peer = { id: target.peerId.toMultihash().bytes }
       await messages.write(HopRequest.encode({ type: HOP_TYPE.connect, peer }))
+      // Wait for the relay's response, and then for the target's message.
+      await messages.read()
       await messages.read()
       await sendSingleBytes(source, messages.unwrap())
+    },
+  },
+  'negotiations, byte by byte': {
+    async send(peer) {
+      const ids = Array.from({ length: 240 }, (_, index) => FIRST_STREAM_ID + 2 * index)
+      const lengthPrefix = new BinaryWriter().uint32(1_000).finish()
+      peer.muteMuxer()
+      await peer.sendRaw(Buffer.concat(ids.flatMap((id) => [encodeOpen(id), encodeData(id, lengthPrefix)])))
+      for (const id of ids) await peer.sendRaw(repeatFrames(990, () => encodeData(id, Uint8Array.of(0))))
     },
   },
   'DHT responses with 600 peers': {

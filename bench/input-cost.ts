@@ -25,6 +25,8 @@ export interface Input {
   readonly send: (peer: HostilePeer, connectAgain: () => Promise<HostilePeer>) => Promise<unknown>
   /** Returns the responses to the node's own requests, by protocol. */
   readonly responses?: () => Readonly<Record<string, Uint8Array>>
+  /** Handlers for protocols that need more than one response. */
+  readonly handlers?: Readonly<Record<string, StreamHandler>>
 }
 
 interface InputCost {
@@ -71,7 +73,7 @@ async function sendToFirstSigner(workbench: Workbench, network: Network, input: 
 
   const responses = input.responses?.() ?? {}
   const unrequested = new Set(Object.keys(responses))
-  const handlers: Record<string, StreamHandler> = {}
+  const handlers: Record<string, StreamHandler> = { ...input.handlers }
   for (const [protocol, response] of Object.entries(responses)) {
     handlers[protocol] = async (stream) => {
       unrequested.delete(protocol)

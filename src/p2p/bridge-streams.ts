@@ -32,8 +32,13 @@ export async function bridgeStreams(
     let queuedBytes = 0
     from.addEventListener('message', ({ data }) => (queuedBytes += data.byteLength))
 
-    for await (const data of from) {
-      queuedBytes -= data.byteLength
+    const chunks: Uint8Array[] = []
+    for await (const chunk of from) {
+      queuedBytes -= chunk.byteLength
+      // All queued chunks are sent as one buffer. A peer can queue thousands of single bytes, and libp2p's work is per chunk.
+      chunks.push(chunk.subarray())
+      if (queuedBytes > 0) continue
+      const data = Buffer.concat(chunks.splice(0))
       to.send(data)
       const { monoMs } = clock.now()
       const rateLimit = getRateLimit()
