@@ -41,6 +41,8 @@ interface Usage {
 export class StreamLimits {
   readonly #getStreams: () => readonly Stream[]
   readonly #usages = new WeakMap<Stream, Usage>()
+  /** The last total of all streams, plus what has arrived since. It saves adding up hundreds of streams for every frame. */
+  #heldBytesAtMost = 0
 
   constructor(getStreams: () => readonly Stream[]) {
     this.#getStreams = getStreams
@@ -56,12 +58,14 @@ export class StreamLimits {
       return
     }
 
-    usage.heldBytes += Math.max(MIN_FRAME_BYTES, dataBytes)
+    const countedBytes = Math.max(MIN_FRAME_BYTES, dataBytes)
+    usage.heldBytes += countedBytes
+    this.#heldBytesAtMost += countedBytes
     const maxBytes = isShortExchange(stream, usage) ? SHORT_EXCHANGE_BYTES.get(stream.protocol) : undefined
     if (usage.heldBytes > (maxBytes ?? Infinity)) {
       stream.abort(new Error(`the peer has sent too much for the protocol ${stream.protocol}`))
     }
-    this.#limitHeldBytes()
+    if (this.#heldBytesAtMost > MAX_HELD_BYTES) this.#limitHeldBytes()
   }
 
   #watch(stream: Stream): Usage {
@@ -83,10 +87,12 @@ export class StreamLimits {
     let heaviest: { readonly stream: Stream; readonly heldBytes: number } | undefined
     for (const stream of this.#getStreams()) {
       const usage = this.#usages.get(stream)
-      if (usage === undefined || hasReadEverything(stream, usage)) continue
+      if (usage === undefined) continue
+      if (hasReadEverything(stream, usage)) usage.heldBytes = 0
       totalBytes += usage.heldBytes
       if (usage.heldBytes > (heaviest?.heldBytes ?? 0)) heaviest = { stream, heldBytes: usage.heldBytes }
     }
+    this.#heldBytesAtMost = totalBytes
     // The connection stays, because other peers can fill the streams on which an honest peer relays them.
     if (totalBytes > MAX_HELD_BYTES) heaviest?.stream.abort(new Error('the streams of the peer hold too much data'))
   }

@@ -17,7 +17,7 @@ export interface BudgetSize extends BucketOptions {
 
 /**
  * What all unknown peers together may cost a node. A flood should take at most 15% of a core. The share is well below that, because V8
- * collects much of a turn's garbage later, on other threads, when nobody pays for it. The burst pays for 1.6 seconds of CPU time, which
+ * collects much of a turn's garbage later, on other threads, and no peer pays for that. The burst pays for 1.6 seconds of CPU time, which
  * signers need when many of them connect at once, since each is unknown until its first status arrives.
  */
 export const UNKNOWN_PEERS_BUDGET: BudgetSize = { capacity: 1.25 * MIB, refillPerSecond: 64 * KIB, cpuShare: 0.08 }

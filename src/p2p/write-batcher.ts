@@ -1,13 +1,12 @@
 import type { Bytes } from './connection-layer.ts'
 
-/** This many frames of a burst are written immediately, so that normal traffic never waits. */
+/** This many frames per tick are written immediately, so that normal traffic never waits. */
 export const UNBATCHED_FRAMES = 16
 /** A batch is written when it reaches this length, so that a sender soon notices if the socket is full. */
-export const MAX_BATCH_BYTES: number = 16 * 1024
+export const FLUSH_THRESHOLD_BYTES: number = 16 * 1024
 
 /**
- * Joins the small frames of a burst into a few writes, and keeps their order. A *burst* lasts until the next `process.nextTick`, so no
- * frame waits for the event loop.
+ * Joins the small frames of one tick into a few writes, and keeps their order. No frame waits for the event loop.
  *
  * Each write costs an encryption and a system call. One Noise message can hold 5,000 data frames, and yamux responds to each of them
  * with a window update. A relay also forwards each of them.
@@ -16,7 +15,7 @@ export class WriteBatcher {
   readonly #write: (data: Bytes) => void
   #batch: Bytes[] = []
   #batchBytes = 0
-  #framesInBurst = 0
+  #framesInTick = 0
 
   /** @param write - must not throw */
   constructor(write: (data: Bytes) => void) {
@@ -24,12 +23,12 @@ export class WriteBatcher {
   }
 
   add(frame: Bytes): void {
-    // Unlike a microtask, this also waits for a loop that awaits one frame after another.
-    if (this.#framesInBurst === 0) process.nextTick(() => this.#endBurst())
-    this.#framesInBurst += 1
+    // Unlike `queueMicrotask`, this also lets the frames from an `await` loop share a batch.
+    if (this.#framesInTick === 0) process.nextTick(() => this.#endTick())
+    this.#framesInTick += 1
     this.#batch.push(frame)
     this.#batchBytes += frame.byteLength
-    if (this.#framesInBurst <= UNBATCHED_FRAMES || this.#batchBytes >= MAX_BATCH_BYTES) this.flush()
+    if (this.#framesInTick <= UNBATCHED_FRAMES || this.#batchBytes >= FLUSH_THRESHOLD_BYTES) this.flush()
   }
 
   flush(): void {
@@ -41,8 +40,8 @@ export class WriteBatcher {
     this.#write(frames.length === 1 ? first : Buffer.concat(frames.map((frame) => frame.subarray())))
   }
 
-  #endBurst(): void {
-    this.#framesInBurst = 0
+  #endTick(): void {
+    this.#framesInTick = 0
     this.flush()
   }
 }

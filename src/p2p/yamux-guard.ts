@@ -6,7 +6,12 @@ import { WriteBatcher } from './write-batcher.ts'
 
 // The format of a frame: https://github.com/hashicorp/yamux/blob/master/spec.md#framing
 const HEADER_BYTES = 12
-const OFFSETS = { type: 1, flags: 2, streamId: 4, length: 8 }
+const FIELDS = {
+  type: { offset: 1, bytes: 1 },
+  flags: { offset: 2, bytes: 2 },
+  streamId: { offset: 4, bytes: 4 },
+  length: { offset: 8, bytes: 4 },
+}
 const DATA_TYPE = 0
 /** The last frame of a connection. */
 const GO_AWAY_TYPE = 3
@@ -50,39 +55,39 @@ export class YamuxGuard extends ConnectionLayer {
     this.#unsentFrames = this.writeBufferLength === 0 ? 1 : this.#unsentFrames + 1
     if (this.#unsentFrames > MAX_UNSENT.frames) this.abort(new Error('the peer does not read what it is sent'))
     this.#batcher.add(frame)
-    // libp2p may close the socket before the burst ends.
-    if (getFrameType(frame) === GO_AWAY_TYPE) this.#batcher.flush()
+    // libp2p may close the socket before this tick ends.
+    if (readField(frame, FIELDS.type) === GO_AWAY_TYPE) this.#batcher.flush()
     return this.writeStatus === 'writable' && !this.writableNeedsDrain
   }
 
   protected receive(data: Bytes): void {
     for (const frame of this.#assembler.push(data)) {
       if (this.status !== 'open') return
-      const header = toDataView(frame)
-      const isSyn = (header.getUint16(OFFSETS.flags) & SYN_FLAG) !== 0
+      const isSyn = (readField(frame, FIELDS.flags) & SYN_FLAG) !== 0
       // A refusal would cost a write. Yamux ignores the later frames of a stream that it doesn't know.
       if (isSyn && !this.#admitsSyn()) continue
 
       this.onData(frame)
       const dataBytes = frame.length - HEADER_BYTES
-      if (dataBytes > 0) this.#streamLimits.recordFrame(String(header.getUint32(OFFSETS.streamId)), dataBytes)
+      if (dataBytes > 0) this.#streamLimits.recordFrame(String(readField(frame, FIELDS.streamId)), dataBytes)
     }
   }
 }
 
 function measureFrame(start: Uint8Array): number | undefined {
   if (start.length < HEADER_BYTES) return undefined
-  if (getFrameType(start) !== DATA_TYPE) return HEADER_BYTES
+  if (readField(start, FIELDS.type) !== DATA_TYPE) return HEADER_BYTES
 
-  const dataBytes = toDataView(start).getUint32(OFFSETS.length)
+  const dataBytes = readField(start, FIELDS.length)
   if (dataBytes > STREAM_WINDOW_BYTES) throw new Error(`a frame of ${dataBytes} bytes is longer than a stream's window`)
   return HEADER_BYTES + dataBytes
 }
 
-function getFrameType(frame: Bytes): number | undefined {
-  return frame instanceof Uint8Array ? frame[OFFSETS.type] : frame.get(OFFSETS.type)
-}
-
-function toDataView({ buffer, byteOffset }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, HEADER_BYTES)
+/** Reads a big-endian field of a complete header. A `DataView` would make V8 allocate a separate buffer for every short frame. */
+function readField(frame: Bytes, { offset, bytes }: { readonly offset: number; readonly bytes: number }): number {
+  let value = 0
+  for (let index = offset; index < offset + bytes; index++) {
+    value = 256 * value + (frame instanceof Uint8Array ? (frame[index] as number) : frame.get(index))
+  }
+  return value
 }

@@ -5,7 +5,7 @@ import { RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Stream } from '@libp2p/interface'
 import { DHT_PROTOCOL } from '../../../src/p2p/dht.ts'
 import { createMuxer } from '../../../src/p2p/muxer.ts'
-import { MAX_BATCH_BYTES, UNBATCHED_FRAMES } from '../../../src/p2p/write-batcher.ts'
+import { FLUSH_THRESHOLD_BYTES, UNBATCHED_FRAMES } from '../../../src/p2p/write-batcher.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { FakeStream } from '../../helpers/p2p/fake-stream.ts'
 import {
@@ -111,7 +111,7 @@ describe('a connection', () => {
 })
 
 describe('a burst of small frames', () => {
-  it('is acknowledged in a few writes', async () => {
+  it('gets its window updates in a few writes', async () => {
     const { socket, open } = connect()
     const { stream, receive } = open('/test')
     readAll(stream)
@@ -130,7 +130,9 @@ describe('a burst of small frames', () => {
     await nextTurn()
 
     const writes = recordWrites(socket)
-    const chunks = Array.from({ length: 1_000 }, (_, index) => Buffer.alloc(index === 500 ? MAX_BATCH_BYTES : 1, index))
+    const chunks = Array.from({ length: 1_000 }, (_, index) =>
+      Buffer.alloc(index === 500 ? FLUSH_THRESHOLD_BYTES : 1, index),
+    )
     for (const chunk of chunks) stream.send(await Promise.resolve(chunk))
     await nextTurn()
     assert.deepEqual(Buffer.concat(writes), Buffer.concat(chunks.map((chunk) => encodeData(1, chunk))))
@@ -152,7 +154,7 @@ describe('a burst of small frames', () => {
     const { stream } = open('/test')
     for (let count = 0; count < UNBATCHED_FRAMES; count++) stream.send(Uint8Array.of(0))
     socket.send = () => false
-    for (let sent = 0; stream.send(new Uint8Array(KIB)); sent += KIB) assert.ok(sent < MAX_BATCH_BYTES)
+    for (let sent = 0; stream.send(new Uint8Array(KIB)); sent += KIB) assert.ok(sent < FLUSH_THRESHOLD_BYTES)
 
     stream.send(Buffer.from('the rest'))
     const writes = recordWrites(socket)
