@@ -123,6 +123,7 @@ export const PEER_PAGE: BuildOptions = {
     'node:net': NODE_SHIM,
     'node:os': NODE_SHIM,
     'node:path': NODE_SHIM,
+    'node:process': NODE_SHIM,
   },
 }
 

@@ -2,6 +2,7 @@ import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs'
 import { access, constants, open, rename, rm, writeFile } from 'node:fs/promises'
 import { devNull } from 'node:os'
 import { dirname } from 'node:path'
+import process from 'node:process'
 import { TextFileError, assertSizeWithinLimit, decodeText } from './decode-text.ts'
 import { getErrorCode } from './errors.ts'
 

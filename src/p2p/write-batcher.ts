@@ -1,3 +1,4 @@
+import { nextTick } from 'node:process'
 import type { Bytes } from './connection-layer.ts'
 
 /** This many frames per tick are written immediately, so that normal traffic never waits. */
@@ -24,7 +25,7 @@ export class WriteBatcher {
 
   add(frame: Bytes): void {
     // Unlike `queueMicrotask`, this also lets the frames from an `await` loop share a batch.
-    if (this.#framesInTick === 0) process.nextTick(() => this.#endTick())
+    if (this.#framesInTick === 0) nextTick(() => this.#endTick())
     this.#framesInTick += 1
     this.#batch.push(frame)
     this.#batchBytes += frame.byteLength

@@ -26,6 +26,14 @@ export function dirname(path: string): string {
   return path
 }
 
+/** Replaces `nextTick` from `node:process`. A microtask can run sooner, which only makes the batches of outgoing frames smaller. */
+export function nextTick(callback: () => void): void {
+  queueMicrotask(callback)
+}
+
+/** Replaces `cpuUsage` from `node:process`. Only the budget for unknown peers measures CPU time, and a browser has none. */
+export const cpuUsage = undefined
+
 /** Replaces `networkInterfaces` from `node:os`. A web page can't see the machine's network interfaces. */
 export function networkInterfaces(): Readonly<Record<string, never>> {
   return {}
