@@ -16,11 +16,11 @@ export interface BudgetSize extends BucketOptions {
 }
 
 /**
- * What all unknown peers together may cost a node. A flood should take at most 15% of a core. The share is well below that, because V8
- * collects much of a turn's garbage later, on other threads, and no peer pays for that. The burst pays for 1.6 seconds of CPU time, which
- * signers need when many of them connect at once, since each is unknown until its first status arrives.
+ * What all unknown peers together may cost a node. A flood should take at most 15% of a core. The share is well below that, because no
+ * peer pays for the full garbage collections that V8 runs later, which can add two thirds to a flood's cost. The burst pays for about
+ * 1.6 seconds of CPU time. Signers need that when many of them connect at once, since each is unknown until its first status arrives.
  */
-export const UNKNOWN_PEERS_BUDGET: BudgetSize = { capacity: 1.25 * MIB, refillPerSecond: 64 * KIB, cpuShare: 0.08 }
+export const UNKNOWN_PEERS_BUDGET: BudgetSize = { capacity: 1.5 * MIB, refillPerSecond: 64 * KIB, cpuShare: 0.065 }
 /** A bootstrap node without a signer list knows nobody, so its budget must also cover the signers whose traffic it relays. */
 export const BUDGET_WITHOUT_SIGNER_LIST: BudgetSize = { capacity: 8 * MIB, refillPerSecond: MIB, cpuShare: 0.5 }
 
