@@ -192,8 +192,8 @@ export class UnknownPeerBudget {
 
   #warnAboutFlood(connection: MeteredConnection): void {
     this.#logger.warn(
-      'peers that are not signers send more than their shared limit allows, so this node reads from them more slowly; ' +
-        'if this continues, restrict who can connect to this node',
+      'peers that are not known to be signers send more than their shared limit allows, so this node reads from them more slowly; ' +
+        'this is normal for a few seconds while a node catches up, but if it continues, restrict who can connect to this node',
       { peer: this.#waiting.get(connection)?.peerId, waitingConnections: this.#waiting.size },
     )
   }
