@@ -6,6 +6,7 @@ import {
   type DaySigningHistory,
 } from '../../src/agreements/days/day-agreement-driver.ts'
 import { DayAgreement } from '../../src/agreements/days/day-agreement.ts'
+import { getMaxRequestBytes } from '../../src/agreements/days/days-message-limits.ts'
 import { SLICE_MS } from '../../src/lib/time-slices.ts'
 import type { RoundStatements } from '../../src/agreements/days/open-days.ts'
 import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
@@ -53,6 +54,7 @@ class DayNode implements DayTable, DaySigningHistory {
   signingHistoryStartMs = 0
   driver: DayAgreementDriver
   handler: RequestHandler | undefined
+  getRequestLimit: ((peerId: string) => number) | undefined
   readonly #settings: SettingsByRound
   readonly #others: readonly DayNode[]
 
@@ -93,7 +95,7 @@ class DayNode implements DayTable, DaySigningHistory {
     return {
       peers: () => this.#others.filter((node) => node !== this && node.handler).map(({ signer }) => signer.address),
       onPeer: () => () => undefined,
-      serve: (handler) => void (this.handler = handler),
+      serve: (handler, getRequestLimit) => void Object.assign(this, { handler, getRequestLimit }),
       async request(peerId, request) {
         const response = await find(peerId)?.handler?.(request, 'peer')
         return response ?? assert.fail('there is no response')
@@ -893,6 +895,11 @@ describe('DayAgreementDriver', () => {
     nodes.push(late)
     await clock.advance(MINUTE_MS)
     assert.deepEqual(listStoredDays(late), range(0, 5))
+  })
+
+  it('reads no longer request than its network can need', (t) => {
+    const { nodes } = startNodes(t, 1)
+    assert.equal(nodes[0]?.getRequestLimit?.('peer'), getMaxRequestBytes(SETTINGS, FIRST_DAY as DayNumber))
   })
 
   it('lets timers run while it adds the records of a message', async (t) => {

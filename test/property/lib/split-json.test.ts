@@ -36,12 +36,26 @@ describe('splitting JSON', () => {
   })
 
   it('refuses malformed arrays and objects', () => {
-    for (const text of ['', '[', '{}', '[1,]', '[,]', '[1 2]', '[[1]', '[1],[2]', '["]', '["\\"]', '[{]]']) {
+    for (const text of ['', '[', '{}', '[1,]', '[,]', '[1 2]', '[[1]', '[1],[2]', '["]', '["\\"]', '[{]]', '{1]']) {
       assert.throws(() => parseItems(text), InvalidDataError, text)
     }
     for (const text of ['[]', '{"a"}', '{"a":}', '{1:2}', '{"a":1,}', '{"a":1:2}', '{"a":1}x']) {
       assert.throws(() => parseFields(text), InvalidDataError, text)
     }
+  })
+
+  it('refuses a malformed value that nobody parses', () => {
+    for (const text of ['{"a":}', '{"a":[}', '{"a":"}']) {
+      assert.throws(() => splitJsonObject(Buffer.from(text)), InvalidDataError, text)
+    }
+  })
+
+  it('does not parse a key that is not a short string', (t) => {
+    const parse = t.mock.method(JSON, 'parse')
+    for (const key of ['[{},{}]', `"${'x'.repeat(1_024)}"`]) {
+      assert.throws(() => splitJsonObject(Buffer.from(`{${key}:1}`)), InvalidDataError)
+    }
+    assert.equal(parse.mock.callCount(), 0)
   })
 
   it('refuses too many items or fields', () => {

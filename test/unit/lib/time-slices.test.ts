@@ -95,4 +95,18 @@ describe('a fixed time slice', () => {
     await Promise.all(tasks)
     assert.deepEqual([steps, clock.pending], [20, 0])
   })
+
+  it('starts a new slice for a task that has waited', async (t) => {
+    const clock = new ManualClock()
+    const yieldIfDue = createFixedTimeSlice(clock)
+    const sleep = t.mock.method(clock, 'sleep')
+    async function runTask() {
+      for (let count = 0; count < 4; count++) {
+        await yieldIfDue()
+        assert.equal(sleep.mock.callCount(), count + 1)
+        clock.compute(SLICE_MS)
+      }
+    }
+    await Promise.all([runTask(), clock.advance(10 * SLICE_MS)])
+  })
 })

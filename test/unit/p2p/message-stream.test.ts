@@ -32,6 +32,7 @@ describe('length-prefixed messages', () => {
 
   it('are rejected if their prefix is longer than necessary', async () => {
     await assert.rejects(read(10, [0x81, 0x00, 7]), { name: 'InvalidDataLengthLengthError' })
+    await assert.rejects(read(10, [0x81, 0x80, 0x00, 7]), { name: 'InvalidDataLengthLengthError' })
   })
 
   it('are rejected when they are incomplete', async () => {

@@ -3,6 +3,8 @@ import { describe, it } from 'node:test'
 import { MAX_VERIFIED_PER_SIGNER, decodeDaysMessage } from '../../../../src/agreements/days/days-message-decoder.ts'
 import {
   MAX_CLOSES,
+  MAX_LIST_ITEMS,
+  MAX_RECORDS_PER_MESSAGE,
   PIECE_LIMITS,
   getMaxAncestors,
   getMaxRequestBytes,
@@ -24,7 +26,16 @@ import { type NetworkSettings, createFixedSettings } from '../../../../src/proto
 import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
-import { type TestSigner, alice, bob, carol, dave, round, testCurve } from '../../../helpers/protocol/statements.ts'
+import {
+  type TestSigner,
+  alice,
+  bob,
+  carol,
+  dave,
+  round,
+  testCurve,
+  testSigners,
+} from '../../../helpers/protocol/statements.ts'
 
 const MIB = 1024 * 1024
 const network = 'test-network'
@@ -91,14 +102,58 @@ describe('decoding a message about days', () => {
     'a list of days': { has: costly },
     'an announcement': { announcements: [{ costly }] },
     'a long announcement': { announcements: [{ text: repeat(PIECE_LIMITS.bytes / 1_024, 'x'.repeat(1_024)) }] },
+    'a complete record': { complete: [{ ...COMPLETE_DAY, record: { ...SIGNED_DAY.record, costly } }] },
+    'a list of ancestors': { complete: [{ ...COMPLETE_DAY, historyDays: costly }] },
+    'a list of signatures': { complete: [{ ...COMPLETE_DAY, signatures: costly }] },
     'a round': { complete: [{ ...COMPLETE_DAY, rounds: [{ ...SIGNED_DAY.rounds[0], costly }] }] },
     'an earlier record': { complete: [COMPLETE_DAY], earlier: [{ ...SIGNED_DAY.record, costly }] },
     'an incomplete record': { incomplete: [{ ...toSignedDayJson(SIGNED_DAY), costly }] },
   }
   for (const [name, fields] of Object.entries(tooCostly)) {
-    it(`refuses ${name} that would cost too much to parse`, () =>
-      assert.rejects(decode(encodeWith(fields)), InvalidDataError))
+    it(`refuses ${name} that would cost too much to parse`, async (t) => {
+      const parse = t.mock.method(JSON, 'parse')
+      await assert.rejects(decode(encodeWith(fields)), InvalidDataError)
+      assert.ok(parse.mock.calls.every(({ arguments: [text] }) => text.length < costly.length))
+    })
   }
+
+  const boundedLists = {
+    complete: { maxItems: MAX_RECORDS_PER_MESSAGE, item: COMPLETE_DAY },
+    earlier: { maxItems: MAX_ANCESTORS, item: SIGNED_DAY.record },
+    announcements: { maxItems: MAX_LIST_ITEMS, item: {} },
+    incomplete: { maxItems: MAX_LIST_ITEMS, item: { record: { day: 0 } } },
+  }
+  for (const [name, { maxItems, item }] of Object.entries(boundedLists)) {
+    it(`refuses more than ${maxItems} items in the list "${name}"`, async () => {
+      const fields = { complete: [COMPLETE_DAY] }
+      await assert.doesNotReject(decode(encodeWith({ ...fields, [name]: repeat(maxItems, item) })))
+      await assert.rejects(decode(encodeWith({ ...fields, [name]: repeat(maxItems + 1, item) })), InvalidDataError)
+    })
+  }
+
+  it('stops parsing the rounds of a record when there are too many', async () => {
+    const maxRounds = getMaxRounds(createNetwork(), SIGNED_DAY.record)
+    const rounds = repeat(2 * maxRounds, { pair: 'ETH-USD', round: 1, ids: [] })
+    // The decoder offers to yield once for each round.
+    let yields = 0
+    const yieldIfDue = async () => void (yields += 1)
+    await assert.rejects(
+      decode(encodeWith({ complete: [{ ...COMPLETE_DAY, rounds }] }), { yieldIfDue }),
+      InvalidDataError,
+    )
+    assert.ok(yields >= maxRounds && yields < rounds.length, `${yields} yields`)
+  })
+
+  it('refuses a message for a different network', () =>
+    assert.rejects(decode(encodeWith({ network: 'other-network' })), InvalidDataError))
+
+  it('does not verify the signatures of non-signers', async (t) => {
+    const recover = t.mock.fn()
+    const day = signDay(YESTERDAY, SIGNED_DAY.rounds, { signers: testSigners(14).slice(10) })
+    const bytes = encodeWith({ complete: [toStoredDayJson(day)], incomplete: [toSignedDayJson(day)] })
+    const { complete, incomplete } = await decode(bytes, { curve: { recover } })
+    assert.deepEqual([complete, incomplete, recover.mock.callCount()], [[], [], 0])
+  })
 
   it('refuses a record with too many pairs before it verifies a signature', async (t) => {
     const recover = t.mock.fn()
@@ -160,7 +215,7 @@ describe('decoding a message about days', () => {
     const rounds = Array.from({ length: 50 }, (_, index) => ({ pair: 'ETH-USD', round: round(index), ids: [ID] }))
     const bytes = encodeDaysMessage({
       ...EMPTY,
-      complete: [toStoredDayJson(signDay(YESTERDAY, rounds))],
+      complete: [...repeat(7, toSignedDayJson(SIGNED_DAY)), toStoredDayJson(signDay(YESTERDAY, rounds))],
       earlier: repeat(50, SIGNED_DAY.record),
       confirmations: repeat(50, confirm(alice)),
       incomplete: repeat(50, SIGNED_DAY),

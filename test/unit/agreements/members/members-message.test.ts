@@ -11,7 +11,11 @@ import {
   decodeUnverifiedVersions,
   encodeMembersMessage,
 } from '../../../../src/agreements/members/members-message.ts'
-import { VERSION_LIMITS } from '../../../../src/agreements/members/members-message-limits.ts'
+import {
+  VERSION_LIMITS,
+  getMaxVersionsBytes,
+  splitMembersMessage,
+} from '../../../../src/agreements/members/members-message-limits.ts'
 import { NextVersion } from '../../../../src/agreements/members/next-version.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
@@ -162,6 +166,10 @@ describe('decoding a members message', () => {
 })
 
 describe('a costly members message', () => {
+  const longList = Array.from({ length: 1_000 }, (_, index) => {
+    return { signer: `0x${String(index).padStart(40, '0')}` as Address, name: '€'.repeat(40) }
+  })
+
   it('is not verified beyond a version that contradicts the local chain', async () => {
     const puppets = [alice, ...strangers]
     const rival = firstVersion(puppets.map((signer) => [signer, '']))
@@ -217,10 +225,26 @@ describe('a costly members message', () => {
     assert.deepEqual(await readPadded(all, { chain: [], root: { kind: 'version', id: third.id } }), all)
   })
 
-  it('has only one of its huge changes and proposed versions parsed, and all of the small ones', async () => {
-    const longList = Array.from({ length: 1_000 }, (_, index) => {
-      return { signer: `0x${String(index).padStart(40, '0')}` as Address, name: '€'.repeat(40) }
+  it("has all versions of the node's own chain parsed, even if they take more than 1 MiB", () => {
+    const chain = Array.from({ length: 8 }, () => nextVersion(first, { members: longList, firstRound: 10 }, [alice]))
+    const bytes = encodeMembersMessage({ ...EMPTY, versions: chain })
+    assert.ok(bytes.length > MEMBERS_PROTOCOL.requestLimit)
+    assert.equal(splitMembersMessage(bytes, getMaxVersionsBytes(chain, [])).versions.length, chain.length)
+  })
+
+  const tooCostly = {
+    'too many versions': { versions: Array(65_537).fill(0) },
+    'too many objects in another field': { changes: Array.from({ length: 40_000 }, () => ({})) },
+    'other fields that are too long together': { addedLater: 'x'.repeat(2 * MEMBERS_PROTOCOL.requestLimit) },
+  }
+  for (const [name, fields] of Object.entries(tooCostly)) {
+    it(`is refused if it has ${name}`, () => {
+      const bytes = Buffer.from(JSON.stringify({ network, versions: [], ...fields }))
+      assert.throws(() => splitMembersMessage(bytes, Infinity), InvalidDataError)
     })
+  }
+
+  it('has only one of its huge changes and proposed versions parsed, and all of the small ones', async () => {
     const proposed = [longList, toUnnamedMembers(members), longList].map((list, index) => {
       const change = { members: list, deviation: index, firstRound: 10 }
       return Object.assign(nextVersion(first, change, [alice]), { approvals: [] })

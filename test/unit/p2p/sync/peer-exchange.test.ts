@@ -10,6 +10,7 @@ import {
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
+const MIB = 1024 * 1024
 const MESSAGE = Uint8Array.of(1)
 const BEFORE_PERIODIC_EXCHANGE_MS = 240_000
 
@@ -66,6 +67,14 @@ describe('PeerExchange', () => {
     isOverBudget = false
     const [response] = await Promise.all([requestAs('peer'), clock.advance(0)])
     assert.deepEqual(response, MESSAGE)
+  })
+
+  it('reads only a request that its peer can afford', async (t) => {
+    const serve = t.mock.fn<RequestStreams['serve']>()
+    startExchange(t, 0, { serve })
+    const [handler, getRequestLimit] = serve.mock.calls[0]?.arguments ?? assert.fail()
+    await handler(new Uint8Array(32 * MIB), 'peer')
+    assert.deepEqual([getRequestLimit?.('peer'), getRequestLimit?.('other')], [28 * MIB, 60 * MIB])
   })
 
   it('lets the event loop run after a request that took long to process', async (t) => {
