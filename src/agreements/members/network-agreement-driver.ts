@@ -53,7 +53,7 @@ import { getVersionToReport, validateSignatures } from './version-signatures.ts'
 const MAX_TRACKED_PEERS = 512
 /** How long a signature on the first version shows that a member is online. A status message counts for as long. */
 const MEMBER_STARTUP_MS = 45_000
-/** Verifying join requests may use 20% of the node's time, in bursts of up to 400 ms. Prices from unknown peers have the same budget. */
+/** Verifying join requests may use 20% of the node's time, in bursts of up to 400 ms. */
 const JOIN_REQUEST_BUDGET = { burstMs: 400, share: 0.2 }
 /** Stands in for the local signer on a bootstrap node, which has no key. */
 const NO_SIGNER = `0x${'00'.repeat(20)}` as Address
