@@ -11,6 +11,8 @@ import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { type Libp2p, createLibp2p } from 'libp2p'
 import { DHT_PROTOCOL } from '../../../src/p2p/dht.ts'
+import { dialPeer } from '../../../src/p2p/dialer.ts'
+import { MAX_STORED_ADDRESSES } from '../../../src/p2p/libp2p-messages.ts'
 import {
   Libp2pNetwork,
   type NodeOptions,
@@ -90,6 +92,33 @@ describe('relays', { timeout: 300_000 }, () => {
       await Promise.all([open.publish(`${Math.random()}`), hidden.publish(`${Math.random()}`)])
       return open.received.length > 0 && hidden.received.length > 0
     }, 'they receive messages of each other')
+  })
+
+  it('lead to a direct connection between nodes that have stored only false addresses of each other', async (t) => {
+    const bootstrap = await network.startBootstrap()
+    const [caller, target] = await network.startNodes(2, { idle: true })
+    assert.ok(caller && target)
+    const firstPort = await freePorts(MAX_STORED_ADDRESSES)
+    const multiaddrs = Array.from({ length: MAX_STORED_ADDRESSES }, (_, index) =>
+      multiaddr(`/ip4/127.0.0.1/tcp/${firstPort + index}`),
+    )
+    await caller.host.peerStore.merge(target.host.peerId, { multiaddrs })
+    await target.host.peerStore.merge(caller.host.peerId, { multiaddrs })
+    for (const { host } of [caller, target]) {
+      await host.dial(multiaddr(bootstrap.address))
+      await until(
+        () => host.services.connectedPeers.getIdentifyResult(bootstrap.peerId) !== undefined,
+        'it knows the relay',
+      )
+    }
+
+    const peer = { peerId: target.peerId, addresses: [] }
+    const connection = await dialPeer({ host: caller.host, random: () => 0 }, peer, t.signal)
+    assert.equal(connection.direct, false)
+    await until(
+      () => listConnections(caller, target).some((address) => !address.includes('/p2p-circuit')),
+      'they have a direct connection',
+    )
   })
 
   it('are not announced by a node that was dialed through them', async () => {
