@@ -1,6 +1,7 @@
 import type { ConnectionGater, ConnectionProtector, MessageStream, PeerId } from '@libp2p/interface'
 import type { Clock } from '../lib/clock.ts'
 import { ScheduledTask } from '../lib/scheduled-task.ts'
+import { delayDrainUntilEmpty } from './delay-drain.ts'
 import { MeteredConnection } from './metered-connection.ts'
 import type { UnknownPeerBudget } from './unknown-peer-budget.ts'
 
@@ -56,6 +57,7 @@ export class ReadScheduler {
   createProtector(privateNetwork?: ConnectionProtector): ConnectionProtector {
     return {
       protect: async (raw, options) => {
+        delayDrainUntilEmpty(raw)
         const connection = new MeteredConnection(raw, () => this.#read(reader))
         const reader: Reader = { connection, peerId: undefined, handshakeBytesLeft: HANDSHAKE_BYTES }
         this.#readers.set(raw, reader)

@@ -20,7 +20,7 @@ const SHORT_EXCHANGE_BYTES: ReadonlyMap<string, number> = new Map([
   [RELAY_V2_HOP_CODEC, 32 * KIB],
   [RELAY_V2_STOP_CODEC, 32 * KIB],
 ])
-const RELAY_PROTOCOLS: ReadonlySet<string> = new Set([RELAY_V2_HOP_CODEC, RELAY_V2_STOP_CODEC])
+export const RELAY_PROTOCOLS: ReadonlySet<string> = new Set([RELAY_V2_HOP_CODEC, RELAY_V2_STOP_CODEC])
 /** Before a relay stream carries a connection, a node sends one request or response. */
 const RELAY_OPENING_MESSAGES = 1
 
