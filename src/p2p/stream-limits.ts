@@ -53,10 +53,10 @@ export class StreamLimits {
     const stream = this.#getStreams().find(({ id }) => id === streamId)
     if (stream === undefined) return
     const usage = this.#usages.get(stream) ?? this.#watch(stream)
-    if (hasReadEverything(stream, usage)) {
-      usage.heldBytes = 0
-      return
-    }
+    const unreadBytes = getUnreadBytes(stream, usage)
+    // A stream with backpressure is paused whenever a frame arrives, although it has read all the earlier ones.
+    if (unreadBytes <= dataBytes) usage.heldBytes = 0
+    if (unreadBytes === 0) return
 
     const countedBytes = Math.max(MIN_FRAME_BYTES, dataBytes)
     usage.heldBytes += countedBytes
@@ -88,7 +88,7 @@ export class StreamLimits {
     for (const stream of this.#getStreams()) {
       const usage = this.#usages.get(stream)
       if (usage === undefined) continue
-      if (hasReadEverything(stream, usage)) usage.heldBytes = 0
+      if (getUnreadBytes(stream, usage) === 0) usage.heldBytes = 0
       totalBytes += usage.heldBytes
       if (usage.heldBytes > (heaviest?.heldBytes ?? 0)) heaviest = { stream, heldBytes: usage.heldBytes }
     }
@@ -108,7 +108,7 @@ function isShortExchange({ protocol }: Stream, { sentAfterNegotiation }: Usage):
 }
 
 /** The negotiation and libp2p's own protocols have private buffers, so whatever they have received may still be there. */
-function hasReadEverything(stream: Stream, usage: Usage): boolean {
-  if (isNegotiating(stream) || isShortExchange(stream, usage)) return false
-  return stream.readBufferLength === 0
+function getUnreadBytes(stream: Stream, usage: Usage): number {
+  if (isNegotiating(stream) || isShortExchange(stream, usage)) return Infinity
+  return stream.readBufferLength
 }

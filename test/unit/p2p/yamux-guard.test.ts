@@ -173,6 +173,17 @@ describe('the streams of a connection', () => {
     assert.equal(stream.status, 'open')
   })
 
+  it('may receive any amount if they are paused again after each read, as on a relay with a slow target', () => {
+    const { stream, receive } = connect().open('/test')
+    readAll(stream)
+    for (let count = 0; count < 80 && stream.status === 'open'; count++) {
+      stream.pause()
+      receive(64 * KIB, 4)
+      if (stream.status === 'open') stream.resume()
+    }
+    assert.equal(stream.status, 'open')
+  })
+
   it('hold at most 16 MiB together, and only the heaviest is reset', () => {
     const { socket, streams, open } = connect()
     for (const mebibytes of [3, 4, 3, 3, 3, 1]) open('').receive(256 * KIB, 4 * mebibytes)
