@@ -10,6 +10,7 @@ import { writeOnlyMessage } from '../src/p2p/message-stream.ts'
 import { HOP_TYPE, HopRequest, RELAY_STATUS, StopResponse } from '../src/p2p/relay-messages.ts'
 import { encodeClosestPeers } from '../test/helpers/p2p/dht-messages.ts'
 import { GOSSIPSUB_PROTOCOL } from '../test/helpers/p2p/duplicate-flood.ts'
+import { encodeTinyMessages, openRawWebSocket } from '../test/helpers/p2p/raw-websocket.ts'
 import {
   PING,
   encodeData,
@@ -99,6 +100,14 @@ export const HOSTILE_INPUTS: Readonly<Record<string, Input>> = {
       peer.muteMuxer()
       await peer.sendRaw(Buffer.concat(ids.flatMap((id) => [encodeOpen(id), encodeData(id, lengthPrefix)])))
       for (const id of ids) await peer.sendRaw(repeatFrames(990, () => encodeData(id, Uint8Array.of(0))))
+    },
+  },
+  'tiny messages on 90 WebSockets': {
+    async send(_peer, _connectAgain, httpUrl) {
+      const port = Number(new URL(httpUrl).port)
+      const sockets = await Promise.all(Array.from({ length: 90 }, () => openRawWebSocket(port)))
+      for (const socket of sockets) socket.write(encodeTinyMessages(16_000))
+      await Promise.all(sockets.map((socket) => new Promise((resolve) => socket.on('close', resolve))))
     },
   },
   'DHT responses with 600 peers': {

@@ -21,8 +21,9 @@ export interface Input {
   /**
    * @param connectAgain - opens a further connection as the same signer, under a new peer id. That peer stays unknown if the node has
    *   accepted a status of the signer within the last half of a status interval
+   * @param httpUrl - the node's HTTP server, which also accepts peers over WebSockets
    */
-  readonly send: (peer: HostilePeer, connectAgain: () => Promise<HostilePeer>) => Promise<unknown>
+  readonly send: (peer: HostilePeer, connectAgain: () => Promise<HostilePeer>, httpUrl: string) => Promise<unknown>
   /** Returns the responses to the node's own requests, by protocol. */
   readonly responses?: () => Readonly<Record<string, Uint8Array>>
   /** Handlers for protocols that need more than one response. */
@@ -99,7 +100,7 @@ async function sendToFirstSigner(workbench: Workbench, network: Network, input: 
     const peer = await connect()
     const measuring = measureLongestStall(workbench, { node, url, signal: stopping.signal })
     // The node is expected to reset the stream or the connection.
-    const sending = input.send(peer, connect).catch(() => undefined)
+    const sending = input.send(peer, connect, url).catch(() => undefined)
     await Promise.race([sending, workbench.sleep(MAX_INPUT_MS), measuring])
     await workbench.sleep(SETTLE_MS)
     stopping.abort()

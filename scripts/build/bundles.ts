@@ -124,6 +124,7 @@ export const PEER_PAGE: BuildOptions = {
     'node:os': NODE_SHIM,
     'node:path': NODE_SHIM,
     'node:process': NODE_SHIM,
+    'node:stream': NODE_SHIM,
   },
 }
 

@@ -14,7 +14,7 @@ export const WEBSOCKET_LIMITS = {
   maxFragments: 1_024,
   // With compression, a small message could fill the memory.
   perMessageDeflate: false,
-  // After a close frame, `ws` discards whatever the peer sends for this many milliseconds, at any rate and outside the budget.
+  // After a close frame, `ws` can discard whatever the peer sends for this many milliseconds, at any rate and outside the budget.
   closeTimeout: 2_000,
 }
 /** The longest message that this node sends. The layers above also have to wait while this much is unsent. */
@@ -37,6 +37,8 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
   #dataBytes = 0
   /** What the socket had received before the chunk that `ws` is parsing. That chunk may also contain later messages. */
   #parsedSocketBytes = 0
+  /** The messages from one chunk. They are passed on together, because libp2p's work is per message, however short it is. */
+  readonly #messages: Buffer[] = []
 
   constructor(websocket: WebSocket, init: AbstractMultiaddrConnectionInit) {
     super({ ...init, maxMessageSize: MAX_WRITE_BYTES })
@@ -47,6 +49,7 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
     // After an invalid or oversized frame, `ws` sends a close frame with the reason, and then emits an error.
     websocket.on('error', (error: Error) => this.abort(error))
     websocket.on('close', (code: number) => {
+      this.#passOnMessages()
       if (code === ABNORMAL_CLOSURE) this.onRemoteReset()
       else this.onTransportClosed()
     })
@@ -87,16 +90,27 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
   }
 
   #receive(data: Buffer): void {
-    if (data.length === 0) return this.#countFrameWithoutData()
-    this.#framesWithoutData = 0
+    // After an abort, `ws` still parses the rest of its chunk.
+    if (this.status === 'aborted') return
     this.#dataBytes += data.length
-
     const maxSocketBytes = MAX_SOCKET_BYTES.perDataByte * this.#dataBytes + MAX_SOCKET_BYTES.allowance
-    if (this.#parsedSocketBytes > maxSocketBytes) this.abort(new Error('the WebSocket frames carry too little data'))
-    else this.onData(data)
+    if (this.#parsedSocketBytes > maxSocketBytes) {
+      this.abort(new Error('the WebSocket frames carry too little data'))
+    } else if (data.length === 0) {
+      this.#countFrameWithoutData()
+    } else {
+      this.#framesWithoutData = 0
+      if (this.#messages.length === 0) queueMicrotask(() => this.#passOnMessages())
+      this.#messages.push(data)
+    }
+  }
+
+  #passOnMessages(): void {
+    this.onData(Buffer.concat(this.#messages.splice(0)))
   }
 
   #countFrameWithoutData(): void {
+    if (this.status === 'aborted') return
     this.#framesWithoutData += 1
     if (this.#framesWithoutData > MAX_FRAMES_WITHOUT_DATA)
       this.abort(new Error('too many WebSocket frames have no data'))

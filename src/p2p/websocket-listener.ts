@@ -6,6 +6,7 @@ import { type Listener, type ListenerEvents, type Logger, TypedEventEmitter, typ
 import { getNetConfig, getThinWaistAddresses } from '@libp2p/utils'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { type WebSocket, WebSocketServer } from 'ws'
+import { SlicedSocket } from './sliced-socket.ts'
 import { WEBSOCKET_LIMITS, WebSocketConnection } from './websocket-connection.ts'
 import type { ListenerMetrics } from './websocket-metrics.ts'
 
@@ -96,7 +97,10 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
       socket.destroy()
       return
     }
-    this.#websockets.handleUpgrade(request, socket, head, (websocket) => this.#upgrade(websocket, socket, remoteAddr))
+    const sliced = new SlicedSocket(socket, head)
+    this.#websockets.handleUpgrade(request, sliced, Buffer.alloc(0), (websocket) =>
+      this.#upgrade(websocket, sliced, remoteAddr),
+    )
   }
 
   #upgrade(websocket: WebSocket, socket: Duplex, remoteAddr: Multiaddr): void {

@@ -18,6 +18,9 @@ export const once = undefined
 export const setMaxListeners = undefined
 export const createServer = undefined
 
+/** Replaces `Duplex` from `node:stream`. Only a node's WebSocket listener extends it. */
+export const Duplex = Object
+
 /** Replaces `globalAgent` from `node:https`. A browser dials with its own WebSocket. */
 export const globalAgent = undefined
 

@@ -2,13 +2,17 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { type IncomingMessage, type Server, createServer as createHttpServer } from 'node:http'
-import { type AddressInfo, type Socket, connect, createServer } from 'node:net'
+import { type AddressInfo, type Socket, createServer } from 'node:net'
 import { type TestContext, afterEach, describe, it } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
+import { WebSocket as WsWebSocket } from 'ws'
 import { stripPeerId } from '../../../src/p2p/addresses.ts'
 import { describeDialError } from '../../../src/p2p/dial-errors.ts'
+import { WebSocketConnection } from '../../../src/p2p/websocket-connection.ts'
 import { startHttpsProxy } from '../../helpers/core/sources/https-proxy.ts'
 import { Libp2pNetwork, type TestNode, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
+import { encodeTinyMessages, openRawWebSocket } from '../../helpers/p2p/raw-websocket.ts'
 import { until } from '../../helpers/until.ts'
 
 const MIB = 1024 * 1024
@@ -53,26 +57,21 @@ async function sendInvalidMessage(port: number, bytes: number): Promise<number> 
 async function connectRawClient(t: TestContext, node: TestNode): Promise<{ peer: Socket; socket: Socket }> {
   const { server, port } = await startHttpServer(t, node)
   const accepted = once(server, 'connection') as Promise<[Socket]>
-  const peer = connect({ host: '127.0.0.1', port, allowHalfOpen: true })
+  const peer = await openRawWebSocket(port, { allowHalfOpen: true })
   t.after(() => peer.destroy())
-  peer.on('error', () => peer.destroy())
-  peer.write(
-    'GET / HTTP/1.1\r\nHost: node\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
-      `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${Buffer.alloc(16).toString('base64')}\r\n\r\n`,
-  )
-  const [[socket]] = await Promise.all([accepted, once(peer, 'data')])
+  const [socket] = await accepted
   return { peer, socket }
 }
 
 /**
- * Returns messages of one byte, each in a thousand fragments. Their bytes announce a longer message of the protocol negotiation, so the
+ * Returns short messages, each in a thousand fragments. By default, they announce a longer message of the protocol negotiation, so the
  * node keeps waiting for more. Only a client must send a mask.
  */
-function encodeFragmentFlood({ isMasked }: { isMasked: boolean }): Buffer {
-  const encodeFrame = (firstByte: number, data: number[] = []): number[] =>
-    isMasked ? [firstByte, 0x80 + data.length, 0, 0, 0, 0, ...data] : [firstByte, data.length, ...data]
+function encodeFragmentFlood({ isMasked, data = [127] }: { isMasked: boolean; data?: number[] }): Buffer {
+  const encodeFrame = (firstByte: number, payload: number[] = []): number[] =>
+    isMasked ? [firstByte, 0x80 + payload.length, 0, 0, 0, 0, ...payload] : [firstByte, payload.length, ...payload]
   const emptyFragments = Array.from({ length: 998 }, () => encodeFrame(MIDDLE_FRAGMENT)).flat()
-  const message = Buffer.from([...encodeFrame(FIRST_FRAGMENT), ...emptyFragments, ...encodeFrame(LAST_FRAGMENT, [127])])
+  const message = Buffer.from([...encodeFrame(FIRST_FRAGMENT), ...emptyFragments, ...encodeFrame(LAST_FRAGMENT, data)])
   return Buffer.alloc(120 * message.length, message)
 }
 
@@ -103,14 +102,26 @@ describe('an inbound WebSocket', { timeout: 300_000 }, () => {
     assert.equal(socket.destroyed, true)
   })
 
-  it('is destroyed two seconds after a close frame, if the peer keeps its socket open', async (t) => {
+  it('is destroyed after a close frame without a timeout, although the peer keeps its socket open', async (t) => {
     const { peer, socket } = await connectRawClient(t, await network.startNode({ idle: true }))
     t.mock.timers.enable({ apis: ['setTimeout'] })
     peer.write(CLOSE_FRAME)
     await once(peer, 'end')
-    t.mock.timers.tick(2_000)
+    await nextTurn()
     t.mock.timers.reset()
     assert.equal(socket.destroyed, true)
+  })
+
+  it('is paused before it has parsed a whole chunk of tiny messages, and passes them on in batches', async (t) => {
+    const { peer, socket } = await connectRawClient(t, await network.startNode({ idle: true }))
+    const emit = t.mock.method(WsWebSocket.prototype, 'emit')
+    const onData = t.mock.method(WebSocketConnection.prototype, 'onData')
+    peer.write(encodeTinyMessages(8_000))
+    await until(() => socket.destroyed, 'the handshake has failed')
+
+    const parsedCount = emit.mock.calls.filter(({ arguments: [event] }) => event === 'message').length
+    assert.ok(parsedCount > 0 && parsedCount < 2_000, `${parsedCount} messages were parsed`)
+    assert.ok(onData.mock.callCount() < 20, `${onData.mock.callCount()} batches were passed on`)
   })
 
   it('is destroyed before it has read a flood of empty fragments', async (t) => {
@@ -119,6 +130,15 @@ describe('an inbound WebSocket', { timeout: 300_000 }, () => {
     peer.write(flood)
     await until(() => socket.destroyed, 'the socket is closed')
     assert.ok(socket.bytesRead < flood.length, `the node has read ${socket.bytesRead} bytes`)
+  })
+
+  it('is destroyed after the first empty message that consists of empty fragments', async (t) => {
+    const { peer, socket } = await connectRawClient(t, await network.startNode({ idle: true }))
+    const emit = t.mock.method(WsWebSocket.prototype, 'emit')
+    peer.write(encodeFragmentFlood({ isMasked: true, data: [] }))
+    await until(() => socket.destroyed, 'the socket is closed')
+    const parsedCount = emit.mock.calls.filter(({ arguments: [event] }) => event === 'message').length
+    assert.ok(parsedCount > 0 && parsedCount <= 2, `${parsedCount} messages were parsed`)
   })
 })
 
@@ -180,6 +200,18 @@ describe('an outbound WebSocket', { timeout: 300_000 }, () => {
     await until(() => Buffer.concat(received).includes(frameHeader), 'the node has begun the Noise handshake')
     dial.abort()
     await failed
+  })
+
+  it('is destroyed two seconds after a close frame, if the peer keeps its socket open', async (t) => {
+    const { socket, accept, failed } = await dialRawServer(t, await network.startNode({ idle: true }))
+    await accept()
+    socket.removeAllListeners('end')
+    t.mock.timers.enable({ apis: ['setTimeout'] })
+    socket.write(Uint8Array.of(0x88, 0))
+    await once(socket, 'end')
+    t.mock.timers.tick(2_000)
+    t.mock.timers.reset()
+    assert.doesNotMatch(String(await failed), /timeout|aborted/i)
   })
 
   const floods = {
