@@ -39,6 +39,8 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
   #parsedSocketBytes = 0
   /** The messages from one chunk. They are passed on together, because libp2p's work is per message, however short it is. */
   readonly #messages: Buffer[] = []
+  /** `ws` still parses the rest of its chunk after this is set. */
+  #isTerminated = false
 
   constructor(websocket: WebSocket, init: AbstractMultiaddrConnectionInit) {
     super({ ...init, maxMessageSize: MAX_WRITE_BYTES })
@@ -80,6 +82,7 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
   }
 
   sendReset(): void {
+    this.#isTerminated = true
     this.#websocket.terminate()
   }
 
@@ -90,13 +93,13 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
   }
 
   #receive(data: Buffer): void {
-    // After an abort, `ws` still parses the rest of its chunk.
-    if (this.status === 'aborted') return
+    if (this.#isTerminated) return
     this.#dataBytes += data.length
     const maxSocketBytes = MAX_SOCKET_BYTES.perDataByte * this.#dataBytes + MAX_SOCKET_BYTES.allowance
     if (this.#parsedSocketBytes > maxSocketBytes) {
-      this.abort(new Error('the WebSocket frames carry too little data'))
-    } else if (data.length === 0) {
+      this.#terminate('the WebSocket frames carry too little data')
+    } else if (data.length === 0 || this.status !== 'open') {
+      // Once the node has begun to close the connection, the data is discarded, so nothing would pause the socket.
       this.#countFrameWithoutData()
     } else {
       this.#framesWithoutData = 0
@@ -110,10 +113,15 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
   }
 
   #countFrameWithoutData(): void {
-    if (this.status === 'aborted') return
+    if (this.#isTerminated) return
     this.#framesWithoutData += 1
-    if (this.#framesWithoutData > MAX_FRAMES_WITHOUT_DATA)
-      this.abort(new Error('too many WebSocket frames have no data'))
+    if (this.#framesWithoutData > MAX_FRAMES_WITHOUT_DATA) this.#terminate('too many WebSocket frames have no data')
+  }
+
+  #terminate(reason: string): void {
+    this.abort(new Error(reason))
+    // `abort` does nothing after libp2p has closed the connection, but `ws` keeps parsing until the peer's close frame arrives.
+    if (!this.#isTerminated) this.sendReset()
   }
 
   #hasRoom(): boolean {

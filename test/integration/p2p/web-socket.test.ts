@@ -124,6 +124,19 @@ describe('an inbound WebSocket', { timeout: 300_000 }, () => {
     assert.ok(onData.mock.callCount() < 20, `${onData.mock.callCount()} batches were passed on`)
   })
 
+  it('is destroyed without a timeout if the peer keeps sending messages after the node has closed it', async (t) => {
+    const watchSocket = t.mock.method(WebSocketConnection.prototype, 'watchSocket')
+    const { peer, socket } = await connectRawClient(t, await network.startNode({ idle: true }))
+    const connection = watchSocket.mock.calls[0]?.this as WebSocketConnection
+    const emit = t.mock.method(WsWebSocket.prototype, 'emit')
+    await connection.close()
+    peer.write(encodeTinyMessages(8_000))
+    await until(() => socket.destroyed, 'the socket is closed')
+
+    const parsedCount = emit.mock.calls.filter(({ arguments: [event] }) => event === 'message').length
+    assert.ok(parsedCount > 0 && parsedCount < 2_000, `${parsedCount} messages were parsed`)
+  })
+
   it('is destroyed before it has read a flood of empty fragments', async (t) => {
     const { peer, socket } = await connectRawClient(t, await network.startNode({ idle: true }))
     const flood = encodeFragmentFlood({ isMasked: true })
