@@ -34,7 +34,10 @@ export class SlicedSocket extends Duplex {
 
   /** `ws` writes the header and the payload of a frame separately, but they should share a packet. */
   override _writev(writes: { readonly chunk: Buffer }[], callback: Callback): void {
-    this.#socket.write(Buffer.concat(writes.map(({ chunk }) => chunk)), callback)
+    const hasRoom = this.#socket.write(Buffer.concat(writes.map(({ chunk }) => chunk)))
+    // Waiting for each write would hold back the later ones of this tick, and they would be lost if the node stops.
+    if (hasRoom) callback()
+    else this.#socket.once('drain', callback)
   }
 
   /** `ws` ends a socket only after the last frame in both directions. It would then discard any amount that the peer still sends. */

@@ -54,6 +54,14 @@ describe('a sliced socket', () => {
     assert.deepEqual(received, DATA)
   })
 
+  it('passes on every write of a tick, so that destroying it loses none of them', (t) => {
+    const { socket, sliced } = connect()
+    const write = t.mock.method(socket, 'write')
+    for (let count = 0; count < 3; count++) sliced.write(DATA.subarray(0, 10))
+    sliced.destroy()
+    assert.equal(write.mock.callCount(), 3)
+  })
+
   it('reports an error of the socket', async () => {
     const { socket, sliced } = connect()
     const error = new Error('connection reset')
