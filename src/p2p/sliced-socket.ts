@@ -6,10 +6,10 @@ export const SLICE_BYTES: number = 2 * 1024
 type Callback = (error?: Error | null) => void
 
 /**
- * Wraps a socket, and passes on what it receives in small slices. Microtasks run between them, so pausing or destroying the wrapper takes
- * effect within a slice or two.
+ * Wraps a socket, and passes on what it receives in small slices. Microtasks run between them, so a reader can pause or destroy the
+ * wrapper before it has taken more than a few slices.
  *
- * `ws` parses all that it is given without a break, and also whatever a socket still holds when it closes. One chunk of a socket can
+ * `ws` parses all that it is given without a break, and also whatever a socket still holds when it closes. One read from a socket can
  * contain 10,000 frames, so a hundred sockets could stop a node for seconds before any of them is paused or aborted.
  */
 export class SlicedSocket extends Duplex {
@@ -40,7 +40,7 @@ export class SlicedSocket extends Duplex {
     else this.#socket.once('drain', callback)
   }
 
-  /** `ws` ends a socket only after the last frame in both directions. It would then discard any amount that the peer still sends. */
+  /** Destroys the socket once everything is sent. Otherwise, `ws` would keep reading until the peer closes its side. */
   override _final(callback: Callback): void {
     this.#socket.end(() => {
       callback()
@@ -55,7 +55,7 @@ export class SlicedSocket extends Duplex {
 
   #pushSlice(): void {
     if (!this.#isSliceRequested || this.destroyed) return
-    // If nothing is waiting, this reads 0 bytes, which makes the socket emit `readable` again or end.
+    // If nothing is waiting, this reads 0 bytes, which makes the socket read more, or emit `end`.
     const slice = this.#socket.read(Math.min(SLICE_BYTES, this.#socket.readableLength)) as Buffer | null
     if (slice === null) return
     this.#isSliceRequested = false

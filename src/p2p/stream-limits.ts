@@ -54,7 +54,7 @@ export class StreamLimits {
     if (stream === undefined) return
     const usage = this.#usages.get(stream) ?? this.#watch(stream)
     const unreadBytes = getUnreadBytes(stream, usage)
-    // A stream with backpressure is paused whenever a frame arrives, although it has read all the earlier ones.
+    // If only this frame is unread, the earlier ones have been read, even if backpressure has paused the stream again.
     if (unreadBytes <= dataBytes) usage.heldBytes = 0
     if (unreadBytes === 0) return
 
@@ -107,7 +107,7 @@ function isShortExchange({ protocol }: Stream, { sentAfterNegotiation }: Usage):
   return SHORT_EXCHANGE_BYTES.has(protocol)
 }
 
-/** The negotiation and libp2p's own protocols have private buffers, so whatever they have received may still be there. */
+/** Returns Infinity for the negotiation and libp2p's own protocols, whose private buffers may still hold all that they have received. */
 function getUnreadBytes(stream: Stream, usage: Usage): number {
   if (isNegotiating(stream) || isShortExchange(stream, usage)) return Infinity
   return stream.readBufferLength

@@ -32,13 +32,12 @@ const ABNORMAL_CLOSURE = 1006
 /** Presents a WebSocket of the `ws` package to libp2p. Unlike the standard WebSocket, it can be paused and destroyed. */
 export class WebSocketConnection extends AbstractMultiaddrConnection {
   readonly #websocket: WebSocket
-  /** Since the last message with data. */
-  #framesWithoutData = 0
+  #consecutiveFramesWithoutData = 0
   #dataBytes = 0
   /** What the socket had received before the chunk that `ws` is parsing. That chunk may also contain later messages. */
   #parsedSocketBytes = 0
   /** The messages from one chunk. They are passed on together, because libp2p's work is per message, however short it is. */
-  readonly #messages: Buffer[] = []
+  readonly #pendingMessages: Buffer[] = []
   /** `ws` still parses the rest of its chunk after this is set. */
   #isTerminated = false
 
@@ -102,20 +101,22 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
       // Once the node has begun to close the connection, the data is discarded, so nothing would pause the socket.
       this.#countFrameWithoutData()
     } else {
-      this.#framesWithoutData = 0
-      if (this.#messages.length === 0) queueMicrotask(() => this.#passOnMessages())
-      this.#messages.push(data)
+      this.#consecutiveFramesWithoutData = 0
+      if (this.#pendingMessages.length === 0) queueMicrotask(() => this.#passOnMessages())
+      this.#pendingMessages.push(data)
     }
   }
 
   #passOnMessages(): void {
-    this.onData(Buffer.concat(this.#messages.splice(0)))
+    this.onData(Buffer.concat(this.#pendingMessages.splice(0)))
   }
 
   #countFrameWithoutData(): void {
     if (this.#isTerminated) return
-    this.#framesWithoutData += 1
-    if (this.#framesWithoutData > MAX_FRAMES_WITHOUT_DATA) this.#terminate('too many WebSocket frames have no data')
+    this.#consecutiveFramesWithoutData += 1
+    if (this.#consecutiveFramesWithoutData > MAX_FRAMES_WITHOUT_DATA) {
+      this.#terminate('too many WebSocket frames have no data')
+    }
   }
 
   #terminate(reason: string): void {
