@@ -49,7 +49,7 @@ export const HOSTILE_MESSAGES: Readonly<Record<string, Input>> = {
   'requests for eight full days': {
     plan: { fillDatabase: (url) => insertDays(url, signRecentDays()) },
     async send(peer) {
-      for (;;) await sendRequests(peer, encodeJson(EMPTY_REQUESTS.days))
+      while (peer.connection.status === 'open') await sendRequests(peer, encodeJson(EMPTY_REQUESTS.days))
     },
   },
   'records with a long history': {
