@@ -169,8 +169,8 @@ function formatSectionList({ optional }: { readonly optional: boolean }): string
 
 const HELP = `Usage: npm run bench -- [options]
 
-Measures the resource usage of real node processes on this machine, and query times on large tables. It takes about eight
-minutes, or twenty with --compare. It requires Linux, and doesn't use the internet.
+Measures the resource usage of real node processes on this machine, and query times on large tables. It takes over twenty
+minutes, and longer with --compare. It requires Linux, and doesn't use the internet.
 
 Options:
   --only NAME[,NAME]   measure only these sections
