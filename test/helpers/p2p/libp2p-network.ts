@@ -17,6 +17,7 @@ import type { GossipHost } from '../../../src/p2p/host-types.ts'
 import { createHost } from '../../../src/p2p/host.ts'
 import type { PeerAddresses, SavedPeers } from '../../../src/p2p/known-peers.ts'
 import { PeerManager } from '../../../src/p2p/peer-manager.ts'
+import type { BudgetSize } from '../../../src/p2p/unknown-peer-budget.ts'
 import type { Topic, ValidateMessage } from '../../../src/core/gossip/topics.ts'
 import { type ValidationResult, accept } from '../../../src/core/gossip/validation-result.ts'
 import type { NetworkSettings } from '../../../src/protocol/network.ts'
@@ -47,6 +48,7 @@ export interface NodeOptions {
   readonly networkKey?: Uint8Array
   readonly allowPeers?: readonly string[]
   readonly access?: AccessPolicy
+  readonly unknownPeersBudget?: BudgetSize
   readonly clientTransports?: Libp2pOptions['transports']
   readonly privateKey?: Awaited<ReturnType<typeof generateKeyPair>>
   readonly savedPeers?: SavedPeers
@@ -139,6 +141,7 @@ export class Libp2pNetwork {
         networkKey: options.networkKey,
         allowPeers: options.allowPeers,
         access: options.access,
+        unknownPeersBudget: options.unknownPeersBudget,
         clientTransports: options.clientTransports,
       },
     )

@@ -8,6 +8,7 @@ import { accept } from '../../../src/core/gossip/validation-result.ts'
 import { MAX_PEERS_PER_RESPONSE } from '../../../src/p2p/libp2p-messages.ts'
 import { DHT_PROTOCOL, searchPeers } from '../../../src/p2p/dht.ts'
 import { readOnlyMessage, writeOnlyMessage } from '../../../src/p2p/message-stream.ts'
+import { UNKNOWN_PEERS_BUDGET } from '../../../src/p2p/unknown-peer-budget.ts'
 import { createTestScores } from '../../helpers/core/test-scores.ts'
 import { defer } from '../../helpers/defer.ts'
 import { encodeClosestPeers } from '../../helpers/p2p/dht-messages.ts'
@@ -88,6 +89,8 @@ describe('a node', { timeout: 300_000 }, () => {
     const node = await network.startNode({
       idle: true,
       access: scores,
+      // The peers run in this process, so their own CPU time would use up the usual budget.
+      unknownPeersBudget: { ...UNKNOWN_PEERS_BUDGET, capacity: Number.MAX_SAFE_INTEGER },
       async validate(_status, from) {
         signerPeers.add(from)
         return accept
