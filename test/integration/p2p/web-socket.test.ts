@@ -75,6 +75,12 @@ function encodeFragmentFlood({ isMasked, data = [127] }: { isMasked: boolean; da
   return Buffer.alloc(120 * message.length, message)
 }
 
+/** Returns a function that counts the messages that `ws` has parsed since this call. */
+function watchParsedMessages(t: TestContext): () => number {
+  const emit = t.mock.method(WsWebSocket.prototype, 'emit')
+  return () => emit.mock.calls.filter(({ arguments: [event] }) => event === 'message').length
+}
+
 describe('an inbound WebSocket', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
@@ -114,12 +120,12 @@ describe('an inbound WebSocket', { timeout: 300_000 }, () => {
 
   it('is paused before it has parsed a whole chunk of tiny messages, and passes them on in batches', async (t) => {
     const { peer, socket } = await connectRawClient(t, await network.startNode({ idle: true }))
-    const emit = t.mock.method(WsWebSocket.prototype, 'emit')
+    const countParsedMessages = watchParsedMessages(t)
     const onData = t.mock.method(WebSocketConnection.prototype, 'onData')
     peer.write(encodeTinyMessages(8_000))
     await until(() => socket.destroyed, 'the handshake has failed')
 
-    const parsedCount = emit.mock.calls.filter(({ arguments: [event] }) => event === 'message').length
+    const parsedCount = countParsedMessages()
     assert.ok(parsedCount > 0 && parsedCount < 2_000, `${parsedCount} messages were parsed`)
     assert.ok(onData.mock.callCount() < 20, `${onData.mock.callCount()} batches were passed on`)
   })
@@ -128,12 +134,12 @@ describe('an inbound WebSocket', { timeout: 300_000 }, () => {
     const watchSocket = t.mock.method(WebSocketConnection.prototype, 'watchSocket')
     const { peer, socket } = await connectRawClient(t, await network.startNode({ idle: true }))
     const connection = watchSocket.mock.calls[0]?.this as WebSocketConnection
-    const emit = t.mock.method(WsWebSocket.prototype, 'emit')
+    const countParsedMessages = watchParsedMessages(t)
     await connection.close()
     peer.write(encodeTinyMessages(8_000))
     await until(() => socket.destroyed, 'the socket is closed')
 
-    const parsedCount = emit.mock.calls.filter(({ arguments: [event] }) => event === 'message').length
+    const parsedCount = countParsedMessages()
     assert.ok(parsedCount > 0 && parsedCount < 2_000, `${parsedCount} messages were parsed`)
   })
 
@@ -147,10 +153,10 @@ describe('an inbound WebSocket', { timeout: 300_000 }, () => {
 
   it('is destroyed after the first empty message that consists of empty fragments', async (t) => {
     const { peer, socket } = await connectRawClient(t, await network.startNode({ idle: true }))
-    const emit = t.mock.method(WsWebSocket.prototype, 'emit')
+    const countParsedMessages = watchParsedMessages(t)
     peer.write(encodeFragmentFlood({ isMasked: true, data: [] }))
     await until(() => socket.destroyed, 'the socket is closed')
-    const parsedCount = emit.mock.calls.filter(({ arguments: [event] }) => event === 'message').length
+    const parsedCount = countParsedMessages()
     assert.ok(parsedCount > 0 && parsedCount <= 2, `${parsedCount} messages were parsed`)
   })
 })
