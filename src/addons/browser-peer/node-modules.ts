@@ -18,7 +18,7 @@ export const once = undefined
 export const setMaxListeners = undefined
 export const createServer = undefined
 
-/** Replaces `Duplex` from `node:stream`. Only a node's WebSocket listener extends it. */
+/** Replaces `Duplex` from `node:stream`. It must be a class, because `SlicedSocket` extends it, but a browser never creates one. */
 export const Duplex = Object
 
 /** Replaces `globalAgent` from `node:https`. A browser dials with its own WebSocket. */
