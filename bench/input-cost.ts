@@ -1,5 +1,5 @@
 import type { StreamHandler } from '@libp2p/interface'
-import { writeOnlyMessage } from '../src/p2p/message-stream.ts'
+import { writeOnlyMessage } from '../src/p2p/connection/message-stream.ts'
 import { alice, bob, carol } from '../test/helpers/protocol/statements.ts'
 import { type HostilePeer, connectHostilePeer } from './hostile-peer.ts'
 import { type Network, type NetworkPlan, withNetworks } from './network.ts'

@@ -1,7 +1,7 @@
 import { getTopicNames } from '../../src/core/gossip/topics.ts'
 import { ignore } from '../../src/core/gossip/validation-result.ts'
 import type { PrivateKey } from '../../src/core/keys/keystore.ts'
-import { getSignerPeerGoal } from '../../src/p2p/peer-selection.ts'
+import { getSignerPeerGoal } from '../../src/p2p/peers/peer-selection.ts'
 import { getSimulatedPeerId } from '../machine/machine.ts'
 import type { GossipPeer } from '../network/gossip-peer.ts'
 import { drawInteger, drawOne, drawSome, drawWeighted } from '../runtime/random-streams.ts'

@@ -1,5 +1,5 @@
 import type { Random } from '../../src/lib/clock.ts'
-import { selectPeersToDial } from '../../src/p2p/peer-selection.ts'
+import { selectPeersToDial } from '../../src/p2p/peers/peer-selection.ts'
 import type { RandomStreams } from '../runtime/random-streams.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
 import { GossipPeer, type GossipPeerOptions, type PeerEnvironment } from './gossip-peer.ts'

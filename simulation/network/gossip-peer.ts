@@ -3,7 +3,7 @@ import type { ValidateMessage } from '../../src/core/gossip/topics.ts'
 import { ignore, isFromAuthor, wasDiscarded } from '../../src/core/gossip/validation-result.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import type { ConnectOptions } from '../../src/node/peers.ts'
-import type { PeerGoal } from '../../src/p2p/peer-selection.ts'
+import type { PeerGoal } from '../../src/p2p/peers/peer-selection.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
 import { type Link, type NetworkFaults, drawArrivalUs, drawFault } from './link.ts'
 import { RejectionScores } from './rejection-scores.ts'
@@ -12,7 +12,7 @@ import { SeenCache } from './seen-cache.ts'
 /** Gossipsub's `D` and `Dhigh`. */
 const TARGET_MESH_SIZE = 6
 const MAX_MESH_SIZE = 12
-/** The same score thresholds as in src/p2p/gossipsub-scores.ts. */
+/** The same score thresholds as in src/p2p/gossip/gossipsub-scores.ts. */
 const PUBLISH_THRESHOLD = -50
 const GRAYLIST_THRESHOLD = -80
 const MAX_DUPLICATE_DELAY_US = 3_000_000

@@ -1,6 +1,6 @@
 import { getOrInsert } from '../../src/lib/memoize.ts'
 
-// As in src/p2p/gossipsub-scores.ts, n rejected messages on a topic cost 5n² points. The count falls by 1% per second, and
+// As in src/p2p/gossip/gossipsub-scores.ts, n rejected messages on a topic cost 5n² points. The count falls by 1% per second, and
 // becomes 0 once it is below 0.1.
 const REJECTION_PENALTY = 5
 const DECAY_PER_SECOND = 0.99

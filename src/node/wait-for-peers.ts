@@ -1,5 +1,5 @@
 import type { Clock } from '../lib/clock.ts'
-import { MAX_FULL_MESH_SIZE } from '../p2p/peer-selection.ts'
+import { MAX_FULL_MESH_SIZE } from '../p2p/peers/peer-selection.ts'
 
 /** The node gives up when no new peer has connected for a while. That time grows with the number of peers that it wants. */
 const MIN_STALL_TIMEOUT_MS = 10_000

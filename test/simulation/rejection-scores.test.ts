@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { RejectionScores } from '../../simulation/network/rejection-scores.ts'
-import { SCORE_THRESHOLDS, createPeerScoreParams } from '../../src/p2p/gossipsub-scores.ts'
+import { SCORE_THRESHOLDS, createPeerScoreParams } from '../../src/p2p/gossip/gossipsub-scores.ts'
 
 describe("the simulator's penalty for rejected messages", () => {
   it('matches the parameters of the real gossipsub', () => {

@@ -17,7 +17,7 @@ import { chooseDecimals, formatDisplayPrice, getCurrencySymbol } from '../../api
 import { formatAge, formatTableTime, formatTimeZone } from '../../api/web/dashboard/ui/time-format.ts'
 import { showNetworkInHeader } from '../../api/web/site/header.ts'
 import { formatCount } from '../../lib/text.ts'
-import type { ConnectedPeer } from '../../p2p/connected-peers.ts'
+import type { ConnectedPeer } from '../../p2p/peers/connected-peers.ts'
 import { sortDefaultPairFirst } from '../../protocol/members/network-version.ts'
 import { type SettingsByRound, type NetworkSettings, isSimulatedNetwork } from '../../protocol/network.ts'
 import { getMaxPriceAgeMs } from '../../protocol/price-rules.ts'

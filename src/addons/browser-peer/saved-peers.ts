@@ -1,4 +1,4 @@
-import type { PeerAddresses, SavedPeers } from '../../p2p/known-peers.ts'
+import type { PeerAddresses, SavedPeers } from '../../p2p/peers/known-peers.ts'
 
 const STORAGE_KEY = 'gossip-price-peers'
 const MAX_SAVED_PEERS = 64

@@ -1,5 +1,5 @@
-import { isLoopback, isPublic } from '../../p2p/addresses.ts'
-import type { PeerManager } from '../../p2p/peer-manager.ts'
+import { isLoopback, isPublic } from '../../p2p/peers/addresses.ts'
+import type { PeerManager } from '../../p2p/peers/peer-manager.ts'
 
 // Maintains the multiaddrs that a node dials to reach its network, and selects those that it puts into invitations.
 

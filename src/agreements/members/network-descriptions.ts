@@ -1,6 +1,6 @@
 import { formatSource } from '../../core/sources/exchanges.ts'
 import { escapeUnprintable, shortenId } from '../../lib/text.ts'
-import { isLoopback, isPublic } from '../../p2p/addresses.ts'
+import { isLoopback, isPublic } from '../../p2p/peers/addresses.ts'
 import { type Address, toChecksumAddress } from '../../protocol/address.ts'
 import { getRecordSizeWarning } from '../../protocol/days/record-size.ts'
 import type { Invitation } from '../../protocol/members/invitation.ts'

@@ -1,7 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { AcceptWebSocket } from '../../p2p/websocket-listener.ts'
+import type { AcceptWebSocket } from '../../p2p/transport/websocket-listener.ts'
 import { type HostCheck, isLoopbackHost } from './access-control.ts'
 
 /**

@@ -1,6 +1,6 @@
 // The tables in `node.sqlite` with which a restarted node finds and recognizes its peers.
 
-import type { SavedPeers } from '../../p2p/known-peers.ts'
+import type { SavedPeers } from '../../p2p/peers/known-peers.ts'
 import type { PeerClaim, SavedPeerClaims } from '../../p2p/notices/signer-peers.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 

@@ -9,7 +9,7 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import type { Gossipsub } from '../../../src/p2p/gossipsub.ts'
+import type { Gossipsub } from '../../../src/p2p/gossip/gossipsub.ts'
 import { defer } from '../defer.ts'
 import { until } from '../until.ts'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
 import { escapeInvisibleInJson } from '../../../src/lib/text.ts'
-import { getDialableAddresses } from '../../../src/p2p/addresses.ts'
+import { getDialableAddresses } from '../../../src/p2p/peers/addresses.ts'
 
 const HOSTILE = 'a\u001b[2J\u009b31m\u202eb\u2028\u007f\u200f'
 

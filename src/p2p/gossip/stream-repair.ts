@@ -1,0 +1,69 @@
+import type { PeerId } from '@libp2p/interface'
+import { GOSSIPSUB_PROTOCOL_PREFIX } from './gossipsub.ts'
+import type { HostComponents } from '../host-types.ts'
+
+// These constants count consecutive gossipsub heartbeats, of 2 seconds each, in which there was no stream to a peer.
+
+/** The heartbeats at which the peer is identified again. */
+const IDENTIFY_AT_HEARTBEATS: ReadonlySet<number> = new Set([2, 4, 7])
+/** The heartbeat at which the peer is disconnected, because identifying it again didn't help. */
+const DISCONNECT_AT_HEARTBEAT = 10
+/** A peer that gossipsub has dropped is disconnected sooner, because only a new connection helps. */
+const DISCONNECT_DROPPED_PEER_AT_HEARTBEAT = 2
+
+/**
+ * Makes sure that gossipsub has a stream to every connected peer, for as long as the node runs. Without a stream, gossipsub silently
+ * sends the peer nothing. There are two ways in which that happens:
+ *
+ * - Gossipsub opens a stream when a peer has been identified. That can fail, the stream can be reset, or two nodes can dial each
+ *   other at the same time and then close the connection that has the stream.
+ *   Identifying the peer again makes gossipsub retry.
+ * - Gossipsub drops a peer that has disconnected, although it has just connected again. Only another connection helps, so the peer is
+ *   disconnected, and the peer manager dials it again.
+ */
+export function repairTopicStreams({ host, logger }: HostComponents<'logger'>): void {
+  const { pubsub, identify, connectedPeers } = host.services
+  /** For each peer without a stream, the number of heartbeats for which that has been the case. */
+  let missedHeartbeats: ReadonlyMap<string, number> = new Map()
+
+  function identifyAgain(peerId: PeerId): void {
+    const connection = host.getConnections(peerId).find(({ status }) => status === 'open')
+    if (connection === undefined) return
+    identify.identify(connection).catch((error: unknown) => {
+      logger.debug('failed to identify a peer that has no gossipsub stream', { peer: String(peerId), error })
+    })
+  }
+
+  function checkStreams(): void {
+    const gossipPeers = new Set(pubsub.getPeers().map(String))
+    const newCounts = new Map<string, number>()
+    for (const { remotePeer } of host.getConnections()) {
+      const peer = String(remotePeer)
+      const hasStream = gossipPeers.has(peer) && pubsub.streamsOutbound.has(peer)
+      // A peer with several connections is counted once.
+      if (hasStream || newCounts.has(peer)) continue
+
+      // This is undefined if the peer has not been identified yet. Such a peer is treated as if it needs a stream.
+      const supportsGossipsub = connectedPeers
+        .getIdentifyResult(peer)
+        ?.protocols.some((protocol) => protocol.startsWith(GOSSIPSUB_PROTOCOL_PREFIX))
+      if (supportsGossipsub === false) continue
+
+      const missedCount = (missedHeartbeats.get(peer) ?? 0) + 1
+      newCounts.set(peer, missedCount)
+      const wasDropped = supportsGossipsub === true && !gossipPeers.has(peer)
+      const disconnectAt = wasDropped ? DISCONNECT_DROPPED_PEER_AT_HEARTBEAT : DISCONNECT_AT_HEARTBEAT
+      if (missedCount === disconnectAt) {
+        logger.debug('disconnecting a peer that has no gossipsub stream', { peer })
+        connectedPeers.disconnect(peer)
+      } else if (IDENTIFY_AT_HEARTBEATS.has(missedCount)) {
+        identifyAgain(remotePeer)
+      }
+    }
+    missedHeartbeats = newCounts
+  }
+
+  // Direct connections regularly replace relayed ones. React immediately, so that no messages are lost in between.
+  host.addEventListener('connection:close', ({ detail }) => identifyAgain(detail.remotePeer))
+  pubsub.addEventListener('gossipsub:heartbeat', checkStreams)
+}

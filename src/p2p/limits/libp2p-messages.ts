@@ -1,0 +1,143 @@
+// Limits the messages that libp2p decodes itself. It converts peer ids of any length to base58, also those within addresses, which takes
+// quadratic time. It also parses all stored addresses and protocols of a peer again whenever it looks that peer up.
+//
+// Each message is encoded again with only the fields that a node needs. Checking the original bytes wouldn't be enough, because libp2p's
+// decoder ignores wire types, and so finds fields where ours doesn't.
+
+import { BinaryWriter } from '@bufbuild/protobuf/wire'
+import { RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
+import type { Stream, StreamMiddleware } from '@libp2p/interface'
+import { lpStream } from '@libp2p/utils'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import {
+  type Field,
+  type MessageType,
+  bytes,
+  converted,
+  field,
+  message,
+  optional,
+  repeated,
+  uint32,
+  uint64,
+} from '../../lib/protobuf.ts'
+import { MAX_ADDRESSES_PER_PEER } from '../peers/addresses.ts'
+import { DHT_PROTOCOL } from '../peers/dht.ts'
+import { FilteredStream, type MessageFilter } from './filtered-stream.ts'
+import { MAX_RELAY_MESSAGE_BYTES } from '../relay/relay-messages.ts'
+
+const KIB = 1024
+
+export const IDENTIFY_PROTOCOL = '/ipfs/id/1.0.0'
+/** A response should list 20 peers. The DHT would store any number, at more than a millisecond each. */
+export const MAX_PEERS_PER_RESPONSE = 64
+/** A peer id has at most 44 bytes. */
+const MAX_ID_BYTES = 64
+/** A node supports about a dozen protocols. */
+const MAX_PROTOCOLS = 64
+/** libp2p reads no more addresses than this from an identify response either. */
+const MAX_LISTED_ADDRESSES = 100
+/** How many addresses of one peer libp2p's peer store keeps, which are the first that it gets. */
+export const MAX_STORED_ADDRESSES: number = 2 * MAX_ADDRESSES_PER_PEER
+/** This leaves room for the longest host name. */
+const MAX_ADDRESS_BYTES = 320
+/** The protocols in an address: a host and a port, which may be followed by a WebSocket and by a relay. */
+const ADDRESS_PROTOCOLS =
+  /^(?:ip[46]|dns[46]?) (?:tcp|udp)(?: tls)?(?: sni)?(?: wss?)?(?: http-path)?(?: p2p p2p-circuit)?$/
+/** The longest peer id in base58. */
+const MAX_ID_LENGTH = 60
+const STOP_REQUEST_TIMEOUT_MS = 5_000
+
+/** A peer id, or the key of a search, which libp2p also tries as a peer id. */
+const id = converted(bytes, {
+  absent: bytes.absent,
+  read(value: Uint8Array) {
+    if (value.length > MAX_ID_BYTES) throw new RangeError(`an id has ${value.length} bytes`)
+    return value
+  },
+  write: (value) => value,
+})
+
+/** Unusable addresses are dropped without an error, because an honest peer may have learned them from somebody else. */
+function addressList(number: number): Field<readonly Uint8Array[]> {
+  const list = repeated(number, bytes, Infinity)
+  return {
+    ...list,
+    write: (output, addresses) =>
+      list.write(
+        output,
+        selectAddresses(addresses).map((address) => address.bytes),
+      ),
+  }
+}
+
+function selectAddresses(listed: readonly Uint8Array[]): Multiaddr[] {
+  const addresses = listed.slice(0, MAX_LISTED_ADDRESSES).flatMap((address) => parseAddress(address) ?? [])
+  if (addresses.length <= MAX_STORED_ADDRESSES) return addresses
+  // A node lists its network interfaces first and GP_ANNOUNCEADDR last, so the peer store should get both ends of the list.
+  const last = addresses.splice(-MAX_STORED_ADDRESSES / 2)
+  return addresses.toSpliced(MAX_STORED_ADDRESSES / 2, 0, ...last)
+}
+
+function parseAddress(encoded: Uint8Array): Multiaddr | undefined {
+  if (encoded.length > MAX_ADDRESS_BYTES) return undefined
+  try {
+    const components = multiaddr(encoded).getComponents()
+    if (components.at(-1)?.name === 'p2p') components.pop()
+    const hasKnownForm = ADDRESS_PROTOCOLS.test(components.map(({ name }) => name).join(' '))
+    const relayId = components.find(({ name }) => name === 'p2p')?.value ?? ''
+    return hasKnownForm && relayId.length <= MAX_ID_LENGTH ? multiaddr(components) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** https://github.com/libp2p/specs/blob/master/identify/README.md. The signed peer record only repeats the addresses. */
+const IdentifyResponse = message({
+  publicKey: optional(1, bytes),
+  addresses: addressList(2),
+  protocols: repeated(3, bytes, MAX_PROTOCOLS),
+  agentVersion: optional(6, bytes),
+})
+
+/** https://github.com/libp2p/specs/blob/master/kad-dht/README.md#rpc-messages */
+const DhtRequest = message({ type: field(1, uint32), key: optional(2, id) })
+const DhtPeer = message({ id: field(1, id), addresses: addressList(2) })
+const DhtResponse = message({ type: field(1, uint32), closerPeers: repeated(8, DhtPeer, MAX_PEERS_PER_RESPONSE) })
+
+/** https://github.com/libp2p/specs/blob/master/relay/circuit-v2.md */
+const StopRequest = message({
+  type: optional(1, uint32),
+  peer: optional(2, message({ id: field(1, id) })),
+  limit: optional(3, message({ seconds: optional(1, uint32), bytes: optional(2, uint64) })),
+})
+
+const FILTERS = {
+  identifyResponse: createFilter(IdentifyResponse, 8 * KIB),
+  dhtRequest: createFilter(DhtRequest, KIB),
+  dhtResponse: createFilter(DhtResponse, 32 * KIB),
+  stopRequest: createFilter(StopRequest, MAX_RELAY_MESSAGE_BYTES),
+}
+
+function createFilter<T>({ encode, decode }: MessageType<T>, maxBytes: number): MessageFilter {
+  return { maxBytes, rewrite: (received) => new BinaryWriter().bytes(encode(decode(received))).finish() }
+}
+
+/** Stream middleware for identify, the DHT and relays. It passes on the streams of other protocols unchanged. */
+export const filterLibp2pMessages: StreamMiddleware = async (stream, connection, next) => {
+  if (stream.protocol === RELAY_V2_STOP_CODEC && stream.direction === 'inbound') await filterStopRequest(stream)
+  const filter = findFilter(stream)
+  next(filter === undefined ? stream : new FilteredStream(stream, filter), connection)
+}
+
+function findFilter({ protocol, direction }: Stream): MessageFilter | undefined {
+  if (protocol === DHT_PROTOCOL) return direction === 'inbound' ? FILTERS.dhtRequest : FILTERS.dhtResponse
+  return protocol === IDENTIFY_PROTOCOL && direction === 'outbound' ? FILTERS.identifyResponse : undefined
+}
+
+/** Replaces only the first message, because the rest of the stream is a relayed connection. */
+async function filterStopRequest(stream: Stream): Promise<void> {
+  const messages = lpStream(stream, { maxDataLength: FILTERS.stopRequest.maxBytes })
+  const request = await messages.read({ signal: AbortSignal.timeout(STOP_REQUEST_TIMEOUT_MS) })
+  messages.unwrap().unshift(FILTERS.stopRequest.rewrite(request.subarray()))
+}
