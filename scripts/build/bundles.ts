@@ -115,6 +115,7 @@ export const PEER_PAGE: BuildOptions = {
   outdir: join(DIST, 'peer'),
   inject: [join(ROOT, 'src/addons/browser-peer/buffer.ts')],
   alias: {
+    'node:async_hooks': NODE_SHIM,
     'node:crypto': NODE_SHIM,
     'node:dns': NODE_SHIM,
     'node:events': NODE_SHIM,
@@ -125,6 +126,7 @@ export const PEER_PAGE: BuildOptions = {
     'node:path': NODE_SHIM,
     'node:process': NODE_SHIM,
     'node:stream': NODE_SHIM,
+    'node:v8': NODE_SHIM,
   },
 }
 

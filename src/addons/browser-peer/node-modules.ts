@@ -37,6 +37,10 @@ export function nextTick(callback: () => void): void {
 /** Replaces `cpuUsage` from `node:process`. Only the budget for unknown peers measures CPU time, and a browser has none. */
 export const cpuUsage = undefined
 
+/** Replace `promiseHooks` from `node:v8` and `AsyncLocalStorage` from `node:async_hooks`, with which that budget follows its tasks. */
+export const promiseHooks = undefined
+export const AsyncLocalStorage = Object
+
 /** Replaces `networkInterfaces` from `node:os`. A web page can't see the machine's network interfaces. */
 export function networkInterfaces(): Readonly<Record<string, never>> {
   return {}

@@ -5,6 +5,7 @@ import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { throttleWarnings } from '../../lib/throttle-warnings.ts'
 import { type BucketOptions, TokenBucket } from '../../lib/token-bucket.ts'
 import type { MeteredConnection } from '../connection/metered-connection.ts'
+import { CpuMeter } from './cpu-meter.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
@@ -26,12 +27,16 @@ export const BUDGET_WITHOUT_SIGNER_LIST: BudgetSize = { capacity: 8 * MIB, refil
 
 /** One turn reads at most this fraction of a second's refill, which is normally 2 KiB. */
 const TURN_SHARE = 1 / 32
-/** libp2p continues the work of a turn in promises and in timers without a delay. CPU time is measured until those have run. */
-export const SETTLE_MS = 5
 /** While the budget is used up, reading continues at this interval. */
 const REFILL_INTERVAL_MS = 100
 /** A turn normally overdraws the budget by far less than it refills in this time. */
-const MAX_DEBT_MS = 2_000
+const REFUSE_ABOVE_DEBT_MS = 2_000
+/** Further debt is forgiven, because a measurement can include the node's own work. A longer wait would also make connections time out. */
+export const MAX_DEBT_MS = 10_000
+/** Honest peers use up the budget too when many of them connect or catch up, so only a longer shortage is reported as a flood. */
+export const WARN_AFTER_MS = 30_000
+/** A shortage has ended when no connection has had to wait for this long. */
+const SHORTAGE_GAP_MS = 3_000
 /** What a connection has cost counts half as much after this time. Otherwise, an old connection would lose against every new one. */
 const USAGE_HALF_LIFE_MS = 60_000
 
@@ -59,8 +64,8 @@ interface Usage {
  * Limits the bytes and the CPU time that all unknown peers together cost a node, by reading from them more slowly. There is only one
  * budget, so new connections and new peer ids don't add to it.
  *
- * One connection is read at a time, and pays for all CPU time that the process uses until the resulting work is done. The connection that
- * has recently cost the least is read first. So a flood delays its sender, and not a new signer that has yet to send its first status.
+ * One connection is read at a time, and pays for the CPU time of the resulting work. The connection that has recently cost the least is
+ * read first. So a flood delays its sender, and not a new signer that has yet to send its first status.
  */
 export class UnknownPeerBudget {
   readonly #clock: Clock
@@ -70,12 +75,12 @@ export class UnknownPeerBudget {
   readonly #waiting = new Map<MeteredConnection, WaitingPeer>()
   readonly #usages = new WeakMap<MeteredConnection, Usage>()
   readonly #nextTurn: ScheduledTask
-  readonly #endOfMeasurement: ScheduledTask
+  readonly #cpuMeter: CpuMeter
   #isNextTurnScheduled = false
-  /** The connection that had the last turn, and the CPU time up to which it has paid. Undefined while nothing is measured. */
-  #payer: { readonly connection: MeteredConnection; paidUntilCpuMs: number } | undefined
-  /** The number of running calls of {@link chargeWhile}. */
-  #runningTasks = 0
+  /** The connection that had the last turn. */
+  #payer: MeteredConnection | undefined
+  /** The latest period in which connections had to wait for the budget. */
+  #shortage = { fromMs: -Infinity, untilMs: -Infinity }
 
   constructor(components: Pick<Components, 'clock' | 'logger'>, options: BudgetOptions) {
     this.#clock = components.clock
@@ -83,10 +88,9 @@ export class UnknownPeerBudget {
     this.#options = options
     this.#bucket = new TokenBucket(options.size, this.#nowMs())
     this.#nextTurn = new ScheduledTask(components, () => this.#takeTurn())
-    this.#endOfMeasurement = new ScheduledTask(components, () => {
-      this.#chargeCpuTime()
-      if (this.#runningTasks === 0) this.#payer = undefined
-    })
+    const { size, readCpuMs } = options
+    const bytesPerCpuMs = size.refillPerSecond / (1_000 * size.cpuShare)
+    this.#cpuMeter = new CpuMeter(components, { readCpuMs, onMeasured: (cpuMs) => this.#charge(cpuMs * bytesPerCpuMs) })
   }
 
   appliesTo(peerId: string): boolean {
@@ -99,30 +103,23 @@ export class UnknownPeerBudget {
     if (!this.#isNextTurnScheduled) this.#takeTurn()
   }
 
-  /** Runs a task that a peer has caused, and that may wait in a queue or for the database. An unknown peer pays until it is done. */
-  async chargeWhile<T>(peerId: string, task: () => Promise<T>): Promise<T> {
-    if (!this.appliesTo(peerId)) return task()
-    this.#runningTasks += 1
-    try {
-      return await task()
-    } finally {
-      this.#runningTasks -= 1
-      this.#endOfMeasurement.runWithin(SETTLE_MS)
-    }
+  /** Runs a task that a peer has caused. An unknown peer pays for its CPU time, but not for what the node does while the task waits. */
+  chargeWhile<T>(peerId: string, task: () => Promise<T>): Promise<T> {
+    return this.appliesTo(peerId) ? this.#cpuMeter.measure(task) : task()
   }
 
   /**
-   * Whether costly work for a peer should be refused. One turn can read many short requests, and responding to all of them could leave
-   * a debt that keeps every unknown peer waiting for minutes.
+   * Whether costly work for a peer should be refused. One turn can read many short requests, and responding to all of them could cost
+   * far more than the largest debt.
    */
   isOverBudget(peerId: string): boolean {
     if (!this.appliesTo(peerId)) return false
-    this.#chargeCpuTime()
-    return this.#bucket.getDebtMs(this.#nowMs()) > MAX_DEBT_MS
+    this.#cpuMeter.report()
+    return this.#bucket.getDebtMs(this.#nowMs()) > REFUSE_ABOVE_DEBT_MS
   }
 
   #takeTurn(): void {
-    this.#chargeCpuTime()
+    this.#cpuMeter.report()
     // Reading from a relay delivers data to the connections that it carries, which leads back to `enqueue`.
     this.#isNextTurnScheduled = true
     this.#removeFinished()
@@ -135,16 +132,14 @@ export class UnknownPeerBudget {
       this.#read(connection)
     } else {
       this.#nextTurn.runWithin(REFILL_INTERVAL_MS)
-      this.#warnAboutFlood(connection)
+      this.#recordShortage(connection)
     }
   }
 
   #read(connection: MeteredConnection): void {
-    const { size, readCpuMs } = this.#options
-    this.#payer = { connection, paidUntilCpuMs: readCpuMs() }
-    this.#endOfMeasurement.cancel()
-    this.#endOfMeasurement.runWithin(SETTLE_MS)
-    this.#charge(connection, connection.release(TURN_SHARE * size.refillPerSecond))
+    this.#payer = connection
+    this.#cpuMeter.start()
+    this.#charge(connection.release(TURN_SHARE * this.#options.size.refillPerSecond))
   }
 
   /** Removes the connections that no longer have a backlog, or whose peers have become known. */
@@ -169,19 +164,12 @@ export class UnknownPeerBudget {
     return cheapest
   }
 
-  #chargeCpuTime(): void {
+  #charge(bytes: number): void {
     if (this.#payer === undefined) return
-    const { size, readCpuMs } = this.#options
-    const cpuMs = readCpuMs()
-    const bytesPerCpuMs = size.refillPerSecond / (1_000 * size.cpuShare)
-    this.#charge(this.#payer.connection, (cpuMs - this.#payer.paidUntilCpuMs) * bytesPerCpuMs)
-    this.#payer.paidUntilCpuMs = cpuMs
-  }
-
-  #charge(connection: MeteredConnection, bytes: number): void {
     const nowMs = this.#nowMs()
-    this.#bucket.charge(bytes, nowMs)
-    this.#usages.set(connection, { bytes: this.#getUsageBytes(connection, nowMs) + bytes, atMs: nowMs })
+    const maxDebtBytes = (this.#options.size.refillPerSecond * MAX_DEBT_MS) / 1_000
+    this.#bucket.charge(Math.min(bytes, this.#bucket.available(nowMs) + maxDebtBytes), nowMs)
+    this.#usages.set(this.#payer, { bytes: this.#getUsageBytes(this.#payer, nowMs) + bytes, atMs: nowMs })
   }
 
   #getUsageBytes(connection: MeteredConnection, nowMs: number): number {
@@ -190,11 +178,18 @@ export class UnknownPeerBudget {
     return usage.bytes * 0.5 ** ((nowMs - usage.atMs) / USAGE_HALF_LIFE_MS)
   }
 
-  #warnAboutFlood(connection: MeteredConnection): void {
+  #recordShortage(connection: MeteredConnection): void {
+    const nowMs = this.#nowMs()
+    const fields = { peer: this.#waiting.get(connection)?.peerId, waitingConnections: this.#waiting.size }
+    const isNew = nowMs - this.#shortage.untilMs > SHORTAGE_GAP_MS
+    this.#shortage = { fromMs: isNew ? nowMs : this.#shortage.fromMs, untilMs: nowMs }
+    if (isNew) this.#logger.debug('the unknown peers have used up their budget', fields)
+    if (nowMs - this.#shortage.fromMs < WARN_AFTER_MS) return
+
     this.#logger.warn(
       'peers that are not known to be signers send more than their shared limit allows, so this node reads from them more slowly; ' +
-        'this is normal for a few seconds while a node catches up, but if it continues, restrict who can connect to this node',
-      { peer: this.#waiting.get(connection)?.peerId, waitingConnections: this.#waiting.size },
+        'unless a node is copying a long history, restrict who can connect to this node',
+      fields,
     )
   }
 

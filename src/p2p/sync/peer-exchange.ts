@@ -166,7 +166,9 @@ export class PeerExchange<Incoming, Outgoing = Incoming> {
       const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
       const processed = Promise.withResolvers<void>()
       const response = await streams.request(peerId, request, signal, processed.promise)
-      return this.#processInTurn(peerId, () => processResponse(response)).finally(processed.resolve)
+      const task = (): Promise<T> =>
+        this.#processInTurn(peerId, () => processResponse(response)).finally(processed.resolve)
+      return streams.chargeWhile?.(peerId, task) ?? task()
     }
 
     try {

@@ -16,12 +16,13 @@ export interface RequestStreams {
   /** Calls `listener` whenever a peer that supports the protocol connects, until the returned function is called. */
   onPeer(listener: (peerId: string) => void): () => void
   /**
-   * @param processed - resolves when the caller has processed the response. Until then, the response counts against the peer's memory,
-   *   and an unknown peer pays for the CPU time
+   * @param processed - resolves when the caller has processed the response. Until then, the response counts against the peer's memory
    * @throws {SyncError} if there is no response
    * @throws the abort reason if `signal` is aborted
    */
   request(peerId: string, request: Uint8Array, signal: AbortSignal, processed?: Promise<void>): Promise<Uint8Array>
+  /** Runs a task that processes a response. An unknown peer pays for its CPU time. By default, there is no budget. */
+  chargeWhile?<T>(peerId: string, task: () => Promise<T>): Promise<T>
   /** Whether the peer is unknown, and such peers have used much more than their budget. By default, there is no budget. */
   isOverBudget?(peerId: string): boolean
   /**
@@ -112,6 +113,7 @@ export function createRequestStreams(
       return () => listeners.delete(listener)
     },
 
+    chargeWhile: (peerId, task) => unknownPeers.chargeWhile(peerId, task),
     isOverBudget: (peerId) => unknownPeers.isOverBudget(peerId),
 
     async request(peerId, request, signal, processed) {
@@ -132,7 +134,7 @@ export function createRequestStreams(
           writeOnlyMessage(stream, request, signal),
         ])
         if (processed === undefined) reservation.release()
-        else void unknownPeers.chargeWhile(peerId, () => processed.then(reservation.release))
+        else void processed.then(reservation.release)
         return response
       } catch (error) {
         reservation.release()

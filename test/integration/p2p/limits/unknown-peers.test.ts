@@ -31,17 +31,21 @@ async function sendToSink(connection: Connection, bytes: number): Promise<void> 
   for (let sent = 0; sent < bytes; sent += 16 * KIB) stream.send(new Uint8Array(16 * KIB))
 }
 
+function hasUsedUpBudget({ logger }: TestNode): boolean {
+  return logger.lines.some(({ facts }) => facts['waitingConnections'] !== undefined)
+}
+
 /** Floods a node until the test ends, and resolves when the node reports that the budget is used up. */
-async function startFlood(t: TestContext, { address, logger }: TestNode): Promise<void> {
+async function startFlood(t: TestContext, node: TestNode): Promise<void> {
   const peer = await startKeylessPeer()
   const stopping = new AbortController()
-  const flood = floodWithDuplicates(peer, { address, topic: TOPIC, signal: stopping.signal })
+  const flood = floodWithDuplicates(peer, { address: node.address, topic: TOPIC, signal: stopping.signal })
   defer(t, async () => {
     stopping.abort()
     await flood
     await peer.stop()
   })
-  await until(() => logger.at('warn').length > 0, 'the budget is used up')
+  await until(() => hasUsedUpBudget(node), 'the budget is used up')
 }
 
 function createDayStreams({ host, counters, logger }: TestNode) {
@@ -161,7 +165,7 @@ describe('the limits for unknown peers', { timeout: 300_000 }, () => {
     await waitUntilAllConnected([node, server])
 
     const response = createDayStreams(node).request(server.peerId, Uint8Array.of(1), t.signal)
-    await until(() => node.logger.at('warn').length > 0, 'the budget is used up')
+    await until(() => hasUsedUpBudget(node), 'the budget is used up')
     await server.publish('first status')
     assert.equal((await response).length, 4 * MIB)
   })
@@ -177,7 +181,7 @@ describe('the limits for unknown peers', { timeout: 300_000 }, () => {
     for (const client of [node, joining, browser.node]) {
       await client.dial(server)
       const response = await createDayStreams(client).request(server.peerId, Uint8Array.of(1), t.signal)
-      assert.deepEqual([response.length, client.logger.at('warn')], [4 * MIB, []])
+      assert.deepEqual([response.length, hasUsedUpBudget(client)], [4 * MIB, false])
     }
   })
 

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { MultiaddrConnection, PeerId } from '@libp2p/interface'
 import { BYTES_BETWEEN_BREAKS, HANDSHAKE_BYTES, ReadScheduler } from '../../../../src/p2p/limits/read-scheduler.ts'
-import { SETTLE_MS, UnknownPeerBudget } from '../../../../src/p2p/limits/unknown-peer-budget.ts'
+import { SETTLE_MS, WAITING_AFTER_MS } from '../../../../src/p2p/limits/cpu-meter.ts'
+import { MAX_DEBT_MS, WARN_AFTER_MS, UnknownPeerBudget } from '../../../../src/p2p/limits/unknown-peer-budget.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { FakeStream } from '../../../helpers/p2p/fake-stream.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -82,9 +83,13 @@ describe('the CPU time of unknown peers', () => {
     'in a timer without a delay': ({ clock, cpu }) => clock.after(0, () => (cpu.ms += 100)),
     'after waiting for the database': ({ clock, cpu, budget }) =>
       budget.chargeWhile('stranger', async () => {
-        await clock.sleep(10 * SETTLE_MS)
+        await clock.sleep(WAITING_AFTER_MS + 4 * SETTLE_MS)
         cpu.ms += 100
       }),
+    'by other code during a short wait': ({ clock, cpu, budget }) => {
+      clock.after(WAITING_AFTER_MS / 2, () => (cpu.ms += 100))
+      return budget.chargeWhile('stranger', () => clock.sleep(WAITING_AFTER_MS))
+    },
   }
   for (const [when, spendCpuTime] of Object.entries(costs)) {
     it(`is limited to its share if it is spent ${when}`, async () => {
@@ -98,6 +103,32 @@ describe('the CPU time of unknown peers', () => {
       assert.ok(Math.abs(test.cpu.ms - ALLOWED_MS) <= 200, `${test.cpu.ms} ms`)
     })
   }
+
+  it("doesn't include the node's own work while their request waits for a locked table", async () => {
+    const { clock, cpu, budget, connect } = createBudget()
+    const observer = await connect('observer')
+    observer.send(100)
+    const request = budget.chargeWhile('observer', () => clock.sleep(4_000))
+    for (let count = 0; count < 40; count++) {
+      cpu.ms += 100
+      await clock.advance(100)
+    }
+    await request
+    observer.send(100)
+    assert.equal(observer.readBytes, 200)
+  })
+
+  it('delays them only for a limited time, and without a warning, however much is measured at once', async () => {
+    const { clock, cpu, logger, connect } = createBudget()
+    const observer = await connect('observer')
+    observer.send(100)
+    cpu.ms += 60_000
+    observer.send(100)
+    await clock.advance(MAX_DEBT_MS - 100)
+    assert.equal(observer.readBytes, 100)
+    await clock.advance(300)
+    assert.deepEqual([observer.readBytes, logger.at('warn')], [200, []])
+  })
 
   it("doesn't include the node's own work between their messages", async () => {
     const { clock, cpu, logger, connect } = createBudget()
@@ -113,7 +144,7 @@ describe('the CPU time of unknown peers', () => {
 
 describe('the bytes of unknown peers', () => {
   it('gives all unknown peers one budget, however often they reconnect', async () => {
-    const { clock, logger, total, connect } = createBudget()
+    const { clock, total, connect } = createBudget()
     for (let number = 0; number < 100; number++) {
       const peer = await connect(`peer ${number}`)
       peer.send(64 * KIB)
@@ -122,9 +153,22 @@ describe('the bytes of unknown peers', () => {
     }
     const allowedBytes = RATE.capacity + 10 * RATE.refillPerSecond
     assert.ok(Math.abs(total.bytes - allowedBytes) <= 2 * TURN_BYTES, `${total.bytes} bytes`)
-    assert.equal(logger.at('warn').length, 1)
     await clock.advance(100)
     assert.equal(clock.pending, 0)
+  })
+
+  it('causes a warning only if they keep using up the budget', async () => {
+    const { clock, logger, connect } = createBudget()
+    const peer = await connect('stranger')
+    for (let burst = 0; burst < 2; burst++) {
+      peer.send(RATE.capacity + RATE.refillPerSecond)
+      await clock.advance(WARN_AFTER_MS)
+    }
+    assert.deepEqual(logger.at('warn'), [])
+
+    peer.send(RATE.capacity + (2 + WARN_AFTER_MS / 1_000) * RATE.refillPerSecond)
+    await clock.advance(WARN_AFTER_MS + 1_000)
+    assert.equal(logger.at('warn').length, 1)
   })
 
   it('pauses a connection while it has to wait, and loses none of its bytes', async () => {
