@@ -247,18 +247,18 @@ export function createNetworkSource(components: SourceComponents, options: Netwo
   const getSource = memoize(createSource)
   const getCurrentRound = (): Round => getRoundAt(clock.now().wallMs, settingsByRound.intervalMs)
 
+  /** Unlike the chain, an HTTP server always returns the current price. So a request must both begin and end in its round. */
+  function assertRoundIsAvailable(round: Round | undefined): void {
+    if (canReadChain || round === undefined || round === getCurrentRound()) return
+    throw new SourceError('unknown-source', 'without GP_RPC, this node can only get the price of the current round')
+  }
+
   return {
     async fetch(pairs, signal, round) {
       const source = getSource(settingsByRound.at(round ?? getCurrentRound()))
+      assertRoundIsAvailable(round)
       const response = await source.fetch(pairs, signal, round)
-      // Only the chain can provide the price of a past round.
-      if (canReadChain) return response
-
-      // An HTTP server always returns the current price. We check the round after the request, because it may have ended in the meantime.
-      const isOtherRoundRequested = round !== undefined && round !== getCurrentRound()
-      if (isOtherRoundRequested) {
-        throw new SourceError('unknown-source', 'without GP_RPC, this node can only get the price of the current round')
-      }
+      assertRoundIsAvailable(round)
       return response
     },
     getLatestPrices: () => getSource(settingsByRound.at(getCurrentRound())).getLatestPrices(),

@@ -13,6 +13,7 @@ import { type Clock, systemClock } from '../../../../../src/lib/clock.ts'
 import { DAY_MS } from '../../../../../src/lib/time.ts'
 import { SecretValue } from '../../../../../src/lib/secret-value.ts'
 import { createFixedSettings } from '../../../../../src/protocol/network.ts'
+import { getRoundAt } from '../../../../../src/protocol/statement.ts'
 import type { Observation } from '../../../../../src/protocol/price.ts'
 import { UNISWAP } from '../../../../../src/protocol/uniswap-v3.ts'
 import { startCoinbaseMock } from '../../../../helpers/core/sources/coinbase-mock.ts'
@@ -282,8 +283,18 @@ describe('a node with the source uniswap-v3', () => {
     await waitForResponseAt(START)
     assert.equal(await own, 3_000n * 10n ** 18n)
     const earlier = getNearest(START - 59_999)
-    await waitForResponseAt(START)
     await clock.advance(1)
     assert.match(String(await earlier), /only get the price of the current round/)
+  })
+
+  it('does not use the response of GP_PRICEURL for a round that begins during the request', async (t) => {
+    const server = await startCoinbaseMock()
+    defer(t, () => server.close())
+    server.setPrice('ETH-USDC', '3000')
+    const { source, clock } = await startObserver(t, { priceUrl: new URL(server.url) })
+    await clock.advance(ROUND - 700)
+    const response = source.fetch(['ETH-USDC'], t.signal, getRoundAt(START + ROUND, ROUND))
+    clock.compute(800)
+    await assert.rejects(response, { code: 'unknown-source' })
   })
 })
