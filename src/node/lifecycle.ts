@@ -1,5 +1,6 @@
 // The order in which the components of a gossip node start and stop.
 
+import { checkClockAtStartup } from '../core/consensus/first-clock-check.ts'
 import type { PendingRows } from '../core/consensus/pending-rows.ts'
 import type { Signer } from '../core/consensus/signer.ts'
 import type { EngineDriver } from '../core/engine-driver.ts'
@@ -45,7 +46,7 @@ export interface Startup {
 
 export function createStartup(wiring: Wiring, parts: NodeParts): Startup {
   const { clock, settings, onFatal, ready } = wiring
-  const { peers, topics } = wiring.network
+  const { peers, topics, signerPeers } = wiring.network
   const { observer, priceInbox, signer, pendingRows, writer, sync, statuses, refusals, driver, stopping } = parts
 
   // A signer with a new history waits for a peer to report what its key has signed, unless it is a quorum by itself.
@@ -98,8 +99,25 @@ export function createStartup(wiring: Wiring, parts: NodeParts): Startup {
     if (topics.prices.countPeers() > 0) {
       await Promise.race([firstSync, clock.sleep(FIRST_SYNC_TIMEOUT_MS, stopping.signal)])
     }
+    if (sync !== undefined) await checkClock(sync)
     observer.start()
     isObserving = true
+  }
+
+  function checkClock({ readClock }: SyncClient): Promise<void> {
+    return checkClockAtStartup(
+      {
+        clock,
+        logger: wiring.logger.child('clock'),
+        settings,
+        localSigner: signer.address,
+        clockMonitor: statuses.clockMonitor,
+        listPeers: () => peers.syncStreams?.peers() ?? [],
+        findPeer: (address) => signerPeers.findPeer(address),
+        readClock,
+      },
+      stopping.signal,
+    )
   }
 
   function onStartFailure(error: unknown): void {

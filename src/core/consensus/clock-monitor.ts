@@ -9,7 +9,7 @@ import { ClockSamples, type OffsetRange, SAMPLE_SPACING_MS } from './clock-sampl
 import { getCoSignWindowState } from './timing.ts'
 
 /** A comparison with a single signer can't show which of the two clocks is wrong. */
-const MIN_COMPARED_SIGNERS = 2
+export const MIN_COMPARED_SIGNERS = 2
 /** A signer's clock is ignored if it differs from the local one by more than this, unless too few signers would be left. */
 const MAX_PLAUSIBLE_OFFSET_MS = 600_000
 /** Smaller offsets are harmless, and can't be distinguished from the normal delay of a status. */
@@ -36,10 +36,16 @@ export interface ClockOffset {
 
 type VerifiedStatus = Pick<SignedStatus, 'signer' | 'status'>
 
+/** The time that a signer's node has just reported in response to a request. */
+interface ClockResponse {
+  readonly reportedMs: number
+  readonly requestedAt: Instant
+}
+
 interface SignerClock {
-  /** The sequence number of the latest status. */
+  /** The sequence number of the latest status, or -1 if there has been none. */
   readonly sequence: number
-  /** When the latest status arrived, on the monotonic clock. */
+  /** When the latest status or response arrived, on the monotonic clock. */
   readonly receivedAtMs: number
   readonly samples: ClockSamples
 }
@@ -48,8 +54,8 @@ interface SignerClock {
  * Compares the local wall clock with the timestamps in other signers' status messages, and warns when it is wrong.
  *
  * A delayed status makes the local clock look ahead, but never behind. A clock that is behind is therefore reported
- * immediately, and a clock that is ahead only when several consecutive statuses agree (see {@link ClockSamples}). Nothing
- * is measured in an open network, where anybody can create signers.
+ * immediately, and a clock that is ahead only when a response proves it, or several consecutive statuses agree (see
+ * {@link ClockSamples}). Nothing is measured in an open network, where anybody can create signers.
  *
  * A peer that steadily delays statuses would look exactly like a clock that is ahead. This node would then stop proposing, and the
  * other signers would take it to be down. So if a status seems late, its author is asked for the time, and the response counts instead.
@@ -99,9 +105,21 @@ export class ClockMonitor {
     if (sinceAskedMs < SAMPLE_SPACING_MS || !this.#isNewSample({ signer, status })) return
     this.#askedAtMs.set(signer, receivedAt.monoMs)
 
+    const requestedAt = this.#components.clock.now()
     const reportedMs = await readClock(status.peerId)
     if (reportedMs === undefined) this.#recordAndLog({ signer, status }, receivedAt)
-    else this.#recordAndLog({ signer, status: { ...status, sentAt: reportedMs } }, this.#components.clock.now())
+    else this.recordResponse(signer, { reportedMs, requestedAt }, status.sequence)
+  }
+
+  /**
+   * Records the time that another listed signer has reported, and logs like {@link update}.
+   *
+   * @param sequence - the sequence number of the status that caused the request, if any
+   */
+  recordResponse(signer: Address, { reportedMs, requestedAt }: ClockResponse, sequence = -1): void {
+    const receivedAt = this.#components.clock.now()
+    this.#renewSamples(signer, sequence, receivedAt).add(reportedMs, receivedAt, receivedAt.monoMs - requestedAt.monoMs)
+    this.#logChange()
   }
 
   #isNewSample({ signer, status }: VerifiedStatus): boolean {
@@ -113,7 +131,11 @@ export class ClockMonitor {
 
   #recordAndLog(signed: VerifiedStatus, receivedAt: Instant): void {
     const wasRecorded = this.recordStatus(signed, receivedAt)
-    if (!wasRecorded || this.#options.localSigner === undefined) return
+    if (wasRecorded) this.#logChange()
+  }
+
+  #logChange(): void {
+    if (this.#options.localSigner === undefined) return
 
     const offset = this.getOffset()
     if (offset === undefined) return
@@ -129,12 +151,17 @@ export class ClockMonitor {
   recordStatus({ signer, status }: VerifiedStatus, receivedAt: Instant): boolean {
     if (!this.#isNewSample({ signer, status })) return false
 
-    const { sequence, sentAt } = status
+    this.#renewSamples(signer, status.sequence, receivedAt).add(status.sentAt, receivedAt)
+    return true
+  }
+
+  /** Marks a signer's samples as fresh and returns them. Samples that have already expired are dropped. */
+  #renewSamples(signer: Address, sequence: number, receivedAt: Instant): ClockSamples {
     const known = this.#signerClocks.get(signer)
     const samples = known !== undefined && this.#isFresh(known, receivedAt) ? known.samples : new ClockSamples()
-    samples.add(sentAt, receivedAt)
-    this.#signerClocks.set(signer, { sequence, receivedAtMs: receivedAt.monoMs, samples })
-    return true
+    const latestSequence = Math.max(sequence, known?.sequence ?? sequence)
+    this.#signerClocks.set(signer, { sequence: latestSequence, receivedAtMs: receivedAt.monoMs, samples })
+    return samples
   }
 
   /** Returns the offset of the local clock, or undefined if there are too few statuses or their delay could explain it. */

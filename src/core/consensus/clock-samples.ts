@@ -26,13 +26,15 @@ interface Sample {
   /** The signer's wall clock minus the local monotonic clock, which stays valid when the local wall clock is set. */
   readonly wallMinusMonoMs: number
   readonly wasPunctual: boolean
+  /** The most that the reading can have been delayed: the round trip of a request, or Infinity for a status. */
+  readonly maxDelayMs: number
 }
 
 /** How far the local clock is ahead of a signer's clock. Negative values mean that it is behind. */
 export interface OffsetRange {
   /** The offset according to the least delayed status. Delay can only increase a reading, so the true offset is no larger. */
   readonly atMostMs: number
-  /** The part of the offset that delay is unlikely to explain. It is -Infinity until there are enough samples. */
+  /** The part of the offset that delay is unlikely to explain. It is -Infinity until there is a response, or enough statuses. */
   readonly atLeastMs: number
 }
 
@@ -45,18 +47,21 @@ export class ClockSamples {
   /** Oldest first. */
   #samples: readonly Sample[] = []
 
-  /** @param sentAtMs - the timestamp in the status, which comes from the signer's wall clock */
-  add(sentAtMs: number, receivedAt: Instant): void {
+  /**
+   * @param sentAtMs - the timestamp in the status or response, which comes from the signer's wall clock
+   * @param maxDelayMs - for a response, the time since the request was sent
+   */
+  add(sentAtMs: number, receivedAt: Instant, maxDelayMs: number = Number.POSITIVE_INFINITY): void {
     const receivedAtMs = receivedAt.monoMs
     const wasPunctual = Math.abs(receivedAt.wallMs - sentAtMs) < PUNCTUAL_MS
-    const wallMinusMonoMs = sentAtMs - receivedAtMs
+    const reading = { wallMinusMonoMs: sentAtMs - receivedAtMs, wasPunctual, maxDelayMs }
     const latest = this.#samples.at(-1)
 
     if (latest === undefined || receivedAtMs - latest.receivedAtMs >= SAMPLE_SPACING_MS) {
-      this.#samples = [...this.#samples, { receivedAtMs, wallMinusMonoMs, wasPunctual }].slice(-JITTER_SAMPLES)
-    } else if (wallMinusMonoMs > latest.wallMinusMonoMs) {
+      this.#samples = [...this.#samples, { receivedAtMs, ...reading }].slice(-JITTER_SAMPLES)
+    } else if (reading.wallMinusMonoMs > latest.wallMinusMonoMs) {
       // Statuses this close together count as one sample. Keep this status's reading, because it was delayed less.
-      this.#samples = [...this.#samples.slice(0, -1), { ...latest, wallMinusMonoMs, wasPunctual }]
+      this.#samples = [...this.#samples.slice(0, -1), { ...latest, ...reading }]
     }
   }
 
@@ -68,12 +73,16 @@ export class ClockSamples {
 
     // A punctual status was not delayed. If it shows an offset now, the local clock has been set since it arrived.
     if (latest.some(({ wasPunctual }) => wasPunctual)) return { atMostMs, atLeastMs: atMostMs }
-    if (latest.length < OFFSET_SAMPLES) return { atMostMs, atLeastMs: Number.NEGATIVE_INFINITY }
+
+    // A signer reads its clock after the request was sent, so one response proves the part of an offset that exceeds its round trip.
+    const provenOffsets = latest.map((sample) => localWallMinusMonoMs - sample.wallMinusMonoMs - sample.maxDelayMs)
+    const provenMs = Math.min(atMostMs, Math.max(...provenOffsets))
+    if (latest.length < OFFSET_SAMPLES) return { atMostMs, atLeastMs: provenMs }
 
     const spreadMs = Math.max(...offsets) - atMostMs
     const jitterMs = Math.max(spreadMs, this.#measureTypicalJitterMs())
     const possibleDelayMs = DELAY_PER_JITTER * Math.max(0, jitterMs - NORMAL_JITTER_MS)
-    return { atMostMs, atLeastMs: atMostMs - possibleDelayMs }
+    return { atMostMs, atLeastMs: Math.max(provenMs, atMostMs - possibleDelayMs) }
   }
 
   /** Returns the median change between consecutive samples. A median is not affected by a single jump of the clock. */
