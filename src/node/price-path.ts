@@ -11,6 +11,7 @@ import type { Inbox } from '../core/gossip/inbox.ts'
 import { PricePublisher } from '../core/gossip/price-publisher.ts'
 import { createPriceValidator } from '../core/gossip/price-validator.ts'
 import { FinalityReporter } from '../core/write/finality-reporter.ts'
+import { SharedKeyWatch } from '../core/write/shared-key-watch.ts'
 import { TableWriter } from '../core/write/table-writer.ts'
 import { getSettingsAtTime } from '../protocol/network.ts'
 import type { Round } from '../protocol/statement.ts'
@@ -145,6 +146,27 @@ export function createTableWriter(wiring: Wiring, pendingRows: PendingRows): Wri
     },
   })
   return { writer, finality, hasReachedDatabase: () => hasReachedDatabase }
+}
+
+/** Stops the signer if the table shows that an earlier process is signing with the same key. */
+export function watchForSharedKey(
+  wiring: Wiring,
+  { signer, writer, signal }: { readonly signer: Signer; readonly writer: TableWriter; readonly signal: AbortSignal },
+): void {
+  const { clock, counters, logger, settings, verifier, table, events, getDriver } = wiring
+  const watch = new SharedKeyWatch({
+    clock,
+    counters,
+    logger: logger.child('signer'),
+    settings,
+    signer,
+    verifier,
+    history: table.history,
+    pollSoon: () => writer.pollSoon(),
+    saveEvidence: (equivocation) => getDriver().saveEvidence(equivocation),
+    signal,
+  })
+  events.subscribe((activity) => watch.handle(activity))
 }
 
 interface CoSignerComponents {

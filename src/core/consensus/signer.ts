@@ -16,6 +16,7 @@ import {
 } from '../../protocol/statement.ts'
 import { toPriceTypedData } from '../../protocol/typed-data.ts'
 import { SigningError, type TypedDataSigner } from '../keys/typed-data-signer.ts'
+import type { SignedStatement } from './equivocation.ts'
 import type { Objection } from './objection.ts'
 import { MAX_CLOCK_SKEW_MS, getCoSignDeadlineMs, getCollectWindowEndMs, getOldestOpenRound } from './timing.ts'
 
@@ -213,9 +214,9 @@ export class Signer {
    * paused otherwise.
    */
   checkSeenSignature({ id, statement }: IdentifiedStatement): void {
-    if (this.#isCoveredBySigningHistory({ id, statement })) return
+    if (this.isCoveredBySigningHistory({ id, statement })) return
     if (this.isForeign({ id, statement })) {
-      this.#stopSigning()
+      this.stopSigning()
       return
     }
 
@@ -237,13 +238,45 @@ export class Signer {
    */
   checkForeignStatus({ sentAt }: { readonly sentAt: number }): void {
     const isSigningHistoryIncomplete = this.#clock.now().wallMs < this.completeFromMs
-    if (isSigningHistoryIncomplete && this.#isAfterStartup(sentAt)) this.#stopSigning()
+    if (isSigningHistoryIncomplete && this.#isAfterStartup(sentAt)) this.stopSigning()
   }
 
   /** Whether this key's signature on the statement must have been made by another process while this one was running. */
   isForeign({ id, statement }: IdentifiedStatement): boolean {
     const roundStartMs = statement.round * this.#intervalMs
-    return this.#isAfterStartup(roundStartMs) && !this.#isCoveredBySigningHistory({ id, statement })
+    return this.#isAfterStartup(roundStartMs) && !this.isCoveredBySigningHistory({ id, statement })
+  }
+
+  /** Whether the history contains the statement, or may have contained it before its round was deleted. */
+  isCoveredBySigningHistory({ id, statement }: IdentifiedStatement): boolean {
+    try {
+      if (this.#signingHistory.findSignedInSlot(statement) === id) return true
+      return statement.round <= this.#signingHistory.getLowWaterMark(statement)
+    } catch (error) {
+      // An unreadable history does not show that another process uses the key.
+      this.#logDiskFailure(error)
+      return true
+    }
+  }
+
+  /** Stops signing until the next restart, because another process is using the key. */
+  stopSigning(): void {
+    if (this.#isKeyUsedElsewhere) return
+    this.#isKeyUsedElsewhere = true
+    this.#logger.error(describeSharedKey(this.address))
+  }
+
+  /**
+   * Returns the statement that the history contains for a slot, with this key's signature.
+   *
+   * @throws if the disk fails
+   */
+  findSigned(slot: Slot): SignedStatement | undefined {
+    const id = this.#signingHistory.findSignedInSlot(slot)
+    if (id === undefined) return undefined
+    const recorded = this.#signingHistory.loadSince(slot.network, slot.round).find((signed) => signed.id === id)
+    const signature = recorded?.signatures.get(this.address)
+    return recorded && signature && { id, statement: recorded.statement, signature }
   }
 
   /** Loads the statements that were signed before a restart, are still collecting signatures, and match the settings. */
@@ -289,8 +322,8 @@ export class Signer {
   async #signAndRecord({ id, statement, held }: SignRequest): Promise<SignResult> {
     try {
       // Reuse an existing signature, because not every key produces the same signature twice.
-      const recordedSignature = this.#findRecordedSignature(id, statement)
-      if (recordedSignature !== undefined) return { signer: this.address, signature: recordedSignature }
+      const recorded = this.findSigned(statement)
+      if (recorded?.id === id) return { signer: this.address, signature: recorded.signature }
     } catch (error) {
       this.#logDiskFailure(error)
       return { objection: UNREADABLE_HISTORY }
@@ -347,12 +380,6 @@ export class Signer {
     this.#isDiskFailing = true
   }
 
-  #findRecordedSignature(id: StatementId, statement: PriceStatement): Signature | undefined {
-    if (this.#signingHistory.findSignedInSlot(statement) !== id) return undefined
-    const recorded = this.#signingHistory.loadSince(statement.network, statement.round)
-    return recorded.find((attestation) => attestation.id === id)?.signatures.get(this.address)
-  }
-
   /** Returns how much longer a signature would be useful. This node's own proposal is useful only while others can co-sign it. */
   #getTimeLeftMs(statement: PriceStatement): number {
     const { wallMs } = this.#clock.now()
@@ -369,24 +396,6 @@ export class Signer {
   /** Whether a time on another machine's clock is after this process started, even allowing for clock skew. */
   #isAfterStartup(remoteWallMs: number): boolean {
     return remoteWallMs >= this.#getStartTimeMs() + MAX_CLOCK_SKEW_MS
-  }
-
-  /** Whether the history contains the statement, or may have contained it before its round was deleted. */
-  #isCoveredBySigningHistory({ id, statement }: IdentifiedStatement): boolean {
-    try {
-      if (this.#signingHistory.findSignedInSlot(statement) === id) return true
-      return statement.round <= this.#signingHistory.getLowWaterMark(statement)
-    } catch (error) {
-      // An unreadable history does not show that another process uses the key.
-      this.#logDiskFailure(error)
-      return true
-    }
-  }
-
-  #stopSigning(): void {
-    if (this.#isKeyUsedElsewhere) return
-    this.#isKeyUsedElsewhere = true
-    this.#logger.error(describeSharedKey(this.address))
   }
 }
 

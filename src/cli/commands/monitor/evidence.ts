@@ -98,7 +98,11 @@ async function listEvidence(flags: EvidenceFlags): Promise<void> {
   }
 
   const names = await listEvidenceFiles(directory)
-  if (names.length === 0) process.stderr.write(`no evidence in ${directory}: no equivocation was found\n`)
+  if (names.length === 0) {
+    process.stderr.write(
+      `no evidence in ${directory}: this node has noticed no equivocation. To check the database, run gossip-price verify\n`,
+    )
+  }
   for (const name of names) {
     const claim = parseClaim(() => readEvidenceFile(join(directory, name)) ?? '')
     if (isErr(claim)) printResult(flags, { name, fault: claim.error }, [`${name}  corrupt: ${claim.error}`])
