@@ -61,7 +61,7 @@ describe('one dishonest signer of four', () => {
 
 describe('a liar that controls gossip gets a price outside the range of the honest proposals signed', () => {
   for (const [description, checkName, firstSeed] of [
-    ['if nodes do not request missing proposals', 'direct request for a missing proposal', 6],
+    ['if nodes do not request missing proposals', 'direct request for a missing proposal', 190],
     ['if nodes trust the times in late statuses', 'direct request for the time', 18],
   ] as const) {
     it(description, async () => {
