@@ -30,7 +30,7 @@ const NETWORK = 'days-simulated'
 const ROUNDS_PER_DAY = 60
 const INTERVAL_MS = 60_000
 const FIRST_ROUND = getRoundAt(SIMULATION_START_MS, INTERVAL_MS)
-const PAIR_AND_SOURCE = { pair: 'ETH-USD', source: 'made-up' }
+const PAIR = 'ETH-USD'
 
 const MAX_OUTAGE_MS = 2 * ROUNDS_PER_DAY * INTERVAL_MS
 /** The run ends with this many days without faults, so that the nodes can sign the days that are still open. */
@@ -147,7 +147,7 @@ class DaySimulation {
     const settings = this.#settings
     const curve = createMemoizedCurve(createKeyedHashCurve())
     const shared = { scheduler: this.#scheduler, random, curve }
-    const sharedTable = random() < 0.3 ? new SimulatedDayTable(PAIR_AND_SOURCE) : undefined
+    const sharedTable = random() < 0.3 ? new SimulatedDayTable(PAIR) : undefined
     const decodeAsNewcomer = (message: Uint8Array): Promise<void> => decodeDaysAsNewcomer(curve, message, settings)
 
     return getSimulatedKeys(count).map((key, index) => {
@@ -169,7 +169,7 @@ class DaySimulation {
         key,
         peer,
         settings,
-        table: sharedTable ?? new SimulatedDayTable(PAIR_AND_SOURCE),
+        table: sharedTable ?? new SimulatedDayTable(PAIR),
         shouldCrash: () => this.#enabledFaults.has('crash') && random() < 0.02,
       })
     })
@@ -294,8 +294,8 @@ class DaySimulation {
 function createSettings(signerEntries: readonly SignerEntry[], signers: number): SettingsByRound {
   return createFixedSettings({
     network: NETWORK,
-    pairs: [PAIR_AND_SOURCE.pair],
-    source: PAIR_AND_SOURCE.source,
+    pairs: [PAIR],
+    source: 'made-up',
     intervalMs: INTERVAL_MS,
     quietPeriodMs: 5_000,
     minimumSigners: Math.floor(signers / 2) + 1,

@@ -1,8 +1,7 @@
 import type { DayTable } from '../../src/agreements/days/day-agreement-driver.ts'
 import { getOrInsert } from '../../src/lib/memoize.ts'
-import type { RoundStatements } from '../../src/agreements/days/open-days.ts'
 import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../src/protocol/days/day-json.ts'
-import type { DayNumber } from '../../src/protocol/days/day-record.ts'
+import type { DayNumber, RoundContent } from '../../src/protocol/days/day-record.ts'
 import type { Round, StatementId } from '../../src/protocol/statement.ts'
 
 type Json = Readonly<Record<string, unknown>>
@@ -13,11 +12,11 @@ export class SimulatedDayTable implements DayTable {
   isDown = false
   readonly #statementIdsByRound = new Map<Round, Set<StatementId>>()
   readonly #records = new Map<DayNumber, StoredDay>()
-  readonly #pairAndSource: Pick<RoundStatements, 'pair' | 'source'>
+  readonly #pair: string
 
-  /** All statements in the table have the same pair and source. */
-  constructor(pairAndSource: Pick<RoundStatements, 'pair' | 'source'>) {
-    this.#pairAndSource = pairAndSource
+  /** All statements in the table have the same pair. */
+  constructor(pair: string) {
+    this.#pair = pair
   }
 
   addStatement(round: Round, id: StatementId): void {
@@ -62,12 +61,12 @@ export class SimulatedDayTable implements DayTable {
     if (!this.#records.has(day.record.day)) this.#records.set(day.record.day, day)
   }
 
-  async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
+  async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundContent[]> {
     this.#throwIfDown()
-    const rounds: RoundStatements[] = []
+    const rounds: RoundContent[] = []
     for (let round = from; round < before; round++) {
       const ids = this.#statementIdsByRound.get(round)
-      if (ids !== undefined) rounds.push({ ...this.#pairAndSource, round, ids: [...ids].toSorted() })
+      if (ids !== undefined) rounds.push({ pair: this.#pair, round, ids: [...ids].toSorted() })
     }
     return rounds
   }

@@ -5,6 +5,7 @@ import type { ConnectOptions, PeerNetwork } from '../../src/node/peers.ts'
 import type { NodeBackends } from '../../src/node/wiring.ts'
 import type { SavedPeerClaims } from '../../src/p2p/notices/signer-peers.ts'
 import type { PriceHistory } from '../../src/protocol/history.ts'
+import { createRowRules } from '../../src/protocol/row-validity.ts'
 import { createSimulatedTable } from '../database/database-connection.ts'
 import type { SimulatedDatabase } from '../database/database.ts'
 import type { GossipPeer } from '../network/gossip-peer.ts'
@@ -63,6 +64,7 @@ export function createBackends(process: NodeProcess, components: BackendComponen
     key: createLocalSigner(world.curve, machine.key),
     signingHistory: createSigningHistory(diskHandle),
     pendingRows: createPendingRowStore(diskHandle, (row) => observer.onStored(process, row)),
+    rowRules: createRowRules(world.settings),
     savedClaims: createPeerClaimStore(diskHandle),
     evidence: { save: () => undefined },
     priceSource: {

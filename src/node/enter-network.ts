@@ -125,7 +125,7 @@ export async function enterNetwork(context: NodeContext, options: EnterOptions =
       current: effective.config.settings,
     })
   }
-  return { ...context, ...effective, agreementDriver, versions, waitingRoom }
+  return { ...context, ...effective, agreementDriver, waitingRoom }
 }
 
 function createAgreementDriver(

@@ -69,7 +69,7 @@ export function createStartup(wiring: Wiring, parts: NodeParts): Startup {
   function startComponents(): void {
     if (stopping.signal.aborted) return
     // Unwritten rows from before a restart must reach the engine before any message does.
-    for (const row of pendingRows.restore(settings)) driver.handle({ kind: 'pending-row', row })
+    for (const row of pendingRows.restore()) driver.restoreRow(row)
 
     writer.start()
     for (const inbox of [priceInbox, statuses.inbox, refusals.inbox]) inbox.start()

@@ -89,8 +89,19 @@ interface Publishing {
 
 /** Publishes signatures. A statement with a quorum is saved to disk first. */
 export function createPublisher(wiring: Wiring): Publishing {
-  const { clock, counters, logger, gossipLogger, settings, isBusy, network, pool } = wiring
-  const pendingRows = new PendingRows({ clock, counters, logger: logger.child('node'), store: wiring.pendingRows })
+  const {
+    clock,
+    counters,
+    logger,
+    gossipLogger,
+    settings,
+    isBusy,
+    network,
+    pool,
+    pendingRows: store,
+    rowRules,
+  } = wiring
+  const pendingRows = new PendingRows({ clock, counters, logger: logger.child('node'), store, rowRules })
   const publisher = new PricePublisher(
     { clock, counters, logger: gossipLogger, isBusy, topic: network.topics.prices, pool, pendingRows },
     settings,

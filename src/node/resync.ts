@@ -10,6 +10,7 @@ import type { Round } from '../protocol/statement.ts'
 import { type NodeComponents, loadCurve } from './components.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { watchFinalPrices } from './monitoring/final-prices.ts'
+import { loadPastSettings } from './past-settings.ts'
 import { Shutdown } from './shutdown.ts'
 import { openTable } from './table.ts'
 
@@ -64,7 +65,7 @@ export async function resync(
   const effective = await readEffectiveConfig({ curve, clock }, localConfig)
   if (effective === undefined) throw new Error('the members of the network have not signed its first version yet')
 
-  const { config, settings } = effective
+  const { config, settings, versions } = effective
   assertCanResync(config, options)
 
   const { historyMs, signal, onPeer, onProgress } = options
@@ -99,8 +100,9 @@ export async function resync(
       network.hangUp(peerId)
     }
 
+    const { rowRules } = loadPastSettings({ clock, settings, versions }, disk)
     const historySync = new HistorySync(
-      { clock, counters, logger: syncLogger, settings, verifier, budget: undefined, history, table: writer },
+      { clock, counters, logger: syncLogger, settings, rowRules, verifier, budget: undefined, history, table: writer },
       historyMs,
     )
     const sync = async (peerId: string): Promise<PeerResult> => {

@@ -1,6 +1,6 @@
 // What a gossip node does besides signing prices: it audits its table, agrees on the members, and signs and timestamps days.
 
-import { DayAgreementDriver } from '../agreements/days/day-agreement-driver.ts'
+import { DayAgreementDriver, type DayTable, type StoredDayTable } from '../agreements/days/day-agreement-driver.ts'
 import { DayTimestamper, type TimestampTable } from '../agreements/days/day-timestamper.ts'
 import { createDurableDayTable } from '../agreements/days/durable-day-table.ts'
 import { IncompleteRoundsMonitor } from '../agreements/days/incomplete-rounds.ts'
@@ -8,23 +8,27 @@ import { StoredVersions } from '../agreements/members/stored-versions.ts'
 import type { TableEvent } from '../core/events.ts'
 import type { TypedDataSigner } from '../core/keys/typed-data-signer.ts'
 import type { NodeDisk } from '../db/disk/node-disk.ts'
-import { getQuorumAt, addQuorumChange } from '../db/disk/sqlite-quorums.ts'
+import type { AuditFindings } from '../db/verify/audit-findings.ts'
+import { type RawRowTable, readDayStatements } from '../db/verify/day-statements.ts'
 import type { Instant } from '../lib/clock.ts'
+import { createFixedTimeSlice } from '../lib/time-slices.ts'
 import type { Address } from '../protocol/address.ts'
-import { getSettingsAtTime, isSimulatedNetwork } from '../protocol/network.ts'
-import type { PriceRulesLookup } from '../protocol/price-rules.ts'
+import { isSimulatedNetwork } from '../protocol/network.ts'
+import { createAudit } from './audit.ts'
 import type { NodeContext } from './components.ts'
 import type { EnteredContext } from './enter-network.ts'
 import type { GossipNode } from './gossip-node.ts'
 import type { Libp2pNetwork } from './libp2p-network.ts'
 import { LostDaysMonitor } from './monitoring/lost-days.ts'
 import { findRecentSignersInPool } from './monitoring/recent-signers.ts'
-import { type PostgresTable, createAudit } from './table.ts'
+import type { PastSettings } from './past-settings.ts'
+import type { PostgresTable } from './table.ts'
 
 interface ServiceBackends {
   readonly node: GossipNode
   readonly key: TypedDataSigner
   readonly disk: NodeDisk
+  readonly past: PastSettings
   readonly table: PostgresTable
   readonly peers: Libp2pNetwork
 }
@@ -38,6 +42,7 @@ interface SignedDaysServices {
 
 interface Services extends SignedDaysServices {
   readonly lostDays: LostDaysMonitor
+  readonly auditFindings: AuditFindings
   /** Undefined if the node takes no part in an agreement on the members. */
   readonly storedVersions: StoredVersions | undefined
 }
@@ -45,15 +50,8 @@ interface Services extends SignedDaysServices {
 /** Starts the services that run alongside the path of a price. Those that read the database wait until it has responded. */
 export function startServices(context: EnteredContext, backends: ServiceBackends): Services {
   const { clock, config, settings, agreementDriver, shutdown } = context
-  const { node, disk, table, peers } = backends
+  const { node, disk, past, table, peers } = backends
   const logger = context.logger.child('node')
-
-  const startAudit = createAudit(context, {
-    url: table.url,
-    expected: createAuditRulesLookup(context, disk),
-    network: settings.network,
-    keep: (row) => node.settle(row, { kind: 'present' }),
-  })
 
   agreementDriver?.connect({ ...peers.members, getOnlineSigners: () => getSignerAddresses(node, peers, clock.now()) })
   const storedVersions =
@@ -61,6 +59,13 @@ export function startServices(context: EnteredContext, backends: ServiceBackends
     new StoredVersions({ clock, logger, curve: context.curve, table: table.table, local: agreementDriver })
 
   const signedDays = startSignedDays(context, backends)
+  const audit = createAudit(context, {
+    url: table.url,
+    rowRules: past.rowRules,
+    copies: disk.pendingRows,
+    days: signedDays.days,
+    keep: (row) => node.settle(row, { kind: 'present' }),
+  })
   const lostDays = new LostDaysMonitor(
     { clock, logger: context.logger.child('postgres'), listStoredDays: () => table.table.listStoredDays() },
     { dataDir: config.dataDir, network: settings.network, database: table.name },
@@ -68,36 +73,12 @@ export function startServices(context: EnteredContext, backends: ServiceBackends
   shutdown.add('check for lost days', () => lostDays.stop())
 
   onTableOpened({ shutdown, node, storedVersions }, () => {
-    startAudit()
+    audit.start()
     signedDays.days?.reload()
     signedDays.incompleteRounds?.compareSoon()
     void lostDays.check()
   })
-  return { ...signedDays, lostDays, storedVersions }
-}
-
-/**
- * Returns the rules that the table audit applies to each row.
- *
- * For rounds before the first signed version, the quorum came from GP_* variables, which may have had other values in earlier
- * runs. The node's disk therefore keeps a list of quorum changes, to which this function adds the current value.
- */
-function createAuditRulesLookup(
-  { clock, settings, versions }: Pick<EnteredContext, 'clock' | 'settings' | 'versions'>,
-  { quorums }: NodeDisk,
-): PriceRulesLookup {
-  const nowMs = clock.now().wallMs
-  const savedChanges = quorums.load(settings.network)
-  const changes = addQuorumChange(savedChanges, { ...getSettingsAtTime(settings, nowMs), nowMs })
-  if (changes !== savedChanges) quorums.replace(settings.network, changes)
-
-  return ({ network, round, observedAt }) => {
-    if (network !== settings.network) return undefined
-    const firstVersionRound = versions()[0]?.version.firstRound ?? Infinity
-    const isBeforeVersions = round < firstVersionRound
-    const minimumSigners = isBeforeVersions ? getQuorumAt(changes, observedAt) : settings.at(round).minimumSigners
-    return { signers: settings.signers, minimumSigners }
-  }
+  return { ...signedDays, lostDays, storedVersions, auditFindings: audit.findings }
 }
 
 /** Maps each online signer to the multiaddrs of its peer. The list is empty if this node isn't connected to that peer. */
@@ -119,16 +100,9 @@ function startSignedDays(
   backends: ServiceBackends,
 ): SignedDaysServices {
   const { clock, random, config, settings, curve, shutdown } = context
-  const { node, key, disk, table, peers } = backends
+  const { node, key, disk, past, table, peers } = backends
   const logger = context.logger.child('days')
-  const durableTable = createDurableDayTable({
-    logger,
-    settings,
-    curve,
-    table: table.table,
-    disk: disk.openDayBackup(settings.network),
-    countMissing: (rounds) => node.writer.countMissing(rounds),
-  })
+  const durableTable = openDayTable({ clock, logger, curve }, { disk, past, table: table.table, writer: node.writer })
 
   let days: DayAgreementDriver | undefined
   let incompleteRounds: IncompleteRoundsMonitor | undefined
@@ -137,7 +111,7 @@ function startSignedDays(
       clock,
       random,
       logger,
-      settings,
+      settings: past.settings,
       curve,
       key,
       table: durableTable,
@@ -161,6 +135,35 @@ function startSignedDays(
   const timestamper = startTimestamper({ clock, random, logger, config, settings }, table.table, days)
   shutdown.add('timestamper', () => timestamper?.stop())
   return { days, incompleteRounds, timestamper }
+}
+
+interface DayTableBackends extends Pick<ServiceBackends, 'disk' | 'past'> {
+  readonly table: StoredDayTable & RawRowTable
+  readonly writer: GossipNode['writer']
+}
+
+/** Combines the database with the node's disk, so that a day is computed from all of its valid rows and from nothing else. */
+export function openDayTable(
+  { clock, logger, curve }: Pick<NodeContext, 'clock' | 'logger' | 'curve'>,
+  { disk, past: { settings, rowRules }, table, writer }: DayTableBackends,
+): DayTable {
+  const sources = {
+    curve,
+    settings,
+    rowRules,
+    table,
+    copies: disk.pendingRows,
+    yieldIfDue: createFixedTimeSlice(clock),
+  }
+  return createDurableDayTable({
+    logger,
+    settings,
+    curve,
+    table,
+    disk: disk.openDayBackup(settings.network),
+    countMissing: (rounds) => writer.countMissing(rounds),
+    readStatements: (rounds) => readDayStatements(sources, rounds),
+  })
 }
 
 /** Returns undefined if no timestamp server is configured, or if there is nothing to timestamp. */

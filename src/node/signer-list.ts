@@ -1,6 +1,6 @@
 /**
  * Maintains the list of signers that `keys provision --signers` and a cluster generate from their nodes' keys. When a key is gone,
- * its address must stay on the list with a last round, or everything that it signed would fail verification. Its successor gets a
+ * its address must stay on the list with a last round, or everything that it signed would fail verification. Any later key gets a
  * first round, because the number of signatures that a past day needs depends on how many signers there were.
  *
  * The comment on each line holds the times of these changes, and the rounds are computed from them whenever the file is written.
@@ -82,7 +82,7 @@ function updateTerms(previousTerms: readonly Term[], keys: readonly ProvisionedK
   }
 
   function startTerm(key: ProvisionedKey): Term {
-    if (formerTerms.length === 0) return key
+    if (previousTerms.length === 0) return key
     // A key can come back from a backup. Its terms must not overlap, even if the clock has been set back.
     const earlierEndsMs = formerTerms.filter(({ address }) => address === key.address).map(({ untilMs = 0 }) => untilMs)
     return { ...key, sinceMs: Math.max(nowMs, ...earlierEndsMs) }

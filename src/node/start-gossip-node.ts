@@ -23,8 +23,10 @@ import { createDiskWatch } from './monitoring/node-disk-watch.ts'
 import { measureGossipNode, measureNode, measureStatements } from './monitoring/node-metrics.ts'
 import { startSourceProbe } from './monitoring/source-probe.ts'
 import { logFirstStart } from './monitoring/start-log.ts'
+import { loadPastSettings } from './past-settings.ts'
 import { joinPeers } from './peers.ts'
 import { startServices } from './services.ts'
+import { assertSettingsKeepHistory } from './settings-guard.ts'
 import { openTable } from './table.ts'
 import { assertRpcConfigured, openUniswapPool } from './uniswap-pool.ts'
 import { createGossipNodeView } from './views/gossip-node-view.ts'
@@ -52,6 +54,7 @@ export async function startGossipNode(
   disk.openSigningHistory(key.address, { isNew })
   const context = await enterNetwork(initialContext, { key, managedKeystore, entry })
   const { config, settings, agreementDriver, versions } = context
+  assertSettingsKeepHistory(context, disk)
 
   // Entering the network can take a long time, during which the key may have signed elsewhere. So open the history again: if it
   // is incomplete, that moves the time from which it counts as complete to now.
@@ -67,6 +70,9 @@ export async function startGossipNode(
   assertRpcConfigured(logger, config)
   const { quietPeriodMs } = getSettingsAtTime(settings, clock.now().wallMs)
   const table = await openTable(context, { signer: key.address, durationMs: quietPeriodMs })
+  await table.table.assertSameInterval()
+  const past = loadPastSettings(context, disk)
+  past.save()
   const network = await joinPeers(
     context,
     (options) => openLibp2pNetwork(context, { ...options, savedPeers: disk.peers }),
@@ -77,6 +83,7 @@ export async function startGossipNode(
     key,
     signingHistory,
     pendingRows: disk.pendingRows,
+    rowRules: past.rowRules,
     evidence: createEvidenceStore({ counters, logger }, getEvidenceDirectory(directory)),
     contestedRounds: await listEvidenceRounds(logger, getEvidenceDirectory(directory)),
     priceSource,
@@ -91,8 +98,8 @@ export async function startGossipNode(
   shutdown.add('signing key', () => key.stop())
 
   const { peers } = network
-  const services = startServices(context, { node, key, disk, table, peers })
-  const { days, incompleteRounds, timestamper, lostDays, storedVersions } = services
+  const services = startServices(context, { node, key, disk, past, table, peers })
+  const { days, incompleteRounds, timestamper, lostDays, storedVersions, auditFindings } = services
 
   // Add monitoring and the HTTP API.
   const diskWatch = createDiskWatch({ clock, logger }, disk)
@@ -116,6 +123,7 @@ export async function startGossipNode(
     days,
     incompleteRounds,
     lostDays,
+    auditFindings,
     timestamper,
     stampRoots: config.stampRoots,
     openDecisions: getOpenDecisions,

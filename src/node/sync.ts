@@ -14,6 +14,7 @@ import { SyncPeer } from '../p2p/sync/sync-peer.ts'
 import { createSyncServer } from '../p2p/sync/sync-server.ts'
 import type { Address } from '../protocol/address.ts'
 import type { Hex } from '../protocol/hex.ts'
+import type { PriceRulesLookup } from '../protocol/price-rules.ts'
 import type { NetworkContext, TableBackend } from './components.ts'
 import type { JoinedNetwork, PeerNetwork } from './peers.ts'
 
@@ -26,6 +27,7 @@ export interface SyncComponents {
   readonly localSigner: Address
   readonly streams: RequestStreams
   readonly pool: PoolView
+  readonly rowRules: PriceRulesLookup
   readonly writer: Pick<TableWriter, 'write' | 'server'>
   readonly table: Pick<TableBackend, 'name' | 'history'>
   /** Returns the root of this node's history, as its status reports it. */
@@ -50,7 +52,19 @@ export interface SyncClient {
  */
 export function createSync(
   context: Pick<NetworkContext, 'clock' | 'random' | 'counters' | 'logger' | 'settings' | 'verifier'>,
-  { network, peers, localSigner, streams, pool, writer, table: backend, historyRoot, inbox, signal }: SyncComponents,
+  {
+    network,
+    peers,
+    localSigner,
+    streams,
+    pool,
+    writer,
+    table: backend,
+    rowRules,
+    historyRoot,
+    inbox,
+    signal,
+  }: SyncComponents,
   options: Pick<Config, 'syncIntervalMs' | 'historyMs'>,
 ): SyncClient {
   const { clock, random, counters, settings, verifier } = context
@@ -94,7 +108,7 @@ export function createSync(
   const historySync =
     history &&
     new HistorySync(
-      { clock, counters, logger, settings, verifier, budget, chargeWhile, history, table: writer },
+      { clock, counters, logger, settings, rowRules, verifier, budget, chargeWhile, history, table: writer },
       historyMs,
     )
   const maxStatusAgeMs = options.syncIntervalMs

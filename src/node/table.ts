@@ -1,6 +1,4 @@
 import { join } from 'node:path'
-import { ROW_RETENTION_MS } from '../core/consensus/pending-rows.ts'
-import type { PriceRow } from '../core/consensus/price-rows.ts'
 import type { TableEvent } from '../core/events.ts'
 import { connectionFile } from '../db/connection/connection-file.ts'
 import { describeDatabase, clearPgVariables } from '../db/connection/database-target.ts'
@@ -8,20 +6,15 @@ import { buildIndexes } from '../db/connection/indexes.ts'
 import { collectMissingStatistics } from '../db/connection/statistics.ts'
 import { startEmbeddedPostgres } from '../db/embedded/embedded-postgres.ts'
 import { PostgresPriceHistory } from '../db/read/price-history.ts'
-import { createRowReader } from '../db/verify/row-reader.ts'
-import { TableAudit } from '../db/verify/table-audit.ts'
-import { rowToAttestation } from '../db/verify/validate-row.ts'
 import type { SignerQuietPeriod } from '../db/write/prepared-database.ts'
 import { PostgresPriceTable } from '../db/write/price-table.ts'
 import { SecretValue } from '../lib/secret-value.ts'
-import type { PriceRulesLookup } from '../protocol/price-rules.ts'
 import type { NodeContext, TableBackend } from './components.ts'
 import { openDatabaseRecord } from './database-record.ts'
 
 /** The embedded Postgres stops by itself when its last user exits, so a node doesn't need to wait long for it. */
 const POSTGRES_STOP_TIMEOUT_MS = 4_000
 const MAX_DATABASE_CLOCK_OFFSET_SECONDS = 30
-const AUDIT_QUERY_TIMEOUT_MS = 30_000
 
 export interface PostgresTable extends TableBackend {
   readonly table: PostgresPriceTable
@@ -126,56 +119,4 @@ async function startNodePostgres(
   shutdown.add('connection file', () => connectionFile.remove(dataDir))
   logger.info(`writing rows to an embedded Postgres on port ${postgres.port}; run gossip-price prices to see them`)
   return postgres.url
-}
-
-interface AuditOptions {
-  readonly url: SecretValue<string>
-  readonly expected: PriceRulesLookup
-  readonly network: string
-  /** Called with each valid row of this network from the last {@link ROW_RETENTION_MS}, so that the node can keep a copy. */
-  readonly keep: (row: PriceRow) => void
-}
-
-/**
- * Creates the background audit, which slowly reads the whole table over and over, and reports invalid rows.
- *
- * @returns a function that starts the audit. Call it once the database has responded, because the tables may not exist until then
- */
-export function createAudit(
-  context: Pick<NodeContext, 'clock' | 'random' | 'counters' | 'gauges' | 'logger' | 'curve' | 'shutdown' | 'isBusy'>,
-  { url, expected, network, keep }: AuditOptions,
-): () => void {
-  const { clock, random, counters, gauges, curve, shutdown, isBusy } = context
-  const logger = context.logger.child('audit')
-  // The table writer connects anew at least once a minute, so it notices if the address leads to another server.
-  const reader = createRowReader(
-    { counters, logger },
-    { url: url.reveal(), queryTimeoutMs: AUDIT_QUERY_TIMEOUT_MS, followsOtherPools: true },
-  )
-  shutdown.add('audit connection', () => reader.close())
-
-  const audit = new TableAudit(
-    {
-      clock,
-      random,
-      logger,
-      curve,
-      isBusy,
-      source: reader,
-      onInvalidRow({ faults: problems }) {
-        const codes = new Set(problems.map(({ code }) => code))
-        for (const code of codes) counters.add('gp_false_rows_total', { code })
-      },
-      onValidRow(row) {
-        const isRecent = Number(row.observedMs) >= clock.now().wallMs - ROW_RETENTION_MS
-        if (row.network !== network || !isRecent) return
-        keep({ attestation: rowToAttestation(row), lastSignedAtMs: Number(row.lastSignedMs) })
-      },
-    },
-    { expected },
-  )
-  gauges.watch('gp_audited_rows', () => audit.validatedRowCount)
-  shutdown.add('audit', () => audit.stop())
-
-  return () => audit.start()
 }

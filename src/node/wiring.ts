@@ -8,6 +8,7 @@ import type { PriceSource } from '../core/fetch/price-source.ts'
 import type { TypedDataSigner } from '../core/keys/typed-data-signer.ts'
 import type { Logger } from '../lib/logger.ts'
 import type { Hex } from '../protocol/hex.ts'
+import type { PriceRulesLookup } from '../protocol/price-rules.ts'
 import type { Round } from '../protocol/statement.ts'
 import type { NetworkContext, TableBackend } from './components.ts'
 import type { JoinedNetwork } from './peers.ts'
@@ -24,6 +25,8 @@ export interface NodeBackends {
   readonly instance: Hex
   readonly signingHistory: SigningHistory
   readonly pendingRows: PendingRowStore
+  /** The rules for rows from the disk and from peers' histories, which may be older than the current settings. */
+  readonly rowRules: PriceRulesLookup
   readonly evidence: EvidenceStore
   /** The rounds of the equivocations that `evidence` already contains. */
   readonly contestedRounds?: readonly Round[] | undefined

@@ -13,8 +13,13 @@ interface StatementWithId {
  * @param statements - the undisputed statements of one pair in one round, without duplicates
  */
 export function selectMedianStatement<T extends StatementWithId>(statements: readonly T[]): T | undefined {
-  const sorted = selectMostCommonSource(statements).toSorted(compareByPriceThenId)
+  const sorted = sortRoundStatements(statements)
   return sorted[Math.floor((sorted.length - 1) / 2)]
+}
+
+/** Returns the statements that count for the price of a round, in the order in which a day's record lists them. */
+export function sortRoundStatements<T extends StatementWithId>(statements: readonly T[]): readonly T[] {
+  return selectMostCommonSource(statements).toSorted(compareByPriceThenId)
 }
 
 /** Prices from different sources are never mixed. The source with the most statements wins, or the first by name in a tie. */

@@ -59,6 +59,12 @@ export function parseReportedSigners(signers: readonly string[] | null): SignerS
   return createSignerSet(results.filter((result): result is SignerEntry => !isErr(result)))
 }
 
+/** Whether an address may not sign in a round because it is listed with an earlier last round, as opposed to not being listed. */
+export function isFormerSigner(signers: SignerSet, address: Address, round: Round): boolean {
+  if (signers.allows(address, round)) return false
+  return signers.entries.some((entry) => entry.address === address && (entry.toRound ?? Infinity) < round)
+}
+
 /** Returns the highest number of signers in any single round from `firstRound` onward, or Infinity if the set is open. */
 export function getMaxSignerCount(signers: SignerSet, firstRound = 0): number {
   if (signers.open) return Infinity

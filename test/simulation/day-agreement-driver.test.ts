@@ -8,11 +8,11 @@ import {
 import { DayAgreement } from '../../src/agreements/days/day-agreement.ts'
 import { getMaxRequestBytes } from '../../src/agreements/days/days-message-limits.ts'
 import { SLICE_MS } from '../../src/lib/time-slices.ts'
-import type { RoundStatements } from '../../src/agreements/days/open-days.ts'
 import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
 import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../src/protocol/days/day-json.ts'
 import {
   type DayNumber,
+  type RoundContent,
   type DayRecordId,
   type UnsignedDay,
   getAnnouncementDataToSign,
@@ -132,14 +132,14 @@ class DayNode implements DayTable, DaySigningHistory {
     this.stored.set(day.record.day, day)
   }
 
-  async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
+  async readStatementsBetween(from: Round, before: Round): Promise<readonly RoundContent[]> {
     this.#assertAvailable()
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     const createIds = (round: Round) =>
       Array.from<StatementId>({ length: this.statementsPerRound }).fill(createStatementId(round))
     return rounds
       .filter((round) => !this.missingRounds.has(round) && round * this.#settings.intervalMs >= FIRST_DAY * DAY_MS)
-      .map((round) => ({ pair: 'ETH-USD', source: 'coinbase', round, ids: createIds(round) }))
+      .map((round) => ({ pair: 'ETH-USD', round, ids: createIds(round) }))
   }
 
   #assertAvailable(): void {
@@ -436,7 +436,7 @@ describe('DayAgreementDriver', () => {
     }
     const driver = manipulated.start()
     await runTo(clock, 3.5)
-    assert.equal(manipulated.log.at('error').length, 2)
+    assert.match(manipulated.log.at('error').join(), / 2 records /)
     // Its peers have them.
     assert.equal(driver.getSignedDays().length, 3)
   })

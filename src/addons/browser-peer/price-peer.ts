@@ -27,6 +27,7 @@ import { createRequestStreams } from '../../p2p/sync/request-streams.ts'
 import { createRelayTransport } from '../../p2p/transport/transports.ts'
 import { getSettingsAtTime } from '../../protocol/network.ts'
 import { nobleSecp256k1 as curve } from '../../protocol/noble-secp256k1.ts'
+import { createRowRules } from '../../protocol/row-validity.ts'
 import { BROWSER_AGENT } from '../../version.ts'
 import { TrackedHistorySync } from './history-progress.ts'
 import type { PriceStore } from './price-store.ts'
@@ -141,7 +142,18 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
 
   // Catch up on the statements that the peer has missed.
   const budget = new TimeBudget({ clock }, HISTORY_TIME_BUDGET)
-  const historyComponents = { clock, counters, logger, settings, verifier, budget, history: store, table: store }
+  const rowRules = createRowRules(settings)
+  const historyComponents = {
+    clock,
+    counters,
+    logger,
+    settings,
+    rowRules,
+    verifier,
+    budget,
+    history: store,
+    table: store,
+  }
   // History is not synchronized in an open network, because anyone could forge it.
   const history = settings.signers.open ? undefined : new TrackedHistorySync(historyComponents, options.historyMs)
   const sync = new PeerSync(

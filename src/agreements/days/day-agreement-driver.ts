@@ -2,6 +2,7 @@ import type { RoundRange } from '../../core/consensus/price-rows.ts'
 import type { TypedDataSigner } from '../../core/keys/typed-data-signer.ts'
 import { createSerialQueue } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
+import { isInvalidData } from '../../lib/errors.ts'
 import type { JsonObject } from '../../lib/json.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { type YieldIfDue, createFixedTimeSlice } from '../../lib/time-slices.ts'
@@ -9,11 +10,12 @@ import { PeerExchange } from '../../p2p/sync/peer-exchange.ts'
 import type { RequestStreams } from '../../p2p/sync/request-streams.ts'
 import type { Address } from '../../protocol/address.ts'
 import { createCachingCurve } from '../../protocol/caching-curve.ts'
-import { type StoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
+import { type StoredDay, parseStoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
 import {
   type DayNumber,
   type DayRecordId,
   ANCESTOR_DELAY_DAYS,
+  type RoundContent,
   type SignedDay,
   type UnsignedDay,
   getAnnouncementDataToSign,
@@ -33,6 +35,7 @@ import { DayAgreement, type DayAgreementOptions, type DayTask, MAX_LOST_DAYS } f
 import { type DaysMessage, type OutgoingDaysMessage, encodeDaysMessage } from './days-message.ts'
 import { decodeDaysMessage } from './days-message-decoder.ts'
 import { MAX_RECORDS_PER_MESSAGE, getMaxRequestBytes } from './days-message-limits.ts'
+import { blocksSigning, describeIgnoredRecords, isBeyondRepair } from './ignored-records.ts'
 import { type ComputedDay, OpenDays, type StatementTable, getDayRounds } from './open-days.ts'
 import { type OverdueDay, explainOverdueDay, getOverdueDelayMs } from './overdue-days.ts'
 import { RecordReader, type RecordTable } from './record-reader.ts'
@@ -56,11 +59,13 @@ const ENOUGH_RECORDS_BYTES = 4 * 1024 * 1024
 const MAX_SUPERSEDED_RECORDS = 32
 
 /** The signed days in a node's database. */
-export interface DayTable extends StatementTable, RecordTable {
+export interface StoredDayTable extends RecordTable {
   /** Reads the complete records of the given days, as JSON with their rounds. */
   readStoredDays(days: readonly DayNumber[]): Promise<readonly JsonObject[]>
   saveDay(day: StoredDay, rounds: RoundRange): Promise<void>
 }
+
+export type DayTable = StoredDayTable & StatementTable
 
 /** The records that the node's key has signed, stored on the node's disk so that it never signs a day twice. */
 export interface DaySigningHistory {
@@ -110,6 +115,7 @@ export class DayAgreementDriver {
   /** Whether the last update failed. Only the first of consecutive failures is logged. */
   #isFailing = false
   #loggedWarnings: readonly string[] = []
+  #loggedProblem: string | undefined
   /**
    * The progress of loading the table:
    *
@@ -196,6 +202,28 @@ export class DayAgreementDriver {
     return this.#agreement.getCompleteDays().flatMap((day) => this.#agreement.get(day) ?? [])
   }
 
+  /** Returns the verified rounds of a day's record, or undefined if this node has no valid record of that day with its rounds. */
+  async readSignedRounds(day: DayNumber): Promise<readonly RoundContent[] | undefined> {
+    const { curve, settings } = this.#components
+    // The queue makes this wait for the first load.
+    const signedDay = await this.#runExclusively(() => this.#agreement.get(day))
+    const [json] = signedDay === undefined ? [] : await this.#readRecord(day)
+    if (json === undefined) return undefined
+    try {
+      const { id, rounds } = parseStoredDay(curve, json, settings.network)
+      return id === signedDay?.id ? rounds : undefined
+    } catch (error) {
+      if (isInvalidData(error)) return undefined
+      throw error
+    }
+  }
+
+  /** Describes the records in the table that this node ignores, if the operator can do something about them. */
+  getProblem(): string | undefined {
+    const repairable = this.#recordReader.ignoredRecords.filter((record) => !isBeyondRepair(record, this.#agreement))
+    return describeIgnoredRecords(repairable, this.#components.settings.network)
+  }
+
   /** Returns the days that are known to be signed, but whose record is missing from the table, in ascending order. */
   getMissingDays(): readonly DayNumber[] {
     const signedDays = new Set([
@@ -208,10 +236,14 @@ export class DayAgreementDriver {
 
   /** Returns the days whose record is in the table, but is void because the newest record's ancestors omit it, in ascending order. */
   getVoidDays(): readonly DayNumber[] {
-    return [...this.#storedIds.keys()].filter((day) => this.#agreement.isOmitted(day)).toSorted((a, b) => a - b)
+    const ignoredDays = this.#recordReader.ignoredRecords.flatMap((record) =>
+      record.cause === 'undersigned' ? [record.day] : [],
+    )
+    const days = new Set([...this.#storedIds.keys(), ...ignoredDays])
+    return [...days].filter((day) => this.#agreement.isOmitted(day)).toSorted((a, b) => a - b)
   }
 
-  /** Returns messages for the operator if this node is waiting for a backup to be restored, or if a backup came too late. */
+  /** Returns messages for the operator if this node is waiting for a backup to be restored, or if records are void or revoked. */
   getWarnings(): readonly string[] {
     const { key, settings } = this.#components
     const warnings: string[] = []
@@ -221,6 +253,10 @@ export class DayAgreementDriver {
 
     const voidDays = this.getVoidDays()
     if (voidDays.length > 0) warnings.push(describeVoidDays(voidDays, settings.network))
+
+    const revokedRecords = this.#recordReader.ignoredRecords.filter(({ cause }) => cause === 'revoked')
+    const revocation = describeIgnoredRecords(revokedRecords, settings.network)
+    if (revocation !== undefined) warnings.push(revocation)
     return warnings
   }
 
@@ -291,6 +327,7 @@ export class DayAgreementDriver {
 
     const records = this.#recordsToRestore
     const isRestored = this.#agreement.restore(records)
+    this.#logNewProblem()
     if (!isRestored) {
       // Log this error only once. If the previous update already found earlier records missing, it has logged the error.
       const wasAlreadyMissing = this.#openDays.isAncestorMissing
@@ -322,6 +359,12 @@ export class DayAgreementDriver {
     if (hasChanged) this.#updateTask.runWithin(SAVE_DELAY_MS)
     this.#logNewWarnings()
     this.#watchTask.runWithin(UPDATE_INTERVAL_MS)
+  }
+
+  #logNewProblem(): void {
+    const problem = this.getProblem()
+    if (problem !== undefined && problem !== this.#loggedProblem) this.#components.logger.error(problem)
+    this.#loggedProblem = problem
   }
 
   #logNewWarnings(): void {
@@ -356,7 +399,8 @@ export class DayAgreementDriver {
     )
     let hasCheckedTable = false
     for (;;) {
-      const task = this.#agreement.getNextTask(safeToSign, this.#monoMs)
+      const unblocked = safeToSign.filter(({ record }) => !this.#isBlockedByIgnoredRecord(record.day))
+      const task = this.#agreement.getNextTask(unblocked, this.#monoMs)
       if (task === undefined) break
       if (task.kind === 'sign' && !hasCheckedTable) {
         // Records may have been restored since this one was computed. Signing a record that omits them would void them.
@@ -385,6 +429,10 @@ export class DayAgreementDriver {
       const hasSamePrices = complete?.record.prices === computed.record.prices
       if (hasSamePrices) this.#queueSave({ ...complete, rounds: computed.rounds })
     }
+  }
+
+  #isBlockedByIgnoredRecord(day: DayNumber): boolean {
+    return this.#recordReader.ignoredRecords.some((record) => blocksSigning(record, day, this.#agreement))
   }
 
   async #endorseRecords(): Promise<void> {

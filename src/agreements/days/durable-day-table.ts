@@ -2,10 +2,10 @@ import { type RoundRange, TableUnavailableError } from '../../core/consensus/pri
 import type { Components } from '../../lib/components.ts'
 import type { JsonObject } from '../../lib/json.ts'
 import { type StoredDay, parseStoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
-import type { DayNumber } from '../../protocol/days/day-record.ts'
+import type { DayNumber, RoundContent } from '../../protocol/days/day-record.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
-import type { DayTable } from './day-agreement-driver.ts'
+import type { DayTable, StoredDayTable } from './day-agreement-driver.ts'
 import { getDayRounds } from './open-days.ts'
 
 /** Copies of the newest fully signed day records, which are kept on the node's disk. */
@@ -18,7 +18,8 @@ export interface SavedDays {
 
 interface DurableDayTableComponents extends Pick<Components, 'logger'> {
   readonly curve: Secp256k1
-  readonly table: DayTable
+  readonly table: StoredDayTable
+  readonly readStatements: (rounds: RoundRange) => Promise<readonly RoundContent[]>
   readonly disk: SavedDays
   /** Counts the statements with a quorum that are missing from the `prices` table, and causes them to be written again. */
   readonly countMissing: (rounds: RoundRange) => Promise<number>
@@ -33,25 +34,12 @@ interface DurableDayTableComponents extends Pick<Components, 'logger'> {
  * while the database is missing statements of that day.
  */
 export function createDurableDayTable(components: DurableDayTableComponents): DayTable {
-  const { curve, table, disk, countMissing, settings, logger } = components
-
-  function parseSavedDay(text: string): StoredDay | undefined {
-    try {
-      return parseStoredDay(curve, JSON.parse(text) as JsonObject, settings.network)
-    } catch (error) {
-      const message = 'a signed day in node.sqlite is corrupt: if the database loses it, only peers can restore it'
-      logger.warn(message, { error })
-      return undefined
-    }
-  }
-
+  const { table, disk, countMissing, readStatements, settings } = components
   return {
     /** Writes the copies from the disk to the table before reading it, in case the table has lost any of them. */
     async readSignedDays() {
-      for (const text of disk.load()) {
-        const day = parseSavedDay(text)
-        if (day !== undefined) await table.saveDay(day, getDayRounds(day.record.day, settings))
-      }
+      for (const day of loadSavedDays(components, disk))
+        await table.saveDay(day, getDayRounds(day.record.day, settings))
       return table.readSignedDays()
     },
 
@@ -72,9 +60,24 @@ export function createDurableDayTable(components: DurableDayTableComponents): Da
 
     async readStatementsBetween(from, before) {
       const missingCount = await countMissing({ from, before })
-      if (missingCount === 0) return table.readStatementsBetween(from, before)
+      if (missingCount === 0) return readStatements({ from, before })
       const message = `The database is missing ${missingCount} signed prices, which are being written again.`
       throw new TableUnavailableError('other', message)
     },
+  }
+}
+
+/** Parses the records on the node's disk one at a time, and logs those that are corrupt. */
+export function* loadSavedDays(
+  { curve, settings, logger }: Pick<DurableDayTableComponents, 'curve' | 'settings' | 'logger'>,
+  disk: SavedDays,
+): Generator<StoredDay> {
+  for (const text of disk.load()) {
+    try {
+      yield parseStoredDay(curve, JSON.parse(text) as JsonObject, settings.network)
+    } catch (error) {
+      const message = 'a signed day in node.sqlite is corrupt: if the database loses it, only peers can restore it'
+      logger.warn(message, { error })
+    }
   }
 }

@@ -26,14 +26,10 @@ const RESTORE_WAIT_DAYS = 3
 
 export interface StatementTable {
   /**
-   * Reads the signed prices (statements) of a range of rounds, except those that conflict with another statement. They are grouped
-   * by pair, round and source, and ordered by price and id.
+   * Reads the verified prices (statements) of a range of rounds, except those that conflict with another statement. They are grouped
+   * by pair and round, and ordered by price and id.
    */
-  readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]>
-}
-
-export interface RoundStatements extends RoundContent {
-  readonly source: string
+  readStatementsBetween(from: Round, before: Round): Promise<readonly RoundContent[]>
 }
 
 /** A record that this node has computed from its table. */
@@ -148,7 +144,7 @@ export class OpenDays {
   /** Returns one record for each distinct list of ancestors. */
   #computeRecords(
     day: DayNumber,
-    statements: readonly RoundStatements[],
+    statements: readonly RoundContent[],
     ancestorLists: readonly (readonly DayRecord[])[],
   ): readonly ComputedDay[] {
     const { settings } = this.#components
@@ -171,15 +167,19 @@ export function getDayRounds(day: DayNumber, settings: SettingsByRound): RoundRa
 
 /** Lists the statement ids for every round of a day and every pair of that round, including those without a price. */
 function listRoundContents(
-  statements: readonly RoundStatements[],
+  statements: readonly RoundContent[],
   day: DayNumber,
   settings: SettingsByRound,
 ): readonly RoundContent[] {
   const { from, before } = getDayRounds(day, settings)
-  const idsByKey = new Map(statements.map(({ pair, round, source, ids }) => [`${pair} ${round} ${source}`, ids]))
+  const idsByKey = new Map(statements.map(({ pair, round, ids }) => [`${pair} ${round}`, ids]))
+  // A statically configured network doesn't record which pairs it used to have, so they follow from the statements.
+  const removedPairs = new Set(
+    statements.filter(({ pair, round }) => !settings.at(round).pairs.includes(pair)).map(({ pair }) => pair),
+  )
   const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
   return rounds.flatMap((round) => {
-    const { pairs, source } = settings.at(round)
-    return pairs.toSorted().map((pair) => ({ pair, round, ids: idsByKey.get(`${pair} ${round} ${source}`) ?? [] }))
+    const pairs = [...new Set([...settings.at(round).pairs, ...removedPairs])]
+    return pairs.toSorted().map((pair) => ({ pair, round, ids: idsByKey.get(`${pair} ${round}`) ?? [] }))
   })
 }

@@ -1,10 +1,18 @@
-import type { Components } from '../../lib/components.ts'
-import { InvalidDataError } from '../../lib/errors.ts'
+import { getErrorMessage } from '../../lib/errors.ts'
 import type { JsonObject } from '../../lib/json.ts'
 import { parseSignedDay } from '../../protocol/days/day-json.ts'
-import { type SignedDay, getDaySigners } from '../../protocol/days/day-record.ts'
+import {
+  type DayRules,
+  type SignedDay,
+  computeRecordsRoot,
+  getDaySigners,
+  getFirstRoundOfDay,
+} from '../../protocol/days/day-record.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Curve } from '../../protocol/signature.ts'
+import { isFormerSigner } from '../../protocol/signer-set.ts'
+import { getPossibleAncestorDays } from './day-agreement.ts'
+import type { IgnoredRecord } from './ignored-records.ts'
 
 export interface RecordTable {
   /** Reads all complete records of the network, as JSON without their rounds. */
@@ -13,7 +21,7 @@ export interface RecordTable {
   listRecordIds(): Promise<readonly string[]>
 }
 
-interface RecordReaderComponents extends Pick<Components, 'logger'> {
+interface RecordReaderComponents {
   readonly curve: Curve
   readonly table: RecordTable
   readonly settings: SettingsByRound
@@ -24,6 +32,8 @@ interface RecordReaderComponents extends Pick<Components, 'logger'> {
  * nothing tells a running node that an operator has restored a backup.
  */
 export class RecordReader {
+  /** The invalid records that were in the table at the last read. */
+  ignoredRecords: readonly IgnoredRecord[] = []
   readonly #components: RecordReaderComponents
   /** The ids of all records, valid or not, that were in the table at the last read. */
   #listedIds: ReadonlySet<string> = new Set()
@@ -34,34 +44,29 @@ export class RecordReader {
     this.#components = components
   }
 
-  /** Returns the valid records, and logs the others. */
+  /** Returns the valid records, and lists the others in {@link ignoredRecords}. */
   async read(): Promise<readonly SignedDay[]> {
-    const { curve, table, settings, logger } = this.#components
+    const { curve, table, settings } = this.#components
     // The ids come first, so that a record that is inserted between the two queries counts as a change.
     const ids = await table.listRecordIds()
     const rows = await table.readSignedDays()
 
-    const valid: SignedDay[] = []
-    const undersigned: SignedDay[] = []
+    const days: SignedDay[] = []
+    const malformed: IgnoredRecord[] = []
     for (const json of rows) {
       try {
-        const day = parseSignedDay(curve, json, settings.network)
-        const missingCount = this.#countMissingSignatures(day)
-        if (missingCount > 0) {
-          undersigned.push(day)
-          throw new InvalidDataError(
-            `too few signatures: it needs ${missingCount} more. If you have raised GP_MINIMUMSIGNERCOUNT since, restore the old ` +
-              'value, and see "Raise the quorum" in docs/static-networks.md',
-          )
-        }
-        valid.push(day)
+        days.push(parseSignedDay(curve, json, settings.network))
       } catch (error) {
-        logger.error('ignoring an invalid record in signed_days: run gossip-price verify', { error })
+        malformed.push({ cause: 'malformed', reason: getErrorMessage(error) })
       }
     }
+
+    const fullySigned = days.filter((day) => countMissingSignatures(day, settings) === 0)
+    const valid = new Set([...findProvenAncestors(fullySigned, days), ...fullySigned])
     this.#listedIds = new Set(ids)
-    this.#undersignedRecords = undersigned
-    return valid
+    this.#undersignedRecords = days.filter((day) => !valid.has(day))
+    this.ignoredRecords = [...malformed, ...this.#undersignedRecords.map((day) => toIgnoredRecord(day, settings))]
+    return [...valid]
   }
 
   /**
@@ -70,16 +75,41 @@ export class RecordReader {
    * @param expectedIds - the records that the caller already has, and that it or another node may have written since
    */
   async hasChanged(expectedIds: ReadonlySet<string>): Promise<boolean> {
-    if (this.#undersignedRecords.some((day) => this.#countMissingSignatures(day) === 0)) return true
+    const { table, settings } = this.#components
+    if (this.#undersignedRecords.some((day) => countMissingSignatures(day, settings) === 0)) return true
 
-    const ids = new Set(await this.#components.table.listRecordIds())
-    const isAnyAdded = [...ids].some((id) => !this.#listedIds.has(id) && !expectedIds.has(id))
+    const ids = new Set(await table.listRecordIds())
+    // Even an expected record can prove an undersigned one, by having it among its ancestors.
+    const isRelevant = (id: string): boolean => !expectedIds.has(id) || this.#undersignedRecords.length > 0
+    const isAnyAdded = [...ids].some((id) => !this.#listedIds.has(id) && isRelevant(id))
     const isAnyRemoved = [...this.#listedIds].some((id) => !ids.has(id))
     return isAnyAdded || isAnyRemoved
   }
+}
 
-  #countMissingSignatures({ record, signatures }: SignedDay): number {
-    const { isSigner, requiredSignatures } = getDaySigners(record.day, this.#components.settings)
-    return Math.max(0, requiredSignatures - [...signatures.keys()].filter(isSigner).length)
-  }
+export function countMissingSignatures({ record, signatures }: SignedDay, rules: DayRules): number {
+  const { isSigner, requiredSignatures } = getDaySigners(record.day, rules)
+  return Math.max(0, requiredSignatures - [...signatures.keys()].filter(isSigner).length)
+}
+
+/** Whether one of a record's signers is listed with a last round that is too early for that record. */
+export function hasRevokedSignature({ record, signatures }: SignedDay, rules: DayRules): boolean {
+  const round = getFirstRoundOfDay(record.day + 1, rules)
+  return [...signatures.keys()].some((signer) => isFormerSigner(rules.at(round).signers, signer, round))
+}
+
+/** Returns the records that the hash in the newest fully signed record proves, whoever has signed them. */
+function findProvenAncestors(fullySigned: readonly SignedDay[], allDays: readonly SignedDay[]): readonly SignedDay[] {
+  const [newest] = fullySigned.toSorted((a, b) => b.record.day - a.record.day)
+  if (newest === undefined) return []
+  const ancestorDays = new Set(getPossibleAncestorDays(newest))
+  const ancestors = allDays.filter(({ record }) => ancestorDays.has(record.day))
+  return computeRecordsRoot(ancestors.map(({ id }) => id)) === newest.record.history ? ancestors : []
+}
+
+function toIgnoredRecord(signedDay: SignedDay, rules: DayRules): IgnoredRecord {
+  const { day } = signedDay.record
+  if (hasRevokedSignature(signedDay, rules)) return { cause: 'revoked', day }
+  const hasListedSigner = [...signedDay.signatures.keys()].some(getDaySigners(day, rules).isSigner)
+  return { cause: hasListedSigner ? 'undersigned' : 'unlisted', day }
 }

@@ -16,7 +16,7 @@ export function describeVoidDays(days: readonly DayNumber[], network: string): s
   const [first, last] = [days.at(0), days.at(-1)].map((day) => formatDay(day as DayNumber, network))
   const period = first === last ? first : `${formatCount(days.length, 'day')} from ${first} to ${last}`
   return (
-    `the signed history leaves out ${period}, because a later day was signed while the database did not have those records. They ` +
+    `the signed history leaves out ${period}, because a later day was signed while those records were missing or ignored. They ` +
     'are void, so only the signatures of each price prove it. See "If signed days are void" in docs/database-backups.md'
   )
 }

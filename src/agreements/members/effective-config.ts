@@ -23,6 +23,7 @@ type NetworkConfig = Pick<Config, 'settings' | 'dialAddresses' | 'networkKey'>
  */
 export interface EffectiveConfig<C> {
   readonly settings: SettingsByRound
+  readonly versions: () => VersionChain
   /** The configuration, with the values from the invitation and from the current network version applied. */
   readonly config: C
 }
@@ -55,7 +56,7 @@ export async function readEffectiveConfig<C extends NetworkConfig & FindNetworkO
   config: C,
 ): Promise<EffectiveConfig<C> | undefined> {
   const saved = await findNetwork({ config, curve, localSigner: undefined })
-  if (saved === undefined) return { settings: createFixedSettings(config.settings), config }
+  if (saved === undefined) return { settings: createFixedSettings(config.settings), versions: () => [], config }
   if (isAwaitingFirstVersion(saved)) return undefined
   return getEffectiveConfig(saved, { config, chain: () => saved.chain, nowMs: clock.now().wallMs })
 }
@@ -72,7 +73,11 @@ export function getEffectiveConfig<C extends NetworkConfig>(
     configured = chain().length === 0 ? config.settings : getVersionSettings(saved.root.version)
   }
   const settings = createSettingsByRound({ chain, configured })
-  return { settings, config: { ...applyInvitation(config, saved), settings: getSettingsAtTime(settings, nowMs) } }
+  return {
+    settings,
+    versions: chain,
+    config: { ...applyInvitation(config, saved), settings: getSettingsAtTime(settings, nowMs) },
+  }
 }
 
 /** Adds the addresses and the network key that a node saved from its invitation. A configured key takes precedence. */

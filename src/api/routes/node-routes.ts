@@ -51,7 +51,7 @@ export function createServiceRoutes(
       description:
         'Returns `healthy`, or status 503 with one reason per line. Use it for uptime monitors. ' +
         'It fails if the node is not ready, if the newest price of any pair is overdue, if the node has lost its ' +
-        'GP_DATABASEURL or was removed from the signers, or if its ' +
+        'GP_DATABASEURL or was removed from the signers, if its database has invalid rows or records, or if its ' +
         'signatures have not contributed to a quorum for several rounds. A missing quorum makes it fail on every node, so ' +
         'use /readyz for load balancers and /livez for restarts.',
       content: { type: 'text/plain' },

@@ -146,7 +146,7 @@ const Health = object({
   healthy: boolean.describe('Whether the node passes `/healthz`: it is ready, and `problems` is empty'),
   problems: object({
     code: text(
-      '`overdue`: no recent price is in the table. `not-signing`: the signatures of this node do not contribute to quorums. `unreadable`: prices cannot be read from the database. `removed`: this node is no longer a signer. `database-changed`: this node has switched from an external database to an embedded Postgres, and its operator has not confirmed that. `conflicting-versions`: the database has signed network versions that contradict each other, and this node cannot tell which is genuine. Later versions may add codes',
+      '`overdue`: no recent price is in the table. `not-signing`: the signatures of this node do not contribute to quorums. `unreadable`: prices cannot be read from the database. `removed`: this node is no longer a signer. `database-changed`: this node has switched from an external database to an embedded Postgres, and its operator has not confirmed that. `conflicting-versions`: the database has signed network versions that contradict each other, and this node cannot tell which is genuine. `invalid-rows`: the audit has found rows that the operator has to delete or account for. `ignored-records`: the table `signed_days` has records that this node cannot accept. Later versions may add codes',
     ),
     pairs: pair.list('The affected pairs; empty if the problem is not about particular pairs'),
     sentence,

@@ -1,11 +1,11 @@
 import type { Components } from '../../lib/components.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
-import { type Result, isErr } from '../../lib/result.ts'
+import { isErr } from '../../lib/result.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { DAY_MS } from '../../lib/time.ts'
-import type { SettingsByRound } from '../../protocol/network.ts'
-import { type StatementId, isQuorum, getRoundAt } from '../../protocol/statement.ts'
-import { computeStatementId } from '../../protocol/typed-data.ts'
+import type { PriceRulesLookup } from '../../protocol/price-rules.ts'
+import { type RowError, validateRow } from '../../protocol/row-validity.ts'
+import type { StatementId } from '../../protocol/statement.ts'
 import type { PriceRow, WriteOutcome } from './price-rows.ts'
 
 /** How long a node keeps written rows in case the database loses them, counted back from the newest row. */
@@ -20,6 +20,17 @@ export const RETRY_MS = 5_000
 const REMINDER_MS = 60_000
 /** If the database has lost more rows than this, they are restored in several steps. */
 export const MAX_LOST_ROWS_PER_QUERY = 2_000
+
+/** Why rows on the disk are not written. Each message is logged once for all rows with that problem. */
+const SKIP_REASONS: Readonly<Record<RowError, string>> = {
+  'other-network': 'they belong to a different GP_NETWORK',
+  'other-feed': 'the members have agreed on other pairs or another source for their round',
+  'wrong-round': 'their round length differs from GP_FETCHPRICEINTERVAL',
+  'signer-not-allowed': 'their proposer is no longer a signer of their round',
+  'below-threshold': 'they have no quorum among the remaining signers of their round',
+  'proposer-missing': "their proposer's signature is missing; check the disk for corruption, and please report this",
+  'wrong-id': 'they differ from what was signed; check the disk for corruption, and please report this',
+}
 
 /**
  * The node's on-disk copy of the statements that reached a quorum, which lets them survive both a restart and the loss of
@@ -62,6 +73,7 @@ export interface PendingRowChanges {
 
 interface PendingRowsComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly store: PendingRowStore
+  readonly rowRules: PriceRulesLookup
 }
 
 /**
@@ -88,14 +100,14 @@ export class PendingRows {
   }
 
   /** Loads the rows that were waiting when the node last stopped, and returns those that are still valid. */
-  restore(settings: SettingsByRound): readonly PriceRow[] {
-    const { store, counters, logger } = this.#components
+  restore(): readonly PriceRow[] {
+    const { store, rowRules, counters, logger } = this.#components
     const rows: PriceRow[] = []
-    const skippedByReason = new Map<string, number>()
+    const skippedByReason = new Map<RowError, number>()
     for (const stored of store.loadWaiting()) {
-      const result = revalidatePendingRow(stored, settings)
+      const result = validateRow(stored.attestation, rowRules, { wasAccepted: true })
       if (isErr(result)) skippedByReason.set(result.error, (skippedByReason.get(result.error) ?? 0) + 1)
-      else rows.push(result)
+      else rows.push({ ...stored, attestation: result })
     }
 
     if (rows.length > 0) {
@@ -105,7 +117,9 @@ export class PendingRows {
       })
     }
     for (const [reason, count] of skippedByReason) {
-      logger.warn(`some rows on this node's disk will stay there and not be written: ${reason}`, { rows: count })
+      logger.warn(`some rows on this node's disk will stay there and not be written: ${SKIP_REASONS[reason]}`, {
+        rows: count,
+      })
     }
 
     const rejectedCount = store.countRejected()
@@ -145,17 +159,27 @@ export class PendingRows {
   }
 
   /**
-   * Finds the rows in a time range that the database once confirmed, but that are missing from `present`.
+   * Finds the valid rows in a time range that the database once confirmed, but that are missing from `present`.
    *
    * @throws if the disk fails
    */
   findLost(range: ObservedTimeRange, present: ReadonlySet<StatementId>): readonly PriceRow[] {
-    const rows = this.#components.store.findLost(range, present, MAX_LOST_ROWS_PER_QUERY)
-    return rows.filter(({ attestation: { id, statement } }) => {
-      const isIntact = computeStatementId(statement) === id
-      // The store doesn't know yet about rows that were rejected since the last write.
-      return isIntact && !this.#toReject.has(id)
-    })
+    const { store, rowRules } = this.#components
+    // The store doesn't know yet about rows that were rejected since the last write.
+    const skippedIds = new Set([...present, ...this.#toReject.keys()])
+    const lostRows: PriceRow[] = []
+    // Invalid rows don't count toward the limit, or they could hide the valid ones that follow them.
+    while (lostRows.length < MAX_LOST_ROWS_PER_QUERY) {
+      const limit = MAX_LOST_ROWS_PER_QUERY - lostRows.length
+      const rows = store.findLost(range, skippedIds, limit)
+      for (const row of rows) {
+        skippedIds.add(row.attestation.id)
+        const attestation = validateRow(row.attestation, rowRules, { wasAccepted: true })
+        if (!isErr(attestation)) lostRows.push({ ...row, attestation })
+      }
+      if (rows.length < limit) break
+    }
+    return lostRows
   }
 
   /** Saves all new changes to disk now. */
@@ -222,37 +246,4 @@ export class PendingRows {
       { rows: this.#toKeep.size },
     )
   }
-}
-
-/**
- * Validates a stored row against the current network settings, which may have changed since the row was stored.
- *
- * @returns the row without the signatures of signers that are no longer allowed. An error is worded in the plural, because
- *   it is logged once for all rows with the same problem
- */
-export function revalidatePendingRow(row: PriceRow, settings: SettingsByRound): Result<PriceRow> {
-  const { id, statement, signatures } = row.attestation
-  const { proposer, round } = statement
-  const { network, intervalMs, signers } = settings
-  const { pairs, source, minimumSigners } = settings.at(round)
-
-  if (statement.network !== network) return { error: 'they belong to a different GP_NETWORK' }
-  if (!pairs.includes(statement.pair)) return { error: 'their pair is no longer in GP_PAIRS' }
-  if (statement.source !== source) return { error: 'they come from a different GP_SOURCE' }
-  if (getRoundAt(statement.observedAt, intervalMs) !== round) {
-    return { error: 'their round length differs from GP_FETCHPRICEINTERVAL' }
-  }
-  if (computeStatementId(statement) !== id) {
-    return { error: 'they differ from what was signed; check the disk for corruption, and please report this' }
-  }
-
-  const allowed = [...signatures].filter(([signer]) => signers.allows(signer, round))
-  // Put the proposer first, so that its signature isn't dropped if the maximum number of signers has been lowered.
-  const getSortKey = (signer: string): number => (signer === proposer ? 0 : 1)
-  const proposerFirst = new Map(allowed.toSorted(([a], [b]) => getSortKey(a) - getSortKey(b)))
-  if (!isQuorum(proposerFirst, statement, minimumSigners)) {
-    return { error: 'they have no quorum under the current GP_SIGNERS and GP_MINIMUMSIGNERCOUNT' }
-  }
-
-  return { attestation: { id, statement, signatures: proposerFirst }, lastSignedAtMs: row.lastSignedAtMs }
 }

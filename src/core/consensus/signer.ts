@@ -4,6 +4,7 @@ import { getErrorMessage } from '../../lib/errors.ts'
 import type { Logger } from '../../lib/logger.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
+import { matchesCurrentSettings } from '../../protocol/row-validity.ts'
 import {
   type Attestation,
   type PriceStatement,
@@ -286,8 +287,7 @@ export class Signer {
 
     const unfinished: Attestation[] = []
     for (const { id, statement, signatures } of this.#signingHistory.loadSince(network, oldestOpenRound)) {
-      const { pairs, source } = settings.at(statement.round)
-      if (!pairs.includes(statement.pair) || statement.source !== source) continue
+      if (!matchesCurrentSettings(statement, settings)) continue
       // Our signature is missing if the statement was sent to a remote signer that never responded.
       if (!signatures.has(this.address)) continue
 

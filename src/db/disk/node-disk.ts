@@ -2,7 +2,6 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DaySigningHistory } from '../../agreements/days/day-agreement-driver.ts'
 import type { SavedDays } from '../../agreements/days/durable-day-table.ts'
-import type { PendingRowStore } from '../../core/consensus/pending-rows.ts'
 import type { SigningHistory } from '../../core/consensus/signer.ts'
 import { MAX_CLOCK_SKEW_MS } from '../../core/consensus/timing.ts'
 import type { Clock } from '../../lib/clock.ts'
@@ -11,10 +10,11 @@ import { throttleWarnings } from '../../lib/throttle-warnings.ts'
 import type { SavedPeers } from '../../p2p/peers/known-peers.ts'
 import type { SavedPeerClaims } from '../../p2p/notices/signer-peers.ts'
 import type { Address } from '../../protocol/address.ts'
-import { createPendingRowStore, createSigningHistory } from './sqlite-attestations.ts'
+import { type RowCopies, createPendingRowStore, createSigningHistory } from './sqlite-attestations.ts'
 import { CURRENT_SCHEMA_VERSION, openOrReplaceDatabase } from './sqlite-file.ts'
 import { createPeerClaimStore, createPeerStore } from './sqlite-peers.ts'
 import { QuorumChangeStore } from './sqlite-quorums.ts'
+import { SettingsStore } from './sqlite-settings.ts'
 import { createDayBackup, createDaySigningHistory } from './sqlite-signed-days.ts'
 import type { NodeDiskError, SqliteDatabase } from './sqlite.ts'
 
@@ -38,7 +38,7 @@ WHERE complete_from_ms > 0
 
 /**
  * A node's local state, which is stored in one SQLite file in its data directory: its signing history, the rows and signed days
- * of the last two weeks, its known peers, and the quorums that it has been configured with.
+ * of the last two weeks, its known peers, and the settings that it has been configured with.
  *
  * The file uses WAL mode with `synchronous = FULL`, so completed writes survive a power failure. It is locked, so two processes
  * can't sign with the same history.
@@ -48,10 +48,11 @@ WHERE complete_from_ms > 0
  */
 export class NodeDisk {
   readonly file: string
-  readonly pendingRows: PendingRowStore
+  readonly pendingRows: RowCopies
   readonly peers: SavedPeers
   readonly peerClaims: SavedPeerClaims
   readonly quorums: QuorumChangeStore
+  readonly settings: SettingsStore
   readonly #database: SqliteDatabase
   readonly #clock: Clock
 
@@ -73,6 +74,7 @@ export class NodeDisk {
     this.peers = createPeerStore(this.#database)
     this.peerClaims = createPeerClaimStore(this.#database)
     this.quorums = new QuorumChangeStore(this.#database)
+    this.settings = new SettingsStore(this.#database)
   }
 
   /**

@@ -97,8 +97,14 @@ const IS_WAITING = `(parked IS NULL OR ${WAS_REJECTED_BY_OLD_RELEASE})`
 const MAX_FILE_BYTES = 1_000_000_000
 const EVICTED_SPAN_MS = 3_600_000
 
+/** The rows that a node has verified and accepted. */
+export interface RowCopies extends PendingRowStore {
+  /** Looks up a row, whether or not it has been written. Returns undefined if there is no readable copy. */
+  find(key: { readonly id: string; readonly network: string; readonly observedAt: number }): Attestation | undefined
+}
+
 /** Stores a node's rows in its SQLite file: in `outbox` until they are in Postgres, and then in `written` for two weeks. */
-export function createPendingRowStore(database: SqliteDatabase, logger: Logger): PendingRowStore {
+export function createPendingRowStore(database: SqliteDatabase, logger: Logger): RowCopies {
   database.exec(CREATE_WRITTEN)
   return {
     loadWaiting() {
@@ -128,13 +134,26 @@ export function createPendingRowStore(database: SqliteDatabase, logger: Logger):
           if (record !== undefined) rows.push(toPriceRow(record))
         } catch (error) {
           logger.warn(
-            `the database has lost a row whose copy in ${database.location()} is unreadable, so only another node can write it ` +
-              'again: check the disk for errors',
+            `the copy of a row in ${database.location()} is unreadable, so only another node can write it again if the database ` +
+              'has lost it: check the disk for errors',
             { id, error },
           )
         }
       }
       return rows
+    },
+
+    find({ id, network, observedAt }) {
+      const [record] = [
+        ...database.all<RowRecord>(SELECT_WRITTEN_ROW, observedAt, network, id),
+        ...database.all<RowRecord>('SELECT * FROM outbox WHERE id = ?', id),
+      ]
+      try {
+        return record && toAttestation(record)
+      } catch (error) {
+        logger.warn(`a row in ${database.location()} is unreadable: check the disk for errors`, { id, error })
+        return undefined
+      }
     },
 
     countRejected() {

@@ -12,6 +12,8 @@ export interface QuorumChange {
  * the same time, and a statement may not be committed until the round after its own.
  */
 const TRANSITION_ROUNDS = 2
+/** A start with a quorum of 1 must not let a single signer add rows to earlier rounds. */
+const MIN_BACKDATED_QUORUM = 2
 
 /**
  * Returns the changes with the currently configured quorum added. The first quorum also applies to all earlier rows.
@@ -37,10 +39,16 @@ export function addQuorumChange(
   return [...earlierChanges, { fromMs, minimumSigners }]
 }
 
-/** Returns the quorum for a statement that was observed at the given time, or 1 if there are no changes. */
+/**
+ * Returns the quorum for a statement that was observed at the given time, or 1 if there are no changes.
+ *
+ * A lower quorum that was configured later applies too, because the other nodes may have had it all along.
+ */
 export function getQuorumAt(changes: readonly QuorumChange[], observedAtMs: number): number {
   const change = changes.findLast(({ fromMs }) => fromMs <= observedAtMs) ?? changes[0]
-  return change?.minimumSigners ?? 1
+  const laterChanges = changes.filter(({ fromMs }) => fromMs > observedAtMs)
+  const laterQuorums = laterChanges.map(({ minimumSigners }) => Math.max(minimumSigners, MIN_BACKDATED_QUORUM))
+  return Math.min(change?.minimumSigners ?? 1, ...laterQuorums)
 }
 
 /**

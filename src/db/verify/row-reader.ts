@@ -75,6 +75,8 @@ export interface DayRow {
   readonly round: Round
   /** Whether the row is listed in `excluded_statements`, so that the views leave it out. */
   readonly excluded: boolean
+  /** For an excluded row, the ids of the rows in `equivocations` that have the same slot. */
+  readonly disputedBy: readonly string[] | null
 }
 
 interface RowReaderOptions {
@@ -233,8 +235,17 @@ function createDayReader(pool: ConnectionPool) {
           id,
           pair,
           round::float8 AS round,
-          EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = prices.id) AS excluded
+          excluded,
+          CASE WHEN excluded THEN ARRAY(
+            SELECT other.id::text
+            FROM public.equivocations AS other
+            WHERE (other.network, other.pair, other.round, other.first_signer)
+              = (prices.network, prices.pair, prices.round, prices.first_signer)
+          ) END AS "disputedBy"
         FROM public.prices
+        CROSS JOIN LATERAL (
+          SELECT EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = prices.id)
+        ) AS exclusion (excluded)
         WHERE network = $1 AND round >= $2 AND round < $3
         ORDER BY round, pair`
       return pool.query<DayRow>(sql, [network, from, before])

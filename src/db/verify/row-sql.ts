@@ -93,6 +93,12 @@ WHERE ctid >= $4::tid AND ctid < $5::tid
 LIMIT $7::integer`
 }
 
+/** Reads the rows of the network $1 in both tables, from round $2 to just before round $3, except for those with the ids $4. */
+export const READ_ROWS_OF_ROUNDS_SQL: string = ROW_TABLES.map(
+  (table) =>
+    `${buildSelectRowsSql(table)} WHERE network = $1 AND round >= $2 AND round < $3 AND id <> ALL ($4::text[])`,
+).join(' UNION ALL ')
+
 export function buildFindRowsByIdSql(table: RowTable): string {
   return `${buildSelectRowsSql(table)} WHERE id = $1`
 }

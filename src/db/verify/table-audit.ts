@@ -4,25 +4,26 @@ import { computeRetryDelayMs } from '../../lib/backoff.ts'
 import type { Components } from '../../lib/components.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
-import type { PriceRulesLookup } from '../../protocol/price-rules.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
+import { type AuditFindings, getRepairAdvice } from './audit-findings.ts'
 import type { BlockRange, RowChanges, RowReader } from './row-reader.ts'
 import { ROW_TABLES, type RawRow, type RowTable } from './row-sql.ts'
-import { type InvalidRow, findInvalidRows, hasOnlyUnlistedSigners } from './validate-row.ts'
+import { type InvalidRow, type RowOptions, findInvalidRows } from './validate-row.ts'
 
 export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger' | 'isBusy'> {
   readonly curve: Secp256k1
   readonly source: Pick<RowReader, 'read' | 'findConflicts' | 'findChanges'>
+  /** Receives an invalid row each time it is found. */
+  readonly findings?: Pick<AuditFindings, 'add'> | undefined
   /** Called once for each invalid row. The callback doesn't need to log the row, because the audit does that. */
   readonly onInvalidRow: (invalidRow: InvalidRow) => void
   /** Called whenever a row passes validation. */
   readonly onValidRow?: ((row: RawRow) => void) | undefined
 }
 
-export interface TableAuditOptions {
+export interface TableAuditOptions extends Omit<RowOptions, 'curve'> {
   /** Must be above 0, and defaults to 100. The audit exceeds this rate if a pass would otherwise take more than 16 hours. */
   readonly rowsPerSecond?: number
-  readonly expected?: PriceRulesLookup
   /** The time from the start of one pass to the start of the next. Defaults to 6 hours. */
   readonly passIntervalMs?: number
 }
@@ -64,15 +65,6 @@ const MIN_CONFLICT_SEARCH_INTERVAL_MS = 10 * 60_000
 const MAX_REMEMBERED_INVALID_ROWS = 10_000
 const MAX_LOGGED_INVALID_ROWS = 100
 const RETRY_BACKOFF = { firstMs: 1_000, capMs: 60_000 }
-const CHANGED_ROW_ADVICE =
-  'Someone inserted or changed this row by hand: check who has write access to the table, and run gossip-price verify to list all invalid rows'
-/** One dishonest signer can produce such a row, or anybody in an open network, so the harmless cause comes second. */
-const TOO_FEW_SIGNERS_ADVICE =
-  `Do not trust this price. ${CHANGED_ROW_ADVICE}. The only harmless cause is that the row is older than an increase of ` +
-  'GP_MINIMUMSIGNERCOUNT. In that case, restore the old value, and see "Raise the quorum" in docs/static-networks.md'
-const UNLISTED_SIGNER_ADVICE =
-  'The signatures are genuine, so GP_SIGNERS may be missing a former signer: list it on all nodes as ADDRESS@-ROUND, with its last round. ' +
-  'If the address was never a signer, do not trust this row'
 
 /** A range of blocks that is waiting to be validated. */
 interface PendingRange extends BlockRange {
@@ -279,13 +271,14 @@ export class TableAudit {
    * @param maxMsPerRow - shortens the pauses, so that a pass through a large table finishes in time
    */
   async #validateRows(rows: readonly RawRow[], maxMsPerRow = Number.POSITIVE_INFINITY): Promise<void> {
-    const { rowsPerSecond = DEFAULT_ROWS_PER_SECOND, expected } = this.#options
+    const { rowsPerSecond = DEFAULT_ROWS_PER_SECOND } = this.#options
+    const rowOptions = { ...this.#options, curve: this.#components.curve }
     const msPerRow = Math.min(1_000 / rowsPerSecond, maxMsPerRow)
 
     for (let start = 0; start < rows.length; start += ROWS_PER_BATCH) {
       const batch = rows.slice(start, start + ROWS_PER_BATCH)
       for (const row of batch) {
-        const [invalidRow] = findInvalidRows([row], { curve: this.#components.curve, expected })
+        const [invalidRow] = findInvalidRows([row], rowOptions)
         if (invalidRow === undefined) this.#components.onValidRow?.(row)
         else this.#report(invalidRow)
       }
@@ -299,7 +292,8 @@ export class TableAudit {
 
   /** Reports an invalid row, unless it has already been reported with the same problems. */
   #report(invalidRow: InvalidRow): void {
-    const { logger, onInvalidRow } = this.#components
+    const { logger, findings, onInvalidRow } = this.#components
+    findings?.add(invalidRow)
     const { row, faults: problems } = invalidRow
     const key = [row.table, row.place, row.id, ...problems.map(({ code }) => code)].join(' ')
     if (this.#reportedRows.has(key)) return
@@ -310,7 +304,7 @@ export class TableAudit {
 
     // Operators' scripts match the words FALSE ROW.
     const reasons = problems.map(({ message }) => message).join('; ')
-    const advice = getAdvice(invalidRow)
+    const advice = getRepairAdvice(invalidRow)
     logger.error(`FALSE ROW in table ${row.table}: ${reasons}. ${advice}`, { id: row.id, place: row.place })
     if (this.#reportedRows.size === MAX_LOGGED_INVALID_ROWS) {
       logger.error(
@@ -329,10 +323,4 @@ export class TableAudit {
   async #pause(ms: number): Promise<void> {
     await this.#components.clock.sleep(ms, this.#stopping.signal).catch(() => undefined)
   }
-}
-
-function getAdvice(invalidRow: InvalidRow): string {
-  if (hasOnlyUnlistedSigners(invalidRow)) return UNLISTED_SIGNER_ADVICE
-  const hasOnlyTooFewSigners = invalidRow.faults.every(({ code }) => code === 'below-threshold')
-  return hasOnlyTooFewSigners ? TOO_FEW_SIGNERS_ADVICE : CHANGED_ROW_ADVICE
 }

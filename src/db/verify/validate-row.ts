@@ -11,9 +11,9 @@ import {
   type PriceRules,
   type PriceRulesLookup,
   findInvalidFields,
-  findPriceProblems,
 } from '../../protocol/price-rules.ts'
 import { parsePrice } from '../../protocol/price.ts'
+import { type RowPolicy, findBrokenRules } from '../../protocol/row-validity.ts'
 import { type Secp256k1, type SignatureError, recoverSigner } from '../../protocol/signature.ts'
 import { type Attestation, type PriceStatement, type StatementId, isStatementId } from '../../protocol/statement.ts'
 import { computeStatementId } from '../../protocol/typed-data.ts'
@@ -47,10 +47,14 @@ export interface InvalidRow {
   readonly faults: readonly RowProblem[]
 }
 
-interface RowOptions {
+export interface RowOptions {
   readonly curve: Secp256k1
   /** Without this, a row only has to be consistent and correctly signed, and any signers are accepted. */
   readonly expected?: PriceRulesLookup | undefined
+  /** Defaults to `none`. */
+  readonly extraSignatures?: RowPolicy['extraSignatures']
+  /** Looks up {@link RowPolicy.acceptedSigners}. It is only called for a row that would otherwise be invalid. */
+  readonly findAcceptedSigners?: (row: RawRow) => RowPolicy['acceptedSigners']
 }
 
 type ReportProblem = (code: RowProblemCode, message: string) => void
@@ -65,6 +69,11 @@ export function hasOnlyUnlistedSigners({ faults }: InvalidRow): boolean {
   // Leaving out the unlisted signers can also leave the row without a quorum.
   const causes = faults.filter(({ code }) => code !== 'below-threshold')
   return causes.length > 0 && causes.every(({ code }) => code === 'signer-not-allowed')
+}
+
+/** Returns whether a row would be valid with a lower quorum. */
+export function hasOnlyTooFewSigners({ faults }: InvalidRow): boolean {
+  return faults.every(({ code }) => code === 'below-threshold')
 }
 
 /** Validates rows, and returns the invalid ones in the same order. */
@@ -85,7 +94,8 @@ export function findInvalidRows(rows: readonly RawRow[], options: RowOptions): r
  * Some changes can't be detected: `lastsigned_time` and `created_time` are not signed, and nothing shows that a signature was
  * removed.
  */
-export function findRowProblems(row: RawRow, { curve, expected }: RowOptions): readonly RowProblem[] {
+export function findRowProblems(row: RawRow, options: RowOptions): readonly RowProblem[] {
+  const { curve, expected, extraSignatures = 'none', findAcceptedSigners } = options
   const problems: RowProblem[] = []
   const report: ReportProblem = (code, message) => problems.push({ code, message })
 
@@ -103,7 +113,12 @@ export function findRowProblems(row: RawRow, { curve, expected }: RowOptions): r
 
   const rules = applyTableInterval(row, expected?.(statement) ?? {}, report)
   const signers = entries?.map(({ signer }) => signer).filter(isAddress)
-  for (const { code, message } of findPriceProblems(statement, signers, rules)) {
+  let brokenRules = findBrokenRules(statement, signers, rules, { extraSignatures })
+  if (brokenRules.length > 0 && findAcceptedSigners !== undefined) {
+    const acceptedSigners = findAcceptedSigners(row)
+    brokenRules = findBrokenRules(statement, signers, rules, { extraSignatures, acceptedSigners })
+  }
+  for (const { code, message } of brokenRules) {
     // `checkSignerList` has already reported this problem, because it also applies to rows whose statement is malformed.
     if (code !== 'proposer-missing') report(code, message)
   }

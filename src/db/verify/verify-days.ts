@@ -20,8 +20,16 @@ export interface NetworkDaysSummary {
   readonly signed: readonly DayNumber[]
   /** The days between the first and the last signed day that have no record. */
   readonly unsigned: readonly DayNumber[]
-  /** The number of rows that arrived after their day was signed. They are harmless, because `excluded_statements` hides them. */
+  /** The number of rows that their signed day doesn't include, for any reason. `excluded_statements` hides them. */
   readonly lateRows: number
+  readonly leftOutRounds: readonly LeftOutRound[]
+}
+
+/** Valid, undisputed rows of one round that their signed day doesn't include. That can't be repaired, so it is not a finding. */
+export interface LeftOutRound extends RoundContent {
+  readonly startMs: number
+  /** Whether other rows still give the round a price. */
+  readonly hasPrice: boolean
 }
 
 export interface DayVerificationOptions {
@@ -29,6 +37,8 @@ export interface DayVerificationOptions {
   readonly range: RowRange
   /** The ids of the rows whose content was already found to differ from what was signed. */
   readonly changedRows: ReadonlySet<string>
+  /** The ids of all rows that were found to be invalid. They neither count nor dispute another row. */
+  readonly untrustedRows: ReadonlySet<string>
   /** The records that a running node reports. They are needed to detect that the newest records were deleted from the table. */
   readonly nodeRecords?: readonly UndatedRecord[] | undefined
   readonly onProblem: (problem: DayProblem) => void
@@ -55,17 +65,19 @@ export async function verifyDays(records: SignedRecords, options: DayVerificatio
   const daysWithBadRecords = reportRecordProblems(records, options)
 
   let lateRows = 0
+  const leftOutRounds: LeftOutRound[] = []
   let hasEarlierRows = false
   for (const day of days) {
     const result = await compareDay(records, day, hasEarlierRows, options)
     lateRows += result.lateRows
+    for (const round of result.leftOutRounds) leftOutRounds.push(round)
     hasEarlierRows ||= result.hasRows
   }
 
   // If rounds are longer than a day, some days have no round and are never signed.
   const hasRounds = (day: DayNumber): boolean => getFirstRoundOfDay(day, rules) < getFirstRoundOfDay(day + 1, rules)
   const unsigned = findMissingDays(days).filter((day) => !daysWithBadRecords.has(day) && hasRounds(day))
-  return { network, signed: days, unsigned, lateRows }
+  return { network, signed: days, unsigned, lateRows, leftOutRounds }
 }
 
 /** Reports the problems with the records themselves, including differences from `nodeRecords`. Returns the affected days. */
@@ -99,9 +111,10 @@ interface DayComparison {
   readonly hasRows: boolean
   /** See {@link NetworkDaysSummary.lateRows}. */
   readonly lateRows: number
+  readonly leftOutRounds: readonly LeftOutRound[]
 }
 
-const NOT_COMPARED: DayComparison = { hasRows: false, lateRows: 0 }
+const NOT_COMPARED: DayComparison = { hasRows: false, lateRows: 0, leftOutRounds: [] }
 
 /**
  * Compares the rows of one day with its record, and reports the differences round by round.
@@ -112,7 +125,7 @@ async function compareDay(
   records: SignedRecords,
   day: DayNumber,
   hasEarlierRows: boolean,
-  { source, range, changedRows, onProblem }: DayVerificationOptions,
+  { source, range, changedRows, untrustedRows, onProblem }: DayVerificationOptions,
 ): Promise<DayComparison> {
   const { network, rules } = records
   const { fromMs = -Infinity, toMs = Infinity } = range
@@ -162,7 +175,20 @@ async function compareDay(
   const addedRows = rowsNotInRecord.filter(({ excluded }) => !excluded)
   for (const content of groupByRound(addedRows)) reportRows('added-rows', content)
 
-  return { hasRows, lateRows: rowsNotInRecord.length - addedRows.length }
+  const leftOutRows = rowsNotInRecord.filter((row) => row.excluded && isValidAndUndisputed(row, untrustedRows))
+  const pricedRounds = new Set(signedRounds.filter(({ ids }) => ids.length > 0).map(getRoundKey))
+  const leftOutRounds = groupByRound(leftOutRows).map(({ pair, round, ids }) => {
+    return { pair, round, ids, startMs: getStartMs(round), hasPrice: pricedRounds.has(getRoundKey({ pair, round })) }
+  })
+  return { hasRows, lateRows: rowsNotInRecord.length - addedRows.length, leftOutRounds }
+}
+
+function isValidAndUndisputed({ id, disputedBy }: DayRow, untrustedRows: ReadonlySet<string>): boolean {
+  return !untrustedRows.has(id) && (disputedBy ?? []).every((otherId) => untrustedRows.has(otherId))
+}
+
+function getRoundKey({ pair, round }: Pick<RoundContent, 'pair' | 'round'>): string {
+  return `${round} ${pair}`
 }
 
 function findSignedRowProblem(
@@ -177,7 +203,7 @@ function findSignedRowProblem(
 }
 
 function groupByRound(rows: readonly DayRow[]): readonly RoundContent[] {
-  const groups = Map.groupBy(rows, ({ pair, round }) => `${round} ${pair}`)
+  const groups = Map.groupBy(rows, getRoundKey)
   return Array.from(groups.values(), (group) => {
     const { pair, round } = group[0] as DayRow
     return { pair, round, ids: group.map(({ id }) => id as StatementId) }

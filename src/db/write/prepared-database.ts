@@ -133,6 +133,20 @@ export class PreparedDatabase implements FinalityTable {
     })
   }
 
+  /**
+   * Fails if the network has prices with another round length. It changes nothing, and passes if the database is unavailable or has
+   * no tables yet, because a node must be able to sign during an outage. The first write checks again, and reports any outage.
+   *
+   * @throws {TableUnavailableError} with the code `other-interval`
+   */
+  async assertSameInterval(): Promise<void> {
+    const { network, intervalMs } = this.options
+    const query = `${READ_INTERVAL} AND EXISTS (SELECT FROM public.prices WHERE network = $1)`
+    const [registered] = await this.probePool.query<{ interval_ms: string }>(query, [network]).catch(() => [])
+    const registeredMs = Number(registered?.interval_ms ?? intervalMs)
+    if (registeredMs !== intervalMs) throw this.#createOtherIntervalError(registeredMs)
+  }
+
   /** Closes the connections, even while a query is running. Later queries fail. It is safe to call more than once. */
   async close(): Promise<void> {
     await Promise.all([this.pool.close(), this.probePool.close()])
@@ -164,13 +178,18 @@ export class PreparedDatabase implements FinalityTable {
       if (!isMismatch) throw error
 
       const [registered] = await this.pool.query<{ interval_ms: string }>(READ_INTERVAL, [network])
-      const registeredSeconds = Number(registered?.interval_ms) / 1_000
-      throw new TableUnavailableError(
-        'other-interval',
-        `The prices of the network ${network} in ${this.pool.name} use a round length of ${registeredSeconds} s, but this ` +
-          `node uses ${intervalMs / 1_000} s. Set GP_FETCHPRICEINTERVAL to ${registeredSeconds}, or choose another GP_NETWORK.`,
-      )
+      throw this.#createOtherIntervalError(Number(registered?.interval_ms))
     }
+  }
+
+  #createOtherIntervalError(registeredMs: number): TableUnavailableError {
+    const { network, intervalMs } = this.options
+    const registeredSeconds = registeredMs / 1_000
+    return new TableUnavailableError(
+      'other-interval',
+      `The prices of the network ${network} in ${this.pool.name} use a round length of ${registeredSeconds} s, but this ` +
+        `node uses ${intervalMs / 1_000} s. Set GP_FETCHPRICEINTERVAL to ${registeredSeconds}, or choose another GP_NETWORK.`,
+    )
   }
 
   #handleServerChange(): void {

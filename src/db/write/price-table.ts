@@ -1,8 +1,7 @@
 import type { QueryResultRow } from 'pg'
-import type { DayTable } from '../../agreements/days/day-agreement-driver.ts'
+import type { StoredDayTable } from '../../agreements/days/day-agreement-driver.ts'
 import type { VerifiedTimestamp, TimestampTable } from '../../agreements/days/day-timestamper.ts'
 import type { IncompleteRound, RoundsTable } from '../../agreements/days/incomplete-rounds.ts'
-import type { RoundStatements } from '../../agreements/days/open-days.ts'
 import {
   type PriceRow,
   type ReadablePriceTable,
@@ -21,6 +20,8 @@ import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import type { Price } from '../../protocol/price.ts'
 import { type Round, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import { SQL_STATE } from '../connection/sql-state.ts'
+import type { RawRowTable } from '../verify/day-statements.ts'
+import { READ_ROWS_OF_ROUNDS_SQL, type RawRow } from '../verify/row-sql.ts'
 import { LIST_STORED_DAYS, READ_TIMESTAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
 import { PreparedDatabase } from './prepared-database.ts'
 import { FIND_SLOT_HOLDERS, FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES } from './price-sql.ts'
@@ -59,7 +60,7 @@ interface UndisputedPriceRow extends Omit<UndisputedPrice['statement'], 'price'>
  */
 export class PostgresPriceTable
   extends PreparedDatabase
-  implements ReadablePriceTable, DayTable, RoundsTable, TimestampTable
+  implements ReadablePriceTable, StoredDayTable, RawRowTable, RoundsTable, TimestampTable
 {
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
     const { network } = this.options
@@ -123,7 +124,7 @@ export class PostgresPriceTable
     return rows.map(decodeMemberNames)
   }
 
-  readSignedDays(): ReturnType<DayTable['readSignedDays']> {
+  readSignedDays(): ReturnType<StoredDayTable['readSignedDays']> {
     const select = `-- name: read_signed_days
       SELECT document AS record, history_days AS "historyDays", signatures
       FROM public.signed_days
@@ -132,14 +133,14 @@ export class PostgresPriceTable
     return this.#query(select, [])
   }
 
-  async listRecordIds(): ReturnType<DayTable['listRecordIds']> {
+  async listRecordIds(): ReturnType<StoredDayTable['listRecordIds']> {
     const select = `-- name: list_record_ids
       SELECT id FROM public.signed_days WHERE network = $1`
     const rows = await this.#query<{ id: string }>(select, [])
     return rows.map(({ id }) => id)
   }
 
-  readStoredDays(days: readonly DayNumber[]): ReturnType<DayTable['readStoredDays']> {
+  readStoredDays(days: readonly DayNumber[]): ReturnType<StoredDayTable['readStoredDays']> {
     return this.#query(READ_STORED_DAYS, [days])
   }
 
@@ -172,13 +173,8 @@ export class PostgresPriceTable
     await this.#query(insert, [day, text, token, timeMs])
   }
 
-  readStatementsBetween(from: Round, before: Round): Promise<readonly RoundStatements[]> {
-    const select = `-- name: read_statements
-      SELECT pair, round::float8 AS round, source, array_agg(id ORDER BY price, id COLLATE "C") AS ids
-      FROM public.undisputed_prices
-      WHERE network = $1 AND round >= $2 AND round < $3
-      GROUP BY pair, round, source`
-    return this.#query(select, [from, before])
+  readRawRows({ from, before }: RoundRange, exceptIds: readonly StatementId[]): Promise<readonly RawRow[]> {
+    return this.#query(`-- name: read_statements\n${READ_ROWS_OF_ROUNDS_SQL}`, [from, before, exceptIds])
   }
 
   findIncompleteRounds(day: DayNumber, { from, before }: RoundRange): Promise<readonly IncompleteRound[]> {

@@ -12,6 +12,7 @@ import type { StatementSnapshot } from '../../core/consensus/statement-state.ts'
 import { getPriceExpectedAtMs } from '../../core/consensus/timing.ts'
 import type { SourcePrice } from '../../core/sources/source-prices.ts'
 import type { PriceReader } from '../../db/read/price-reader.ts'
+import type { AuditFindings } from '../../db/verify/audit-findings.ts'
 import { toSentence, formatUtcTime } from '../../lib/text.ts'
 import { getDayStartMs } from '../../protocol/days/day-record.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
@@ -39,12 +40,13 @@ export interface GossipNodeViewOptions extends NetworkViewOptions, ReadinessOpti
   readonly prices: Pick<PriceReader, 'getLatestRounds'>
   /** Tracks the signed days, which are daily records of all prices. It is undefined if the node doesn't sign days. */
   readonly days:
-    | Pick<DayAgreementDriver, 'getSignedDays' | 'getOverdueDays' | 'getVoidDays' | 'getWarnings'>
+    | Pick<DayAgreementDriver, 'getSignedDays' | 'getOverdueDays' | 'getVoidDays' | 'getWarnings' | 'getProblem'>
     | undefined
   /** Tracks the rounds whose signed prices are missing from the table. It is undefined if the node doesn't sign days. */
   readonly incompleteRounds: Pick<IncompleteRoundsMonitor, 'getRounds' | 'describe'> | undefined
   /** Tracks the days that have disappeared from the database. */
   readonly lostDays: Pick<LostDaysMonitor, 'describe'>
+  readonly auditFindings: Pick<AuditFindings, 'getProblem' | 'getWarning'>
   /** Undefined if the node doesn't request timestamps. */
   readonly timestamper: Pick<DayTimestamper, 'getProblem'> | undefined
   /** The certificates of additional timestamp authorities, in base64. */
@@ -100,6 +102,8 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
     prices: options.prices,
     getDatabaseChange: options.getDatabaseChange,
     getVersionConflict: options.getVersionConflict,
+    getInvalidRows: () => options.auditFindings.getProblem(),
+    getIgnoredRecords: () => days?.getProblem(),
     localSigner,
     getRemoval: () => describeRemoval(settings, { address: localSigner, hasSigned }, getCurrentRound()),
     isSignerListDisputed: () => hasQuorumWithOtherSigners(directory.getNodes(), settings, clock.now().wallMs),
@@ -230,7 +234,8 @@ function listOperatorMessages(options: GossipNodeViewOptions, round: Round): rea
 
   // The source is checked against the newest version, so that the operator is warned before that version takes effect.
   const sourceProblem = getSourceProblem(settings.at(newestVersion?.firstRound ?? round))
-  for (const problem of [sourceProblem, lostDays.describe(), incompleteRounds?.describe(), timestamper?.getProblem()]) {
+  const damage = [lostDays.describe(), incompleteRounds?.describe(), options.auditFindings.getWarning()]
+  for (const problem of [sourceProblem, ...damage, timestamper?.getProblem()]) {
     if (problem !== undefined) messages.push(toSentence(problem))
   }
   const warnings = [...options.getSourceWarnings(), ...(options.days?.getWarnings() ?? [])]

@@ -45,6 +45,10 @@ export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'>
   readonly getDatabaseChange: () => string | undefined
   /** Describes stored network versions that contradict each other, if this node can't tell which is genuine. */
   readonly getVersionConflict: () => string | undefined
+  /** Describes the invalid rows in the database, if the operator can repair any. */
+  readonly getInvalidRows: () => string | undefined
+  /** Describes the records in `signed_days` that this node ignores, if the operator can repair any. */
+  readonly getIgnoredRecords: () => string | undefined
   readonly writer: Pick<MonitoredNode['writer'], 'getProblem'>
   readonly hasReachedDatabase: () => boolean
   readonly prices: Pick<PriceReader, 'getLatestRounds'>
@@ -130,17 +134,16 @@ export class PriceHealth {
       problems.push({ code: 'unreadable', pairs: [], sentence })
     }
 
-    const databaseChange = this.#options.getDatabaseChange()
-    if (databaseChange !== undefined) {
-      problems.push({ code: 'database-changed', pairs: [], sentence: toSentence(databaseChange) })
+    const messagesByCode = {
+      'database-changed': this.#options.getDatabaseChange(),
+      'conflicting-versions': this.#options.getVersionConflict(),
+      'invalid-rows': this.#options.getInvalidRows(),
+      'ignored-records': this.#options.getIgnoredRecords(),
+      removed: this.#options.getRemoval(),
     }
-
-    const conflict = this.#options.getVersionConflict()
-    if (conflict !== undefined)
-      problems.push({ code: 'conflicting-versions', pairs: [], sentence: toSentence(conflict) })
-
-    const removal = this.#options.getRemoval()
-    if (removal !== undefined) problems.push({ code: 'removed', pairs: [], sentence: toSentence(removal) })
+    for (const [code, message] of Object.entries(messagesByCode)) {
+      if (message !== undefined) problems.push({ code, pairs: [], sentence: toSentence(message) })
+    }
 
     // An inactive signer only makes this node unhealthy if it is this node's own signer.
     const local = notSigning.find(({ signer }) => signer === this.#options.localSigner)

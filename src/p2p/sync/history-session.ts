@@ -15,7 +15,8 @@ import {
   rangeIncludesDay,
 } from '../../protocol/history.ts'
 import { type SettingsByRound, MAX_SIGNATURES } from '../../protocol/network.ts'
-import { findPriceProblems } from '../../protocol/price-rules.ts'
+import type { PriceRulesLookup } from '../../protocol/price-rules.ts'
+import { validateRow } from '../../protocol/row-validity.ts'
 import type { Attestation, Signature, SignatureSet, StatementId } from '../../protocol/statement.ts'
 import { computeStatementId } from '../../protocol/typed-data.ts'
 import type { UnknownPeerBudget } from '../limits/unknown-peer-budget.ts'
@@ -39,6 +40,7 @@ export interface DatabaseIdentity {
 
 export interface HistorySyncComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly settings: SettingsByRound
+  readonly rowRules: PriceRulesLookup
   readonly history: PriceHistory
   readonly table: DatabaseIdentity & {
     write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteOutcome>>
@@ -152,11 +154,7 @@ export class HistorySession {
     }
   }
 
-  /**
-   * Requests committed statements, and validates their format, ids and signatures. Their pair, source and number of signatures aren't
-   * compared with the current settings, which may have been different at the time. The round length and the signers of a past round
-   * never change, so those are checked.
-   */
+  /** Requests committed statements, and validates their format, ids and signatures. */
   async #fetchAttestations(ids: readonly StatementId[]): Promise<FetchedAttestations> {
     const { messages } = await this.#request({ kind: 'attestations', ids })
     const verify = (): Promise<FetchedAttestations> => this.#verifyAttestations(ids, messages)
@@ -180,22 +178,12 @@ export class HistorySession {
       outstandingIds.delete(id)
 
       const signatures = await this.#recoverSigners(id, statement.proposer, parsed.signatures)
-      const attestation = this.#keepAllowedSigners({ id, statement, signatures })
+      const attestation = validateRow({ id, statement, signatures }, this.#components.rowRules, { wasAccepted: false })
       // Don't penalize the peer for a missing quorum. The signers may have been allowed when the statement was committed.
-      if (attestation === undefined) this.rowCounts.leftOut += 1
+      if (isErr(attestation)) this.rowCounts.leftOut += 1
       else valid.push(attestation)
     }
     return { valid, isComplete: outstandingIds.size === 0 }
-  }
-
-  /** Removes the signatures of signers that aren't allowed in the round. Returns undefined if the rest don't make a valid price. */
-  #keepAllowedSigners({ id, statement, signatures }: Attestation): Attestation | undefined {
-    const { settings } = this.#components
-    const { round } = statement
-    const allowed = new Map([...signatures].filter(([signer]) => settings.signers.allows(signer, round)))
-    const rules = { intervalMs: settings.intervalMs, minimumSigners: settings.at(round).minimumSigners }
-    if (findPriceProblems(statement, allowed.keys(), rules).length > 0) return undefined
-    return { id, statement, signatures: allowed }
   }
 
   #decode(message: Uint8Array): readonly WireAttestation[] {

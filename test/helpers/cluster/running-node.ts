@@ -149,13 +149,6 @@ export class NodeNetwork {
     this.#started.splice(this.#started.indexOf(node), 1)
   }
 
-  /** Waits for a node's fatal error, and marks it as expected so that it doesn't fail the test. */
-  async waitForFatalError(node: ObservedNode): Promise<Error> {
-    const error = await this.until(() => node.fatal[0] ?? false, `${node.name} has failed`)
-    this.expectErrors(node)
-    return error
-  }
-
   /** Stops all nodes, and fails if one of them has logged an error. */
   async #close(): Promise<void> {
     await Promise.all([...this.#running.values()].map((node) => node.stop()))

@@ -17,6 +17,7 @@ import type { NodeActivity } from '../../../src/core/events.ts'
 import { type NetworkSettings, createFixedSettings } from '../../../src/protocol/network.ts'
 import type { Observation } from '../../../src/protocol/price.ts'
 import type { SignedRefusal } from '../../../src/protocol/refusal.ts'
+import { createRowRules } from '../../../src/protocol/row-validity.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
 import { silentTopic } from './silent-topic.ts'
@@ -91,10 +92,10 @@ export function createDriver(
   /** How many statements to expect from other signers in each round. */
   const expected = { statements: Number.POSITIVE_INFINITY }
   const counters = new RecordingCounters()
-  const pendingRows = new PendingRows({ store, clock, counters, logger })
+  const fixed = createFixedSettings(settings)
+  const pendingRows = new PendingRows({ store, rowRules: createRowRules(fixed), clock, counters, logger })
   let localPrice = price('3021.455')
   const events = new Emitter<NodeActivity>(logger)
-  const fixed = createFixedSettings(settings)
   const { pool } = engine
   const publish = (id: StatementId, attempt: number): void => {
     published.push(id)
@@ -169,7 +170,7 @@ export function createDriver(
   logStatements({ events, signer, findReachProblem: () => undefined, settings: fixed, clock, counters, logger })
   /** Restores pending rows, as after a restart. */
   const restore = (): void => {
-    for (const row of pendingRows.restore(fixed)) driver.handle({ kind: 'pending-row', row })
+    for (const row of pendingRows.restore()) driver.restoreRow(row)
   }
   /** Publishes again what was signed before a restart. */
   const republish = (): void => {

@@ -98,7 +98,7 @@ export function createTestWriter(options: TestWriterOptions = {}): TestWriter {
     counters: new RecordingCounters(),
   }
   const store = new PendingRowsInMemory()
-  const pendingRows = new PendingRows({ ...parts, store })
+  const pendingRows = new PendingRows({ ...parts, store, rowRules: () => ({}) })
   const writer = new TableWriter({
     ...parts,
     settings: { network: 'test-network', intervalMs: INTERVAL_MS },

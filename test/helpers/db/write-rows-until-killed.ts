@@ -15,6 +15,7 @@ import { Emitter } from '../../../src/lib/emitter.ts'
 import { EngineDriver } from '../../../src/core/engine-driver.ts'
 import type { NodeActivity } from '../../../src/core/events.ts'
 import { createFixedSettings } from '../../../src/protocol/network.ts'
+import { createRowRules } from '../../../src/protocol/row-validity.ts'
 import { type Attestation, type StatementId, getSlotKey } from '../../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
@@ -68,7 +69,7 @@ const store: PendingRowStore = {
     for (const { attestation } of changes.release) print(`left ${attestation.id}`)
   },
 }
-const pendingRows = new PendingRows({ store, clock, counters, logger })
+const pendingRows = new PendingRows({ store, rowRules: createRowRules(settings), clock, counters, logger })
 
 const resolvers = new Map<StatementId, (outcome: WriteOutcome) => void>()
 createInterface({ input: process.stdin }).on('line', (line) => {
@@ -162,7 +163,7 @@ print(
     .map(({ attestation }) => attestation.id)
     .join(' ')}`,
 )
-for (const row of pendingRows.restore(settings)) driver.handle({ kind: 'pending-row', row })
+for (const row of pendingRows.restore()) driver.restoreRow(row)
 writer.start()
 for (const attestation of signer.loadUnfinished(settings)) driver.handle({ kind: 'restored', attestation })
 print('started')

@@ -17,6 +17,7 @@ import {
 } from '../../../src/p2p/sync/sync-messages.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
 import { type NetworkSettings, createFixedSettings } from '../../../src/protocol/network.ts'
+import { createRowRules } from '../../../src/protocol/row-validity.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
 import { ENGINE_SETTINGS, attestFake } from '../core/test-engine.ts'
@@ -158,6 +159,7 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
     new HistorySync(
       {
         settings,
+        rowRules: createRowRules(components?.settings ?? settings),
         history: table,
         table,
         verifier: new SignatureVerifier({

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { requireConfig } from '../../../src/config/config.ts'
 import { PendingRows } from '../../../src/core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../../src/core/consensus/price-rows.ts'
 import { TableWriter } from '../../../src/core/write/table-writer.ts'
@@ -7,9 +8,11 @@ import { NodeDisk } from '../../../src/db/disk/node-disk.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
 import { SecretValue } from '../../../src/lib/secret-value.ts'
 import { Shutdown } from '../../../src/node/shutdown.ts'
-import { createAudit } from '../../../src/node/table.ts'
+import { createAudit } from '../../../src/node/audit.ts'
+import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { nobleSecp256k1 } from '../../../src/protocol/noble-secp256k1.ts'
 import type { Price } from '../../../src/protocol/price.ts'
+import { createRowRules } from '../../../src/protocol/row-validity.ts'
 import type { Round } from '../../../src/protocol/statement.ts'
 import { createMetrics } from '../../../src/node/monitoring/metrics.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
@@ -38,25 +41,28 @@ async function startNode(t: TestContext, database: TestDatabase) {
   database.defer(() => shutdown.run(components))
   const disk = new NodeDisk(components, { directory: await temporaryDirectory(t) })
   shutdown.add('disk', () => disk.close())
-  const pendingRows = new PendingRows({ ...components, store: disk.pendingRows })
+  const settings = createFixedSettings(requireConfig({ GP_NETWORK: 'test-network' }).settings)
+  const rowRules = createRowRules(settings)
+  const pendingRows = new PendingRows({ ...components, rowRules, store: disk.pendingRows })
   shutdown.add('rows', () => pendingRows.stop())
   const writer = new TableWriter({
     ...components,
     table: openPriceTable(database),
-    settings: { network: 'test-network', intervalMs: INTERVAL_MS },
+    settings,
     writtenRows: pendingRows,
     onSettled: (row, outcome) => pendingRows.settle(row, outcome),
     onEvent(event) {
-      if (event.kind === 'invalidated') startAudit()
+      if (event.kind === 'invalidated') audit.start()
     },
   })
   shutdown.add('writer', () => writer.stop())
-  const startAudit = createAudit(
-    { ...components, curve: nobleSecp256k1, shutdown },
+  const audit = createAudit(
+    { ...components, curve: nobleSecp256k1, settings, shutdown },
     {
       url: new SecretValue(database.url),
-      expected: () => ({ minimumSigners: 3 }),
-      network: 'test-network',
+      rowRules,
+      copies: disk.pendingRows,
+      days: undefined,
       keep: (row) => pendingRows.settle(row, { kind: 'present' }),
     },
   )

@@ -70,9 +70,10 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     assert.equal(rows[1]?.observedAt, rows[2]?.observedAt, 'both prices are from one response')
     assert.deepEqual(network.coinbase.requests.map(({ base }) => base).toSorted(), ['BTC', 'ETH'])
 
-    const other = await network.startNode('other', { GP_FETCHPRICEINTERVAL: '60' })
-    const { message } = await network.waitForFatalError(other)
-    assert.match(message, / \d+ s, .* 60 s\. Set GP_FETCHPRICEINTERVAL to \d+,/)
+    await assert.rejects(network.startNode('other', { GP_FETCHPRICEINTERVAL: '60' }), {
+      code: 'other-interval',
+      message: / \d+ s, .* 60 s\. Set GP_FETCHPRICEINTERVAL to \d+,/,
+    })
   })
 
   it('is told how to run alone if its quorum is three, and then commits with the same data directory', async (t) => {
@@ -251,7 +252,9 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
 
     const otherSigners = { GP_SIGNERS: alice.address }
     assert.deepEqual(await getHealthCodes(await network.startNode('node1', otherSigners)), ['removed'])
-    assert.deepEqual(await getHealthCodes(await network.startNode('observer', otherSigners)), [])
+    // The observer gets a network of its own, because it would report the row of the unlisted signer.
+    const observer = await network.startNode('observer', { ...otherSigners, GP_NETWORK: 'another' })
+    assert.deepEqual(await getHealthCodes(observer), [])
   })
 
   it('logs a wrong database password immediately, and retries', async (t) => {

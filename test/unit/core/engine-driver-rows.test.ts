@@ -165,12 +165,22 @@ describe('a restarted driver', () => {
     )
   })
 
+  const { signers } = createSettings([alice, bob])
+  for (const changed of [{ pairs: ['BTC-USD'] }, { source: 'elsewhere' }, { minimumSigners: 4 }, { signers }]) {
+    it(`writes the row even after a change of ${Object.keys(changed).join()}`, async () => {
+      const { clock, rows, logger } = restart({ settings: { ...SIGNERS, ...changed } })
+      await clock.advance(QUIET_MS)
+      assert.deepEqual(
+        rows.map((row) => row.attestation),
+        [quorum],
+      )
+      assert.deepEqual(logger.at('warn'), [])
+    })
+  }
+
   const changes: [string, Partial<NetworkSettings>, variable: string][] = [
     ['network', { network: 'another' }, 'GP_NETWORK'],
-    ['pairs', { pairs: ['BTC-USD'] }, 'GP_PAIRS'],
-    ['source', { source: 'elsewhere' }, 'GP_SOURCE'],
     ['interval', { intervalMs: 60_000 }, 'GP_FETCHPRICEINTERVAL'],
-    ['signers', { signers: createSettings([alice, bob]).signers }, 'GP_SIGNERS'],
   ]
   for (const [what, changed, variable] of changes) {
     it(`keeps the row on disk and logs a warning when the configured ${what} changed`, async () => {

@@ -32,10 +32,10 @@ async function createList(t: TestContext) {
 }
 
 describe('a generated list of signers', () => {
-  it('has no rounds as long as no key is lost', async (t) => {
+  it('starts without rounds, and gives a first round to a key that is added later', async (t) => {
     const { provision } = await createList(t)
     assert.deepEqual(await provision(100, [A]), { entries: [A], warnings: [] })
-    assert.deepEqual(await provision(200, [A, B]), { entries: [A, B], warnings: [] })
+    assert.deepEqual((await provision(200, [A, B])).entries, [A, `${B}@201-`])
   })
 
   it('keeps a lost key with a last round, starts its successor in the next round, and reports both', async (t) => {

@@ -11,6 +11,7 @@ import type { RequestHandler } from '../../../src/p2p/sync/request-streams.ts'
 import { encodeSyncRequest } from '../../../src/p2p/sync/sync-messages.ts'
 import type { UtcDay } from '../../../src/protocol/history.ts'
 import { createFixedSettings } from '../../../src/protocol/network.ts'
+import { createRowRules } from '../../../src/protocol/row-validity.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import { createKeyedHashCurve } from '../../helpers/core/keys/keyed-hash-curve.ts'
 import { SETTINGS, decodeResponse, createTestSync } from '../../helpers/p2p/test-sync.ts'
@@ -29,6 +30,7 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
     { ...components, verifier, settings: createFixedSettings(settings) },
     {
       writer: table,
+      rowRules: createRowRules(createFixedSettings(settings)),
       table: { name: 'a database', history: table },
       streams: Object.assign(streams, {
         serve: (handler: RequestHandler) => serving.push(handler),

@@ -5,10 +5,10 @@
 
 import type { RowRange } from '../../../db/verify/row-sql.ts'
 import type { TrustSettings } from '../../../db/verify/trust-settings.ts'
-import type { NetworkDaysSummary } from '../../../db/verify/verify-days.ts'
+import type { LeftOutRound, NetworkDaysSummary } from '../../../db/verify/verify-days.ts'
 import type { VerifiedTables } from '../../../db/verify/verify-tables.ts'
 import { type Result, isErr } from '../../../lib/result.ts'
-import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
+import { escapeUnprintable, formatCount, formatUtcTime } from '../../../lib/text.ts'
 import { type DayNumber, formatDay, formatDayRange } from '../../../protocol/days/day-record.ts'
 import type { DatedRecord, UndatedRecord } from '../../../protocol/timestamps/verify-timestamps.ts'
 import { validateListLength } from '../../options/trust-flags.ts'
@@ -18,6 +18,7 @@ import { type LocalComparison, describeLocalComparison } from './verify-local-si
 import { describeRecordTimestamps } from './verify-timestamps.ts'
 
 const MAX_LISTED_UNSIGNED_DAYS = 5
+const MAX_LISTED_LEFT_OUT_ROUNDS = 5
 
 const FORMER_SIGNER_ADVICE =
   'if signers have left or joined, list the current signers in --signers and GP_SIGNERS, and list each former one as ADDRESS@-ROUND with its last round'
@@ -50,6 +51,8 @@ export interface ChainReport {
 export interface DatabaseReport extends VerifiedTables {
   /** The number of invalid rows. */
   readonly invalidRows: number
+  /** The number of rows whose signers are unlisted or too few, but which a signed day includes. */
+  readonly rowsAcceptedBySignedDays: number
   /** The number of problems with signed days. */
   readonly dayProblems: number
   /** The codes of all findings, in the order in which they first occurred. */
@@ -82,6 +85,7 @@ export function formatSummaryJson(report: DatabaseReport): string {
     rows,
     falseRows: invalidRows,
     dayFaults: dayProblems,
+    rowsAcceptedBySignedDays: report.rowsAcceptedBySignedDays,
     signedDays: networks.map((days) => toSignedDaysJson(days, timestamps.get(days.network))),
     computedRows: chain?.comparedCount,
     computeFault: chain?.failure,
@@ -107,6 +111,12 @@ export function formatSummary(report: DatabaseReport, width: number): string {
   const verdict = findingCount === 0 ? 'all are valid' : `${formatCount(findingCount, 'finding')} above`
   const lines = [`${checked} verified in ${seconds.toFixed(1)} s: ${verdict}`]
 
+  if (report.rowsAcceptedBySignedDays > 0) {
+    lines.push(
+      `${formatCount(report.rowsAcceptedBySignedDays, 'row')} accepted only because of a signed day: the signers are unlisted or too few. ` +
+        'Unless signers have left or the quorum was raised, see "Damage in signed days" in docs/audit-database.md',
+    )
+  }
   if (chain !== undefined) {
     lines.push(chain.failure ?? `${formatCount(chain.comparedCount, 'row')} recomputed from the chain`)
   }
@@ -159,7 +169,7 @@ function describeSignedDays(report: DatabaseReport): readonly string[] {
 }
 
 function describeNetworkDays(
-  { network, signed: signedDays, unsigned: unsignedDays, lateRows }: NetworkDaysSummary,
+  { network, signed: signedDays, unsigned: unsignedDays, lateRows, leftOutRounds }: NetworkDaysSummary,
   { nodeSignedDays, timestamps, codes }: DatabaseReport,
 ): readonly string[] {
   const firstDay = signedDays[0]
@@ -179,10 +189,9 @@ function describeNetworkDays(
     lines.push(`${formatCount(unsignedDays.length, 'day')} in that range not signed: ${dayNames.join(', ')}`)
   }
   if (lateRows > 0) {
-    lines.push(
-      `${formatCount(lateRows, 'row')} not used for any price: disputed, or written after their day was signed`,
-    )
+    lines.push(`${formatCount(lateRows, 'row')} not used for any price: disputed, or not included in their signed day`)
   }
+  lines.push(...describeLeftOutRounds(leftOutRounds))
 
   if (nodeSignedDays === undefined) {
     lines.push(
@@ -198,8 +207,22 @@ function describeNetworkDays(
   return lines
 }
 
+function describeLeftOutRounds(rounds: readonly LeftOutRound[]): readonly string[] {
+  if (rounds.length === 0) return []
+  const lines = [
+    `WARNING: signed days left out valid rows of ${formatCount(rounds.length, 'round')}: see "Damage in signed days" in docs/audit-database.md`,
+  ]
+  for (const { pair, round, startMs, ids, hasPrice } of rounds.slice(0, MAX_LISTED_LEFT_OUT_ROUNDS)) {
+    const subject = `${escapeUnprintable(pair)}, round ${round} at ${formatUtcTime(startMs)}`
+    const consequence = hasPrice ? '' : ', so the round has no price'
+    lines.push(`  ${subject}: ${formatCount(ids.length, 'row')} left out${consequence}`)
+  }
+  if (rounds.length > MAX_LISTED_LEFT_OUT_ROUNDS) lines.push('  --json lists all of these rounds')
+  return lines
+}
+
 function toSignedDaysJson(
-  { network, signed, unsigned, lateRows }: NetworkDaysSummary,
+  { network, signed, unsigned, lateRows, leftOutRounds }: NetworkDaysSummary,
   records: readonly DatedRecord[] = [],
 ): object {
   const formatOptionalDay = (day: DayNumber | undefined): string | null =>
@@ -212,6 +235,9 @@ function toSignedDaysJson(
     newest: formatOptionalDay(signed.at(-1)),
     unsigned: unsigned.length,
     lateRows,
+    leftOutRounds: leftOutRounds.map(({ pair, round, startMs, ids, hasPrice }) => {
+      return { pair, round, time: formatUtcTime(startMs), ids, hasPrice }
+    }),
     stamped: timestampedInTime.length,
   }
 }

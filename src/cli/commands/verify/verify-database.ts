@@ -96,6 +96,8 @@ class DatabaseVerification {
   readonly #progressBar = createProgressBar(process.stderr)
   /** Tampered rows are already reported as invalid. The check of signed days needs their ids, so as not to report them as missing too. */
   readonly #tamperedRowIds = new Set<string>()
+  /** The rows that are invalid, or that don't match the local signers. A signed day is right to leave them out. */
+  readonly #untrustedRowIds = new Set<string>()
   /** The rows whose prices are recomputed from the blockchain. They are only collected with `--rpc`. */
   readonly #chainRows: ChainRow[] = []
 
@@ -120,14 +122,17 @@ class DatabaseVerification {
       const records = await loadSignedRecords({ source: this.#reader.days, curve, expected: trusted })
       const localSigners = await LocalSignerCheck.open(this.#url, this.#context)
 
+      let rowsAcceptedBySignedDays = 0
       const tables = await verifyTables({
         source: this.#reader,
         validate: async (page) => {
           if (rpc !== undefined) this.#collectChainRows(page)
           const invalidRows = await pool.validate(page)
-          localSigners?.checkRows(page, invalidRows)
+          for (const id of localSigners?.checkRows(page, invalidRows) ?? []) this.#untrustedRowIds.add(id)
           // A row whose only problem is untrusted signers is accepted anyway if the signed record of its day includes it.
-          return excludeProvenRows(invalidRows, page, records)
+          const unprovenRows = await excludeProvenRows(invalidRows, page, records)
+          rowsAcceptedBySignedDays += invalidRows.length - unprovenRows.length
+          return unprovenRows
         },
         range: this.#range,
         // Keep two pages in flight per thread, so that no thread has to wait for the database.
@@ -153,6 +158,7 @@ class DatabaseVerification {
       const { invalidRows, dayProblems, codes } = this.#findings.counts
       return {
         ...tables,
+        rowsAcceptedBySignedDays,
         invalidRows,
         dayProblems: dayProblems + conflictCount,
         codes,
@@ -212,6 +218,7 @@ class DatabaseVerification {
         source: this.#reader.days,
         range: this.#range,
         changedRows: this.#tamperedRowIds,
+        untrustedRows: this.#untrustedRowIds,
         nodeRecords: nodeSignedDays?.network === networkRecords.network ? nodeSignedDays.days : [],
         onProblem: (problem) => this.#print(this.#findings.formatDayProblem(problem)),
       })
@@ -238,6 +245,7 @@ class DatabaseVerification {
   }
 
   #reportInvalidRow(invalid: InvalidRow): void {
+    if (invalid.row.id !== null) this.#untrustedRowIds.add(invalid.row.id)
     if (invalid.row.id !== null && isTampered(invalid)) this.#tamperedRowIds.add(invalid.row.id)
     this.#print(this.#findings.formatInvalidRow(invalid))
   }

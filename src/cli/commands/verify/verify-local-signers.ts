@@ -6,7 +6,8 @@ import { type InvalidRow, rowToAttestation } from '../../../db/verify/validate-r
 import { getErrorMessage } from '../../../lib/errors.ts'
 import { escapeUnprintable, formatCount } from '../../../lib/text.ts'
 import { toSignerEntries } from '../../../protocol/members/network-version.ts'
-import { type PriceRulesLookup, findPriceProblems } from '../../../protocol/price-rules.ts'
+import type { PriceRulesLookup } from '../../../protocol/price-rules.ts'
+import { findBrokenRules } from '../../../protocol/row-validity.ts'
 import { findLocalWriter } from '../../connect/database.ts'
 import type { LocalNode } from '../../connect/local-nodes.ts'
 import { readPinnedVersions } from '../../connect/pinned-versions.ts'
@@ -66,19 +67,28 @@ export class LocalSignerCheck {
     }
   }
 
-  /** Checks a page of rows against the local signers. Invalid rows are skipped, because they have already been reported. */
-  checkRows(rows: readonly RawRow[], invalidRows: readonly InvalidRow[]): void {
+  /**
+   * Checks a page of rows against the local signers. Invalid rows are skipped, because they have already been reported.
+   *
+   * @returns the ids of the rows that don't match
+   */
+  checkRows(rows: readonly RawRow[], invalidRows: readonly InvalidRow[]): readonly string[] {
     // `place` is a row's physical location in its table.
     const invalidLocations = new Set(invalidRows.map(({ row }) => row.place))
+    const mismatchedIds: string[] = []
     for (const row of rows) {
       if (invalidLocations.has(row.place)) continue
 
-      const { statement, signatures } = rowToAttestation(row)
+      const { id, statement, signatures } = rowToAttestation(row)
       const rules = this.#getRules(statement)
-      if (rules === undefined) this.#counts.skippedRows++
-      else if (findPriceProblems(statement, signatures.keys(), rules).length > 0) this.#counts.mismatchedRows++
+      const brokenRules =
+        rules && findBrokenRules(statement, [...signatures.keys()], rules, { extraSignatures: 'none' })
+      if (brokenRules === undefined) this.#counts.skippedRows++
+      else if (brokenRules.length > 0) mismatchedIds.push(id)
       else this.#counts.matchingRows++
     }
+    this.#counts.mismatchedRows += mismatchedIds.length
+    return mismatchedIds
   }
 
   /**

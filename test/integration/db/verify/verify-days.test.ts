@@ -106,7 +106,9 @@ async function verify(database: TestDatabase, options: Partial<DayVerificationOp
     const records = (await loadSignedRecords({ source, curve: CURVE, expected })) ?? assert.fail()
     const onProblem = (problem: DayProblem): unknown => problems.push(problem)
     const networks = await Promise.all(
-      records.map((networkRecords) => verifyDays(networkRecords, { source, range, changedRows, onProblem })),
+      records.map((networkRecords) =>
+        verifyDays(networkRecords, { source, range, changedRows, untrustedRows: changedRows, onProblem }),
+      ),
     )
     const found = problems.map(({ code, day, content }) => [
       code,
@@ -141,7 +143,9 @@ describe('verifying signed days', () => {
     const later = await verify(database, { expected: { versions: [...TEST_CHAIN, fourSigners] } })
     assert.deepEqual(later.found, [['false-record', 11]])
     const signed = DAYS.filter((day) => day !== getDay(5))
-    assert.deepEqual(networks, [{ network: NETWORK, signed, unsigned: [getDay(5)], lateRows: 1 }])
+    const { pair, round } = late.attestation.statement
+    const leftOutRounds = [{ pair, round, ids: [late.attestation.id], startMs: round * INTERVAL_MS, hasPrice: true }]
+    assert.deepEqual(networks, [{ network: NETWORK, signed, unsigned: [getDay(5)], lateRows: 1, leftOutRounds }])
   })
 
   it('reports the rounds whose rows were deleted, added, replaced, changed or hidden', async (t) => {
@@ -316,7 +320,16 @@ describe('verifying signed days', () => {
     const { true: isTrue, dayFaults, signedDays } = lines.at(-1)
     assert.deepEqual([isTrue, dayFaults], [false, 3])
     assert.deepEqual(signedDays, [
-      { network: NETWORK, signed: 9, first: '2025-01-01', newest: '2025-01-09', unsigned: 0, lateRows: 0, stamped: 0 },
+      {
+        network: NETWORK,
+        signed: 9,
+        first: '2025-01-01',
+        newest: '2025-01-09',
+        unsigned: 0,
+        lateRows: 0,
+        leftOutRounds: [],
+        stamped: 0,
+      },
     ])
   })
 })

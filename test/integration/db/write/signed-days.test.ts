@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Client } from 'pg'
+import { requireConfig } from '../../../../src/config/config.ts'
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
+import { readDayStatements } from '../../../../src/db/verify/day-statements.ts'
 import { type DayNumber, getFirstRoundOfDay } from '../../../../src/protocol/days/day-record.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
+import { createRowRules } from '../../../../src/protocol/row-validity.ts'
+import { PendingRowsInMemory } from '../../../helpers/core/pending-rows-in-memory.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
@@ -16,6 +21,7 @@ import {
   dave,
   price,
   round,
+  testCurve,
 } from '../../../helpers/protocol/statements.ts'
 import { until } from '../../../helpers/until.ts'
 
@@ -52,7 +58,18 @@ describe('a signed day', () => {
     const database = await createTestDatabase(t)
     const table = openPriceTable(database)
     await table.write([CAROL, ALICE, BOB])
-    const [found] = await table.readStatementsBetween(ROUND, round(OBSERVED_AT / INTERVAL_MS + 1))
+    const settings = createFixedSettings(requireConfig({ GP_NETWORK: 'test-network' }).settings)
+    const sources = {
+      curve: testCurve,
+      settings,
+      rowRules: createRowRules(settings),
+      table,
+      copies: new PendingRowsInMemory(),
+    }
+    const [found] = await readDayStatements(
+      { ...sources, yieldIfDue: async () => undefined },
+      { from: ROUND, before: round(ROUND + 1) },
+    )
     assert.deepEqual(
       found?.ids,
       [ALICE, BOB, CAROL].map(({ attestation }) => attestation.id),

@@ -53,6 +53,7 @@ it('rewrites signed days that the database has lost, and computes no record whil
     logger,
     curve: testCurve,
     table,
+    readStatements: async () => [],
     disk: completeDays,
     countMissing: async () => missing,
     settings,

@@ -52,7 +52,7 @@ interface HonestNode {
 async function startNodes() {
   const clock = new ManualClock({ wallMs: SETTLES_AT_MS - 10 * MINUTE_MS })
   const nodes = HONEST.map((key): HonestNode => {
-    const table = new SimulatedDayTable({ pair: 'ETH-USD', source: 'coinbase' })
+    const table = new SimulatedDayTable('ETH-USD')
     const driver = new DayAgreementDriver({
       clock,
       random: () => 0.5,

@@ -17,6 +17,7 @@ const MINUTE_MS = 60_000
 function createKeeper() {
   const parts = {
     store: new PendingRowsInMemory(),
+    rowRules: () => ({}),
     clock: new ManualClock(),
     logger: new RecordingLogger(),
     counters: new RecordingCounters(),

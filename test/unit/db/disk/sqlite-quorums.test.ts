@@ -29,10 +29,13 @@ describe('the quorum history', () => {
     assert.deepEqual([0, 99, 100, 101, 102, 500].map(getQuorum), [3, 3, 3, 3, 4, 4])
   })
 
-  it('applies a lower quorum from two rounds before the change', () => {
+  it('applies a lower quorum to earlier rounds too, but never that of a single signer', () => {
     const history = recordStarts([4, 50], [3, 100])
     const getQuorum = (round: number): number => getQuorumAt(history, round * intervalMs)
-    assert.deepEqual([0, 97, 98, 100, 500].map(getQuorum), [4, 4, 3, 3, 3])
+    assert.deepEqual([0, 97, 98, 100, 500].map(getQuorum), [3, 3, 3, 3, 3])
+    const mistake = recordStarts([3, 50], [1, 100], [3, 200])
+    const quorums = [97, 98, 201, 202].map((round) => getQuorumAt(mistake, round * intervalMs))
+    assert.deepEqual(quorums, [2, 1, 1, 3])
   })
 
   it('discards a change that was reverted before it took effect', () => {

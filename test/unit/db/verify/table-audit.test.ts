@@ -113,7 +113,7 @@ describe('TableAudit', () => {
       assert.match(message, /^FALSE ROW/)
       assert.deepEqual(
         [message.includes('GP_SIGNERS'), message.includes('by hand')],
-        [pointsToSigners, !pointsToSigners],
+        [pointsToSigners, !pointsToSigners && row !== tooFewSigners],
       )
       assert.equal(message.includes('GP_MINIMUMSIGNERCOUNT'), row === tooFewSigners)
       // A single dishonest signer can produce a row with too few signatures, so it needs the same search as a changed row.

@@ -15,6 +15,7 @@ it('days on which no round starts are not reported as unsigned', async () => {
   const days = await verifyDays(records as SignedRecords, {
     source: { listRecords: async () => [], readRecord: async () => ({}), readRows: async () => [] },
     range: {},
+    untrustedRows: new Set<string>(),
     changedRows: new Set(),
     onProblem: () => assert.fail('there are no problems'),
   })

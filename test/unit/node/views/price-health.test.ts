@@ -31,6 +31,8 @@ function getProblemCodes(proposers: readonly string[], { nodesWithOtherList }: {
     getRemoval: () => undefined,
     getDatabaseChange: () => undefined,
     getVersionConflict: () => undefined,
+    getInvalidRows: () => undefined,
+    getIgnoredRecords: () => undefined,
     isSignerListDisputed: () => hasQuorumWithOtherSigners(knownNodes as unknown as KnownNode[], settings, 0),
     writer: { getProblem: () => undefined },
     hasReachedDatabase: () => true,

@@ -1,0 +1,68 @@
+/** What follows from a record in `signed_days` that this node can't accept. */
+import { escapeUnprintable, formatCount } from '../../lib/text.ts'
+import { ANCESTOR_DELAY_DAYS, type DayNumber, formatDay } from '../../protocol/days/day-record.ts'
+import type { DayAgreement } from './day-agreement.ts'
+
+export type IgnoredRecord =
+  | { readonly cause: 'malformed'; readonly reason: string }
+  | {
+      /**
+       * Why the record has too few signatures:
+       *
+       * - `unlisted`: none of its signers is listed, so it probably comes from another network with the same name
+       * - `undersigned`: some of its signers are listed, so this node's settings may be wrong about that day
+       * - `revoked`: the operator has set the last round of one of its signers to an earlier day
+       */
+      readonly cause: 'unlisted' | 'undersigned' | 'revoked'
+      readonly day: DayNumber
+    }
+
+const DELETE_ADVICE = 'follow "Delete an invalid record" in docs/audit-database.md'
+
+/** Whether nothing can make a genuine record valid again, short of trusting a revoked key. */
+export function isBeyondRepair(record: IgnoredRecord, agreement: DayAgreement): boolean {
+  return record.cause === 'revoked' || (record.cause === 'undersigned' && agreement.isOmitted(record.day))
+}
+
+/** Whether signing `day` could do permanent damage, if it turns out that the record is genuine and this node's settings are wrong. */
+export function blocksSigning(record: IgnoredRecord, day: DayNumber, agreement: DayAgreement): boolean {
+  if (record.cause === 'malformed' || isBeyondRepair(record, agreement)) return false
+  // A node that accepts no record at all may be using another network's database, whose rows its own record would hide.
+  if (record.cause === 'unlisted') return agreement.newest === undefined
+
+  const wouldBecomeVoid = record.day <= day - ANCESTOR_DELAY_DAYS && agreement.get(record.day) === undefined
+  return wouldBecomeVoid
+}
+
+/** Explains the first of the records, and what to do about it. Returns undefined if there are none. */
+export function describeIgnoredRecords(records: readonly IgnoredRecord[], network: string): string | undefined {
+  const [first] = records
+  if (first === undefined) return undefined
+  return `this node ignores ${formatCount(records.length, 'record')} in signed_days. ${explain(first, network)}`
+}
+
+function explain(record: IgnoredRecord, network: string): string {
+  if (record.cause === 'malformed') {
+    return `A record is invalid: ${escapeUnprintable(record.reason)}. Run gossip-price verify to find it, and ${DELETE_ADVICE}`
+  }
+
+  const subject = `The record of ${formatDay(record.day, network)} (day ${record.day})`
+  switch (record.cause) {
+    case 'unlisted':
+      return (
+        `${subject} has genuine signatures, but only of unlisted keys. Check GP_SIGNERS, GP_NETWORK and GP_DATABASEURL. ` +
+        `If they are right, stop the node that wrote it, and ${DELETE_ADVICE}`
+      )
+    case 'undersigned':
+      return (
+        `${subject} has too few signatures, and this node signs no day that would make it void. In GP_SIGNERS, list each signer that ` +
+        'has joined since as ADDRESS@ROUND- and each former one as ADDRESS@-ROUND. If GP_MINIMUMSIGNERCOUNT was lower then, see ' +
+        `"Raise the quorum" in docs/static-networks.md. If neither has changed, ${DELETE_ADVICE}`
+      )
+    case 'revoked':
+      return (
+        `${subject} has too few signatures without a signer whose last round is earlier, so a later day can make it void. ` +
+        "If you didn't mean to revoke that signature, correct the round in GP_SIGNERS"
+      )
+  }
+}

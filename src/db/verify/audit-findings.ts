@@ -1,0 +1,180 @@
+import type { Components } from '../../lib/components.ts'
+import { ScheduledTask } from '../../lib/scheduled-task.ts'
+import { escapeUnprintable } from '../../lib/text.ts'
+import type { Round } from '../../protocol/statement.ts'
+import type { RowReader } from './row-reader.ts'
+import { ROW_CONFLICTS, ROW_TABLES, type RawRow, type RowTable } from './row-sql.ts'
+import {
+  type InvalidRow,
+  type RowOptions,
+  findInvalidRows,
+  hasOnlyTooFewSigners,
+  hasOnlyUnlistedSigners,
+} from './validate-row.ts'
+
+/** How often a finding is checked again, to see whether the operator has fixed it. */
+export const REVIEW_INTERVAL_MS = 15_000
+/** A search for conflicts reads both tables. The pause after a review is this many times as long as that search took. */
+const CONFLICT_SEARCH_PAUSE_FACTOR = 50
+
+const DELETE_ADVICE = 'follow "Delete invalid rows" in docs/audit-database.md'
+const CHANGED_ROW_ADVICE = `Someone inserted or changed this row by hand: check who has write access to the table, run gossip-price verify, and ${DELETE_ADVICE}`
+
+interface AuditFindingsComponents extends Pick<Components, 'clock' | 'logger'> {
+  readonly source: Pick<RowReader, 'read' | 'findConflicts'>
+  /** Returns the ids in the verified record of a round's day, or undefined if that day is not signed. */
+  readonly readSignedIds: (round: Round) => Promise<ReadonlySet<string> | undefined>
+  /** Whether the node has a valid copy of a row, which it writes again once the row is deleted. */
+  readonly hasCopy: (row: RawRow) => boolean
+}
+
+/**
+ * Tracks whether the invalid rows that the audit has found are still in the database. It remembers only the blocks that contain them,
+ * and each review stops at the first row that needs the operator, so a table full of invalid rows costs little time and memory.
+ */
+export class AuditFindings {
+  readonly #components: AuditFindingsComponents
+  readonly #rowOptions: RowOptions
+  readonly #reviewTask: ScheduledTask
+  readonly #suspectBlocks: Record<RowTable, Set<number>> = { prices: new Set(), equivocations: new Set() }
+  #mayHaveConflicts = false
+  #reviewIntervalMs = REVIEW_INTERVAL_MS
+  #repairableRow: InvalidRow | undefined
+  #permanentRow: InvalidRow | undefined
+  /** Whether a review is scheduled or running. */
+  #isReviewPending = false
+  #isStopped = false
+
+  constructor(components: AuditFindingsComponents, rowOptions: RowOptions) {
+    this.#components = components
+    this.#rowOptions = rowOptions
+    this.#reviewTask = new ScheduledTask(components, () => void this.#review())
+  }
+
+  add({ row, faults: problems }: InvalidRow): void {
+    if (problems.some(({ code }) => code in ROW_CONFLICTS)) this.#mayHaveConflicts = true
+    // A place has the form `(block,item)`.
+    else this.#suspectBlocks[row.table].add(Number.parseInt(row.place.slice(1), 10))
+    this.#scheduleReview(0)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#reviewTask.cancel()
+  }
+
+  /** Describes an invalid row that the operator can fix, and how. */
+  getProblem(): string | undefined {
+    const invalidRow = this.#repairableRow
+    if (invalidRow === undefined) return undefined
+    return `the database has invalid rows, such as ${describeRow(invalidRow)}. ${getRepairAdvice(invalidRow)}`
+  }
+
+  /** Describes an invalid row about which a signed day has decided permanently. */
+  getWarning(): string | undefined {
+    if (this.#permanentRow === undefined) return undefined
+    return (
+      `some rows of days that are already signed are invalid under this node's settings, such as ${describeRow(this.#permanentRow)}. ` +
+      'A signed day cannot be changed: see "Damage in signed days" in docs/audit-database.md'
+    )
+  }
+
+  #scheduleReview(delayMs: number): void {
+    if (this.#isReviewPending || this.#isStopped) return
+    this.#isReviewPending = true
+    this.#reviewTask.runWithin(delayMs)
+  }
+
+  async #review(): Promise<void> {
+    const { logger } = this.#components
+    try {
+      const invalidRow = (await this.#findRepairableRow()) ?? (await this.#findConflict())
+      const isFixed = invalidRow === undefined && this.#repairableRow !== undefined
+      if (isFixed) logger.info('the invalid rows that the audit has found need no more repair')
+      this.#repairableRow = invalidRow
+    } catch (error) {
+      // The audit uses the same connection, and reports why it fails. The last result stands until then.
+      logger.debug('failed to check the invalid rows again', { error })
+    }
+
+    this.#isReviewPending = false
+    const hasSuspects = this.#mayHaveConflicts || ROW_TABLES.some((table) => this.#suspectBlocks[table].size > 0)
+    if (hasSuspects) this.#scheduleReview(this.#reviewIntervalMs)
+  }
+
+  async #findRepairableRow(): Promise<InvalidRow | undefined> {
+    for (const table of ROW_TABLES) {
+      for (const block of this.#suspectBlocks[table]) {
+        const invalidRow = await this.#reviewBlock(table, block)
+        if (invalidRow !== undefined) {
+          // Deleting this row by hand can leave the other row of its slot hidden.
+          this.#mayHaveConflicts = true
+          return invalidRow
+        }
+        this.#suspectBlocks[table].delete(block)
+      }
+    }
+    return undefined
+  }
+
+  async #reviewBlock(table: RowTable, block: number): Promise<InvalidRow | undefined> {
+    for (const row of await this.#components.source.read(table, { from: block, to: block + 1 }, {})) {
+      const [invalidRow] = findInvalidRows([row], this.#rowOptions)
+      if (invalidRow === undefined) continue
+      if (await this.#isRepairable(row, invalidRow)) return invalidRow
+      this.#permanentRow = invalidRow
+    }
+    return undefined
+  }
+
+  async #isRepairable(row: RawRow, invalidRow: InvalidRow): Promise<boolean> {
+    const { readSignedIds, hasCopy } = this.#components
+    const wasChanged = invalidRow.faults.some(({ code }) => code === 'wrong-id')
+    if (wasChanged || hasCopy(row)) return true
+
+    const signedIds = await readSignedIds(Number(row.round) as Round)
+    if (signedIds === undefined) return true
+    // A node that once had a lower quorum keeps restoring its rows. They are harmless once their day has left them out.
+    return !signedIds.has(row.id ?? '') && !hasOnlyTooFewSigners(invalidRow)
+  }
+
+  async #findConflict(): Promise<InvalidRow | undefined> {
+    if (!this.#mayHaveConflicts) return undefined
+    const { clock, source } = this.#components
+    const startMs = clock.now().monoMs
+    try {
+      const [conflict] = await source.findConflicts(1, {})
+      this.#mayHaveConflicts = conflict !== undefined
+      return conflict
+    } finally {
+      const pauseMs = CONFLICT_SEARCH_PAUSE_FACTOR * (clock.now().monoMs - startMs)
+      this.#reviewIntervalMs = Math.max(REVIEW_INTERVAL_MS, pauseMs)
+    }
+  }
+}
+
+/** Tells the operator what has probably caused an invalid row, and what to do about it. */
+export function getRepairAdvice(invalidRow: InvalidRow): string {
+  if (hasOnlyUnlistedSigners(invalidRow)) {
+    return (
+      'The signatures are genuine, but a key is unlisted. If GP_SIGNERS is missing a former signer, list it on all nodes as ' +
+      `ADDRESS@-ROUND, with its last round. Otherwise, stop the node that writes these rows, and ${DELETE_ADVICE}`
+    )
+  }
+  // One dishonest signer can produce such a row, so the harmless cause comes second.
+  if (hasOnlyTooFewSigners(invalidRow)) {
+    return (
+      `The signatures are genuine but too few, so do not trust this price: run gossip-price verify, and ${DELETE_ADVICE}. ` +
+      `But if the network had a lower GP_MINIMUMSIGNERCOUNT at the time, ` +
+      'see "Raise the quorum" in docs/static-networks.md instead'
+    )
+  }
+  if (invalidRow.faults.every(({ code }) => code === 'wrong-round')) {
+    return `It was signed with another GP_FETCHPRICEINTERVAL: ${DELETE_ADVICE}`
+  }
+  return CHANGED_ROW_ADVICE
+}
+
+function describeRow({ row, faults: [problem] }: InvalidRow): string {
+  return `${escapeUnprintable(row.id ?? row.place)} in ${row.table}: ${problem?.message}`
+}
