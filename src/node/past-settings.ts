@@ -1,5 +1,5 @@
 import type { NodeDisk } from '../db/disk/node-disk.ts'
-import { addQuorumChange, getQuorumAt } from '../db/disk/sqlite-quorums.ts'
+import { addQuorumChange, getAcceptedQuorumAt, getQuorumAt } from '../db/disk/sqlite-quorums.ts'
 import { findVersionAt } from '../protocol/members/version-chain.ts'
 import type { NetworkSettings, SettingsByRound } from '../protocol/network.ts'
 import type { PriceRulesLookup } from '../protocol/price-rules.ts'
@@ -12,6 +12,8 @@ import type { EnteredContext } from './enter-network.ts'
 export interface PastSettings {
   /** Like the node's settings, but each round has the quorum that applied at the time. */
   readonly settings: SettingsByRound
+  /** The same, but with the lowest quorum that another node may still have had. Stored rows and records must meet this one. */
+  readonly acceptedSettings: SettingsByRound
   readonly rowRules: PriceRulesLookup
   /** Records the current settings on the disk. Call it once the node is going to run with them. */
   save(): void
@@ -31,19 +33,20 @@ export function loadPastSettings(
   const changes = addQuorumChange(savedChanges, { minimumSigners: configuredQuorum, nowMs, intervalMs })
   const isSignedRound = (round: Round): boolean => findVersionAt(versions(), round) !== undefined
 
-  function at(round: Round): NetworkSettings {
+  function getSettings(round: Round, getQuorum: typeof getQuorumAt): NetworkSettings {
     const current = settings.at(round)
     if (isSignedRound(round)) return current
     // A node that joined later has no record of the quorum, but knows that a smaller network can't have had today's.
     const highestPossible = round <= startRound ? countSignersUpTo(settings.signers, round) : Infinity
-    const minimumSigners = Math.min(getQuorumAt(changes, round * intervalMs), highestPossible)
+    const minimumSigners = Math.min(getQuorum(changes, round * intervalMs), highestPossible)
     return minimumSigners === current.minimumSigners ? current : { ...current, minimumSigners }
   }
 
-  const pastSettings = { ...settings, at }
+  const acceptedSettings: SettingsByRound = { ...settings, at: (round) => getSettings(round, getAcceptedQuorumAt) }
   return {
-    settings: pastSettings,
-    rowRules: createRowRules(pastSettings, isSignedRound),
+    settings: { ...settings, at: (round) => getSettings(round, getQuorumAt) },
+    acceptedSettings,
+    rowRules: createRowRules(acceptedSettings, isSignedRound),
     save() {
       if (changes !== savedChanges) disk.quorums.replace(network, changes)
       disk.settings.save(network, settings)

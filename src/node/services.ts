@@ -112,6 +112,7 @@ function startSignedDays(
       random,
       logger,
       settings: past.settings,
+      acceptedSettings: past.acceptedSettings,
       curve,
       key,
       table: durableTable,

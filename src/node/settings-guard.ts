@@ -79,9 +79,9 @@ function isAccountedFor(signers: SignerSet, { signer, round }: SignedRound): boo
 
 function findDamageToDays(context: GuardContext, disk: NodeDisk, previous: SignerSet): string | undefined {
   const { network } = context.settings
-  const rules = loadPastSettings(context, disk).settings
+  const rules = loadPastSettings(context, disk).acceptedSettings
   const previousSettings = { ...context.settings, signers: previous }
-  const previousQuorums = loadPastSettings({ ...context, settings: previousSettings }, disk).settings
+  const previousQuorums = loadPastSettings({ ...context, settings: previousSettings }, disk).acceptedSettings
   const previousRules: DayRules = { ...rules, at: (round) => ({ ...previousQuorums.at(round), signers: previous }) }
 
   for (const day of loadSavedDays(context, disk.openDayBackup(network))) {

@@ -86,6 +86,8 @@ interface DriverComponents extends Pick<Components, 'clock' | 'random' | 'logger
   /** Returns the Unix time since which everything that the key has signed is on record, or Infinity if the key must not sign. */
   readonly getSigningHistoryStartMs: () => number
   readonly settings: SettingsByRound
+  /** Replaces `settings` for the records that other nodes have completed, which may still have had a lower quorum. */
+  readonly acceptedSettings?: SettingsByRound | undefined
 }
 
 /**
@@ -147,7 +149,7 @@ export class DayAgreementDriver {
       signed: signingHistory.load(),
     })
     this.#openDays = new OpenDays(components, this.#agreement)
-    this.#recordReader = new RecordReader(components)
+    this.#recordReader = new RecordReader({ ...components, settings: this.#acceptedSettings })
 
     const curve = createCachingCurve(components.curve, SIGNATURE_CACHE_SIZE)
     this.#exchange = new PeerExchange(components, {
@@ -575,7 +577,7 @@ export class DayAgreementDriver {
     return decodeDaysMessage(bytes, {
       curve,
       yieldIfDue: this.#yieldIfDue,
-      settings: this.#components.settings,
+      settings: this.#acceptedSettings,
       acceptedDays: new Set([...this.#agreement.getWantedDays(this.#today), ...this.#agreement.getUnknownDays()]),
       isMissing: (day) => !this.#hasRecordWithRounds(day),
       isCurrentSigner: (signer) => this.#isCurrentSigner(signer),
@@ -607,7 +609,8 @@ export class DayAgreementDriver {
     // Newest first, because the newest record decides which earlier records are valid.
     for (const storedDay of complete.toSorted((a, b) => b.record.day - a.record.day)) {
       await this.#yieldIfDue()
-      results.push(agreement.addSignatures(storedDay, earlier))
+      const signers = getDaySigners(storedDay.record.day, this.#acceptedSettings)
+      results.push(agreement.addSignatures(storedDay, earlier, signers))
       const accepted = agreement.get(storedDay.record.day)
       if (accepted?.id === storedDay.id) this.#queueSave({ ...accepted, rounds: storedDay.rounds })
     }
@@ -653,6 +656,10 @@ export class DayAgreementDriver {
   #getDayEndMs(day: DayNumber): number {
     const { settings } = this.#components
     return getFirstRoundOfDay(day + 1, settings) * settings.intervalMs
+  }
+
+  get #acceptedSettings(): SettingsByRound {
+    return this.#components.acceptedSettings ?? this.#components.settings
   }
 
   get #isInStartupGrace(): boolean {

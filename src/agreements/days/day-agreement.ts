@@ -381,12 +381,15 @@ export class DayAgreement {
    * @param earlier - the records that arrived in the same message, to verify the ancestors of this one
    * @returns whether anything was new
    */
-  addSignatures(received: SignedDay, earlier: EarlierRecords = new Map()): boolean {
+  addSignatures(
+    received: SignedDay,
+    earlier: EarlierRecords = new Map(),
+    { isSigner, requiredSignatures }: DaySigners = this.#options.getSigners(received.record.day),
+  ): boolean {
     const unsignedDay = withoutRounds(received)
     const dayNumber = unsignedDay.record.day
     if (this.#conflictsWithKnownRecords(unsignedDay)) return false
 
-    const { isSigner, requiredSignatures } = this.#options.getSigners(dayNumber)
     const complete = this.get(dayNumber)
     const candidate = this.#candidates.find(dayNumber, unsignedDay.id)
     const knownSignatures: SignatureSet = (complete ?? candidate)?.signatures ?? new Map()

@@ -1,3 +1,4 @@
+import { DAY_MS } from '../../lib/time.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
 /** A quorum (the number of signatures that a price needs), and the time from which it applies. */
@@ -12,8 +13,8 @@ export interface QuorumChange {
  * the same time, and a statement may not be committed until the round after its own.
  */
 const TRANSITION_ROUNDS = 2
-/** A start with a quorum of 1 must not let a single signer add rows to earlier rounds. */
-const MIN_BACKDATED_QUORUM = 2
+/** A start with a quorum of 1 must not let a single signer add rows to the rounds before or after that run. */
+const MIN_EXTENDED_QUORUM = 2
 
 /**
  * Returns the changes with the currently configured quorum added. The first quorum also applies to all earlier rows.
@@ -47,8 +48,14 @@ export function addQuorumChange(
 export function getQuorumAt(changes: readonly QuorumChange[], observedAtMs: number): number {
   const change = changes.findLast(({ fromMs }) => fromMs <= observedAtMs) ?? changes[0]
   const laterChanges = changes.filter(({ fromMs }) => fromMs > observedAtMs)
-  const laterQuorums = laterChanges.map(({ minimumSigners }) => Math.max(minimumSigners, MIN_BACKDATED_QUORUM))
+  const laterQuorums = laterChanges.map(({ minimumSigners }) => Math.max(minimumSigners, MIN_EXTENDED_QUORUM))
   return Math.min(change?.minimumSigners ?? 1, ...laterQuorums)
+}
+
+/** Like {@link getQuorumAt}, but for what other nodes have stored. Operators have a day to restart them all with a higher quorum. */
+export function getAcceptedQuorumAt(changes: readonly QuorumChange[], observedAtMs: number): number {
+  const formerQuorum = Math.max(getQuorumAt(changes, observedAtMs - DAY_MS), MIN_EXTENDED_QUORUM)
+  return Math.min(getQuorumAt(changes, observedAtMs), formerQuorum)
 }
 
 /**

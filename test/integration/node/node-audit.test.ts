@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { DAY_MS } from '../../../src/lib/time.ts'
 import { INSERTED_INVALID_ROWS, createRowsToFalsify } from '../../helpers/db/verify/invalid-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
@@ -51,7 +52,7 @@ describe('the table audit of a running node', { timeout: 300_000 }, () => {
     assert.deepEqual(node.logger.at('error'), [], 'the quorum was raised after the rows were written')
     network.expectErrors(node)
     const inserted = await insertInvalidRows(database)
-    const round = Math.floor(Date.now() / INTERVAL_MS) + 4
+    const round = Math.floor((Date.now() + DAY_MS) / INTERVAL_MS) + 4
     const late = priceRow({ observedAt: round * INTERVAL_MS }, [alice, bob])
     await openPriceTable(database).write([late])
     const findReports = () => node.logger.lines.filter(({ message }) => message.startsWith('FALSE ROW'))
@@ -64,6 +65,6 @@ describe('the table audit of a running node', { timeout: 300_000 }, () => {
       for (const code of codes) assert.ok(node.counters.count('gp_false_rows_total', { code }) > 0, `${name}: ${code}`)
     }
     const belowQuorum = /^FALSE ROW in table prices: it is signed by 2 trusted signers, but needs 3/
-    assert.ok(node.line('error', belowQuorum), 'a new row needs the new quorum')
+    assert.ok(node.line('error', belowQuorum), 'a day later, a row needs the new quorum')
   })
 })

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
-import { type QuorumChange, getQuorumAt, addQuorumChange } from '../../../../src/db/disk/sqlite-quorums.ts'
+import {
+  type QuorumChange,
+  getAcceptedQuorumAt,
+  getQuorumAt,
+  addQuorumChange,
+} from '../../../../src/db/disk/sqlite-quorums.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -36,6 +41,13 @@ describe('the quorum history', () => {
     const mistake = recordStarts([3, 50], [1, 100], [3, 200])
     const quorums = [97, 98, 201, 202].map((round) => getQuorumAt(mistake, round * intervalMs))
     assert.deepEqual(quorums, [2, 1, 1, 3])
+  })
+
+  it('accepts the former quorum from other nodes for another day, but not a single signer', () => {
+    const getQuorums = (history: readonly QuorumChange[]) =>
+      [101, 102, 245, 246].map((round) => getAcceptedQuorumAt(history, round * intervalMs))
+    assert.deepEqual(getQuorums(recordStarts([3, 50], [4, 100])), [3, 3, 3, 4])
+    assert.deepEqual(getQuorums(recordStarts([1, 50], [3, 100])), [1, 2, 2, 3])
   })
 
   it('discards a change that was reverted before it took effect', () => {
