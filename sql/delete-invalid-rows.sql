@@ -1,0 +1,132 @@
+-- Deletes the rows that gossip-price verify has reported, and shows the prices that they were hiding. This cannot be undone, so
+-- read "Delete invalid rows" in docs/audit-database.md first. Run this file with psql, as the owner of the tables:
+--
+--   gossip-price psql -v network=gossip-price -f sql/delete-invalid-rows.sql < findings.json
+--
+-- findings.json is the output of gossip-price verify --json. Rows that a signed day includes are kept, unless you add
+-- -v include_signed=on. To delete the record of a day as well, add -v day=NUMBER. Nodes can keep running.
+
+\set ON_ERROR_STOP on
+\set QUIET on
+
+\if :{?network}
+\else
+  \set network ''
+\endif
+\if :{?day}
+\else
+  \set day ''
+\endif
+\if :{?include_signed}
+\else
+  \set include_signed off
+\endif
+
+BEGIN;
+-- psql doesn't substitute its variables inside a DO block.
+SET LOCAL gossip_price.network = :'network';
+SET LOCAL gossip_price.day = :'day';
+SET LOCAL gossip_price.include_signed = :'include_signed';
+SET LOCAL statement_timeout = 0;
+
+CREATE TEMPORARY TABLE findings (line jsonb) ON COMMIT DROP;
+-- The delimiter and the quote are characters that never occur in JSON, so each line is read as it is.
+\copy findings FROM pstdin WITH (FORMAT csv, DELIMITER E'\x01', QUOTE E'\x02')
+
+DO $$
+DECLARE
+  network_name text := current_setting('gossip_price.network');
+  invalid_day integer := nullif(current_setting('gossip_price.day'), '');
+  include_signed boolean := current_setting('gossip_price.include_signed');
+  kept_rows bigint := 0;
+BEGIN
+  IF NOT EXISTS (SELECT FROM public.networks WHERE network = network_name) THEN
+    RAISE EXCEPTION 'This database has no network "%". Pass its name with -v network=NAME.', network_name;
+  END IF;
+  IF invalid_day IS NULL AND NOT EXISTS (SELECT FROM findings WHERE line ->> 'kind' = 'summary') THEN
+    RAISE EXCEPTION 'The input is not the complete output of gossip-price verify --json. Run that command again.';
+  END IF;
+
+  -- Other sessions never see the triggers disabled. The nodes' inserts wait until the commit.
+  ALTER TABLE public.signed_days DISABLE TRIGGER signed_days_append_only;
+  ALTER TABLE public.prices DISABLE TRIGGER prices_append_only;
+  ALTER TABLE public.equivocations DISABLE TRIGGER equivocations_append_only;
+
+  CREATE TEMPORARY TABLE affected_rounds (round bigint) ON COMMIT DROP;
+  WITH deleted AS (
+    DELETE FROM public.signed_days WHERE network = network_name AND day = invalid_day RETURNING first_round, end_round
+  )
+  INSERT INTO affected_rounds
+  SELECT DISTINCT round
+  FROM deleted
+  LEFT JOIN public.prices ON network = network_name AND round >= first_round AND round < end_round;
+  IF FOUND THEN
+    RAISE INFO 'Deleted the record of day %.', invalid_day;
+  ELSIF invalid_day IS NOT NULL THEN
+    RAISE EXCEPTION 'The network % has no record of day %.', network_name, invalid_day;
+  END IF;
+
+  -- Matching the position too protects a valid row that a node has written in place of a reported one.
+  CREATE TEMPORARY TABLE reported ON COMMIT DROP AS
+  SELECT stored.*, bool_or(fault ->> 'code' NOT IN ('hidden', 'not-hidden', 'undisputed')) AS is_invalid
+  FROM findings
+  CROSS JOIN jsonb_array_elements(line -> 'faults') AS fault
+  JOIN (
+    SELECT 'prices' AS table_name, ctid AS place, id, round FROM public.prices WHERE network = network_name
+    UNION ALL
+    SELECT 'equivocations', ctid, id, round FROM public.equivocations WHERE network = network_name
+  ) AS stored ON (table_name, place::text, id) = (line ->> 'table', line ->> 'place', line ->> 'id')
+  GROUP BY table_name, place, id, round;
+  INSERT INTO affected_rounds SELECT round FROM reported;
+  -- A row that is only hidden or misplaced is repaired below.
+  DELETE FROM reported WHERE NOT is_invalid;
+
+  IF NOT include_signed THEN
+    DELETE FROM reported
+    WHERE table_name = 'prices'
+      AND NOT EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = reported.id)
+      AND EXISTS (SELECT FROM public.signed_days WHERE network = network_name AND round >= first_round AND round < end_round);
+    GET DIAGNOSTICS kept_rows = ROW_COUNT;
+  END IF;
+  DELETE FROM public.prices WHERE ctid IN (SELECT place FROM reported WHERE table_name = 'prices');
+  DELETE FROM public.equivocations WHERE ctid IN (SELECT place FROM reported WHERE table_name = 'equivocations');
+
+  -- If an invalid row took a slot first, the genuine row went to equivocations.
+  WITH moved AS (
+    DELETE FROM public.equivocations
+    WHERE id IN (
+      SELECT min(equivocations.id)
+      FROM public.equivocations
+      LEFT JOIN public.prices USING (network, pair, round, first_signer)
+      WHERE network = network_name AND round IN (TABLE affected_rounds) AND prices.id IS NULL
+      GROUP BY pair, round, first_signer
+    )
+    RETURNING *
+  )
+  INSERT INTO public.prices (id, price, first_signer, sign_data, lastsigned_time, network, pair, round, source, observed_time, signer_count)
+  SELECT id, price, first_signer, sign_data, lastsigned_time, network, pair, round, source, observed_time, signer_count
+  FROM moved;
+
+  -- Decide again which rows the views hide: those of disputed slots, or in a signed day, those that its record leaves out.
+  DELETE FROM public.excluded_statements WHERE network = network_name AND round IN (TABLE affected_rounds);
+  INSERT INTO public.excluded_statements (id, network, round)
+  SELECT prices.id, network, round
+  FROM public.prices
+  JOIN public.equivocations USING (network, pair, round, first_signer)
+  WHERE network = network_name AND round IN (TABLE affected_rounds)
+  ON CONFLICT DO NOTHING;
+  PERFORM public.exclude_statements(network, first_round, end_round)
+  FROM public.signed_days
+  WHERE network = network_name AND EXISTS (SELECT FROM affected_rounds WHERE round >= first_round AND round < end_round);
+
+  ALTER TABLE public.signed_days ENABLE TRIGGER signed_days_append_only;
+  ALTER TABLE public.prices ENABLE TRIGGER prices_append_only;
+  ALTER TABLE public.equivocations ENABLE TRIGGER equivocations_append_only;
+
+  RAISE INFO 'Rows deleted: %.', (SELECT count(*) FROM reported);
+  IF kept_rows > 0 THEN
+    RAISE WARNING 'Rows kept because a signed day includes them: %. See "Damage in signed days" in docs/audit-database.md.', kept_rows;
+  END IF;
+END
+$$;
+COMMIT;
