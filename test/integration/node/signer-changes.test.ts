@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { OperatedNetwork, ROUNDS_PER_DAY } from '../../helpers/node/operated-network.ts'
+import { type TestSigner, alice, bob, carol, dave, testSigner } from '../../helpers/protocol/statements.ts'
+import { stranger } from '../../helpers/db/foreign-rows.ts'
+
+const [A, B, C, D] = [alice.address, bob.address, carol.address, dave.address]
+const erin = testSigner(5)
+const REFUSED = { code: 'bad-configuration' }
+
+/** Returns a network that has signed one day. */
+async function openNetwork(t: TestContext, firstKeys: readonly TestSigner[], firstQuorum: number) {
+  const network = await OperatedNetwork.open(t)
+  async function start(keys: readonly TestSigner[], entries: readonly string[], quorum = firstQuorum) {
+    for (const key of keys) await network.start(key, { GP_SIGNERS: entries.join(), GP_MINIMUMSIGNERCOUNT: `${quorum}` })
+  }
+  await start(
+    firstKeys,
+    firstKeys.map(({ address }) => address),
+  )
+  await network.runDays(2)
+  const getNode = ({ address }: TestSigner) => network.nodes.get(address) ?? assert.fail()
+  const countRecords = async () => (await network.database.query('SELECT FROM signed_days')).length
+  return { network, start, getNode, countRecords }
+}
+
+describe('a change of the signers in a statically configured network', () => {
+  it('is refused if it applies to the past, with a list that applies from two rounds on', async (t) => {
+    const { network, start } = await openNetwork(t, [alice, bob, carol, dave], 3)
+    const changeRound = network.round + 2
+    const suggest = (entries: readonly string[]) =>
+      start([alice], entries).then(
+        () => assert.fail('the node has started'),
+        ({ message }) => new Set(message.split('GP_SIGNERS=').at(-1).split(',')),
+      )
+    assert.deepEqual(await suggest([A, B, C]), new Set([A, B, C, `${D}@-${changeRound - 1}`]))
+    assert.deepEqual(
+      await suggest([A, B, C, D, erin.address]),
+      new Set([A, B, C, D, `${erin.address}@${changeRound}-`]),
+    )
+    assert.deepEqual(await suggest([A, B, C, `${D}@${changeRound}-`]), new Set([A, B, C, D]))
+    assert.deepEqual(await suggest([]), new Set([A, B, C, D]))
+  })
+
+  it('revokes a stolen key from an earlier round, and goes on signing days', async (t) => {
+    const { network, start, getNode, countRecords } = await openNetwork(t, [alice, bob, carol, dave], 3)
+    const lastRound = network.round - 2 * ROUNDS_PER_DAY
+    await network.stop(alice)
+    await start([bob, carol, dave], [`${A}@-${lastRound}`, B, C, D])
+    await network.runDays(1)
+
+    assert.equal(await countRecords(), 2)
+    const select = 'SELECT DISTINCT first_signer FROM undisputed_prices WHERE round >= $1'
+    assert.equal((await network.database.query(select, [lastRound + ROUNDS_PER_DAY])).length, 3)
+    assert.equal(getNode(bob).days.getProblem(), undefined)
+    await assert.rejects(start([bob], [B, C, D]), REFUSED, 'deleting the entry would undo the revocation')
+  })
+
+  it('lets new nodes accept the days of a single node, although the quorum is higher now', async (t) => {
+    const { network, start, getNode } = await openNetwork(t, [alice], 1)
+    await start([alice, bob], [A, `${B}@${network.round + 1}-`], 2)
+    await network.runDays(2)
+    assert.equal(getNode(bob).days.getSignedDays().length, 3)
+    assert.deepEqual(await getNode(bob).audit(), [])
+  })
+
+  it('voids no day if only nodes with empty disks get a wrong list', async (t) => {
+    const { network, start, getNode } = await openNetwork(t, [alice], 1)
+    const joinRound = network.round
+    await network.stop(alice)
+    await start([bob, carol, dave], [A, B, C, D], 3)
+    await network.runDays(9)
+    assert.ok(getNode(bob).days.getProblem())
+
+    await start([bob, carol, dave], [A, ...[B, C, D].map((address) => `${address}@${joinRound}-`)], 3)
+    await network.runRound()
+    const { days } = getNode(bob)
+    assert.deepEqual([days.getProblem(), days.getVoidDays()], [undefined, []])
+    assert.equal(days.getSignedDays().at(-1)?.historyDays[0], joinRound / ROUNDS_PER_DAY - 2)
+  })
+
+  it("keeps a test node from signing a day into another network's database", async (t) => {
+    const { network, start, countRecords } = await openNetwork(t, [alice], 1)
+    await network.stop(alice)
+    await start([stranger], [stranger.address])
+    await network.runDays(2)
+    assert.equal(await countRecords(), 1)
+  })
+
+  it('keeps the prices of an open network that is closed without one of its signers', async (t) => {
+    const network = await OperatedNetwork.open(t)
+    for (const key of [alice, bob]) await network.start(key, { GP_MINIMUMSIGNERCOUNT: '2' })
+    await network.runRound()
+    await network.stop(bob)
+    const node = await network.start(alice, { GP_MINIMUMSIGNERCOUNT: '1', GP_SIGNERS: A })
+    await network.runDays(2)
+    assert.equal(node.days.getSignedDays().length, 1)
+    assert.equal((await network.database.query('SELECT FROM undisputed_prices')).length, network.honestRows.length)
+    assert.deepEqual(await node.audit(), [])
+  })
+})

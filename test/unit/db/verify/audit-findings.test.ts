@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { AuditFindings, REVIEW_INTERVAL_MS } from '../../../../src/db/verify/audit-findings.ts'
+import type { RawRow } from '../../../../src/db/verify/row-sql.ts'
+import { findInvalidRows } from '../../../../src/db/verify/validate-row.ts'
+import { createForgedRow } from '../../../helpers/db/foreign-rows.ts'
+import { rawRow } from '../../../helpers/db/verify/raw-rows.ts'
+import { RowsInMemory } from '../../../helpers/db/verify/rows-in-memory.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { alice, attest, bob, statement, testCurve } from '../../../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+
+const GENUINE = attest(statement(), alice, bob)
+const FORGED = rawRow(createForgedRow(GENUINE).attestation)
+const CHANGED = { ...rawRow(GENUINE), price: '1.000000000000000000' }
+const UNDERSIGNED = rawRow(attest(statement(), alice))
+
+type DayState = 'is unsigned' | 'includes it' | 'leaves it out'
+
+async function find(row: RawRow, day: DayState, hasCopy = false) {
+  const clock = new ManualClock()
+  const source = new RowsInMemory()
+  const options = { curve: testCurve, expected: () => ({ minimumSigners: 2 }) }
+  const signedIds = new Set(day === 'includes it' ? [row.id ?? ''] : [])
+  const readSignedIds = async () => (day === 'is unsigned' ? undefined : signedIds)
+  const findings = new AuditFindings(
+    { clock, logger: new RecordingLogger(), source, readSignedIds, hasCopy: () => hasCopy },
+    options,
+  )
+  for (const invalidRow of findInvalidRows(source.add(row), options)) findings.add(invalidRow)
+  await clock.advance(0)
+  return { clock, source, findings }
+}
+
+describe("the audit's findings", () => {
+  const cases: [string, RawRow, DayState, hasCopy: boolean, fails: boolean][] = [
+    ['a forged row', FORGED, 'is unsigned', false, true],
+    ['a forged row', FORGED, 'leaves it out', false, true],
+    ['a forged row', FORGED, 'includes it', false, false],
+    ['a row that the node can restore', FORGED, 'includes it', true, true],
+    ['a changed row', CHANGED, 'includes it', false, true],
+    ['a row with too few signers', UNDERSIGNED, 'is unsigned', false, true],
+    ['a row with too few signers', UNDERSIGNED, 'leaves it out', false, false],
+  ]
+  for (const [name, row, day, hasCopy, fails] of cases) {
+    it(`${fails ? 'fail' : 'only warn'} for ${name} whose day ${day}`, async () => {
+      const { findings } = await find(row, day, hasCopy)
+      assert.deepEqual([findings.getProblem() !== undefined, findings.getWarning() !== undefined], [fails, !fails])
+    })
+  }
+
+  it('last through an outage, and until no row is left hidden', async () => {
+    const { clock, source, findings } = await find(FORGED, 'is unsigned')
+    source.clear()
+    source.away = true
+    await clock.advance(REVIEW_INTERVAL_MS)
+    assert.ok(findings.getProblem())
+
+    source.away = false
+    source.clashing = [{ row: CHANGED, faults: [{ code: 'hidden', message: '' }] }]
+    await clock.advance(REVIEW_INTERVAL_MS)
+    assert.ok(findings.getProblem()?.includes(GENUINE.id))
+
+    source.clashing = []
+    await clock.advance(REVIEW_INTERVAL_MS)
+    assert.deepEqual([findings.getProblem(), clock.pending], [undefined, 0])
+  })
+})
