@@ -6,7 +6,7 @@ import { ConfigError } from '../config/problem.ts'
 import type { NodeDisk } from '../db/disk/node-disk.ts'
 import type { SavedSettings, SignedRound } from '../db/disk/sqlite-settings.ts'
 import { toChecksumAddress } from '../protocol/address.ts'
-import { type DayRules, formatDay } from '../protocol/days/day-record.ts'
+import { type DayRules, formatDay, getDaySigners } from '../protocol/days/day-record.ts'
 import { hashSignerSet } from '../protocol/network.ts'
 import { type SignerEntry, type SignerSet, formatSignerEntry, isFormerSigner } from '../protocol/signer-set.ts'
 import { type Round, getRoundAt } from '../protocol/statement.ts'
@@ -78,16 +78,27 @@ function isAccountedFor(signers: SignerSet, { signer, round }: SignedRound): boo
 }
 
 function findDamageToDays(context: GuardContext, disk: NodeDisk, previous: SignerSet): string | undefined {
-  const { network } = context.settings
+  const { network, signers } = context.settings
   const rules = loadPastSettings(context, disk).acceptedSettings
   const previousSettings = { ...context.settings, signers: previous }
   const previousQuorums = loadPastSettings({ ...context, settings: previousSettings }, disk).acceptedSettings
   const previousRules: DayRules = { ...rules, at: (round) => ({ ...previousQuorums.at(round), signers: previous }) }
 
-  for (const day of loadSavedDays(context, disk.openDayBackup(network))) {
-    const becomesInvalid = countMissingSignatures(day, previousRules) === 0 && countMissingSignatures(day, rules) > 0
-    if (becomesInvalid && !hasRevokedSignature(day, rules)) {
-      return `the signed record of ${formatDay(day.record.day, network)} would have too few signatures`
+  const previousAddresses = new Set(previous.entries.map(({ address }) => address))
+  const newAddresses = signers.entries
+    .map(({ address }) => address)
+    .filter((address) => !previousAddresses.has(address))
+
+  for (const signedDay of loadSavedDays(context, disk.openDayBackup(network))) {
+    const { day } = signedDay.record
+    if (countMissingSignatures(signedDay, previousRules) > 0) continue
+    const becomesInvalid = countMissingSignatures(signedDay, rules) > 0 && !hasRevokedSignature(signedDay, rules)
+
+    // This node's copy may have a signature to spare that the copy in a database doesn't have.
+    const { isSigner, requiredSignatures } = getDaySigners(day, rules)
+    const needsMoreSignatures = requiredSignatures > getDaySigners(day, previousRules).requiredSignatures
+    if (becomesInvalid || (needsMoreSignatures && newAddresses.some(isSigner))) {
+      return `the signed record of ${formatDay(day, network)} would need more signatures`
     }
   }
   return undefined
