@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { runProcess } from '../helpers/cli/run-cli.ts'
 import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
 import { defer } from '../helpers/defer.ts'
 import { MemberMachine } from '../helpers/cluster/mixed-network.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { type Program, THIS_VERSION, buildRelease } from '../helpers/cluster/release.ts'
+import { OperatedNetwork } from '../helpers/node/operated-network.ts'
+import { testSigners } from '../helpers/protocol/statements.ts'
+import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
 
 const INTERVAL_MS = 4_000
@@ -175,4 +179,20 @@ describe('a network that mixes this version with an earlier release', { timeout:
       for (const machine of lastMembers) await machine.stop()
     })
   })
+})
+
+it('an earlier release verifies a day on which the source and the pairs changed', async (t) => {
+  const { main } = await buildRelease()
+  const network = await OperatedNetwork.open(t)
+  const keys = testSigners(4)
+  const signers = keys.map(({ address }) => address).join()
+  for (const key of keys) await network.start(key, { GP_SIGNERS: signers, GP_PAIRS: 'ETH-USD,BTC-USD' })
+  await network.runRound()
+  for (const key of keys) await network.start(key, { GP_SIGNERS: signers, GP_SOURCE: 'kraken' })
+  await network.runDays(2)
+
+  const args = ['verify', '--database', network.database.url, '--signers', signers, '--threshold', '3', '--json']
+  const { exitCode, stdout } = await runProcess(args, { main, directory: await temporaryDirectory(t) })
+  const [{ signed, lateRows }] = JSON.parse(stdout).signedDays
+  assert.deepEqual({ exitCode, signed, lateRows }, { exitCode: 0, signed: 1, lateRows: 0 })
 })

@@ -19,8 +19,9 @@ const UNTAGGED_RELEASES: Readonly<Record<string, string>> = {
   '1.0.0': '8a41a6e6',
   '1.1.0': '255785c8',
   '1.2.0': 'f1950aa4',
+  '1.3.0': '2deb6535',
 }
-const DEFAULT_RELEASE = '1.2.0'
+const DEFAULT_RELEASE = '1.3.0'
 
 /** A build of gossip-price. */
 export interface Program {
