@@ -2,8 +2,9 @@ import type { Components } from '../../lib/components.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { escapeUnprintable } from '../../lib/text.ts'
 import type { Round } from '../../protocol/statement.ts'
+import { ROW_TABLES, type RawRow, type RowTable } from '../write/raw-row.ts'
 import type { RowReader } from './row-reader.ts'
-import { ROW_CONFLICTS, ROW_TABLES, type RawRow, type RowTable } from './row-sql.ts'
+import { ROW_CONFLICTS } from './row-sql.ts'
 import {
   type InvalidRow,
   type RowOptions,

@@ -5,7 +5,7 @@ import { formatUtcTime } from '../../lib/text.ts'
 import { type Price, formatPrice, parsePrice } from '../../protocol/price.ts'
 import { type Round, inferIntervalSeconds } from '../../protocol/statement.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
-import type { RawRow, RowLocation } from './row-sql.ts'
+import type { RawRow, RowLocation } from '../write/raw-row.ts'
 import type { InvalidRow } from './validate-row.ts'
 
 /** What the comparison needs to know about a row. */

@@ -10,7 +10,7 @@ import type { PriceRulesLookup } from '../../protocol/price-rules.ts'
 import { validateRow } from '../../protocol/row-validity.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
 import { type Attestation, type Round, type StatementId, getSlotKey } from '../../protocol/statement.ts'
-import type { RawRow } from './row-sql.ts'
+import type { RawRow } from '../write/raw-row.ts'
 import { findRowProblems, rowToAttestation } from './validate-row.ts'
 
 /** A day is read in batches of about this many rows, because its signatures need far more memory than its ids. */

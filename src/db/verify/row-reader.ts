@@ -7,16 +7,13 @@ import type { VersionId } from '../../protocol/members/network-version.ts'
 import type { Round, StatementId } from '../../protocol/statement.ts'
 import { ConnectionPool } from '../connection/connection-pool.ts'
 import { canReadTable } from '../write/day-sql.ts'
+import { ROW_TABLES, type RawRow, type RowLocation, type RowTable } from '../write/raw-row.ts'
 import { type VersionRow, decodeMemberNames } from '../write/stored-version.ts'
 import {
   FIND_CHANGES_SQL,
   READ_SIZES_SQL,
   ROW_CONFLICTS,
-  ROW_TABLES,
-  type RawRow,
-  type RowLocation,
   type RowRange,
-  type RowTable,
   buildFindConflictsSql,
   buildFindRowsByIdSql,
   buildReadRowsSql,

@@ -21,8 +21,8 @@ import {
 import type { Hex } from '../../protocol/hex.ts'
 import type { Curve } from '../../protocol/signature.ts'
 import type { Round } from '../../protocol/statement.ts'
+import type { RawRow } from '../write/raw-row.ts'
 import type { ListedRecord, RowReader } from './row-reader.ts'
-import type { RawRow } from './row-sql.ts'
 import { type TrustSettings, createTrustedDayRules } from './trust-settings.ts'
 import type { InvalidRow, RowProblemCode } from './validate-row.ts'
 

@@ -5,9 +5,9 @@ import type { Components } from '../../lib/components.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
+import { ROW_TABLES, type RawRow, type RowTable } from '../write/raw-row.ts'
 import { type AuditFindings, getRepairAdvice } from './audit-findings.ts'
 import type { BlockRange, RowChanges, RowReader } from './row-reader.ts'
-import { ROW_TABLES, type RawRow, type RowTable } from './row-sql.ts'
 import { type InvalidRow, type RowOptions, findInvalidRows } from './validate-row.ts'
 
 export interface TableAuditComponents extends Pick<Components, 'clock' | 'random' | 'logger' | 'isBusy'> {

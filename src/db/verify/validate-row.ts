@@ -17,7 +17,8 @@ import { type RowPolicy, findBrokenRules } from '../../protocol/row-validity.ts'
 import { type Secp256k1, type SignatureError, recoverSigner } from '../../protocol/signature.ts'
 import { type Attestation, type PriceStatement, type StatementId, isStatementId } from '../../protocol/statement.ts'
 import { computeStatementId } from '../../protocol/typed-data.ts'
-import type { ROW_CONFLICTS, RawRow, RowLocation } from './row-sql.ts'
+import type { RawRow, RowLocation } from '../write/raw-row.ts'
+import type { ROW_CONFLICTS } from './row-sql.ts'
 
 /** The values in a row that can be malformed. */
 type RowValue = 'id' | 'price' | 'proposer' | 'network' | 'pair' | 'round' | 'source' | 'time' | 'signer' | 'signature'

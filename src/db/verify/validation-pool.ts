@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { PACKAGE_DIRECTORY } from '../../version.ts'
-import type { RawRow, RowTable } from './row-sql.ts'
+import type { RawRow, RowTable } from '../write/raw-row.ts'
 import type { TrustSettings } from './trust-settings.ts'
 import type { InvalidRow } from './validate-row.ts'
 

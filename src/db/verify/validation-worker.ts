@@ -1,7 +1,7 @@
 /** The entry point of a `ValidationPool` thread. It responds to each batch of rows with the invalid rows in that batch. */
 import { parentPort, workerData } from 'node:worker_threads'
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
-import type { RawRow } from './row-sql.ts'
+import type { RawRow } from '../write/raw-row.ts'
 import { type TrustSettings, createPriceRulesLookup } from './trust-settings.ts'
 import { findInvalidRows } from './validate-row.ts'
 

@@ -1,7 +1,8 @@
 /** Validates every row in a database once, for `gossip-price verify`. A running node uses `TableAudit` instead. */
 import { Readable } from 'node:stream'
+import { ROW_TABLES, type RawRow, type RowTable } from '../write/raw-row.ts'
 import type { RowReader } from './row-reader.ts'
-import { ROW_TABLES, type RawRow, type RowRange, type RowTable } from './row-sql.ts'
+import type { RowRange } from './row-sql.ts'
 import type { InvalidRow } from './validate-row.ts'
 
 export interface VerifiedTables {

@@ -20,11 +20,10 @@ import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import type { Price } from '../../protocol/price.ts'
 import { type Round, type StatementId, getSlotKey } from '../../protocol/statement.ts'
 import { SQL_STATE } from '../connection/sql-state.ts'
-import type { RawRowTable } from '../verify/day-statements.ts'
-import { READ_ROWS_OF_ROUNDS_SQL, type RawRow } from '../verify/row-sql.ts'
 import { LIST_STORED_DAYS, READ_TIMESTAMPED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
 import { PreparedDatabase } from './prepared-database.ts'
 import { FIND_SLOT_HOLDERS, FIND_STATEMENTS, INSERT_EQUIVOCATIONS, INSERT_PRICES } from './price-sql.ts'
+import { READ_ROWS_OF_ROUNDS_SQL, type RawRow } from './raw-row.ts'
 import { classifyRowError, deferDiscardedRow, deferRowWithUsedId, isRowError } from './row-errors.ts'
 import { toRowParameters } from './stored-row.ts'
 import { type VersionRow, decodeMemberNames, encodeMemberNames } from './stored-version.ts'
@@ -60,7 +59,7 @@ interface UndisputedPriceRow extends Omit<UndisputedPrice['statement'], 'price'>
  */
 export class PostgresPriceTable
   extends PreparedDatabase
-  implements ReadablePriceTable, StoredDayTable, RawRowTable, RoundsTable, TimestampTable
+  implements ReadablePriceTable, StoredDayTable, RoundsTable, TimestampTable
 {
   async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
     const { network } = this.options

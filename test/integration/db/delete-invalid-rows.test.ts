@@ -31,13 +31,13 @@ async function openDatabase(t: TestContext, rows: readonly PriceRow[]) {
   const trust = ['--signers', SIGNERS.map(({ address }) => address).join(), '--threshold', '3']
   return {
     verify: () => runCli(['verify', '--database', database.url, ...trust, '--json'], { directory }),
-    runScript(input: string, ...variables: readonly string[]) {
+    runScript: (input: string, ...variables: readonly string[]) => {
       const options = ['network=test-network', ...variables].flatMap((variable) => ['-v', variable])
       const args = ['--no-psqlrc', database.url, ...options, '-f', join(ROOT, 'sql/delete-invalid-rows.sql')]
       const { status, stderr } = spawnSync('psql', args, { input, encoding: 'utf8' })
       assert.equal(status, 0, stderr)
     },
-    async sign(included: readonly PriceRow[], signers = SIGNERS) {
+    sign: async (included: readonly PriceRow[], signers = SIGNERS) => {
       const rounds = included.map(({ attestation: { id, statement } }) => ({
         pair: statement.pair,
         round: statement.round,
@@ -46,7 +46,7 @@ async function openDatabase(t: TestContext, rows: readonly PriceRow[]) {
       const range = { from: round(OBSERVED_AT / INTERVAL_MS), before: round((OBSERVED_AT + DAY_MS) / INTERVAL_MS) }
       await table.saveDay(signDay(DAY, rounds, { signers }), range)
     },
-    async assertServed(expected: readonly PriceRow[]) {
+    assertServed: async (expected: readonly PriceRow[]) => {
       const served = await database.query('SELECT id FROM undisputed_prices ORDER BY round')
       assert.deepEqual(
         served,

@@ -1,6 +1,6 @@
-import type { RowLocation } from '../../../db/verify/row-sql.ts'
 import type { DayProblem } from '../../../db/verify/signed-records.ts'
 import type { InvalidRow } from '../../../db/verify/validate-row.ts'
+import type { RowLocation } from '../../../db/write/raw-row.ts'
 import { escapeUnprintable, formatCount, formatUtcTime } from '../../../lib/text.ts'
 import { formatDay } from '../../../protocol/days/day-record.ts'
 import { isStatementId } from '../../../protocol/statement.ts'

@@ -1,7 +1,7 @@
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
+import type { RowTable } from '../../../../src/db/write/raw-row.ts'
 import { toRowParameters } from '../../../../src/db/write/stored-row.ts'
 import type { RowProblemCode } from '../../../../src/db/verify/validate-row.ts'
-import type { RowTable } from '../../../../src/db/verify/row-sql.ts'
 import type { TestDatabase } from '../postgres.ts'
 import { priceRow } from '../price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price, testSigner } from '../../protocol/statements.ts'

@@ -1,8 +1,8 @@
 import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
+import type { RawRow } from '../../../../src/db/write/raw-row.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import type { PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
-import type { RawRow } from '../../../../src/db/verify/row-sql.ts'
 import { type RowProblemCode, findRowProblems } from '../../../../src/db/verify/validate-row.ts'
 import { INTERVAL_MS, alice, attestBy, bob, carol, statement } from '../../protocol/statements.ts'
 

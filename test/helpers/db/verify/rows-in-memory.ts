@@ -1,7 +1,7 @@
 import { TableUnavailableError } from '../../../../src/core/consensus/price-rows.ts'
 import type { ChangesQuery, RowChanges } from '../../../../src/db/verify/row-reader.ts'
-import type { RawRow, RowTable } from '../../../../src/db/verify/row-sql.ts'
 import type { InvalidRow } from '../../../../src/db/verify/validate-row.ts'
+import type { RawRow, RowTable } from '../../../../src/db/write/raw-row.ts'
 
 /** Tables in memory, with some rows per block. */
 export class RowsInMemory {

@@ -2,11 +2,12 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { type RowReader, createRowReader } from '../../../../src/db/verify/row-reader.ts'
 import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
-import type { RawRow, RowRange } from '../../../../src/db/verify/row-sql.ts'
+import type { RowRange } from '../../../../src/db/verify/row-sql.ts'
 import { type InvalidRow, findInvalidRows } from '../../../../src/db/verify/validate-row.ts'
 import { type TrustSettings, createPriceRulesLookup } from '../../../../src/db/verify/trust-settings.ts'
 import { ValidationPool } from '../../../../src/db/verify/validation-pool.ts'
 import { verifyTables } from '../../../../src/db/verify/verify-tables.ts'
+import type { RawRow } from '../../../../src/db/write/raw-row.ts'
 import type { PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
 import {
   APART_MS,

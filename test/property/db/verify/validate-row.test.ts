@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { RawRow } from '../../../../src/db/write/raw-row.ts'
 import { PRICE_LIMIT, type Price } from '../../../../src/protocol/price.ts'
-import type { RawRow } from '../../../../src/db/verify/row-sql.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 import { attestFast, findProblemCodes, rawRow } from '../../../helpers/db/verify/raw-rows.ts'
 import { INTERVAL_MS, statement, testSigners } from '../../../helpers/protocol/statements.ts'
