@@ -5,6 +5,7 @@ import type { Ping } from '@libp2p/ping'
 import type { Components } from '../lib/components.ts'
 import type { ConnectedPeers } from './peers/connected-peers.ts'
 import type { Gossipsub } from './gossip/gossipsub.ts'
+import type { ReadScheduler } from './limits/read-scheduler.ts'
 import type { UnknownPeerBudget } from './limits/unknown-peer-budget.ts'
 import type { SharedHttpServer } from './transport/websocket-transport.ts'
 
@@ -16,6 +17,7 @@ export type GossipHost = Libp2p<{
   readonly dht: KadDHT
   readonly pubsub: Gossipsub
   readonly unknownPeers: UnknownPeerBudget
+  readonly metering: ReadScheduler
   readonly httpServer: SharedHttpServer
 }>
 

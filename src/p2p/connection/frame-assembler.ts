@@ -1,5 +1,7 @@
 import type { StreamMessageEvent } from '@libp2p/interface'
 
+export type Bytes = StreamMessageEvent['data']
+
 /**
  * Returns the length of the frame that begins with these bytes, including its header, or undefined if the header is incomplete.
  *
@@ -9,10 +11,12 @@ export type MeasureFrame = (start: Uint8Array) => number | undefined
 
 /** Once this much of a frame has arrived, the buffer gets its final size. The system provides its pages only as they are filled. */
 const MAX_GROWING_BYTES = 512 * 1024
+/** A frame isn't copied if its buffer holds at most this much else, which is enough for the headers of the layers below. */
+const MAX_SPARE_BYTES = 64
 const EMPTY = new Uint8Array(0)
 
 /**
- * Cuts a sequence of chunks into frames, and copies each frame into a buffer of its own.
+ * Cuts a sequence of chunks into frames, and copies each frame into a buffer of its own, unless it already has one.
  *
  * libp2p collects its input in lists of chunks instead. Such a list needs about 200 bytes per chunk, keeps alive the larger buffer that a
  * chunk is part of, and takes quadratic time to read. Here, memory and time are proportional to the bytes that have arrived.
@@ -34,13 +38,23 @@ export class FrameAssembler {
   }
 
   /** Yields the frames that `data` completes, including their headers. */
-  *push(data: StreamMessageEvent['data']): Generator<Uint8Array> {
+  *push(data: Bytes): Generator<Uint8Array> {
     for (let chunk of data instanceof Uint8Array ? [data] : data) {
+      if (this.#isWholeFrame(chunk)) {
+        yield chunk
+        continue
+      }
       while (chunk.length > 0) {
         chunk = chunk.subarray(this.#takeFrom(chunk))
         if (this.#receivedBytes === this.#frameBytes) yield this.#finishFrame()
       }
     }
+  }
+
+  #isWholeFrame(chunk: Uint8Array): boolean {
+    // Reading `buffer` of a short array makes V8 allocate that buffer, which costs more than a copy.
+    if (this.#receivedBytes > 0 || chunk.length <= MAX_SPARE_BYTES) return false
+    return this.#measure(chunk) === chunk.length && chunk.buffer.byteLength <= chunk.length + MAX_SPARE_BYTES
   }
 
   /** @returns how many bytes of the chunk were added to the current frame */

@@ -1,16 +1,13 @@
 // https://github.com/libp2p/specs/blob/master/pnet/Private-Networks-PSK-V1.md
 
-import type { ConnectionProtector, MessageStream } from '@libp2p/interface'
-import { type SendResult, byteStream } from '@libp2p/utils'
+import type { ConnectionProtector } from '@libp2p/interface'
+import { byteStream } from '@libp2p/utils'
 import { xsalsa20 } from '@noble/ciphers/salsa.js'
 import { randomBytes } from '@noble/ciphers/utils.js'
-import { type Bytes, ConnectionLayer } from './connection-layer.ts'
+import { asMetered } from './metered-connection.ts'
 
 const NONCE_BYTES = 24
 const BLOCK_BYTES = 64
-
-/** Encrypts or decrypts the next bytes in one direction of a connection. */
-type Cipher = (data: Bytes) => Uint8Array
 
 /**
  * Creates the protector that encrypts connections with the key of a private network. `@libp2p/pnet` never frees the WebAssembly memory of
@@ -27,39 +24,21 @@ export function createPrivateNetwork(key: Uint8Array): ConnectionProtector {
       ])
       const encrypt = createCipher(key, localNonce)
       const decrypt = createCipher(key, remoteNonce.slice())
-      return new PrivateConnection(handshake.unwrap(), encrypt, decrypt)
+      asMetered(handshake.unwrap()).useCipher({ encrypt, decrypt })
+      return connection
     },
   }
 }
 
-class PrivateConnection extends ConnectionLayer {
-  readonly #encrypt: Cipher
-  readonly #decrypt: Cipher
-
-  constructor(inner: MessageStream, encrypt: Cipher, decrypt: Cipher) {
-    super(inner)
-    this.#encrypt = encrypt
-    this.#decrypt = decrypt
-  }
-
-  override sendData(data: Bytes): SendResult {
-    return super.sendData(this.#encrypt(data))
-  }
-
-  protected receive(data: Bytes): void {
-    this.onData(this.#decrypt(data))
-  }
-}
-
 /** The cipher throws after 256 GiB, when its block counter would overflow. That closes the connection. */
-function createCipher(key: Uint8Array, nonce: Uint8Array): Cipher {
+function createCipher(key: Uint8Array, nonce: Uint8Array): (data: Uint8Array) => Uint8Array {
   let position = 0
   return (data) => {
     // The key stream can only be resumed at the start of a block.
     const block = Math.floor(position / BLOCK_BYTES)
     const offset = position % BLOCK_BYTES
     const padded = new Uint8Array(offset + data.byteLength)
-    padded.set(data.subarray(), offset)
+    padded.set(data, offset)
     position += data.byteLength
     return xsalsa20(key, nonce, padded, padded, block).subarray(offset)
   }

@@ -1,8 +1,8 @@
-import type { MessageStream, Stream } from '@libp2p/interface'
-import { type Bytes, ConnectionLayer } from './connection-layer.ts'
-import { FrameAssembler } from './frame-assembler.ts'
+import { nextTick } from 'node:process'
+import type { AbortOptions, MessageStream, Stream } from '@libp2p/interface'
+import { AbstractMessageStream, type SendResult } from '@libp2p/utils'
 import { StreamLimits } from '../limits/stream-limits.ts'
-import { WriteBatcher } from './write-batcher.ts'
+import { type Bytes, FrameAssembler } from './frame-assembler.ts'
 
 // The format of a frame: https://github.com/hashicorp/yamux/blob/master/spec.md#framing
 const HEADER_BYTES = 12
@@ -13,6 +13,8 @@ const FIELDS = {
   length: { offset: 8, bytes: 4 },
 }
 const DATA_TYPE = 0
+/** Allows the peer to send `length` more bytes on a stream. With flags, it also opens, closes or resets that stream. */
+const WINDOW_UPDATE_TYPE = 1
 /** The last frame of a connection. */
 const GO_AWAY_TYPE = 3
 /** Marks a frame that opens a stream, or a ping that expects a response. */
@@ -25,6 +27,10 @@ export const STREAM_WINDOW_BYTES: number = 256 * 1024
  * enlarging their windows, or keep sending pings, without ever reading.
  */
 const MAX_UNSENT = { bytes: 16 * 1024 * 1024, frames: 16_384 }
+/** A window is enlarged when half of it is used up, as in the Go implementation. */
+const MIN_WINDOW_UPDATE_BYTES = STREAM_WINDOW_BYTES / 2
+/** A batch is written when it reaches this length, so that a sender soon notices if the socket is full. */
+export const FLUSH_THRESHOLD_BYTES: number = 16 * 1024
 
 interface GuardOptions {
   /** Returns the open streams of the muxer above the guard. */
@@ -34,42 +40,122 @@ interface GuardOptions {
 }
 
 /**
- * The layer below yamux, which passes on only whole frames within our limits. Yamux itself buffers a frame of any length before it checks
- * that length, and lets a peer open and reset streams at any rate.
+ * The layer between Noise and yamux. It covers these behaviors of `@libp2p/yamux`:
+ *
+ * - It buffers a frame of any length before it checks that length, and lets a peer open and reset streams at any rate. The guard passes
+ *   on only whole frames within our limits.
+ * - It responds to every data frame with a window update, and writes each frame separately. Every write costs an encryption and a system
+ *   call, and wakes up the peer. The guard adds up window updates, and joins the frames of one tick.
+ * - It sends from microtasks, where an error from a closing connection would end the process. The guard aborts the connection instead.
  */
-export class YamuxGuard extends ConnectionLayer {
+export class YamuxGuard extends AbstractMessageStream {
+  readonly #inner: MessageStream
+  readonly #options: GuardOptions
   readonly #assembler = new FrameAssembler(measureFrame)
-  readonly #batcher = new WriteBatcher((data) => super.send(data))
-  readonly #admitsSyn: GuardOptions['admitsSyn']
   readonly #streamLimits: StreamLimits
+  /** The sum of the window updates that haven't been sent. */
+  readonly #withheldBytes = new WeakMap<Stream, number>()
+  readonly #batch: Uint8Array[] = []
+  #batchBytes = 0
   #unsentFrames = 0
 
-  constructor(inner: MessageStream, { getStreams, admitsSyn }: GuardOptions) {
-    super(inner)
-    this.#admitsSyn = admitsSyn
-    this.#streamLimits = new StreamLimits(getStreams)
-    this.maxWriteBufferLength = MAX_UNSENT.bytes
+  constructor(inner: MessageStream, options: GuardOptions) {
+    const { log, direction, inactivityTimeout } = inner
+    super({ log, direction, inactivityTimeout, maxWriteBufferLength: MAX_UNSENT.bytes })
+    this.#inner = inner
+    this.#options = options
+    this.#streamLimits = new StreamLimits(options.getStreams)
+
+    inner.addEventListener('message', ({ data }) => this.#abortOnError(() => this.#receive(data)))
+    inner.addEventListener('drain', () => this.safeDispatchEvent('drain'))
+    inner.addEventListener('close', ({ error }) => this.onTransportClosed(error))
   }
 
-  override send(frame: Bytes): boolean {
-    this.#unsentFrames = this.writeBufferLength === 0 ? 1 : this.#unsentFrames + 1
-    if (this.#unsentFrames > MAX_UNSENT.frames) this.abort(new Error('the peer does not read what it is sent'))
-    this.#batcher.add(frame)
-    // libp2p may close the socket before this tick ends.
-    if (readField(frame, FIELDS.type) === GO_AWAY_TYPE) this.#batcher.flush()
+  override send(data: Bytes): boolean {
+    const frame = data.subarray()
+    const type = readField(frame, FIELDS.type)
+    if (type === WINDOW_UPDATE_TYPE && readField(frame, FIELDS.flags) === 0) this.#addWindowUpdate(frame)
+    else this.#addToBatch(frame)
+    // After the last frame, libp2p may close the socket before this tick ends.
+    if (type === GO_AWAY_TYPE || this.#batchBytes >= FLUSH_THRESHOLD_BYTES) this.#flush()
     return this.writeStatus === 'writable' && !this.writableNeedsDrain
   }
 
-  protected receive(data: Bytes): void {
+  sendData(data: Bytes): SendResult {
+    return { sentBytes: data.byteLength, canSendMore: this.#inner.send(data) }
+  }
+
+  sendReset(error: Error): void {
+    this.#inner.abort(error)
+  }
+
+  sendPause(): void {
+    // Yamux never pauses a connection.
+  }
+
+  sendResume(): void {
+    // See `sendPause`.
+  }
+
+  close(options?: AbortOptions): Promise<void> {
+    return this.#inner.close(options)
+  }
+
+  #receive(data: Bytes): void {
     for (const frame of this.#assembler.push(data)) {
       if (this.status !== 'open') return
       const isSyn = (readField(frame, FIELDS.flags) & SYN_FLAG) !== 0
       // A refusal would cost a write. Yamux ignores the later frames of a stream that it doesn't know.
-      if (isSyn && !this.#admitsSyn()) continue
+      if (isSyn && !this.#options.admitsSyn()) continue
 
       this.onData(frame)
       const dataBytes = frame.length - HEADER_BYTES
-      if (dataBytes > 0) this.#streamLimits.recordFrame(String(readField(frame, FIELDS.streamId)), dataBytes)
+      const stream = dataBytes > 0 ? this.#findStream(frame) : undefined
+      if (stream !== undefined) this.#streamLimits.recordFrame(stream, dataBytes)
+    }
+  }
+
+  #addWindowUpdate(frame: Uint8Array): void {
+    const stream = this.#findStream(frame)
+    // A closed stream needs no window.
+    if (stream === undefined) return
+    const totalBytes = (this.#withheldBytes.get(stream) ?? 0) + readField(frame, FIELDS.length)
+    const isDue = totalBytes >= MIN_WINDOW_UPDATE_BYTES
+    this.#withheldBytes.set(stream, isDue ? 0 : totalBytes)
+    if (!isDue) return
+
+    const update = Uint8Array.from(frame)
+    new DataView(update.buffer).setUint32(FIELDS.length.offset, totalBytes)
+    this.#addToBatch(update)
+  }
+
+  #addToBatch(frame: Uint8Array): void {
+    this.#unsentFrames = this.writeBufferLength + this.#batchBytes === 0 ? 1 : this.#unsentFrames + 1
+    if (this.#unsentFrames > MAX_UNSENT.frames) this.abort(new Error('the peer does not read what it is sent'))
+    // Unlike `queueMicrotask`, this also lets the frames from an `await` loop share a batch. No frame waits for the event loop.
+    if (this.#batch.length === 0) nextTick(() => this.#flush())
+    this.#batch.push(frame)
+    this.#batchBytes += frame.length
+  }
+
+  #flush(): void {
+    const frames = this.#batch.splice(0)
+    const [first] = frames
+    if (first === undefined) return
+    this.#batchBytes = 0
+    this.#abortOnError(() => super.send(frames.length === 1 ? first : Buffer.concat(frames)))
+  }
+
+  #findStream(frame: Uint8Array): Stream | undefined {
+    const streamId = String(readField(frame, FIELDS.streamId))
+    return this.#options.getStreams().find(({ id }) => id === streamId)
+  }
+
+  #abortOnError(action: () => void): void {
+    try {
+      action()
+    } catch (error) {
+      this.abort(error as Error)
     }
   }
 }
@@ -84,10 +170,10 @@ function measureFrame(start: Uint8Array): number | undefined {
 }
 
 /** Reads a big-endian field of a complete header. A `DataView` would make V8 allocate a separate buffer for every short frame. */
-function readField(frame: Bytes, { offset, bytes }: { readonly offset: number; readonly bytes: number }): number {
+function readField(frame: Uint8Array, { offset, bytes }: { readonly offset: number; readonly bytes: number }): number {
   let value = 0
   for (let index = offset; index < offset + bytes; index++) {
-    value = 256 * value + (frame instanceof Uint8Array ? (frame[index] as number) : frame.get(index))
+    value = 256 * value + (frame[index] as number)
   }
   return value
 }

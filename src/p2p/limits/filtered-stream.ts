@@ -1,7 +1,6 @@
 import type { AbortOptions, Stream } from '@libp2p/interface'
 import { AbstractStream, type SendResult } from '@libp2p/utils'
-import type { Bytes } from '../connection/connection-layer.ts'
-import type { FrameAssembler } from '../connection/frame-assembler.ts'
+import type { Bytes, FrameAssembler } from '../connection/frame-assembler.ts'
 import { createMessageAssembler, stripLengthPrefix } from '../connection/message-stream.ts'
 
 export interface MessageFilter {

@@ -1,7 +1,6 @@
-import type { ConnectionGater, ConnectionProtector, MessageStream, PeerId } from '@libp2p/interface'
+import type { MultiaddrConnection } from '@libp2p/interface'
 import type { Clock } from '../../lib/clock.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
-import { delayDrainUntilEmpty } from '../connection/delay-drain.ts'
 import { MeteredConnection } from '../connection/metered-connection.ts'
 import type { UnknownPeerBudget } from './unknown-peer-budget.ts'
 
@@ -30,10 +29,7 @@ interface Reader {
  * Unknown peers wait for their budget. Known peers have no budget, but take turns, so that none of them can hold up the event loop.
  */
 export class ReadScheduler {
-  readonly #clock: Clock
   readonly #budget: UnknownPeerBudget
-  /** By the connection that the transport has created. */
-  readonly #readers = new WeakMap<MessageStream, Reader>()
   /** The connections of known peers that have a backlog, in the order of their next turns. */
   readonly #waiting = new Set<MeteredConnection>()
   readonly #endOfBreak: ScheduledTask
@@ -41,7 +37,6 @@ export class ReadScheduler {
   #isReading = false
 
   constructor({ clock }: { readonly clock: Clock }, budget: UnknownPeerBudget) {
-    this.#clock = clock
     this.#budget = budget
     this.#endOfBreak = new ScheduledTask({ clock }, () => {
       this.#bytesUntilBreak = BYTES_BETWEEN_BREAKS
@@ -50,33 +45,22 @@ export class ReadScheduler {
   }
 
   /**
-   * Returns libp2p's `connectionProtector`, which is the first to see a new connection.
+   * Takes over a transport's new connection.
    *
-   * @param privateNetwork - the protector that checks the key of a private network
+   * @param upgrade - runs the handshakes, and resolves if the peer is admitted
    */
-  createProtector(privateNetwork?: ConnectionProtector): ConnectionProtector {
-    return {
-      protect: async (raw, options) => {
-        delayDrainUntilEmpty(raw)
-        const connection = new MeteredConnection(raw, () => this.#read(reader))
-        const reader: Reader = { connection, peerId: undefined, handshakeBytesLeft: HANDSHAKE_BYTES }
-        this.#readers.set(raw, reader)
-        return privateNetwork?.protect(connection, options) ?? connection
-      },
+  async add<T>(raw: MultiaddrConnection, upgrade: (connection: MeteredConnection) => Promise<T>): Promise<T> {
+    const connection = new MeteredConnection(raw, () => this.#read(reader))
+    const reader: Reader = { connection, peerId: undefined, handshakeBytesLeft: HANDSHAKE_BYTES }
+    try {
+      const upgraded = await upgrade(connection)
+      reader.peerId = connection.peerId
+      if (connection.hasBacklog) this.#read(reader)
+      return upgraded
+    } catch (error) {
+      connection.abort(error as Error)
+      throw error
     }
-  }
-
-  /** Returns the last hooks of libp2p's connection gater. They deny nothing, but report whose connection has passed all checks. */
-  createGaterHooks(): ConnectionGater {
-    const onAdmitted = (peerId: PeerId, raw: MessageStream): boolean => {
-      const reader = this.#readers.get(raw)
-      if (reader === undefined) throw new Error('a connection has bypassed the limits for reading')
-      reader.peerId = peerId.toString()
-      // libp2p isn't ready for streams yet.
-      if (reader.connection.hasBacklog) this.#clock.after(0, () => this.#read(reader))
-      return false
-    }
-    return { denyInboundUpgradedConnection: onAdmitted, denyOutboundUpgradedConnection: onAdmitted }
   }
 
   #read(reader: Reader): void {

@@ -49,9 +49,7 @@ export class StreamLimits {
   }
 
   /** Counts a frame that the muxer has just passed to its stream, and resets a stream if a limit is exceeded. */
-  recordFrame(streamId: string, dataBytes: number): void {
-    const stream = this.#getStreams().find(({ id }) => id === streamId)
-    if (stream === undefined) return
+  recordFrame(stream: Stream, dataBytes: number): void {
     const usage = this.#usages.get(stream) ?? this.#watch(stream)
     const unreadBytes = getUnreadBytes(stream, usage)
     // If only this frame is unread, the earlier ones have been read, even if backpressure has paused the stream again.

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream'
 import { AbstractMultiaddrConnection, type AbstractMultiaddrConnectionInit, type SendResult } from '@libp2p/utils'
 import type { WebSocket } from 'ws'
-import type { Bytes } from '../connection/connection-layer.ts'
+import type { Bytes } from '../connection/frame-assembler.ts'
 
 const KIB = 1024
 

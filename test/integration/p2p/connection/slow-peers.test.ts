@@ -53,7 +53,7 @@ describe('gossip between a fast and a slow peer', { timeout: 300_000 }, () => {
     const { sender, receiver } = await connectPair()
     const [connection = assert.fail()] = sender.host.getConnections()
     const outbound = findGossipStream(sender, 'outbound')
-    Reflect.get(receiver.host.getConnections()[0] ?? assert.fail(), 'maConn').pause()
+    Reflect.get(receiver.host.getConnections()[0] ?? assert.fail(), 'maConn').inner.pause()
     const grantWindow = (bytes: number) =>
       Reflect.get(outbound, 'handleWindowUpdate').call(outbound, { header: { flag: 0, length: bytes } })
 

@@ -3,7 +3,8 @@ import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
 import type { ConnectionProtector, MessageStream, MultiaddrConnection } from '@libp2p/interface'
 import { preSharedKey } from '@libp2p/pnet'
-import type { Bytes } from '../../../../src/p2p/connection/connection-layer.ts'
+import type { Bytes } from '../../../../src/p2p/connection/frame-assembler.ts'
+import { MeteredConnection } from '../../../../src/p2p/connection/metered-connection.ts'
 import { createPrivateNetwork } from '../../../../src/p2p/connection/private-network.ts'
 import { FakeStream } from '../../../helpers/p2p/fake-stream.ts'
 
@@ -19,7 +20,10 @@ function link(from: FakeStream, to: FakeStream): MultiaddrConnection {
     to.onData(data as Bytes)
     return { sentBytes: data.byteLength, canSendMore: true }
   }
-  return from as unknown as MultiaddrConnection
+  const metered: MeteredConnection = new MeteredConnection(from as unknown as MultiaddrConnection, () =>
+    metered.release(Infinity),
+  )
+  return metered
 }
 
 function assertDelivers(from: MessageStream, to: MessageStream, lengths: readonly number[]): void {

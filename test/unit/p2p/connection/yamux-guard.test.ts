@@ -5,7 +5,7 @@ import { RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Stream } from '@libp2p/interface'
 import { DHT_PROTOCOL } from '../../../../src/p2p/peers/dht.ts'
 import { createMuxer } from '../../../../src/p2p/connection/muxer.ts'
-import { FLUSH_THRESHOLD_BYTES, UNBATCHED_FRAMES } from '../../../../src/p2p/connection/write-batcher.ts'
+import { FLUSH_THRESHOLD_BYTES, STREAM_WINDOW_BYTES } from '../../../../src/p2p/connection/yamux-guard.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { FakeStream } from '../../../helpers/p2p/fake-stream.ts'
 import {
@@ -101,7 +101,7 @@ describe('a connection', () => {
   it('is closed if its peer keeps sending pings without reading the responses', async () => {
     const { clock, socket } = connect()
     socket.sendData = ({ byteLength }) => ({ sentBytes: byteLength, canSendMore: false })
-    for (let second = 0; second < 66; second++) {
+    for (let second = 0; second < 67; second++) {
       assert.equal(socket.status, 'open')
       socket.onData(repeatFrames(250, () => PING))
       await clock.advance(1_000)
@@ -111,15 +111,19 @@ describe('a connection', () => {
 })
 
 describe('a burst of small frames', () => {
-  it('gets its window updates in a few writes', async () => {
+  it('gets one window update for half of a window', async () => {
     const { socket, open } = connect()
     const { stream, receive } = open('/test')
     readAll(stream)
-    const writes = recordWrites(socket)
-    receive(1, 5_000)
+    // The first window update has a flag that acknowledges the stream.
+    receive(1)
     await nextTurn()
-    assert.equal(Buffer.concat(writes).length, 5_000 * 12)
-    assert.equal(writes.length, UNBATCHED_FRAMES + 4)
+
+    const writes = recordWrites(socket)
+    receive(32, 5_000)
+    await nextTurn()
+    const written = Buffer.concat(writes)
+    assert.deepEqual([written.length, written.readUint32BE(8)], [12, STREAM_WINDOW_BYTES / 2])
   })
 
   it('is sent in order and in a few writes, also from a loop that awaits each frame', async () => {
@@ -136,7 +140,7 @@ describe('a burst of small frames', () => {
     for (const chunk of chunks) stream.send(await Promise.resolve(chunk))
     await nextTurn()
     assert.deepEqual(Buffer.concat(writes), Buffer.concat(chunks.map((chunk) => encodeData(1, chunk))))
-    assert.equal(writes.length, UNBATCHED_FRAMES + 2)
+    assert.equal(writes.length, 2)
   })
 
   it('is written completely before the muxer has closed', async () => {
@@ -152,7 +156,6 @@ describe('a burst of small frames', () => {
   it('is stopped by a full socket, and continues when that has drained', async () => {
     const { socket, open } = connect()
     const { stream } = open('/test')
-    for (let count = 0; count < UNBATCHED_FRAMES; count++) stream.send(Uint8Array.of(0))
     socket.send = () => false
     for (let sent = 0; stream.send(new Uint8Array(KIB)); sent += KIB) assert.ok(sent < FLUSH_THRESHOLD_BYTES)
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { MultiaddrConnection, PeerId } from '@libp2p/interface'
+import type { MultiaddrConnection } from '@libp2p/interface'
 import { BYTES_BETWEEN_BREAKS, HANDSHAKE_BYTES, ReadScheduler } from '../../../../src/p2p/limits/read-scheduler.ts'
 import { SETTLE_MS, WAITING_AFTER_MS } from '../../../../src/p2p/limits/cpu-meter.ts'
 import { MAX_DEBT_MS, WARN_AFTER_MS, UnknownPeerBudget } from '../../../../src/p2p/limits/unknown-peer-budget.ts'
@@ -27,16 +27,26 @@ function createBudget() {
   async function connect(peerId: string, earlyBytes = 0) {
     const socket = new FakeStream()
     const send = (bytes: number): void => socket.onData(new Uint8Array(bytes))
-    const peer = { socket, readBytes: 0, send, onRead: (): unknown => undefined }
-    const connection = await scheduler.createProtector().protect(socket)
-    connection.addEventListener('message', ({ data }) => {
-      peer.readBytes += data.byteLength
-      total.bytes += data.byteLength
-      peer.onRead()
+    const peer = {
+      socket,
+      readBytes: 0,
+      isClosed: false,
+      send,
+      disconnect: (): void => undefined,
+      onRead: (): unknown => undefined,
+    }
+    await scheduler.add(socket as unknown as MultiaddrConnection, async (connection) => {
+      connection.addEventListener('message', ({ data }) => {
+        peer.readBytes += data.byteLength
+        total.bytes += data.byteLength
+        peer.onRead()
+      })
+      connection.addEventListener('close', () => (peer.isClosed = true))
+      peer.disconnect = () => connection.abort(new Error('disconnected'))
+      send(earlyBytes)
+      connection.peerId = peerId
+      if (peerId === 'refused') throw new Error('refused')
     })
-    send(earlyBytes)
-    const hooks = scheduler.createGaterHooks()
-    await hooks.denyInboundUpgradedConnection?.(peerId as unknown as PeerId, socket as unknown as MultiaddrConnection)
     return peer
   }
   return { clock, logger, signerPeers, total, cpu, budget, connect }
@@ -149,7 +159,7 @@ describe('the bytes of unknown peers', () => {
       const peer = await connect(`peer ${number}`)
       peer.send(64 * KIB)
       await clock.advance(100)
-      peer.socket.abort(new Error('reconnecting'))
+      peer.disconnect()
     }
     const allowedBytes = RATE.capacity + 10 * RATE.refillPerSecond
     assert.ok(Math.abs(total.bytes - allowedBytes) <= 2 * TURN_BYTES, `${total.bytes} bytes`)
@@ -199,12 +209,24 @@ describe('the bytes of unknown peers', () => {
   })
 
   it('reads only the size of a handshake for free, and nothing more from a peer that is refused', async () => {
-    const { clock, connect } = createBudget()
-    const peer = await connect('refused', 64 * KIB)
-    peer.socket.abort(new Error('refused'))
+    const { clock, total, connect } = createBudget()
+    await assert.rejects(connect('refused', 64 * KIB))
     await clock.advance(1_000)
-    assert.equal(peer.readBytes, HANDSHAKE_BYTES)
+    assert.equal(total.bytes, HANDSHAKE_BYTES)
   })
+
+  for (const end of ['onTransportClosed', 'onRemoteReset'] as const) {
+    it(`still wait for the budget after ${end}, and keep their connection's slot until they are read`, async () => {
+      const { clock, connect } = createBudget()
+      const peer = await connect('stranger')
+      peer.send(RATE.capacity + RATE.refillPerSecond)
+      peer.socket[end]()
+      await clock.advance(500)
+      assert.equal(peer.isClosed, false)
+      await clock.advance(1_000)
+      assert.deepEqual([peer.readBytes, peer.isClosed], [RATE.capacity + RATE.refillPerSecond, true])
+    })
+  }
 
   it('reads a newcomer first, although 199 others are flooding', async () => {
     const { clock, connect } = createBudget()
