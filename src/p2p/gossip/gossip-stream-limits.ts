@@ -43,11 +43,13 @@ export function limitInboundRpcs(stream: Stream, clock: Clock): void {
     if (chunksOfRpc > MAX_CHUNKS_PER_RPC) throw new Error('an RPC arrives in too many pieces')
   }
 
-  stream.addEventListener('message', ({ data }) => {
+  stream.addEventListener('message', (event) => {
     try {
-      for (const rpc of assembler.push(data)) countRpc(rpc)
+      for (const rpc of assembler.push(event.data)) countRpc(rpc)
       if (assembler.pendingBytes > 0) countIncompleteChunk()
     } catch (error) {
+      // Aborting doesn't keep this chunk from gossipsub if the stream has already closed.
+      event.stopImmediatePropagation()
       stream.abort(error as Error)
     }
   })

@@ -1,4 +1,5 @@
 import { type GossipSub, type GossipsubOpts, StrictNoSign, gossipsub } from '@chainsafe/libp2p-gossipsub'
+import type { RPC } from '@chainsafe/libp2p-gossipsub/message'
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import type { Clock } from '../../lib/clock.ts'
 import { MAX_RPC_BYTES } from './gossip-stream-limits.ts'
@@ -41,7 +42,7 @@ export interface GossipsubOptions {
 export interface Gossipsub extends GossipSub {
   getMeshPeers(topic: string): readonly string[]
   /** The streams on which gossipsub sends, by peer id. Streams that are still being negotiated aren't included. */
-  readonly streamsOutbound: Map<string, unknown>
+  readonly streamsOutbound: Map<string, { readonly rawStream: Stream }>
   readonly seenMessages: SeenMessages
   /** Excludes peers from the forwarding of a message. Call this while the message is being validated. */
   skipWhenForwarding(data: Uint8Array, peerIds: readonly string[]): void
@@ -50,8 +51,12 @@ export interface Gossipsub extends GossipSub {
 
 /** Private properties of gossipsub, which its type declarations don't expose. */
 interface GossipsubInternals {
+  readonly peers: ReadonlyMap<string, PeerId>
+  /** Caches which peers have a good score. */
+  readonly acceptFromWhitelist: Map<string, unknown>
   createOutboundStream(peerId: PeerId, connection: Connection): Promise<void>
   handlePeerReadStreamError(error: Error, peerId: PeerId, inbound: { readonly rawStream: Stream }): void
+  handleReceivedRpc(from: PeerId, rpc: RPC): Promise<void>
   forwardMessage(
     id: string,
     message: { readonly data: Uint8Array },
@@ -85,6 +90,7 @@ export function createGossipsub(
 
     keepPeersWhoseStreamBreaks(pubsub)
     openStreamsConcurrently(pubsub)
+    acceptOnlyMessagesAfterDisconnect(pubsub)
     const skipWhenForwarding = makeForwardingSelective(pubsub)
     const throttle = new ReadThrottle({ clock }, options.chargeGossip)
     return Object.assign(pubsub, { seenMessages, skipWhenForwarding, throttle })
@@ -132,6 +138,20 @@ function openStreamsConcurrently(pubsub: GossipsubInternals): void {
 
   replaceInternal(pubsub, 'createOutboundStream', async (peerId, connection) => {
     if (!attempts.has(connection)) attempts.set(connection, open(peerId, connection))
+  })
+}
+
+/** A peer's last RPCs can be read after it has disconnected. Gossipsub would add it to topics and meshes again, and never remove it. */
+function acceptOnlyMessagesAfterDisconnect(pubsub: GossipsubInternals): void {
+  const handleReceivedRpc = getInternal(pubsub, 'handleReceivedRpc').bind(pubsub)
+  const peers = getInternal(pubsub, 'peers')
+  const acceptFromWhitelist = getInternal(pubsub, 'acceptFromWhitelist')
+  replaceInternal(pubsub, 'handleReceivedRpc', (from, rpc) => {
+    const peerId = from.toString()
+    if (peers.has(peerId)) return handleReceivedRpc(from, rpc)
+    return handleReceivedRpc(from, { subscriptions: [], messages: rpc.messages }).finally(() =>
+      acceptFromWhitelist.delete(peerId),
+    )
   })
 }
 

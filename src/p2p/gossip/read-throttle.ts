@@ -1,4 +1,4 @@
-import type { Stream, StreamMessageEvent } from '@libp2p/interface'
+import { type Stream, StreamCloseEvent, type StreamMessageEvent } from '@libp2p/interface'
 import type { Clock } from '../../lib/clock.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
@@ -29,7 +29,7 @@ type ChargeGossip = (peerId: string, bytes: number) => number
 export class ReadThrottle {
   readonly #clock: Clock
   readonly #charge: ChargeGossip
-  /** The open streams on all connections of each peer, oldest first. */
+  /** The streams that are being read on all connections of each peer, oldest first. */
   readonly #streamsByPeer = new Map<string, Set<Stream>>()
 
   constructor({ clock }: { readonly clock: Clock }, charge: ChargeGossip) {
@@ -54,15 +54,16 @@ export class ReadThrottle {
       return
     }
 
-    this.#limitStreams(peerId, stream)
+    this.#add(peerId, stream)
     const resumeTask = new ScheduledTask({ clock: this.#clock }, () => {
       // The peer's other streams may have used up the limit again.
       const debtMs = this.#charge(peerId, 0)
       if (debtMs > 0) resumeTask.runWithin(debtMs)
       else resumeStream(stream)
+      if (stream.status === 'closed') stream.dispatchEvent(new StreamCloseEvent())
     })
     const pause = (): void => {
-      if (stream.status !== 'open' || stream.readStatus !== 'readable') return
+      if (stream.readStatus !== 'readable') return
       stream.pause()
       resumeTask.runWithin(0)
     }
@@ -77,22 +78,33 @@ export class ReadThrottle {
       }
       if (this.#charge(peerId, data.byteLength) > 0) pause()
     })
-    stream.addEventListener('close', () => {
+
+    // Gossipsub stops reading at these two events, even if slices are left. So they are withheld, and `resumeTask` repeats `close`.
+    stream.addEventListener('remoteCloseWrite', (event) => {
+      if (stream.readBufferLength > 0) event.stopImmediatePropagation()
+    })
+    stream.addEventListener('close', (event) => {
+      const hasLastSlices = stream.status === 'closed' && stream.readBufferLength > 0
+      if (hasLastSlices && this.#charge(peerId, 0) === 0) return event.stopImmediatePropagation()
       resumeTask.cancel()
-      // Drop the backlog, or a peer could fill the memory with closed streams.
+      this.#remove(peerId, stream)
+      // Drop the backlog, or a peer that is over its limit could fill the memory with closed streams.
       if (stream.readStatus === 'paused') void stream.closeRead()
     })
   }
 
-  #limitStreams(peerId: string, newStream: Stream): void {
+  #add(peerId: string, newStream: Stream): void {
     const streams = getOrInsert(this.#streamsByPeer, peerId, () => new Set()).add(newStream)
-    newStream.addEventListener('close', () => {
-      streams.delete(newStream)
-      if (streams.size === 0) this.#streamsByPeer.delete(peerId)
-    })
-
     const [oldest] = streams
-    if (streams.size > MAX_STREAMS_PER_PEER) oldest?.abort(new Error('the peer has opened newer gossip streams'))
+    if (oldest === undefined || streams.size <= MAX_STREAMS_PER_PEER) return
+    streams.delete(oldest)
+    oldest.abort(new Error('the peer has opened newer gossip streams'))
+  }
+
+  #remove(peerId: string, stream: Stream): void {
+    const streams = this.#streamsByPeer.get(peerId)
+    streams?.delete(stream)
+    if (streams?.size === 0) this.#streamsByPeer.delete(peerId)
   }
 }
 

@@ -1,6 +1,7 @@
-import type { PeerId } from '@libp2p/interface'
+import { type PeerId, StreamCloseEvent } from '@libp2p/interface'
 import { GOSSIPSUB_PROTOCOL_PREFIX } from './gossipsub.ts'
 import type { HostComponents } from '../host-types.ts'
+import { getInternal } from '../internals.ts'
 
 // These constants count consecutive gossipsub heartbeats, of 2 seconds each, in which there was no stream to a peer.
 
@@ -13,11 +14,13 @@ const DISCONNECT_DROPPED_PEER_AT_HEARTBEAT = 2
 
 /**
  * Makes sure that gossipsub has a stream to every connected peer, for as long as the node runs. Without a stream, gossipsub silently
- * sends the peer nothing. There are two ways in which that happens:
+ * sends the peer nothing. There are three ways in which that happens:
  *
  * - Gossipsub opens a stream when a peer has been identified. That can fail, the stream can be reset, or two nodes can dial each
  *   other at the same time and then close the connection that has the stream.
  *   Identifying the peer again makes gossipsub retry.
+ * - Gossipsub misses the `close` event of a stream that closes between its negotiation and the moment when libp2p hands it over. It then
+ *   keeps the dead stream forever, and opens no other. Repeating the event makes it forget that stream.
  * - Gossipsub drops a peer that has disconnected, although it has just connected again. Only another connection helps, so the peer is
  *   disconnected, and the peer manager dials it again.
  */
@@ -34,7 +37,15 @@ export function repairTopicStreams({ host, logger }: HostComponents<'logger'>): 
     })
   }
 
+  function removeDeadStreams(): void {
+    for (const outbound of pubsub.streamsOutbound.values()) {
+      const stream = getInternal(outbound, 'rawStream')
+      if (stream.status !== 'open') stream.dispatchEvent(new StreamCloseEvent())
+    }
+  }
+
   function checkStreams(): void {
+    removeDeadStreams()
     const gossipPeers = new Set(pubsub.getPeers().map(String))
     const newCounts = new Map<string, number>()
     for (const { remotePeer } of host.getConnections()) {
@@ -53,7 +64,9 @@ export function repairTopicStreams({ host, logger }: HostComponents<'logger'>): 
       newCounts.set(peer, missedCount)
       const wasDropped = supportsGossipsub === true && !gossipPeers.has(peer)
       const disconnectAt = wasDropped ? DISCONNECT_DROPPED_PEER_AT_HEARTBEAT : DISCONNECT_AT_HEARTBEAT
-      if (missedCount === disconnectAt) {
+      if (missedCount >= disconnectAt) {
+        // A new connection starts with a new count.
+        newCounts.set(peer, 0)
         logger.debug('disconnecting a peer that has no gossipsub stream', { peer })
         connectedPeers.disconnect(peer)
       } else if (IDENTIFY_AT_HEARTBEATS.has(missedCount)) {

@@ -66,6 +66,17 @@ describe('an inbound gossip stream', () => {
     assert.equal(stream.status, 'aborted')
   })
 
+  it('keeps its limits for the data that is read after it has closed', () => {
+    const { stream } = openInbound()
+    let readBytes = 0
+    stream.addEventListener('message', ({ data }) => (readBytes += data.byteLength))
+    stream.pause()
+    stream.onData(new Uint8Array(MAX_USELESS_RPCS + 1))
+    stream.onTransportClosed()
+    stream.resume()
+    assert.equal(readBytes, 0)
+  })
+
   it('is reset after many empty RPCs', () => {
     const { stream } = openInbound()
     stream.onData(new Uint8Array(MAX_USELESS_RPCS))

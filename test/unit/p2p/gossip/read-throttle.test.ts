@@ -91,6 +91,17 @@ describe('ReadThrottle', () => {
     )
   })
 
+  it('passes on the last slices after an orderly close, but only up to the limit', async () => {
+    const { clock, openStream } = createThrottle()
+    const [honest, flooder] = [await openStream('honest'), await openStream('flooder')]
+    honest.stream.onData(new Uint8Array(9 * TOKEN_BYTES))
+    flooder.stream.onData(new Uint8Array(30 * TOKEN_BYTES))
+    for (const { stream } of [honest, flooder]) stream.onTransportClosed()
+    await clock.advance(0)
+    assert.deepEqual([honest.readTokens, flooder.readTokens], [9, 12])
+    assert.deepEqual([flooder.stream.readBufferLength, clock.pending], [0, 0])
+  })
+
   it('drops the backlog and the timer of a stream that closes', async () => {
     const { clock, openStream } = createThrottle()
     const flooder = await openStream('flooder')
