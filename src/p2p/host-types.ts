@@ -3,10 +3,10 @@ import type { Libp2p } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import type { Ping } from '@libp2p/ping'
 import type { Components } from '../lib/components.ts'
-import type { ConnectedPeers } from './peers/connected-peers.ts'
 import type { Gossipsub } from './gossip/gossipsub.ts'
 import type { ReadScheduler } from './limits/read-scheduler.ts'
 import type { UnknownPeerBudget } from './limits/unknown-peer-budget.ts'
+import type { ConnectedPeers } from './peers/connected-peers.ts'
 import type { SharedHttpServer } from './transport/websocket-transport.ts'
 
 /** A libp2p node with the services that gossip-price uses. `createHost` creates it. */

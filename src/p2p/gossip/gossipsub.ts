@@ -2,10 +2,10 @@ import { type GossipSub, type GossipsubOpts, StrictNoSign, gossipsub } from '@ch
 import type { RPC } from '@chainsafe/libp2p-gossipsub/message'
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import type { Clock } from '../../lib/clock.ts'
+import { getInternal, replaceInternal } from '../internals.ts'
 import { MAX_RPC_BYTES } from './gossip-stream-limits.ts'
 import { SCORE_THRESHOLDS, createPeerScoreParams } from './gossipsub-scores.ts'
 import { SeenMessages } from './gossipsub-seen.ts'
-import { getInternal, replaceInternal } from '../internals.ts'
 import { ReadThrottle } from './read-throttle.ts'
 
 export const GOSSIPSUB_PROTOCOL_PREFIX = '/meshsub/'

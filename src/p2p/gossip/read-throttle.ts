@@ -20,8 +20,8 @@ const MAX_SLICE_BYTES = 16 * 1024
 type ChargeGossip = (peerId: string, bytes: number) => number
 
 /**
- * Slows down reading from a peer that sends more gossip than the whole network needs. It counts bytes before gossipsub decodes them, so
- * it also covers duplicates and control messages.
+ * Slows down reading from a peer that sends more gossip than the whole network needs. Gossipsub itself reads whatever arrives. This
+ * counts bytes before they are decoded, so it also covers duplicates and control messages.
  *
  * It pauses the peer's gossip streams and not its connection. A signer's connection also carries what that signer relays for others,
  * and the requests on which the price guarantee rests.

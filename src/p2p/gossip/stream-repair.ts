@@ -1,7 +1,7 @@
 import { type PeerId, StreamCloseEvent } from '@libp2p/interface'
-import { GOSSIPSUB_PROTOCOL_PREFIX } from './gossipsub.ts'
 import type { HostComponents } from '../host-types.ts'
 import { getInternal } from '../internals.ts'
+import { GOSSIPSUB_PROTOCOL_PREFIX } from './gossipsub.ts'
 
 // These constants count consecutive gossipsub heartbeats, of 2 seconds each, in which there was no stream to a peer.
 

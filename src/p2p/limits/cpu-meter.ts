@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { cpuUsage } from 'node:process'
 import { promiseHooks } from 'node:v8'
 import type { Clock } from '../../lib/clock.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
@@ -87,4 +88,9 @@ export class CpuMeter {
     if (isBusy) this.#nextCheck.runWithin(SETTLE_MS)
     else this.#reportedUntilCpuMs = undefined
   }
+}
+
+export function readCpuMs(): number {
+  const { user, system } = cpuUsage()
+  return (user + system) / 1_000
 }

@@ -6,8 +6,8 @@
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
-import type { Stream, StreamMiddleware } from '@libp2p/interface'
-import { lpStream } from '@libp2p/utils'
+import type { AbortOptions, Stream, StreamMiddleware } from '@libp2p/interface'
+import { AbstractStream, type SendResult, lpStream } from '@libp2p/utils'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import {
   type Field,
@@ -21,9 +21,10 @@ import {
   uint32,
   uint64,
 } from '../../lib/protobuf.ts'
+import type { Bytes, FrameAssembler } from '../connection/frame-assembler.ts'
+import { createMessageAssembler, stripLengthPrefix } from '../connection/message-stream.ts'
 import { MAX_ADDRESSES_PER_PEER } from '../peers/addresses.ts'
 import { DHT_PROTOCOL } from '../peers/dht.ts'
-import { FilteredStream, type MessageFilter } from './filtered-stream.ts'
 import { MAX_RELAY_MESSAGE_BYTES } from '../relay/relay-messages.ts'
 
 const KIB = 1024
@@ -112,6 +113,12 @@ const StopRequest = message({
   limit: optional(3, message({ seconds: optional(1, uint32), bytes: optional(2, uint64) })),
 })
 
+interface MessageFilter {
+  readonly maxBytes: number
+  /** Returns the bytes to pass on instead of a message, including a length prefix. If it throws, the stream is reset. */
+  rewrite(message: Uint8Array): Uint8Array
+}
+
 const FILTERS = {
   identifyResponse: createFilter(IdentifyResponse, 8 * KIB),
   dhtRequest: createFilter(DhtRequest, KIB),
@@ -140,4 +147,73 @@ async function filterStopRequest(stream: Stream): Promise<void> {
   const messages = lpStream(stream, { maxDataLength: FILTERS.stopRequest.maxBytes })
   const request = await messages.read({ signal: AbortSignal.timeout(STOP_REQUEST_TIMEOUT_MS) })
   messages.unwrap().unshift(FILTERS.stopRequest.rewrite(request.subarray()))
+}
+
+/**
+ * Wraps a stream on which two peers take turns to send a length-prefixed message. Its reader gets only whole messages that have passed a
+ * filter. Whatever the peer sends out of turn is discarded, because libp2p would handle it all without yielding to the event loop.
+ */
+class FilteredStream extends AbstractStream {
+  readonly #inner: Stream
+  readonly #filter: MessageFilter
+  /** Undefined while it isn't the peer's turn. */
+  #assembler: FrameAssembler | undefined
+
+  constructor(inner: Stream, filter: MessageFilter) {
+    super({ id: inner.id, protocol: inner.protocol, direction: inner.direction, log: inner.log })
+    this.#inner = inner
+    this.#filter = filter
+    this.#expectMessage()
+
+    inner.addEventListener('message', ({ data }) => this.#receive(data))
+    inner.addEventListener('drain', () => this.safeDispatchEvent('drain'))
+    inner.addEventListener('end', () => this.onRemoteCloseWrite())
+    inner.addEventListener('close', ({ error }) => {
+      // libp2p's timeouts keep a closed stream in memory for several seconds.
+      this.#assembler = undefined
+      if (error === undefined) this.onTransportClosed()
+      else this.onRemoteReset()
+    })
+    if (inner.readableEnded) this.onRemoteCloseWrite()
+  }
+
+  sendData(data: Bytes): SendResult {
+    this.#expectMessage()
+    return { sentBytes: data.byteLength, canSendMore: this.#inner.send(data) }
+  }
+
+  sendReset(error: Error): void {
+    this.#inner.abort(error)
+  }
+
+  sendPause(): void {
+    this.#inner.pause()
+  }
+
+  sendResume(): void {
+    this.#inner.resume()
+  }
+
+  sendCloseWrite(options?: AbortOptions): Promise<void> {
+    return this.#inner.close(options)
+  }
+
+  sendCloseRead(options?: AbortOptions): Promise<void> {
+    return this.#inner.closeRead(options)
+  }
+
+  #expectMessage(): void {
+    this.#assembler ??= createMessageAssembler(this.#filter.maxBytes)
+  }
+
+  #receive(data: Bytes): void {
+    try {
+      const [frame] = this.#assembler?.push(data) ?? []
+      if (frame === undefined) return
+      this.#assembler = undefined
+      this.onData(this.#filter.rewrite(stripLengthPrefix(frame)))
+    } catch (error) {
+      this.abort(error as Error)
+    }
+  }
 }

@@ -1,6 +1,8 @@
 import { promises as dns } from 'node:dns'
 import { BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
+import type { Address, PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
 import { isPrivateIp } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
 
@@ -144,4 +146,21 @@ function getHost(address: string): string {
     // Peers can announce a host name that contains slashes, and the text form of such an address can't be parsed.
     return ''
   }
+}
+
+/** Keeps addresses in the given order, except that loopback addresses go last, because they may lead to this node's own machine. */
+export function compareLoopbackLast(a: Address, b: Address): -1 | 0 | 1 {
+  const isALoopback = isLoopback(a.multiaddr.toString())
+  const isBLoopback = isLoopback(b.multiaddr.toString())
+  if (isALoopback === isBLoopback) return 0
+  return isALoopback ? 1 : -1
+}
+
+/** An announced address doesn't need a peer id, but it must not end with the id of another node. */
+export function assertLocalPeerId(peerId: PeerId, address: string): void {
+  const announcedId = findPeerId(address)
+  if (announcedId === undefined || peerIdFromString(announcedId).equals(peerId)) return
+  throw new Error(
+    `GP_ANNOUNCEADDR: ${address} has the wrong peer id, because this node is ${peerId.toString()}; remove the /p2p/… part`,
+  )
 }

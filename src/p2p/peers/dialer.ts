@@ -3,12 +3,13 @@ import type { Connection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { type BackoffOptions, RetrySchedule } from '../../lib/backoff.ts'
+import type { GossipHost, HostComponents } from '../host-types.ts'
 import { MAX_ADDRESSES_PER_PEER, isRelayed, sortByReachability, stripPeerId } from './addresses.ts'
 import { DialError, describeDialError } from './dial-errors.ts'
-import type { GossipHost, HostComponents } from '../host-types.ts'
-import { DIAL_TIMEOUT_MS } from '../host.ts'
 import type { PeerAddresses } from './known-peers.ts'
 
+/** The timeout for a whole dial. It leaves time for the next address if one address silently drops packets. */
+export const DIAL_TIMEOUT_MS = 10_000
 /** The number of connected peers that are tried as relays for one dial. */
 const MAX_RELAYS_PER_DIAL = 4
 /** Network conditions change, so a node keeps trying to connect directly to a peer that it reaches through a relay. */

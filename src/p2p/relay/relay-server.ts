@@ -3,9 +3,9 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
 import { type BucketOptions, TokenBuckets } from '../../lib/token-bucket.ts'
 import { equalBytes } from '../../protocol/hex.ts'
-import { bridgeStreams } from './bridge-streams.ts'
-import { MAX_CONNECTIONS_PER_PEER } from '../limits/connection-limits.ts'
 import type { HostComponents } from '../host-types.ts'
+import { MAX_CONNECTIONS_PER_PEER } from '../limits/connection-limits.ts'
+import { bridgeStreams } from './bridge-streams.ts'
 import {
   HOP_TYPE,
   HopRequest,

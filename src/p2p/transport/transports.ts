@@ -1,5 +1,5 @@
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
-import type { Transport } from '@libp2p/interface'
+import type { Libp2p, Transport } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import type { Libp2pOptions } from 'libp2p'
 import { getErrorCode } from '../../lib/errors.ts'
@@ -25,6 +25,25 @@ export function createTransports(
     ),
     createRelayTransport(),
   ]
+}
+
+/**
+ * Starts libp2p, and stops it again unless it listens on all of its addresses.
+ *
+ * @param listenErrors - the transports add to this list during the start. Their errors are more specific than libp2p's
+ */
+export async function startListening(host: Libp2p, listenErrors: readonly Error[]): Promise<void> {
+  let startError: Error | undefined
+  try {
+    await host.start()
+  } catch (cause) {
+    startError = new Error(`failed to start the libp2p node: ${String(cause)}`, { cause })
+  }
+
+  const error = listenErrors[0] ?? startError
+  if (error === undefined) return
+  await host.stop()
+  throw error
 }
 
 /** Wraps a transport factory so that its listeners pass their errors to `onListenError`. */

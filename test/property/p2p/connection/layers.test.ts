@@ -20,7 +20,7 @@ const scenarios = fc.record({
   wire: fc.record({
     packetLengths: fc
       .tuple(fc.array(fc.oneof(fc.nat(2), fc.nat(100))), fc.integer({ min: 1_000, max: 65_536 }))
-      .map(([short, long]) => [...short, long]),
+      .map(([short, long]) => short.concat(long)),
     bufferBytes: fc.constantFrom(1_000, 65_536, Infinity),
   }),
   writeLengths: fc.array(fc.constantFrom(1, 100, 5_000, 40_000, 300_000), { minLength: 1, maxLength: 4 }),
