@@ -2,6 +2,7 @@ import type { RemoteSignerSource } from '../core/keys/remote-signer.ts'
 import type { SigningKeySource } from '../core/keys/signing-key.ts'
 import { toSignedSource } from '../core/sources/exchanges.ts'
 import { isErr } from '../lib/result.ts'
+import type { Address } from '../protocol/address.ts'
 import { type NetworkSettings, SIMULATED_SOURCE, isSimulatedNetwork } from '../protocol/network.ts'
 import { findConflicts } from './conflicts.ts'
 import type { FileReader, ParseProblem, ParseResult } from './parse.ts'
@@ -32,6 +33,8 @@ export type KeySource = SigningKeySource | RemoteSignerSource
 export interface Config extends Omit<VariableValues, keyof NetworkSettings | Exclude<KeyVariable, 'dataDir'>> {
   readonly settings: NetworkSettings
   readonly keySource: KeySource
+  /** The names from the comments in GP_SIGNERS. Unlike the settings, they may differ between nodes. */
+  readonly signerNames?: ReadonlyMap<Address, string> | undefined
   /** The names listed in GP_SOURCE. `settings.source` contains the same names, joined into the single string that is signed. */
   readonly sources: readonly string[]
 }
@@ -53,7 +56,7 @@ export function requireConfig(env: Environment, files?: FileReader): Config {
     minimumSigners,
     maximumSigners,
     maxDeviation,
-    signers,
+    signers: { names: signerNames, ...signers },
     dataDir,
     ...nodeSettings
   } = values
@@ -74,7 +77,7 @@ export function requireConfig(env: Environment, files?: FileReader): Config {
 
   // The key variables are removed, so that `keySource` is the only way to access the key.
   for (const key of KEY_VARIABLES) Reflect.deleteProperty(nodeSettings, key)
-  return { ...nodeSettings, dataDir, sources, settings, keySource: getKeySource(values) }
+  return { ...nodeSettings, dataDir, sources, settings, signerNames, keySource: getKeySource(values) }
 }
 
 /** Chooses where the signing key comes from. The values must already have been checked for conflicts. */

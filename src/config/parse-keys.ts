@@ -13,11 +13,14 @@ import {
   parseSignerEntry,
 } from '../protocol/signer-set.ts'
 import { EXPECTED_NO_EMPTY_ITEM, type ParseProblem, type Parser, allowFromFile, rejectValue } from './parse.ts'
+import { findSignerNames } from './signer-names.ts'
 
 // This file contains the parsers for variables that hold keys, invitations, signer addresses and certificates.
 
 /** Matches a spreadsheet's header row: no digits, and a word that people use for a column of addresses, in any of several languages. */
 const HEADER_ROW = /^\D*(?:addres|adres|signer|account|wallet)\D*$/i
+/** Matches a line such as `ADDRESS # alice, ADDRESS # bob`, whose second signer would be lost. */
+const ADDRESS_IN_NAME = /^[^#\n]*0x.*#.*0x[0-9a-f]{40}/im
 
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
 const EXPECTED_PEM_FILE =
@@ -72,15 +75,25 @@ interface ListItem {
   readonly text: string
   /** How error messages refer to the item: by its text, or by its file and line number. */
   readonly label: string
+  readonly lineIndex: number
+}
+
+export interface NamedSignerSet extends SignerSet {
+  /** The names from the list's comments. */
+  readonly names?: ReadonlyMap<Address, string>
 }
 
 /**
- * Parses a list of signers that are separated by commas, semicolons or spaces, or `@FILE` with such a list. The file may contain
- * comments that start with `#`. It may also be exported from a spreadsheet, with quotes, empty cells and a header row.
+ * Parses a list of signers that are separated by commas, semicolons or spaces, or `@FILE` with such a list. A comment starts with `#`,
+ * and names the signer on its line. A file may also be exported from a spreadsheet, with quotes, empty cells and a header row.
  */
-export const parseSigners: Parser<SignerSet> = allowFromFile((content, fileLabel) => {
+export const parseSigners: Parser<NamedSignerSet> = allowFromFile((content, fileLabel, textWithComments) => {
+  if (fileLabel === undefined && ADDRESS_IN_NAME.test(content)) {
+    return rejectValue('one signer per line, because a comment hides the rest of its line')
+  }
+
   const items = fileLabel === undefined ? splitList(content) : splitFile(content, fileLabel)
-  const parsedItems = items.map(({ text, label }) => ({ label, entry: parseSignerItem(text) }))
+  const parsedItems = items.map(({ text, label, lineIndex }) => ({ label, lineIndex, entry: parseSignerItem(text) }))
   const entries = parsedItems.map(({ entry }) => entry).filter((entry): entry is SignerEntry => !isErr(entry))
   const overlapping = findOverlappingEntries(entries)
 
@@ -97,7 +110,12 @@ export const parseSigners: Parser<SignerSet> = allowFromFile((content, fileLabel
 
   // An empty list would let anybody sign, which must not happen just because a file is accidentally empty.
   if (entries.length === 0) return rejectValue('at least one address, or an empty GP_SIGNERS for an open network')
-  return { value: createSignerSet(entries) }
+
+  const comments = textWithComments.split('\n').map((line) => /#+(?<comment>.*)/.exec(line)?.groups?.['comment'])
+  const commentedSigners = parsedItems.flatMap(({ entry, lineIndex }) =>
+    isErr(entry) ? [] : { entry, comment: comments[lineIndex] ?? '' },
+  )
+  return { value: { ...createSignerSet(entries), names: findSignerNames(commentedSigners) } }
 })
 
 function parseSignerItem(text: string): Result<SignerEntry> {
@@ -110,8 +128,15 @@ function looksLikeFileName(label: string): boolean {
 }
 
 function splitList(list: string): readonly ListItem[] {
-  const withoutQuotes = list.replace(/["']/g, ' ').trim()
-  return withoutQuotes.split(/\s*[,;]\s*|\s+/).map((text) => ({ text, label: text }))
+  const cleanList = list.replace(/#.*|["']/g, ' ')
+  let offset = 0
+  return cleanList
+    .trim()
+    .split(/\s*[,;]\s*|\s+/)
+    .map((text) => {
+      offset = cleanList.indexOf(text, offset) + text.length
+      return { text, label: text, lineIndex: cleanList.slice(0, offset).split('\n').length - 1 }
+    })
 }
 
 /** Items from a file are labeled with their line number, so that errors don't reveal the file's contents. */
@@ -124,7 +149,7 @@ function splitFile(content: string, fileLabel: string): readonly ListItem[] {
     const isHeader = isFirstRow && HEADER_ROW.test(cells.join(' '))
     isFirstRow = false
     if (isHeader) continue
-    for (const text of cells) items.push({ text, label: `${fileLabel} line ${index + 1}` })
+    for (const text of cells) items.push({ text, label: `${fileLabel} line ${index + 1}`, lineIndex: index })
   }
   return items
 }

@@ -113,20 +113,24 @@ export function createListParser<T>(parseItem: (item: string) => ParseResult<T>)
  *
  * @param parse - receives the text to parse. If the text came from a file, it also receives `@FILE` as a label for messages.
  */
-export function allowFromFile<T>(parse: (content: string, fileLabel: string | undefined) => ParseResult<T>): Parser<T> {
+export function allowFromFile<T>(
+  parse: (content: string, fileLabel: string | undefined, textWithComments: string) => ParseResult<T>,
+): Parser<T> {
   function parseFile(path: string, files: FileReader): ParseResult<T> {
     const file = files.read(path)
-    if ('text' in file) return parse(cleanFileContent(file.text), `@${path}`)
+    if ('text' in file) return parse(cleanFileContent(file.text), `@${path}`, file.text)
 
     // A file with invalid UTF-8 is still usable if the invalid bytes are all in its comments.
-    const content = file.partialText === undefined ? undefined : cleanFileContent(file.partialText)
-    if (content !== undefined && !content.includes(REPLACEMENT_CHARACTER)) return parse(content, `@${path}`)
+    if (file.partialText !== undefined) {
+      const content = cleanFileContent(file.partialText)
+      if (!content.includes(REPLACEMENT_CHARACTER)) return parse(content, `@${path}`, file.partialText)
+    }
     return rejectValue(`a readable file after the @ (${file.reason})`)
   }
 
   return (text, files = systemFileReader) => {
     if (text.startsWith('@')) return parseFile(text.slice(1), files)
-    const parsed = parse(text, undefined)
+    const parsed = parse(text, undefined, text)
     const isMissingAtSign = isErr(parsed) && !isErr(parseFile(text, files))
     return isMissingAtSign ? rejectValue('@ before the name of a file', `@${text}`) : parsed
   }

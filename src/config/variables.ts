@@ -4,6 +4,7 @@ import { MAX_SIGNATURES } from '../protocol/network.ts'
 import { createSignerSet } from '../protocol/signer-set.ts'
 import { DEFAULT_TIMESTAMP_SERVER } from '../protocol/timestamps/authorities.ts'
 import {
+  type NamedSignerSet,
   parseCertificates,
   parseInvitationValue,
   parseNetworkKey,
@@ -196,12 +197,12 @@ export const VARIABLES = {
     description: 'Maximum number of signatures to collect for one price.',
     parse: createIntegerParser({ from: 1, to: MAX_SIGNATURES }),
   }),
-  signers: define({
+  signers: define<NamedSignerSet>({
     name: 'GP_SIGNERS',
     section: 'network',
     default: { text: 'anyone', value: createSignerSet([]) },
     description:
-      'Comma-separated addresses whose signatures count, or @FILE to read them from a file. ADDRESS@FROM-TO limits a signer to a range of rounds. Without this list, anyone can sign and signatures prove nothing.',
+      'Comma-separated addresses whose signatures count, or @FILE to read them from a file. ADDRESS@FROM-TO limits a signer to a range of rounds, and a # comment after an address names that signer. Without this list, anyone can sign and signatures prove nothing.',
     parse: parseSigners,
   }),
   maxDeviation: define({

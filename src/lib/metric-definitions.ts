@@ -72,7 +72,7 @@ export const METRICS = {
 
   gp_minimum_signers: gauge('Signatures required for a quorum'),
   gp_signers: gauge('Size of the signer set in the current round, or 0 in an open network'),
-  gp_signer_info: gauge('Always 1. Maps the address of each signer to its member name', 'signer', 'name'),
+  gp_signer_info: gauge('Always 1. Maps the address of each signer to its name', 'signer', 'name'),
   gp_reachable_signers: gauge('Signers that this node can exchange messages with, including itself'),
   gp_signing_signers: gauge(
     'Reachable signers, excluding those that have not contributed to a quorum for several rounds',

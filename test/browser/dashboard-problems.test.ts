@@ -40,6 +40,27 @@ describe('the dashboard when something is wrong', { skip: WITHOUT_BROWSER }, () 
     assert.deepEqual(await findAccessibilityProblems(page), [])
   })
 
+  it('warns about an offline signer by its local name, which stays text and out of proofs', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 3 })
+    const addresses = world.members.map(({ address }) => address)
+    const names = Object.fromEntries(addresses.map((address, index) => [address, `<i>local${index}`]))
+    const offline = {
+      signers: addresses.slice(3),
+      spareSigners: 0,
+      sentence: `${addresses[3]} "<i>local3" is offline.`,
+    }
+    world.described = { names, health: { ...world.describe().health, offline } }
+    const { page } = await openDashboard(t, { browser, world, context: { viewport: LAPTOP } })
+
+    await page.locator('#rounds tbody button').first().click()
+    const dialog = page.locator('dialog[open]', { hasText: 'Proof (EIP-712)' })
+    assert.doesNotMatch((await dialog.textContent()) ?? '', /local\d/)
+    await page.keyboard.press('Escape')
+
+    await page.locator('#summary').click()
+    await page.locator('#health .warn', { hasText: '<i>local3' }).waitFor()
+  })
+
   it("shows a price as current when the computer's clock is wrong, and warns about the clock", async (t) => {
     const world = new SampleNetwork({ nodes: 4, rounds: 60 })
     const { page } = await openDashboard(t, { browser, world })

@@ -81,6 +81,15 @@ describe('gossip-price cluster', OPTIONS, () => {
       }
     })
 
+    await t.test('names the signers after their nodes, but not in a receipt', async () => {
+      const { names, signedNames } = (await requestWithRetry(dashboard, '/v1/network')).json() as ApiJson<'Network'>
+      assert.deepEqual(names, Object.fromEntries(Array.from(signers, ([name, signer]) => [signer, name])))
+      assert.deepEqual(signedNames, {})
+      const receipt = await requestWithRetry(dashboard, `/v1/prices/${rows[0]?.id}/receipt`)
+      assert.equal(receipt.status, 200)
+      assert.doesNotMatch(receipt.body, /\bnode\d\b/)
+    })
+
     await t.test(
       'shows a price on the dashboard, which the browser verifies',
       { skip: WITHOUT_BROWSER },

@@ -112,6 +112,23 @@ function createSignerList(entries: Entries): string {
   return firstSigners.map((name) => getAddress(entries.get(`${name}.json`) ?? '')).join(',')
 }
 
+/**
+ * Returns the Secret's list with each pod's name as a comment, except on lines that already have one. The Secret itself gets no
+ * comments, because release 1.3 could not read them after a rollback.
+ */
+function createNamedSignerList(entries: Entries): string {
+  const keystores = [...entries].filter(([file]) => /^signer-\d+\.json$/.test(file))
+
+  function addName(signer: string): string {
+    const [file] =
+      keystores.find(([, keystore]) => signer.toLowerCase().includes(getAddress(keystore).toLowerCase())) ?? []
+    return file === undefined ? signer : `${signer}  # ${file.replace('.json', '')}`
+  }
+
+  const lines = (entries.get('signers') ?? '').split('\n')
+  return lines.flatMap((line) => (line.includes('#') ? line : line.split(/[\s,;]+/).map(addName))).join('\n')
+}
+
 /** Returns the annotations to set so that they include {@link ARGO_CD_OPTIONS}. Options that an operator has added are kept. */
 function getMissingAnnotations(annotations: Readonly<Record<string, string>> = {}): Record<string, string> {
   const missing: Record<string, string> = {}
@@ -203,7 +220,10 @@ let lastMessage = ''
 for (;;) {
   const entries = await synchronize()
   const hasSignerList = firstSigners.length === 0 || entries.has('signers')
-  if (hasSignerList && entries.has('postgres-password')) break
+  if (hasSignerList && entries.has('postgres-password')) {
+    if (entries.has('signers')) writeToVolume('named-signers.txt', createNamedSignerList(entries))
+    break
+  }
 
   const message =
     `waiting for the keys of ${listMissingSigners(entries).join(', ')}. If those pods are not starting, check why. If they are already ` +

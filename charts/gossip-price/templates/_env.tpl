@@ -20,7 +20,12 @@
 {{- $domain := printf "%s.svc" $root.Release.Namespace }}
 
 {{- if not $values.join.existingSecret }}
+{{- if eq (last .) "bootstrap" }}
 GP_SIGNERS: {{ include "gossip-price.fromSecret" (list $keys "signers") }}
+{{- else }}
+{{- /* The init container copies the Secret's list to this file, and adds the signers' names. */}}
+GP_SIGNERS: "@/data/named-signers.txt"
+{{- end }}
 {{- end }}
 
 {{- if $values.simulate }}

@@ -15,7 +15,7 @@ import {
 import type { Secp256k1 } from '../../protocol/signature.ts'
 import { type FindNetworkOptions, type SavedNetwork, isAwaitingFirstVersion, findNetwork } from './saved-network.ts'
 
-type NetworkConfig = Pick<Config, 'settings' | 'dialAddresses' | 'networkKey'>
+type NetworkConfig = Pick<Config, 'settings' | 'signerNames' | 'dialAddresses' | 'networkKey'>
 
 /**
  * The configuration that a node actually runs with. If the members have signed a network *version*, which lists the agreed
@@ -72,7 +72,11 @@ export function getEffectiveConfig<C extends NetworkConfig>(
     // Until there is a version, they come from the current GP_* variables. After that, they are fixed in network.json.
     configured = chain().length === 0 ? config.settings : getVersionSettings(saved.root.version)
   }
-  const settings = createSettingsByRound({ chain, configured })
+  const agreed = createSettingsByRound({ chain, configured })
+  const settings: SettingsByRound = {
+    ...agreed,
+    getSignerName: (signer) => agreed.getSignerName(signer) ?? config.signerNames?.get(signer),
+  }
   return {
     settings,
     versions: chain,

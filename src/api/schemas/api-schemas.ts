@@ -154,6 +154,13 @@ const Health = object({
   notSigning: object({ signer: address, pairs: pair.list(), sentence }).list(
     'The signers that are online, but have not contributed to a quorum for several rounds. This node may be one of them',
   ),
+  offline: object('A warning that does not affect `ready` or `healthy`. Omitted if no signer is offline', {
+    signers: address.list('The signers that this node has been unable to reach for at least a minute'),
+    spareSigners: new Schema<number>({ type: 'integer' }).describe(
+      'How many more signers may fail before prices stop. Negative if too few are left for a quorum',
+    ),
+    sentence,
+  }).optional(),
 })
 
 /** All schemas, keyed by their names in the OpenAPI document. */
@@ -243,9 +250,10 @@ export const SCHEMAS = {
       firstRound: count('The first round to which the version applies'),
     }).orNull(),
     names: record(
-      "The members' display names, keyed by address. Names are arbitrary strings, so escape them. Signers without a name are omitted",
+      "The signers' display names, keyed by address: from `signedNames`, or else from this node's GP_SIGNERS. Names are arbitrary strings, so escape them. Signers without a name are omitted",
       string,
     ),
+    signedNames: record('The names that are part of the newest signed version, keyed by address', string),
     health: ref('Health', Health),
     outage: object({
       since: time.describe('When writes started to fail'),

@@ -46,7 +46,7 @@ export interface ClusterPlan {
   /** The URL of the simulated price server, or undefined if the cluster uses real prices. */
   readonly simulatedUrl: string | undefined
   readonly databaseUrl: string
-  /** The entries of GP_SIGNERS. */
+  /** The entries of GP_SIGNERS, or just `@FILE`. */
   readonly signers: readonly string[]
   /** The port of the bootstrap node. The signing nodes use the ports that follow it. */
   readonly firstPort: number

@@ -22,7 +22,6 @@ import { Shutdown } from '../../node/shutdown.ts'
 import { type ProvisionedKey, updateSignerList } from '../../node/signer-list.ts'
 import { openUniswapPool } from '../../node/uniswap-pool.ts'
 import type { NetworkSettings } from '../../protocol/network.ts'
-import { formatSignerEntry } from '../../protocol/signer-set.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import {
   type ClusterOptions,
@@ -116,15 +115,15 @@ async function startServices(
   // The list includes the signers of earlier runs, whose rows are still in the database.
   const signersFile = join(options.dataDir, 'signers.txt')
   const getIntervalMs = (): number => settings.intervalMs
-  const { entries } = await updateSignerList(components, { file: signersFile, keys, getIntervalMs })
-  const signers = entries.map(formatSignerEntry)
+  await updateSignerList(components, { file: signersFile, keys, getIntervalMs })
 
   const { databaseUrl, nodeEnv } = await prepareDatabase(components, options, env)
 
   // Choose the ports again, because another cluster may have taken them while Postgres was starting.
   const processes = planProcesses({
     ...plan,
-    signers,
+    // The file's comments give the signers their names.
+    signers: [`@${signersFile}`],
     env: nodeEnv,
     databaseUrl,
     firstPort: await chooseFirstPort(options),

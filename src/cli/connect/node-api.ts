@@ -29,7 +29,7 @@ export type WithOptionalFields<T, Names extends keyof T> = Omit<T, Names> & Part
 /** The response of `/v1/network` from a node of any release. */
 export type NetworkResponse = WithOptionalFields<
   Omit<ApiJson<'Network'>, 'health'>,
-  'names' | 'nextPrice' | 'requests' | 'sources' | 'voidDays'
+  'names' | 'signedNames' | 'nextPrice' | 'requests' | 'sources' | 'voidDays'
 > & {
   readonly health: WithOptionalFields<ApiJson<'Health'>, 'healthy' | 'problems' | 'notSigning'>
 }
@@ -106,6 +106,7 @@ export class NodeApi {
  * Returns warnings that don't make the node unhealthy. There are two kinds:
  *
  * - Messages for the operator. They are in the JSON field `requests`, which has nothing to do with HTTP requests.
+ * - A message about the signers that are offline.
  * - One message per signer that has stopped signing, except for this node's signer.
  */
 export function listWarnings({
@@ -114,7 +115,8 @@ export function listWarnings({
   self: localSigner,
 }: NetworkResponse): string[] {
   const otherInactiveSigners = (health.notSigning ?? []).filter(({ signer }) => signer !== localSigner)
-  return [...operatorMessages, ...otherInactiveSigners.map(({ sentence }) => sentence)]
+  const signerWarnings = health.offline === undefined ? otherInactiveSigners : [health.offline, ...otherInactiveSigners]
+  return [...operatorMessages, ...signerWarnings.map(({ sentence }) => sentence)]
 }
 
 /**

@@ -16,6 +16,15 @@ export function abbreviateName(name = ''): string | null {
   return truncateToWidth(escapeUnprintable(name), MAX_NAME_WIDTH) || null
 }
 
+/** The names of the signers, by address. */
+export type SignerNames = Readonly<Record<string, string>>
+
+/** Returns a signer's shortened address, followed by its name in quotes if it has one. */
+export function abbreviateSigner(address: string, names: SignerNames = {}): string {
+  const name = abbreviateName(names[address])
+  return name === null ? abbreviateAddress(address) : `${abbreviateAddress(address)} "${name}"`
+}
+
 /** Formats a duration in the largest unit that fits at least twice: `119 s`, `2 min`, `47 h`, `2 d`. */
 export function formatRoughDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000))

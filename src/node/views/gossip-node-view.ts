@@ -21,6 +21,8 @@ import { type Round, getRoundAt } from '../../protocol/statement.ts'
 import { AGENT_VERSION } from '../../version.ts'
 import type { LostDaysMonitor } from '../monitoring/lost-days.ts'
 import type { MonitoredNode } from '../monitoring/monitored-node.ts'
+import { OfflineSigners } from '../monitoring/offline-signers.ts'
+import { createReadinessLog } from '../monitoring/readiness-log.ts'
 import {
   type ReadinessOptions,
   createReadinessCheck,
@@ -114,12 +116,21 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
     rounds,
   })
 
+  const offlineSigners = new OfflineSigners({
+    clock,
+    logger: options.logger,
+    settings,
+    nodes: () => seenNodes.listRecent(),
+    getInactiveSigners: () => priceHealth.getProblems().notSigning,
+  })
+  const logReadiness = createReadinessLog(options)
   const getReadinessProblems = createReadinessCheck(options)
   const view = createNetworkView(options, {
     directory,
     seenNodes,
     getReadinessProblems,
     priceHealth,
+    getOfflineWarning: () => offlineSigners.getWarning(),
     describeRole: () => ({
       self: localSigner,
       role: isSigner() ? 'signer' : 'observer',
@@ -137,6 +148,8 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
     onCheck() {
       rounds.recordConnections(getCurrentRound(), node.topics.prices.countPeers(), node.findReachProblem()?.reason)
       priceHealth.tick()
+      offlineSigners.tick()
+      logReadiness(getReadinessProblems())
     },
   })
 

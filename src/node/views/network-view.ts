@@ -22,6 +22,7 @@ import { formatSignerEntry } from '../../protocol/signer-set.ts'
 import type { StatusSettings } from '../../protocol/status.ts'
 import { computeSettingsDigest } from '../../protocol/typed-data.ts'
 import { isBootstrapAgent } from '../../version.ts'
+import type { OfflineWarning } from '../monitoring/offline-signers.ts'
 import type { ReadinessProblem } from '../monitoring/readiness.ts'
 import type { PriceHealth, PriceProblems } from './price-health.ts'
 import type { SeenNodes } from './seen-nodes.ts'
@@ -62,6 +63,8 @@ export interface NodeRole {
   readonly getReadinessProblems: () => readonly ReadinessProblem[]
   /** Undefined on a bootstrap node, which has no database. */
   readonly priceHealth?: Pick<PriceHealth, 'check' | 'getProblems'>
+  /** Undefined on a bootstrap node, which needs no quorum. */
+  readonly getOfflineWarning?: () => OfflineWarning | undefined
   /** Returns the fields of the API's network description that depend on the role. */
   readonly describeRole: () => Pick<
     NetworkJson,
@@ -129,12 +132,13 @@ export function createNetworkView(options: NetworkViewOptions, role: NodeRole): 
 
   function publishHealthIfChanged(): void {
     const readinessProblems = getReadinessProblems()
-    const health = toHealthJson(readinessProblems, priceHealth?.getProblems())
+    const health = toHealthJson(readinessProblems, priceHealth?.getProblems(), role.getOfflineWarning?.())
     // The messages aren't compared, because they contain times and measurements that change while the problem stays the same.
     const healthKey = JSON.stringify([
       readinessProblems.map(({ code, about }) => [code, about]),
       health.problems.map(({ code, pairs }) => [code, pairs]),
       health.notSigning.map(({ signer, pairs }) => [signer, pairs]),
+      [health.offline?.signers, health.offline?.spareSigners],
     ])
     if (healthKey !== lastHealthKey) publish({ kind: 'health', data: health })
     lastHealthKey = healthKey
@@ -216,6 +220,7 @@ function toNetworkJson(options: NetworkViewOptions, role: NodeRole): NetworkJson
 
   // `client` is the configuration that a client needs to verify prices. `pin` is the network's fingerprint, a hash of its settings.
   const newestVersion = versions().at(-1)
+  const { version, signedNames } = toVersionJson(newestVersion)
   let client: NetworkJson['client'] = null
   if (newestVersion !== undefined) client = { pin: newestVersion.id }
   else if (signers !== null) client = { network, signers, minimum: currentSettings.minimumSigners, intervalMs }
@@ -232,8 +237,10 @@ function toNetworkJson(options: NetworkViewOptions, role: NodeRole): NetworkJson
     self,
     constants: statusSettings && toConstantsJson(statusSettings, versions()[0]),
     signers,
-    ...toVersionJson(newestVersion),
-    health: toHealthJson(role.getReadinessProblems(), role.priceHealth?.getProblems()),
+    version,
+    names: { ...listSignerNames(settings), ...signedNames },
+    signedNames,
+    health: toHealthJson(role.getReadinessProblems(), role.priceHealth?.getProblems(), role.getOfflineWarning?.()),
     ...roleFields,
     links: listLinks(roleFields.nodes, peerList),
   }
@@ -257,6 +264,7 @@ function toPeersJson(peerList: PeerList, directory: NodeRole['directory']): ApiJ
 function toHealthJson(
   readinessProblems: readonly ReadinessProblem[],
   priceProblems: PriceProblems = NO_PRICE_PROBLEMS,
+  offline?: OfflineWarning,
 ): ApiJson<'Health'> {
   const ready = readinessProblems.length === 0
   return {
@@ -265,6 +273,7 @@ function toHealthJson(
     codes: readinessProblems.map(({ code }) => code),
     healthy: ready && priceProblems.problems.length === 0,
     ...priceProblems,
+    ...(offline && { offline }),
   }
 }
 
@@ -281,14 +290,23 @@ function toConstantsJson(
 }
 
 /** Describes the newest network version, and the names of its members by address. */
-function toVersionJson(newestVersion: SignedVersion | undefined): Pick<NetworkJson, 'version' | 'names'> {
-  if (newestVersion === undefined) return { version: null, names: {} }
+function toVersionJson(newestVersion: SignedVersion | undefined): Pick<NetworkJson, 'version' | 'signedNames'> {
+  if (newestVersion === undefined) return { version: null, signedNames: {} }
   const { number, firstRound, members } = newestVersion.version
   const namedMembers = members.filter(({ name }) => name !== '')
   return {
     version: { id: newestVersion.id, number, firstRound },
-    names: Object.fromEntries(namedMembers.map(({ signer, name }) => [signer, name])),
+    signedNames: Object.fromEntries(namedMembers.map(({ signer, name }) => [signer, name])),
   }
+}
+
+function listSignerNames(settings: SettingsByRound): NetworkJson['names'] {
+  const names: Record<string, string> = {}
+  for (const { address } of settings.signers.entries) {
+    const name = settings.getSignerName(address)
+    if (name !== undefined) names[address] = name
+  }
+  return names
 }
 
 /** Lists this node's connections, followed by those that other online nodes report. */

@@ -126,6 +126,7 @@ const NETWORK: ApiJson<'Network'> = {
   signers: [alice, bob, carol, dave].map(({ address }) => address),
   version: null,
   names: {},
+  signedNames: {},
   health: createHealth([]),
   outage: null,
   nextPrice: { round: round(OBSERVED_AT / INTERVAL_MS + 1), time: formatApiTime(OBSERVED_AT + INTERVAL_MS + 30_000) },

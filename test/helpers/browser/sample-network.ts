@@ -118,6 +118,7 @@ export class SampleNetwork extends FakeNode {
   override describe(): ApiJson<'Network'> {
     const known = super.describe()
     const version = this.chain.at(-1)
+    const signedNames = Object.fromEntries(version?.version.members.map(({ signer, name }) => [signer, name]) ?? [])
     const isBootstrap = this.#role === 'bootstrap'
     return {
       ...known,
@@ -136,7 +137,8 @@ export class SampleNetwork extends FakeNode {
         ? null
         : { round: this.newest + 1, time: formatApiTime((this.newest + 1) * INTERVAL_MS + 30_000) },
       version: version === undefined ? null : { id: version.id, number: 1, firstRound: 0 },
-      names: Object.fromEntries(version?.version.members.map(({ signer, name }) => [signer, name]) ?? []),
+      names: signedNames,
+      signedNames,
       nodes: this.members.map((member) => this.getNode(member)),
       links: this.#getLinks(),
       ...this.described,

@@ -182,7 +182,8 @@ describe('the Helm chart', { skip }, () => {
       const variables = Object.entries(getEnv(manifests, component)).flatMap(([name, value]) =>
         typeof value === 'string' ? [[name, value.replace('$(POD_NAME)', 'signer-0')]] : [],
       )
-      const { settings } = requireConfig(Object.fromEntries(variables))
+      const signerList = ['1', '2', '3'].map((digit) => `0x${digit.repeat(40)}`).join('\n')
+      const { settings } = requireConfig(Object.fromEntries(variables), { read: () => ({ text: signerList }) })
       assert.deepEqual([settings.network, settings.source], ['trial-simulated', 'simulated'])
     }
   })

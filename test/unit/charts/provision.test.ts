@@ -84,6 +84,20 @@ describe('the init container of a signer', () => {
     }
   })
 
+  it('names the signers after their pods, unless the operator has named them', async (t) => {
+    const { secret, startSigner } = await serveSecret(t)
+    const [first, second] = ['0', '1'].map((digit) => `0x${digit.repeat(40)}`)
+    const signers = await Promise.all([startSigner(0), startSigner(1)])
+    await Promise.all(signers.map(({ exited }) => exited))
+    assert.equal(await signers[0].read('named-signers.txt'), `${first}  # signer-0\n${second}  # signer-1`)
+    assert.equal(await signers[0].read('signers'), `${first},${second}`)
+
+    secret.data = { ...secret.data, signers: btoa(`${first} # Alice, Inc.\n${second}@5-`) }
+    const restarted = await startSigner(0)
+    await restarted.exited
+    assert.equal(await restarted.read('named-signers.txt'), `${first} # Alice, Inc.\n${second}@5-  # signer-1`)
+  })
+
   it('protects a new Secret from Argo CD, and also an existing one that needs no other change', async (t) => {
     const { secret, startSigner } = await serveSecret(t)
     const signers = await Promise.all([startSigner(0), startSigner(1)])

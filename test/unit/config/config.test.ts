@@ -59,6 +59,7 @@ describe('the configuration of an empty environment', () => {
       join: undefined,
       priceUrl: undefined,
       rpc: undefined,
+      signerNames: undefined,
       sources: ['coinbase'],
       dataDir: '.gossip-price/node',
       keySource: { kind: 'data-dir', directory: '.gossip-price/node' },

@@ -104,7 +104,10 @@ function getEffectiveValue(env: Environment, variable: Variable<unknown>): Effec
   // For most variables, an empty value is the same as no value. The others define what it means in their `empty` field.
   const isEmptyMeaningful = variable.empty !== undefined
   if (text !== undefined && (text !== '' || isEmptyMeaningful)) {
-    return { value: redact(text, variable.secrecy).replace(/\s+/g, ' '), isDefault: false }
+    // The value is printed on one line, where the first comment would hide all later signers.
+    const isSignerList = variable === VARIABLES.signers && !text.startsWith('@')
+    const content = isSignerList ? text.replace(/#.*/g, '').trim() : text
+    return { value: redact(content, variable.secrecy).replace(/\s+/g, ' '), isDefault: false }
   }
 
   // Coinbase is the only exchange with one URL for all pairs, so it is the only one whose default URL can be shown.

@@ -2,6 +2,7 @@
 
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { shortenId } from '../../../lib/text.ts'
+import type { SignerNames } from '../../output/abbreviate.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
 import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 
@@ -24,6 +25,8 @@ interface StatementRow extends Pick<Explanation, 'id' | 'phase' | 'statement' | 
   readonly missing: readonly MissingSigner[]
 }
 
+const SHORT_WORD = /^[\p{Script=Latin}\d._-]{1,12}$/u
+
 const PHASE_COLORS: Readonly<Partial<Record<Explanation['phase'], 'green' | 'yellow' | 'red'>>> = {
   committed: 'green',
   quorum: 'green',
@@ -36,17 +39,22 @@ const PHASE_COLORS: Readonly<Partial<Record<Explanation['phase'], 'green' | 'yel
 }
 
 /** Formats one line per statement, with its price, its state, who has signed it and who hasn't. */
-export function formatStatementTable(rows: readonly StatementRow[], { width, paint }: Layout): readonly string[] {
+export function formatStatementTable(
+  rows: readonly StatementRow[],
+  { width, paint }: Layout,
+  names: SignerNames = {},
+): readonly string[] {
+  const formatSigner = (address: string): string => formatSignerCell(address, names)
   const columns: readonly TextColumn<StatementRow>[] = [
     { header: 'statement', cell: ({ id }) => shortenId(id) },
     { header: 'pair', cell: ({ statement }) => statement?.pair },
     { header: 'price', align: 'right', cell: ({ statement }) => statement?.price },
     { header: 'round', align: 'right', dropPriority: 2, cell: ({ statement }) => statement?.round },
-    { header: 'proposer', cell: ({ statement }) => statement && getAddressPrefix(statement.proposer) },
+    { header: 'proposer', cell: ({ statement }) => statement && formatSigner(statement.proposer) },
     { header: 'signed', cell: (row) => formatSignatureCount(row, paint) },
     { header: 'state', cell: (row) => ({ text: formatStatementState(row), paint: getStateColor(paint, row) }) },
-    { header: 'by', dropPriority: 1, cell: ({ statement }) => statement?.signers.map(getAddressPrefix).join(' ') },
-    { header: 'missing', cell: (row) => ({ text: formatMissingSigners(row), paint: paint.yellow }) },
+    { header: 'by', dropPriority: 1, cell: ({ statement }) => statement?.signers.map(formatSigner).join(' ') },
+    { header: 'missing', cell: (row) => ({ text: formatMissingSigners(row, names), paint: paint.yellow }) },
   ]
   return layOutTextTable(columns, { rows, width, paint }).lines
 }
@@ -89,18 +97,23 @@ function formatSignatureCount({ statement, leftOut }: StatementRow, paint: Paint
   return { text: `${signers.length} of ${quorum}`, paint: isWarning && paint.yellow }
 }
 
-function formatMissingSigners({ missing, leftOut }: StatementRow): string {
+function formatMissingSigners({ missing, leftOut }: StatementRow, names: SignerNames): string {
   // Nobody is expected to sign a statement that was left out.
   if (leftOut !== undefined) return ''
-  return missing.map(formatMissingSigner).join(', ')
+  return missing.map((signer) => formatMissingSigner(signer, names)).join(', ')
 }
 
-function formatMissingSigner({ signer, reason }: MissingSigner): string {
-  const prefix = getAddressPrefix(signer)
-  return reason ? `${prefix} (${reason})` : prefix
+function formatMissingSigner({ signer, reason }: MissingSigner, names: SignerNames): string {
+  const label = formatSignerCell(signer, names)
+  return reason ? `${label} (${reason})` : label
 }
 
-/** Returns the four digits after `0x`, which are enough to tell the signers of a network apart. */
-function getAddressPrefix(address: string): string {
-  return address.slice(2, 6)
+/**
+ * Returns a signer's name if that is one short word, because a cell lists several signers. Otherwise it returns the four digits after
+ * `0x`, which are enough to tell the signers of a network apart.
+ */
+function formatSignerCell(address: string, names: SignerNames): string {
+  const name = names[address] ?? ''
+  const isUnique = Object.values(names).filter((other) => other === name).length === 1
+  return SHORT_WORD.test(name) && isUnique ? name : address.slice(2, 6)
 }

@@ -3,7 +3,7 @@
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { MIN_CLOCK_OFFSET_MS, escapeUnprintable, formatClockOffset, formatList } from '../../../lib/text.ts'
 import type { NetworkResponse } from '../../connect/node-api.ts'
-import { abbreviateAddress, abbreviateName, formatRoughDuration } from '../../output/abbreviate.ts'
+import { abbreviateAddress, abbreviateName, abbreviateSigner, formatRoughDuration } from '../../output/abbreviate.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
 import { type Cell, type TextColumn, layOutTextTable } from '../../output/text-table.ts'
 import { wrapToWidth } from '../../output/text-width.ts'
@@ -39,7 +39,7 @@ export function formatNodeTable(network: NetworkResponse, { width, paint }: Layo
   if (nodes.length === 0) return { lines: ['No status received.'], legend: '' }
 
   const { lines, droppedHeaders } = layOutTextTable(createColumns(network, paint, nowMs), { rows: nodes, width, paint })
-  const noteLines = listNotes(nodes).flatMap((note) =>
+  const noteLines = listNotes(network).flatMap((note) =>
     wrapToWidth(escapeUnprintable(`  ${note}`), { width, indent: '    ' }),
   )
   return { lines: [...lines, ...noteLines.map(paint.yellow)], legend: formatLegend(droppedHeaders) }
@@ -55,16 +55,18 @@ export function isNotSigning(node: NodeStatus, { health }: NetworkResponse): boo
   return health.notSigning?.some(({ signer }) => signer === node.signer) === true
 }
 
-function listNotes(nodes: readonly NodeStatus[]): readonly string[] {
+function listNotes({ nodes, names }: NetworkResponse): readonly string[] {
+  const formatLabel = (node: NodeStatus): string =>
+    node.signer === null ? formatNodeId(node) : abbreviateSigner(node.signer, names)
   const notes: string[] = []
-  const unconnected = nodes.filter(isUnconnected).map(formatNodeId)
+  const unconnected = nodes.filter(isUnconnected).map(formatLabel)
   if (unconnected.length > 0) {
     notes.push(
       `${formatList(unconnected)}: known but not connected; their statuses are received, their signatures are not.`,
     )
   }
   for (const node of nodes) {
-    if (typeof node.behindBecause === 'string') notes.push(`${formatNodeId(node)}: ${node.behindBecause}`)
+    if (typeof node.behindBecause === 'string') notes.push(`${formatLabel(node)}: ${node.behindBecause}`)
   }
   return notes
 }
@@ -100,7 +102,7 @@ function createColumns(network: NetworkResponse, paint: Paint, nowMs: number): r
 
   function formatSigning(node: NodeStatus): Cell {
     // `listed` means that the node's key is on the network's list of signers.
-    return node.listed && !isNotSigning(node, network) ? 'yes' : highlight('no')
+    return node.listed && node.state !== 'gone' && !isNotSigning(node, network) ? 'yes' : highlight('no')
   }
 
   function formatClock({ clockOffsetMs }: NodeStatus): Cell {
@@ -135,7 +137,6 @@ function createColumns(network: NetworkResponse, paint: Paint, nowMs: number): r
     { header: 'version', dropPriority: 7, cell: ({ agent }) => agent.replace(/^gossip-price\//, '') },
     { header: 'peer', dropPriority: 8, cell: ({ peerId }) => `…${peerId.slice(-8)}` },
   ]
-  // The signers of a statically configured network have no names.
   const hasNames = Object.keys(names).length > 0
   return hasNames ? columns : columns.filter(({ header }) => header !== 'name')
 }

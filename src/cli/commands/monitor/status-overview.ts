@@ -1,10 +1,10 @@
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { findRecentSigners } from '../../../api/web/dashboard/signers/recent-signers.ts'
-import { escapeUnprintable, formatList } from '../../../lib/text.ts'
+import { escapeUnprintable, formatCount, formatList } from '../../../lib/text.ts'
 import { parseReportedSigners } from '../../../protocol/signer-set.ts'
 import { getRoundAt } from '../../../protocol/statement.ts'
 import { type NetworkResponse, type WithOptionalFields, listWarnings } from '../../connect/node-api.ts'
-import { abbreviateAddress, formatRoughDuration } from '../../output/abbreviate.ts'
+import { type SignerNames, abbreviateSigner, formatRoughDuration } from '../../output/abbreviate.ts'
 import type { Layout, Paint } from '../../output/terminal.ts'
 import { wrapToWidth } from '../../output/text-width.ts'
 import { formatStatementTable, toPendingStatementRow } from './statement-table.ts'
@@ -58,7 +58,7 @@ export function formatOverview(overview: Overview, layout: OverviewLayout): read
   lines.push('')
 
   // Don't show a node that has stopped responding in green.
-  const healthColor = problem === undefined ? getHealthColor(network, paint) : paint.dim
+  const healthColor = problem === undefined ? getHealthColor(network, paint, nowMs) : paint.dim
   for (const line of formatHealth({ network, latest }, signersWithoutStatus, nowMs)) addWrapped(line, healthColor)
   if (typeof latest === 'string') {
     addWrapped(`  ${latest}`, paint.bold)
@@ -74,10 +74,10 @@ export function formatOverview(overview: Overview, layout: OverviewLayout): read
   const nodeTable = formatNodeTable(network, layout, nowMs)
   lines.push('', ...nodeTable.lines)
   if (signersWithoutStatus.length > 0) {
-    const addresses = formatList(signersWithoutStatus.map((signer) => abbreviateAddress(signer)))
+    const addresses = formatList(signersWithoutStatus.map((signer) => abbreviateSigner(signer, network.names)))
     addWrapped(`  ${addresses}: online and signing; no status received yet.`, paint.dim)
   }
-  lines.push('', ...formatPendingStatements(statements, layout), '')
+  lines.push('', ...formatPendingStatements(statements, layout, network.names), '')
   for (const footer of [keyHint, nodeTable.legend]) {
     if (footer) lines.push(...wrapToWidth(footer, { width }).map(paint.dim))
   }
@@ -95,7 +95,7 @@ function findSignersWithoutStatus({ network, statements, latest }: Overview, now
 
 function formatTitle({ network, url, fetchedAtMs }: Overview, { paint, width }: Layout): readonly string[] {
   const role = network.role === 'bootstrap' ? 'bootstrap node' : network.role
-  const queriedNode = network.self === null ? role : `${role} ${abbreviateAddress(network.self)}`
+  const queriedNode = network.self === null ? role : `${role} ${abbreviateSigner(network.self, network.names)}`
   const timeOfDay = new Date(fetchedAtMs).toISOString().slice(11, 19)
   const networkName = network.network
   const title = `${networkName}, as the ${queriedNode} sees it at ${url}, ${timeOfDay}Z`
@@ -106,12 +106,18 @@ function formatTitle({ network, url, fetchedAtMs }: Overview, { paint, width }: 
   return [paint.bold(networkName) + firstLine.slice(networkName.length), ...otherLines]
 }
 
-function getHealthColor({ health }: NetworkResponse, paint: Paint): (text: string) => string {
+function getHealthColor(network: NetworkResponse, paint: Paint, nowMs: number): (text: string) => string {
+  const { health, nodes } = network
   // Release 0.5 and earlier report only readiness.
   const isHealthy = health.healthy ?? health.ready
   if (!isHealthy) return paint.red
   const areAllSigning = (health.notSigning ?? []).length === 0
-  return areAllSigning ? paint.green : paint.yellow
+  if (!areAllSigning || health.offline !== undefined) return paint.yellow
+
+  // A signer that has only just gone may be restarting, which is neither fine nor worth a warning.
+  const roundSigners = findCurrentSigners(network, nowMs)
+  const isSignerGone = nodes.some(({ signer, state }) => state === 'gone' && roundSigners?.has(signer) === true)
+  return isSignerGone ? (text) => text : paint.green
 }
 
 /** Returns one summary line, followed by the reasons if the node is not ready or not healthy. */
@@ -154,7 +160,13 @@ function formatSignerCount(network: NetworkResponse, signersWithoutStatus: reado
     text = `${onlineCount - notSigningCount} of ${total} signers signing, ${notSigningCount} online but not signing`
   }
   if (unconnectedCount > 0) text += `, ${unconnectedCount} not connected`
+  if (network.health.offline !== undefined) text += `, ${formatSpareSigners(network.health.offline.spareSigners)}`
   return text
+}
+
+function formatSpareSigners(count: number): string {
+  if (count < 0) return `${formatCount(-count, 'signer')} short of a quorum`
+  return count === 0 ? 'no more may fail' : `${count} more may fail`
 }
 
 /** Returns the signers of the current round, or undefined in an open network, where anybody may sign. */
@@ -190,11 +202,15 @@ function formatLatestPrice(latest: LatestPrice, nowMs: number): string {
   return phrases.join(', ')
 }
 
-function formatPendingStatements(statements: Overview['statements'], layout: Layout): readonly string[] {
+function formatPendingStatements(
+  statements: Overview['statements'],
+  layout: Layout,
+  names: SignerNames | undefined,
+): readonly string[] {
   if (statements.length === 0) return ['No statement is pending.']
 
   const rows = statements.slice(0, MAX_STATEMENTS).map(toPendingStatementRow)
-  const lines = formatStatementTable(rows, layout)
+  const lines = formatStatementTable(rows, layout, names)
   const hiddenCount = statements.length - rows.length
   return hiddenCount > 0 ? [...lines, layout.paint.dim(`and ${hiddenCount} more`)] : lines
 }

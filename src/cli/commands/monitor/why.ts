@@ -2,7 +2,8 @@ import type { Command } from 'commander'
 import type { ApiJson } from '../../../api/schemas/api-schemas.ts'
 import { escapeUnprintable } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/stop-signals.ts'
-import { type NodeApi, findNode } from '../../connect/node-api.ts'
+import { type NetworkResponse, type NodeApi, findNode } from '../../connect/node-api.ts'
+import { CommandError } from '../../errors.ts'
 import { type NodeFlags, addNodeFlags } from '../../options/flags.ts'
 import { parsePair } from '../../options/parsers.ts'
 import { STATEMENT_REF_HELP, parseStatementRef, requireSingleLatest } from '../../options/statement-ref.ts'
@@ -62,12 +63,22 @@ async function explain(subject: string, flags: WhyFlags): Promise<void> {
   // Release 0.4 and earlier describe the proposals only in prose, so there is nothing to put in a table.
   const hasTable = isRound && statements.some(({ statement }) => statement !== undefined)
   const sections = [
-    hasTable ? formatStatementTable(statements, layout) : [],
+    hasTable ? formatStatementTable(statements, layout, await fetchNames(node)) : [],
     roundMessages.flatMap((message) => wrapToWidth(escapeUnprintable(message), layout)),
     ...statements.map((statement) => formatExplanation(statement, layout)),
   ]
   const paragraphs = sections.filter((lines) => lines.length > 0).map((lines) => `${lines.join('\n')}\n`)
   process.stdout.write(paragraphs.join('\n'))
+}
+
+/** The explanation is complete without the names, so a proxy needn't forward their route. */
+async function fetchNames(node: NodeApi): Promise<NetworkResponse['names']> {
+  try {
+    return (await node.get<NetworkResponse>('/v1/network')).names
+  } catch (error) {
+    if (error instanceof CommandError) return undefined
+    throw error
+  }
 }
 
 function fetchRound(node: NodeApi, round: string): Promise<RoundExplanation> {

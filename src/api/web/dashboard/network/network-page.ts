@@ -133,10 +133,11 @@ function getHealthReport(state: PageState, { health, self }: Network): HealthRep
 
   const waitingMessage = describeAwaitedSigners(state) || localize(external.join(' '))
   const othersNotSigning = health.notSigning.filter(({ signer }) => signer !== self)
+  const signerWarnings = health.offline === undefined ? othersNotSigning : [health.offline, ...othersNotSigning]
   return {
     headline,
     problems: [...local, ...priceProblems.map(({ sentence }) => sentence)].map(localize),
-    warnings: [waitingMessage, ...othersNotSigning.map(({ sentence }) => localize(sentence))],
+    warnings: [waitingMessage, ...signerWarnings.map(({ sentence }) => localize(sentence))],
   }
 }
 

@@ -189,7 +189,7 @@ async function verifyAndDrawProposal(
   else if (isPriceOfRound) remark = 'price of the round'
   const summary = el('summary', {}, [
     el('strong', {}, formatDisplayPrice(proposal.price, decimals)),
-    createSignerCell(proposal.proposer, page.network?.names),
+    createSignerCell(proposal.proposer, page.network?.signedNames),
     el('span', { class: isValid ? 'good' : 'bad' }, verdict),
     el('span', { class: 'soft' }, remark),
   ])

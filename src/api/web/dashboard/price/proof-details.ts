@@ -39,11 +39,13 @@ function describeSignerTrust({ network, checker }: Page, needsRecord: boolean): 
   return "All signatures are from this node's list of signers."
 }
 
-/** Draws a row's fields, its signers if it is valid, and its proof. */
+/** Draws a row's fields, its signers if it is valid, and its proof. Local names are left out, because they would look signed. */
 export function drawPriceDetails({ network }: Page, check: CompletedCheck): Content {
   if (check.kind === 'unverifiable') return createParagraph(check.reason)
   const { row, result } = check
-  const proposerName = network?.names[row.proposer]
+  // During an upgrade, a load balancer may pass the request to a node of release 1.3, which doesn't send this field.
+  const names = network?.signedNames ?? {}
+  const proposerName = names[row.proposer]
   const facts = createFactList({
     Price: row.price,
     Observed: formatDateTime(Date.parse(row.observedTime)),
@@ -55,12 +57,12 @@ export function drawPriceDetails({ network }: Page, check: CompletedCheck): Cont
   })
   return [
     facts,
-    result.invalidReason === undefined && drawSigners(result.signers, network?.names),
+    result.invalidReason === undefined && drawSigners(result.signers, names),
     createCopyBlock('Proof (EIP-712)', JSON.stringify(row.proof, null, 2)),
   ]
 }
 
-function drawSigners(signers: readonly string[], names: SignerNames | undefined): Content {
+function drawSigners(signers: readonly string[], names: SignerNames): Content {
   // Show full addresses here, so that the user can compare them with a list that they trust.
   const items = signers.map((address) => el('li', { class: 'good' }, '✓ ', createSignerCell(address, names, address)))
   return [el('h3', {}, 'Signatures'), el('ul', {}, items)]

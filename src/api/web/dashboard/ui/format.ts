@@ -2,7 +2,7 @@
 
 import { formatTime } from './time-format.ts'
 
-/** The names of the signers, by address. The signers chose these names, so they are untrusted text. */
+/** The names of the signers, by address. Other people chose these names, so they are untrusted text. */
 export type SignerNames = Readonly<Record<string, string>>
 
 /** Shortens an address or a hash, for example to `0x1d44…f489`. Any other long string is shortened in the same way. */

@@ -59,6 +59,27 @@ function createNodesReachedBy(connection: 'none' | 'indirect'): readonly ApiJson
 }
 
 describe('gossip-price status', () => {
+  it('warns in the headline about a signer that stays offline, and shows names', () => {
+    const overview = createOverview(new FakeNode())
+    const nodes = createNodesReachedBy('indirect').with(3, createSeenNode({ signer: dave.address, state: 'gone' }))
+    const network = { ...overview.network, nodes, names: { [alice.address]: 'node1', [dave.address]: 'node4' } }
+    const paint = pc.createColors(true)
+    const duringRestart = formatOverview({ ...overview, network }, { ...LAYOUT, paint })
+    assert.match(duringRestart[2] ?? '', /^● Ready: 3 of 4 signers online;/)
+
+    const health = {
+      ...network.health,
+      offline: { signers: [dave.address], spareSigners: 0, sentence: 'The warning.' },
+    }
+    const statements = [createPendingStatement()]
+    const lines = formatOverview({ ...overview, statements, network: { ...network, health } }, { ...LAYOUT, paint })
+    assert.equal(lines[2], paint.yellow(stripVTControlCharacters(lines[2] ?? '')))
+    const text = stripVTControlCharacters(lines.join('\n'))
+    assert.match(text, /no more may fail[^]*The warning\./)
+    assert.match(text, /node4 +○ offline .* no /)
+    assert.match(text, /proposer .*\n.* node1 /)
+  })
+
   it('shows the reporting node, the overall state and the latest price', () => {
     const lines = format(new FakeNode()).split('\n')
     assert.equal(
@@ -158,17 +179,21 @@ describe('gossip-price status', () => {
 
   it('shows a node of release 0.5, which reports only readiness', () => {
     const overview = createOverview(new FakeNode())
-    const network = { ...overview.network, health: { ready: true, sentences: [], codes: [] } }
+    const network = {
+      ...overview.network,
+      nodes: createNodesReachedBy('indirect'),
+      health: { ready: true, sentences: [], codes: [] },
+    }
     const lines = formatOverview({ ...overview, network }, { ...LAYOUT, paint: pc.createColors(true) })
-    assert.ok(lines.join('\n').includes('\u001b[32m● Ready: 1 of 4 signers online'))
+    assert.ok(lines.join('\n').includes('\u001b[32m● Ready: 4 of 4 signers online'))
   })
 
   it('does not show an unresponsive node as ready', () => {
-    const [green, shown] = ['\u001b[32m● Ready', format(new FakeNode(), { paint: pc.createColors(true) })]
+    const node = new FakeNode()
+    node.described = { nodes: createNodesReachedBy('indirect') }
+    const [green, shown] = ['\u001b[32m● Ready', format(node, { paint: pc.createColors(true) })]
     assert.ok(shown.includes(green))
-    assert.ok(
-      !format(new FakeNode(), { paint: pc.createColors(true), problem: 'It cannot be reached' }).includes(green),
-    )
+    assert.ok(!format(node, { paint: pc.createColors(true), problem: 'It cannot be reached' }).includes(green))
   })
 
   it('reports if no status of a signer has been received', () => {
@@ -194,10 +219,7 @@ describe('gossip-price status', () => {
       second,
       new RegExp(`^▸ ${shortenAddress(alice.address)} +● online +${tail.replace('CONNECTION', 'self')}$`),
     )
-    assert.match(
-      third,
-      new RegExp(`^  ${shortenAddress(carol.address)} +○ offline +none +1 s +yes( +–){7} +0\\.1\\.0 `),
-    )
+    assert.match(third, new RegExp(`^  ${shortenAddress(carol.address)} +○ offline +none +1 s +no( +–){7} +0\\.1\\.0 `))
   })
 
   it('marks nodes that are known but not connected', () => {
