@@ -43,7 +43,8 @@ describe('a node that must not sign', { concurrency: true }, () => {
     )
     const proof = parseEvidence(readEvidenceFile(join(directory, name)) ?? '')
     assert.equal(validateEquivocation(testCurve, proof), undefined)
-    assert.match(copy.readiness().join(), /another process/)
+    // The first shared round may begin too soon after the copy's start to prove that the original is still running.
+    await network.until(() => /another process/.test(copy.readiness().join()), 'the copy has stopped', 180_000)
 
     await network.waitForCommits([original], original.committed() + 1)
     const proposalCount = countProposals(copy)
