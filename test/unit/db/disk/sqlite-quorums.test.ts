@@ -44,8 +44,9 @@ describe('the quorum history', () => {
   })
 
   it('accepts the former quorum from other nodes for another day, but not a single signer', () => {
+    const rounds = [101, 102, 245, 246]
     const getQuorums = (history: readonly QuorumChange[]) =>
-      [101, 102, 245, 246].map((round) => getAcceptedQuorumAt(history, round * intervalMs))
+      rounds.map((round) => getAcceptedQuorumAt(history, round * intervalMs))
     assert.deepEqual(getQuorums(recordStarts([3, 50], [4, 100])), [3, 3, 3, 4])
     assert.deepEqual(getQuorums(recordStarts([1, 50], [3, 100])), [1, 2, 2, 3])
   })
