@@ -12,7 +12,10 @@ import type { EnteredContext } from './enter-network.ts'
 export interface PastSettings {
   /** Like the node's settings, but each round has the quorum that applied at the time. */
   readonly settings: SettingsByRound
-  /** The same, but with the lowest quorum that another node may still have had. Stored rows and records must meet this one. */
+  /**
+   * The settings for a record that another node has completed. That node may have had any other GP_MINIMUMSIGNERCOUNT, so more than two
+   * thirds of the signers are enough. That still rules out a second record of the same day.
+   */
   readonly acceptedSettings: SettingsByRound
   readonly rowRules: PriceRulesLookup
   /** Records the current settings on the disk. Call it once the node is going to run with them. */
@@ -42,11 +45,12 @@ export function loadPastSettings(
     return minimumSigners === current.minimumSigners ? current : { ...current, minimumSigners }
   }
 
-  const acceptedSettings: SettingsByRound = { ...settings, at: (round) => getSettings(round, getAcceptedQuorumAt) }
+  const rowSettings: SettingsByRound = { ...settings, at: (round) => getSettings(round, getAcceptedQuorumAt) }
+  const acceptedSettings: SettingsByRound = { ...settings, at: (round) => getSettings(round, () => 1) }
   return {
     settings: { ...settings, at: (round) => getSettings(round, getQuorumAt) },
     acceptedSettings,
-    rowRules: createRowRules(acceptedSettings, isSignedRound),
+    rowRules: createRowRules(rowSettings, isSignedRound),
     save() {
       if (changes !== savedChanges) disk.quorums.replace(network, changes)
       disk.settings.save(network, settings)

@@ -80,9 +80,7 @@ function isAccountedFor(signers: SignerSet, { signer, round }: SignedRound): boo
 function findDamageToDays(context: GuardContext, disk: NodeDisk, previous: SignerSet): string | undefined {
   const { network, signers } = context.settings
   const rules = loadPastSettings(context, disk).acceptedSettings
-  const previousSettings = { ...context.settings, signers: previous }
-  const previousQuorums = loadPastSettings({ ...context, settings: previousSettings }, disk).acceptedSettings
-  const previousRules: DayRules = { ...rules, at: (round) => ({ ...previousQuorums.at(round), signers: previous }) }
+  const previousRules: DayRules = { ...rules, at: (round) => ({ ...rules.at(round), signers: previous }) }
 
   const previousAddresses = new Set(previous.entries.map(({ address }) => address))
   const newAddresses = signers.entries

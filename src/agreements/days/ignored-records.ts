@@ -56,8 +56,8 @@ function explain(record: IgnoredRecord, network: string): string {
     case 'undersigned':
       return (
         `${subject} has too few signatures, and this node signs no day that would make it void. In GP_SIGNERS, list each signer that ` +
-        'has joined since as ADDRESS@ROUND- and each former one as ADDRESS@-ROUND. If GP_MINIMUMSIGNERCOUNT was lower then, see ' +
-        `"Raise the quorum" in docs/static-networks.md. If neither has changed, ${DELETE_ADVICE}`
+        'has joined since as ADDRESS@ROUND- and each former one as ADDRESS@-ROUND. ' +
+        `If the signers have not changed, ${DELETE_ADVICE}`
       )
     case 'revoked':
       return (

@@ -52,7 +52,7 @@ export function getQuorumAt(changes: readonly QuorumChange[], observedAtMs: numb
   return Math.min(change?.minimumSigners ?? 1, ...laterQuorums)
 }
 
-/** Like {@link getQuorumAt}, but for what other nodes have stored. Operators have a day to restart them all with a higher quorum. */
+/** Like {@link getQuorumAt}, but for rows that other nodes have stored. Operators have a day to restart them all with a higher quorum. */
 export function getAcceptedQuorumAt(changes: readonly QuorumChange[], observedAtMs: number): number {
   const formerQuorum = Math.max(getQuorumAt(changes, observedAtMs - DAY_MS), MIN_EXTENDED_QUORUM)
   return Math.min(getQuorumAt(changes, observedAtMs), formerQuorum)

@@ -64,6 +64,17 @@ describe('a change of the signers in a statically configured network', () => {
     assert.deepEqual(await getNode(bob).audit(), [])
   })
 
+  it('accepts a day that a node with a lower quorum has completed', async (t) => {
+    const { network, start, getNode } = await openNetwork(t, [alice, bob, carol, dave], 4)
+    await network.stop(dave)
+    await start([alice], [A, B, C, D], 3)
+    await network.runDays(1)
+    await start([alice, dave], [A, B, C, D], 4)
+    await network.runRound()
+    const { days } = getNode(dave)
+    assert.deepEqual([days.getSignedDays().length, days.getProblem()], [2, undefined])
+  })
+
   it('voids no day if only nodes with empty disks get a wrong list', async (t) => {
     const { network, start, getNode } = await openNetwork(t, [alice], 1)
     const joinRound = network.round
