@@ -91,12 +91,6 @@ export class MeteredConnection extends AbstractMultiaddrConnection {
     return { sentBytes, canSendMore: this.inner.send(this.#cipher?.encrypt(joined) ?? joined) }
   }
 
-  /** libp2p closes this layer without waiting for the layers above, which keep their data while the socket is full. */
-  override async close(options?: AbortOptions): Promise<void> {
-    while (this.writableNeedsDrain && this.status === 'open') await this.onDrain(options)
-    await super.close(options)
-  }
-
   sendClose(options?: AbortOptions): Promise<void> {
     return this.inner.close(options)
   }

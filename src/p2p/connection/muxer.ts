@@ -35,6 +35,7 @@ export function createMuxer(
     createStreamMuxer(connection) {
       const peerId = getPeerId(connection)
       const guard = new YamuxGuard(connection, {
+        clock,
         getStreams: () => muxer.streams,
         admitsSyn: () => synLimits.take(peerId, 1, clock.now().monoMs),
       })

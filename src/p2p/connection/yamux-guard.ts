@@ -1,6 +1,7 @@
 import { nextTick } from 'node:process'
 import type { AbortOptions, MessageStream, Stream } from '@libp2p/interface'
 import { AbstractMessageStream, type SendResult } from '@libp2p/utils'
+import type { Clock } from '../../lib/clock.ts'
 import { StreamLimits } from '../limits/stream-limits.ts'
 import { type Bytes, FrameAssembler } from './frame-assembler.ts'
 
@@ -29,10 +30,13 @@ export const STREAM_WINDOW_BYTES: number = 256 * 1024
 const MAX_UNSENT = { bytes: 16 * 1024 * 1024, frames: 16_384 }
 /** A window is enlarged when half of it is used up, as in the Go implementation. */
 const MIN_WINDOW_UPDATE_BYTES = STREAM_WINDOW_BYTES / 2
+/** After this long without a write, a smaller update is sent too. It shows that this node is alive, which saves the peer a ping. */
+export const SIGN_OF_LIFE_AFTER_MS = 10_000
 /** A batch is written when it reaches this length, so that a sender soon notices if the socket is full. */
 export const FLUSH_THRESHOLD_BYTES: number = 16 * 1024
 
 interface GuardOptions {
+  readonly clock: Clock
   /** Returns the open streams of the muxer above the guard. */
   readonly getStreams: () => readonly Stream[]
   /** Counts a new stream or a ping, and returns whether it is within the peer's rate limit. */
@@ -58,6 +62,7 @@ export class YamuxGuard extends AbstractMessageStream {
   readonly #batch: Uint8Array[] = []
   #batchBytes = 0
   #unsentFrames = 0
+  #lastWriteAtMs = -Infinity
 
   constructor(inner: MessageStream, options: GuardOptions) {
     const { log, direction, inactivityTimeout } = inner
@@ -120,7 +125,8 @@ export class YamuxGuard extends AbstractMessageStream {
     // A closed stream needs no window.
     if (stream === undefined) return
     const totalBytes = (this.#withheldBytes.get(stream) ?? 0) + readField(frame, FIELDS.length)
-    const isDue = totalBytes >= MIN_WINDOW_UPDATE_BYTES
+    const silentMs = this.#batch.length > 0 ? 0 : this.#options.clock.now().monoMs - this.#lastWriteAtMs
+    const isDue = totalBytes >= MIN_WINDOW_UPDATE_BYTES || silentMs >= SIGN_OF_LIFE_AFTER_MS
     this.#withheldBytes.set(stream, isDue ? 0 : totalBytes)
     if (!isDue) return
 
@@ -143,6 +149,7 @@ export class YamuxGuard extends AbstractMessageStream {
     const [first] = frames
     if (first === undefined) return
     this.#batchBytes = 0
+    this.#lastWriteAtMs = this.#options.clock.now().monoMs
     this.#abortOnError(() => super.send(frames.length === 1 ? first : Buffer.concat(frames)))
   }
 

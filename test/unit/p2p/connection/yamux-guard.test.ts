@@ -5,7 +5,11 @@ import { RELAY_V2_STOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { Stream } from '@libp2p/interface'
 import { DHT_PROTOCOL } from '../../../../src/p2p/peers/dht.ts'
 import { createMuxer } from '../../../../src/p2p/connection/muxer.ts'
-import { FLUSH_THRESHOLD_BYTES, STREAM_WINDOW_BYTES } from '../../../../src/p2p/connection/yamux-guard.ts'
+import {
+  FLUSH_THRESHOLD_BYTES,
+  SIGN_OF_LIFE_AFTER_MS,
+  STREAM_WINDOW_BYTES,
+} from '../../../../src/p2p/connection/yamux-guard.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { FakeStream } from '../../../helpers/p2p/fake-stream.ts'
 import {
@@ -124,6 +128,19 @@ describe('a burst of small frames', () => {
     await nextTurn()
     const written = Buffer.concat(writes)
     assert.deepEqual([written.length, written.readUint32BE(8)], [12, STREAM_WINDOW_BYTES / 2])
+  })
+
+  it('gets one window update from a node that has been silent, so that its peer needs no ping', async () => {
+    const { clock, socket, open } = connect()
+    const { stream, receive } = open('/test')
+    readAll(stream)
+    receive(1)
+    await clock.advance(SIGN_OF_LIFE_AFTER_MS)
+
+    const writes = recordWrites(socket)
+    receive(32, 10)
+    await nextTurn()
+    assert.equal(Buffer.concat(writes).length, 12)
   })
 
   it('is sent in order and in a few writes, also from a loop that awaits each frame', async () => {
