@@ -1,9 +1,11 @@
 import { Client } from 'pg'
-import { type Network, type NetworkPlan, withNetworks } from './network.ts'
+import { type Network, withNetworks } from './network.ts'
 import { type Measurement, computeMedian } from './report.ts'
 import type { Workbench } from './workbench.ts'
 
-const INTERVAL_SECONDS = 10
+/** This only saves time. Longer rounds give the same results, and much shorter ones would reach their full deadline first. */
+const INTERVAL_SECONDS = 60
+const DEFAULT_QUIET_PERIOD_SECONDS = 30
 const ROUNDS = 3
 const POLL_MS = 100
 /** An address that nobody has the key for. */
@@ -22,16 +24,24 @@ interface FinalTimes {
 
 /** Measures how long rounds take to become final, in a healthy network and in one with a signer down. */
 export async function measureFinality(workbench: Workbench): Promise<Measurement[]> {
-  const measure = (plan: Pick<NetworkPlan, 'signers' | 'absentSigners'>): Promise<FinalTimes[]> =>
-    withNetworks(workbench, { ...plan, intervalSeconds: INTERVAL_SECONDS }, (networks) =>
-      Promise.all(networks.map((network) => measureNetwork(workbench, network))),
-    )
-  const healthy = await measure({ signers: 4 })
-  const degraded = await measure({ signers: 3, absentSigners: [ABSENT_SIGNER] })
+  const plan = { intervalSeconds: INTERVAL_SECONDS, settings: { GP_QUIETPERIOD: String(DEFAULT_QUIET_PERIOD_SECONDS) } }
+  const measure = (networks: readonly Network[]): Promise<FinalTimes[]> =>
+    Promise.all(networks.map((network) => measureNetwork(workbench, network)))
+  const [healthy, degraded] = await withNetworks(workbench, { ...plan, signers: 4 }, (healthyNetworks) =>
+    withNetworks(workbench, { ...plan, signers: 3, absentSigners: [ABSENT_SIGNER] }, (degradedNetworks) =>
+      Promise.all([measure(healthyNetworks), measure(degradedNetworks)]),
+    ),
+  )
 
-  const note = `${INTERVAL_SECONDS} s rounds, 2 s quiet period`
+  const note = `${INTERVAL_SECONDS} s rounds, default quiet period`
   return [
-    { name: "healthy, from the round's start", unit: 'ms', values: healthy.map((times) => times.sinceStartMs), note },
+    {
+      name: "healthy, from the round's start",
+      unit: 'ms',
+      values: healthy.map((times) => times.sinceStartMs),
+      target: 40_000,
+      note,
+    },
     {
       name: "healthy, from the round's last row",
       unit: 'ms',
@@ -42,6 +52,7 @@ export async function measureFinality(workbench: Workbench): Promise<Measurement
       name: "one signer down, from the round's start",
       unit: 'ms',
       values: degraded.map((times) => times.sinceStartMs),
+      target: 180_000,
     },
   ]
 }

@@ -19,10 +19,8 @@ BEGIN {
   print "BEGIN;"
   print "SET LOCAL statement_timeout = 0;"
   print "SET LOCAL idle_in_transaction_session_timeout = 0;"
-  for (i = 1; i <= table_count; i++) {
-    is_ours[tables[i]] = 1
-    print "CREATE TEMPORARY TABLE dump_" tables[i] " (LIKE public." tables[i] " INCLUDING DEFAULTS) ON COMMIT DROP;"
-  }
+  for (i = 1; i <= table_count; i++) create_dump_table(tables[i])
+  create_dump_table("signer_quiet_periods")
 }
 
 # The file may have been saved on Windows.
@@ -84,11 +82,30 @@ END {
   for (i = 1; i <= table_count; i++) {
     print "INSERT INTO public." tables[i] " SELECT * FROM pg_temp.dump_" tables[i] " ON CONFLICT DO NOTHING;"
   }
+  restore_cursor()
   print "COMMIT;"
   for (i = 1; i <= table_count; i++) print "ANALYZE public." tables[i] ";"
   print "SELECT network, count(*) AS prices, min(observed_time) AS oldest,"
   print "  (SELECT count(*) FROM public.signed_days WHERE network = prices.network) AS signed_days"
   print "FROM public.prices GROUP BY network ORDER BY network;"
+}
+
+function create_dump_table(table_name) {
+  is_ours[table_name] = 1
+  print "CREATE TEMPORARY TABLE dump_" table_name " (LIKE public." table_name " INCLUDING DEFAULTS) ON COMMIT DROP;"
+}
+
+# Rounds that were final in the dump are final here too. For a dump of release 1.3 or earlier, the signed days count instead. If no node
+# has used this database, the dump's reports keep the clock from making the rounds since the dump final.
+function restore_cursor() {
+  print "DELETE FROM pg_temp.dump_signer_quiet_periods WHERE reported_time IS NULL;"
+  print "INSERT INTO public.signer_quiet_periods SELECT * FROM pg_temp.dump_signer_quiet_periods"
+  print "WHERE network NOT IN (SELECT network FROM public.signer_quiet_periods) ON CONFLICT DO NOTHING;"
+  print "UPDATE public.signer_quiet_periods AS node SET final_until = greatest(final_until, coalesce("
+  print "  (SELECT max(final_until) FROM pg_temp.dump_signer_quiet_periods WHERE network = node.network),"
+  print "  (SELECT to_timestamp(max(end_round * interval_seconds)) FROM pg_temp.dump_signed_days JOIN public.networks USING (network)"
+  print "   WHERE network = node.network AND end_round * interval_seconds <= extract(epoch FROM now()))"
+  print "));"
 }
 
 # An INSERT ends with a line whose last character is a semicolon outside of any string.

@@ -4,6 +4,7 @@ import {
   TableUnavailableError,
   type WriteResult,
 } from '../../src/core/consensus/price-rows.ts'
+import type { FinalityTable } from '../../src/core/finality/finality-table.ts'
 import type { Random } from '../../src/lib/clock.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
@@ -35,7 +36,7 @@ export interface ConnectionComponents {
  * Creates a process's connection to the simulated database, with latency and connection failures. As in real life, a
  * write can succeed even though the process sees it fail.
  */
-export function createSimulatedTable(components: ConnectionComponents): ReadablePriceTable {
+export function createSimulatedTable(components: ConnectionComponents): ReadablePriceTable & FinalityTable {
   const { scheduler, random, database, isAlive, deliver, writerIndex, onWrite } = components
 
   function drawLatencyMs(): number {
@@ -112,6 +113,8 @@ export function createSimulatedTable(components: ConnectionComponents): Readable
       return outcomes
     },
     readContents: (rounds) => query(() => database.readContents(rounds)),
+    readProposals: (rounds) => query(() => database.readProposals(rounds)),
+    reportFinality: (report) => query(() => database.finality?.report(writerIndex, report)),
     // This query only serves a warning, so it is given no latency and no faults.
     readUndisputedPrices: async (rounds) => database.readUndisputedPrices(rounds),
   }

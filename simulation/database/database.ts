@@ -1,7 +1,9 @@
 import type { PriceRow, RoundRange, TableContents, UndisputedPrice } from '../../src/core/consensus/price-rows.ts'
+import type { StoredProposal } from '../../src/core/finality/finality-rule.ts'
 import { getOrInsert } from '../../src/lib/memoize.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import { type Round, type StatementId, getSlotKey } from '../../src/protocol/statement.ts'
+import type { DatabaseFinality } from './database-finality.ts'
 import { DatabaseHistory } from './database-history.ts'
 
 /** How many SQL statements have run, for the report. */
@@ -30,6 +32,8 @@ export class SimulatedDatabase {
   readonly queryCounts: QueryCounts = { writes: 0, reads: 0 }
   /** A failover replaces this object. */
   history = new DatabaseHistory()
+  /** Nodes report final rounds only if this is set when they start. A failover doesn't affect it. */
+  finality: DatabaseFinality | undefined
 
   // The fault plan sets these fields.
   isUp = true
@@ -121,6 +125,16 @@ export class SimulatedDatabase {
       const attestations = [...committed].flatMap((id) => this.rows.get(id)?.attestation ?? [])
       return attestations.filter(({ statement }) => !disputedSlots.has(getSlotKey(statement)))
     })
+  }
+
+  readProposals(rounds: RoundRange): readonly StoredProposal[] {
+    const disputedSlots = new Set([...this.equivocations.values()].map((row) => getSlotKey(row.attestation.statement)))
+    const { committed } = this.readContents(rounds)
+    const statements = [...committed].flatMap((id) => this.rows.get(id)?.attestation.statement ?? [])
+    return Array.from(statements, (statement) => ({
+      ...statement,
+      isDisputed: disputedSlots.has(getSlotKey(statement)),
+    }))
   }
 
   /** Looks for a statement in both tables. Only the invariant checks call this, so it doesn't count as a query. */

@@ -55,6 +55,7 @@ export function createBackends(process: NodeProcess, components: BackendComponen
   })
   const databaseBackend = {
     table: priceTable,
+    finality: machine.database.finality && priceTable,
     name: 'the simulated database',
     isShared: world.scenario.tables === 'shared',
     history: createHistoryProxy(machine.database),

@@ -4,7 +4,7 @@ import type { ReadablePriceTable } from '../core/consensus/price-rows.ts'
 import type { TableEvent } from '../core/events.ts'
 import { SignatureVerifier } from '../core/gossip/signature-verifier.ts'
 import { describeLoadedSecp256k1, hasUnexpectedFallback, getSecp256k1 } from '../core/keys/load-secp256k1.ts'
-import type { FinalityTable } from '../core/write/finality-reporter.ts'
+import type { FinalityTable } from '../core/finality/finality-table.ts'
 import type { Components } from '../lib/components.ts'
 import { createTimeSlice } from '../lib/time-slices.ts'
 import { createCachingCurve } from '../protocol/caching-curve.ts'
@@ -67,7 +67,7 @@ export function loadCurve({
 /** The database that a node writes its rows to. */
 export interface TableBackend {
   readonly table: ReadablePriceTable
-  /** Without this, no round becomes final early. */
+  /** Without this, the node doesn't report which rounds are final. */
   readonly finality?: FinalityTable | undefined
   /** A description of the database for log messages. */
   readonly name: string

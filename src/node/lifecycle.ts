@@ -3,12 +3,13 @@
 import { checkClockAtStartup } from '../core/consensus/first-clock-check.ts'
 import type { PendingRows } from '../core/consensus/pending-rows.ts'
 import type { Signer } from '../core/consensus/signer.ts'
+import { getOldestOpenRound } from '../core/consensus/timing.ts'
 import type { EngineDriver } from '../core/engine-driver.ts'
 import type { LocalPrices } from '../core/fetch/local-prices.ts'
 import type { RoundObserver } from '../core/fetch/round-observer.ts'
+import type { FinalityReporter } from '../core/finality/finality-reporter.ts'
 import type { Inbox } from '../core/gossip/inbox.ts'
 import type { PricePublisher } from '../core/gossip/price-publisher.ts'
-import type { FinalityReporter } from '../core/write/finality-reporter.ts'
 import { STOP_TIMEOUT_MS, type TableWriter } from '../core/write/table-writer.ts'
 import { getErrorMessage } from '../lib/errors.ts'
 import { getSettingsAtTime } from '../protocol/network.ts'
@@ -70,6 +71,7 @@ export function createStartup(wiring: Wiring, parts: NodeParts): Startup {
     if (stopping.signal.aborted) return
     // Unwritten rows from before a restart must reach the engine before any message does.
     for (const row of pendingRows.restore()) driver.restoreRow(row)
+    restoreWrittenRows()
 
     writer.start()
     for (const inbox of [priceInbox, statuses.inbox, refusals.inbox]) inbox.start()
@@ -77,6 +79,13 @@ export function createStartup(wiring: Wiring, parts: NodeParts): Startup {
     sync?.sessions.start()
     peers.start()
     startProposing().catch(onStartFailure)
+  }
+
+  function restoreWrittenRows(): void {
+    const { network, intervalMs } = settings
+    const { wallMs } = clock.now()
+    const openRounds = { network, fromMs: getOldestOpenRound(wallMs, intervalMs) * intervalMs, untilMs: wallMs }
+    for (const row of pendingRows.findLost(openRounds, new Set())) driver.restoreWrittenRow(row)
   }
 
   /** Starts proposing prices as soon as there are peers to receive them. */

@@ -2,19 +2,20 @@
 
 import { CoSigner } from '../core/consensus/co-signer.ts'
 import { PendingRows } from '../core/consensus/pending-rows.ts'
+import { createRestartCheck } from '../core/consensus/restart-check.ts'
 import { Signer } from '../core/consensus/signer.ts'
 import type { ExpectedStatements } from '../core/consensus/statement-batcher.ts'
 import { computeWriteDelayMs } from '../core/consensus/timing.ts'
 import { LocalPrices } from '../core/fetch/local-prices.ts'
 import { RoundObserver } from '../core/fetch/round-observer.ts'
+import { FinalityReporter } from '../core/finality/finality-reporter.ts'
+import { findFirstUnwrittenRound } from '../core/finality/unwritten-rows.ts'
 import type { Inbox } from '../core/gossip/inbox.ts'
 import { PricePublisher } from '../core/gossip/price-publisher.ts'
 import { createPriceValidator } from '../core/gossip/price-validator.ts'
-import { FinalityReporter } from '../core/write/finality-reporter.ts'
 import { SharedKeyWatch } from '../core/write/shared-key-watch.ts'
 import { TableWriter } from '../core/write/table-writer.ts'
 import { getSettingsAtTime } from '../protocol/network.ts'
-import type { Round } from '../protocol/statement.ts'
 import { watchFinalPrices } from './monitoring/final-prices.ts'
 import { LateSignatures } from './monitoring/late-signatures.ts'
 import { areSettingsConfirmed } from './monitoring/settings-mismatch.ts'
@@ -111,30 +112,20 @@ export function createPublisher(wiring: Wiring): Publishing {
 
 interface Writing {
   readonly writer: TableWriter
-  readonly finality: FinalityReporter | undefined
   readonly hasReachedDatabase: () => boolean
 }
 
-/** Writes each statement that has a quorum to the database once its quiet period is over, and reports which rounds are complete. */
-export function createTableWriter(wiring: Wiring, pendingRows: PendingRows): Writing {
+/** Writes each statement that has a quorum to the database once its quiet period is over. */
+export function createTableWriter(
+  wiring: Wiring,
+  pendingRows: PendingRows,
+  mayBeFinal: FinalityReporter['mayBeFinal'],
+): Writing {
   const { clock, random, counters, settings, onFatal, key, table: backend, events, pool, getDriver } = wiring
   const { directory } = wiring.network
   const logger = wiring.logger.child('postgres')
 
-  const finality =
-    backend.finality &&
-    new FinalityReporter({
-      clock,
-      logger,
-      settings,
-      table: backend.finality,
-      areSettingsConfirmed: () => areSettingsConfirmed(directory.getNodes(), settings, clock.now().wallMs),
-      contestedRounds: wiring.contestedRounds ?? [],
-    })
-  events.subscribe((activity) => finality?.handle(activity))
-
   const formatPeer = (peerId: string): string => directory.formatPeer(peerId, settings)
-  const isFinalEarly = (round: Round): boolean => finality?.mayBeFinal(round) ?? false
   let hasReachedDatabase = false
   const writer = new TableWriter({
     clock,
@@ -143,7 +134,7 @@ export function createTableWriter(wiring: Wiring, pendingRows: PendingRows): Wri
     logger,
     settings,
     onFatal,
-    table: watchFinalPrices({ clock, counters, logger, settings, formatPeer, isFinalEarly }, backend.table),
+    table: watchFinalPrices({ clock, counters, logger, settings, formatPeer, mayBeFinal }, backend.table),
     turnDelayMs: backend.isShared ? (attestation) => computeWriteDelayMs(attestation, key.address) : undefined,
     writtenRows: pendingRows,
     findAttestation: (id) => pool.get(id)?.toAttestation(),
@@ -156,7 +147,7 @@ export function createTableWriter(wiring: Wiring, pendingRows: PendingRows): Wri
       events.emit({ kind: 'table', event })
     },
   })
-  return { writer, finality, hasReachedDatabase: () => hasReachedDatabase }
+  return { writer, hasReachedDatabase: () => hasReachedDatabase }
 }
 
 /** Stops the signer if the table shows that an earlier process is signing with the same key. */
@@ -202,8 +193,34 @@ export function createCoSigner(wiring: Wiring, { signer, localPrices, sync }: Co
       observations: localPrices,
       pool,
       getExpectedStatements,
+      mayBeLateAfterRestart: createRestartCheck(signer.loadUnfinished(settings), key.address),
       requestMissingProposals: (statement) => sync?.missingProposals.request(statement),
     },
     settings,
   )
+}
+
+/** Reports which rounds are final. It uses sync to make sure that the table isn't missing any of their rows. */
+export function createFinalityReporter(
+  wiring: Wiring,
+  writer: TableWriter,
+  sync: SyncClient | undefined,
+): FinalityReporter | undefined {
+  const { clock, logger, settings, key, table, network, events, pool } = wiring
+  if (table.finality === undefined) return undefined
+  const reporter = new FinalityReporter({
+    clock,
+    logger: logger.child('postgres'),
+    settings,
+    writer,
+    pool,
+    table: table.finality,
+    localSigner: key.address,
+    getFirstUnwrittenRound: () => findFirstUnwrittenRound(pool, writer),
+    compareWithSigners: sync?.compareWithSigners,
+    areSettingsConfirmed: () => areSettingsConfirmed(network.directory.getNodes(), settings, clock.now().wallMs),
+    contestedRounds: wiring.contestedRounds ?? [],
+  })
+  events.subscribe((activity) => reporter.handle(activity))
+  return reporter
 }

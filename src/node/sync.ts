@@ -1,5 +1,7 @@
 import type { Config } from '../config/config.ts'
 import type { PoolView } from '../core/consensus/statement-pool.ts'
+import type { Comparison } from '../core/finality/finality-rule.ts'
+import { findFirstUnwrittenRound } from '../core/finality/unwritten-rows.ts'
 import type { Inbox } from '../core/gossip/inbox.ts'
 import { type TimeBudgetOptions, TimeBudget } from '../core/gossip/signature-verifier.ts'
 import type { TableWriter } from '../core/write/table-writer.ts'
@@ -10,6 +12,7 @@ import { readPeerClock } from '../p2p/sync/peer-clock.ts'
 import { PeerSync } from '../p2p/sync/peer-sync.ts'
 import { getQuietState } from '../p2p/sync/quiet-state.ts'
 import type { RequestStreams } from '../p2p/sync/request-streams.ts'
+import { compareWithSigners } from '../p2p/sync/signer-comparison.ts'
 import { SyncPeer } from '../p2p/sync/sync-peer.ts'
 import { createSyncServer } from '../p2p/sync/sync-server.ts'
 import type { Address } from '../protocol/address.ts'
@@ -28,7 +31,7 @@ export interface SyncComponents {
   readonly streams: RequestStreams
   readonly pool: PoolView
   readonly rowRules: PriceRulesLookup
-  readonly writer: Pick<TableWriter, 'write' | 'server'>
+  readonly writer: Pick<TableWriter, 'write' | 'server' | 'getFirstUnwrittenRound'>
   readonly table: Pick<TableBackend, 'name' | 'history'>
   /** Returns the root of this node's history, as its status reports it. */
   readonly historyRoot: () => Hex | undefined
@@ -43,6 +46,8 @@ export interface SyncClient {
   /** Catches up with peers in the background. It sends no requests until it is started. */
   readonly sessions: PeerSync
   readonly missingProposals: MissingProposals
+  /** Undefined if this node copies no history. */
+  readonly compareWithSigners: ((required: number) => Promise<readonly Comparison[]>) | undefined
   readonly readClock: (peerId: string) => Promise<number | undefined>
 }
 
@@ -92,6 +97,7 @@ export function createSync(
       localSigner,
       pending: pool,
       table: writer,
+      getFirstUnwrittenRound: () => findFirstUnwrittenRound(pool, writer),
       history,
       getSigners,
       scores,
@@ -131,18 +137,17 @@ export function createSync(
     { intervalMs: options.syncIntervalMs },
   )
 
-  const missingProposals = new MissingProposals({
-    ...client,
-    pool,
-    inbox,
-    findPeer(signer) {
-      const peerId = signer === localSigner ? undefined : signerPeers.findPeer(signer)
-      // A dishonest signer can claim this node's peer id.
-      return peerId === peers.peerId ? undefined : peerId
-    },
-    dial: (peerId) => peers.dialNow(peerId),
-    formatPeer,
-    signal,
-  })
-  return { sessions, missingProposals, readClock: (peerId) => readPeerClock(new SyncPeer(client, peerId, signal)) }
+  function findPeer(signer: Address): string | undefined {
+    const peerId = signer === localSigner ? undefined : signerPeers.findPeer(signer)
+    // A dishonest signer can claim this node's peer id.
+    return peerId === peers.peerId ? undefined : peerId
+  }
+  const dial = (peerId: string): void => peers.dialNow(peerId)
+  return {
+    sessions,
+    missingProposals: new MissingProposals({ ...client, pool, inbox, findPeer, dial, formatPeer, signal }),
+    compareWithSigners:
+      history && ((required) => compareWithSigners({ ...client, sessions, findPeer, dial }, required)),
+    readClock: (peerId) => readPeerClock(new SyncPeer(client, peerId, signal)),
+  }
 }

@@ -86,7 +86,7 @@ function createMaintenance({ logger, shutdown }: Pick<NodeContext, 'logger' | 's
   }
 }
 
-/** Warns if the database's clock is off. The SQL views use it to decide which prices are final, and how old they are. */
+/** Warns if the database's clock is off. It can delay final prices, and the SQL views use it to tell how old a price is. */
 export async function compareClocks(
   { clock, logger }: Pick<NodeContext, 'clock' | 'logger'>,
   table: Pick<PostgresPriceTable, 'nowMs'>,

@@ -8,9 +8,8 @@ export const ASSUMED_QUIET_PERIOD_MS = 30_000
 export const WRITE_MARGIN_MS = 60_000
 
 /**
- * Returns when a round becomes final at the latest, in milliseconds since the Unix epoch. After that, only a late row changes its price. A
- * signature can arrive until the next round ends, and the row is written one quiet period later. The view `price_finality` applies the
- * same rule in SQL. `FinalityReporter` makes a complete round final sooner.
+ * Returns a round's deadline, in milliseconds since the Unix epoch. A signature can arrive until the next round ends, and the row is
+ * written one quiet period later. core/finality/finality-rule.ts makes most rounds final sooner, and waits longer while rows may be missing.
  */
 export function computeFinalTimeMs(
   round: number,

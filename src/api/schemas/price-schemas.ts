@@ -150,7 +150,7 @@ const roundFields = {
   id: id.describe('The id of the statement with this price. Its proof is at `/v1/prices/{id}`'),
   time: time.describe('When this price was observed. The signatures cover this time'),
   final: boolean.describe(
-    'Whether this round and all earlier ones are complete, or their missing rows are overdue. Until then, the price can change',
+    'Whether this round and all earlier ones are complete, or a node that is up to date has reported that no more rows are due. Until then, the price can change',
   ),
 }
 const median = decimal.describe(

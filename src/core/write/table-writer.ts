@@ -178,6 +178,12 @@ export class TableWriter {
     return queuedRounds.filter((round) => round >= rounds.from && round < rounds.before).length
   }
 
+  /** Returns the oldest round of a waiting row, or Infinity if there is none. It is 0 while the database may be missing any row. */
+  getFirstUnwrittenRound(): number {
+    if (this.#poller.state.kind !== 'available' || this.#poller.isReconciling) return 0
+    return this.#queue.list().reduce((first, queued) => Math.min(first, getQueuedRound(queued)), Infinity)
+  }
+
   /** Returns whether the database has recently reported a statement as committed or as disputed, and undefined if neither. */
   findRow(id: StatementId): 'committed' | 'disputed' | undefined {
     return this.#reporter.findRow(id)

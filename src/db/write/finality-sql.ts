@@ -1,80 +1,118 @@
-// The SQL with which nodes make complete rounds final. $1 is always the network.
+// The SQL with which nodes store which rounds are final. $1 is always the network, and `FinalityTable` describes the semantics.
 
-const FIRST_OPEN_ROUND = '(public.first_open_rounds() -> $1::text)::bigint'
+import { REPORT_LIFETIME_MS } from '../../core/finality/finality-table.ts'
+import { INSTANCE_HASH, sqlEpochMs } from './price-sql.ts'
+
+/** A CTE with the network's first open round, and the time at which that starts. */
+const FINALITY = `finality AS MATERIALIZED (
+  SELECT interval_seconds, first_open_round, to_timestamp(first_open_round * interval_seconds) AS open_from
+  FROM public.networks
+  CROSS JOIN (SELECT (public.first_open_rounds() -> $1::text)::bigint AS first_open_round OFFSET 0) AS cursor
+  WHERE network = $1
+)`
 
 /**
- * Stores how far this node finds the rounds complete, starting from the first open one. The rows are checked in the same statement, so
- * that a failover can't come in between.
+ * Adds a network together with its first node, unless the network exists. No round is final yet, because there may be history to copy.
+ * With two statements, readers would see the cursor of the database's clock in between.
  *
- * $2 is the address of the node's key, and $3 maps round numbers to `ExpectedRows`. A round is complete if it has exactly those rows,
- * and none of them is disputed. Counting them is enough, because `prices` has at most one row per pair and proposer.
+ * $2 is the address of the node's key, $3 its quiet period, and $4 the round length, both in milliseconds.
  */
-export const REPORT_COMPLETE_ROUNDS = `-- name: report_complete_rounds
-WITH RECURSIVE candidates (round) AS (
-  SELECT ${FIRST_OPEN_ROUND}
-  UNION ALL
-  SELECT candidates.round + 1
-  FROM candidates
-  CROSS JOIN LATERAL (SELECT $3::jsonb -> candidates.round::text) AS given (expected)
-  WHERE (
-    SELECT
-      count(*) = jsonb_array_length(expected -> 'pairs') * jsonb_array_length(expected -> 'signers')
-      AND bool_and(expected -> 'pairs' ? pair AND expected -> 'signers' ? first_signer AND expected ->> 'source' = source)
-    FROM public.undisputed_prices
-    WHERE undisputed_prices.network = $1 AND undisputed_prices.round = candidates.round
-  )
-),
-report AS (
-  SELECT max(round) AS round, to_timestamp(max(round) * interval_seconds) AS time
-  FROM candidates
-  JOIN public.networks ON network = $1
-  GROUP BY interval_seconds
-),
-updated AS (
-  UPDATE public.signer_quiet_periods
-  SET complete_until = report.time
-  FROM report
-  WHERE network = $1 AND signer = $2 AND complete_until IS DISTINCT FROM report.time
+export const REGISTER_FIRST_NODE = `-- name: register_first_node
+WITH created AS (
+  INSERT INTO public.networks (network, interval_seconds)
+  VALUES ($1, $4::bigint / 1000.0)
+  ON CONFLICT DO NOTHING
+  RETURNING network
 )
-SELECT round::float8 AS "firstIncompleteRound" FROM report`
+INSERT INTO public.signer_quiet_periods (network, signer, seconds, since_time, complete_until, final_until, reported_time)
+SELECT network, $2, trim_scale($3::numeric / 1000), 'epoch', 'epoch', 'epoch', now() FROM created`
 
 /**
- * Makes the rounds final that all nodes of this database have reported as complete. This must be a separate statement from the report.
+ * Registers a node, with $2 and $3 as above. From then on the database's clock no longer makes rounds final, but those that it has made
+ * final stay so. The clock needs the quiet period after a rollback to release 1.3. A new value applies from the first open round.
+ */
+export const REGISTER_NODE = `-- name: register_quiet_period
+WITH ${FINALITY}
+INSERT INTO public.signer_quiet_periods AS registered
+  (network, signer, seconds, since_time, complete_until, final_until, reported_time)
+SELECT $1, $2, trim_scale($3::numeric / 1000), open_from, open_from, open_from, now() FROM finality
+ON CONFLICT (network, signer) DO UPDATE SET
+  seconds = EXCLUDED.seconds,
+  since_time = CASE registered.seconds WHEN EXCLUDED.seconds THEN registered.since_time ELSE EXCLUDED.since_time END,
+  complete_until = EXCLUDED.complete_until,
+  final_until = greatest(registered.final_until, EXCLUDED.final_until),
+  reported_time = EXCLUDED.reported_time`
+
+/** $2 and $3 are the range of rounds, excluding the end. */
+export const READ_PROPOSALS = `-- name: read_proposals
+SELECT
+  round::float8 AS round,
+  pair,
+  source,
+  first_signer AS proposer,
+  ${sqlEpochMs('observed_time')}::float8 AS "observedAt",
+  EXISTS (SELECT FROM public.excluded_statements WHERE excluded_statements.id = prices.id) AS "isDisputed"
+FROM public.prices
+WHERE network = $1 AND round >= $2::bigint AND round < $3::bigint`
+
+/**
+ * Stores a node's report, and returns no row if the node isn't registered. $2 is the address of its key, and $3 to $6 are the fields of
+ * `FinalityReport`, or null.
+ */
+export const STORE_REPORT = `-- name: report_complete_rounds
+WITH ${FINALITY},
+report AS (
+  SELECT to_timestamp($5::bigint * interval_seconds) AS overdue_until, to_timestamp($6::bigint * interval_seconds) AS settled_until
+  FROM finality
+  WHERE $3::text LIKE '%' || ${INSTANCE_HASH} AND first_open_round >= $4::bigint
+)
+UPDATE public.signer_quiet_periods
+SET
+  final_until = greatest(final_until, open_from, overdue_until),
+  complete_until = greatest(open_from, settled_until),
+  reported_time = now()
+FROM finality LEFT JOIN report ON true
+WHERE network = $1 AND signer = $2
+RETURNING signer`
+
+/**
+ * Makes the rounds final on which all running nodes of this database agree. This must be a separate statement from the report.
  * Otherwise two nodes that report at the same time would each miss the other's report.
  *
- * A running node's report keeps up with the first open round. If it is behind by more than both a round and a minute, the node has
- * stopped, and no longer counts. A node that has never reported always counts.
+ * Release 1.3 stores no time, but its report keeps up with the first open round. If that is behind by more than both a round and a
+ * minute, the node has stopped. An even older node never reports, and always counts.
  *
  * The result goes into the rows of all nodes, so that an operator can delete any of them. They are locked in order, to avoid a deadlock.
  */
-export const FINALIZE_COMPLETE_ROUNDS = `-- name: finalize_complete_rounds
-WITH finality AS MATERIALIZED (
-  SELECT interval_seconds, to_timestamp(${FIRST_OPEN_ROUND} * interval_seconds) AS open_from
-  FROM public.networks
-  WHERE network = $1
-),
+export const COMBINE_REPORTS = `-- name: finalize_complete_rounds
+WITH ${FINALITY},
 agreement AS (
   SELECT
     min(coalesce(complete_until, open_from)) AS complete_until,
     coalesce(array_agg(signer ORDER BY signer) FILTER (WHERE complete_until IS NULL), '{}') AS silent
   FROM public.signer_quiet_periods CROSS JOIN finality
-  WHERE network = $1
-    AND (complete_until IS NULL OR extract(epoch FROM open_from - complete_until) <= greatest(interval_seconds, 60))
+  WHERE network = $1 AND CASE
+    WHEN reported_time IS NOT NULL THEN abs(extract(epoch FROM now() - reported_time)) * 1000 <= ${REPORT_LIFETIME_MS}
+    ELSE complete_until IS NULL OR extract(epoch FROM open_from - complete_until) <= greatest(interval_seconds, 60)
+  END
+),
+result AS (
+  SELECT greatest(open_from, complete_until) AS time FROM finality CROSS JOIN agreement
 ),
 locked AS (
   SELECT signer FROM public.signer_quiet_periods
-  WHERE network = $1 AND (SELECT agreement.complete_until > open_from FROM agreement CROSS JOIN finality)
+  WHERE network = $1 AND (final_until IS NULL OR final_until < (SELECT time FROM result))
   ORDER BY signer
   FOR UPDATE
 ),
 updated AS (
   UPDATE public.signer_quiet_periods
-  SET final_until = greatest(final_until, agreement.complete_until)
-  FROM agreement
+  SET final_until = greatest(final_until, result.time)
+  FROM result
   WHERE network = $1 AND signer = ANY (ARRAY(SELECT signer FROM locked))
-  RETURNING final_until
 )
 SELECT
-  floor(extract(epoch FROM greatest(open_from, (SELECT max(final_until) FROM updated))) / interval_seconds)::float8 AS "firstOpenRound",
+  floor(extract(epoch FROM result.time) / interval_seconds)::float8 AS "firstOpenRound",
+  ${sqlEpochMs('clock_timestamp()')}::float8 AS "nowMs",
   silent AS "silentNodes"
-FROM finality CROSS JOIN agreement`
+FROM finality CROSS JOIN agreement CROSS JOIN result`

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DatabaseError } from 'pg'
-import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import type { ExpectedRows, FinalityProgress, FinalityTable } from '../../core/write/finality-reporter.ts'
+import { type RoundRange, TableUnavailableError } from '../../core/consensus/price-rows.ts'
+import type { StoredProposal } from '../../core/finality/finality-rule.ts'
+import type { FinalityProgress, FinalityReport, FinalityTable } from '../../core/finality/finality-table.ts'
 import { getErrorCode } from '../../lib/errors.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { Round } from '../../protocol/statement.ts'
 import { ConnectionPool, type PoolComponents } from '../connection/connection-pool.ts'
 import { migrate } from '../connection/migrations.ts'
 import { isServerFailure } from '../connection/sql-state.ts'
-import { FINALIZE_COMPLETE_ROUNDS, REPORT_COMPLETE_ROUNDS } from './finality-sql.ts'
+import { COMBINE_REPORTS, READ_PROPOSALS, REGISTER_FIRST_NODE, REGISTER_NODE, STORE_REPORT } from './finality-sql.ts'
 import { sqlEpochMs } from './price-sql.ts'
 
 export interface NetworkDatabaseOptions {
@@ -18,8 +18,8 @@ export interface NetworkDatabaseOptions {
   /** The network's round length. */
   readonly intervalMs: number
   /**
-   * How long this node waits for further signatures before it writes a row. It is stored in the database, so that the SQL views can
-   * compute when a round is final. Only nodes that write new rows set this option.
+   * How long this node waits for further signatures before it writes a row. Only nodes set this option. It registers them
+   * in the database, which from then on waits for their reports before it makes a round final.
    */
   readonly quietPeriod?: SignerQuietPeriod | undefined
 }
@@ -28,9 +28,6 @@ export interface SignerQuietPeriod {
   readonly signer: Address
   readonly durationMs: number
 }
-
-type ReportRow = Pick<FinalityProgress, 'firstIncompleteRound'>
-type FinalityRow = Omit<FinalityProgress, 'firstIncompleteRound'>
 
 /** This allows one write and one read at the same time. */
 const POOL_SIZE = 2
@@ -54,28 +51,6 @@ SELECT interval_seconds * 1000 AS interval_ms FROM public.networks WHERE network
 const FIND_SESSIONS_WAITING_FOR_STANDBY = `
 SELECT FROM pg_stat_activity
 WHERE wait_event = 'SyncRep' AND query_start < clock_timestamp() - interval '1 second'`
-
-/**
- * Stores a signer's quiet period. A new value applies from the first round that is not final yet, so that a longer quiet period doesn't
- * reopen final rounds. The first value that is stored for a network applies to all past rounds too, because until then the
- * view `price_finality` only assumes the default of 30 seconds.
- */
-const REGISTER_QUIET_PERIOD = `-- name: register_quiet_period
-INSERT INTO public.signer_quiet_periods AS registered (network, signer, seconds, since_time)
-SELECT
-  network,
-  $2,
-  trim_scale($3::numeric / 1000),
-  CASE
-    WHEN EXISTS (SELECT FROM public.signer_quiet_periods WHERE network = $1)
-    THEN to_timestamp(first_open_round * interval_seconds)
-    ELSE 'epoch'
-  END
-FROM public.networks
-JOIN public.price_finality USING (network)
-WHERE network = $1
-ON CONFLICT (network, signer) DO UPDATE SET seconds = EXCLUDED.seconds, since_time = EXCLUDED.since_time
-WHERE registered.seconds <> EXCLUDED.seconds`
 
 /**
  * The base class for writing to a network's database. It owns the connections, which are opened on demand, and prepares the database
@@ -122,14 +97,22 @@ export class PreparedDatabase implements FinalityTable {
     return ms
   }
 
-  reportCompleteRounds(expected: ReadonlyMap<Round, ExpectedRows>): Promise<FinalityProgress | undefined> {
+  readProposals({ from, before }: RoundRange): Promise<readonly StoredProposal[]> {
+    return this.whenPrepared(() =>
+      this.pool.query<StoredProposal>(READ_PROPOSALS, [this.options.network, from, before]),
+    )
+  }
+
+  reportFinality(report: FinalityReport | undefined): Promise<FinalityProgress | undefined> {
     return this.whenPrepared(async () => {
       if (this.#registeredSigner === undefined) return undefined
       const { network } = this.options
-      const values = [network, this.#registeredSigner, JSON.stringify(Object.fromEntries(expected))]
-      const [report] = await this.pool.query<ReportRow>(REPORT_COMPLETE_ROUNDS, values)
-      const [finality] = await this.pool.query<FinalityRow>(FINALIZE_COMPLETE_ROUNDS, [network])
-      return report && finality && { ...report, ...finality }
+      const fields = [report?.server, report?.from, report?.overdueBefore, report?.settledBefore]
+      const updated = await this.pool.query(STORE_REPORT, [network, this.#registeredSigner, ...fields])
+      // An operator may have deleted this node's row.
+      if (updated.length === 0) await this.#register()
+      const [progress] = await this.pool.query<FinalityProgress>(COMBINE_REPORTS, [network])
+      return progress
     })
   }
 
@@ -205,16 +188,21 @@ export class PreparedDatabase implements FinalityTable {
   async #prepare(): Promise<void> {
     await migrate(this.#components, this.options)
     await this.pool.requireAllRows()
-    await this.registerInterval()
-    await this.#registerQuietPeriod()
+    await this.#register()
     this.systemIdentifier = await this.#readSystemIdentifier()
   }
 
-  async #registerQuietPeriod(): Promise<void> {
+  async #register(): Promise<void> {
+    await this.#registerNode(REGISTER_FIRST_NODE, [this.options.intervalMs])
+    await this.registerInterval()
+    await this.#registerNode(REGISTER_NODE, [])
+  }
+
+  async #registerNode(sql: string, furtherValues: readonly unknown[]): Promise<void> {
     const { network, quietPeriod } = this.options
     if (quietPeriod === undefined) return
     try {
-      await this.pool.query(REGISTER_QUIET_PERIOD, [network, quietPeriod.signer, quietPeriod.durationMs])
+      await this.pool.query(sql, [network, quietPeriod.signer, quietPeriod.durationMs, ...furtherValues])
       this.#registeredSigner = quietPeriod.signer
     } catch (error) {
       // A role with only the privileges that release 0.5 needed must still be able to write prices.

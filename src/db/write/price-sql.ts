@@ -39,6 +39,8 @@ const VALUES = `
  *
  * The CTE `claim` locks the network's entry in `networks`, so that its round length can't change until the rows are committed. If that
  * round length is no longer $11 milliseconds, nothing is inserted and `claimed` is false.
+ *
+ * The setting lasts for this statement, and tells the trigger `prices_expire_reports` that the rows aren't from release 1.3 or earlier.
  */
 export const INSERT_PRICES = `-- name: insert_prices
 WITH claim AS MATERIALIZED (
@@ -54,7 +56,10 @@ inserted AS (
   ON CONFLICT DO NOTHING
   RETURNING id
 )
-SELECT EXISTS (SELECT FROM claim) AS claimed, ARRAY(SELECT id FROM inserted) AS inserted`
+SELECT
+  set_config('gossip_price.reports_finality', 'on', true),
+  EXISTS (SELECT FROM claim) AS claimed,
+  ARRAY(SELECT id FROM inserted) AS inserted`
 
 function selectIdsInRounds(table: string): string {
   return `ARRAY(SELECT id FROM public.${table} WHERE network = $1 AND round >= $2::bigint AND round < $3::bigint)`
@@ -71,7 +76,7 @@ const SERVER_START_TIME = 'extract(epoch FROM pg_postmaster_start_time())'
 const DATABASE_HASH = sqlShortHash(`coalesce($4, ${SERVER_START_TIME}::text)`, 'current_database()')
 
 /** Changes after a restart or a failover, and when a restore recreates the tables. */
-const INSTANCE_HASH = sqlShortHash(
+export const INSTANCE_HASH: string = sqlShortHash(
   SERVER_START_TIME,
   'current_database()',
   "'public.prices'::regclass::oid",

@@ -24,8 +24,8 @@ interface FinalPriceComponents extends Pick<Components, 'clock' | 'counters' | '
   readonly settings: SettingsByRound
   /** Describes a peer for the log. */
   readonly formatPeer: (peerId: string) => string
-  /** Whether a round has become final early, because it is complete. */
-  readonly isFinalEarly?: ((round: Round) => boolean) | undefined
+  /** Whether the cursor has passed a round. If that is unknown, the round's deadline is used. */
+  readonly mayBeFinal?: ((round: Round) => boolean | undefined) | undefined
 }
 
 /** Prices by the result of {@link getRoundKey}. */
@@ -77,10 +77,10 @@ class FinalPriceWatch {
   }
 
   #isFinal({ attestation }: PriceRow): boolean {
-    const { clock, settings, isFinalEarly } = this.#components
+    const { clock, settings, mayBeFinal } = this.#components
     const { round } = attestation.statement
-    if (isFinalEarly?.(round) === true) return true
-    return clock.now().wallMs >= computeFinalTimeMs(round, settings.intervalMs, settings.at(round).quietPeriodMs)
+    const deadlineMs = computeFinalTimeMs(round, settings.intervalMs, settings.at(round).quietPeriodMs)
+    return mayBeFinal?.(round) ?? clock.now().wallMs >= deadlineMs
   }
 
   #isBeingFilled({ attestation }: PriceRow): boolean {
@@ -96,12 +96,11 @@ class FinalPriceWatch {
   }
 
   async #compare(addedRows: readonly PriceRow[], before: RoundPrices): Promise<void> {
-    const { clock } = this.#components
     const rowsOfPricedRounds: PriceRow[] = []
     for (const row of addedRows) {
       const key = getRoundKey(row.attestation)
       if (before.has(key)) rowsOfPricedRounds.push(row)
-      else this.#filledAtMs.set(key, clock.now().monoMs)
+      else this.#recordFilledGap(row)
     }
     if (rowsOfPricedRounds.length === 0) return
 
@@ -110,6 +109,17 @@ class FinalPriceWatch {
       const change = { from: before.get(key), to: after.get(key) }
       if (change.from !== change.to) this.#report(rows[0] as PriceRow, change)
     }
+  }
+
+  #recordFilledGap({ attestation }: PriceRow): void {
+    const { clock, mayBeFinal } = this.#components
+    const { pair, round } = attestation.statement
+    this.#filledAtMs.set(getRoundKey(attestation), clock.now().monoMs)
+    if (mayBeFinal?.(round) !== true) return
+    this.#throttledLogger.warn(
+      'a late row has given a price to a round that was final without one: if you follow price_finality, read that round again',
+      { pair, round },
+    )
   }
 
   #report({ attestation, suppliedBy }: PriceRow, change: Record<'from' | 'to', Price | undefined>): void {

@@ -25,6 +25,8 @@ export interface MonitoredNode {
   findReachProblem(): ReachProblem | undefined
   /** Returns one sentence for each connected peer whose messages this node rejects or can't read. */
   incompatiblePeers(): readonly string[]
+  /** Explains why rounds aren't becoming final. Returns undefined if they are. */
+  getFinalityProblem(): string | undefined
   /** Returns when the latest local price was observed, on the monotonic clock. */
   lastPriceAtMs(): number | undefined
   /** Whether the database has responded since this node started. */

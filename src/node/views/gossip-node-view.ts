@@ -103,6 +103,7 @@ export function createGossipNodeView(options: GossipNodeViewOptions): RunningVie
     settings,
     prices: options.prices,
     getDatabaseChange: options.getDatabaseChange,
+    getFinalityProblem: () => node.getFinalityProblem(),
     getVersionConflict: options.getVersionConflict,
     getInvalidRows: () => options.auditFindings.getProblem(),
     getIgnoredRecords: () => days?.getProblem(),

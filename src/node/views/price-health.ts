@@ -49,6 +49,7 @@ export interface PriceHealthOptions extends Pick<Components, 'clock' | 'logger'>
   readonly getInvalidRows: () => string | undefined
   /** Describes the records in `signed_days` that this node ignores, if the operator can repair any. */
   readonly getIgnoredRecords: () => string | undefined
+  readonly getFinalityProblem: MonitoredNode['getFinalityProblem']
   readonly writer: Pick<MonitoredNode['writer'], 'getProblem'>
   readonly hasReachedDatabase: () => boolean
   readonly prices: Pick<PriceReader, 'getLatestRounds'>
@@ -139,6 +140,7 @@ export class PriceHealth {
       'conflicting-versions': this.#options.getVersionConflict(),
       'invalid-rows': this.#options.getInvalidRows(),
       'ignored-records': this.#options.getIgnoredRecords(),
+      'not-final': this.#options.getFinalityProblem(),
       removed: this.#options.getRemoval(),
     }
     for (const [code, message] of Object.entries(messagesByCode)) {

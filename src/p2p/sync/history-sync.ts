@@ -44,6 +44,8 @@ interface SessionOptions {
   /** Pass this if the caller has already requested the summary. Otherwise the session starts by requesting it. */
   readonly summaryExchange?: SummaryExchange
   readonly onProgress?: (progress: HistoryProgress) => void
+  /** Whether the session must leave nothing to other or later sessions. Unless it is `stopped`, it has then seen all that the peer serves. */
+  readonly isExhaustive?: boolean
 }
 
 export interface HistorySyncResult extends Readonly<RowCounts> {
@@ -156,14 +158,17 @@ export class HistorySync {
   async #runSession(
     session: HistorySession,
     peer: SyncPeer,
-    { summaryExchange, onProgress }: SessionOptions,
+    { summaryExchange, onProgress, isExhaustive = false }: SessionOptions,
   ): Promise<HistorySyncResult['outcome']> {
     const { history, table } = this.#components
     const { range: requestedRange, summary } = summaryExchange ?? (await this.#requestSummary(peer))
     const { shared, mark: peerServerId, range, root } = summary
     const usesSameDatabase = shared || (peerServerId !== undefined && peerServerId === table.server)
     if (usesSameDatabase) return 'shared'
-    if (range === undefined) return 'not-served'
+    if (range === undefined) {
+      if (isExhaustive) await assertServesNoHistory(session, requestedRange)
+      return 'not-served'
+    }
     const exceedsRequest = range.fromDay < requestedRange.fromDay || range.untilMs > requestedRange.untilMs
     if (exceedsRequest) throw peer.penalize('bad-range')
 
@@ -179,12 +184,15 @@ export class HistorySync {
     }
 
     // Start with the newest day, so that a new node has the current prices first.
+    const skippedDays: DifferingDay[] = []
     for (const [daysDone, day] of differingDays.toReversed().entries()) {
-      if (!this.#claimedDays.has(day.peerKey)) {
-        await this.#syncDay(session, day, range, (fraction) => reportProgress(daysDone, fraction))
-      }
+      if (this.#claimedDays.has(day.peerKey)) skippedDays.push(day)
+      else await this.#syncDay(session, day, range, (fraction) => reportProgress(daysDone, fraction))
       reportProgress(daysDone + 1, 0)
     }
+
+    // The session that has claimed a day may still be running, or its peer may have lied.
+    if (isExhaustive) for (const day of skippedDays) await this.#syncDay(session, day, range, () => undefined)
     return 'complete'
   }
 
@@ -229,6 +237,19 @@ export class HistorySync {
     this.#fruitlessComparisons.set(comparisonKey, true)
     this.#claimedDays.delete(peerKey)
   }
+}
+
+/**
+ * A summary has no range if the peer serves no history, but also if its database was slow. A request for the days shows which it is.
+ *
+ * @throws {SyncError} if the peer has history in the range, or fails
+ */
+async function assertServesNoHistory(session: HistorySession, range: HistoryRange): Promise<void> {
+  const days = await session.fetchDays(range).catch((error: unknown) => {
+    if (error instanceof SyncError && error.reason === 'no-history') return []
+    throw error
+  })
+  if (days.length > 0) throw new SyncError('refused', "the peer's database was too slow", { reason: 'overload' })
 }
 
 /** Returns undefined if the error is unexpected, which indicates a bug. */

@@ -1,12 +1,13 @@
 import { withTimeout } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
+import { getOrInsert } from '../../lib/memoize.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import { type HistorySync, type HistorySyncResult, SKIPPED_ROWS_ADVICE } from './history-sync.ts'
 import { type PendingSyncComponents, computePendingDigest, getPendingEntries, syncPending } from './pending-sync.ts'
 import type { RequestStreams } from './request-streams.ts'
 import { INCOMPATIBLE_PEER, SyncError, createTimeoutError } from './sync-error.ts'
-import { SyncPeer, type SyncPeerComponents } from './sync-peer.ts'
+import { type ResponseTo, SyncPeer, type SyncPeerComponents } from './sync-peer.ts'
 
 /** This and the next limit apply separately to signers' peers and to all other peers, so that strangers can't crowd out signers. */
 export const MAX_CONCURRENT_SESSIONS = 5
@@ -42,6 +43,17 @@ export interface PeerSyncComponents
   readonly formatPeer: (peerId: string) => string
 }
 
+/** The result of a session that has synced the pending statements, and has tried to sync the history. */
+export interface SessionResult {
+  /** On the wall clock. */
+  readonly startedAtMs: number
+  readonly durationMs: number
+  readonly summary: ResponseTo<'summary'>
+  readonly history: HistorySyncResult
+}
+
+type SessionRequest = PromiseWithResolvers<SessionResult | undefined>
+
 /**
  * Catches up on signed prices (*statements*) that gossip has failed to deliver. It runs a sync session with each peer that connects,
  * and with a random signer in every interval. A session first syncs the *pending* statements, whose rounds are still collecting
@@ -57,6 +69,8 @@ export class PeerSync {
   /** The peers whose running session includes the history. */
   readonly #historyPeers = new Set<string>()
   readonly #queuedPeers = new Set<string>()
+  /** The calls of {@link syncNow} whose session hasn't started yet, by peer id. */
+  readonly #requests = new Map<string, SessionRequest>()
   /** Whether a peer has turned out to use a different network or protocol version. It gets another chance when it reconnects. */
   readonly #incompatiblePeers = new RecentMap<string, boolean>({ limit: MAX_TRACKED_PEERS })
   /** How many rows from a peer were skipped. It is remembered because the peer's status, which shows its signer, may arrive later. */
@@ -91,7 +105,17 @@ export class PeerSync {
     this.#stopListening?.()
     this.#stopping.abort(new SyncError('refused', 'the node is stopping', { reason: 'stopped' }))
     this.#queuedPeers.clear()
+    for (const request of this.#requests.values()) request.resolve(undefined)
     await Promise.all(this.#sessions.values())
+  }
+
+  /** Runs a new, exhaustive session with a signer's peer, after any that is running. Resolves with undefined if it fails. */
+  async syncNow(peerId: string): Promise<SessionResult | undefined> {
+    if (this.#stopping.signal.aborted) return undefined
+    const request = getOrInsert(this.#requests, peerId, (): SessionRequest => Promise.withResolvers())
+    this.#queuedPeers.add(peerId)
+    this.#startQueuedSessions()
+    return request.promise
   }
 
   #onConnect(peerId: string): void {
@@ -156,10 +180,18 @@ export class PeerSync {
   #startQueuedSessions(): void {
     for (const peerId of this.#queuedPeers) {
       if (this.#countSameKind(this.#sessions.keys(), peerId) >= MAX_CONCURRENT_SESSIONS) continue
+      const request = this.#requests.get(peerId)
+      if (request !== undefined && this.#sessions.has(peerId)) continue
       this.#queuedPeers.delete(peerId)
-      if (!this.#isEligible(peerId)) continue
+      this.#requests.delete(peerId)
+      if (!this.#isEligible(peerId)) {
+        request?.resolve(undefined)
+        continue
+      }
 
-      const session = this.#runSession(peerId).finally(() => {
+      const session = this.#runSession(peerId, request).finally(() => {
+        // This has no effect if the session has delivered a result.
+        request?.resolve(undefined)
         this.#sessions.delete(peerId)
         this.#startQueuedSessions()
       })
@@ -175,12 +207,12 @@ export class PeerSync {
   }
 
   /** Never rejects. */
-  async #runSession(peerId: string): Promise<void> {
+  async #runSession(peerId: string, request: SessionRequest | undefined): Promise<void> {
     const { clock, counters, logger } = this.#components
     const reason = (): Error => createTimeoutError(SESSION_TIMEOUT_MS, SESSION_TIMEOUT_REASON)
     const timeout = { clock, ms: SESSION_TIMEOUT_MS, signal: this.#stopping.signal, reason }
     try {
-      const statementCount = await withTimeout(timeout, (signal) => this.#syncWithPeer(peerId, signal))
+      const statementCount = await withTimeout(timeout, (signal) => this.#syncWithPeer(peerId, signal, request))
       counters.add('gp_sync_sessions_total', { outcome: statementCount === 0 ? 'same' : 'taken' })
     } catch (error) {
       if (!(error instanceof SyncError)) {
@@ -195,15 +227,16 @@ export class PeerSync {
   }
 
   /** @returns the number of statements that were downloaded */
-  async #syncWithPeer(peerId: string, signal: AbortSignal): Promise<number> {
+  async #syncWithPeer(peerId: string, signal: AbortSignal, request: SessionRequest | undefined): Promise<number> {
     const { pending, clock, onServer, getQuietState } = this.#components
     const quietState = getQuietState?.(peerId)
-    const startedAtMs = clock.now().monoMs
+    const startedAt = clock.now()
+    const isExhaustive = request !== undefined
     this.#quietPeers.delete(peerId)
 
     const peer = new SyncPeer(this.#components, peerId, signal)
     const hasHistorySlot = this.#countSameKind(this.#historyPeers, peerId) < MAX_CONCURRENT_HISTORY_SESSIONS
-    const history = hasHistorySlot ? this.#components.history : undefined
+    const history = hasHistorySlot || isExhaustive ? this.#components.history : undefined
     if (history !== undefined) this.#historyPeers.add(peerId)
     try {
       // A summary contains one hash of the pending statements and one of the history. Without a range, it has only the first.
@@ -217,11 +250,16 @@ export class PeerSync {
       this.#firstPendingSync.resolve()
       if (history === undefined || historyRequest === undefined) return pendingCount
 
-      const result = await history.sync(peer, { summaryExchange: { range: historyRequest.range, summary } })
+      const result = await history.sync(peer, {
+        summaryExchange: { range: historyRequest.range, summary },
+        isExhaustive,
+      })
+      const durationMs = clock.now().monoMs - startedAt.monoMs
+      request?.resolve({ startedAtMs: startedAt.wallMs, durationMs, summary, history: result })
       this.#reportHistoryResult(peerId, result)
       const hasSameHistory = result.outcome === 'same' || result.outcome === 'shared'
       if (quietState !== undefined && hasSamePending && hasSameHistory && !isSplitBrain) {
-        this.#quietPeers.set(peerId, { state: quietState, atMs: startedAtMs })
+        this.#quietPeers.set(peerId, { state: quietState, atMs: startedAt.monoMs })
       }
       const totalCount = pendingCount + result.written + result.disputed
       // If the session ran out of time while making progress, continue with the same peer.

@@ -54,6 +54,8 @@ export interface SyncServerComponents extends Pick<Components, 'clock' | 'counte
   /** The committed statements, or undefined if this node doesn't serve its history. */
   readonly history: PriceHistory | undefined
   readonly table: DatabaseIdentity
+  /** Returns the oldest round of which this node may hold a row that isn't in its table. By default, there is none. */
+  readonly getFirstUnwrittenRound?: () => number
   /** Returns the allowed signers that have announced this peer id as their own. */
   readonly getSigners: (peerId: string) => readonly string[]
   readonly scores: Pick<PeerScores, 'isBanned' | 'penalizeRequest'>
@@ -155,7 +157,8 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
   }
 
   async function createSummary({ range, mark: peerServerId }: RequestOfKind<'summary'>): Promise<SyncResponse> {
-    const localServerId = table.server
+    // As in an outage, leaving out the id tells the peer not to make rounds final on the strength of this comparison.
+    const localServerId = isBehindWithWriting() ? undefined : table.server
     const usesSameDatabase = peerServerId !== undefined && peerServerId === localServerId
     const pendingOnly = {
       kind: 'summary',
@@ -173,6 +176,13 @@ export function createSyncServer(components: SyncServerComponents, historyMs: nu
     const days = await queryDatabase(() => history.readDays(servedRange), DATABASE_TIMEOUT_MS.summary)
     if (typeof days === 'string') return pendingOnly
     return { ...pendingOnly, range: servedRange, root: computeHistoryRoot(days) }
+  }
+
+  /** Whether this node holds rows that belong in its history, but that it can't serve because they aren't in its table yet. */
+  function isBehindWithWriting(): boolean {
+    const firstUnwrittenRound = components.getFirstUnwrittenRound?.() ?? Infinity
+    const { untilMs } = getHistoryRange(settings, { wallMs: clock.now().wallMs, historyMs })
+    return firstUnwrittenRound * settings.intervalMs < untilMs
   }
 
   async function readAncestors(

@@ -107,6 +107,24 @@ describe('making a backup with the commands from the manual', { skip, timeout: 4
 })
 
 describe('restoring a backup with the commands from the manual', { skip, timeout: 480_000 }, () => {
+  it('makes the signed days or the final rounds of the dump final, and no later ones', async (t) => {
+    const { succeed } = await openShell(t)
+    const [original, used, unused] = [await createHistory(t), await createTestDatabase(t), await createTestDatabase(t)]
+    const quietPeriod = { signer: alice.address, durationMs: 30_000 }
+    const readCursor = "SELECT first_open_round AS round FROM price_finality WHERE network = 'test-network'"
+
+    await openPriceTable(used, { quietPeriod }).write([])
+    await succeed(BACK_UP, original.url)
+    await succeed(RESTORE_CUSTOM, used.url)
+    assert.deepEqual(await used.query(readCursor), await used.query('SELECT max(end_round) AS round FROM signed_days'))
+
+    await openPriceTable(original, { quietPeriod }).write([])
+    await original.query('UPDATE signer_quiet_periods SET final_until = to_timestamp(6000)')
+    await succeed(BACK_UP, original.url)
+    await succeed(RESTORE_CUSTOM, unused.url)
+    assert.deepEqual(await unused.query(readCursor), [{ round: '10' }])
+  })
+
   it('brings back all rows while a node is running, even after loading the dump directly', async (t) => {
     const { directory, run, succeed } = await openShell(t)
     const database = await createHistory(t)

@@ -121,7 +121,8 @@ describe('engine driver', () => {
 
   for (const [quorum, expected] of [
     [3, [false, true]],
-    [2, [true, true]],
+    [2, [false, true]],
+    [1, [true, true]],
   ] as const) {
     it(`proposes a pair that was added in a restart only in rounds that can't be final yet, with ${quorum} of 3`, async () => {
       const settings = { ...createSettings([alice, bob, carol]), pairs: ['BTC-USD', 'ETH-USD'], minimumSigners: quorum }

@@ -29,7 +29,7 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
   const { sessions: syncer } = createSync(
     { ...components, verifier, settings: createFixedSettings(settings) },
     {
-      writer: table,
+      writer: Object.assign(table, { getFirstUnwrittenRound: () => Infinity }),
       rowRules: createRowRules(createFixedSettings(settings)),
       table: { name: 'a database', history: table },
       streams: Object.assign(streams, {

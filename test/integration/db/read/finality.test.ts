@@ -20,6 +20,22 @@ const LAST_MIGRATION_OF_0_5 = '0011_day_stamps.sql'
 const ROUND = round(98)
 const HOUR_MS = 3_600_000
 const pair = 'ETH-USD'
+const REGISTER_AS_1_3 = `
+INSERT INTO public.signer_quiet_periods AS registered (network, signer, seconds, since_time)
+SELECT
+  network,
+  $2,
+  trim_scale($3::numeric / 1000),
+  CASE
+    WHEN EXISTS (SELECT FROM public.signer_quiet_periods WHERE network = $1)
+    THEN to_timestamp(first_open_round * interval_seconds)
+    ELSE 'epoch'
+  END
+FROM public.networks
+JOIN public.price_finality USING (network)
+WHERE network = $1
+ON CONFLICT (network, signer) DO UPDATE SET seconds = EXCLUDED.seconds, since_time = EXCLUDED.since_time
+WHERE registered.seconds <> EXCLUDED.seconds`
 
 /** Writes a row of {@link ROUND}, with an interval that is chosen so that its collect window ended `agoMs` ago. */
 async function openRound(t: TestContext, agoMs: number) {
@@ -41,8 +57,9 @@ async function openRound(t: TestContext, agoMs: number) {
     database,
     table,
     readFromReader,
+    /** Registers a node with the SQL of release 1.3, so that the database's clock still applies. */
     register: async (signer: Address, durationMs: number): Promise<void> => {
-      await openPriceTable(database, { intervalMs, quietPeriod: { signer, durationMs } }).write([])
+      await database.query(REGISTER_AS_1_3, ['test-network', signer, durationMs])
     },
     /** Asserts that all views and the reader agree on `expected`. */
     assertFinal: async (expected: boolean): Promise<void> => {
@@ -69,7 +86,7 @@ async function downgradeTo05(database: TestDatabase): Promise<void> {
   }
 }
 
-describe('a round whose collect window has ended', () => {
+describe('if no node reports, a round whose collect window has ended', () => {
   it('waits for the default quiet period and the margin if no node has registered one', async (t) => {
     await (await openRound(t, 0)).assertFinal(false)
     await (await openRound(t, ASSUMED_QUIET_PERIOD_MS + WRITE_MARGIN_MS)).assertFinal(true)

@@ -409,6 +409,10 @@ describe('queries of the price reader', () => {
     const { database } = await startReader(t)
     await database.query(`INSERT INTO networks VALUES ('test-network', 600)`)
     await database.query(FILL, ['test-network', 3_000])
+    // Without a node's report, price_finality calls a function, and the catalog blocks for compiling that would be counted too.
+    await database.query(`
+      INSERT INTO signer_quiet_periods (network, signer, seconds, since_time, reported_time)
+      VALUES ('test-network', '${alice.address}', 30, 'epoch', now())`)
     await database.query('ANALYZE')
     const middleMs = 1_500 * INTERVAL_MS
     const zero = `0x${'0'.repeat(64)}`

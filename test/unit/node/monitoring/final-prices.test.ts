@@ -37,7 +37,7 @@ function createRow(proposerIndex: number, value: string, suppliedBy?: string): P
 
 function createWatchedTable({
   wallMs = FINAL_AT_MS,
-  isFinalEarly = false,
+  isBehindCursor = undefined as boolean | undefined,
   stored = [createRow(0, '3000'), createRow(1, '3004')],
 } = {}) {
   const database = new SimulatedDatabase(() => {})
@@ -64,7 +64,7 @@ function createWatchedTable({
     counters: new RecordingCounters(),
     settings: createFixedSettings(SETTINGS),
     formatPeer: (peerId: string) => `<${peerId}>`,
-    isFinalEarly: () => isFinalEarly,
+    mayBeFinal: () => isBehindCursor,
   }
   return { ...components, database, innerTable, table: watchFinalPrices(components, innerTable) }
 }
@@ -101,7 +101,7 @@ describe('watchFinalPrices', () => {
   })
 
   test('reports a dispute in a round that has become final early', async () => {
-    const { table, counters } = createWatchedTable({ wallMs: FINAL_AT_MS - 1, isFinalEarly: true })
+    const { table, counters } = createWatchedTable({ wallMs: FINAL_AT_MS - 1, isBehindCursor: true })
     await table.write([createRow(0, '3001', 'liar')])
     assert.equal(counters.count(METRIC, { pair: 'ETH-USD', origin: 'peer' }), 1)
   })
@@ -110,6 +110,21 @@ describe('watchFinalPrices', () => {
     const { table, logger } = createWatchedTable({ wallMs: FINAL_AT_MS - 1 })
     await table.write([createRow(2, '3008')])
     assert.deepEqual(logger.lines, [])
+  })
+
+  test('ignores a change after the deadline while the cursor waits for the node to catch up', async () => {
+    const { table, logger } = createWatchedTable({ isBehindCursor: false })
+    await table.write([createRow(2, '3008')])
+    assert.deepEqual(logger.lines, [])
+  })
+
+  test('warns about the first price of a round that the cursor has skipped', async () => {
+    const { table, logger } = createWatchedTable({ isBehindCursor: true, stored: [] })
+    await table.write([createRow(0, '3004', 'peer')])
+    assert.deepEqual(
+      logger.lines.map(({ level, facts }) => [level, facts['round']]),
+      [['warn', round]],
+    )
   })
 
   test('ignores late rows that leave the price unchanged', async () => {

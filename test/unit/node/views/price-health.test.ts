@@ -19,7 +19,10 @@ const OTHERS = SIGNERS.slice(1)
  * Returns the problem codes of Alice's node after ten rounds in which, as she sees it, everybody has signed the given proposers'
  * statements.
  */
-function getProblemCodes(proposers: readonly string[], { nodesWithOtherList }: { nodesWithOtherList: number }) {
+function getProblemCodes(
+  proposers: readonly string[],
+  { nodesWithOtherList, stall }: { nodesWithOtherList: number; stall?: string },
+) {
   const settings = createFixedSettings({ ...SETTINGS, minimumSigners: 3 })
   const status = { sentAt: 0, constants: { ...toStatusSettings(SETTINGS), signersHash: ZERO_HASH } }
   const knownNodes = OTHERS.slice(0, nodesWithOtherList).map((signer) => ({ signer, listed: true, status }))
@@ -31,6 +34,7 @@ function getProblemCodes(proposers: readonly string[], { nodesWithOtherList }: {
     getRemoval: () => undefined,
     getDatabaseChange: () => undefined,
     getVersionConflict: () => undefined,
+    getFinalityProblem: () => stall,
     getInvalidRows: () => undefined,
     getIgnoredRecords: () => undefined,
     isSignerListDisputed: () => hasQuorumWithOtherSigners(knownNodes as unknown as KnownNode[], settings, 0),
@@ -51,6 +55,10 @@ function getProblemCodes(proposers: readonly string[], { nodesWithOtherList }: {
   }
   return health.getProblems().problems.map(({ code }) => code)
 }
+
+it('a node that cannot make rounds final is unhealthy', () => {
+  assert.deepEqual(getProblemCodes(SIGNERS, { nodesWithOtherList: 0, stall: 'it is catching up' }), ['not-final'])
+})
 
 describe('a signer whose list of signers differs from the others', () => {
   it('is not signing if none of its own proposals reaches a quorum', () => {

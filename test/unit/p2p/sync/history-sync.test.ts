@@ -235,6 +235,30 @@ describe('HistorySync', () => {
     assert.deepEqual(here.table.ids, [])
   })
 
+  it('tells a peer without history from one whose database fails, if the session is exhaustive', async () => {
+    const outcomes = []
+    for (const historyMs of [0, Infinity]) {
+      const { here, there } = createTwoNodes({ there: { historyMs } })
+      there.table.isDown = true
+      const result = await advanceUntilSettled(here.history.sync(here.peer('there'), { isExhaustive: true }), here)
+      outcomes.push(result.outcome)
+    }
+    assert.deepEqual(outcomes, ['not-served', 'stopped'])
+  })
+
+  it('leaves no day to a session with a stalling peer, if the session is exhaustive', async () => {
+    const { here, there } = createTwoNodes()
+    await write(there, createCommittedAttestation(10))
+    here.streams.connect('staller', async (request) => {
+      if (here.streams.kinds.includes('leaves')) await here.clock.sleep(9_000)
+      return there.respond(request)
+    })
+    void here.history.sync(here.peer('staller'))
+    await here.clock.advance(100)
+    const result = await advanceUntilSettled(here.history.sync(here.peer('there'), { isExhaustive: true }), here)
+    assert.deepEqual([result.outcome, result.written], ['complete', 1])
+  })
+
   it('receives nothing from a peer that uses the same database', async () => {
     const { here, there, sync } = createTwoNodes({ here: { server: MARK }, there: { server: MARK } })
     await write(there, createCommittedAttestation(10))

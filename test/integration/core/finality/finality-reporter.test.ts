@@ -1,87 +1,17 @@
 import assert from 'node:assert/strict'
-import { type TestContext, describe, it } from 'node:test'
+import { describe, it } from 'node:test'
 import { createEquivocation } from '../../../../src/core/consensus/equivocation.ts'
-import { TableUnavailableError } from '../../../../src/core/consensus/price-rows.ts'
-import { FinalityReporter, type FinalityTable } from '../../../../src/core/write/finality-reporter.ts'
-import { type NetworkSettings, createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
-import { type PriceStatement, type Round, getRoundAt } from '../../../../src/protocol/statement.ts'
+import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import type { SignedStatus } from '../../../../src/protocol/status.ts'
 import { NodeNetwork } from '../../../helpers/cluster/running-node.ts'
+import { SIGNERS, openDatabase } from '../../../helpers/core/finality-database.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
-import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
-import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { type TestSigner, alice, bob, carol, dave, price, testSigner } from '../../../helpers/protocol/statements.ts'
-import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { openPriceReader } from '../../../helpers/db/price-tables.ts'
+import { alice, bob, carol, dave, price, testSigner } from '../../../helpers/protocol/statements.ts'
 
-const SIGNERS = [alice, bob, carol, dave]
 const erin = testSigner(5)
-const QUIET_PERIOD_MS = 30_000
-
-/** A database whose clock is in the middle of round 99. The first round that isn't overdue is 98. */
-async function openDatabase(t: TestContext) {
-  const database = await createTestDatabase(t)
-  const intervalMs = Math.floor(Date.now() / 99.5)
-  const openTable = ({ address: signer }: TestSigner) =>
-    openPriceTable(database, { intervalMs, quietPeriod: { signer, durationMs: QUIET_PERIOD_MS } })
-  const writer = openPriceTable(database, { intervalMs })
-
-  const createRow = (round: number, proposer: TestSigner, fields: Partial<PriceStatement> = {}) => {
-    const observedAt = round * intervalMs
-    const coSigners = SIGNERS.filter((signer) => signer !== proposer).slice(0, 2)
-    const proposal = { round: getRoundAt(observedAt, intervalMs), observedAt, proposer: proposer.address, ...fields }
-    return priceRow(proposal, [proposer, ...coSigners])
-  }
-  const write = (round: number, proposers = SIGNERS, fields: Partial<PriceStatement> = {}) =>
-    writer.write(proposers.map((proposer) => createRow(round, proposer, fields)))
-
-  /** Registers a node, and returns functions that drive its reporter. */
-  async function startNode(
-    signer: TestSigner,
-    overrides: Partial<NetworkSettings> = {},
-    contestedRounds: Round[] = [],
-  ) {
-    const [clock, logger, table] = [new ManualClock({ wallMs: Date.now() }), new RecordingLogger(), openTable(signer)]
-    await table.write([])
-    const state = { areSettingsConfirmed: true, isDatabaseDown: false }
-    const reports: ReturnType<FinalityTable['reportCompleteRounds']>[] = []
-    const settings = { ...createSettings(SIGNERS), intervalMs, quietPeriodMs: QUIET_PERIOD_MS, ...overrides }
-    const reporter = new FinalityReporter({
-      clock,
-      logger,
-      settings: createFixedSettings(settings),
-      areSettingsConfirmed: () => state.areSettingsConfirmed,
-      contestedRounds,
-      table: {
-        reportCompleteRounds(expected) {
-          if (state.isDatabaseDown) return Promise.reject(new TableUnavailableError('unreachable', 'down'))
-          reports.push(table.reportCompleteRounds(expected))
-          return reports.at(-1) ?? assert.fail()
-        },
-      },
-    })
-    t.after(() => reporter.stop())
-
-    async function advance(ms: number): Promise<void> {
-      await clock.advance(ms)
-      while (reports.length > 0) {
-        await reports.shift()
-        await clock.settle()
-      }
-    }
-    async function report(): Promise<void> {
-      reporter.handle({ kind: 'table', event: { kind: 'committed', rows: [] } })
-      await advance(1_000)
-    }
-    return { reporter, logger, state, advance, report }
-  }
-
-  const readFirstOpenRound = async () =>
-    Number((await database.query<{ first_open_round: string }>('SELECT * FROM price_finality'))[0]?.first_open_round)
-  return { database, intervalMs, openTable, createRow, write, startNode, readFirstOpenRound }
-}
 
 describe('a complete round', () => {
   it('is final in the views and for readers as soon as a node has reported it', async (t) => {
@@ -179,7 +109,7 @@ describe('a complete round', () => {
     'it has a row from a signer that is not listed': ({ write }) => write(98, [erin]),
     'it has a row for another pair': ({ write }) => write(98, [alice], { pair: 'BTC-USD' }),
     'one of its rows is disputed': ({ write }) => write(98, [dave], { price: price('1') }),
-    'a node that has never reported uses the database': ({ openTable }) => openTable(bob).write([]),
+    'a node that has never reported uses the database': ({ registerOldNode }) => registerOldNode(bob),
     'another node expects a further signer': async ({ startNode }) => {
       const { signers } = createSettings([...SIGNERS, erin])
       await (await startNode(bob, { signers, minimumSigners: 4 })).report()
@@ -256,10 +186,10 @@ describe('nodes that share a database', () => {
     assert.equal(await readFirstOpenRound(), 99)
   })
 
-  it('stop waiting for a node whose last report is two rounds behind', async (t) => {
-    const { database, intervalMs, write, startNode, readFirstOpenRound } = await openDatabase(t)
+  it('stop waiting for a node of release 1.3 whose last report is two rounds behind', async (t) => {
+    const { database, registerOldNode, intervalMs, write, startNode, readFirstOpenRound } = await openDatabase(t)
     const node = await startNode(alice)
-    await startNode(bob)
+    await registerOldNode(bob)
     await write(98)
     const results = []
     for (const round of [97, 96]) {
@@ -272,9 +202,9 @@ describe('nodes that share a database', () => {
   })
 
   it('log once which node has never reported', async (t) => {
-    const { openTable, write, startNode } = await openDatabase(t)
+    const { registerOldNode, write, startNode } = await openDatabase(t)
     const node = await startNode(alice)
-    await openTable(bob).write([])
+    await registerOldNode(bob)
     await node.report()
     assert.deepEqual(node.logger.at('info'), [])
     await write(98)
@@ -285,15 +215,15 @@ describe('nodes that share a database', () => {
 
 describe('after a failover that has lost rows', () => {
   it('their round is only final again once all of them are back', async (t) => {
-    const { database, write, startNode, readFirstOpenRound } = await openDatabase(t)
+    const { database, stopAt, write, startNode, readFirstOpenRound } = await openDatabase(t)
     const node = await startNode(alice)
     await write(98)
     await write(99)
     await node.report()
     await database.query(`
       SET session_replication_role = replica;
-      DELETE FROM prices WHERE round = 98 AND first_signer = '${dave.address}';
-      UPDATE signer_quiet_periods SET complete_until = NULL, final_until = NULL`)
+      DELETE FROM prices WHERE round = 98 AND first_signer = '${dave.address}'`)
+    await stopAt(98)
     await node.report()
     assert.equal(await readFirstOpenRound(), 98)
     await write(98, [dave])

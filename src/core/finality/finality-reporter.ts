@@ -1,0 +1,266 @@
+import type { Components } from '../../lib/components.ts'
+import { StepLoop } from '../../lib/step-loop.ts'
+import { formatCount, formatList, formatUtcTime } from '../../lib/text.ts'
+import type { Address } from '../../protocol/address.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
+import { type Round, getRoundAt } from '../../protocol/statement.ts'
+import { TableUnavailableError } from '../consensus/price-rows.ts'
+import type { PoolView } from '../consensus/statement-pool.ts'
+import type { NodeActivity } from '../events.ts'
+import type { TableWriter } from '../write/table-writer.ts'
+import {
+  type Comparison,
+  type Knowledge,
+  type OpenRound,
+  countRequiredComparisons,
+  findOpenRound,
+  skipOverdueRounds,
+} from './finality-rule.ts'
+import { type FinalityProgress, type FinalityReport, type FinalityTable, REPORT_INTERVAL_MS } from './finality-table.ts'
+
+/** The rows of a round arrive at about the same time. Waiting this long lets them share a report. */
+const REPORT_DELAY_MS = 100
+/** The time between attempts while a round is waiting for anything but its deadline. */
+const RETRY_MS = 5_000
+/** A node that isn't up to date for this long has a problem. After a restart, it normally takes a quiet period at most. */
+export const MAX_STALL_MS = 60_000
+/** Limits the rows that one report reads. Only very short rounds, or a node that is catching up, have more open rounds. */
+const MAX_ROUNDS_PER_REPORT = 16
+
+export interface FinalityReporterComponents extends Pick<Components, 'clock' | 'logger'> {
+  readonly table: FinalityTable
+  readonly settings: SettingsByRound
+  readonly localSigner: Address
+  readonly writer: Pick<TableWriter, 'server'>
+  readonly pool: Pick<PoolView, 'getPending'>
+  readonly getFirstUnwrittenRound: () => number
+  /** Syncs with the other signers, of which `required` are needed, and never rejects. Undefined if this node copies no history. */
+  readonly compareWithSigners: ((required: number) => Promise<readonly Comparison[]>) | undefined
+  readonly areSettingsConfirmed: () => boolean
+  /** The rounds of the equivocations that this node saw before it started. */
+  readonly contestedRounds: readonly Round[]
+}
+
+interface Decision {
+  readonly report: FinalityReport
+  readonly open: OpenRound
+}
+
+/** Gathers what finality-rule.ts needs to know, and reports the result to the database. */
+export class FinalityReporter {
+  readonly #components: FinalityReporterComponents
+  readonly #loop: StepLoop
+  readonly #contestedRounds: Set<Round>
+  /** The database's last response, and when it arrived on the monotonic clock. */
+  #progress: (FinalityProgress & { readonly receivedAtMs: number }) | undefined
+  #settledBefore = 0
+  #comparisons: readonly Comparison[] = []
+  /** How often the database may have lost rows. Whatever was found out before such a loss no longer applies. */
+  #invalidationCount = 0
+  /** Set while a round that is due has to wait because this node isn't up to date. */
+  #stall: { readonly open: OpenRound; readonly sinceMs: number } | undefined
+  /** On the monotonic clock. It is undefined until the database has responded. */
+  #nextReportAtMs: number | undefined
+  /** On the monotonic clock. It is Infinity while a comparison is running. */
+  #nextComparisonAtMs = Number.NEGATIVE_INFINITY
+  #wereSettingsConfirmed = true
+  #consecutiveFailures = 0
+  #hasStopped = false
+  #hasLoggedSilentNodes = false
+
+  constructor(components: FinalityReporterComponents) {
+    this.#components = components
+    this.#contestedRounds = new Set(components.contestedRounds)
+    this.#loop = new StepLoop(components.clock, {
+      getNextStepAtMs: () => (this.#hasStopped ? undefined : this.#nextReportAtMs),
+      step: () => this.#step(),
+    })
+  }
+
+  /** Call this with every event of the node. */
+  handle(activity: NodeActivity): void {
+    if (activity.kind === 'table') {
+      if (activity.event.kind === 'invalidated') this.#invalidate()
+      this.#reportWithin(REPORT_DELAY_MS)
+    }
+    const mayConfirmSettings = activity.kind === 'status' && !this.#wereSettingsConfirmed
+    if (mayConfirmSettings && this.#components.areSettingsConfirmed()) this.#reportWithin(REPORT_DELAY_MS)
+    if (activity.kind !== 'engine') return
+    for (const effect of activity.effects) {
+      if (effect.kind !== 'equivocation') continue
+      this.#contestedRounds.add(effect.equivocation.slot.round)
+      this.#reportWithin(0)
+    }
+  }
+
+  /**
+   * Whether readers may have seen a round as final, or undefined if that is unknown. If other nodes share the database, the round may
+   * still be waiting for their reports.
+   */
+  mayBeFinal(round: Round): boolean | undefined {
+    return this.#progress && round < Math.max(this.#progress.firstOpenRound, this.#settledBefore)
+  }
+
+  /** Explains why rounds aren't becoming final, if this node hasn't been up to date for a while. */
+  getProblem(): string | undefined {
+    const { clock, settings } = this.#components
+    if (this.#stall === undefined || clock.now().monoMs - this.#stall.sinceMs < MAX_STALL_MS) return undefined
+
+    const { round, waitsFor } = this.#stall.open
+    const effect =
+      round === 0
+        ? 'no price is final yet'
+        : `prices from ${formatUtcTime(round * settings.intervalMs)} on are not final`
+    if (waitsFor === 'write') {
+      return `${effect}, because this node still has rows to write. Check that its database is available and accepts them`
+    }
+    const signers = formatCount(this.#countRequiredComparisons(), 'other signer')
+    return (
+      `${effect}, because this node has not finished comparing its prices with ${signers}. If it is copying history, wait for ` +
+      'that to end. Otherwise run "gossip-price status", and check that enough signers are connected and can write to their databases'
+    )
+  }
+
+  /** Doesn't wait for a report that is under way, which ends when the table is closed. */
+  stop(): void {
+    this.#hasStopped = true
+    this.#loop.interruptSleep()
+  }
+
+  #invalidate(): void {
+    this.#invalidationCount += 1
+    this.#comparisons = []
+    this.#progress = undefined
+  }
+
+  #reportWithin(delayMs: number): void {
+    this.#nextReportAtMs = Math.min(this.#nextReportAtMs ?? Infinity, this.#components.clock.now().monoMs + delayMs)
+    this.#loop.wake()
+  }
+
+  async #step(): Promise<void> {
+    this.#nextReportAtMs = undefined
+    try {
+      await this.#report()
+      this.#consecutiveFailures = 0
+    } catch (error) {
+      // The table writer reports an outage.
+      const isExpected = error instanceof TableUnavailableError || this.#hasStopped
+      if (!isExpected) this.#components.logger.bug('failed to report final rounds; please report this', { error })
+      this.#reportWithin(Math.min(2 ** this.#consecutiveFailures++ * 1_000, REPORT_INTERVAL_MS))
+    }
+  }
+
+  async #report(): Promise<void> {
+    const { table, clock } = this.#components
+    const isFirstReport = this.#progress === undefined
+    const decision = await this.#decide()
+    const progress = await table.reportFinality(decision?.report)
+    this.#progress = progress && { ...progress, receivedAtMs: clock.now().monoMs }
+    this.#settledBefore = decision?.report.settledBefore ?? 0
+    if (progress === undefined) return
+
+    for (const round of this.#contestedRounds) if (round < progress.firstOpenRound) this.#contestedRounds.delete(round)
+    if (decision === undefined) this.#reportWithin(isFirstReport ? 0 : RETRY_MS)
+    else this.#followUp(decision, progress)
+  }
+
+  /** Returns undefined if the state of the database is unknown. */
+  async #decide(): Promise<Decision | undefined> {
+    const { table, writer, settings, clock } = this.#components
+    const { server } = writer
+    const from = this.#progress?.firstOpenRound
+    if (server === undefined || from === undefined) return undefined
+
+    // The rows are read last, so that they include everything that the node counts as written.
+    const invalidationCount = this.#invalidationCount
+    const knowledge = this.#gatherKnowledge()
+    const overdueBefore = skipOverdueRounds(from, knowledge)
+    const nextRound = getRoundAt(clock.now().wallMs, settings.intervalMs) + 1
+    const before = Math.min(nextRound, overdueBefore + MAX_ROUNDS_PER_REPORT) as Round
+    const rows = overdueBefore < before ? await table.readProposals({ from: overdueBefore, before }) : []
+    if (invalidationCount !== this.#invalidationCount) return undefined
+
+    const open = findOpenRound(overdueBefore, rows, knowledge)
+    return { open, report: { server, from, overdueBefore, settledBefore: open.round } }
+  }
+
+  #gatherKnowledge(): Knowledge {
+    const { clock, settings, pool, getFirstUnwrittenRound, areSettingsConfirmed } = this.#components
+    this.#wereSettingsConfirmed = areSettingsConfirmed()
+    return {
+      settings,
+      nowMs: this.#getNowMs(),
+      firstUnwrittenRound: getFirstUnwrittenRound(),
+      comparisons: this.#comparisons,
+      requiredComparisons: this.#countRequiredComparisons(),
+      proposals: pool.getPending(clock.now()).map(({ statement }) => statement),
+      contestedRounds: this.#contestedRounds,
+      areSettingsConfirmed: this.#wereSettingsConfirmed,
+    }
+  }
+
+  /** A round never reopens, so its deadline must have passed on both this node's clock and the database's. */
+  #getNowMs(): number {
+    const { wallMs, monoMs } = this.#components.clock.now()
+    if (this.#progress === undefined) return wallMs
+    return Math.min(wallMs, this.#progress.nowMs + monoMs - this.#progress.receivedAtMs)
+  }
+
+  #countRequiredComparisons(): number {
+    const { clock, settings, localSigner, compareWithSigners } = this.#components
+    return compareWithSigners === undefined ? 0 : countRequiredComparisons(settings, localSigner, clock.now().wallMs)
+  }
+
+  /** Starts whatever the open round is waiting for, and schedules the next report. */
+  #followUp({ open, report }: Decision, { firstOpenRound, silentNodes }: FinalityProgress): void {
+    const hasReadTooFewRounds = firstOpenRound >= report.overdueBefore + MAX_ROUNDS_PER_REPORT
+    const isOutdated = firstOpenRound < report.from || firstOpenRound > open.round
+    if (hasReadTooFewRounds || isOutdated) {
+      this.#stall = undefined
+      this.#reportWithin(0)
+      return
+    }
+
+    const isWaitingForOtherNodes = firstOpenRound < open.round
+    if (isWaitingForOtherNodes) {
+      this.#logSilentNodes(silentNodes)
+      this.#reportWithin(RETRY_MS)
+    }
+
+    if (open.waitsFor === 'deadline') {
+      this.#stall = undefined
+      this.#reportWithin(Math.min(open.deadlineMs - this.#getNowMs() + REPORT_DELAY_MS, REPORT_INTERVAL_MS))
+      return
+    }
+    const sinceMs = this.#stall?.open.round === open.round ? this.#stall.sinceMs : this.#components.clock.now().monoMs
+    this.#stall = { open, sinceMs }
+    if (open.waitsFor === 'comparison') void this.#compare()
+    this.#reportWithin(RETRY_MS)
+  }
+
+  /** This runs alongside the reports, because copying history can take long. */
+  async #compare(): Promise<void> {
+    const { clock, compareWithSigners } = this.#components
+    const startedAtMs = clock.now().monoMs
+    if (compareWithSigners === undefined || startedAtMs < this.#nextComparisonAtMs) return
+
+    const invalidationCount = this.#invalidationCount
+    const required = this.#countRequiredComparisons()
+    this.#nextComparisonAtMs = Infinity
+    const comparisons = await compareWithSigners(required)
+    this.#nextComparisonAtMs = startedAtMs + RETRY_MS
+    if (comparisons.length < required || invalidationCount !== this.#invalidationCount) return
+    this.#comparisons = comparisons
+    this.#reportWithin(0)
+  }
+
+  #logSilentNodes(silentNodes: readonly Address[]): void {
+    if (silentNodes.length === 0 || this.#hasLoggedSilentNodes) return
+    this.#hasLoggedSilentNodes = true
+    this.#components.logger.info(
+      `rounds don't become final early, because ${formatList(silentNodes)} last used this database with a release before ` +
+        '1.3. Upgrade those nodes. If one has been retired, delete its row from the table signer_quiet_periods',
+    )
+  }
+}

@@ -1,0 +1,161 @@
+// Decides which rounds are final. These are pure functions of what a node knows. A round is final in one of three ways:
+//
+// - It is *complete*: the table has a row from every signer for every pair, so there can't be another.
+// - It is past its *short deadline*: it has had a price for so long that honest signers sign nothing more for it.
+// - It is past its *deadline*: nodes accept no more signatures for it.
+//
+// A deadline only shows that no new rows will be made. So the node must also be *up to date*: it has written the rows that it holds,
+// and has fetched those of a quorum.
+
+import type { Address } from '../../protocol/address.ts'
+import { WRITE_MARGIN_MS, computeFinalTimeMs } from '../../protocol/finality.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
+import { isDisputePossible } from '../../protocol/signer-set.ts'
+import { type PriceStatement, type Round, getRoundAt } from '../../protocol/statement.ts'
+import { STRAGGLER_MS } from '../consensus/honest-range.ts'
+import { MAX_CLOCK_SKEW_MS, MAX_CO_SIGN_AGE_MS } from '../consensus/timing.ts'
+
+export type Proposal = Pick<PriceStatement, 'round' | 'pair' | 'source' | 'proposer' | 'observedAt'>
+
+export interface StoredProposal extends Proposal {
+  readonly isDisputed: boolean
+}
+
+/** A finished sync with another signer, after which this node has all rows that the signer had in these rounds. */
+export interface Comparison {
+  /** On this node's clock or the signer's, whichever is behind. */
+  readonly startedAtMs: number
+  /** The sync of history has covered the rounds before this one. */
+  readonly historyBefore: Round
+  /** The sync of pending statements has covered the rounds from this one on. */
+  readonly pendingFrom: Round
+}
+
+export interface Knowledge {
+  readonly settings: SettingsByRound
+  readonly nowMs: number
+  /** The oldest round of which this node may hold a row that isn't in the table, or Infinity. */
+  readonly firstUnwrittenRound: number
+  /** At most one per signer. */
+  readonly comparisons: readonly Comparison[]
+  readonly requiredComparisons: number
+  /** The statements of the open rounds, with or without a quorum. */
+  readonly proposals: readonly Proposal[]
+  /** The rounds in which a signer has signed two statements for one slot. */
+  readonly contestedRounds: ReadonlySet<Round>
+  /** Whether the other signers' statuses show that this node's list of signers and pairs is up to date. */
+  readonly areSettingsConfirmed: boolean
+}
+
+/** The first round that can't be final yet, and what it is waiting for. */
+export type OpenRound =
+  | { readonly round: Round; readonly waitsFor: 'deadline'; readonly deadlineMs: number }
+  | { readonly round: Round; readonly waitsFor: 'write' | 'comparison' }
+
+/** Returns how many other signers make a quorum with this node. Today's signers count, because former ones may be gone forever. */
+export function countRequiredComparisons(settings: SettingsByRound, localSigner: Address, nowMs: number): number {
+  const round = getRoundAt(nowMs, settings.intervalMs)
+  const { minimumSigners } = settings.at(round)
+  return settings.signers.allows(localSigner, round) ? minimumSigners - 1 : minimumSigners
+}
+
+/** Only co-signers refuse a late proposal. If there is no need for any, another signer can add a row at any time in the round. */
+export function canBeFinalEarly(settings: SettingsByRound, round: Round): boolean {
+  return settings.at(round).minimumSigners > 1 || settings.signers.getSizeAt(round) === 1
+}
+
+/** Skips the rounds that are past their deadline, as far as the node is up to date. They are final whichever rows they have. */
+export function skipOverdueRounds(from: Round, knowledge: Knowledge): Round {
+  const { settings, nowMs, firstUnwrittenRound } = knowledge
+  const currentRound = getRoundAt(nowMs, settings.intervalMs)
+  // Search backwards, because `from` may be years ago.
+  let round = Math.min(currentRound, firstUnwrittenRound, getEndOfComparedHistory(knowledge))
+  while (round > from && nowMs < getDeadlineMs((round - 1) as Round, settings)) round -= 1
+  return Math.max(from, round) as Round
+}
+
+/** @param rows - the table's rows from the round `from` on */
+export function findOpenRound(from: Round, rows: readonly StoredProposal[], knowledge: Knowledge): OpenRound {
+  const rowsByRound = Map.groupBy(rows, ({ round }) => round)
+  for (let round = from; ; round++) {
+    const open = judgeRound(round, rowsByRound.get(round) ?? [], knowledge)
+    if (open !== undefined) return open
+  }
+}
+
+/** Returns undefined if the round can be final. */
+function judgeRound(round: Round, rows: readonly StoredProposal[], knowledge: Knowledge): OpenRound | undefined {
+  const { settings, nowMs, firstUnwrittenRound } = knowledge
+  let deadlineMs = getDeadlineMs(round, settings)
+  if (canBeFinalEarly(settings, round) && !isInDoubt(round, rows, knowledge)) {
+    if (isComplete(round, rows, settings)) return undefined
+    deadlineMs = Math.min(deadlineMs, getShortDeadlineMs(round, rows, knowledge))
+  }
+
+  if (nowMs < deadlineMs) return { round, waitsFor: 'deadline', deadlineMs }
+  if (round >= firstUnwrittenRound) return { round, waitsFor: 'write' }
+  if (!isCompared(round, deadlineMs, knowledge)) return { round, waitsFor: 'comparison' }
+  return undefined
+}
+
+/** Whether a signer has misbehaved in the round, or this node may be wrong about which rows to expect. */
+function isInDoubt(round: Round, rows: readonly StoredProposal[], knowledge: Knowledge): boolean {
+  const { settings, areSettingsConfirmed, contestedRounds } = knowledge
+  if (!areSettingsConfirmed || contestedRounds.has(round)) return true
+
+  const { pairs, source } = settings.at(round)
+  const isExpected = (row: Proposal): boolean =>
+    pairs.includes(row.pair) && row.source === source && settings.signers.allows(row.proposer, round)
+  return rows.some((row) => row.isDisputed || !isExpected(row))
+}
+
+/**
+ * Counting the rows is enough, because the table has at most one per pair and proposer. No round counts as complete if one key could
+ * still cause a dispute. That includes a single node: a second process with its key writes a conflicting row at about the same time.
+ */
+function isComplete(round: Round, rows: readonly Proposal[], settings: SettingsByRound): boolean {
+  const { pairs, minimumSigners } = settings.at(round)
+  const signerCount = settings.signers.getSizeAt(round)
+  return !isDisputePossible(minimumSigners, signerCount) && rows.length === pairs.length * signerCount
+}
+
+function getDeadlineMs(round: Round, settings: SettingsByRound): number {
+  return computeFinalTimeMs(round, settings.intervalMs, settings.at(round).quietPeriodMs)
+}
+
+/**
+ * Once a pair has a price and proposals from a quorum, honest signers refuse timestamps that are more than `STRAGGLER_MS` later (see
+ * `isLate`), and they never sign one that is older than `MAX_CO_SIGN_AGE_MS`. Returns Infinity until that applies to every pair.
+ */
+function getShortDeadlineMs(round: Round, rows: readonly Proposal[], { settings, proposals }: Knowledge): number {
+  const { pairs, minimumSigners, quietPeriodMs } = settings.at(round)
+  const allProposals = [...rows, ...proposals.filter((proposal) => proposal.round === round)]
+  const proposalsByPair = Map.groupBy(allProposals, ({ pair }) => pair)
+  const pricedPairs = new Set(rows.map(({ pair }) => pair))
+
+  let newestMs = rows.reduce((newest, { observedAt }) => Math.max(newest, observedAt), 0)
+  for (const pair of pairs) {
+    if (!pricedPairs.has(pair)) return Infinity
+    newestMs = Math.max(newestMs, getQuorumTimeMs(proposalsByPair.get(pair) ?? [], minimumSigners))
+  }
+  return newestMs + STRAGGLER_MS + MAX_CO_SIGN_AGE_MS + quietPeriodMs + WRITE_MARGIN_MS
+}
+
+/** Returns the timestamp of the proposal with which a quorum of signers had proposed, or Infinity if too few have. */
+function getQuorumTimeMs(proposals: readonly Proposal[], minimumSigners: number): number {
+  const timesByProposer = new Map(proposals.map(({ proposer, observedAt }) => [proposer, observedAt]))
+  return [...timesByProposer.values()].toSorted((a, b) => a - b)[minimumSigners - 1] ?? Infinity
+}
+
+/** Pending statements can still get signatures, so their comparison only counts if it was made at the deadline or later. */
+function isCompared(round: Round, deadlineMs: number, { comparisons, requiredComparisons }: Knowledge): boolean {
+  const coversRound = ({ startedAtMs, historyBefore, pendingFrom }: Comparison): boolean =>
+    round < historyBefore || (round >= pendingFrom && startedAtMs >= deadlineMs - MAX_CLOCK_SKEW_MS)
+  return comparisons.filter(coversRound).length >= requiredComparisons
+}
+
+function getEndOfComparedHistory({ comparisons, requiredComparisons }: Knowledge): number {
+  if (requiredComparisons === 0) return Infinity
+  const newestFirst = comparisons.map(({ historyBefore }) => historyBefore).toSorted((a, b) => b - a)
+  return newestFirst[requiredComparisons - 1] ?? 0
+}

@@ -1,0 +1,43 @@
+import type { Address } from '../../protocol/address.ts'
+import type { Hex } from '../../protocol/hex.ts'
+import type { Round } from '../../protocol/statement.ts'
+import type { RoundRange } from '../consensus/price-rows.ts'
+import type { StoredProposal } from './finality-rule.ts'
+
+/** A running node reports at least this often. */
+export const REPORT_INTERVAL_MS = 60_000
+/** A node that hasn't reported for this long counts as stopped. The trigger `prices_expire_reports` uses the same value. */
+export const REPORT_LIFETIME_MS = 90_000
+
+export interface FinalityReport {
+  /** The server that this report is about, as described in `TableContents`. Any other may be missing rows, and ignores the report. */
+  readonly server: Hex
+  /** The report is also ignored unless the rounds before this one are final. */
+  readonly from: Round
+  /** The rounds before this one become final. They are past their deadline, so no other node can hold them up. */
+  readonly overdueBefore: Round
+  /**
+   * The rounds before this one become final once all running nodes of the database agree. Those can have different settings, or know
+   * of different conflicts.
+   */
+  readonly settledBefore: Round
+}
+
+export interface FinalityProgress {
+  /** The first round that is not final. */
+  readonly firstOpenRound: Round
+  /** The time on the database's clock. */
+  readonly nowMs: number
+  /** The nodes that use the database, but have never reported. No round becomes final before its deadline while there are any. */
+  readonly silentNodes: readonly Address[]
+}
+
+/** Stores which rounds are final. The methods throw a `TableUnavailableError` if the database is unavailable. */
+export interface FinalityTable {
+  readProposals(rounds: RoundRange): Promise<readonly StoredProposal[]>
+  /**
+   * @param report - without one, this only records that the node is running
+   * @returns undefined if this node's role isn't allowed to report
+   */
+  reportFinality(report: FinalityReport | undefined): Promise<FinalityProgress | undefined>
+}

@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict'
+import { DatabaseFinality } from '../../../simulation/database/database-finality.ts'
+import { SimulatedDatabase } from '../../../simulation/database/database.ts'
+import type { Cluster } from '../../../simulation/fault-plan.ts'
+import { Machine } from '../../../simulation/machine/machine.ts'
+import type { ProcessObserver } from '../../../simulation/machine/node-process.ts'
+import { SIMULATION_START_MS } from '../../../simulation/runtime/process-clock.ts'
+import { type ScenarioOptions, createScenario } from '../../../simulation/scenario.ts'
+import { type World, createWorld } from '../../../simulation/world.ts'
+import { getOrInsert } from '../../../src/lib/memoize.ts'
+import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
+
+interface CursorNetworkOptions extends Partial<ScenarioOptions> {
+  readonly intervalMs?: number
+}
+
+const ignore = (): void => undefined
+
+/** Simulated nodes, by default four with the default settings, and a reader that follows the cursor of each database. */
+export class CursorNetwork implements Cluster {
+  readonly world: World
+  readonly machines: readonly Machine[]
+  readonly databases: readonly SimulatedDatabase[]
+  /** The first round that starts after the simulation does. The methods count rounds from here. */
+  readonly firstRound: number
+  /** The rows that a reader has missed, because they were written after its cursor had passed their round. */
+  readonly lateRows: Attestation[] = []
+  /** The late rows that the promise covers: more machines had stored them in time than a quorum leaves out, or they were signed late. */
+  readonly avoidableLateRows: Attestation[] = []
+  /** The machines that had stored a row before its round was final in any database. */
+  readonly #holders = new Map<StatementId, Set<number>>()
+  readonly #coSignedLate = new Set<StatementId>()
+  readonly #intervalMs: number
+  readonly #errors: unknown[] = []
+
+  constructor({ intervalMs = 600_000, ...options }: CursorNetworkOptions) {
+    const scenario = createScenario({
+      seed: 1,
+      nodes: 4,
+      quorum: 3,
+      rounds: 1,
+      faults: [],
+      maximumSigners: 16,
+      ...options,
+    })
+    const world = createWorld({ ...scenario, settings: { ...scenario.settings, intervalMs, quietPeriodMs: 30_000 } })
+    this.world = world
+    this.#intervalMs = intervalMs
+    this.firstRound = Math.floor(SIMULATION_START_MS / intervalMs) + 1
+
+    const databaseCount = scenario.tables === 'shared' ? 1 : scenario.nodes
+    this.databases = Array.from({ length: databaseCount }, (_, index) => this.#createDatabase(index))
+    const observer: ProcessObserver = {
+      onEvent: (_process, event) => {
+        const isCoSignature = event.kind === 'signed' && event.signer !== event.statement.proposer
+        if (isCoSignature && this.#isFinalAnywhere(event.statement.round)) this.#coSignedLate.add(event.id)
+      },
+      onPublish: ignore,
+      onStored: ({ machine }, { attestation: { id, statement } }) => {
+        if (!this.#isFinalAnywhere(statement.round)) getOrInsert(this.#holders, id, () => new Set()).add(machine.index)
+      },
+      onWrite: ignore,
+      onStatus: ignore,
+      onDisconnect: ignore,
+      onExit: ignore,
+      onInternalError: (_process, message, error) => this.#errors.push({ message, error }),
+    }
+    const reliable = { aheadMs: 0, rate: 1, syncsWrites: true, losesSigningHistory: false }
+    this.machines = scenario.keys.map((key, index) => {
+      const database = this.databases[index % databaseCount] ?? assert.fail()
+      return new Machine({ world, observer }, { ...reliable, index, key, database })
+    })
+  }
+
+  getMachine(index: number): Machine {
+    return this.machines[index] ?? assert.fail()
+  }
+
+  start(...indexes: readonly number[]): void {
+    for (const index of indexes) this.getMachine(index).start()
+  }
+
+  kill(...indexes: readonly number[]): void {
+    for (const index of indexes) this.getMachine(index).kill()
+  }
+
+  /** Runs until some seconds after the start of a round. */
+  async runUntil(round: number, seconds = 0): Promise<void> {
+    const untilMs = (this.firstRound + round) * this.#intervalMs + seconds * 1_000
+    await this.world.scheduler.run((untilMs - SIMULATION_START_MS) * 1_000)
+    assert.deepEqual(this.#errors, [])
+  }
+
+  /** Returns the first open round in a node's database. */
+  getCursor(index: number): number {
+    return (this.getMachine(index).database.finality?.firstOpenRound ?? 0) - this.firstRound
+  }
+
+  /** Counts the rows of a round in a node's database. */
+  countRows(index: number, round: number): number {
+    const rows = [...this.getMachine(index).database.rows.values()]
+    return rows.filter(({ attestation }) => attestation.statement.round === this.firstRound + round).length
+  }
+
+  #isFinalAnywhere(round: number): boolean {
+    return this.databases.some(({ finality }) => round < (finality?.firstOpenRound ?? 0))
+  }
+
+  #recordLateRow(row: Attestation): void {
+    const { nodes, settings } = this.world.scenario
+    const isHeldInEveryQuorum = (this.#holders.get(row.id)?.size ?? 0) > nodes - settings.minimumSigners
+    this.lateRows.push(row)
+    if (isHeldInEveryQuorum || this.#coSignedLate.has(row.id)) this.avoidableLateRows.push(row)
+  }
+
+  #createDatabase(index: number): SimulatedDatabase {
+    const finality = new DatabaseFinality(() => SIMULATION_START_MS + this.world.scheduler.nowUs / 1_000)
+    const database = new SimulatedDatabase(({ attestation }) => {
+      if (attestation.statement.round < finality.firstOpenRound) this.#recordLateRow(attestation)
+    }, index)
+    database.finality = finality
+    return database
+  }
+}

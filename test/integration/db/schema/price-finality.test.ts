@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
+import { signDay } from '../../../helpers/protocol/signed-days.ts'
+import { openDatabase } from '../../../helpers/core/finality-database.ts'
+import { query } from '../../../helpers/db/postgres-server.ts'
+import { createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { alice, round } from '../../../helpers/protocol/statements.ts'
+
+/** Copies the only row of `prices` to the round $1, without identifying itself as a newer release. $2 is the age of the new row. */
+const INSERT_AS_1_3 = `
+  INSERT INTO prices
+    (id, price, first_signer, sign_data, lastsigned_time, network, pair, round, source, observed_time, signer_count, created_time)
+  SELECT '0x' || lpad($1::int::text, 64, '0'), price, first_signer, sign_data, lastsigned_time, network, pair, $1::int, source,
+    to_timestamp($1::int * interval_seconds), signer_count, now() - $2::interval
+  FROM prices JOIN networks USING (network) LIMIT 1`
+
+/** The clock has passed round 97, but the only node has stopped at round 50. */
+async function openStoppedDatabase(t: TestContext) {
+  const setup = await openDatabase(t)
+  await setup.openTable(alice).write([])
+  await setup.stopAt(50)
+  return setup
+}
+
+describe('price_finality', () => {
+  it('starts at round 0 in a new database, whose node may have history to copy', async (t) => {
+    const database = await createTestDatabase(t)
+    await openPriceTable(database, { quietPeriod: { signer: alice.address, durationMs: 1_000 } }).write([priceRow()])
+    assert.deepEqual(await database.query('SELECT first_open_round FROM price_finality'), [{ first_open_round: '0' }])
+  })
+
+  it('stores what the clock has made final when an older node is upgraded', async (t) => {
+    const { registerOldNode, openTable, readFirstOpenRound } = await openDatabase(t)
+    await registerOldNode(alice)
+    await openTable(alice).write([])
+    assert.equal(await readFirstOpenRound(), 98)
+  })
+
+  it('holds back all views and the API while no node reports', async (t) => {
+    const { database, write } = await openStoppedDatabase(t)
+    await write(97)
+    const views = await database.query(`
+      SELECT final FROM price_rounds UNION SELECT final FROM current_price UNION SELECT final FROM daily_prices WHERE rounds > 0`)
+    assert.deepEqual(views, [{ final: false }])
+    assert.equal((await openPriceReader(database).getLatestRounds({}))[0]?.isFinal, false)
+  })
+
+  it('follows the clock again once only an older release writes, but not because of a restored row', async (t) => {
+    const { database, openTable, stopAt, write, readFirstOpenRound } = await openStoppedDatabase(t)
+    await write(60, [alice])
+    await database.query(INSERT_AS_1_3, [61, '1 day'])
+    assert.equal(await readFirstOpenRound(), 50)
+
+    await openTable(alice).reportFinality(undefined)
+    await database.query(INSERT_AS_1_3, [62, '0'])
+    assert.equal(await readFirstOpenRound(), 50)
+
+    await stopAt(50)
+    await database.query(INSERT_AS_1_3, [63, '0'])
+    assert.equal(await readFirstOpenRound(), 98)
+  })
+
+  it('passes signed days for any role without a node, but only as far as no row or day is missing', async (t) => {
+    const { database, writer, createRow, write, readFirstOpenRound } = await openStoppedDatabase(t)
+    for (const day of [5, 6, 8]) {
+      const from = round(day * 10)
+      const rounds = [{ pair: 'ETH-USD', round: from, ids: [createRow(from, alice).attestation.id] }]
+      await writer.saveDay(signDay(day as DayNumber, rounds), { from, before: round(from + 10) })
+    }
+    await write(80, [alice])
+    await write(60, [alice])
+    assert.equal(await readFirstOpenRound(), 50)
+
+    await write(50, [alice])
+    const { url } = await database.createRole()
+    assert.deepEqual(await query(url, 'SELECT first_open_round FROM price_finality'), [{ first_open_round: '70' }])
+  })
+})

@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict'
+import process from 'node:process'
+import { describe, it } from 'node:test'
+import { scheduleFaults } from '../../simulation/fault-plan.ts'
+import { Liar } from '../../simulation/liar/liar.ts'
+import { CursorNetwork } from '../helpers/core/cursor-network.ts'
+
+const SEEDS = Number(process.env['FINALITY_SEEDS'] ?? 6)
+const FAULTS = ['crash', 'restart', 'table', 'partition', 'pause', 'skew', 'market', 'loss'] as const
+const INTERVALS_MS = [30_000, 120_000, 300_000]
+const FAULTY_ROUNDS = 12
+const ROUNDS_PER_WEEK = 1_008
+
+for (const tables of ['shared', 'own'] as const) {
+  describe(`the cursor of final rounds, with ${tables} tables,`, () => {
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      it(`skips no row in random outages, and recovers (seed ${seed})`, async () => {
+        const intervalMs = INTERVALS_MS[seed % INTERVALS_MS.length] ?? assert.fail()
+        const network = new CursorNetwork({ seed, tables, intervalMs, faults: FAULTS })
+        network.start(0, 1, 2, 3)
+        scheduleFaults(network, { fromUs: 20_000_000, untilUs: FAULTY_ROUNDS * intervalMs * 1_000 })
+        await network.runUntil(FAULTY_ROUNDS + 2, 300)
+
+        assert.deepEqual(network.avoidableLateRows, [])
+        for (const { index } of network.machines) {
+          assert.ok(network.getCursor(index) > FAULTY_ROUNDS)
+          for (let round = 0; round <= FAULTY_ROUNDS; round++) {
+            assert.equal(network.countRows(index, round), network.countRows(0, round))
+          }
+        }
+      })
+    }
+
+    it('passes a round within 180 s of its start if a signer has just stopped', async () => {
+      const network = new CursorNetwork({ tables })
+      network.start(0, 1, 2, 3)
+      await network.runUntil(2, -1)
+      network.kill(3)
+      await network.runUntil(2, 150)
+      assert.equal(network.getCursor(0), 2)
+      await network.runUntil(2, 180)
+      assert.equal(network.getCursor(0), 3)
+    })
+
+    it('waits for a quorum after a week without nodes, and then recovers', async () => {
+      const network = new CursorNetwork({ tables })
+      network.start(0, 1, 2)
+      await network.runUntil(2, 10)
+      network.kill(0, 1, 2)
+      await network.runUntil(ROUNDS_PER_WEEK - 1)
+      network.start(0, 3)
+      await network.runUntil(ROUNDS_PER_WEEK, -60)
+      assert.equal(network.getCursor(0), 2)
+
+      network.start(1)
+      await network.runUntil(ROUNDS_PER_WEEK + 1, 180)
+      assert.equal(network.getCursor(3), ROUNDS_PER_WEEK + 2)
+      assert.deepEqual(network.lateRows, [])
+    })
+
+    it("waits for rows that are only on the other nodes' disks after a database outage", async () => {
+      const network = new CursorNetwork({ tables })
+      network.start(0, 1, 2)
+      await network.runUntil(1, -1)
+      for (const database of network.databases) database.isUp = false
+      await network.runUntil(4, 300)
+      network.kill(0, 1, 2)
+      for (const database of network.databases) database.isUp = true
+      network.start(0, 1, 2, 3)
+      await network.runUntil(5, 180)
+      assert.ok(network.getCursor(3) >= 4 && network.countRows(3, 1) > 0)
+      assert.deepEqual(network.lateRows, [])
+    })
+
+    it('gets no late row from a signer that returns while the others restart', async () => {
+      const network = new CursorNetwork({ tables })
+      network.start(0, 1, 2)
+      await network.runUntil(2, 200)
+      assert.equal(network.getCursor(0), 3)
+      network.kill(0, 1, 2)
+      network.start(1, 2, 3)
+      await network.runUntil(3)
+      assert.deepEqual(network.lateRows, [])
+    })
+
+    it('is not held up by a liar', async () => {
+      const network = new CursorNetwork({ tables, intervalMs: 60_000, faults: ['dishonest'] })
+      network.start(0, 1, 2)
+      new Liar(network.world, { index: 3, key: network.getMachine(3).key, untilUs: 3_600_000_000 }).start()
+      await network.runUntil(10)
+      for (const index of [0, 1, 2]) assert.ok(network.getCursor(index) >= 5)
+    })
+  })
+}
+
+it('a node gets the rows of an open round from peers that have restarted since they wrote them', async () => {
+  const network = new CursorNetwork({ tables: 'own' })
+  network.start(0, 1, 2)
+  await network.runUntil(2, 100)
+  network.kill(0, 1, 2)
+  network.start(1, 2, 3)
+  await network.runUntil(2, 200)
+  assert.equal(network.countRows(3, 2), network.countRows(0, 2))
+})
+
+it('a single node passes a round at the short deadline, and waits for its own rows after an outage', async () => {
+  const network = new CursorNetwork({ nodes: 1, quorum: 1 })
+  network.start(0)
+  await network.runUntil(2, 160)
+  assert.equal(network.getCursor(0), 3)
+  await network.runUntil(3, 10)
+  network.kill(0)
+  await network.runUntil(9)
+  network.start(0)
+  await network.runUntil(10, 160)
+  assert.deepEqual([network.getCursor(0), network.lateRows], [11, []])
+})

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { createEquivocation } from '../../../../src/core/consensus/equivocation.ts'
+import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
+import { MAX_STALL_MS } from '../../../../src/core/finality/finality-reporter.ts'
+import type { Comparison } from '../../../../src/core/finality/finality-rule.ts'
+import { createEvidenceStore, getEvidenceDirectory } from '../../../../src/db/disk/evidence.ts'
+import { NodeNetwork } from '../../../helpers/cluster/running-node.ts'
+import { openDatabase } from '../../../helpers/core/finality-database.ts'
+import { createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { alice, bob, carol, dave, price, round } from '../../../helpers/protocol/statements.ts'
+import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
+import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+
+async function compareWithQuorum(): Promise<readonly Comparison[]> {
+  const comparison = { startedAtMs: Date.now(), historyBefore: round(98), pendingFrom: round(98) }
+  return [comparison, comparison]
+}
+
+function equivocate(createRow: (amount: string) => PriceRow) {
+  const sign = (amount: string) => {
+    const { id, statement, signatures } = createRow(amount).attestation
+    return { id, statement, signature: signatures.get(alice.address) ?? assert.fail() }
+  }
+  return createEquivocation(alice.address, [sign('1'), sign('2')])
+}
+
+describe('the cursor of final rounds', () => {
+  it('stands still after an outage until a node has written its rows and has compared with a quorum', async (t) => {
+    const { openTable, startNode, stopAt, write, readFirstOpenRound } = await openDatabase(t)
+    await openTable(alice).write([])
+    await stopAt(50)
+    await write(60)
+    const node = await startNode(alice)
+    await node.report()
+    assert.equal(node.reporter.getProblem(), undefined)
+    await node.advance(MAX_STALL_MS)
+    assert.equal(await readFirstOpenRound(), 50)
+    assert.notEqual(node.reporter.getProblem(), undefined)
+
+    Object.assign(node.state, { compare: compareWithQuorum, firstUnwrittenRound: 70 })
+    await node.advance(MAX_STALL_MS)
+    assert.equal(await readFirstOpenRound(), 70)
+    node.state.firstUnwrittenRound = Infinity
+    await node.report()
+    assert.equal(await readFirstOpenRound(), 98)
+    assert.equal(node.reporter.getProblem(), undefined)
+  })
+
+  it('waits for a running node that has seen a conflict, but not for a stopped one, and never goes back', async (t) => {
+    const { database, startNode, createRow, stopAt, write, readFirstOpenRound } = await openDatabase(t)
+    const [node, witness] = [await startNode(bob), await startNode(carol)]
+    const equivocation = equivocate((amount) => createRow(98, alice, { price: price(amount) }))
+    await write(98)
+    witness.reporter.handle({
+      kind: 'engine',
+      event: { kind: 'tick' },
+      effects: [{ kind: 'equivocation', equivocation }],
+    })
+    await witness.report()
+    await node.report()
+    assert.equal(await readFirstOpenRound(), 98)
+
+    await stopAt(98)
+    await node.report()
+    await database.query('DELETE FROM signer_quiet_periods WHERE signer = $1', [bob.address])
+    await witness.report()
+    assert.equal(await readFirstOpenRound(), 99)
+  })
+
+  it('waits for a node that has never reported, and stops at a disputed row', async (t) => {
+    const { database, startNode, registerOldNode, write, readFirstOpenRound } = await openDatabase(t)
+    const node = await startNode(alice)
+    await registerOldNode(bob)
+    await write(98)
+    await write(99)
+    await write(99, [dave], { price: price('1') })
+    await node.report()
+    assert.equal(await readFirstOpenRound(), 98)
+
+    // The running node registers again.
+    await database.query('DELETE FROM signer_quiet_periods')
+    await node.report()
+    await node.report()
+    assert.equal(await readFirstOpenRound(), 99)
+  })
+
+  it('ignores what a node has found out before a failover', async (t) => {
+    const { startNode, stopAt, readFirstOpenRound } = await openDatabase(t)
+    const node = await startNode(alice)
+    const { server } = node.state
+    await stopAt(50)
+    Object.assign(node.state, { compare: compareWithQuorum, server: `0x${'0'.repeat(32)}` })
+    await node.report()
+    assert.equal(await readFirstOpenRound(), 50)
+
+    Object.assign(node.state, { compare: async () => [], server })
+    node.reporter.handle({ kind: 'table', event: { kind: 'invalidated' } })
+    await node.report()
+    assert.equal(await readFirstOpenRound(), 50)
+  })
+
+  it('stops at a round in which a real node saw a conflict before it restarted', async (t) => {
+    // With this round length, the current round is about half over.
+    const nowSeconds = Math.floor(Date.now() / 1_000)
+    let seconds = 3_000
+    while (Math.abs((nowSeconds % seconds) / seconds - 0.5) > 0.2) seconds -= 1
+    const current = Math.floor(nowSeconds / seconds)
+    const intervalMs = seconds * 1_000
+    const createRow = (number: number, amount: string) =>
+      priceRow(
+        { round: round(number), observedAt: number * intervalMs, proposer: alice.address, price: price(amount) },
+        [alice],
+      )
+
+    const [database, dataDir] = [await createTestDatabase(t), await temporaryDirectory(t)]
+    await openPriceTable(database, { intervalMs }).write([createRow(current - 1, '1'), createRow(current, '1')])
+    const components = { logger: new RecordingLogger(), counters: new RecordingCounters() }
+    await createEvidenceStore(components, getEvidenceDirectory(dataDir)).save(
+      equivocate((amount) => createRow(current, amount)),
+    )
+
+    const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0 })
+    await network.startNode('observer', {
+      GP_DATADIR: dataDir,
+      GP_FETCHPRICEINTERVAL: String(seconds),
+      GP_SIGNERS: alice.address,
+      GP_SOURCE: 'coinbase',
+      GP_MINIMUMSIGNERCOUNT: '1',
+      GP_HISTORY: 'off',
+    })
+    const readFinalRounds = () => database.query('SELECT round::int FROM price_rounds WHERE final')
+    await network.until(async () => (await readFinalRounds()).length > 0, 'a round is final')
+    assert.deepEqual(await readFinalRounds(), [{ round: current - 1 }])
+  })
+})

@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import {
+  type Comparison,
+  type Knowledge,
+  type StoredProposal,
+  countRequiredComparisons,
+  findOpenRound,
+  skipOverdueRounds,
+} from '../../../../src/core/finality/finality-rule.ts'
+import { type NetworkSettings, createFixedSettings } from '../../../../src/protocol/network.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
+import {
+  type TestSigner,
+  alice,
+  bob,
+  carol,
+  dave,
+  round,
+  statement,
+  testSigner,
+} from '../../../helpers/protocol/statements.ts'
+
+const INTERVAL_MS = 600_000
+const ROUND = round(1_000)
+const [SHORT_DEADLINE, DEADLINE] = [155, 1_290]
+const erin = testSigner(5)
+
+/** Converts seconds since the start of {@link ROUND} to a timestamp. */
+const toTime = (seconds: number): number => ROUND * INTERVAL_MS + seconds * 1_000
+
+function createNetwork(overrides: Partial<NetworkSettings> = {}, signers = [alice, bob, carol, dave]) {
+  return createFixedSettings({
+    ...createSettings(signers),
+    intervalMs: INTERVAL_MS,
+    quietPeriodMs: 30_000,
+    ...overrides,
+  })
+}
+
+function propose({ address: proposer }: TestSigner, fields: Partial<StoredProposal> = {}): StoredProposal {
+  return { ...statement(), proposer, round: ROUND, observedAt: toTime(0), isDisputed: false, ...fields }
+}
+
+function createKnowledge(overrides: Partial<Knowledge>): Knowledge {
+  return {
+    settings: createNetwork(),
+    nowMs: toTime(30),
+    firstUnwrittenRound: Infinity,
+    comparisons: [],
+    requiredComparisons: 2,
+    proposals: [],
+    contestedRounds: new Set(),
+    areSettingsConfirmed: true,
+    ...overrides,
+  }
+}
+
+/** Returns `final`, the deadline in seconds, or what else {@link ROUND} is waiting for. */
+function judge(rows: readonly StoredProposal[], overrides: Partial<Knowledge> = {}): string | number {
+  const open = findOpenRound(ROUND, rows, createKnowledge(overrides))
+  if (open.round > ROUND) return 'final'
+  return open.waitsFor === 'deadline' ? (open.deadlineMs - toTime(0)) / 1_000 : open.waitsFor
+}
+
+function compareAt(seconds: number, historyBefore = ROUND - 1, pendingFrom = ROUND - 1): Comparison {
+  return { startedAtMs: toTime(seconds), historyBefore: round(historyBefore), pendingFrom: round(pendingFrom) }
+}
+
+const THREE = [alice, bob, carol].map((signer) => propose(signer))
+const FOUR = [...THREE, propose(dave)]
+
+describe('a complete round', () => {
+  it('is final without a comparison', () => assert.equal(judge(FOUR), 'final'))
+
+  it('waits for the round before it', () => {
+    assert.equal(findOpenRound(round(ROUND - 1), FOUR, createKnowledge({})).round, ROUND - 1)
+  })
+
+  it('waits for the short deadline if one key could cause a dispute', () => {
+    const threeOfFive = createNetwork({}, [alice, bob, carol, dave, erin])
+    assert.equal(judge([...FOUR, propose(erin)], { settings: threeOfFive }), SHORT_DEADLINE)
+    assert.equal(judge([propose(alice)], { settings: createNetwork({ minimumSigners: 1 }, [alice]) }), SHORT_DEADLINE)
+    assert.equal(judge(FOUR, { settings: createNetwork({}, []) }), SHORT_DEADLINE)
+  })
+})
+
+describe('the short deadline', () => {
+  it('counts from the newest row', () => {
+    const rows = [propose(alice), propose(dave, { observedAt: toTime(4) })]
+    assert.equal(judge(rows, { proposals: THREE }), SHORT_DEADLINE + 4)
+  })
+
+  it('counts from the proposal that completed the quorum, and ignores later ones', () => {
+    const proposals = [
+      propose(dave, { observedAt: toTime(300) }),
+      propose(carol, { observedAt: toTime(20) }),
+      propose(bob),
+    ]
+    assert.equal(judge([propose(alice)], { proposals }), SHORT_DEADLINE + 20)
+  })
+})
+
+describe('a round waits for the full deadline if', () => {
+  const otherPair = THREE.map((row) => ({ ...row, pair: 'BTC-USD' }))
+  const otherRound = THREE.map((row) => ({ ...row, round: round(ROUND + 1) }))
+  const cases: Record<string, Parameters<typeof judge>> = {
+    'it has no row': [[], { proposals: FOUR }],
+    'too few signers have proposed': [[propose(alice)], { proposals: [propose(alice), propose(bob), ...otherRound] }],
+    'a pair has no row': [FOUR, { settings: createNetwork({ pairs: ['BTC-USD', 'ETH-USD'] }), proposals: otherPair }],
+    'a row is disputed': [[...THREE, propose(dave, { isDisputed: true })]],
+    'a row has another pair': [[...THREE, propose(dave, { pair: 'BTC-USD' })]],
+    'a row has another source': [[...THREE, propose(dave, { source: 'kraken' })]],
+    'a row is from an unlisted signer': [[...THREE, propose(erin)]],
+    'it is contested': [FOUR, { contestedRounds: new Set([ROUND]) }],
+    "the node's settings are unconfirmed": [FOUR, { areSettingsConfirmed: false }],
+    'a late signer needs no co-signer': [THREE, { settings: createNetwork({ minimumSigners: 1 }) }],
+  }
+  for (const [condition, input] of Object.entries(cases)) it(condition, () => assert.equal(judge(...input), DEADLINE))
+})
+
+describe('after a deadline, a round', () => {
+  const nowMs = toTime(SHORT_DEADLINE)
+  const fresh = compareAt(SHORT_DEADLINE)
+
+  it("waits for the node's own rows, but not for those of later rounds", () => {
+    assert.equal(judge(THREE, { nowMs, requiredComparisons: 0, firstUnwrittenRound: ROUND }), 'write')
+    assert.equal(judge(THREE, { nowMs, requiredComparisons: 0, firstUnwrittenRound: ROUND + 1 }), 'final')
+  })
+
+  it('needs comparisons with a quorum that were made when no more signatures were due', () => {
+    assert.equal(judge(THREE, { nowMs, comparisons: [fresh, compareAt(60)] }), 'comparison')
+    assert.equal(judge(THREE, { nowMs, comparisons: [fresh, fresh] }), 'final')
+  })
+
+  it('is not covered while it is neither pending nor history', () => {
+    const [inGap, later] = [compareAt(1_210, ROUND, ROUND + 1), compareAt(DEADLINE, ROUND + 1, ROUND + 1)]
+    assert.equal(judge(THREE, { nowMs: toTime(DEADLINE), comparisons: [inGap, later] }), 'comparison')
+    assert.equal(judge(THREE, { nowMs: toTime(DEADLINE), comparisons: [later, later] }), 'final')
+  })
+
+  it('needs one more comparison if the node is not a signer', () => {
+    const counts = [alice, erin].map(({ address }) => countRequiredComparisons(createNetwork(), address, nowMs))
+    assert.deepEqual(counts, [2, 3])
+  })
+})
+
+const skip = (overrides: Partial<Knowledge>) => skipOverdueRounds(round(5), createKnowledge(overrides))
+
+describe('skipOverdueRounds', () => {
+  it('stops at the first round that is not past its deadline', () => {
+    assert.equal(skip({ requiredComparisons: 0, nowMs: toTime(DEADLINE) - 1 }), ROUND)
+    assert.equal(skip({ requiredComparisons: 0, nowMs: toTime(DEADLINE) }), ROUND + 1)
+  })
+
+  it('stops where the node is not up to date', () => {
+    const comparisons = [700, 900, 800].map((historyBefore) => compareAt(0, historyBefore))
+    assert.equal(skip({}), 5)
+    assert.equal(skip({ comparisons }), 800)
+    assert.equal(skip({ comparisons, firstUnwrittenRound: 600 }), 600)
+  })
+})
