@@ -69,6 +69,8 @@ x-node: &node
 
 x-node-environment: &node-environment
   <<: *environment
+  # The file must be inside the container: see docker/sources.override.yaml.
+  GP_SOURCEFILE:
   GP_BOOTSTRAPADDR: ${GP_BOOTSTRAPADDR:-/dns4/bootstrap/tcp/8000}
   GP_DATABASEURL: ${GP_DATABASEURL:-postgres://postgres@postgres:5432/prices}
 

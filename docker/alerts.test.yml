@@ -511,3 +511,19 @@ tests:
               summary: No node can confirm a price that the BTC-USD feed 0x2 accepted
               description: The price may be forged. Check the nodes of `gossip-price push` at push, whose /readyz shows the price.
               runbook: docs/operations.md#alerts
+
+  - name: a source freezes
+    interval: 1m
+    input_series:
+      - { series: 'gp_source_frozen{instance="node1",source="kraken",pair="ETH-USD"}', values: 0x9 1x9 0x9 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: SourceFrozen, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: SourceFrozen
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: node1, source: kraken, pair: ETH-USD }
+            exp_annotations:
+              summary: kraken has given node1 the same ETH-USD price for an hour
+              description: The node still uses that price. Unless the market is closed, run `gossip-price sources` on its machine, and check the source.
+              runbook: docs/operations.md#alerts
+      - { eval_time: 25m, alertname: SourceFrozen, exp_alerts: [] }

@@ -91,6 +91,14 @@ groups:
           description: A node without a price neither proposes nor co-signs. The node's log shows the response from the price source.
           runbook: docs/operations.md#alerts
 
+      - alert: SourceFrozen
+        expr: gp_source_frozen == 1
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.source }} has given {{ $labels.instance }} the same {{ $labels.pair }} price for an hour'
+          description: The node still uses that price. Unless the market is closed, run `gossip-price sources` on its machine, and check the source.
+          runbook: docs/operations.md#alerts
+
       - alert: ClockOff
         expr: abs(gp_clock_offset_seconds) >= 1
         for: 2m

@@ -18,6 +18,7 @@ end_when() {
 follow_choice() {
   if [ -e "$chosen" ]; then
     export GP_SOURCE=simulated GP_PRICEURL="${GP_PRICEURL:-http://simulated-prices:8080/v2/exchange-rates}"
+    unset GP_SOURCEFILE
     network="${GP_NETWORK:-gossip-price}"
     export GP_NETWORK="${network%-simulated}-simulated"
     end_when ! -e "$chosen" &

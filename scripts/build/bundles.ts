@@ -33,6 +33,7 @@ export const PROGRAM: BuildOptions = {
     main: 'src/main.ts',
     program: 'src/cli/program.ts',
     'validation-worker': 'src/db/verify/validation-worker.ts',
+    'source-file-parser': 'src/config/source-file-parser.ts',
     push: 'src/addons/push/push.ts',
   },
   outdir: DIST,

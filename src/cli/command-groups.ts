@@ -22,6 +22,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Com
     status: ['Show a live overview of the network', () => import('./commands/monitor/status.ts')],
     health: ['Check that this node works and prices are being written', () => import('./commands/monitor/health.ts')],
     why: ['Explain who signed a price, or why a round has none', () => import('./commands/monitor/why.ts')],
+    sources: ['Fetch each price once, without signing it', () => import('./commands/monitor/sources.ts')],
     evidence: [
       'Inspect proofs that a signer signed conflicting prices',
       () => import('./commands/monitor/evidence.ts'),

@@ -1,12 +1,15 @@
 import type { RemoteSignerSource } from '../core/keys/remote-signer.ts'
 import type { SigningKeySource } from '../core/keys/signing-key.ts'
 import { toSignedSource } from '../core/sources/exchanges.ts'
+import type { SourceFile } from '../core/sources/file-sources.ts'
 import { isErr } from '../lib/result.ts'
+import type { SecretValue } from '../lib/secret-value.ts'
 import type { Address } from '../protocol/address.ts'
 import { type NetworkSettings, SIMULATED_SOURCE, isSimulatedNetwork } from '../protocol/network.ts'
-import { findConflicts } from './conflicts.ts'
+import { findConflicts, hasMembers } from './conflicts.ts'
 import type { FileReader, ParseProblem, ParseResult } from './parse.ts'
 import { ConfigError, type ConfigProblem } from './problem.ts'
+import { readSourceFile } from './source-file.ts'
 import { findUnknownVariables } from './unknown-variables.ts'
 import { type Environment, VARIABLES, type Variable, type VariableKey, type VariableValues } from './variables.ts'
 
@@ -30,13 +33,19 @@ export type KeySource = SigningKeySource | RemoteSignerSource
  * A node's validated configuration. It has a field for each of the {@link VARIABLES}, except that the network settings are grouped in
  * `settings`, and the variables for the signing key are combined into `keySource`.
  */
-export interface Config extends Omit<VariableValues, keyof NetworkSettings | Exclude<KeyVariable, 'dataDir'>> {
+export interface Config extends Omit<
+  VariableValues,
+  keyof NetworkSettings | 'sourceFile' | Exclude<KeyVariable, 'dataDir'>
+> {
   readonly settings: NetworkSettings
   readonly keySource: KeySource
   /** The names from the comments in GP_SIGNERS. Unlike the settings, they may differ between nodes. */
   readonly signerNames?: ReadonlyMap<Address, string> | undefined
   /** The names listed in GP_SOURCE. `settings.source` contains the same names, joined into the single string that is signed. */
   readonly sources: readonly string[]
+  readonly isSourceSet: boolean
+  /** The contents of GP_SOURCEFILE. */
+  readonly sourceFile: SecretValue<SourceFile> | undefined
 }
 
 /**
@@ -75,9 +84,23 @@ export function requireConfig(env: Environment, files?: FileReader): Config {
     signers,
   }
 
+  const requiredPairs = hasMembers(values, values.join !== undefined) ? [] : pairs
+  // A bootstrap node doesn't fetch prices, so it needs no API keys.
+  const sourceFile = values.bootstrap ? undefined : readSourceFile(values.sourceFile, env, requiredPairs)
+  const isSourceSet = Boolean(env[VARIABLES.source.name]?.trim())
+
   // The key variables are removed, so that `keySource` is the only way to access the key.
   for (const key of KEY_VARIABLES) Reflect.deleteProperty(nodeSettings, key)
-  return { ...nodeSettings, dataDir, sources, settings, signerNames, keySource: getKeySource(values) }
+  return {
+    ...nodeSettings,
+    dataDir,
+    sources,
+    isSourceSet,
+    sourceFile,
+    settings,
+    signerNames,
+    keySource: getKeySource(values),
+  }
 }
 
 /** Chooses where the signing key comes from. The values must already have been checked for conflicts. */

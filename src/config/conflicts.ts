@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { EXCHANGE_NAMES, isExchange, toSignedSource } from '../core/sources/exchanges.ts'
+import { EXCHANGE_NAMES, isBuiltInSource, isExchange, toSignedSource } from '../core/sources/exchanges.ts'
 import { findClosestName } from '../lib/closest-name.ts'
 import { SIMULATED_SOURCE, SIMULATED_SUFFIX, isSimulatedNetwork } from '../protocol/network.ts'
 import { getMaxSignerCount } from '../protocol/signer-set.ts'
@@ -64,12 +64,16 @@ function findKeyConflicts(isSet: IsSet): Conflict[] {
   return conflicts
 }
 
+/** A network with members stores its name, pairs and source in its signed settings, so those variables don't apply to it. */
+export function hasMembers({ dataDir }: ParsedValues, hasInvitation: boolean): boolean {
+  return hasInvitation || (dataDir !== undefined && existsSync(getNetworkFilePath(dataDir)))
+}
+
 function findSourceConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
-  const { source: sources, priceUrl, dataDir } = values
+  const { source: sources, priceUrl } = values
   if (sources === undefined) return []
   const source = toSignedSource(sources)
-  // A network with members stores its name and source in its signed settings, so GP_NETWORK and GP_SOURCE don't apply to it.
-  const hasSignedSettings = isSet('join') || (dataDir !== undefined && existsSync(getNetworkFilePath(dataDir)))
+  const hasSignedSettings = hasMembers(values, isSet('join'))
 
   const conflicts = hasSignedSettings ? [] : findSimulationConflicts(source, values, isSet)
   const hasQueryString = priceUrl !== undefined && priceUrl.search !== ''
@@ -80,7 +84,13 @@ function findSourceConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
 
   // A bootstrap node doesn't fetch prices.
   if (values.bootstrap === true) return conflicts
-  if (source === UNISWAP.source) {
+  if (isSet('sourceFile')) {
+    if (isSet('priceUrl')) conflicts.push({ key: 'sourceFile', expected: 'either this or GP_PRICEURL, not both' })
+    if (!hasSignedSettings && isBuiltInSource(source)) {
+      const expected = `a name of your own, such as acme, because prices from GP_SOURCEFILE must not be signed as ${source}`
+      conflicts.push({ key: 'source', expected })
+    }
+  } else if (source === UNISWAP.source) {
     if (!hasSignedSettings) conflicts.push(...findUniswapConflicts(values, isSet))
   } else if (!sources.every(isExchange) && !isSet('priceUrl')) {
     conflicts.push(createUnknownSourceConflict(source))
@@ -122,7 +132,7 @@ function findUniswapConflicts(values: ParsedValues, isSet: IsSet): Conflict[] {
 }
 
 function createUnknownSourceConflict(source: string): Conflict {
-  const expected = `one or more of ${EXCHANGE_NAMES.join(', ')}, or ${UNISWAP.source}, unless GP_PRICEURL is set`
+  const expected = `one or more of ${EXCHANGE_NAMES.join(', ')}, or ${UNISWAP.source}, unless GP_PRICEURL is set, or GP_SOURCEFILE (see docs/source-file.md)`
   // The user may have copied the source from a signed price, where the names are separated by dots instead of commas.
   if (source.includes('.')) return { key: 'source', expected, suggestion: source.replaceAll('.', ',') }
   return { key: 'source', expected, suggestion: findClosestName(source, [...EXCHANGE_NAMES, UNISWAP.source]) }

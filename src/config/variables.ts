@@ -163,8 +163,15 @@ export const VARIABLES = {
     name: 'GP_SOURCE',
     section: 'network',
     default: 'coinbase',
-    description: `Where prices come from: an exchange (${EXCHANGE_NAMES.join(', ')}), a comma-separated list of exchanges to use their median, or uniswap-v3 to read Ethereum through GP_RPC. With GP_PRICEURL, any name is allowed.`,
+    description: `Where prices come from: an exchange (${EXCHANGE_NAMES.join(', ')}), a comma-separated list of exchanges to use their median, or uniswap-v3 to read Ethereum through GP_RPC. With GP_SOURCEFILE or GP_PRICEURL, it is a name of your own.`,
     parse: parseSources,
+  }),
+  sourceFile: defineOptional({
+    name: 'GP_SOURCEFILE',
+    section: 'source',
+    description:
+      'YAML file that lists the sources of each pair, which can be exchanges or any JSON API. It applies if GP_SOURCE is a name of your own. See docs/source-file.md.',
+    parse: parseFilePath,
   }),
   priceUrl: defineOptional({
     name: 'GP_PRICEURL',

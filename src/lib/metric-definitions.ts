@@ -149,6 +149,11 @@ export const METRICS = {
 
   gp_source_price: gauge('Latest price from each exchange, rounded to a floating-point number', 'source', 'pair'),
   gp_source_price_timestamp_seconds: gauge('When the latest price from each exchange was received', 'source', 'pair'),
+  gp_source_frozen: gauge(
+    '1 if the exchange has returned exactly the same price for an hour, otherwise 0',
+    'source',
+    'pair',
+  ),
   gp_source_left_out: gauge(
     '1 if an exchange was excluded from the latest price because it is down, stale or far from the others, otherwise 0',
     'source',

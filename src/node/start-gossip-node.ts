@@ -6,6 +6,7 @@ import { openRemoteSigner } from '../core/keys/remote-signer.ts'
 import { loadSigningKey } from '../core/keys/signing-key.ts'
 import { createLocalSigner } from '../core/keys/typed-data-signer.ts'
 import { createNetworkSource } from '../core/sources/source-prices.ts'
+import { warnAboutSignedSource } from '../core/sources/source-warnings.ts'
 import { getEvidenceDirectory, createEvidenceStore, listEvidenceRounds } from '../db/disk/evidence.ts'
 import { NodeDisk } from '../db/disk/node-disk.ts'
 import { createPostgresPriceReader } from '../db/read/postgres-price-reader.ts'
@@ -20,7 +21,7 @@ import { serveNode } from './http-server.ts'
 import { openLibp2pNetwork } from './libp2p-network.ts'
 import { scheduleIsolationLog } from './monitoring/isolation-log.ts'
 import { createDiskWatch } from './monitoring/node-disk-watch.ts'
-import { measureGossipNode, measureNode, measureStatements } from './monitoring/node-metrics.ts'
+import { measureFrozenSources, measureGossipNode, measureNode, measureStatements } from './monitoring/node-metrics.ts'
 import { startSourceProbe } from './monitoring/source-probe.ts'
 import { logFirstStart } from './monitoring/start-log.ts'
 import { loadPastSettings } from './past-settings.ts'
@@ -65,9 +66,10 @@ export async function startGossipNode(
   // Open the remaining backends, and build the node on them.
   const priceSource = createNetworkSource(
     { clock, counters, histograms, logger: context.logger.child('feed') },
-    { sources: config.sources, priceUrl: config.priceUrl, pool, settings },
+    { sources: config.sources, priceUrl: config.priceUrl, sourceFile: config.sourceFile, pool, settings },
   )
   assertRpcConfigured(logger, config)
+  warnAboutSignedSource(logger, config.settings.source, config)
   const { quietPeriodMs } = getSettingsAtTime(settings, clock.now().wallMs)
   const table = await openTable(context, { signer: key.address, durationMs: quietPeriodMs })
   await table.table.assertSameInterval()
@@ -142,6 +144,7 @@ export async function startGossipNode(
 
   measureNode(gauges, node.topics, view)
   measureGossipNode(node, view, { clock, gauges, settings })
+  measureFrozenSources(gauges, priceSource)
   gauges.watch('gp_disk_available', () => Number(diskWatch.getProblem() === undefined))
   gauges.watch('gp_incomplete_rounds', () => incompleteRounds?.getRounds().length ?? 0)
   if (agreementDriver === undefined) registerDecisionMetrics(gauges, getOpenDecisions)

@@ -19,6 +19,7 @@ export type PriceParseError = 'not-decimal' | 'too-precise' | 'zero' | 'too-larg
 /** No valid price needs a longer string. Rejecting such strings first limits the work that a hostile response can cause. */
 const MAX_PRICE_LENGTH = 64
 const DECIMAL_PATTERN = /^(?<whole>\d+)(?:\.(?<fraction>\d+))?$/
+const JSON_NUMBER_PATTERN = /^(?<whole>\d{1,100})(?:\.(?<fraction>\d{1,100}))?(?:e(?<exponent>[+-]?\d{1,3}))?$/i
 
 /** A price that this node fetched from its source. */
 export interface Observation {
@@ -53,6 +54,16 @@ export function parseTruncatedPrice(text: string): Price | Exclude<PriceParseErr
   return parsePrice(truncated) as Price | Exclude<PriceParseError, 'too-precise'>
 }
 
+/** Like {@link parseTruncatedPrice}, but for the text of a JSON number, which may have an exponent. */
+export function parseJsonNumberPrice(text: string): ReturnType<typeof parseTruncatedPrice> {
+  const { whole, fraction = '', exponent = '0' } = JSON_NUMBER_PATTERN.exec(text)?.groups ?? {}
+  if (whole === undefined) return 'not-decimal'
+
+  const digits = BigInt(whole + fraction)
+  const shift = BigInt(PRICE_DECIMALS - fraction.length) + BigInt(exponent)
+  return integerToPrice(shift < 0n ? digits / 10n ** -shift : digits * 10n ** shift)
+}
+
 export function isPriceParseError(result: Price | PriceParseError): result is PriceParseError {
   return typeof result === 'string'
 }
@@ -62,6 +73,11 @@ export function integerToPrice(value: bigint): Price | 'zero' | 'too-large' {
   if (value < 1n) return 'zero'
   if (value >= PRICE_LIMIT) return 'too-large'
   return value as Price
+}
+
+/** Multiplies two prices, and truncates the product to 18 decimals. */
+export function multiplyPrices(a: Price, b: Price): Price | 'zero' | 'too-large' {
+  return integerToPrice((a * b) / ONE)
 }
 
 /** Formats a price exactly and without trailing zeros, for example `3021.455`, `1` or `0.000000000000000001`. */

@@ -66,6 +66,7 @@ GP_DATABASEURL: {{ include "gossip-price.fromSecret" (list $values.database.exis
 {{- $_ := set $env "GP_NETWORK" (printf "%s-simulated" (include "gossip-price.toText" $network | trimSuffix "-simulated")) }}
 {{- end }}
 {{- $_ := set $env "GP_SOURCE" "simulated" }}
+{{- $_ := unset $env "GP_SOURCEFILE" }}
 {{- end -}}
 
 - name: POD_NAME

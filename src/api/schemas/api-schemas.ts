@@ -278,7 +278,7 @@ export const SCHEMAS = {
       "The days whose record is in this node's database, but is void because later records leave it out",
     ),
     sources: object({
-      name: text('The name of an exchange in GP_SOURCE'),
+      name: text('The name of an exchange in GP_SOURCE, or of a source in GP_SOURCEFILE'),
       pair,
       price: decimal.orNull(),
       time: time.orNull(),

@@ -126,6 +126,7 @@ function getNetworkVariables(plan: ClusterPlan): Environment {
   if (simulatedUrl !== undefined) {
     variables['GP_SOURCE'] = SIMULATED_SOURCE
     variables['GP_PRICEURL'] = simulatedUrl
+    variables['GP_SOURCEFILE'] = ''
   }
   return variables
 }

@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { createControlClient } from '../../agreements/members/control-socket.ts'
 import { requireConfig, requireVariables } from '../../config/config.ts'
+import { readSourceFile } from '../../config/source-file.ts'
 import type { Environment } from '../../config/variables.ts'
 import { fetchPrices } from '../../core/fetch/price-source.ts'
 import { startSimulatedPriceServer } from '../../core/sources/simulated-price-server.ts'
@@ -160,7 +161,15 @@ async function checkPriceSource(
   { interval }: ClusterOptions,
 ): Promise<Err | undefined> {
   const sourceEnv = interval === undefined ? env : { ...env, GP_FETCHPRICEINTERVAL: String(interval) }
-  const settings = requireVariables(sourceEnv, ['rpc', 'priceUrl', 'source', 'pairs', 'intervalMs', 'maxDeviation'])
+  const settings = requireVariables(sourceEnv, [
+    'rpc',
+    'priceUrl',
+    'sourceFile',
+    'source',
+    'pairs',
+    'intervalMs',
+    'maxDeviation',
+  ])
   const { source: sources, rpc, pairs } = settings
 
   let reason: string | undefined
@@ -168,12 +177,15 @@ async function checkPriceSource(
     // Test only the connection, without fetching a price: the chain may not have confirmed the current round's price yet.
     reason = (await openUniswapPool(rpc, clock)).connectionProblem
   } else {
-    const priceSource = createExchangeSources({ clock, logger }, { ...settings, sources })
+    const sourceFile = readSourceFile(settings.sourceFile, env, pairs)
+    const priceSource = createExchangeSources({ clock, logger }, { ...settings, sources, sourceFile })
     const result = await fetchPrices({ priceSource, logger }, pairs.slice(0, 1), new AbortController().signal)
     reason = result.failures[0]?.reason
   }
   if (reason === undefined) return undefined
-  return { error: `${sources.join(', ').toUpperCase()} CANNOT BE REACHED: ${reason}` }
+  return {
+    error: `${sources.join(', ').toUpperCase()} CANNOT BE REACHED: ${reason}. To test the source, run: npm run gossip-price -- sources`,
+  }
 }
 
 /** Returns the first of a range of ports: one for the bootstrap node, and one for each signing node. */

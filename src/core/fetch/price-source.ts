@@ -1,7 +1,7 @@
 import { CodedError } from '../../lib/errors.ts'
 import type { Logger } from '../../lib/logger.ts'
 import type { NetworkSettings } from '../../protocol/network.ts'
-import type { Observation } from '../../protocol/price.ts'
+import type { Observation, Price } from '../../protocol/price.ts'
 import type { Round } from '../../protocol/statement.ts'
 
 /** A provider of prices, such as an exchange. */
@@ -22,10 +22,18 @@ export interface PairFailure {
   readonly reason: string
 }
 
-export type PairResult = Observation | PairFailure
+/** An observation, with details that only serve to monitor the source. */
+export interface SourceObservation extends Observation {
+  /** When the price is from according to the source, as a Unix timestamp. */
+  readonly priceTimeMs?: number | undefined
+  /** The price that the source returned, if it was then multiplied by another pair. */
+  readonly unconvertedPrice?: Price
+}
+
+export type PairResult = SourceObservation | PairFailure
 
 export interface SourceResponse {
-  readonly observations: readonly Observation[]
+  readonly observations: readonly SourceObservation[]
   readonly failures: readonly PairFailure[]
   /** How long the server asks clients to wait before their next request. */
   readonly retryAfterMs?: number | undefined
@@ -69,6 +77,11 @@ export function toSourceResponse(results: readonly PairResult[]): SourceResponse
     observations: results.filter((result) => 'price' in result),
     failures: results.filter((result) => 'reason' in result),
   }
+}
+
+export function getPairResult({ observations, failures }: SourceResponse, pair: string): PairResult {
+  const result = [...observations, ...failures].find((candidate) => candidate.pair === pair)
+  return result ?? { pair, reason: `the response has no price for ${pair}` }
 }
 
 /** Fetches prices without ever throwing. An error is reported as a failure of every requested pair. */

@@ -1,7 +1,7 @@
-import { type Err, type Result, isErr } from '../../lib/result.ts'
+import { type Result, isErr } from '../../lib/result.ts'
 import { tryParseJson, escapeInvisibleInJson } from '../../lib/text.ts'
 import { parseTime } from '../../lib/time.ts'
-import { type Price, isPriceParseError, parseTruncatedPrice } from '../../protocol/price.ts'
+import { type Price, isPriceParseError, parseJsonNumberPrice, parseTruncatedPrice } from '../../protocol/price.ts'
 import {
   type PairResult,
   type SourceResponse,
@@ -9,7 +9,8 @@ import {
   toSourceResponse,
   getBaseCurrency,
 } from '../fetch/price-source.ts'
-import type { Exchange } from './exchanges.ts'
+import { type Exchange, getUrlVariable } from './exchanges.ts'
+import { fillPath, fillTemplate, getNumberTextAt, getValueAt, isArrayIndex, locatePath } from './response-paths.ts'
 
 /** An exchange that serves an older price than this is considered broken. */
 const MAX_PRICE_AGE_MS = 5 * 60_000
@@ -19,7 +20,15 @@ export const MIN_MILLISECOND_TIMESTAMP = 1e11
 const MAX_QUOTED_LENGTH = 60
 
 /** The paths at which the various exchanges put their error messages. */
-const ERROR_MESSAGE_PATHS = ['errors.0.message', 'error.0', 'response_explanation', 'message', 'error', 'error.message']
+const ERROR_MESSAGE_PATHS = [
+  'errors.0.message',
+  'error.0',
+  'response_explanation',
+  'message',
+  'error',
+  'error.message',
+  'status.error_message',
+]
 
 /** Matches the error messages with which exchanges report a rate limit, even if the status is not 429. */
 const RATE_LIMIT_MESSAGE = /too many requests|rate.?limit|throttled/i
@@ -30,7 +39,9 @@ const INVALID_PRICE_REASONS: Readonly<Record<Exclude<ReturnType<typeof parseTrun
   'too-large': 'is 10^18 or more',
 }
 
-const CHECK_PAIRS = 'check GP_PAIRS if this persists'
+/** The advice for a pair that an exchange may not list. */
+export const CHECK_PAIRS =
+  'if this persists, check GP_PAIRS with "gossip-price sources", or choose the sources of each pair in GP_SOURCEFILE'
 const CHECK_CLOCK = 'check the clock of this machine. If it is right, a cache may be serving old responses'
 
 /** The timing information in a response's headers. */
@@ -45,7 +56,7 @@ export interface ResponseContext {
   readonly exchange: Exchange
   /** The server's name. Messages start with it. */
   readonly serverName: string
-  /** The pairs that were requested. They share one URL, and therefore one base currency. */
+  /** The pairs that were requested. They share one URL. */
   readonly pairs: readonly string[]
   /** When the response was fully received. */
   readonly observedAtMs: number
@@ -55,7 +66,7 @@ export interface ResponseContext {
 /**
  * Extracts the prices from the body of an exchange's response. A problem with a single pair is returned as a failure for that pair.
  *
- * Prices must be JSON strings, because a JSON number passes through binary floating point and loses its exact digits. Decimals beyond
+ * A price may be a JSON string or number, and is read from its text, so it never passes through floating point. Decimals beyond
  * the 18th, which Coinbase returns for pairs such as ETH-BRL, are truncated.
  *
  * @throws {SourceError} if the response as a whole is unusable
@@ -63,21 +74,23 @@ export interface ResponseContext {
 export function parseExchangeResponse(body: string, context: ResponseContext): SourceResponse {
   const { serverName, pairs, observedAtMs } = context
   const json = tryParseJson(body)
-  if (json === undefined) throw createNotJsonError(body, serverName)
+  if (json === undefined) throw createNotJsonError(body, context)
   if (!hasPriceContainer(json, context)) throw createUnexpectedResponseError(body, json, context)
   checkBaseCurrency(json, context)
 
-  const results = pairs.map((pair): PairResult => {
-    const price = extractPrice(json, pair, context)
+  function extractResult(pair: string): PairResult {
+    const price = extractPrice({ body, json }, pair, context)
     if (isErr(price)) return { pair, reason: `${serverName} ${price.error}` }
-    return { pair, price, observedAtMs }
-  })
-  return toSourceResponse(results)
+    const time = extractTime(json, pair, context)
+    if (isErr(time)) return { pair, reason: `${serverName} ${time.error}` }
+    return { pair, price, observedAtMs, ...time }
+  }
+  return toSourceResponse(pairs.map(extractResult))
 }
 
-function createNotJsonError(body: string, serverName: string): SourceError {
+function createNotJsonError(body: string, { serverName, exchange }: ResponseContext): SourceError {
   if (body.trimStart().startsWith('<')) {
-    const advice = 'check GP_PAIRS and GP_PRICEURL, and whether a proxy or a login page intercepts the request'
+    const advice = `check GP_PAIRS and ${getUrlVariable(exchange)}, and whether a proxy or a login page intercepts the request`
     return new SourceError('not-json', `${serverName} returned HTML instead of JSON: ${advice}`)
   }
   return new SourceError('not-json', `${serverName} returned invalid JSON: ${quoteRemoteValue(body)}`)
@@ -85,10 +98,11 @@ function createNotJsonError(body: string, serverName: string): SourceError {
 
 /** Whether the response has the array or object that should contain the price. The price itself may still be missing. */
 function hasPriceContainer(json: unknown, { exchange, pairs }: ResponseContext): boolean {
-  const location = locatePath(json, fillTemplate(exchange.pricePath, pairs[0] ?? '', exchange))
-  if (location === undefined) return false
   const expectsArray = isArrayIndex(exchange.pricePath.split('.').at(-1) ?? '')
-  return Array.isArray(location.parent) === expectsArray
+  return pairs.some((pair) => {
+    const location = locatePath(json, fillPath(exchange.pricePath, pair, exchange))
+    return location !== undefined && Array.isArray(location.parent) === expectsArray
+  })
 }
 
 function createUnexpectedResponseError(body: string, json: unknown, context: ResponseContext): SourceError {
@@ -108,15 +122,15 @@ function createUnexpectedResponseError(body: string, json: unknown, context: Res
   const excerpt = escapeInvisibleInJson(JSON.stringify(json)).slice(0, MAX_QUOTED_LENGTH)
   return new SourceError(
     'unexpected-shape',
-    `${serverName} returned an unexpected response without ${exchange.pricePath} (${excerpt}): check that it lists ${pair} ` +
-      '(GP_PAIRS), and that any server in GP_PRICEURL uses the same format',
+    `${serverName} returned an unexpected response without ${exchange.pricePath} (${excerpt}): it may not list ${pair}, ` +
+      `or its format may not match ${getUrlVariable(exchange)}; ${CHECK_PAIRS}`,
   )
 }
 
 /** Throws if the response is for a different base currency than we requested. */
 function checkBaseCurrency(json: unknown, { exchange, serverName, pairs }: ResponseContext): void {
   if (exchange.basePath === undefined) return
-  const [requested] = pairs.map(getBaseCurrency)
+  const requested = fillTemplate('{BASE}', pairs[0] ?? '', exchange)
   const returned = getValueAt(json, exchange.basePath)
   if (returned === undefined || returned === requested) return
   const message = `${serverName} returned the wrong currency: expected ${requested}, got ${quoteRemoteValue(returned)}`
@@ -124,25 +138,29 @@ function checkBaseCurrency(json: unknown, { exchange, serverName, pairs }: Respo
 }
 
 /** Returns the price of one pair. Its error messages start with a verb, because the caller puts the server's name in front of them. */
-function extractPrice(json: unknown, pair: string, context: ResponseContext): Result<Price> {
+function extractPrice(
+  { body, json }: { readonly body: string; readonly json: unknown },
+  pair: string,
+  context: ResponseContext,
+): Result<Price> {
   const { exchange } = context
   const quote = pair.slice(getBaseCurrency(pair).length + 1)
-  const value = getValueAt(json, fillTemplate(exchange.pricePath, pair, exchange))
+  const path = fillPath(exchange.pricePath, pair, exchange)
+  const value = getValueAt(json, path)
   if (value === undefined) return { error: `returned no ${quote} price: ${CHECK_PAIRS}` }
-  if (typeof value === 'number') {
-    return { error: `returned the ${quote} price as a JSON number, which is not exact: expected a string` }
-  }
-  if (typeof value !== 'string') return { error: `returned an invalid ${quote} price: expected a string` }
+  const isNumber = typeof value === 'number'
+  const text = isNumber ? getNumberTextAt(body, path) : value
+  if (typeof text !== 'string') return { error: `returned an invalid ${quote} price: expected a string or a number` }
 
-  const price = parseTruncatedPrice(value)
+  const price = isNumber ? parseJsonNumberPrice(text) : parseTruncatedPrice(text)
   if (isPriceParseError(price)) {
-    return { error: `returned an invalid ${quote} price: ${quoteRemoteValue(value)} ${INVALID_PRICE_REASONS[price]}` }
+    return { error: `returned an invalid ${quote} price: ${quoteRemoteValue(text)} ${INVALID_PRICE_REASONS[price]}` }
   }
-  return validateFreshness(json, pair, context) ?? price
+  return price
 }
 
-/** Checks that a price is recent, judging by both the age of the response and the time of the trade. */
-function validateFreshness(json: unknown, pair: string, context: ResponseContext): Err | undefined {
+/** Returns the time of a price, if it has one. It is an error if that time or the age of the response shows that the price is stale. */
+function extractTime(json: unknown, pair: string, context: ResponseContext): Result<{ readonly priceTimeMs?: number }> {
   const { exchange, observedAtMs, times } = context
   const { cacheAgeMs = 0, dateMs = observedAtMs } = times ?? {}
   if (cacheAgeMs > MAX_PRICE_AGE_MS) {
@@ -152,9 +170,9 @@ function validateFreshness(json: unknown, pair: string, context: ResponseContext
 
   const isTimeRequired = exchange.timePath !== undefined
   const timePath = exchange.timePath ?? exchange.optionalTimePath
-  const timeValue = timePath === undefined ? undefined : getValueAt(json, timePath)
+  const timeValue = timePath === undefined ? undefined : getValueAt(json, fillPath(timePath, pair, exchange))
   if (timeValue === undefined) {
-    return isTimeRequired ? { error: `returned a price for ${pair} without a timestamp` } : undefined
+    return isTimeRequired ? { error: `returned a price for ${pair} without a timestamp` } : {}
   }
   const tradeMs = parseTimestamp(timeValue)
   if (tradeMs === undefined) {
@@ -166,13 +184,14 @@ function validateFreshness(json: unknown, pair: string, context: ResponseContext
 
   const ageMs = observedAtMs - tradeMs
   // A custom server may use the wrong unit or time zone. Its prices would then be accepted long after they have frozen.
-  if (!isTimeRequired && -ageMs > MAX_PRICE_AGE_MS) {
+  const isCustomServer = !isTimeRequired || exchange.isFromFile === true
+  if (isCustomServer && -ageMs > MAX_PRICE_AGE_MS) {
     const advice = 'check its unit and time zone, and the clocks of the server and this machine'
     return {
       error: `returned a timestamp for ${pair} that is in the future (${quoteRemoteValue(timeValue)}): ${advice}`,
     }
   }
-  if (ageMs <= MAX_PRICE_AGE_MS) return undefined
+  if (ageMs <= MAX_PRICE_AGE_MS) return { priceTimeMs: tradeMs }
 
   const age = formatMinutes(ageMs)
   const ageByServerClockMs = dateMs + cacheAgeMs - tradeMs
@@ -221,45 +240,6 @@ export function createRateLimitError(serverName: string, details: string, retryA
   const likelyCause = 'other nodes or programs may be sending requests from the same IP address'
   const message = `${serverName} is rate limiting requests (${details}): ${likelyCause}`
   return new SourceError('rate-limited', message, { retryAfterMs })
-}
-
-/** Fills in the currencies of a pair, such as `ETH-USD`, in an {@link Exchange}'s URL or path. */
-export function fillTemplate(template: string, pair: string, { symbols }: Pick<Exchange, 'symbols'>): string {
-  const [base = '', quote = ''] = pair.split('-')
-  const baseSymbol = symbols?.get(base) ?? base
-  const quoteSymbol = symbols?.get(quote) ?? quote
-  return template
-    .replace('{BASE}', baseSymbol)
-    .replace('{QUOTE}', quoteSymbol)
-    .replace('{base}', baseSymbol.toLowerCase())
-    .replace('{quote}', quoteSymbol.toLowerCase())
-}
-
-/** Resolves a path (see {@link Exchange.pricePath}) to the array or object that contains the value, and the value's key in it. */
-export function locatePath(json: unknown, path: string): { readonly parent: object; readonly key: string } | undefined {
-  const lastDot = path.lastIndexOf('.')
-  const parent = lastDot === -1 ? json : getValueAt(json, path.slice(0, lastDot))
-  const segment = path.slice(lastDot + 1)
-  if (typeof parent !== 'object' || parent === null) return undefined
-
-  if (Array.isArray(parent)) {
-    if (!isArrayIndex(segment)) return undefined
-    const isFromEnd = segment.startsWith('-')
-    return { parent, key: isFromEnd ? String(parent.length + Number(segment)) : segment }
-  }
-  if (segment === '*') return { parent, key: Object.keys(parent)[0] ?? segment }
-  return { parent, key: segment }
-}
-
-function getValueAt(json: unknown, path: string): unknown {
-  const location = locatePath(json, path)
-  if (location === undefined) return undefined
-  // Unlike `parent[key]`, this ignores inherited properties such as `constructor`.
-  return Object.getOwnPropertyDescriptor(location.parent, location.key)?.value
-}
-
-function isArrayIndex(segment: string): boolean {
-  return /^-?\d+$/.test(segment)
 }
 
 function formatMinutes(ms: number): string {

@@ -1,3 +1,6 @@
+import { SIMULATED_SOURCE } from '../../protocol/network.ts'
+import { UNISWAP } from '../../protocol/uniswap-v3.ts'
+
 /** An exchange's documented limit on the requests from one IP address. */
 export interface RateLimit {
   readonly requestsPerMinute: number
@@ -13,7 +16,7 @@ export interface Exchange {
   readonly url: string
   /**
    * The path to the price, as field names and array indexes separated by dots. The index `-1` selects an array's last element, and
-   * `*` selects an object's first field, whatever its name.
+   * `*` selects an object's first field, whatever its name. A dot within a name is written as `\.`.
    */
   readonly pricePath: string
   /** The path to the trade's Unix time, in seconds or milliseconds, if the response has one. */
@@ -27,7 +30,13 @@ export interface Exchange {
   /** Undefined if the exchange documents no limit for this URL. */
   readonly rateLimit?: RateLimit
   /** A response for ETH-USD in the documented format, with invented values. The simulated exchanges use it as a template. */
-  readonly example: unknown
+  readonly example?: unknown
+  /** Additional request headers. */
+  readonly headers?: Readonly<Record<string, string>>
+  /** The values in the URL and the headers that must not appear in any message. */
+  readonly secrets?: readonly string[]
+  /** Whether the definition comes from GP_SOURCEFILE. */
+  readonly isFromFile?: boolean
 }
 
 const DEFINITIONS = {
@@ -90,7 +99,7 @@ const DEFINITIONS = {
       },
     ],
   },
-} satisfies Readonly<Record<string, Exchange>>
+} satisfies Readonly<Record<string, Exchange & { readonly example: unknown }>>
 
 export type ExchangeName = keyof typeof DEFINITIONS
 
@@ -115,6 +124,22 @@ export function toSignedSource(names: readonly string[]): string {
 export function splitSignedSource(source: string): readonly string[] {
   const names = source.split('.')
   return names.every(isExchange) ? names : [source]
+}
+
+/** Whether a signed source has a fixed meaning, so that prices from GP_SOURCEFILE must not be signed with it. Case is ignored. */
+export function isBuiltInSource(source: string): boolean {
+  const name = source.toLowerCase()
+  return name === SIMULATED_SOURCE || name === UNISWAP.source || splitSignedSource(name).every(isExchange)
+}
+
+/** Returns the variable in which an operator can correct an exchange's URL, for messages. */
+export function getUrlVariable({ isFromFile }: Exchange): string {
+  return isFromFile === true ? 'GP_SOURCEFILE' : 'GP_PRICEURL'
+}
+
+/** Returns the pair to request from an exchange: `SOL-USDT` for `SOL-USD` that is multiplied by `USDT-USD`. */
+export function getMarket(pair: string, multiplyBy: string | undefined): string {
+  return multiplyBy === undefined ? pair : `${pair.split('-')[0]}-${multiplyBy.split('-')[0]}`
 }
 
 /** Formats a signed source for display. */

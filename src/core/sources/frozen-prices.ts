@@ -57,6 +57,10 @@ export class FrozenPrices {
     if (isFrozen && !previous.isFrozen) this.#logger.warn(describeFrozen(source, [series]), { source, pair })
   }
 
+  isFrozen(source: string, pair: string): boolean {
+    return this.#series.get(`${source} ${pair}`)?.isFrozen ?? false
+  }
+
   /** Returns one message for each source that has frozen prices. */
   getWarnings(): readonly string[] {
     const frozen = [...this.#series.values()].filter(({ isFrozen }) => isFrozen)

@@ -12,10 +12,21 @@ import { getCertificateAdvice } from '../../lib/certificate-errors.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { isLoopback } from '../../lib/loopback.ts'
 import { parseRetryAfter } from '../../lib/retry-after.ts'
+import { REDACTED } from '../../lib/secret-value.ts'
 import { SourceError } from '../fetch/price-source.ts'
-import { type ResponseTimes, createRateLimitError, findErrorMessage, isRateLimitMessage } from './exchange-response.ts'
+import {
+  CHECK_PAIRS,
+  type ResponseTimes,
+  createRateLimitError,
+  findErrorMessage,
+  isRateLimitMessage,
+} from './exchange-response.ts'
+import { type Exchange, getUrlVariable } from './exchanges.ts'
 
 const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/
+
+/** A shorter value can't be a key, and could occur in a price by chance. */
+const MIN_SECRET_LENGTH = 6
 
 const http = createAxios({
   headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
@@ -47,11 +58,14 @@ interface Route {
   readonly proxy: Proxy | undefined
   /** The host of the last redirect, if it differs from `host`. */
   readonly redirectedTo: string | undefined
+  /** The variable that configures the URL. */
+  readonly urlVariable: string
 }
 
 interface RequestOptions {
   /** The source's name, for messages. */
   readonly source: string
+  readonly exchange: Exchange
   /** How long the caller waits before it aborts the signal. This value is only used in the error message. */
   readonly timeoutMs: number
   readonly clock: Clock
@@ -71,11 +85,13 @@ interface SuccessfulResponse {
  */
 export async function sendRequest(
   url: string,
-  { source, timeoutMs, clock }: RequestOptions,
+  { source, exchange, timeoutMs, clock }: RequestOptions,
   signal: AbortSignal,
 ): Promise<SuccessfulResponse> {
   const parsedUrl = new URL(url)
   const { host } = parsedUrl
+  const { headers = {}, secrets = [] } = exchange
+  const hasCredentials = Object.keys(headers).length > 0 || secrets.length > 0
   const isLocal = isLoopback(parsedUrl)
   const connectedHosts = new Set<string>()
   let redirectedTo: string | undefined
@@ -83,11 +99,15 @@ export async function sendRequest(
   const config: AxiosRequestConfig = {
     httpAgent: createAgent(HttpAgent, connectedHosts, signal),
     httpsAgent: createAgent(HttpsAgent, connectedHosts, signal),
+    headers,
     signal,
     beforeRedirect(to, _response, from) {
       const isDowngrade = from.url.startsWith('https:') && to['protocol'] !== 'https:'
       if (isDowngrade) throw new Error('redirect from HTTPS to an unencrypted URL')
       const targetHost = new URL(String(to['href'])).host
+      // Dropping the headers wouldn't be enough, because the server may have copied a key from the URL into the new one.
+      if (hasCredentials && targetHost !== host)
+        throw new Error('redirect of a request with credentials to another host')
       redirectedTo = targetHost === host ? undefined : targetHost
     },
   }
@@ -99,11 +119,29 @@ export async function sendRequest(
   const wasDirect = isLocal || connectedHosts.has(hostWithoutBrackets)
   const proxy = wasDirect ? undefined : findEnvironmentProxy(parsedUrl)
   const via = proxy === undefined ? '' : ` through ${describeProxy(proxy)}`
-  const route = { serverName: `${source} (${host}${via})`, host, proxy, redirectedTo }
+  const route = {
+    serverName: `${source} (${host}${via})`,
+    host,
+    proxy,
+    redirectedTo,
+    urlVariable: getUrlVariable(exchange),
+  }
 
   if ('error' in outcome) throw explainFailedRequest(outcome.error, route, { timeoutMs, hasTimedOut: signal.aborted })
+  // Messages quote the response, and servers like to repeat the key that they reject.
+  outcome.data = removeSecrets(outcome.data, secrets)
   if (outcome.status < 200 || outcome.status > 299) throw createStatusError(outcome, route, clock.now().wallMs)
   return { body: outcome.data, serverName: route.serverName, times: parseResponseTimes(outcome) }
+}
+
+function removeSecrets(body: string, secrets: readonly string[]): string {
+  let redacted = body
+  for (const secret of secrets.filter(({ length }) => length >= MIN_SECRET_LENGTH)) {
+    const inJson = JSON.stringify(secret).slice(1, -1)
+    const spellings = [secret, encodeURIComponent(secret), inJson, inJson.replaceAll('/', '\\/')]
+    for (const spelling of spellings) redacted = redacted.replaceAll(spelling, REDACTED)
+  }
+  return redacted
 }
 
 /**
@@ -146,7 +184,8 @@ function describeProxy({ address, variable }: Proxy): string {
 }
 
 /** Creates the error for a response whose status is not 2xx. */
-function createStatusError(response: AxiosResponse<string>, { serverName, proxy }: Route, nowMs: number): SourceError {
+function createStatusError(response: AxiosResponse<string>, route: Route, nowMs: number): SourceError {
+  const { serverName, proxy } = route
   const { status, headers, data } = response
   if (status === 407 && proxy !== undefined) {
     const advice = `set ${proxy.variable} to http://USER:PASSWORD@HOST:PORT`
@@ -162,17 +201,18 @@ function createStatusError(response: AxiosResponse<string>, { serverName, proxy 
     errorMessage === undefined ? `HTTP ${status}${retryHint}` : `HTTP ${status} ${errorMessage}${retryHint}`
   if (isRateLimitMessage(errorMessage ?? '')) return createRateLimitError(serverName, details, retryAfterMs)
 
-  const message = `${serverName} returned ${details}: ${getStatusAdvice(status, proxy)}`
+  const message = `${serverName} returned ${details}: ${getStatusAdvice(status, route)}`
   return new SourceError('http-status', message, { retryAfterMs })
 }
 
-function getStatusAdvice(status: number, proxy: Proxy | undefined): string {
+function getStatusAdvice(status: number, { proxy, urlVariable }: Route): string {
+  if (status === 401) return `check the API key for ${urlVariable}`
   if (status === 403 || status === 451) {
     const advice = 'Connect from another address, or use other exchanges (GP_SOURCE). If you use an API key, check it'
     if (proxy === undefined) return `the server is probably blocking this machine's IP address or its region. ${advice}`
     return `the proxy forbids the request, or the server is blocking the proxy's IP address or its region. ${advice}`
   }
-  if (status < 500) return 'check GP_PAIRS and GP_PRICEURL'
+  if (status < 500) return `it may not list the pair, or ${urlVariable} may be wrong; ${CHECK_PAIRS}`
   if (proxy === undefined) return 'the problem is on the server'
   return 'the problem is on the server, or the proxy cannot reach it'
 }
@@ -197,16 +237,19 @@ function explainFailedRequest(
 }
 
 function convertAxiosError(error: AxiosError, route: Route): SourceError {
-  const { serverName } = route
+  const { serverName, urlVariable } = route
   // axios has no separate code for this error.
   if (error.message.startsWith('maxContentLength')) {
-    return new SourceError('unexpected-shape', `${serverName} returned a response that is too large: check GP_PRICEURL`)
+    return new SourceError(
+      'unexpected-shape',
+      `${serverName} returned a response that is too large: check ${urlVariable}`,
+    )
   }
 
   // The axios error itself must not become the cause, because it contains the whole request, including any credentials.
   const options = error.cause === undefined ? {} : { cause: error.cause }
   const code = error.code ?? 'no code'
-  const advice = 'check GP_PAIRS and GP_PRICEURL'
+  const advice = `check GP_PAIRS and ${urlVariable}`
   if (code === 'ERR_FR_TOO_MANY_REDIRECTS') {
     return new SourceError('http-status', `${serverName} redirected too many times: ${advice}`, options)
   }
@@ -216,7 +259,7 @@ function convertAxiosError(error: AxiosError, route: Route): SourceError {
   return new SourceError('unreachable', describeConnectionError(code, route), options)
 }
 
-function describeConnectionError(code: string, { serverName, host, proxy, redirectedTo }: Route): string {
+function describeConnectionError(code: string, { serverName, host, proxy, redirectedTo, urlVariable }: Route): string {
   const target = redirectedTo ?? host
   const details = redirectedTo === undefined ? `(${code})` : `(${code}, after a redirect from ${host})`
 
@@ -230,12 +273,12 @@ function describeConnectionError(code: string, { serverName, host, proxy, redire
     return `The connection to ${describeProxy(proxy)} failed ${details}: ${advice}`
   }
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
-    return `Cannot resolve ${target} ${details}: check this machine's network connection and DNS, and GP_PRICEURL`
+    return `Cannot resolve ${target} ${details}: check this machine's network connection and DNS, and ${urlVariable}`
   }
   if (code === 'ECONNREFUSED') {
-    return `Connection refused by ${target} ${details}: start the price server, or correct GP_PRICEURL`
+    return `Connection refused by ${target} ${details}: start the price server, or correct ${urlVariable}`
   }
-  const advice = "check this machine's network connection and GP_PRICEURL"
+  const advice = `check this machine's network connection and ${urlVariable}`
   return `The connection to ${redirectedTo ?? serverName} failed ${details}: ${advice}`
 }
 

@@ -1,11 +1,13 @@
 import { raceSignal, withTimeout } from '../../lib/async.ts'
+import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import type { Counters, Histograms } from '../../lib/measurements.ts'
 import { type SourceResponse, SourceError, type PriceSource, getBaseCurrency } from '../fetch/price-source.ts'
-import { type ResponseContext, fillTemplate, getOldDateWarning, parseExchangeResponse } from './exchange-response.ts'
+import { type ResponseContext, getOldDateWarning, parseExchangeResponse } from './exchange-response.ts'
 import type { Exchange } from './exchanges.ts'
 import { sendRequest } from './http-request.ts'
 import { RequestPacer } from './request-pacer.ts'
+import { fillTemplate } from './response-paths.ts'
 
 /** The timeout covers the whole request, including the wait for its turn, redirects and the last byte of the body. */
 export const DEFAULT_REQUEST_TIMEOUT_MS = 5_000
@@ -13,9 +15,11 @@ export const DEFAULT_REQUEST_TIMEOUT_MS = 5_000
 export interface SourceComponents extends Pick<Components, 'clock' | 'logger'> {
   readonly counters?: Counters
   readonly histograms?: Histograms
+  /** Whether to log when an exchange is left out of a median. Defaults to true. */
+  readonly logsExclusions?: boolean
 }
 
-interface HttpSourceOptions {
+export interface HttpSourceOptions {
   /** The source's name, for messages. */
   readonly source: string
   readonly exchange: Exchange
@@ -29,12 +33,17 @@ interface HttpSourceOptions {
  *
  * `fetch` doesn't retry, and keeps to the exchange's rate limit. After a `Retry-After` header or a rate limit error, it sends no
  * requests for a while, and immediately fails with a `rate-limited` error that contains the remaining time.
+ *
+ * @param pacer - lets several sources share the limit of one exchange
  */
-export function createHttpSource(components: SourceComponents, options: HttpSourceOptions): PriceSource {
+export function createHttpSource(
+  components: SourceComponents,
+  options: HttpSourceOptions,
+  pacer: RequestPacer = createPacer(components.clock, options),
+): PriceSource {
   const { clock, logger } = components
-  const { source, exchange, intervalMs, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
-  const server = `${source} (${new URL(exchange.url).host})`
-  const pacer = new RequestPacer(clock, server, { rateLimit: exchange.rateLimit, timeoutMs, intervalMs })
+  const { source, exchange, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
+  const server = formatServer(options)
   /** The URLs whose last response had an old `Date` header. The warning is only logged for the first of them, so that it isn't repeated. */
   const urlsWithOldDate = new Set<string>()
 
@@ -53,7 +62,7 @@ export function createHttpSource(components: SourceComponents, options: HttpSour
     const remainingMs = await pacer.waitForTurn(url, signal)
     try {
       const request = withTimeout({ clock, ms: remainingMs, signal }, (timeoutSignal) =>
-        sendRequest(url, { source, timeoutMs, clock }, timeoutSignal),
+        sendRequest(url, { source, exchange, timeoutMs, clock }, timeoutSignal),
       )
       // Unlike `server`, which has the configured host, `serverName` describes the actual route, including any proxy.
       const { body, serverName, times } = await raceSignal(request, signal)
@@ -96,6 +105,15 @@ export function createHttpSource(components: SourceComponents, options: HttpSour
       }
     },
   }
+}
+
+export function createPacer(clock: Clock, options: HttpSourceOptions): RequestPacer {
+  const { exchange, intervalMs, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
+  return new RequestPacer(clock, formatServer(options), { rateLimit: exchange.rateLimit, timeoutMs, intervalMs })
+}
+
+function formatServer({ source, exchange }: HttpSourceOptions): string {
+  return `${source} (${new URL(exchange.url).host})`
 }
 
 /** Runs a request to a source, and records its outcome and duration in the metrics and the debug log. */

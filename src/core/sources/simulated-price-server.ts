@@ -3,8 +3,9 @@ import type { Clock } from '../../lib/clock.ts'
 import { type HttpServer, startListening } from '../../lib/http-server.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { getBaseCurrency } from '../fetch/price-source.ts'
-import { MIN_MILLISECOND_TIMESTAMP, fillTemplate, locatePath } from './exchange-response.ts'
+import { MIN_MILLISECOND_TIMESTAMP } from './exchange-response.ts'
 import { EXCHANGES, EXCHANGE_NAMES, type Exchange, type ExchangeName } from './exchanges.ts'
+import { fillTemplate, locatePath } from './response-paths.ts'
 import { SIMULATED_CURRENCIES, computeSimulatedRates } from './simulated-prices.ts'
 
 /** The ways in which a simulated exchange can fail: by closing connections, never responding, or serving an old or wrong price. */

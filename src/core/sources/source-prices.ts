@@ -1,49 +1,24 @@
-import type { Logger } from '../../lib/logger.ts'
 import { memoize } from '../../lib/memoize.ts'
-import type { Err } from '../../lib/result.ts'
+import type { SecretValue } from '../../lib/secret-value.ts'
+import { MAX_ROUND } from '../../protocol/days/day-record.ts'
 import { type SettingsByRound, type NetworkSettings, SIMULATED_SOURCE } from '../../protocol/network.ts'
-import { type Observation, type Price, formatPrice } from '../../protocol/price.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
 import { UNISWAP, findUniswapProblems } from '../../protocol/uniswap-v3.ts'
-import { exceedsDeviation, formatDeviation } from '../consensus/deviation.ts'
-import {
-  type PairResult,
-  type PriceSource,
-  type SourceResponse,
-  SourceError,
-  toSourceResponse,
-  fetchPrices,
-} from '../fetch/price-source.ts'
+import { type PriceSource, SourceError } from '../fetch/price-source.ts'
 import { createChainSource } from './chain-source.ts'
 import type { PoolReader } from './chain/pool-reader.ts'
-import { EXCHANGES, type Exchange, isExchange, splitSignedSource, toSignedSource } from './exchanges.ts'
-import { FrozenPrices } from './frozen-prices.ts'
-import { type SourceComponents, DEFAULT_REQUEST_TIMEOUT_MS, createHttpSource } from './http-source.ts'
-import { getMaxPairs } from './request-pacer.ts'
-
-/** With several exchanges, a slow one may delay the price by at most this fraction of a round. */
-const MAX_ROUND_FRACTION_TO_WAIT = 0.25
-
-/** The latest price of one pair from one exchange. */
-export interface SourcePrice {
-  /** The exchange's name in GP_SOURCE. */
-  readonly name: string
-  readonly pair: string
-  /** Undefined until the first price arrives. */
-  readonly price: Price | undefined
-  /** When the price was received, as a Unix timestamp. */
-  readonly observedAtMs: number | undefined
-  /** Why the exchange was excluded from the most recent median, or undefined if it was included. */
-  readonly problem: string | undefined
-}
-
-/** A price source that is made up of one or more exchanges, and remembers what each of them returned. */
-interface CombinedSource extends PriceSource {
-  /** Returns an entry for each pair and exchange, in the configured order. */
-  getLatestPrices(): readonly SourcePrice[]
-  /** Returns a message for each exchange whose prices have stopped moving. */
-  getWarnings(): readonly string[]
-}
+import { type CombinedSource, combineSources, describeUnlistedPairs, getRequestTimeoutMs } from './combined-source.ts'
+import {
+  EXCHANGES,
+  type Exchange,
+  isBuiltInSource,
+  isExchange,
+  splitSignedSource,
+  toSignedSource,
+} from './exchanges.ts'
+import { type SourceFile, createFileSources } from './file-sources.ts'
+import { type SourceComponents, createHttpSource } from './http-source.ts'
+import { warnAboutAmbiguousCode, warnAboutRateLimit } from './source-warnings.ts'
 
 /** A node's price source, which follows the network's settings from round to round. */
 interface NetworkSource extends CombinedSource {
@@ -51,7 +26,7 @@ interface NetworkSource extends CombinedSource {
   readonly getSourceProblem: (settings: NetworkSettings) => string | undefined
 }
 
-/** The values of GP_SOURCE and GP_PRICEURL. */
+/** The values of GP_SOURCE, GP_PRICEURL and GP_SOURCEFILE. */
 interface SourceSettings {
   readonly sources: readonly string[]
   /**
@@ -59,6 +34,7 @@ interface SourceSettings {
    * called. With several, it is a base URL to which each exchange's name and path are appended.
    */
   readonly priceUrl: URL | undefined
+  readonly sourceFile?: SecretValue<SourceFile> | undefined
 }
 
 interface NetworkSourceOptions extends SourceSettings {
@@ -67,140 +43,31 @@ interface NetworkSourceOptions extends SourceSettings {
   readonly settings: SettingsByRound
 }
 
-/**
- * Combines several exchanges into one source, whose price is their median. All exchanges are queried in parallel.
- *
- * An exchange is excluded if it returns no price, or one that is too far from the others. The combined source only returns a price if
- * more than half of the exchanges remain.
- */
-export function combineSources(
-  { logger, exchanges }: { readonly logger: Logger; readonly exchanges: ReadonlyMap<string, PriceSource> },
-  { pairs: configuredPairs, maxDeviation }: Pick<NetworkSettings, 'pairs' | 'maxDeviation'>,
-): CombinedSource {
-  let latestPrices = createEmptyPrices(configuredPairs, [...exchanges.keys()])
-  const frozenPrices = new FrozenPrices(logger)
-
-  function combineResults(pair: string, resultsByExchange: ReadonlyMap<string, PairResult>): PairResult {
-    const observations = [...resultsByExchange.values()].filter((result) => 'price' in result)
-    const medianOfAll = computeMedian(observations)
-
-    const accepted: Observation[] = []
-    const problems: string[] = []
-    for (const [name, result] of resultsByExchange) {
-      const problem = 'reason' in result ? result.reason : validateDeviation(name, result, medianOfAll)?.error
-      recordResult(name, result, problem)
-      if (problem !== undefined) problems.push(problem)
-      else if ('price' in result) accepted.push(result)
-    }
-
-    const price = computeMedian(accepted)
-    const majority = Math.floor(resultsByExchange.size / 2) + 1
-    if (price !== undefined && accepted.length >= majority) {
-      return { pair, price, observedAtMs: Math.max(...accepted.map(({ observedAtMs }) => observedAtMs)) }
-    }
-    const reason =
-      `Only ${accepted.length} of ${resultsByExchange.size} exchanges returned a usable price for ${pair}, but ${majority} ` +
-      `are required: ${problems.join('; ')}`
-    return { pair, reason }
-  }
-
-  function validateDeviation(name: string, { pair, price }: Observation, median: Price | undefined): Err | undefined {
-    if (median === undefined || !exceedsDeviation(price, { price: median, maxDeviation })) return undefined
-    const distance = `${formatDeviation(price, median)} from the median ${formatPrice(median)}`
-    return { error: `${name} returned ${formatPrice(price)} for ${pair}, ${distance}` }
-  }
-
-  /** Updates an exchange's latest price. With several exchanges, it also logs when one is excluded or included again. */
-  function recordResult(name: string, result: PairResult, problem: string | undefined): void {
-    const { pair } = result
-    const previous = latestPrices.find((entry) => entry.name === name && entry.pair === pair)
-    // If there is no new price, the previous one is kept.
-    const update = 'price' in result ? { ...result, problem } : { problem }
-    latestPrices = latestPrices.map((entry) => (entry === previous ? { ...entry, ...update } : entry))
-    if ('price' in result) frozenPrices.record(name, result)
-
-    if (exchanges.size === 1) return
-    const wasExcluded = previous?.problem !== undefined
-    if (problem !== undefined && !wasExcluded) {
-      logger.warn(`Excluding ${name} from the median for ${pair}: ${problem}`, { source: name, pair })
-    } else if (problem === undefined && wasExcluded) {
-      logger.info(`Including ${name} in the median for ${pair} again`, { source: name, pair })
-    }
-  }
-
-  return {
-    getLatestPrices: () => latestPrices,
-    getWarnings: () => frozenPrices.getWarnings(),
-
-    async fetch(pairs, signal, round) {
-      const requests = [...exchanges].map(async ([name, priceSource]) => {
-        const response = await fetchPrices({ priceSource, logger }, pairs, signal, round)
-        return { name, response }
-      })
-      const responses = await Promise.all(requests)
-      signal.throwIfAborted()
-
-      // We combine the results even for a single exchange, because `combineResults` also records the latest prices.
-      const combinedResults: PairResult[] = []
-      for (const pair of pairs) {
-        const resultsByExchange = new Map(responses.map(({ name, response }) => [name, getPairResult(response, pair)]))
-        combinedResults.push(combineResults(pair, resultsByExchange))
-      }
-
-      // A single exchange's response is passed on unchanged, so that the caller reports its errors and honors its retry delay.
-      const [first] = responses
-      if (first !== undefined && responses.length === 1) return first.response
-      return toSourceResponse(combinedResults)
-    },
-  }
-}
-
-function createEmptyPrices(pairs: readonly string[], exchangeNames: readonly string[]): readonly SourcePrice[] {
-  return pairs.flatMap((pair) =>
-    exchangeNames.map((name) => ({ name, pair, price: undefined, observedAtMs: undefined, problem: undefined })),
-  )
-}
-
-function getPairResult({ observations, failures }: SourceResponse, pair: string): PairResult {
-  const result = [...observations, ...failures].find((candidate) => candidate.pair === pair)
-  return result ?? { pair, reason: `the response has no price for ${pair}` }
-}
-
-/** With an even number of prices, this returns the mean of the middle two, truncated to 18 decimals. */
-function computeMedian(observations: readonly Observation[]): Price | undefined {
-  const sorted = observations.map(({ price }) => price).toSorted((a, b) => Number(a - b))
-  const lowerMiddle = sorted[Math.ceil(sorted.length / 2) - 1]
-  const upperMiddle = sorted[Math.floor(sorted.length / 2)]
-  if (lowerMiddle === undefined || upperMiddle === undefined) return undefined
-  return ((lowerMiddle + upperMiddle) / 2n) as Price
-}
-
 /** Creates a source that fetches prices from the configured exchanges over HTTP. It warns if there are too many pairs for one of them. */
 export function createExchangeSources(
   components: SourceComponents,
   options: SourceSettings & Pick<NetworkSettings, 'pairs' | 'intervalMs' | 'maxDeviation'>,
 ): CombinedSource {
+  const { logger } = components
   const { pairs, intervalMs } = options
-  const definitions = resolveExchanges(options)
-  let timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS
-  if (definitions.size > 1) timeoutMs = Math.min(timeoutMs, intervalMs * MAX_ROUND_FRACTION_TO_WAIT)
+  const file = getApplicableFile(options, toSignedSource(options.sources))
+  if (file !== undefined) return createFileSources(components, file, options)
 
+  const definitions = resolveExchanges(options)
+  const timeoutMs = getRequestTimeoutMs(definitions.size, intervalMs)
   const exchanges = new Map<string, PriceSource>()
   for (const [source, exchange] of definitions) {
-    exchanges.set(source, createHttpSource(components, { source, exchange, intervalMs, timeoutMs }))
-
-    const maxPairs = getMaxPairs({ rateLimit: exchange.rateLimit, timeoutMs, intervalMs })
-    if (pairs.length > maxPairs) {
-      const consequence =
-        definitions.size > 1 ? 'it is left out of the median for the others' : 'the others are late or missing'
-      components.logger.warn(
-        `the rate limit of ${source} allows only ${maxPairs} of the ${pairs.length} pairs to be fetched in time, with rounds of ` +
-          `${intervalMs / 1_000} s, so ${consequence}: use fewer pairs (GP_PAIRS) or other exchanges (GP_SOURCE)`,
-        { source, maxPairs },
-      )
-    }
+    const sourceOptions = { source, exchange, intervalMs, timeoutMs }
+    exchanges.set(source, createHttpSource(components, sourceOptions))
+    warnAboutRateLimit(logger, sourceOptions, { pairCount: pairs.length, isInMedian: definitions.size > 1 })
+    for (const pair of pairs) warnAboutAmbiguousCode(logger, sourceOptions, pair)
   }
-  return combineSources({ logger: components.logger, exchanges }, options)
+  return combineSources({ ...components, exchanges }, options)
+}
+
+/** The file applies only to a source that the network has named itself, so a vendor's price is never signed as `coinbase`. */
+function getApplicableFile({ sourceFile }: SourceSettings, source: string): SourceFile | undefined {
+  return isBuiltInSource(source) ? undefined : sourceFile?.reveal()
 }
 
 /**
@@ -223,11 +90,12 @@ export function createNetworkSource(components: SourceComponents, options: Netwo
       const [problem] = findUniswapProblems(settings)
       return problem && `the network needs ${problem.expected}`
     }
+    if (getApplicableFile(options, source) !== undefined) return undefined
     if (priceUrl !== undefined || getExchangeNames(settings).every(isExchange)) return undefined
     if (source === UNISWAP.source) {
       return `the source ${source} requires GP_RPC: set it to the URL of an Ethereum RPC endpoint, and restart the node`
     }
-    return `this release does not support the source ${source}: upgrade, or set GP_PRICEURL to a server with its prices`
+    return `this release does not support the source ${source}: upgrade, list its sources in GP_SOURCEFILE, or set GP_PRICEURL to a server with its prices`
   }
 
   function createSource(settings: NetworkSettings): CombinedSource {
@@ -241,11 +109,24 @@ export function createNetworkSource(components: SourceComponents, options: Netwo
     if (settings.source === UNISWAP.source && canReadChain) {
       return toCombinedSource(createChainSource(components, { ...settings, pool: uniswapReader }))
     }
-    return createExchangeSources(components, { ...settings, sources: getExchangeNames(settings), priceUrl })
+    const sourceFile = isBuiltInSource(settings.source) ? undefined : options.sourceFile
+    return createExchangeSources(components, { ...settings, sources: getExchangeNames(settings), priceUrl, sourceFile })
   }
 
   const getSource = memoize(createSource)
   const getCurrentRound = (): Round => getRoundAt(clock.now().wallMs, settingsByRound.intervalMs)
+
+  const getCurrentSource = (): CombinedSource => getSource(settingsByRound.at(getCurrentRound()))
+  // Creating a source logs its warnings, and those belong at startup.
+  getCurrentSource()
+
+  /** Checks the newest settings, so that a member is warned before a new pair takes effect. */
+  function listFileWarnings(): readonly string[] {
+    const { source, pairs } = settingsByRound.at(MAX_ROUND)
+    const file = getApplicableFile(options, source)
+    const unlistedPairs = pairs.filter((pair) => file?.pairs.has(pair) === false)
+    return unlistedPairs.length === 0 ? [] : [describeUnlistedPairs(unlistedPairs)]
+  }
 
   /** Unlike the chain, an HTTP server always returns the current price. So a request must both begin and end in its round. */
   function assertRoundIsAvailable(round: Round | undefined): void {
@@ -261,8 +142,10 @@ export function createNetworkSource(components: SourceComponents, options: Netwo
       assertRoundIsAvailable(round)
       return response
     },
-    getLatestPrices: () => getSource(settingsByRound.at(getCurrentRound())).getLatestPrices(),
-    getWarnings: () => getSource(settingsByRound.at(getCurrentRound())).getWarnings(),
+    getLatestPrices: () => getCurrentSource().getLatestPrices(),
+    getLatestResult: (pair) => getCurrentSource().getLatestResult(pair),
+    isFrozen: (name, pair) => getCurrentSource().isFrozen(name, pair),
+    getWarnings: () => [...getCurrentSource().getWarnings(), ...listFileWarnings()],
     getSourceProblem,
   }
 }

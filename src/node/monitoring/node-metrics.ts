@@ -4,6 +4,7 @@ import type { EngineEffect } from '../../core/consensus/engine.ts'
 import { OUTCOME_LABELS } from '../../core/consensus/price-rows.ts'
 import type { StatementSnapshot } from '../../core/consensus/statement-state.ts'
 import type { Topic } from '../../core/gossip/topics.ts'
+import type { CombinedSource } from '../../core/sources/combined-source.ts'
 import type { Components } from '../../lib/components.ts'
 import type { Counters, Gauges, GaugeReading, GaugeWithLabels } from '../../lib/measurements.ts'
 import type { Address } from '../../protocol/address.ts'
@@ -104,6 +105,14 @@ function measureHealth(view: Pick<NodeView, 'describe'>, { gauges, clock, settin
     const inactive = new Set(health.notSigning.filter(({ pairs }) => pairs.includes(pair)).map(({ signer }) => signer))
     return nodes.filter((node) => isReachableSigner(node) && !inactive.has(node.signer)).length
   })
+}
+
+export function measureFrozenSources(gauges: Gauges, source: CombinedSource): void {
+  gauges.watch('gp_source_frozen', () =>
+    source
+      .getLatestPrices()
+      .map(({ name, pair }) => ({ value: Number(source.isFrozen(name, pair)), labels: { source: name, pair } })),
+  )
 }
 
 function measureSources(view: Pick<NodeView, 'describe'>, gauges: Gauges): void {

@@ -1,7 +1,7 @@
 import type { PoolView } from '../../core/consensus/statement-pool.ts'
 import { getSourceDelayMs } from '../../core/consensus/timing.ts'
 import { formatSource } from '../../core/sources/exchanges.ts'
-import type { SourcePrice } from '../../core/sources/source-prices.ts'
+import type { SourcePrice } from '../../core/sources/combined-source.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { formatCount, formatUtcTime } from '../../lib/text.ts'
 import { toChecksumAddress } from '../../protocol/address.ts'

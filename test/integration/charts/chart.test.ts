@@ -6,7 +6,7 @@ import { describe, it } from 'node:test'
 import { parse, parseAllDocuments, stringify } from 'yaml'
 import { requireConfig } from '../../../src/config/config.ts'
 import { VERSION } from '../../../src/version.ts'
-import { ROOT } from '../../helpers/documents.ts'
+import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 const CHART = `${ROOT}charts/gossip-price`
@@ -65,6 +65,18 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual(Object.keys(getWorkloads(member)), ['signer'])
     assert.equal(getWorkloads(member)['signer'].replicas, 1)
     assert.deepEqual(getEnv(member, 'signer')['GP_DATABASEURL'], { secretKeyRef: { name: 'database', key: 'url' } })
+  })
+
+  it("mounts a file of sources with the manual's values, and doesn't use it for simulated prices", () => {
+    const values = parse(/^env:[^`]+/m.exec(readRepositoryFile('docs/source-file.md'))?.[0] ?? '')
+    const manifests = render(values)
+    for (const component of ['signer', 'bootstrap']) {
+      const { containers, volumes } = getWorkloads(manifests)[component].template.spec
+      const mount = containers[0].volumeMounts.at(-1)
+      assert.equal(getEnv(manifests, component)['GP_SOURCEFILE'], `${mount.mountPath}/sources.yaml`)
+      assert.equal(volumes.at(-1).name, mount.name)
+    }
+    assert.equal(getEnv(render({ ...values, simulate: true }), 'signer')['GP_SOURCEFILE'], undefined)
   })
 
   it('renders the same manifests every time, and no Secret that a forced upgrade could replace', () => {

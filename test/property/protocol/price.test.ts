@@ -5,6 +5,7 @@ import {
   PRICE_LIMIT,
   formatPrice,
   isPriceParseError,
+  parseJsonNumberPrice,
   parsePrice,
   parseTruncatedPrice,
 } from '../../../src/protocol/price.ts'
@@ -124,4 +125,18 @@ describe('parsing and formatting prices', () => {
     assert.equal(parsePrice('9'.repeat(1_000_000)), 'not-decimal')
     assert.equal(parsePrice('9'.repeat(40)), 'too-large')
   })
+})
+
+it('parses the text of a JSON number exactly', () => {
+  const expected = {
+    '1.2e-5': 12n * 10n ** 12n,
+    '1.5E+3': 1_500n * 10n ** 18n,
+    '0.1234567890123456789': 123_456_789_012_345_678n,
+    '9007199254740993': 9_007_199_254_740_993n * 10n ** 18n,
+    '9e-19': 'zero',
+    '1e18': 'too-large',
+    '1e999999999': 'not-decimal',
+    '-1': 'not-decimal',
+  }
+  for (const [text, result] of Object.entries(expected)) assert.equal(parseJsonNumberPrice(text), result, text)
 })

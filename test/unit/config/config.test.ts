@@ -61,6 +61,8 @@ describe('the configuration of an empty environment', () => {
       rpc: undefined,
       signerNames: undefined,
       sources: ['coinbase'],
+      isSourceSet: false,
+      sourceFile: undefined,
       dataDir: '.gossip-price/node',
       keySource: { kind: 'data-dir', directory: '.gossip-price/node' },
       networkKey: undefined,
@@ -95,7 +97,8 @@ describe('the configuration of an empty environment', () => {
   for (const variable of Object.values(VARIABLES)) {
     it(`has the documented default of ${variable.name}`, () => {
       const text = typeof variable.default === 'string' ? variable.default : undefined
-      assert.deepEqual(toComparable(loadValidConfig({ [variable.name]: text })), toComparable(loadValidConfig({})))
+      const expected = { ...loadValidConfig({}), isSourceSet: variable === VARIABLES.source }
+      assert.deepEqual(toComparable(loadValidConfig({ [variable.name]: text })), toComparable(expected))
     })
   }
 })

@@ -82,7 +82,7 @@ export function register(network: Command): void {
     .addOption(
       createListOption(
         '--source <names>',
-        `an exchange, several exchanges for their median, or ${UNISWAP.source}; same format as GP_SOURCE`,
+        `an exchange, several exchanges for their median, ${UNISWAP.source}, or a name for GP_SOURCEFILE; same format as GP_SOURCE`,
       ),
     )
     .option('--quiet-period <seconds>', 'how long to wait after the last signature before writing a price')

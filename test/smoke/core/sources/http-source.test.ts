@@ -196,7 +196,7 @@ describe('the Coinbase source', () => {
     ['0', responders.usd('0')],
     ['1e999', responders.usd('1e999')],
     ['40 digits', responders.usd('1'.repeat(40))],
-    ['a JSON number', responders.usd(3021.455)],
+    ['a negative JSON number', responders.usd(-3021.455)],
   ]
   for (const [title, responder] of invalidPrices) {
     it(`reports ${title} as a problem with that pair, and still returns the other pairs`, async () => {

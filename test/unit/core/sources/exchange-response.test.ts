@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { fillTemplate } from '../../../../src/core/sources/response-paths.ts'
 import { resolveExchanges } from '../../../../src/core/sources/source-prices.ts'
-import {
-  fillTemplate,
-  parseExchangeResponse,
-  findErrorMessage,
-} from '../../../../src/core/sources/exchange-response.ts'
+import { parseExchangeResponse, findErrorMessage } from '../../../../src/core/sources/exchange-response.ts'
 import { SourceError } from '../../../../src/core/fetch/price-source.ts'
 import { createSimulatedResponse } from '../../../../src/core/sources/simulated-price-server.ts'
 import { computeSimulatedRates } from '../../../../src/core/sources/simulated-prices.ts'
@@ -103,8 +100,9 @@ describe('reading exchange rates', () => {
     it(`rejects a rate of ${rate}, and quotes it`, () =>
       assert.ok(getRateFailure(rate).includes(` ${rate.slice(0, 60)}`)))
   }
-  for (const rate of ['3021.455', 'null', '["3021.455"]']) {
-    it(`rejects a rate of ${rate}, which is not a string`, () => assert.doesNotMatch(getRateFailure(rate), /3021/))
+  for (const rate of ['true', 'null', '["3021.455"]']) {
+    it(`rejects a rate of ${rate}, which is neither a string nor a number`, () =>
+      assert.doesNotMatch(getRateFailure(rate), /3021/))
   }
 
   it('reports a quote as missing when only the object prototype has a property of that name', () => {

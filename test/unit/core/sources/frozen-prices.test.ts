@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { combineSources } from '../../../../src/core/sources/source-prices.ts'
+import { combineSources } from '../../../../src/core/sources/combined-source.ts'
 import { MINUTE_MS } from '../../../../src/lib/time.ts'
 import { ScriptedFeed, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
-import { combineSources } from '../../../../src/core/sources/source-prices.ts'
+import { combineSources } from '../../../../src/core/sources/combined-source.ts'
 import { formatPrice } from '../../../../src/protocol/price.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'

@@ -1,0 +1,48 @@
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import type { SourceFile } from '../core/sources/file-sources.ts'
+import { readTextFileLeniently } from '../lib/files.ts'
+import { isErr } from '../lib/result.ts'
+import { SecretValue } from '../lib/secret-value.ts'
+import { PACKAGE_DIRECTORY } from '../version.ts'
+import { ConfigError } from './problem.ts'
+import type * as Parser from './source-file-parser.ts'
+import type { Environment } from './variables.ts'
+
+/** The build bundles `source-file-parser.ts` into this file. */
+const PARSER_PATH = join(PACKAGE_DIRECTORY, 'dist/source-file-parser.js')
+
+/**
+ * Reads the file in GP_SOURCEFILE, if there is one. The result contains API keys.
+ *
+ * @param requiredPairs - the pairs that the file must list
+ * @throws {ConfigError} with the line of each mistake
+ */
+export function readSourceFile(
+  path: string | undefined,
+  env: Environment,
+  requiredPairs: readonly string[] = [],
+): SecretValue<SourceFile> | undefined {
+  if (path === undefined) return undefined
+  const variable = 'GP_SOURCEFILE'
+  const { parseSourceFile } = createRequire(import.meta.url)(PARSER_PATH) as typeof Parser
+  // Invalid UTF-8 is harmless in a comment, and the parser rejects it in a name or a header.
+  const file = parseSourceFile(readTextFileLeniently(path), env)
+  if (isErr(file)) {
+    throw new ConfigError(
+      file.error.map(({ line, expected, suggestion }) => ({
+        variable,
+        place: `line ${line} of ${path}`,
+        expected,
+        suggestion,
+      })),
+    )
+  }
+
+  const missingPairs = requiredPairs.filter((pair) => !file.pairs.has(pair))
+  if (missingPairs.length > 0) {
+    const expected = `the sources of ${missingPairs.join(', ')} under pairs. Add them, or change GP_PAIRS`
+    throw new ConfigError([{ variable, value: path, expected }])
+  }
+  return new SecretValue(file)
+}

@@ -1,0 +1,68 @@
+// Warnings about sources that work, but probably not in the way that the operator expects.
+
+import type { Logger } from '../../lib/logger.ts'
+import { getBaseCurrency } from '../fetch/price-source.ts'
+import { EXCHANGES, isBuiltInSource } from './exchanges.ts'
+import { DEFAULT_REQUEST_TIMEOUT_MS, type HttpSourceOptions } from './http-source.ts'
+import { getMaxPairs } from './request-pacer.ts'
+
+/** Codes under which Coinbase lists something other than the well-known token, and its codes for those tokens. */
+const COINBASE_TOKEN_CODES: ReadonlyMap<string, string> = new Map([
+  ['JUP', 'JUPITER'],
+  ['LIT', 'LIGHTER'],
+  ['MNT', 'MANTLE'],
+  ['RON', 'RONIN'],
+])
+
+/** The code is not remapped, because the operator may really mean the other asset, such as Romania's currency RON. */
+export function warnAboutAmbiguousCode(logger: Logger, { source, exchange }: HttpSourceOptions, pair: string): void {
+  const code = getBaseCurrency(pair)
+  const tokenCode = COINBASE_TOKEN_CODES.get(code)
+  const isSymbolChosen = exchange.symbols?.has(code) === true
+  if (source !== 'coinbase' || tokenCode === undefined || isSymbolChosen) return
+  logger.warn(
+    `${pair} may get another asset's price: at coinbase, ${code} is not the token that it lists as ${tokenCode}. If you mean that ` +
+      `token, use the pair ${pair.replace(code, tokenCode)}, or set symbols: { ${code}: ${tokenCode} } in GP_SOURCEFILE`,
+    { source, pair },
+  )
+}
+
+export function warnAboutRateLimit(
+  logger: Logger,
+  { source, exchange, intervalMs, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS }: HttpSourceOptions,
+  { pairCount, isInMedian }: { readonly pairCount: number; readonly isInMedian: boolean },
+): void {
+  const maxPairs = getMaxPairs({ rateLimit: exchange.rateLimit, timeoutMs, intervalMs })
+  if (pairCount <= maxPairs) return
+  const consequence = isInMedian ? 'it is left out of the median for the others' : 'the others are late or missing'
+  const alternative =
+    exchange.isFromFile === true ? 'a higher rateLimit (GP_SOURCEFILE)' : 'other exchanges (GP_SOURCE)'
+  logger.warn(
+    `the rate limit of ${source} allows only ${maxPairs} of the ${pairCount} pairs to be fetched in time, with rounds of ` +
+      `${intervalMs / 1_000} s, so ${consequence}: use fewer pairs (GP_PAIRS) or ${alternative}`,
+    { source, maxPairs },
+  )
+}
+
+interface SourceVariables {
+  readonly priceUrl: URL | undefined
+  readonly sourceFile: object | undefined
+  /** Whether the operator has set GP_SOURCE, rather than leaving it at its default. */
+  readonly isSourceSet: boolean
+}
+
+/** Warns if the prices may not come from where the signed `source` or the operator's variables say. */
+export function warnAboutSignedSource(logger: Logger, source: string, variables: SourceVariables): void {
+  const { priceUrl, sourceFile, isSourceSet } = variables
+  if (sourceFile !== undefined && isBuiltInSource(source)) {
+    logger.warn(`GP_SOURCEFILE has no effect until the network changes its source from ${source} to a name of its own`)
+  }
+
+  const isOtherHost = priceUrl !== undefined && priceUrl.host !== new URL(EXCHANGES.coinbase.url).host
+  if (isOtherHost && source === 'coinbase' && !isSourceSet) {
+    logger.warn(
+      `prices from ${priceUrl.host} (GP_PRICEURL) are signed as coinbase. If that server is a proxy for Coinbase, set GP_SOURCE=coinbase. ` +
+        'Otherwise, give the source a name of its own, with GP_SOURCE on all nodes or with gossip-price network change --source',
+    )
+  }
+}
