@@ -47,6 +47,8 @@ interface SignerList {
 }
 
 const COMMENT_PATTERN = /^(?<directory>.*?)(?:, since (?<since>\S+Z))?(?:, until (?<until>\S+Z))?$/
+/** Comments out a term that ended before its first round. It must stay in the file, because the key may have signed shorter rounds. */
+const SHORT_TERM_PREFIX = '# listed for less than a round: '
 
 /** Creates or updates a file for `GP_SIGNERS=@FILE`, and logs a warning for each first or last round that it sets. */
 export async function updateSignerList(
@@ -58,12 +60,10 @@ export async function updateSignerList(
   const previousTerms = previous.map(({ entry, comment }) => toTerm(entry, comment, getIntervalMs))
   const terms = updateTerms(previousTerms, keys, clock.now().wallMs)
 
-  const listed = terms
-    .map((term) => ({ term, entry: toEntry(term, getIntervalMs) }))
-    // A key that was lost again before its first round has never been a signer.
-    .filter(({ entry: { fromRound = 0, toRound = Infinity } }) => fromRound <= toRound)
-  await writeFileAtomically(file, listed.map(({ term, entry }) => formatLine(term, entry)).join(''))
+  const lines = terms.map((term) => ({ term, entry: toEntry(term, getIntervalMs) }))
+  await writeFileAtomically(file, lines.map(({ term, entry }) => formatLine(term, entry)).join(''))
 
+  const listed = lines.filter(({ entry }) => hasRounds(entry))
   const previousEntries = new Set(previous.map(({ entry }) => formatSignerEntry(entry)))
   const changes = listed.filter(({ term, entry }) => isLimited(term) && !previousEntries.has(formatSignerEntry(entry)))
   for (const { term, entry } of changes) logger.warn(describeChange(term, entry, file))
@@ -99,6 +99,10 @@ function isLimited({ sinceMs, untilMs }: Term): boolean {
   return sinceMs !== undefined || untilMs !== undefined
 }
 
+function hasRounds({ fromRound, toRound }: SignerEntry): boolean {
+  return (fromRound ?? 0) <= (toRound ?? Infinity)
+}
+
 function toEntry({ address, sinceMs, untilMs }: Term, getIntervalMs: () => number): SignerEntry {
   return {
     address,
@@ -121,7 +125,11 @@ function formatLine({ address, directory, sinceMs, untilMs }: Term, entry: Signe
   let comment = directory
   if (sinceMs !== undefined) comment += `, since ${formatUtcTime(sinceMs)}`
   if (untilMs !== undefined) comment += `, until ${formatUtcTime(untilMs)}`
-  return `${formatSignerEntry(entry).replace(address, toChecksumAddress(address))}  # ${comment}\n`
+  // The reader rejects an empty range, and takes the real term from the comment.
+  const content = hasRounds(entry)
+    ? formatSignerEntry(entry)
+    : SHORT_TERM_PREFIX + formatSignerEntry({ ...entry, toRound: entry.fromRound })
+  return `${content.replace(address, toChecksumAddress(address))}  # ${comment}\n`
 }
 
 /** Reads the existing list, which may have been edited by hand. Anything that is not a valid entry is reported and left out. */
@@ -130,7 +138,7 @@ function readList(logger: Logger, file: string): readonly CommentedEntry[] {
 
   const entries: CommentedEntry[] = []
   for (const [index, line] of readTextFileLeniently(file).split('\n').entries()) {
-    const [content = '', ...commentParts] = line.split('#')
+    const [content = '', ...commentParts] = line.replace(SHORT_TERM_PREFIX, '').split('#')
     const comment = commentParts.join('#').trim()
     const items = content.split(/[\s,;"']+/).filter((item) => item !== '')
     for (const item of items) {

@@ -81,6 +81,17 @@ describe('a generated list of signers', () => {
     assert.deepEqual((await provision(400, [A, C], 10_000)).entries, withShortRounds)
   })
 
+  it('remembers a former signer during runs whose rounds are longer than its whole term', async (t) => {
+    const { provision } = await createList(t)
+    await provision(100, [A])
+    await provision(200, [A, B])
+    await provision(202, [A])
+    for (const round of [300, 301]) {
+      assert.deepEqual(await provision(round, [A], 10 * ROUND_MS), { entries: [A], warnings: [] })
+    }
+    assert.deepEqual((await provision(400, [A])).entries, [A, `${B}@201-202`])
+  })
+
   it('keeps rounds that were entered by hand, and reports invalid entries', async (t) => {
     const { file, provision } = await createList(t)
     await writeFile(file, `\uFEFF# Our signers\r\n${A}@51-, ${B}@-50  # Bob's old key\r\n0x123\r\n`)
