@@ -54,7 +54,10 @@ export function createAudit(context: AuditContext, options: AuditOptions): Audit
   const policy = createAuditPolicy(options)
   const hasCopy = (row: RawRow): boolean => policy.findAcceptedSigners(row) !== undefined
   const readSignedIds = createSignedIdReader(days, settings)
-  const findings = new AuditFindings({ clock, logger, source, readSignedIds, hasCopy }, { curve, ...policy })
+  const findings = new AuditFindings(
+    { clock, logger, source, readSignedIds, hasCopy },
+    { network: settings.network, curve, ...policy },
+  )
   shutdown.add('audit findings', () => findings.stop())
 
   const audit = new TableAudit(

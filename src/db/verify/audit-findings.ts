@@ -29,15 +29,22 @@ interface AuditFindingsComponents extends Pick<Components, 'clock' | 'logger'> {
   readonly hasCopy: (row: RawRow) => boolean
 }
 
+interface AuditFindingsOptions extends RowOptions {
+  /** Only this network's rows count. A node doesn't serve the others, and can't tell whether they can be repaired. */
+  readonly network: string
+}
+
 /**
  * Tracks whether the invalid rows that the audit has found are still in the database. It remembers only the blocks that contain them,
  * and each review stops at the first row that needs the operator, so a table full of invalid rows costs little time and memory.
  */
 export class AuditFindings {
   readonly #components: AuditFindingsComponents
-  readonly #rowOptions: RowOptions
+  readonly #options: AuditFindingsOptions
   readonly #reviewTask: ScheduledTask
   readonly #suspectBlocks: Record<RowTable, Set<number>> = { prices: new Set(), equivocations: new Set() }
+  /** The blocks with invalid rows about which a signed day has decided. */
+  readonly #permanentBlocks: Record<RowTable, Set<number>> = { prices: new Set(), equivocations: new Set() }
   #mayHaveConflicts = false
   #reviewIntervalMs = REVIEW_INTERVAL_MS
   #repairableRow: InvalidRow | undefined
@@ -46,9 +53,9 @@ export class AuditFindings {
   #isReviewPending = false
   #isStopped = false
 
-  constructor(components: AuditFindingsComponents, rowOptions: RowOptions) {
+  constructor(components: AuditFindingsComponents, options: AuditFindingsOptions) {
     this.#components = components
-    this.#rowOptions = rowOptions
+    this.#options = options
     this.#reviewTask = new ScheduledTask(components, () => void this.#review())
   }
 
@@ -93,14 +100,17 @@ export class AuditFindings {
       const isFixed = invalidRow === undefined && this.#repairableRow !== undefined
       if (isFixed) logger.info('the invalid rows that the audit has found need no more repair')
       this.#repairableRow = invalidRow
+      this.#permanentRow = await this.#findPermanentRow()
     } catch (error) {
       // The audit uses the same connection, and reports why it fails. The last result stands until then.
       logger.debug('failed to check the invalid rows again', { error })
     }
 
     this.#isReviewPending = false
-    const hasSuspects = this.#mayHaveConflicts || ROW_TABLES.some((table) => this.#suspectBlocks[table].size > 0)
-    if (hasSuspects) this.#scheduleReview(this.#reviewIntervalMs)
+    const hasBlocks = ROW_TABLES.some(
+      (table) => this.#suspectBlocks[table].size + this.#permanentBlocks[table].size > 0,
+    )
+    if (hasBlocks || this.#mayHaveConflicts) this.#scheduleReview(this.#reviewIntervalMs)
   }
 
   async #findRepairableRow(): Promise<InvalidRow | undefined> {
@@ -119,13 +129,32 @@ export class AuditFindings {
   }
 
   async #reviewBlock(table: RowTable, block: number): Promise<InvalidRow | undefined> {
-    for (const row of await this.#components.source.read(table, { from: block, to: block + 1 }, {})) {
-      const [invalidRow] = findInvalidRows([row], this.#rowOptions)
+    for (const row of await this.#readNetworkRows(table, block)) {
+      const [invalidRow] = findInvalidRows([row], this.#options)
       if (invalidRow === undefined) continue
       if (await this.#isRepairable(row, invalidRow)) return invalidRow
-      this.#permanentRow = invalidRow
+      this.#permanentBlocks[table].add(block)
     }
     return undefined
+  }
+
+  /** The operator can't correct such a row, but may delete it. */
+  async #findPermanentRow(): Promise<InvalidRow | undefined> {
+    for (const table of ROW_TABLES) {
+      for (const block of this.#permanentBlocks[table]) {
+        // This block also has a repairable row, or has yet to be reviewed again.
+        if (this.#suspectBlocks[table].has(block)) continue
+        const [invalidRow] = findInvalidRows(await this.#readNetworkRows(table, block), this.#options)
+        if (invalidRow !== undefined) return invalidRow
+        this.#permanentBlocks[table].delete(block)
+      }
+    }
+    return undefined
+  }
+
+  async #readNetworkRows(table: RowTable, block: number): Promise<readonly RawRow[]> {
+    const rows = await this.#components.source.read(table, { from: block, to: block + 1 }, {})
+    return rows.filter(({ network }) => network === null || network === this.#options.network)
   }
 
   async #isRepairable(row: RawRow, invalidRow: InvalidRow): Promise<boolean> {
@@ -144,7 +173,7 @@ export class AuditFindings {
     const { clock, source } = this.#components
     const startMs = clock.now().monoMs
     try {
-      const [conflict] = await source.findConflicts(1, {})
+      const [conflict] = await source.findConflicts(1, { network: this.#options.network })
       this.#mayHaveConflicts = conflict !== undefined
       return conflict
     } finally {
@@ -158,8 +187,9 @@ export class AuditFindings {
 export function getRepairAdvice(invalidRow: InvalidRow): string {
   if (hasOnlyUnlistedSigners(invalidRow)) {
     return (
-      'The signatures are genuine, but a key is unlisted. If GP_SIGNERS is missing a former signer, list it on all nodes as ' +
-      `ADDRESS@-ROUND, with its last round. Otherwise, stop the node that writes these rows, and ${DELETE_ADVICE}`
+      'The signatures are genuine, but a key is unlisted for that round. First check that GP_DATABASEURL and GP_NETWORK are right. ' +
+      'If the key was a signer then, list it in GP_SIGNERS on all nodes as ADDRESS@-ROUND, with its last round. ' +
+      `If it is revoked or a stranger's, stop whatever writes these rows, and ${DELETE_ADVICE}`
     )
   }
   // One dishonest signer can produce such a row, so the harmless cause comes second.

@@ -20,7 +20,7 @@ type DayState = 'is unsigned' | 'includes it' | 'leaves it out'
 async function find(row: RawRow, day: DayState, hasCopy = false) {
   const clock = new ManualClock()
   const source = new RowsInMemory()
-  const options = { curve: testCurve, expected: () => ({ minimumSigners: 2 }) }
+  const options = { network: GENUINE.statement.network, curve: testCurve, expected: () => ({ minimumSigners: 2 }) }
   const signedIds = new Set(day === 'includes it' ? [row.id ?? ''] : [])
   const readSignedIds = async () => (day === 'is unsigned' ? undefined : signedIds)
   const findings = new AuditFindings(
@@ -48,6 +48,22 @@ describe("the audit's findings", () => {
       assert.deepEqual([findings.getProblem() !== undefined, findings.getWarning() !== undefined], [fails, !fails])
     })
   }
+
+  it('leave the rows of another network to its own nodes', async () => {
+    const forged = createForgedRow(attest(statement({ network: 'other-network' }), alice, bob))
+    const { findings } = await find(rawRow(forged.attestation), 'is unsigned')
+    assert.deepEqual([findings.getProblem(), findings.getWarning()], [undefined, undefined])
+  })
+
+  it('stop warning once the rows of a signed day are deleted', async () => {
+    const { clock, source, findings } = await find(FORGED, 'includes it')
+    await clock.advance(REVIEW_INTERVAL_MS)
+    assert.ok(findings.getWarning())
+
+    source.clear()
+    await clock.advance(REVIEW_INTERVAL_MS)
+    assert.deepEqual([findings.getWarning(), clock.pending], [undefined, 0])
+  })
 
   it('last through an outage, and until no row is left hidden', async () => {
     const { clock, source, findings } = await find(FORGED, 'is unsigned')
