@@ -35,7 +35,13 @@ import { DayAgreement, type DayAgreementOptions, type DayTask, MAX_LOST_DAYS } f
 import { type DaysMessage, type OutgoingDaysMessage, encodeDaysMessage } from './days-message.ts'
 import { decodeDaysMessage } from './days-message-decoder.ts'
 import { MAX_RECORDS_PER_MESSAGE, getMaxRequestBytes } from './days-message-limits.ts'
-import { blocksSigning, describeIgnoredRecords, isBeyondRepair } from './ignored-records.ts'
+import {
+  type IgnoredRecord,
+  blocksSigning,
+  describeIgnoredRecords,
+  isBeyondRepair,
+  markIfReplaced,
+} from './ignored-records.ts'
 import { type ComputedDay, OpenDays, type StatementTable, getDayRounds } from './open-days.ts'
 import { type OverdueDay, explainOverdueDay, getOverdueDelayMs } from './overdue-days.ts'
 import { RecordReader, type RecordTable } from './record-reader.ts'
@@ -222,7 +228,7 @@ export class DayAgreementDriver {
 
   /** Describes the records in the table that this node ignores, if the operator can do something about them. */
   getProblem(): string | undefined {
-    const repairable = this.#recordReader.ignoredRecords.filter((record) => !isBeyondRepair(record, this.#agreement))
+    const repairable = this.#ignoredRecords.filter((record) => !isBeyondRepair(record, this.#agreement))
     return describeIgnoredRecords(repairable, this.#components.settings.network)
   }
 
@@ -238,9 +244,7 @@ export class DayAgreementDriver {
 
   /** Returns the days whose record is in the table, but is void because the newest record's ancestors omit it, in ascending order. */
   getVoidDays(): readonly DayNumber[] {
-    const ignoredDays = this.#recordReader.ignoredRecords.flatMap((record) =>
-      record.cause === 'undersigned' ? [record.day] : [],
-    )
+    const ignoredDays = this.#ignoredRecords.flatMap((record) => (record.cause === 'undersigned' ? [record.day] : []))
     const days = new Set([...this.#storedIds.keys(), ...ignoredDays])
     return [...days].filter((day) => this.#agreement.isOmitted(day)).toSorted((a, b) => a - b)
   }
@@ -256,7 +260,7 @@ export class DayAgreementDriver {
     const voidDays = this.getVoidDays()
     if (voidDays.length > 0) warnings.push(describeVoidDays(voidDays, settings.network))
 
-    const revokedRecords = this.#recordReader.ignoredRecords.filter(({ cause }) => cause === 'revoked')
+    const revokedRecords = this.#ignoredRecords.filter(({ cause }) => cause === 'revoked')
     const revocation = describeIgnoredRecords(revokedRecords, settings.network)
     if (revocation !== undefined) warnings.push(revocation)
     return warnings
@@ -434,7 +438,7 @@ export class DayAgreementDriver {
   }
 
   #isBlockedByIgnoredRecord(day: DayNumber): boolean {
-    return this.#recordReader.ignoredRecords.some((record) => blocksSigning(record, day, this.#agreement))
+    return this.#ignoredRecords.some((record) => blocksSigning(record, day, this.#agreement))
   }
 
   async #endorseRecords(): Promise<void> {
@@ -656,6 +660,10 @@ export class DayAgreementDriver {
   #getDayEndMs(day: DayNumber): number {
     const { settings } = this.#components
     return getFirstRoundOfDay(day + 1, settings) * settings.intervalMs
+  }
+
+  get #ignoredRecords(): readonly IgnoredRecord[] {
+    return this.#recordReader.ignoredRecords.map((record) => markIfReplaced(record, this.#agreement))
   }
 
   get #acceptedSettings(): SettingsByRound {

@@ -1,6 +1,6 @@
 /** What follows from a record in `signed_days` that this node can't accept. */
 import { escapeUnprintable, formatCount } from '../../lib/text.ts'
-import { ANCESTOR_DELAY_DAYS, type DayNumber, formatDay } from '../../protocol/days/day-record.ts'
+import { ANCESTOR_DELAY_DAYS, type DayNumber, type DayRecordId, formatDay } from '../../protocol/days/day-record.ts'
 import type { DayAgreement } from './day-agreement.ts'
 
 export type IgnoredRecord =
@@ -12,12 +12,21 @@ export type IgnoredRecord =
        * - `unlisted`: none of its signers is listed, so it probably comes from another network with the same name
        * - `undersigned`: some of its signers are listed, so this node's settings may be wrong about that day
        * - `revoked`: the operator has set the last round of one of its signers to an earlier day
+       * - `replaced`: the same, but the remaining signers have signed another record, which this one keeps out of the table
        */
-      readonly cause: 'unlisted' | 'undersigned' | 'revoked'
+      readonly cause: 'unlisted' | 'undersigned' | 'revoked' | 'replaced'
       readonly day: DayNumber
+      readonly id: DayRecordId
     }
 
 const DELETE_ADVICE = 'follow "Delete an invalid record" in docs/audit-database.md'
+
+/** A former signer can still sign anything, so a record with a revoked signature needn't ever have been genuine. */
+export function markIfReplaced(record: IgnoredRecord, agreement: DayAgreement): IgnoredRecord {
+  if (record.cause !== 'revoked') return record
+  const genuine = agreement.get(record.day)
+  return genuine === undefined || genuine.id === record.id ? record : { ...record, cause: 'replaced' }
+}
 
 /** Whether nothing can make a genuine record valid again, short of trusting a revoked key. */
 export function isBeyondRepair(record: IgnoredRecord, agreement: DayAgreement): boolean {
@@ -58,6 +67,11 @@ function explain(record: IgnoredRecord, network: string): string {
         `${subject} has too few signatures, and this node signs no day that would make it void. In GP_SIGNERS, list each signer that ` +
         'has joined since as ADDRESS@ROUND- and each former one as ADDRESS@-ROUND. ' +
         `If the signers have not changed, ${DELETE_ADVICE}`
+      )
+    case 'replaced':
+      return (
+        `${subject} comes from a former signer, and differs from the one that the current signers have signed. ` +
+        `Stop the node that wrote it, and ${DELETE_ADVICE}`
       )
     case 'revoked':
       return (

@@ -108,8 +108,9 @@ function findProvenAncestors(fullySigned: readonly SignedDay[], allDays: readonl
 }
 
 function toIgnoredRecord(signedDay: SignedDay, rules: DayRules): IgnoredRecord {
+  const { id } = signedDay
   const { day } = signedDay.record
-  if (hasRevokedSignature(signedDay, rules)) return { cause: 'revoked', day }
+  if (hasRevokedSignature(signedDay, rules)) return { cause: 'revoked', day, id }
   const hasListedSigner = [...signedDay.signatures.keys()].some(getDaySigners(day, rules).isSigner)
-  return { cause: hasListedSigner ? 'undersigned' : 'unlisted', day }
+  return { cause: hasListedSigner ? 'undersigned' : 'unlisted', day, id }
 }

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { getDayRounds } from '../../../src/agreements/days/open-days.ts'
+import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
 import { OperatedNetwork, ROUNDS_PER_DAY } from '../../helpers/node/operated-network.ts'
+import { signDay } from '../../helpers/protocol/signed-days.ts'
 import { type TestSigner, alice, bob, carol, dave, testSigner } from '../../helpers/protocol/statements.ts'
 import { stranger } from '../../helpers/db/foreign-rows.ts'
 
@@ -73,6 +76,38 @@ describe('a change of the signers in a statically configured network', () => {
     await network.runRound()
     const { days } = getNode(dave)
     assert.deepEqual([days.getSignedDays().length, days.getProblem()], [2, undefined])
+  })
+
+  it("keeps the prices of a single node that was restarted late, once the new signer's first round is corrected", async (t) => {
+    const { network, start, getNode, countRecords } = await openNetwork(t, [alice], 1)
+    const plannedRound = network.round
+    await network.runRound()
+    await start([alice, bob], [A, `${B}@${plannedRound}-`], 2)
+    await network.runDays(1)
+    assert.equal((await getNode(bob).audit()).length, 1)
+
+    await start([alice, bob], [A, `${B}@${plannedRound + 1}-`], 2)
+    await network.runRound()
+    assert.deepEqual([await getNode(bob).audit(), await countRecords()], [[], 3])
+    assert.equal((await network.database.query('SELECT FROM undisputed_prices')).length, network.honestRows.length)
+  })
+
+  it("fails while a former signer's record takes the place of the genuine one", async (t) => {
+    const { network, start, getNode } = await openNetwork(t, [alice, bob, carol, dave], 3)
+    await network.runRound()
+    await network.stop(alice)
+    await start([bob, carol, dave], [`${A}@-${network.round - 1}`, B, C, D])
+    const today = Math.floor(network.round / ROUNDS_PER_DAY) as DayNumber
+    const rounds = getDayRounds(today, getNode(bob).settings)
+    const record = signDay(today, [{ pair: 'ETH-USD', round: rounds.from, ids: [] }], { signers: [alice] })
+    await network.getTable().saveDay(record, rounds)
+    await network.runDays(2)
+    assert.ok(getNode(bob).days.getProblem()?.includes(`${today}`))
+
+    await network.database.query(`SET session_replication_role = replica; DELETE FROM signed_days WHERE day = ${today}`)
+    await network.runRound()
+    assert.equal(getNode(bob).days.getProblem(), undefined)
+    assert.equal((await network.database.query('SELECT FROM signed_days WHERE day = $1', [today])).length, 1)
   })
 
   it('voids no day if only nodes with empty disks get a wrong list', async (t) => {
