@@ -125,7 +125,7 @@ BEGIN
 
   RAISE INFO 'Rows deleted: %.', (SELECT count(*) FROM reported);
   IF kept_rows > 0 THEN
-    RAISE WARNING 'Rows kept because a signed day includes them: %. See "Damage in signed days" in docs/audit-database.md.', kept_rows;
+    RAISE WARNING 'Rows kept because a signed day includes them: %. See "Delete invalid rows" in docs/audit-database.md.', kept_rows;
   END IF;
 END
 $$;

@@ -58,7 +58,9 @@ function assertSignersCoverHistory(context: GuardContext, disk: NodeDisk, previo
     ? 'Choose another GP_NETWORK for an open network, or set'
     : `To make the change from round ${changeRound} on, restart all nodes before then with`
   const value = entries.map(formatSignerEntry).join(',')
-  const expected = `a list that keeps the earlier prices valid, but ${damage}. ${advice} GP_SIGNERS=${value}`
+  const expected =
+    `a list that keeps the earlier prices valid, but ${damage}. ` +
+    `If the previous list was the wrong one, see "Change a setting" in docs/static-networks.md. ${advice} GP_SIGNERS=${value}`
   throw new ConfigError([{ variable: 'GP_SIGNERS', place: 'GP_SIGNERS has changed', expected }])
 }
 
