@@ -90,10 +90,12 @@ export class Disk {
     this.#cached = copyImage(this.#durable)
   }
 
+  /** Also erases the written rows, from which a node would find out what it has signed. */
   eraseSigningHistory(): void {
-    for (const { signed, lowWaterMarks } of [this.#cached, this.#durable]) {
+    for (const { signed, lowWaterMarks, written } of [this.#cached, this.#durable]) {
       signed.clear()
       lowWaterMarks.clear()
+      written.clear()
     }
   }
 }
