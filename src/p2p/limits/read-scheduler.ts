@@ -24,7 +24,7 @@ interface Reader {
 
 /**
  * Decides when the bytes of each connection are read, whether it is direct or relayed. libp2p itself processes them as fast as they
- * arrive. This happens before they are decrypted, so it covers every protocol.
+ * arrive. They wait before they are decrypted, so this covers every protocol.
  *
  * Unknown peers wait for their budget. Known peers have no budget, but take turns, so that none of them can hold up the event loop.
  */
