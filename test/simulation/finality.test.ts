@@ -104,15 +104,19 @@ it('a node gets the rows of an open round from peers that have restarted since t
 })
 
 it('restarted signers add no row to a final round, even if they have kept none of its rows', async () => {
-  const network = new CursorNetwork({ tables: 'own' })
-  network.start(0, 1, 2)
-  await network.runUntil(2, 200)
-  const rowCount = network.countRows(0, 2)
-  network.kill(0, 1, 2)
-  for (const index of [1, 2]) network.getMachine(index).disk.write(({ written }) => written.clear())
-  network.start(1, 2, 3)
-  await network.runUntil(3)
-  assert.deepEqual([network.countRows(1, 2), network.lateRows], [rowCount, []])
+  for (let seed = 1; seed <= 4; seed++) {
+    const network = new CursorNetwork({ seed, tables: 'own' })
+    network.start(0, 1, 2)
+    await network.runUntil(2, 200)
+    const rowCount = network.countRows(0, 2)
+    network.kill(0, 1, 2)
+    for (const index of [1, 2]) network.getMachine(index).disk.write(({ written }) => written.clear())
+    network.start(1, 2)
+    await network.runUntil(2, 230)
+    network.start(3)
+    await network.runUntil(3)
+    assert.deepEqual([network.countRows(1, 2), network.lateRows], [rowCount, []], `seed ${seed}`)
+  }
 })
 
 it('a single node passes a round at the short deadline, and waits for its own rows after an outage', async () => {
