@@ -100,7 +100,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   },
   finality: {
     description:
-      "time from a round's start until it is final, with all four signers and with one down (takes ten minutes)",
+      "time from a round's start until it is final, with all four signers and with one down (takes seven minutes)",
     optional: true,
     measure: measureFinality,
   },

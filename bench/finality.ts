@@ -1,12 +1,11 @@
 import { Client } from 'pg'
 import { type Network, withNetworks } from './network.ts'
-import { type Measurement, computeMedian } from './report.ts'
+import type { Measurement } from './report.ts'
 import type { Workbench } from './workbench.ts'
 
-/** This only saves time. Longer rounds give the same results, and much shorter ones would reach their full deadline first. */
-const INTERVAL_SECONDS = 60
+/** This only saves time. Longer rounds give the same results, but those of up to 90 s can miss the short deadline. */
+const INTERVAL_SECONDS = 120
 const DEFAULT_QUIET_PERIOD_SECONDS = 30
-const ROUNDS = 3
 const POLL_MS = 100
 /** An address that nobody has the key for. */
 const ABSENT_SIGNER = `0x${'1'.repeat(40)}`
@@ -57,7 +56,7 @@ export async function measureFinality(workbench: Workbench): Promise<Measurement
   ]
 }
 
-/** Returns the medians of a few rounds. */
+/** One round is enough, because timers account for nearly all of the time. */
 async function measureNetwork(workbench: Workbench, { databaseUrl }: Network): Promise<FinalTimes> {
   const intervalMs = INTERVAL_SECONDS * 1_000
   const getNextRound = (): number => Math.floor(Date.now() / intervalMs) + 1
@@ -76,15 +75,8 @@ async function measureNetwork(workbench: Workbench, { databaseUrl }: Network): P
   }
 
   try {
-    // The rounds from before all nodes had started are incomplete, and hold up the later ones.
-    await waitUntilFinal(getNextRound())
-    const firstRound = getNextRound()
-    const samples: FinalTimes[] = []
-    for (let round = firstRound; round < firstRound + ROUNDS; round++) samples.push(await waitUntilFinal(round))
-    return {
-      sinceStartMs: computeMedian(samples.map((times) => times.sinceStartMs)),
-      sinceLastRowMs: computeMedian(samples.map((times) => times.sinceLastRowMs)),
-    }
+    // The empty rounds from before the nodes had started still hold up the next round.
+    return await waitUntilFinal(getNextRound() + 1)
   } finally {
     await client.end()
   }

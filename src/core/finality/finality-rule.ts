@@ -13,7 +13,12 @@ import type { SettingsByRound } from '../../protocol/network.ts'
 import { isDisputePossible } from '../../protocol/signer-set.ts'
 import { type PriceStatement, type Round, getRoundAt } from '../../protocol/statement.ts'
 import { STRAGGLER_MS } from '../consensus/honest-range.ts'
-import { MAX_CLOCK_SKEW_MS, MAX_CO_SIGN_AGE_MS } from '../consensus/timing.ts'
+import {
+  MAX_CLOCK_SKEW_MS,
+  MAX_CO_SIGN_AGE_MS,
+  MAX_WRITE_DELAY_IN_QUIET_PERIODS,
+  getCollectWindowEndMs,
+} from '../consensus/timing.ts'
 
 export type Proposal = Pick<PriceStatement, 'round' | 'pair' | 'source' | 'proposer' | 'observedAt'>
 
@@ -94,8 +99,13 @@ function judgeRound(round: Round, rows: readonly StoredProposal[], knowledge: Kn
 
   if (nowMs < deadlineMs) return { round, waitsFor: 'deadline', deadlineMs }
   if (round >= firstUnwrittenRound) return { round, waitsFor: 'write' }
-  if (!isCompared(round, deadlineMs, knowledge)) return { round, waitsFor: 'comparison' }
-  return undefined
+  if (isCompared(round, deadlineMs, knowledge)) return undefined
+
+  // No comparison can cover a round while peers no longer serve it as pending, and don't serve it as history yet.
+  const pendingUntilMs = getCollectWindowEndMs(round, settings.intervalMs)
+  const historyFromMs = pendingUntilMs + MAX_WRITE_DELAY_IN_QUIET_PERIODS * settings.at(round).quietPeriodMs
+  const isServed = nowMs < pendingUntilMs || nowMs >= historyFromMs
+  return isServed ? { round, waitsFor: 'comparison' } : { round, waitsFor: 'deadline', deadlineMs: historyFromMs }
 }
 
 /** Whether a signer has misbehaved in the round, or this node may be wrong about which rows to expect. */

@@ -1,5 +1,5 @@
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { getOldestOpenRound } from '../../core/consensus/timing.ts'
+import { MAX_WRITE_DELAY_IN_QUIET_PERIODS, getOldestOpenRound } from '../../core/consensus/timing.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { type HistoryRange, type UtcDayHash, getUtcDay, computeHistoryRoot } from '../../protocol/history.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
@@ -8,11 +8,6 @@ import { HistorySession, type HistorySyncComponents, type RowCounts } from './hi
 import { SyncError } from './sync-error.ts'
 import type { RequestOfKind, ResponseTo, SyncPeer } from './sync-peer.ts'
 
-/**
- * A statement is written to the table at most this many quiet periods after it reaches a quorum. The *quiet period* is the time for
- * which nodes wait for further signatures.
- */
-const MAX_WRITE_DELAY_IN_QUIET_PERIODS = 3
 /** How many comparisons that yielded no new rows are remembered. With one per day and peer, this covers 15 years with three peers. */
 const MAX_FRUITLESS_COMPARISONS = 16_384
 

@@ -139,6 +139,11 @@ describe('after a deadline, a round', () => {
     assert.equal(judge(THREE, { nowMs: toTime(DEADLINE), comparisons: [later, later] }), 'final')
   })
 
+  it('requests no comparison until it is history, once it is no longer pending', () => {
+    assert.equal(judge(THREE, { nowMs: toTime(1_199) }), 'comparison')
+    assert.equal(judge(THREE, { nowMs: toTime(1_200) }), DEADLINE)
+  })
+
   it('needs one more comparison if the node is not a signer', () => {
     const counts = [alice, erin].map(({ address }) => countRequiredComparisons(createNetwork(), address, nowMs))
     assert.deepEqual(counts, [2, 3])
