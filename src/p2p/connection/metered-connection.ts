@@ -57,7 +57,7 @@ export class MeteredConnection extends AbstractMultiaddrConnection {
     if (chunk.length > maxBytes) this.#backlog.unshift(chunk.subarray(maxBytes))
 
     const released = chunk.subarray(0, maxBytes)
-    this.#abortOnError(() => this.#passOn(this.#cipher?.decrypt(released) ?? released))
+    abortOnError(this, () => this.#passOn(this.#cipher?.decrypt(released) ?? released))
     this.#closeIfFinished()
     this.#updateFlowSoon()
     return released.length
@@ -110,7 +110,7 @@ export class MeteredConnection extends AbstractMultiaddrConnection {
   #receive(data: Bytes): void {
     if (this.status !== 'open') return
     this.#backlog.push(data.subarray())
-    this.#abortOnError(this.#onReceived)
+    abortOnError(this, this.#onReceived)
     this.#updateFlowSoon()
   }
 
@@ -128,7 +128,7 @@ export class MeteredConnection extends AbstractMultiaddrConnection {
   /** The backlog is kept after an error too, because TCP turns an orderly close into a reset if this node was still sending. */
   #onTransportEnded(event: StreamCloseEvent): void {
     // This moves the bytes that have arrived during a pause into the backlog.
-    if (this.inner.readBufferLength > 0) this.#abortOnError(() => this.inner.resume())
+    if (this.inner.readBufferLength > 0) abortOnError(this, () => this.inner.resume())
     this.#transportEnd = event
     this.#closeIfFinished()
   }
@@ -143,7 +143,7 @@ export class MeteredConnection extends AbstractMultiaddrConnection {
   /** This waits for a microtask, so that a backlog which is released right away never pauses the socket. */
   #updateFlowSoon(): void {
     // Pausing fails if a lower layer, such as the stream to a relay, has already ended.
-    if (this.hasBacklog !== this.#isPaused) queueMicrotask(() => this.#abortOnError(() => this.#updateFlow()))
+    if (this.hasBacklog !== this.#isPaused) queueMicrotask(() => abortOnError(this, () => this.#updateFlow()))
   }
 
   #updateFlow(): void {
@@ -152,13 +152,14 @@ export class MeteredConnection extends AbstractMultiaddrConnection {
     if (this.#isPaused) this.inner.pause()
     else this.inner.resume()
   }
+}
 
-  #abortOnError(action: () => void): void {
-    try {
-      action()
-    } catch (error) {
-      this.abort(error as Error)
-    }
+/** Connection layers run in event listeners and microtasks, where a thrown error would end the process. */
+export function abortOnError(connection: MessageStream, action: () => void): void {
+  try {
+    action()
+  } catch (error) {
+    connection.abort(error as Error)
   }
 }
 

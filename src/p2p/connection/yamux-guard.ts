@@ -4,6 +4,7 @@ import { AbstractMessageStream, type SendResult } from '@libp2p/utils'
 import type { Clock } from '../../lib/clock.ts'
 import { StreamLimits } from '../limits/stream-limits.ts'
 import { type Bytes, FrameAssembler } from './frame-assembler.ts'
+import { abortOnError } from './metered-connection.ts'
 
 // The format of a frame: https://github.com/hashicorp/yamux/blob/master/spec.md#framing
 const HEADER_BYTES = 12
@@ -71,7 +72,7 @@ export class YamuxGuard extends AbstractMessageStream {
     this.#options = options
     this.#streamLimits = new StreamLimits(options.getStreams)
 
-    inner.addEventListener('message', ({ data }) => this.#abortOnError(() => this.#receive(data)))
+    inner.addEventListener('message', ({ data }) => abortOnError(this, () => this.#receive(data)))
     inner.addEventListener('drain', () => this.safeDispatchEvent('drain'))
     inner.addEventListener('close', ({ error }) => this.onTransportClosed(error))
   }
@@ -150,20 +151,12 @@ export class YamuxGuard extends AbstractMessageStream {
     if (first === undefined) return
     this.#batchBytes = 0
     this.#lastWriteAtMs = this.#options.clock.now().monoMs
-    this.#abortOnError(() => super.send(frames.length === 1 ? first : Buffer.concat(frames)))
+    abortOnError(this, () => super.send(frames.length === 1 ? first : Buffer.concat(frames)))
   }
 
   #findStream(frame: Uint8Array): Stream | undefined {
     const streamId = String(readField(frame, FIELDS.streamId))
     return this.#options.getStreams().find(({ id }) => id === streamId)
-  }
-
-  #abortOnError(action: () => void): void {
-    try {
-      action()
-    } catch (error) {
-      this.abort(error as Error)
-    }
   }
 }
 
