@@ -57,7 +57,7 @@ function findSyntaxError(document: Document): { readonly cause: string; readonly
   return errors[0]
 }
 
-/** Returns the position of a value's key or list item. For a missing value, that of its parent is used. */
+/** Returns the position of a value's key or list item. A missing value gets its parent's position. */
 function findOffset(document: Document, path: Path): number {
   if (path.length === 0) return 0
   const parentPath = path.slice(0, -1)

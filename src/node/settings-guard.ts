@@ -19,8 +19,8 @@ const ROUNDS_UNTIL_CHANGE = 2
 type GuardContext = Pick<EnteredContext, 'clock' | 'logger' | 'curve' | 'settings' | 'versions'>
 
 /**
- * Compares the settings with those of the node's last run. Only a change is ever refused, so an upgrade alone can't stop a node.
- * Nothing is written.
+ * Compares the current settings with the saved ones, and writes nothing. Releases up to 1.3 save no settings, so the first start after
+ * an upgrade always passes. A change that was made during a rollback is checked at the next upgrade.
  *
  * @throws {ConfigError} with a value that would work
  */

@@ -13,7 +13,7 @@ import { computeStatementId } from './typed-data.ts'
 
 export interface RowPolicy {
   /**
-   * Which signatures a row may have besides those of its round's signers. They never count toward the quorum.
+   * Which keys may have signed a row without being signers in its round. Their signatures never count toward the quorum.
    *
    * - `any`: for sync, the disk and the day, so that nobody can invalidate a price by adding a signature to it
    * - `former-signers`: for the audit. No node writes a stranger's signature, but a signer's last round can be backdated

@@ -5,7 +5,7 @@
 // - It is past its *deadline*: nodes accept no more signatures for it.
 //
 // A deadline only shows that no new rows will be made. So the node must also be *up to date*: it has written the rows that it holds,
-// and has fetched those of a quorum.
+// and has synced with enough signers for a quorum.
 
 import type { Address } from '../../protocol/address.ts'
 import { WRITE_MARGIN_MS, computeFinalTimeMs } from '../../protocol/finality.ts'

@@ -28,7 +28,7 @@ export const HELP = `
 Fetches every pair once, as a node would, and prints each source's price and age or its error, and the resulting median. It needs
 no node, key or database, and signs nothing.
 
-On a member's machine, the pairs and the source are those of its network. Set GP_PAIRS or GP_SOURCE to try others.
+On a member's machine, it uses the network's pairs and source. Set GP_PAIRS or GP_SOURCE to try others.
 
 Examples:
   gossip-price sources

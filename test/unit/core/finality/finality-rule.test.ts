@@ -123,7 +123,7 @@ describe('after a deadline, a round', () => {
   const nowMs = toTime(SHORT_DEADLINE)
   const fresh = compareAt(SHORT_DEADLINE)
 
-  it("waits for the node's own rows, but not for those of later rounds", () => {
+  it("waits for the node's own rows, unless they belong to later rounds", () => {
     assert.equal(judge(THREE, { nowMs, requiredComparisons: 0, firstUnwrittenRound: ROUND }), 'write')
     assert.equal(judge(THREE, { nowMs, requiredComparisons: 0, firstUnwrittenRound: ROUND + 1 }), 'final')
   })

@@ -34,7 +34,7 @@ describe('the quorum history', () => {
     assert.deepEqual([0, 99, 100, 101, 102, 500].map(getQuorum), [3, 3, 3, 3, 4, 4])
   })
 
-  it('applies a lower quorum to earlier rounds too, but never that of a single signer', () => {
+  it('applies a lower quorum to earlier rounds too, but never a quorum of 1', () => {
     const history = recordStarts([4, 50], [3, 100])
     const getQuorum = (round: number): number => getQuorumAt(history, round * intervalMs)
     assert.deepEqual([0, 97, 98, 100, 500].map(getQuorum), [3, 3, 3, 3, 3])

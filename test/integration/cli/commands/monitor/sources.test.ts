@@ -18,7 +18,7 @@ async function setUp(t: TestContext) {
 }
 
 describe('gossip-price sources', { concurrency: 2 }, () => {
-  it('prints each source and the median, including those of a conversion pair, and creates no files', async (t) => {
+  it('prints each source and the median, also for a conversion pair, and creates no files', async (t) => {
     const { mock, directory, run } = await setUp(t)
     mock.agesMs.set('coingecko', 60_000)
     const { exitCode, stdout, stderr } = await run(WITH_FILE, 'sources', '--json')
