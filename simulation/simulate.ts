@@ -1,4 +1,4 @@
-// The entry point of `npm run simulate`. docs/simulator.md describes the simulator.
+// The entry point of `npm run simulate`. docs/contributing/simulator.md describes the simulator.
 
 import { randomBytes } from 'node:crypto'
 import { availableParallelism } from 'node:os'

@@ -32,7 +32,8 @@ interface GossipMessage {
  * a copy starts to wait for validation, and returns to that copy's key if the result also holds for other copies. The message ids on
  * the wire are not affected.
  *
- * This depends on the order in which gossipsub calls its options and validators. See the table of overrides in docs/decisions-peers.md.
+ * This depends on the order in which gossipsub calls its options and validators. See the table of overrides in
+ * docs/contributing/decisions-peers.md.
  */
 export class SeenMessages {
   readonly #clock: Clock

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { describe, it } from 'node:test'
 import { ROOT, listDocuments, findLinks, listAnchors, readRepositoryFile } from '../../helpers/documents.ts'
 
@@ -43,7 +43,7 @@ describe(INDEX, () => {
   it('is the first link on every page of the manual', () => {
     const pages = listDocuments().filter((name) => name.startsWith('docs/') && name !== INDEX)
     assert.deepEqual(
-      pages.filter((page) => findLinks(readRepositoryFile(page))[0] !== 'README.md'),
+      pages.filter((page) => findLinks(readRepositoryFile(page))[0] !== relative(dirname(page), INDEX)),
       [],
     )
   })

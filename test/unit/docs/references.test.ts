@@ -11,7 +11,7 @@ const CODE_FILES = [
 ]
 
 /** Matches `docs/page.md`, `docs/page.md#anchor` and `"Heading" in docs/page.md`. */
-const REFERENCE = /(?:"([^"]+)" in )?(docs\/[\w-]+\.md)(?:#([\w-]+))?/g
+const REFERENCE = /(?:"([^"]+)" in )?(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g
 
 /** Undoes line wrapping, in comments and in concatenated strings, and the escaping of quotes. */
 function unwrap(code: string): string {

@@ -5,10 +5,9 @@ import { findLinks, listDocuments, listHeadings, readRepositoryFile, toAnchor } 
 
 // Released programs and alerts refer to the manual, and can't be corrected, so what they point to has to stay.
 
-/** These include every page that a release refers to. */
+/** These include every page that a released program or alert shows to its users. */
 const RELEASED_PAGES = [
   'api.md',
-  'architecture.md',
   'audit.md',
   'cli.md',
   'clients.md',

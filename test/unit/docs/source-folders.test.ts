@@ -57,18 +57,18 @@ function assertImports(isCovered: (file: string) => boolean, isAllowed: (entry: 
   assert.deepEqual(violations, [])
 }
 
-describe('docs/architecture.md', () => {
+describe('docs/contributing/architecture.md', () => {
   it('has a map with every entry of src', () => {
     assert.deepEqual(
-      readDocumentedPaths('docs/architecture.md', 'map').toSorted(),
+      readDocumentedPaths('docs/contributing/architecture.md', 'map').toSorted(),
       readdirSync(join(ROOT, 'src')).toSorted(),
     )
   })
 })
 
-describe('docs/source-folders.md', () => {
+describe('docs/contributing/source-folders.md', () => {
   it('lists only folders that exist', () => {
-    const missing = readDocumentedPaths('docs/source-folders.md', 'folders').filter(
+    const missing = readDocumentedPaths('docs/contributing/source-folders.md', 'folders').filter(
       (folder) => !existsSync(join(ROOT, 'src', folder)),
     )
     assert.deepEqual(missing, [])
@@ -76,8 +76,8 @@ describe('docs/source-folders.md', () => {
 })
 
 describe('the source', () => {
-  it('imports only from the same folder, and from the folders above it in docs/source-folders.md', () => {
-    const folders = readDocumentedPaths('docs/source-folders.md', 'folders')
+  it('imports only from the same folder, and from the folders above it in docs/contributing/source-folders.md', () => {
+    const folders = readDocumentedPaths('docs/contributing/source-folders.md', 'folders')
     /** Returns the row of the innermost listed folder that contains the path, or -1. */
     const findLayer = (path: string): number => {
       const parent = posix.dirname(path)

@@ -4,9 +4,9 @@ import { listDocuments, readRepositoryFile } from '../../helpers/documents.ts'
 
 const CONTRIBUTOR_PAGES = new Set([
   'CONTRIBUTING.md',
-  'docs/architecture.md',
-  'docs/simulator.md',
-  'docs/source-folders.md',
+  'docs/contributing/architecture.md',
+  'docs/contributing/simulator.md',
+  'docs/contributing/source-folders.md',
 ])
 const USER_PAGES = listDocuments().filter((page) => !CONTRIBUTOR_PAGES.has(page))
 const UPGRADE_PAGES = new Set(['docs/upgrading.md', 'docs/older-releases.md'])
