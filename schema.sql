@@ -567,7 +567,7 @@ DECLARE
   entering equivocations[];
   leaving prices[];
 BEGIN
-  -- Of two statements of a slot, the signed one belongs in prices, whichever came first.
+  -- If a slot has two statements, the signed one belongs in prices, whichever came first.
   WITH removed AS (
     DELETE FROM equivocations AS statement
     USING prices AS holder
@@ -596,8 +596,8 @@ BEGIN
       signer_count)
     SELECT id, price, first_signer, sign_data, lastsigned_time, network, pair, round, source, observed_time, signer_count
     FROM unnest(entering);
-    INSERT INTO equivocations
-      (id, price, first_signer, sign_data, lastsigned_time, created_time, network, pair, round, source, observed_time, signer_count)
+    INSERT INTO equivocations (id, price, first_signer, sign_data, lastsigned_time, created_time, network, pair, round, source,
+      observed_time, signer_count)
     SELECT id, price, first_signer, sign_data, lastsigned_time, created_time, network, pair, round, source, observed_time, signer_count
     FROM unnest(leaving);
   END IF;

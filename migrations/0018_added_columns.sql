@@ -2,23 +2,67 @@
 
 -- To see the result of all migrations, read ../schema.sql. After adding one, regenerate that file with `npm run schema`.
 
--- exclude_statements moved rows from prices to equivocations with SELECT *, which fails once a user has added a column to prices.
-DO $migration$
+-- For these rounds of a signed day, makes only the rows in the day's record count. The version in 0009 moved rows from prices to
+-- equivocations with SELECT *, which fails once a user has added a column to prices. This version lists the columns.
+CREATE OR REPLACE FUNCTION exclude_statements(in_network text, from_round bigint, before_round bigint) RETURNS void
+LANGUAGE plpgsql
+SET search_path FROM CURRENT
+-- Compiling the queries takes longer than running them.
+SET jit = off
+AS $$
 DECLARE
-  definition text := pg_get_functiondef(to_regprocedure('exclude_statements(text, bigint, bigint)'));
-  column_list text := 'id, price, first_signer, sign_data, lastsigned_time, created_time, network, pair, round, source, '
-    'observed_time, signer_count';
+  signed text[] := ARRAY(
+    SELECT jsonb_array_elements_text(content -> 'ids')
+    FROM signed_days CROSS JOIN jsonb_array_elements(rounds) AS content
+    WHERE network = in_network AND first_round <= from_round AND end_round >= before_round
+      AND (content -> 'round')::bigint >= from_round AND (content -> 'round')::bigint < before_round
+  );
+  entering equivocations[];
+  leaving prices[];
 BEGIN
-  -- If the function was dropped, `gossip-price migrate` recreates it from schema.sql.
-  IF definition IS NOT NULL THEN
-    EXECUTE replace(
-      definition,
-      'INSERT INTO equivocations SELECT * FROM',
-      format(E'INSERT INTO equivocations\n      (%1$s)\n    SELECT %1$s\n    FROM', column_list)
-    );
+  -- If a slot has two statements, the signed one belongs in prices, whichever came first.
+  WITH removed AS (
+    DELETE FROM equivocations AS statement
+    USING prices AS holder
+    WHERE statement.network = in_network AND statement.round >= from_round AND statement.round < before_round
+      AND holder.network = statement.network
+      AND holder.pair = statement.pair
+      AND holder.round = statement.round
+      AND holder.first_signer = statement.first_signer
+      AND statement.id = ANY (signed) AND holder.id <> ALL (signed)
+    RETURNING statement
+  )
+  SELECT array_agg(statement) INTO entering FROM removed;
+  IF entering IS NOT NULL THEN
+    WITH removed AS (
+      DELETE FROM prices AS holder
+      USING unnest(entering) AS statement
+      WHERE holder.network = statement.network
+        AND holder.pair = statement.pair
+        AND holder.round = statement.round
+        AND holder.first_signer = statement.first_signer
+      RETURNING holder
+    )
+    SELECT array_agg(holder) INTO leaving FROM removed;
+    DELETE FROM excluded_statements WHERE id IN (SELECT id FROM unnest(leaving));
+    INSERT INTO prices (id, price, first_signer, sign_data, lastsigned_time, network, pair, round, source, observed_time,
+      signer_count)
+    SELECT id, price, first_signer, sign_data, lastsigned_time, network, pair, round, source, observed_time, signer_count
+    FROM unnest(entering);
+    INSERT INTO equivocations (id, price, first_signer, sign_data, lastsigned_time, created_time, network, pair, round, source,
+      observed_time, signer_count)
+    SELECT id, price, first_signer, sign_data, lastsigned_time, created_time, network, pair, round, source, observed_time, signer_count
+    FROM unnest(leaving);
   END IF;
+
+  DELETE FROM excluded_statements WHERE id IN (SELECT unnest(signed));
+  INSERT INTO excluded_statements (id, network, round)
+  SELECT id, network, round
+  FROM prices
+  WHERE network = in_network AND round >= from_round AND round < before_round AND id NOT IN (SELECT unnest(signed))
+  ON CONFLICT DO NOTHING;
 END
-$migration$;
+$$;
 
 -- Down Migration
 
