@@ -54,7 +54,7 @@ export async function sendWithProxyFallback<T extends { readonly status: number 
 
     const proxied = send('proxy', attempts.signal)
     const response = await waitBriefly(proxied)
-    if (response === undefined) return await Promise.any([proxied, sendDirectly()]).catch(() => proxied)
+    if (response === undefined) return await raceRoutes(proxied, sendDirectly())
     // The server may admit this machine's address, but not the proxy's.
     if (response.status === FORBIDDEN) return (await waitBriefly(sendDirectly())) ?? response
     return response
@@ -65,4 +65,15 @@ export async function sendWithProxyFallback<T extends { readonly status: number 
     abort()
     signal?.removeEventListener('abort', abort)
   }
+}
+
+/** Returns the first response. If that is a 403, it waits for the other route, because the server may admit only one of them. */
+async function raceRoutes<T extends { readonly status: number }>(proxied: Promise<T>, direct: Promise<T>): Promise<T> {
+  const { response, otherRoute } = await Promise.any([
+    proxied.then((first) => ({ response: first, otherRoute: direct })),
+    direct.then((first) => ({ response: first, otherRoute: proxied })),
+  ]).catch((error: unknown) => {
+    throw error instanceof AggregateError ? error.errors[0] : error
+  })
+  return response.status === FORBIDDEN ? otherRoute.catch(() => response) : response
 }
