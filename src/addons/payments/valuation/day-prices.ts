@@ -92,9 +92,9 @@ export async function fetchDayPrices(
   timeZone: string,
   source: PaymentPriceSource,
 ): Promise<DayPrices> {
-  const { chain } = source
-  const cursor = await fetchFinalityCursor(source.client)
-  const days = await fetchSignedDays(rules, timeZone, source)
+  const { chain, client } = source
+  const { cursor, nodes } = await fetchFinalityCursor(client)
+  const days = await fetchSignedDays(rules, timeZone, { ...source, client: { ...client, nodes } })
   const networkIntervalMs = days[0]?.intervalMs
   const signedPrices: SignedPrices = {
     days,

@@ -16,25 +16,45 @@ export interface FinalityCursor {
   readonly firstOpenRound: number
 }
 
+interface CursorLookup {
+  /** Undefined if the servers that respond have no cursor, because they are archives or run a release up to 1.3. */
+  readonly cursor: Result<FinalityCursor> | undefined
+  /** The servers whose prices may be used with this cursor. */
+  readonly nodes: readonly string[]
+}
+
 /**
  * Returns the cursor of the node that is furthest ahead, because the client combines the rows of all nodes. Call this before reading
  * the prices, or a round could become final in between.
- *
- * @returns undefined if the servers that respond have no cursor, because they are archives or run a release up to 1.3
  */
-export async function fetchFinalityCursor(client: NodeOptions): Promise<Result<FinalityCursor> | undefined> {
-  const results = await Promise.all(client.nodes.map((node) => fetchNodeCursor(node, client)))
+export async function fetchFinalityCursor(client: NodeOptions): Promise<CursorLookup> {
+  const { nodes, onProblem } = client
+  const results = await Promise.all(nodes.map((node) => fetchNodeCursor(node, client)))
   const rounds = results.flatMap((result) => (result === undefined || isErr(result) ? [] : result.firstOpenRound))
-  if (rounds.length > 0) return { firstOpenRound: Math.max(...rounds) }
-  return results.includes(undefined) ? undefined : results[0]
+  if (rounds.length > 0) return { cursor: { firstOpenRound: Math.max(...rounds) }, nodes }
+  if (!results.includes(undefined)) return { cursor: results[0], nodes }
+
+  // A node whose request has failed may be catching up, and there is no cursor that would hold back its prices.
+  const nodesWithoutCursor: string[] = []
+  for (const [index, node] of nodes.entries()) {
+    const result = results[index]
+    if (result === undefined) nodesWithoutCursor.push(node)
+    else if (isErr(result)) onProblem?.({ node: getBaseUrl(node), code: 'unreachable', message: result.error })
+  }
+  return { cursor: undefined, nodes: nodesWithoutCursor }
+}
+
+/** Returns a node's URL without credentials or a trailing slash. */
+function getBaseUrl(node: string): string {
+  const { origin, pathname } = new URL(node)
+  return origin + pathname.replace(/\/*$/, '')
 }
 
 async function fetchNodeCursor(
   node: string,
   { fetch = globalThis.fetch, signal }: NodeOptions,
 ): Promise<Result<FinalityCursor> | undefined> {
-  const { origin, pathname } = new URL(node)
-  const url = `${origin}${pathname.replace(/\/*$/, '/')}v1/prices/finality`
+  const url = `${getBaseUrl(node)}/v1/prices/finality`
   try {
     return await withTimeout({ clock: systemClock, ms: REQUEST_TIMEOUT_MS, signal }, async (requestSignal) => {
       const response = await fetch(url, { signal: requestSignal })

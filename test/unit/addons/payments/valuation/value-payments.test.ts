@@ -268,6 +268,30 @@ describe('a payment in a round that is not yet part of a signed day', () => {
     })
   }
 
+  const fallbackCases = [
+    { name: 'an archive', server: { files }, hasPrice: false },
+    { name: 'an older release', server: { rows, files }, hasPrice: true },
+  ]
+  for (const { name, server, hasPrice } of fallbackCases) {
+    it(`reports a node whose cursor cannot be read, and uses only ${name}`, async (t) => {
+      const run = simulateNodes(t, { broken: { rows, files, firstOpenRound: 'fails' }, server }, NOW)
+      const unreachable: string[] = []
+      const client: PriceOptions = {
+        nodes: ['http://broken', 'http://server'],
+        signers: SIGNERS.map(({ address }) => address),
+        network: 'test-network',
+        onProblem: ({ node, code }) => code === 'unreachable' && unreachable.push(node),
+      }
+      const rules = [{ at: paidAt }, { at: paidAt - DAY_MS }]
+      const { find } = await run(fetchDayPrices(rules, 'UTC', { pair: 'ETH-USD', client }))
+      assert.deepEqual(
+        rules.map((rule) => !isErr(find(rule))),
+        [hasPrice, true],
+      )
+      assert.ok(unreachable.includes('http://broken'))
+    })
+  }
+
   it('waits for the quiet period of a pinned network', async (t) => {
     assert.match(await findPrice(t, windowEndMs + 90_000, 120_000), /can still change: try again after .*00:43:00/)
   })
