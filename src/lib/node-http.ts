@@ -16,6 +16,11 @@ interface RequestOptions {
   readonly signal?: AbortSignal | undefined
   /** How long the server may stay silent. By default, only the signal ends a request. */
   readonly timeoutMs?: number
+  /**
+   * Set by callers that verify signed prices, and so don't care which machine responds. For them, a loopback URL can also mean the
+   * proxy's machine, such as the host of a container.
+   */
+  readonly acceptsAnyNode?: boolean
 }
 
 export interface NodeResponse {
@@ -85,7 +90,10 @@ export function getClientOptions(nodeUrls: readonly string[]): ClientOptions {
         .filter(({ origin, pathname }) => href.startsWith(origin + pathname))
         .toSorted((a, b) => b.pathname.length - a.pathname.length)
       const url = withCredentials(new URL(href), node)
-      const { status, headers, bytes } = await sendNodeRequest(url, { signal: signal ?? undefined })
+      const { status, headers, bytes } = await sendNodeRequest(url, {
+        signal: signal ?? undefined,
+        acceptsAnyNode: true,
+      })
       return new Response(bytes.length === 0 ? null : bytes, { status, headers })
     },
   }
@@ -108,11 +116,24 @@ export function withCredentials(url: URL, source: URL | undefined): URL {
 async function sendOverAnyRoute(url: URL, options: RequestOptions): Promise<NodeResponse> {
   // Node.js sets this for NODE_USE_ENV_PROXY and --use-env-proxy.
   const isProxyEnabled = globalAgent.options.proxyEnv !== undefined
-  if (!isProxyEnabled || isLoopback(url)) return send(url, 'direct', options)
+  if (!isProxyEnabled) return send(url, 'direct', options)
+  if (isLoopback(url)) return sendToLoopback(url, options)
   const { origin } = url
   return sendWithProxyFallback({ origin, signal: options.signal }, (route, signal) =>
     send(url, route, { ...options, signal }),
   )
+}
+
+async function sendToLoopback(url: URL, options: RequestOptions): Promise<NodeResponse> {
+  try {
+    return await send(url, 'direct', options)
+  } catch (directError) {
+    if (options.acceptsAnyNode !== true) throw directError
+    // The credentials are meant for this machine. If the proxy fails too, the local node is most likely down.
+    return send(withCredentials(url, undefined), 'proxy', options).catch(() => {
+      throw directError
+    })
+  }
 }
 
 async function send(url: URL, route: Route, { signal, timeoutMs }: RequestOptions): Promise<NodeResponse> {

@@ -39,7 +39,8 @@ export async function requestNode(nodeUrl: string, path: string): Promise<unknow
     throw new NodeRequestError('request-failed', `the request to ${origin} failed`, { cause })
   }
 
-  const { status, bytes } = await sendNodeRequest(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) }).catch(fail)
+  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
+  const { status, bytes } = await sendNodeRequest(url, { signal, acceptsAnyNode: true }).catch(fail)
   if (status >= 300) {
     const advice = getStatusAdvice(status)
     const message = `${origin} responded with HTTP ${status}${advice === undefined ? '' : `: ${advice}`}`

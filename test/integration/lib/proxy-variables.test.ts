@@ -12,7 +12,7 @@ import type { Destination } from '../../helpers/send-outbound-requests.ts'
 
 const PROGRAM = join(import.meta.dirname, '../../helpers/send-outbound-requests.ts')
 
-/** Commands use both routes here, because they connect directly when the proxy refuses. */
+/** Commands use both routes here, because the one that they try first fails. */
 type Route = 'direct' | 'proxy' | 'both'
 
 interface Case {
@@ -34,7 +34,7 @@ const CASES: readonly Case[] = [
   { destination: 'RPC endpoint of a node', host: LOOPBACK, byDefault: 'direct', withNodeUseEnvProxy: 'proxy' },
   { destination: 'RPC endpoint of a command', host: LOOPBACK, byDefault: 'direct', withNodeUseEnvProxy: 'proxy' },
   { destination: 'node, from push', host: REMOTE, byDefault: 'direct', withNodeUseEnvProxy: 'both' },
-  { destination: 'node, from push', host: LOOPBACK, byDefault: 'direct', withNodeUseEnvProxy: 'direct' },
+  { destination: 'node, from push', host: LOOPBACK, byDefault: 'direct', withNodeUseEnvProxy: 'both' },
   { destination: 'node, from the client', host: LOOPBACK, byDefault: 'direct', withNodeUseEnvProxy: 'proxy' },
   { destination: 'node, from a command', host: REMOTE, byDefault: 'direct', withNodeUseEnvProxy: 'both' },
   { destination: 'node, from a command', host: LOOPBACK, byDefault: 'direct', withNodeUseEnvProxy: 'direct' },
