@@ -542,11 +542,11 @@ BEGIN
   JOIN equivocations USING (network, pair, round, first_signer)
   JOIN prices USING (network, pair, round, first_signer)
   ON CONFLICT DO NOTHING;
-  -- Of signed days, the records say what counts.
+  -- In a signed day, the record decides which rows count.
   PERFORM exclude_statements(network, min(round), max(round) + 1)
   FROM inserted JOIN signed_days USING (network)
-  WHERE round >= first_round AND round < end_round
-  GROUP BY network, day;
+  WHERE round >= signed_days.first_round AND round < signed_days.end_round
+  GROUP BY network, signed_days.day;
   RETURN NULL;
 END
 $$;
@@ -558,7 +558,7 @@ CREATE FUNCTION public.exclude_statements(in_network text, from_round bigint, be
     SET jit TO 'off'
     AS $$
 DECLARE
-  signed text[] := ARRAY(
+  signed_ids text[] := ARRAY(
     SELECT jsonb_array_elements_text(content -> 'ids')
     FROM signed_days CROSS JOIN jsonb_array_elements(rounds) AS content
     WHERE network = in_network AND first_round <= from_round AND end_round >= before_round
@@ -576,7 +576,7 @@ BEGIN
       AND holder.pair = statement.pair
       AND holder.round = statement.round
       AND holder.first_signer = statement.first_signer
-      AND statement.id = ANY (signed) AND holder.id <> ALL (signed)
+      AND statement.id = ANY (signed_ids) AND holder.id <> ALL (signed_ids)
     RETURNING statement
   )
   SELECT array_agg(statement) INTO entering FROM removed;
@@ -602,11 +602,11 @@ BEGIN
     FROM unnest(leaving);
   END IF;
 
-  DELETE FROM excluded_statements WHERE id IN (SELECT unnest(signed));
+  DELETE FROM excluded_statements WHERE id IN (SELECT unnest(signed_ids));
   INSERT INTO excluded_statements (id, network, round)
   SELECT id, network, round
   FROM prices
-  WHERE network = in_network AND round >= from_round AND round < before_round AND id NOT IN (SELECT unnest(signed))
+  WHERE network = in_network AND round >= from_round AND round < before_round AND id NOT IN (SELECT unnest(signed_ids))
   ON CONFLICT DO NOTHING;
 END
 $$;

@@ -76,10 +76,12 @@ describe('a dropped view or function', () => {
     const database = await createTestDatabase(t)
     await database.query(`
       DROP TABLE pgmigrations; DELETE FROM gossip_price_migrations WHERE name >= '0017';
-      DROP VIEW undisputed_prices, price_finality CASCADE; DROP FUNCTION exclude_statements`)
+      DROP VIEW undisputed_prices, price_finality CASCADE; DROP FUNCTION exclude_statements, exclude_inserted_statements CASCADE`)
     await migrateAndRepair(components, database)
     await database.query('SELECT FROM current_price')
-    await query((await database.createRole()).url, 'SELECT FROM price_finality')
+    const { url } = await database.createRole()
+    await query(url, 'SELECT FROM price_finality')
+    await assert.rejects(query(url, 'SELECT exclude_inserted_statements()'), { code: '42501' })
   })
 
   it('is not recreated in a newer schema, or if a table is missing too', async (t) => {
@@ -126,9 +128,10 @@ describe('a dropped view or function', () => {
   })
 })
 
-it('a signed day can choose the second statement of a slot after a user has added a column to prices', async (t) => {
+it('a signed day can choose the second statement of a slot after a user has added columns to prices', async (t) => {
   const database = await createTestDatabase(t)
-  await database.query('ALTER TABLE prices ADD note text')
+  // The triggers also read tables and variables, whose names must not make these ambiguous.
+  await database.query('ALTER TABLE prices ADD note text, ADD day date, ADD signed boolean')
   const table = openPriceTable(database)
   const second = priceRow({ price: price('1') })
   await table.write([priceRow()])
