@@ -186,8 +186,9 @@ export class HistorySync {
       reportProgress(daysDone + 1, 0)
     }
 
-    // The session that has claimed a day may still be running, or its peer may have lied.
-    if (isExhaustive) for (const day of skippedDays) await this.#syncDay(session, day, range, () => undefined)
+    // The session that has claimed a day may still be running, or its peer may have lied. Finding nothing here doesn't count as
+    // a fruitless comparison, because that session may have added rows since the local hash was read.
+    if (isExhaustive) for (const { day } of skippedDays) await session.syncDay(day, range, () => undefined)
     return 'complete'
   }
 

@@ -18,6 +18,7 @@ import type { Attestation, StatementId } from '../../../../src/protocol/statemen
 import { attestFake } from '../../../helpers/core/test-engine.ts'
 import { ALLOWED, UNLISTED_SIGNER } from '../../../helpers/core/test-inbox.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
+import { HistoryInMemory } from '../../../helpers/db/history-in-memory.ts'
 import { INTERVAL_MS, OBSERVED_AT, price, statement } from '../../../helpers/protocol/statements.ts'
 import {
   SETTINGS,
@@ -257,6 +258,24 @@ describe('HistorySync', () => {
     await here.clock.advance(100)
     const result = await advanceUntilSettled(here.history.sync(here.peer('there'), { isExhaustive: true }), here)
     assert.deepEqual([result.outcome, result.written], ['complete', 1])
+  })
+
+  it('copies a lost day again from a peer whose exhaustive session had found it already copied', async (t) => {
+    const { here, there } = createTwoNodes()
+    await write(there, createCommittedAttestation(10))
+    here.streams.connect('slow', async (request) => {
+      if (here.streams.kinds.at(-1) === 'days') await here.clock.sleep(1_000)
+      return there.respond(request)
+    })
+    const compare = (peerId: string) => here.history.sync(here.peer(peerId), { isExhaustive: true })
+    await advanceUntilSettled(Promise.all([compare('slow'), compare('there')]), here)
+
+    const restored = new HistoryInMemory()
+    for (const method of ['readDays', 'readLeaves', 'write'] as const) {
+      t.mock.method(here.table, method, restored[method].bind(restored))
+    }
+    await advanceUntilSettled(compare('slow'), here)
+    assert.deepEqual(restored.ids, there.table.ids)
   })
 
   it('receives nothing from a peer that uses the same database', async () => {
