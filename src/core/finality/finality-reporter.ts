@@ -24,8 +24,11 @@ const REPORT_DELAY_MS = 100
 /** The time between attempts while a round is waiting for anything but its deadline. */
 const RETRY_MS = 5_000
 const FAILURE_BACKOFF: BackoffOptions = { firstMs: 1_000, capMs: REPORT_INTERVAL_MS }
-/** A node that isn't up to date for this long has a problem. After a restart, it normally takes a quiet period at most. */
-export const MAX_STALL_MS = 60_000
+/**
+ * A node that isn't up to date for this long has a problem. One slow signer must not be enough, and it can delay a comparison by two
+ * sync sessions of a minute each. The rows that the comparison finds then wait for their quiet period.
+ */
+export const MAX_STALL_MS = 180_000
 /** Limits the rows that one report reads. Only very short rounds, or a node that is catching up, have more open rounds. */
 const MAX_ROUNDS_PER_REPORT = 16
 

@@ -25,7 +25,7 @@ export interface SignerComparisonComponents {
  * Syncs with every connected signer, and returns one comparison for each session that has finished. It doesn't stop at a quorum, whose
  * members may be catching up too. Sessions have a time limit, so a dishonest signer can only delay the result.
  *
- * @param required - if fewer sessions finish, the other signers are dialed for the next attempt
+ * @param required - how many comparisons a round needs. If there may be too few, the other signers are dialed for the next attempt
  */
 export async function compareWithSigners(
   { clock, settings, sessions, streams, findPeer, dial }: SignerComparisonComponents,
@@ -44,7 +44,9 @@ export async function compareWithSigners(
   if (isStillCopying) return []
 
   const comparisons = results.filter(hasCoveredAllRows).map((result) => toComparison(result, settings))
-  if (comparisons.length < required) for (const peerId of signerPeers) dial(peerId)
+  // Up to `required` signers can be dishonest, and finish a session that covers no round.
+  const mayBeTooFew = comparisons.length < 2 * required
+  if (mayBeTooFew) for (const peerId of signerPeers) dial(peerId)
   return comparisons
 }
 
