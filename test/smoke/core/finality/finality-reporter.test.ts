@@ -29,9 +29,11 @@ function equivocate(createRow: (amount: string) => PriceRow) {
 
 describe('the cursor of final rounds', () => {
   it('stands still after an outage until a node has written its rows and has compared with a quorum', async (t) => {
-    const { openTable, startNode, stopAt, write, readFirstOpenRound } = await openDatabase(t)
+    const { openTable, startNode, registerOldNode, stopAt, write, readFirstOpenRound } = await openDatabase(t)
     await openTable(alice).write([])
     await stopAt(50)
+    // A node that never reports can't hold up overdue rounds.
+    await registerOldNode(bob)
     await write(60)
     const node = await startNode(alice)
     await node.report()
@@ -98,6 +100,34 @@ describe('the cursor of final rounds', () => {
 
     Object.assign(node.state, { compare: async () => [], server })
     node.reporter.handle({ kind: 'table', event: { kind: 'invalidated' } })
+    await node.report()
+    assert.equal(await readFirstOpenRound(), 50)
+  })
+
+  it('ignores a comparison that a failover has interrupted', async (t) => {
+    const { startNode, stopAt, readFirstOpenRound } = await openDatabase(t)
+    const node = await startNode(alice)
+    await stopAt(50)
+    const comparison = Promise.withResolvers<readonly Comparison[]>()
+    node.state.compare = () => comparison.promise
+    await node.report()
+
+    node.state.compare = async () => []
+    node.reporter.handle({ kind: 'table', event: { kind: 'invalidated' } })
+    comparison.resolve(await compareWithQuorum())
+    await node.report()
+    assert.equal(await readFirstOpenRound(), 50)
+  })
+
+  it("doesn't follow a node whose clock is ahead, or that remembers a cursor that the database has lost", async (t) => {
+    const { intervalMs, startNode, stopAt, readFirstOpenRound } = await openDatabase(t)
+    const node = await startNode(alice, { minimumSigners: 1 })
+    await node.advance(5 * intervalMs)
+    await node.report()
+    assert.equal(await readFirstOpenRound(), 98)
+
+    await stopAt(50)
+    node.state.firstUnwrittenRound = 50
     await node.report()
     assert.equal(await readFirstOpenRound(), 50)
   })

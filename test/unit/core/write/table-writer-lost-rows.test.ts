@@ -51,6 +51,21 @@ describe('rows that a database has lost', () => {
     assert.equal(node.store.written.size, 3)
   })
 
+  it('count as unwritten before the search has reached them', async (t) => {
+    const node = createNode(old)
+    const { writer, table, clock } = node
+    lose(node, old)
+    const roundsAtWrites: number[] = []
+    const write = table.write.bind(table)
+    t.mock.method(table, 'write', (rows: readonly PriceRow[]) => {
+      roundsAtWrites.push(writer.getFirstUnwrittenRound())
+      return write(rows)
+    })
+    writer.start()
+    await clock.advance(60_000)
+    assert.deepEqual([roundsAtWrites[0], writer.getFirstUnwrittenRound()], [0, Infinity])
+  })
+
   it("cannot be counted while the node's disk is unreadable, which is no outage and holds up no new rows", async (t) => {
     const { writer, store, table, clock, logger } = createNode(old)
     const failure = new Error('REMEDY')
