@@ -19,7 +19,7 @@ import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
 const MANUAL = new Document('docs/database-backups.md')
 const SIGNERS = [alice, bob, carol].map(({ address }) => address).join()
 
-const BACK_UP = MANUAL.getBlock('or with the URL of the embedded Postgres')
+const BACK_UP = MANUAL.getBlock('The URL of the embedded Postgres is in')
 const MERGE_CUSTOM = MANUAL.getBlock('for a dump in the custom format')
 const MERGE_PLAIN = MANUAL.getBlock('For a plain SQL dump')
 const BACK_UP_AS_1_3 = `pg_dump "$GP_DATABASEURL" --format=custom --file=prices.dump \
@@ -40,6 +40,14 @@ describe('making a backup with the commands from the manual', { skip, timeout: 4
       const { exitCode } = await run(commands, `${url}_missing`)
       assert.deepEqual([exitCode, await readFile(join(directory, file), 'utf8')], [1, 'previous'], commands)
     }
+  })
+
+  it('does not dump the default database if GP_DATABASEURL is not set in the shell', async (t) => {
+    const { dump, run } = await openShell(t)
+    const { url } = await createTestDatabase(t)
+    const { exitCode } = await run(`unset GP_DATABASEURL; ${BACK_UP}`, url)
+    assert.notEqual(exitCode, 0)
+    assert.equal(existsSync(dump), false)
   })
 
   it('needs to read only our tables in a database that another application shares', async (t) => {

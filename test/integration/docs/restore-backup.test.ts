@@ -17,7 +17,7 @@ import { RecordingLogger } from '../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 const MANUAL = new Document('docs/database-backups.md')
-const BACK_UP = MANUAL.getBlock('or with the URL of the embedded Postgres')
+const BACK_UP = MANUAL.getBlock('The URL of the embedded Postgres is in')
 
 const FIRST_DAY = OBSERVED_AT / DAY_MS
 /** By this day, the node no longer keeps a copy of the first day. */
