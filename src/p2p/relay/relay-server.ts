@@ -60,7 +60,8 @@ interface HopStream {
 
 /**
  * Makes this node a circuit relay (v2) for peers that are directly connected to it but can't dial each other. The relayed traffic is
- * encrypted end to end.
+ * encrypted end to end. The server in `@libp2p/circuit-relay-v2` applies no backpressure, and can't give signers higher limits than
+ * other peers.
  *
  * @param isSignerPeer - whether a peer belongs to a known signer. Other peers get lower limits
  */
