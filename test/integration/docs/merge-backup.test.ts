@@ -21,7 +21,7 @@ const SIGNERS = [alice, bob, carol].map(({ address }) => address).join()
 
 const BACK_UP = MANUAL.getBlock('The URL of the embedded Postgres is in')
 const MERGE_CUSTOM = MANUAL.getBlock('for a dump in the custom format')
-const MERGE_PLAIN = MANUAL.getBlock('For a plain SQL dump')
+const MERGE_PLAIN = MERGE_CUSTOM.replace('pg_restore --file=-', 'cat')
 const BACK_UP_AS_1_3 = `pg_dump "$GP_DATABASEURL" --format=custom --file=prices.dump \
   --table='public.(networks|network_versions|prices|equivocations|signed_days|day_stamps)'`
 
