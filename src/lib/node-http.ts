@@ -140,8 +140,8 @@ async function send(url: URL, route: Route, { signal, timeoutMs }: RequestOption
   const { default: axios } = await import('axios')
   const hasCredentials = url.username !== '' || url.password !== ''
   const { status, headers, data } = await axios.get<ArrayBuffer>(withCredentials(url, undefined).href, {
-    // `fetch` tunnels through the proxy, so the proxy's error pages can't be mistaken for responses of the node. It isn't used for
-    // direct requests, because it can't bypass the proxy, and refuses ports such as 6000 and 10080.
+    // `fetch` applies the proxy settings of Node.js. It isn't used for direct requests, because it can't bypass the proxy, and
+    // refuses ports such as 6000 and 10080.
     adapter: route === 'proxy' ? 'fetch' : 'http',
     proxy: false,
     headers: hasCredentials ? { authorization: `Basic ${encodeCredentials(url)}` } : {},

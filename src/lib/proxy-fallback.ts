@@ -6,8 +6,13 @@ import { systemClock } from './clock.ts'
 /** How long a proxy gets before a direct connection is tried too. It is half of a health check's timeout. */
 const HEAD_START_MS = 2_000
 const FORBIDDEN = 403
+const FIRST_SERVER_ERROR = 500
 
 export type Route = 'direct' | 'proxy'
+
+interface HasStatus {
+  readonly status: number
+}
 
 /** The servers that only a direct connection has reached. Later requests skip the proxy, until one of them fails. */
 const directOrigins = new Set<string>()
@@ -22,7 +27,7 @@ export function mayHaveAbandonedProxy(): boolean {
  * @param send - may be called for both routes at once, so the request must be idempotent
  * @throws the proxy's error if both routes fail
  */
-export async function sendWithProxyFallback<T extends { readonly status: number }>(
+export async function sendWithProxyFallback<T extends HasStatus>(
   { origin, signal }: { readonly origin: string; readonly signal: AbortSignal | undefined },
   send: (route: Route, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
@@ -34,7 +39,7 @@ export async function sendWithProxyFallback<T extends { readonly status: number 
   async function sendDirectly(): Promise<T> {
     hasTriedDirectly = true
     const response = await send('direct', attempts.signal)
-    if (response.status !== FORBIDDEN && !directOrigins.has(origin)) {
+    if (!mayBeCausedByRoute(response.status) && !directOrigins.has(origin)) {
       directOrigins.add(origin)
       emitWarning(
         `connecting to ${origin} directly, because the proxy failed or was slow: check it, or add the host to NO_PROXY`,
@@ -55,9 +60,8 @@ export async function sendWithProxyFallback<T extends { readonly status: number 
     const proxied = send('proxy', attempts.signal)
     const response = await waitBriefly(proxied)
     if (response === undefined) return await raceRoutes(proxied, sendDirectly())
-    // The server may admit this machine's address, but not the proxy's.
-    if (response.status === FORBIDDEN) return (await waitBriefly(sendDirectly())) ?? response
-    return response
+    if (!mayBeCausedByRoute(response.status)) return response
+    return preferDirect(await waitBriefly(sendDirectly()), response)
   } catch (error) {
     directOrigins.delete(origin)
     throw error
@@ -67,13 +71,28 @@ export async function sendWithProxyFallback<T extends { readonly status: number 
   }
 }
 
-/** Returns the first response. If that is a 403, it waits for the other route, because the server may admit only one of them. */
-async function raceRoutes<T extends { readonly status: number }>(proxied: Promise<T>, direct: Promise<T>): Promise<T> {
-  const { response, otherRoute } = await Promise.any([
-    proxied.then((first) => ({ response: first, otherRoute: direct })),
-    direct.then((first) => ({ response: first, otherRoute: proxied })),
+/**
+ * The server may admit only this machine's address, or only the proxy's. And Node.js 26 doesn't tunnel `http://` requests, so a proxy
+ * that can't reach the server responds with an error page of its own.
+ */
+function mayBeCausedByRoute(status: number): boolean {
+  return status === FORBIDDEN || status >= FIRST_SERVER_ERROR
+}
+
+/** Returns the direct response, unless there is none or the server forbids direct requests. */
+function preferDirect<T extends HasStatus>(direct: T | undefined, proxied: T): T {
+  return direct === undefined || direct.status === FORBIDDEN ? proxied : direct
+}
+
+/** Returns the first response. If that is an error which its route may have caused, it waits for the other route. */
+async function raceRoutes<T extends HasStatus>(proxied: Promise<T>, direct: Promise<T>): Promise<T> {
+  const { response, isDirect } = await Promise.any([
+    proxied.then((first) => ({ response: first, isDirect: false })),
+    direct.then((first) => ({ response: first, isDirect: true })),
   ]).catch((error: unknown) => {
     throw error instanceof AggregateError ? error.errors[0] : error
   })
-  return response.status === FORBIDDEN ? otherRoute.catch(() => response) : response
+  if (isDirect) return response.status === FORBIDDEN ? proxied.catch(() => response) : response
+  if (!mayBeCausedByRoute(response.status)) return response
+  return preferDirect(await direct.catch(() => undefined), response)
 }

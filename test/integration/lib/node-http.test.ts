@@ -104,14 +104,22 @@ describe('a command with HTTP_PROXY', () => {
     { name: 'ignores it without NODE_USE_ENV_PROXY', env: { NODE_USE_ENV_PROXY: '' }, usesProxy: false },
   ]
   for (const { name, proxy: behavior, isDirectOpen = true, host = REMOTE, env, usesProxy } of cases) {
+    const respondBehindProxy: RequestListener = ({ headers }, response) => {
+      const isAllowed = behavior === 'forwards' && headers.authorization === AUTHORIZATION
+      response.writeHead(isAllowed ? 200 : 403).end('live')
+    }
+
     it(name, async (t) => {
       const direct = await serve(t, ({ socket }, response) => (isDirectOpen ? response.end('live') : socket.destroy()))
-      const behindProxy = await serve(t, ({ headers }, response) => {
-        const isAllowed = behavior === 'forwards' && headers.authorization === AUTHORIZATION
-        response.writeHead(isAllowed ? 200 : 403).end('live')
-      })
-      const proxy = await serve(t)
+      const behindProxy = await serve(t, respondBehindProxy)
       let hasUsedProxy = false
+      // Node.js 26 sends the request itself to the proxy, whereas Node.js 24 asks for a tunnel.
+      const proxy = await serve(t, (request, response) => {
+        hasUsedProxy = true
+        if (behavior === 'hangs') return
+        if (behavior === 'refuses') response.writeHead(503).end()
+        else respondBehindProxy(request, response)
+      })
       proxy.server.on('connect', (_, socket: Socket) => {
         hasUsedProxy = true
         socket.on('error', () => socket.destroy())
