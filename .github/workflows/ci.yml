@@ -61,7 +61,8 @@ jobs:
       - run: rm -rf node_modules dist
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          # The job above covers Node.js 24.
+          node-version: 26
           check-latest: true
           package-manager-cache: false
       # With CI=true, a test fails if a tool such as Chromium or OpenSSL 3 is missing. The job above covers those tests.

@@ -8,7 +8,8 @@ import { VERSION } from '../../../../src/version.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 
 function createTestLogger(options: Partial<LoggerOptions> = {}) {
-  const stream = new PassThrough()
+  // Without an encoding, Node.js 26 would return only one chunk per read.
+  const stream = new PassThrough({ encoding: 'utf8' })
   const logger = createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'json', ...options })
   const readText = (): string => String(stream.read() ?? '')
   const readRecords = (): Record<string, unknown>[] =>
