@@ -14,7 +14,8 @@ const INSTALL_SCRIPTS = globSync('scripts/*.js', { cwd: ROOT })
 /** The environment for an npm that is offline and has a cache of its own. */
 export async function createOfflineNpmEnv(t: TestContext): Promise<Record<string, string>> {
   const cache = await temporaryDirectory(t)
-  return { npm_config_cache: cache, npm_config_offline: 'true', npm_config_audit: 'false' }
+  // npm 12 refuses git URLs by default.
+  return { npm_config_cache: cache, npm_config_offline: 'true', npm_config_audit: 'false', npm_config_allow_git: 'all' }
 }
 
 /** A checkout with the real install scripts, in which the build has only local dependencies. */
