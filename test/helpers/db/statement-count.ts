@@ -6,11 +6,15 @@ import type { OwnPostgres } from './postgres.ts'
 import { query, replaceDatabaseName } from './postgres-server.ts'
 import type { ProcessCluster } from '../cluster/process-cluster.ts'
 
+type StatementKind = 'write' | 'read' | 'finality' | 'other'
+
 /** The statements that a server has run since the last mark. */
 export interface StatementCount {
   readonly rows: number
   readonly writes: number
   readonly reads: number
+  /** The statements of finality reports, which count as neither writes nor reads. */
+  readonly finality: number
   /** The counted statements with their number of calls. */
   readonly statements: readonly { readonly text: string; readonly calls: number }[]
 }
@@ -49,9 +53,15 @@ export async function countStatements(postgres: OwnPostgres): Promise<StatementC
         [database],
       )
       const rows = (await countRows(postgres.url)) - rowsBefore
-      const countCalls = (kind: 'write' | 'read'): number =>
+      const countCalls = (kind: StatementKind): number =>
         found.filter(({ text }) => classifyStatement(text) === kind).reduce((sum, entry) => sum + entry.calls, 0)
-      return { rows, writes: countCalls('write'), reads: countCalls('read'), statements: found }
+      return {
+        rows,
+        writes: countCalls('write'),
+        reads: countCalls('read'),
+        finality: countCalls('finality'),
+        statements: found,
+      }
     },
   }
 }
@@ -62,6 +72,8 @@ const MOST_WRITES_A_ROW = 1.2
  * makes 1.4 to 1.7 reads per row.
  */
 const MOST_READS_A_ROW = 2
+/** Each node reports about twice per round, with three statements. */
+const MAX_FINALITY_STATEMENTS_PER_ROW = 7
 
 /** The number of attempts, each over the given number of rounds: slow start-ups may affect the first ones. */
 const LOOKS = 8
@@ -84,9 +96,10 @@ export async function checkStatementCount(
   for (let look = 1; look <= LOOKS; look++) {
     await counter.mark()
     await log.waitForRounds(rounds)
-    const { rows, writes, reads, statements } = await counter.count()
-    t.diagnostic(`${rows} rows, ${writes} writes, ${reads} reads`)
-    if (writes <= MOST_WRITES_A_ROW * rows && reads <= MOST_READS_A_ROW * rows) return
+    const { rows, writes, reads, finality, statements } = await counter.count()
+    t.diagnostic(`${rows} rows, ${writes} writes, ${reads} reads, ${finality} statements for finality`)
+    const areRowsCheap = writes <= MOST_WRITES_A_ROW * rows && reads <= MOST_READS_A_ROW * rows
+    if (areRowsCheap && finality <= MAX_FINALITY_STATEMENTS_PER_ROW * rows) return
     const texts = statements.map(({ text, calls }) => `${calls} × ${text}`).join('\n')
     looks.push(`${writes} writes and ${reads} reads for ${rows} rows:\n${texts}`)
   }
@@ -96,9 +109,10 @@ export async function checkStatementCount(
 }
 
 /** Unknown statements count as reads. */
-function classifyStatement(text: string): 'write' | 'read' | 'other' {
+function classifyStatement(text: string): StatementKind {
   // Each new connection identifies its server. That depends on the elapsed time, not on the number of rows.
   if (/SELECT concat_ws\(.*pg_postmaster_start_time/.test(text)) return 'other'
+  if (/WITH finality AS|AS "isDisputed"/.test(text)) return 'finality'
   if (/\b(INSERT|UPDATE|DELETE|MERGE|CREATE|ALTER)\b/i.test(text)) return 'write'
   return /^\s*(LISTEN|UNLISTEN|BEGIN|COMMIT|ROLLBACK|SET|RESET|DEALLOCATE|DISCARD)\b/i.test(text) ? 'other' : 'read'
 }
