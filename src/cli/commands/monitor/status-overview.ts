@@ -155,7 +155,7 @@ function formatSignerCount(network: NetworkResponse, signersWithoutStatus: reado
   const notSigningCount = online.filter((node) => isNotSigning(node, network)).length
   const unconnectedCount = signerNodes.filter(isUnconnected).length
 
-  let text = `${onlineCount} of ${total} signers online`
+  let text = `${onlineCount} of ${formatCount(total, 'signer')} online`
   if (notSigningCount > 0) {
     text = `${onlineCount - notSigningCount} of ${total} signers signing, ${notSigningCount} online but not signing`
   }
