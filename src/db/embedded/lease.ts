@@ -68,7 +68,8 @@ function openWriteEnd(pipePath: string): number | undefined {
 
 /**
  * A shell script that runs the server (its arguments) and the watcher. The watcher reads the lease pipe, which is passed as standard
- * input, until end-of-file. It then sends SIGINT, which is Postgres's fast shutdown.
+ * input, until end-of-file. It then sends SIGINT, which is Postgres's fast shutdown. It repeats the signal, because a server that has only
+ * just been started still ignores it. The trap makes the watcher wait for `sleep` before it exits.
  *
  * The shell stays alive as the parent of both processes. It ends the watcher if the server exits first, and it reaps both instead of
  * leaving that to process 1. File descriptor 3 holds the lease pipe, and is closed in every process except the watcher.
@@ -77,7 +78,12 @@ const SERVE_WHILE_LEASED = `
   exec 3<&0 </dev/null
   "$@" 3<&- &
   server=$!
-  ( while read -r _ <&3; do :; done; kill -INT $server ) &
+  (
+    while read -r _ <&3; do :; done
+    exec 3<&-
+    trap exit TERM
+    while kill -INT $server 2>/dev/null; do sleep 0.1; done
+  ) &
   watcher=$!
   exec 3<&-
   wait $server
