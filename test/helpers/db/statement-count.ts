@@ -72,8 +72,8 @@ const MOST_WRITES_A_ROW = 1.2
  * makes 1.4 to 1.7 reads per row.
  */
 const MOST_READS_A_ROW = 2
-/** Each node reports about twice per round, with three statements. */
-const MAX_FINALITY_STATEMENTS_PER_ROW = 7
+/** Each node reports two or three times per round, with three statements. */
+const MAX_FINALITY_STATEMENTS_PER_ROW = 9
 
 /** The number of attempts, each over the given number of rounds: slow start-ups may affect the first ones. */
 const LOOKS = 8
