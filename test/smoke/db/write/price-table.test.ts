@@ -11,6 +11,7 @@ import * as fc from '../../../helpers/fast-check.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { createTestDatabase, startOwnPostgres } from '../../../helpers/db/postgres.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
+import { readRepositoryFile as readDocument } from '../../../helpers/documents.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { getOutcomeKinds, openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingCounters } from '../../../helpers/recorders.ts'
@@ -174,7 +175,7 @@ describe('writing rows', () => {
     assert.equal(counters.count('gp_sql_statements_total', { statement: 'insert_prices' }), 0)
   })
 
-  it('defers a row whose id is used by an invalid row, until that row is deleted', async (t) => {
+  it('defers a row whose id is used by an invalid row, until that row is deleted as the manual describes', async (t) => {
     const database = await createTestDatabase(t)
     const table = openPriceTable(database)
     const row = priceRow()
@@ -184,7 +185,9 @@ describe('writing rows', () => {
     assert.ok(result?.kind === 'deferred')
     assert.ok(result.reason.includes(id))
 
-    await database.query('SET LOCAL session_replication_role = replica; DELETE FROM prices')
+    const [deleteRow = ''] =
+      /^BEGIN;\nALTER TABLE prices[^`]*/m.exec(readDocument('docs/database-administration.md')) ?? []
+    await database.query(deleteRow.replace('0x…', id))
     assert.deepEqual(getOutcomeKinds(await table.write([row]), [row]), ['written'])
   })
 
