@@ -157,7 +157,7 @@ function formatSignerCount(network: NetworkResponse, signersWithoutStatus: reado
 
   let text = `${onlineCount} of ${formatCount(total, 'signer')} online`
   if (notSigningCount > 0) {
-    text = `${onlineCount - notSigningCount} of ${total} signers signing, ${notSigningCount} online but not signing`
+    text = `${onlineCount - notSigningCount} of ${formatCount(total, 'signer')} signing, ${notSigningCount} online but not signing`
   }
   if (unconnectedCount > 0) text += `, ${unconnectedCount} not connected`
   if (network.health.offline !== undefined) text += `, ${formatSpareSigners(network.health.offline.spareSigners)}`
