@@ -1,5 +1,5 @@
 import type { EngineEvent } from '../../src/core/consensus/engine.ts'
-import type { JoinedNetwork } from '../../src/node/peers.ts'
+import type { JoinedNetwork } from '../../src/node/pipeline/peers.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { type Observation, formatPrice } from '../../src/protocol/price.ts'
 import { type PriceStatement, type Round, getRoundAt } from '../../src/protocol/statement.ts'

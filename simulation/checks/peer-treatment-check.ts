@@ -1,6 +1,6 @@
 import type { TopicLabel } from '../../src/core/gossip/incompatible-peers.ts'
 import type { ValidationResult } from '../../src/core/gossip/validation-result.ts'
-import type { JoinedNetwork } from '../../src/node/peers.ts'
+import type { JoinedNetwork } from '../../src/node/pipeline/peers.ts'
 import { isLiarPeer } from '../liar/liar.ts'
 import type { NodeProcess } from '../machine/node-process.ts'
 import { isSigner } from '../scenario.ts'

@@ -5,7 +5,7 @@ import { EmbeddedPostgresError } from '../db/embedded/binaries.ts'
 import { TextFileError } from '../lib/decode-text.ts'
 import { CodedError, getErrorMessage } from '../lib/errors.ts'
 import { redactUrls } from '../lib/secret-value.ts'
-import { EXIT_CODES } from '../node/stop-signals.ts'
+import { EXIT_CODES } from '../node/runtime/stop-signals.ts'
 
 /**
  * - `no-database`: no database is configured, and no node is running in the working directory.

@@ -3,7 +3,7 @@ import { systemClock } from '../lib/clock.ts'
 import { isBug } from '../lib/errors.ts'
 import { readTextFileLeniently } from '../lib/files.ts'
 import type { LogFormat } from '../lib/logger.ts'
-import { createLogger } from '../node/monitoring/logger.ts'
+import { createLogger } from '../node/monitoring/logging/logger.ts'
 import { formatError } from './errors.ts'
 import { supportsColor } from './output/terminal.ts'
 

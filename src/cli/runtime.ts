@@ -7,8 +7,8 @@ import { readEnvironment } from '../config/environment.ts'
 import type { VariableKey, VariableValues } from '../config/variables.ts'
 import { systemClock } from '../lib/clock.ts'
 import { getErrorCode, isBug } from '../lib/errors.ts'
-import { type FlushableLogger, type LoggerOptions, createLogger } from '../node/monitoring/logger.ts'
-import { type StopRequest, EXIT_CODES, watchForStop } from '../node/stop-signals.ts'
+import { type FlushableLogger, type LoggerOptions, createLogger } from '../node/monitoring/logging/logger.ts'
+import { type StopRequest, EXIT_CODES, watchForStop } from '../node/runtime/stop-signals.ts'
 import { supportsColor } from './output/terminal.ts'
 
 /**

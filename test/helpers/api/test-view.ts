@@ -1,7 +1,7 @@
 import type { NodeEvent } from '../../../src/api/node-view.ts'
 import type { ApiJson } from '../../../src/api/schemas/api-schemas.ts'
 import { type NetworkViewOptions, createNetworkView } from '../../../src/node/views/network-view.ts'
-import type { ReadinessProblem } from '../../../src/node/monitoring/readiness.ts'
+import type { ReadinessProblem } from '../../../src/node/monitoring/health/readiness.ts'
 import type { PriceProblems } from '../../../src/node/views/price-health.ts'
 import type { ManualClock } from '../manual-clock.ts'
 import { RecordingLogger } from '../recorders.ts'

@@ -1,4 +1,4 @@
-import { type LogRecord, parseRecord } from '../../../src/node/monitoring/log-format.ts'
+import { type LogRecord, parseRecord } from '../../../src/node/monitoring/logging/log-format.ts'
 
 const TIMEOUT_MS = 240_000
 const LINES_SHOWN = 30

@@ -12,7 +12,7 @@ import { createEngineSettings } from '../../../src/core/consensus/statement-stat
 import { Emitter } from '../../../src/lib/emitter.ts'
 import { EngineDriver } from '../../../src/core/engine-driver.ts'
 import { RefusalPublisher } from '../../../src/p2p/notices/refusal-publisher.ts'
-import { logStatements } from '../../../src/node/monitoring/statement-log.ts'
+import { logStatements } from '../../../src/node/monitoring/logging/statement-log.ts'
 import type { NodeActivity } from '../../../src/core/events.ts'
 import { type NetworkSettings, createFixedSettings } from '../../../src/protocol/network.ts'
 import type { Observation } from '../../../src/protocol/price.ts'

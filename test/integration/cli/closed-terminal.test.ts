@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline'
 import { it } from 'node:test'
 
 const PROGRAM = `
-  import { watchForStop } from '${new URL('../../../src/node/stop-signals.ts', import.meta.url).href}'
+  import { watchForStop } from '${new URL('../../../src/node/runtime/stop-signals.ts', import.meta.url).href}'
   setInterval(() => undefined, 1e6)
   const timers = new Set()
   const after = (_, callback) => {
@@ -49,7 +49,7 @@ it('a process without a terminal keeps running after SIGHUP and after npm exits,
 
 it('a node in a cluster stops when its channel closes, without polling its parent', async () => {
   const program = `
-    import { watchForStop } from '${new URL('../../../src/node/stop-signals.ts', import.meta.url).href}'
+    import { watchForStop } from '${new URL('../../../src/node/runtime/stop-signals.ts', import.meta.url).href}'
     let timerCount = 0
     const clock = { now: () => ({ monoMs: 0 }), after: () => timerCount++ }
     const { reason } = watchForStop({ clock, logger: { info() {} } }, { deadlineMs: 0 })

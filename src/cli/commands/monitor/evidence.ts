@@ -12,7 +12,7 @@ import { getEvidenceDirectory, listEvidenceFiles, parseEvidence, readEvidenceFil
 import { TextFileError } from '../../../lib/decode-text.ts'
 import { InvalidDataError } from '../../../lib/errors.ts'
 import { type Result, isErr } from '../../../lib/result.ts'
-import { EXIT_CODES } from '../../../node/stop-signals.ts'
+import { EXIT_CODES } from '../../../node/runtime/stop-signals.ts'
 import { toChecksumAddress } from '../../../protocol/address.ts'
 import { nobleSecp256k1 } from '../../../protocol/noble-secp256k1.ts'
 import { formatPrice } from '../../../protocol/price.ts'

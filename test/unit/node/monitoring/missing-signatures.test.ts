@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { measureStatements } from '../../../../src/node/monitoring/node-metrics.ts'
+import { measureStatements } from '../../../../src/node/monitoring/metrics/node-metrics.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { type Attestation, getRoundAt } from '../../../../src/protocol/statement.ts'
-import { createMetrics } from '../../../../src/node/monitoring/metrics.ts'
+import { createMetrics } from '../../../../src/node/monitoring/metrics/metrics.ts'
 import { attest, createSettings, createDriver } from '../../../helpers/core/test-driver.ts'
 import { createSignedRefusal } from '../../../helpers/core/test-engine.ts'
 import {

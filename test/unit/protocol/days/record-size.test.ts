@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { estimateRecordSize, getRecordSizeWarning } from '../../../../src/protocol/days/record-size.ts'
-import { logPlannedNetwork, logStart } from '../../../../src/node/monitoring/start-log.ts'
+import { logPlannedNetwork, logStart } from '../../../../src/node/monitoring/logging/start-log.ts'
 import { requireConfig } from '../../../../src/config/config.ts'
 import type { Signer } from '../../../../src/core/consensus/signer.ts'
 import { createConfiguredVersion } from '../../../../src/protocol/members/network-version.ts'

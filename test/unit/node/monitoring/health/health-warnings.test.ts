@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { RoundGaps } from '../../../../../src/node/monitoring/health/round-gaps.ts'
+import {
+  areSettingsConfirmed,
+  listSettingsMismatches,
+} from '../../../../../src/node/monitoring/health/settings-mismatch.ts'
+import { type TestSigner, bob, carol, dave, round } from '../../../../helpers/protocol/statements.ts'
+import { SETTINGS, LOCAL_SETTINGS, signStatus } from '../../../../helpers/p2p/test-notices.ts'
+
+function createGaps(writtenRounds: readonly number[]): RoundGaps {
+  const gaps = new RoundGaps()
+  for (const number of writtenRounds) gaps.recordRow({ pair: 'ETH-USD', round: round(number) })
+  return gaps
+}
+
+describe('the warning about missed rounds', () => {
+  it('appears when every other round has no price, and ends when the gaps are no longer recent', () => {
+    const gaps = createGaps([100, 102, 104, 106, 108, 110])
+    assert.match(gaps.getWarnings(round(111)).join(), /^ETH-USD keeps missing rounds: it had 5 gaps .* why 109"/)
+    assert.deepEqual(gaps.getWarnings(round(121)), [])
+  })
+
+  it('does not appear for one long outage, or for rows that are confirmed out of order', () => {
+    assert.deepEqual(createGaps([100, 101, 115, 116]).getWarnings(round(117)), [])
+    assert.deepEqual(createGaps([100, 102, 104, 106, 108, 110, 101, 103, 105, 107, 109]).getWarnings(round(111)), [])
+  })
+})
+
+function createNodeWithPairs(signer: TestSigner, pairs: readonly string[], listed = true) {
+  return { ...signStatus(signer, { constants: { ...SETTINGS, pairs } }), listed, receivedAtMs: 0 }
+}
+
+describe('the warning about different settings', () => {
+  it('lists the signers that share a difference, with the variable and both values', () => {
+    const nodes = [
+      createNodeWithPairs(bob, ['BTC-USD']),
+      createNodeWithPairs(carol, ['BTC-USD']),
+      createNodeWithPairs(dave, SETTINGS.pairs),
+    ]
+    assert.deepEqual(listSettingsMismatches(nodes, LOCAL_SETTINGS), [
+      `The network settings of ${bob.address} and ${carol.address} differ from this node's: ` +
+        `GP_PAIRS is BTC-USD there, ${SETTINGS.pairs.join()} here. Use the same settings on all nodes.`,
+    ])
+  })
+
+  it('ignores nodes that are not signers', () => {
+    assert.deepEqual(listSettingsMismatches([createNodeWithPairs(bob, ['BTC-USD'], false)], LOCAL_SETTINGS), [])
+  })
+})
+
+describe("a node's settings", () => {
+  it('are confirmed only if enough other signers for a quorum are online, and none of them differs', () => {
+    const agreeing = [bob, carol].map((signer) => createNodeWithPairs(signer, SETTINGS.pairs))
+    const views = [[], agreeing.slice(1), agreeing, [...agreeing, createNodeWithPairs(dave, ['BTC-USD'])]]
+    assert.deepEqual(
+      views.map((nodes) => areSettingsConfirmed(nodes, LOCAL_SETTINGS, 0)),
+      [false, false, true, false],
+    )
+  })
+})

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, describe, it } from 'node:test'
+import { NodeDiskError } from '../../../../../src/db/disk/sqlite.ts'
+import { BEAT_INTERVAL_MS, getBeatDelayMs } from '../../../../../src/lib/beat.ts'
+import { createDiskWatch } from '../../../../../src/node/monitoring/health/node-disk-watch.ts'
+import { defer } from '../../../../helpers/defer.ts'
+import { ManualClock } from '../../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../../helpers/recorders.ts'
+import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
+
+/** Starts a watch on a beat; `checks` runs the given number of further checks. */
+async function startWatch(t: TestContext, disk: { tryToWrite(): void; failures?: NodeDiskError[] }) {
+  const file = join(await temporaryDirectory(t), 'node.sqlite')
+  await writeFile(file, '')
+  const clock = new ManualClock()
+  const logger = new RecordingLogger()
+  const watch = createDiskWatch(
+    { clock, logger },
+    { file, checkWritable: () => disk.tryToWrite(), takeFailure: () => disk.failures?.shift() },
+  )
+  defer(t, () => watch.stop())
+  await clock.advance(getBeatDelayMs(clock))
+  watch.start()
+  const runChecks = (count: number): Promise<void> => clock.advance(count * BEAT_INTERVAL_MS)
+  return { watch, logger, runChecks }
+}
+
+describe('disk watch', () => {
+  it('writes to the disk once a minute', async (t) => {
+    let writes = 0
+    const { watch, runChecks } = await startWatch(t, { tryToWrite: () => void writes++ })
+    assert.equal(writes, 1)
+    await runChecks(3)
+    assert.equal(writes, 1)
+    await runChecks(1)
+    assert.equal(writes, 2)
+    assert.equal(watch.getProblem(), undefined)
+  })
+
+  it("reports a failure of the node's own reads and writes, even though its test write succeeds", async (t) => {
+    const failure = new NodeDiskError('unusable', 'the reason')
+    const { watch, logger, runChecks } = await startWatch(t, {
+      tryToWrite: () => undefined,
+      failures: [failure, failure],
+    })
+    await runChecks(1)
+    assert.equal(watch.getProblem(), failure.message)
+    await runChecks(1)
+    assert.equal(watch.getProblem(), undefined)
+    assert.equal(logger.at('error').length, 1)
+  })
+
+  it('retries at every check while writing fails, and logs the failure and the recovery once each', async (t) => {
+    let isBroken = true
+    const { watch, logger, runChecks } = await startWatch(t, {
+      tryToWrite() {
+        if (isBroken) throw new Error('disk I/O error')
+      },
+    })
+    await runChecks(2)
+    assert.match(watch.getProblem() ?? '', /disk I\/O error/)
+    isBroken = false
+    await runChecks(1)
+    assert.equal(watch.getProblem(), undefined)
+    assert.equal(logger.at('error').length, 1)
+    assert.match(logger.at('info').join('\n'), /^.* GP_DATADIR .* again$/)
+  })
+})
