@@ -1,10 +1,10 @@
 import { StatusReceiver } from '../p2p/notices/status-receiver.ts'
-import type { NodeContext, RunningNode } from './runtime/components.ts'
-import { enterNetwork } from './settings/enter-network.ts'
 import { serveNode } from './backends/http-server.ts'
 import { openLibp2pNetwork } from './backends/libp2p-network.ts'
 import { measureNode } from './monitoring/metrics/node-metrics.ts'
 import { joinPeers } from './pipeline/peers.ts'
+import type { NodeContext, RunningNode } from './runtime/components.ts'
+import { enterNetwork } from './settings/enter-network.ts'
 import { createBootstrapView } from './views/bootstrap-view.ts'
 
 /**

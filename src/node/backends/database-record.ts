@@ -38,7 +38,7 @@ export function markAsEmbedded(url: string): string {
   return marked.href
 }
 
-/** Reads the record, and logs a warning if the node has switched to an embedded Postgres. */
+/** Reads the record, to find out whether the node has switched to an embedded Postgres. */
 export async function openDatabaseRecord(logger: Logger, options: DatabaseRecordOptions): Promise<DatabaseRecord> {
   const { dataDir, configuredUrl, url } = options
   const file = resolve(dataDir, RECORD_FILE)
@@ -51,7 +51,6 @@ export async function openDatabaseRecord(logger: Logger, options: DatabaseRecord
     problem =
       `GP_DATABASEURL is empty or not set, so this node writes to an embedded Postgres (${database}) instead of ${recorded}, ` +
       `which it used before: set the variable and restart the node, or confirm the change by deleting ${file}`
-    logger.warn(problem)
   }
 
   return {

@@ -54,13 +54,13 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
     seenNodes,
     // A bootstrap node doesn't depend on anything, so it is always ready.
     getReadinessProblems: () => [],
+    getProblems: () => [],
     describeRole: () => ({
       self: null,
       role: 'bootstrap',
       nodes: listNodes(),
       outage: null,
       nextPrice: null,
-      requests: [],
       // The offset is positive if this node's clock is behind the signers' clocks.
       clockOffsetMs: toWholeMsOrNull(receiver.clockMonitor.getOthersAheadMs()),
       sources: [],

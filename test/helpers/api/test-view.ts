@@ -2,7 +2,7 @@ import type { NodeEvent } from '../../../src/api/node-view.ts'
 import type { ApiJson } from '../../../src/api/schemas/api-schemas.ts'
 import { type NetworkViewOptions, createNetworkView } from '../../../src/node/views/network-view.ts'
 import type { ReadinessProblem } from '../../../src/node/monitoring/health/readiness.ts'
-import type { PriceProblems } from '../../../src/node/views/price-health.ts'
+import type { Problem } from '../../../src/node/monitoring/health/problems.ts'
 import type { ManualClock } from '../manual-clock.ts'
 import { RecordingLogger } from '../recorders.ts'
 import { alice } from '../protocol/statements.ts'
@@ -13,8 +13,8 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
   const state = {
     published: [] as NodeEvent[],
     logger: new RecordingLogger(),
-    getProblems: (): readonly ReadinessProblem[] => [],
-    priceProblems: { problems: [], notSigning: [] } as PriceProblems,
+    getReadinessProblems: (): readonly ReadinessProblem[] => [],
+    otherProblems: [] as readonly Problem[],
     shown: (): readonly ApiJson<'Node'>[] => [],
     checks: 0,
   }
@@ -28,7 +28,6 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
   const nothing = {
     outage: null,
     nextPrice: null,
-    requests: [],
     clockOffsetMs: null,
     sources: [],
     stampRoots: [],
@@ -49,8 +48,8 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
         findSigner: (peerId) => (peerId.startsWith('signer') ? (`0x${'1'.repeat(40)}` as never) : undefined),
       },
       seenNodes: { recordConnection: () => undefined },
-      getReadinessProblems: () => state.getProblems(),
-      priceHealth: { check: () => Promise.resolve(), getProblems: () => state.priceProblems },
+      getReadinessProblems: () => state.getReadinessProblems(),
+      getProblems: () => [...state.getReadinessProblems(), ...state.otherProblems],
       describeRole: () => ({ self: alice.address, role: 'signer', nodes: state.shown(), ...nothing }),
       onCheck: () => void (state.checks += 1),
     },

@@ -1,13 +1,15 @@
 import type { PoolView } from '../../../core/consensus/statement-pool.ts'
 import { getSourceDelayMs } from '../../../core/consensus/timing.ts'
-import { formatSource } from '../../../core/sources/exchanges.ts'
 import type { SourcePrice } from '../../../core/sources/combined-source.ts'
+import { formatSource } from '../../../core/sources/exchanges.ts'
 import type { Clock } from '../../../lib/clock.ts'
+import type { CodeWithSeverity } from '../../../lib/problem-definitions.ts'
 import { formatCount, formatUtcTime } from '../../../lib/text.ts'
 import { toChecksumAddress } from '../../../protocol/address.ts'
 import { type SettingsByRound, type NetworkSettings, getSettingsAtTime } from '../../../protocol/network.ts'
 import { getRoundAt } from '../../../protocol/statement.ts'
 import type { MonitoredNode } from '../monitored-node.ts'
+import type { Finding } from './problems.ts'
 
 /** How long a node may take to connect after startup, and to receive a price after the start of a round. */
 const GRACE_MS = 60_000
@@ -16,19 +18,9 @@ const SHORT_ROUND_MARGIN_MS = 10_000
 /** A row that has waited this long is a problem. Waiting for a turn to write, or for a retry, takes much less time. */
 const MAX_ROW_WAIT_MS = 300_000
 
-type PeerProblemCode = 'peers' | 'mesh' | 'signers' | 'isolated'
-type LocalProblemCode = 'price' | 'clock' | 'disk' | 'signer' | 'shared-key' | 'table' | 'waiting-row'
-
 /** A reason why a node can't do its work right now. */
-export interface ReadinessProblem {
-  /** `starting` means that the node is waiting for the first response from its price source or database, and none has failed. */
-  readonly code: PeerProblemCode | LocalProblemCode | 'starting'
-  /**
-   * A key for detecting that a problem has changed although its code is the same. `reason` can't serve as that key, because it
-   * may contain measurements that change all the time.
-   */
-  readonly about?: string | number
-  readonly reason: string
+export interface ReadinessProblem extends Finding {
+  readonly code: CodeWithSeverity<'not-ready'>
 }
 
 export interface ReadinessOptions {
@@ -145,7 +137,7 @@ function listPeerProblems(options: ReadinessOptions, startedAtMs: number): reado
 function listLocalProblems(options: ReadinessOptions, startedAtMs: number): readonly ReadinessProblem[] {
   const { node, clock, getDiskProblem, getSigningProblem } = options
   const problems: ReadinessProblem[] = []
-  const addIfPresent = (code: LocalProblemCode, reason: string | undefined): void => {
+  const addIfPresent = (code: ReadinessProblem['code'], reason: string | undefined): void => {
     if (reason) problems.push({ code, reason })
   }
 

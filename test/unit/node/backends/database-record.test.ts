@@ -26,15 +26,14 @@ describe('the record of an external database', () => {
     await start(dataDir, EXTERNAL_URL)
     await start(dataDir)
 
-    const { record, logger } = await start(dataDir)
+    const { record } = await start(dataDir)
     const problem = record.getProblem() ?? ''
     for (const expected of [EXTERNAL_NAME, EMBEDDED_NAME, file]) assert.ok(problem.includes(expected), problem)
     assert.doesNotMatch(problem, /secret/)
-    assert.deepEqual(logger.at('warn'), [problem])
 
     await rm(file)
     assert.equal(record.getProblem(), undefined)
-    assert.deepEqual((await start(dataDir)).logger.lines, [])
+    assert.equal((await start(dataDir)).record.getProblem(), undefined)
   })
 
   it('reports nothing when the variable is set again, or names another server', async (t) => {

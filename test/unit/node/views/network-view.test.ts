@@ -48,10 +48,10 @@ describe('node readiness', () => {
     assert.deepEqual(published, [createHealthEvent()])
     await clock.advance(10 * CHECK_MS)
     assert.equal(published.length, 1)
-    view.getProblems = () => [PRICE]
+    view.getReadinessProblems = () => [PRICE]
     await clock.advance(CHECK_MS)
     assert.deepEqual(published[1], createHealthEvent(PRICE))
-    view.getProblems = () => []
+    view.getReadinessProblems = () => []
     await clock.advance(CHECK_MS)
     assert.deepEqual(published.slice(2), [createHealthEvent()])
   })
@@ -60,7 +60,7 @@ describe('node readiness', () => {
     const { clock, view, published } = createView()
     view.start()
     const countEventsAfter = async (...problems: readonly ReadinessProblem[]): Promise<number> => {
-      view.getProblems = () => problems
+      view.getReadinessProblems = () => problems
       const before = published.length
       await clock.advance(CHECK_MS)
       return published.length - before
@@ -78,13 +78,13 @@ describe('node readiness', () => {
     const { clock, view, published } = createView()
     view.start()
     for (const sentence of ['Overdue in round 1.', 'Overdue in round 2.']) {
-      view.priceProblems = { problems: [{ code: 'overdue', pairs: ['ETH-USD'], sentence }], notSigning: [] }
+      view.otherProblems = [{ code: 'overdue', pairs: ['ETH-USD'], reason: sentence }]
       await clock.advance(CHECK_MS)
     }
     assert.equal(published.length, 2)
     const { ready, sentences, healthy } = view.describe().health
     assert.deepEqual([ready, sentences, healthy, view.getReadinessFailures()], [true, [], false, []])
-    view.getProblems = () => [PRICE]
+    view.getReadinessProblems = () => [PRICE]
     assert.deepEqual(await view.checkHealth(), ['No price has come.', 'Overdue in round 2.'])
   })
 })
@@ -160,12 +160,12 @@ describe('network view', () => {
   it('continues after an error, and logs it', async () => {
     const { clock, view, published } = createView()
     view.start()
-    view.getProblems = () => {
+    view.getReadinessProblems = () => {
       throw new Error('a mistake')
     }
     await clock.advance(CHECK_MS)
     assert.equal(view.logger.at('error').length, 1)
-    view.getProblems = () => [PRICE]
+    view.getReadinessProblems = () => [PRICE]
     await clock.advance(CHECK_MS)
     assert.equal(published.length, 2)
   })
@@ -194,7 +194,7 @@ describe('network view', () => {
     view.subscribe((event) => events.push(event))
     await clock.advance(CHECK_MS)
     assert.deepEqual([view.checks, events.length], [6, 0])
-    view.getProblems = () => [PRICE]
+    view.getReadinessProblems = () => [PRICE]
     await clock.advance(CHECK_MS)
     assert.deepEqual(events, [createHealthEvent(PRICE)])
   })

@@ -129,7 +129,7 @@ describe('SeenNodes', () => {
     view.start()
     await clock.advance(1.5 * STATUS_INTERVAL_MS + 4_000)
     await clock.advance(1.5 * STATUS_INTERVAL_MS + 4_000)
-    view.getProblems = () => [{ code: 'price', reason: 'no price was received' }]
+    view.getReadinessProblems = () => [{ code: 'price', reason: 'no price was received' }]
     await clock.advance(6_000)
     view.stop()
     const states = view.published.map((event) => (event.kind === 'node' ? event.data.state : event.kind))

@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { TableUnavailableError } from '../../../../../src/core/consensus/price-rows.ts'
 import { DAY_MS, MINUTE_MS } from '../../../../../src/lib/time.ts'
-import { LostDaysMonitor } from '../../../../../src/node/monitoring/health/lost-days.ts'
+import type { DatabaseCheck } from '../../../../../src/node/monitoring/health/database-check.ts'
+import { createLostDaysCheck } from '../../../../../src/node/monitoring/health/lost-days.ts'
 import { ManualClock } from '../../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
@@ -22,8 +23,8 @@ async function createRecordedDatabase(t: TestContext, ages: readonly number[]) {
     return database.ages.map(formatAge)
   }
 
-  async function startMonitor(network = 'test'): Promise<LostDaysMonitor> {
-    const monitor = new LostDaysMonitor({ clock, logger, listStoredDays }, { dataDir, network, database: 'prices' })
+  async function startMonitor(network = 'test'): Promise<DatabaseCheck> {
+    const monitor = createLostDaysCheck({ clock, logger, listStoredDays }, { dataDir, network, database: 'prices' })
     await monitor.check()
     return monitor
   }
@@ -34,17 +35,16 @@ async function createRecordedDatabase(t: TestContext, ages: readonly number[]) {
 }
 
 describe('the check for lost days', () => {
-  it('warns once about old days that are missing after a restart, until they are back', async (t) => {
-    const { clock, logger, database, formatAge, startMonitor } = await createRecordedDatabase(t, [30, 20, 15, 0])
+  it('reports old days that are missing after a restart, until they are back', async (t) => {
+    const { clock, database, formatAge, startMonitor } = await createRecordedDatabase(t, [30, 20, 15, 0])
     database.ages = [30, 0]
     const monitor = await startMonitor()
     await monitor.check()
-    assert.match(monitor.describe() ?? '', new RegExp(`${formatAge(20)}.*${formatAge(15)}`))
-    assert.deepEqual(logger.at('warn'), [monitor.describe()])
+    assert.match(monitor.getProblem() ?? '', new RegExp(`${formatAge(20)}.*${formatAge(15)}`))
 
     database.ages = [30, 20, 15, 0]
     await clock.advance(MINUTE_MS)
-    await until(() => monitor.describe() === undefined, 'the warning has ended')
+    await until(() => monitor.getProblem() === undefined, 'the warning has ended')
   })
 
   it('ignores the days that nodes rewrite, and those of another network', async (t) => {
@@ -54,7 +54,7 @@ describe('the check for lost days', () => {
     database.ages = []
     await startMonitor('other')
     assert.deepEqual(logger.lines, [])
-    assert.notEqual((await startMonitor()).describe(), undefined)
+    assert.notEqual((await startMonitor()).getProblem(), undefined)
   })
 
   it('accepts the loss when its file is deleted', async (t) => {
@@ -62,9 +62,9 @@ describe('the check for lost days', () => {
     database.ages = [0]
     const monitor = await startMonitor()
     await rm(join(dataDir, 'stored-days'))
-    assert.equal(monitor.describe(), undefined)
+    assert.equal(monitor.getProblem(), undefined)
     await monitor.check()
-    assert.equal(monitor.describe(), undefined)
+    assert.equal(monitor.getProblem(), undefined)
   })
 
   it('does not mistake a failure for a loss, and reports it once unless it is an outage', async (t) => {
@@ -75,6 +75,6 @@ describe('the check for lost days', () => {
     database.failure = new TableUnavailableError('other', 'timeout')
     await monitor.check()
     await monitor.check()
-    assert.deepEqual([monitor.describe(), logger.at('warn').length], [undefined, 1])
+    assert.deepEqual([monitor.getProblem(), logger.at('warn').length], [undefined, 1])
   })
 })

@@ -7,7 +7,6 @@ import { BEAT_INTERVAL_MS, getBeatDelayMs } from '../../../../../src/lib/beat.ts
 import { createDiskWatch } from '../../../../../src/node/monitoring/health/node-disk-watch.ts'
 import { defer } from '../../../../helpers/defer.ts'
 import { ManualClock } from '../../../../helpers/manual-clock.ts'
-import { RecordingLogger } from '../../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 
 /** Starts a watch on a beat; `checks` runs the given number of further checks. */
@@ -15,16 +14,15 @@ async function startWatch(t: TestContext, disk: { tryToWrite(): void; failures?:
   const file = join(await temporaryDirectory(t), 'node.sqlite')
   await writeFile(file, '')
   const clock = new ManualClock()
-  const logger = new RecordingLogger()
   const watch = createDiskWatch(
-    { clock, logger },
+    { clock },
     { file, checkWritable: () => disk.tryToWrite(), takeFailure: () => disk.failures?.shift() },
   )
   defer(t, () => watch.stop())
   await clock.advance(getBeatDelayMs(clock))
   watch.start()
   const runChecks = (count: number): Promise<void> => clock.advance(count * BEAT_INTERVAL_MS)
-  return { watch, logger, runChecks }
+  return { watch, runChecks }
 }
 
 describe('disk watch', () => {
@@ -41,7 +39,7 @@ describe('disk watch', () => {
 
   it("reports a failure of the node's own reads and writes, even though its test write succeeds", async (t) => {
     const failure = new NodeDiskError('unusable', 'the reason')
-    const { watch, logger, runChecks } = await startWatch(t, {
+    const { watch, runChecks } = await startWatch(t, {
       tryToWrite: () => undefined,
       failures: [failure, failure],
     })
@@ -49,12 +47,11 @@ describe('disk watch', () => {
     assert.equal(watch.getProblem(), failure.message)
     await runChecks(1)
     assert.equal(watch.getProblem(), undefined)
-    assert.equal(logger.at('error').length, 1)
   })
 
-  it('retries at every check while writing fails, and logs the failure and the recovery once each', async (t) => {
+  it('retries at every check while writing fails', async (t) => {
     let isBroken = true
-    const { watch, logger, runChecks } = await startWatch(t, {
+    const { watch, runChecks } = await startWatch(t, {
       tryToWrite() {
         if (isBroken) throw new Error('disk I/O error')
       },
@@ -64,7 +61,5 @@ describe('disk watch', () => {
     isBroken = false
     await runChecks(1)
     assert.equal(watch.getProblem(), undefined)
-    assert.equal(logger.at('error').length, 1)
-    assert.match(logger.at('info').join('\n'), /^.* GP_DATADIR .* again$/)
   })
 })
