@@ -117,7 +117,7 @@ function require_migrated_database() {
   print "    OR NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = to_regclass('public.signer_quiet_periods') AND contype = 'f')"
   print "  THEN"
   print "    RAISE 'Nothing was restored: the tables are missing or incomplete' USING HINT = 'If the database is empty, start the nodes '"
-  print "      'first. Otherwise, see \"If the database is incomplete\" in docs/database-backups.md.';"
+  print "      'first. Otherwise, see \"If the database is incomplete\" in docs/repairs.md.';"
   print "  END IF;"
   print "END $$;"
 }

@@ -17,6 +17,6 @@ export function describeVoidDays(days: readonly DayNumber[], network: string): s
   const period = first === last ? first : `${formatCount(days.length, 'day')} from ${first} to ${last}`
   return (
     `the signed history leaves out ${period}, because a later day was signed while those records were missing or ignored. They ` +
-    'are void, so only the signatures of each price prove it. See "If signed days are void" in docs/database-backups.md'
+    'are void, so only the signatures of each price prove it. See "If signed days are void" in docs/repairs.md'
   )
 }

@@ -17,6 +17,7 @@ import { alice, bob, carol, round } from '../../helpers/protocol/statements.ts'
 import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
 
 const MANUAL = new Document('docs/database-backups.md')
+const REPAIRS = new Document('docs/repairs.md')
 const SIGNERS = [alice, bob, carol].map(({ address }) => address).join()
 
 const BACK_UP = MANUAL.getBlock('The URL of the embedded Postgres is in')
@@ -33,7 +34,8 @@ describe('making a backup with the commands from the manual', { skip, timeout: 4
       ['prices.dump', BACK_UP],
       ['prices.dump', MANUAL.getBlock('With Docker Compose:')],
       ['prices.dump', MANUAL.getBlock("With the Helm chart's Postgres:")],
-      ['keys.yaml', new Document('docs/kubernetes.md').getBlock('Back up the Secret after')],
+      ['keys.yaml', MANUAL.getBlock('Back up the Secret after')],
+      ['keys.tar', MANUAL.getBlock('### Keys of a Compose cluster')],
     ] as const
     for (const [file, commands] of recipes) {
       await writeFile(join(directory, file), 'previous')
@@ -248,8 +250,8 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
       await run(`pg_restore ${restoreOptions} --dbname="$GP_DATABASEURL" prices.dump`, incomplete.url)
       for (const commands of ['gossip-price migrate', MERGE_CUSTOM]) {
         const { exitCode, stderr } = await run(commands, incomplete.url)
-        const [, heading] = /"([^"]+)" in docs\/database-backups\.md/.exec(stderr) ?? []
-        assert.ok(exitCode !== 0 && MANUAL.text.includes(`## ${heading}\n`), stderr)
+        const [, heading] = /"([^"]+)" in docs\/repairs\.md/.exec(stderr) ?? []
+        assert.ok(exitCode !== 0 && REPAIRS.text.includes(`## ${heading}\n`), stderr)
       }
 
       const empty = await createTestDatabase(t, { migrated: false })
@@ -281,7 +283,7 @@ it('accepting the loss of void days deletes only the records that no recent one 
   const database = await createHistory(t)
   const listDays = async () =>
     (await database.query<{ day: number }>('SELECT day FROM signed_days ORDER BY day')).map(({ day }) => day)
-  const deleteVoidDays = () => database.query(MANUAL.getBlock('To accept the loss, run this'))
+  const deleteVoidDays = () => database.query(REPAIRS.getBlock('To accept the loss, run this'))
   const signWithoutHistory = (day: number) =>
     openPriceTable(database).saveDay(signDay(day as DayNumber, [{ pair: 'ETH-USD', round: round(1), ids: [] }]), {
       from: round(1),

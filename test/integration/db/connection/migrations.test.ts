@@ -154,14 +154,14 @@ it("our own tables are not mistaken for another program's when the migration his
   const database = await createTestDatabase(t)
   await database.query('DROP TABLE gossip_price_migrations, pgmigrations')
   const migrating = migrate({ logger: new RecordingLogger() }, { url: database.url })
-  await assert.rejects(migrating, { code: 'other', message: /database-backups\.md/ })
+  await assert.rejects(migrating, { code: 'other', message: /repairs\.md/ })
 })
 
 it('dropped tables are reported with recovery instructions', async (t) => {
   const database = await createTestDatabase(t)
   await database.query('DROP TABLE equivocations')
   const migrating = migrate({ logger: new RecordingLogger() }, { url: database.url })
-  await assert.rejects(migrating, { code: 'not-migrated', message: / equivocations\. .*database-backups\.md/ })
+  await assert.rejects(migrating, { code: 'not-migrated', message: / equivocations\. .*repairs\.md/ })
   await database.query('DROP SCHEMA public CASCADE')
   await database.query('CREATE SCHEMA public')
   assert.deepEqual(await migrate({ logger: new RecordingLogger() }, { url: database.url }), NAMES)
@@ -169,7 +169,7 @@ it('dropped tables are reported with recovery instructions', async (t) => {
 
 it('the instructions for logical replication publish all tables except those that nodes fill on each server', async (t) => {
   const database = await createTestDatabase(t)
-  await database.query(/^CREATE PUBLICATION [^;]*/m.exec(readRepositoryFile('docs/database-backups.md'))?.[0] ?? '')
+  await database.query(/^CREATE PUBLICATION [^;]*/m.exec(readRepositoryFile('docs/repairs.md'))?.[0] ?? '')
   const others = await database.query(`
     SELECT tablename FROM pg_tables WHERE schemaname = 'public' EXCEPT SELECT tablename FROM pg_publication_tables ORDER BY 1`)
   assert.deepEqual(
