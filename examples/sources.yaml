@@ -4,12 +4,16 @@
 #   GP_SOURCE=acme GP_SOURCEFILE=sources.yaml GP_PAIRS=ETH-USD,ETH-BRL,MNT-USD,SOL-USD gossip-price sources
 #
 # A vendor needs its key only while some pair below lists it.
+#
+# With 10-minute rounds, four nodes on one key need 17,280 requests per month from CoinGecko, and 34,560 from CoinMarketCap. That is
+# more than a free plan of 10,000 allows: give each node a key of its own, or use a paid plan or longer rounds.
 
 # The built-in exchanges (coinbase, kraken, bitstamp and gemini) need no entry here.
 sources:
   # This is the demo plan. A paid plan has the host pro-api.coingecko.com, and the header x-cg-pro-api-key.
   coingecko:
-    url: https://api.coingecko.com/api/v3/simple/price?ids={base}&vs_currencies={quote}&include_last_updated_at=true&precision=full
+    # All pairs share this one request. Add a new coin both here and under symbols.
+    url: https://api.coingecko.com/api/v3/simple/price?ids=ethereum,mantle,solana&vs_currencies=usd,brl&include_last_updated_at=true&precision=full
     headers:
       x-cg-demo-api-key: ${COINGECKO_API_KEY}
     pricePath: '{base}.{quote}'
@@ -20,11 +24,12 @@ sources:
     rateLimit: { requestsPerMinute: 30, burst: 5 }
 
   coinmarketcap:
-    url: https://pro-api.coinmarketcap.com/v2/cryptocurrency/quotes/latest?id={BASE}&convert={QUOTE}
+    # Each pair has its own request, because the response is a list: with several coins, an index could select the wrong one.
+    url: https://pro-api.coinmarketcap.com/v3/cryptocurrency/quotes/latest?id={BASE}&convert={QUOTE}
     headers:
       X-CMC_PRO_API_KEY: ${COINMARKETCAP_API_KEY}
-    pricePath: 'data.{BASE}.quote.{QUOTE}.price'
-    timePath: 'data.{BASE}.quote.{QUOTE}.last_updated'
+    pricePath: 'data.0.quote.0.price'
+    timePath: 'data.0.quote.0.last_updated'
     symbols: { ETH: 1027, MNT: 27075 }
     rateLimit: { requestsPerMinute: 30, burst: 5 }
 

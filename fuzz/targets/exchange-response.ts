@@ -1,6 +1,7 @@
-import { parseExchangeResponse, findErrorMessage } from '../../src/core/sources/exchange-response.ts'
+import { parseExchangeResponse } from '../../src/core/sources/exchange-response.ts'
 import { SourceError } from '../../src/core/fetch/price-source.ts'
 import { EXCHANGES, type Exchange } from '../../src/core/sources/exchanges.ts'
+import { explain, selectExcerpt } from '../../src/core/sources/response-quotes.ts'
 import { formatPrice, parsePrice } from '../../src/protocol/price.ts'
 import { type Target, encodeUtf8, assertRule, decodeUtf8 } from '../target.ts'
 
@@ -54,8 +55,7 @@ export const exchangeResponse: Target = {
 }
 
 function checkResponse(body: string, exchange: Exchange): string {
-  const errorMessage = findErrorMessage(body)
-  if (errorMessage !== undefined) assertSafeToLog(errorMessage)
+  assertSafeToLog(explain(exchange, (quote) => quote(selectExcerpt(body))).reason)
 
   try {
     const { observations, failures } = parseExchangeResponse(body, { ...REQUEST, exchange })

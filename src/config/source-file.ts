@@ -1,6 +1,7 @@
+import { statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import type { SourceFile } from '../core/sources/file-sources.ts'
+import type { SourceFile } from '../core/sources/file-listings.ts'
 import { readTextFileLeniently } from '../lib/files.ts'
 import { isErr } from '../lib/result.ts'
 import { SecretValue } from '../lib/secret-value.ts'
@@ -11,6 +12,8 @@ import type { Environment } from './variables.ts'
 
 /** The build bundles `source-file-parser.ts` into this file. */
 const PARSER_PATH = join(PACKAGE_DIRECTORY, 'dist/source-file-parser.js')
+/** A file for 64 pairs has about 10 kB. The YAML parser needs several hundred times a file's size in memory. */
+const MAX_FILE_BYTES = 250_000
 
 /**
  * Reads the file in GP_SOURCEFILE, if there is one. The result contains API keys.
@@ -25,6 +28,12 @@ export function readSourceFile(
 ): SecretValue<SourceFile> | undefined {
   if (path === undefined) return undefined
   const variable = 'GP_SOURCEFILE'
+  const { size } = statSync(path)
+  if (size > MAX_FILE_BYTES) {
+    const expected = `a file of at most ${MAX_FILE_BYTES / 1_000} kB, but it has ${Math.ceil(size / 1_000)} kB. Check the path, or remove unused pairs and symbols`
+    throw new ConfigError([{ variable, value: path, expected }])
+  }
+
   const { parseSourceFile } = createRequire(import.meta.url)(PARSER_PATH) as typeof Parser
   // Invalid UTF-8 is harmless in a comment, and the parser rejects it in a name or a header.
   const file = parseSourceFile(readTextFileLeniently(path), env)

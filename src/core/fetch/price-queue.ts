@@ -11,6 +11,8 @@ import { type PairFailure, type PriceSource, type SourceResponse, fetchPrices } 
  */
 const OBSERVATION_RETENTION_MS = 3 * 60_000
 const MAX_OBSERVATIONS_PER_PAIR = 128
+/** A scheduled retry joins another caller's request if it is due within this time. */
+const RETRY_TOLERANCE_MS = 500
 
 export interface PriceQueueComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly priceSource: PriceSource
@@ -25,7 +27,7 @@ interface PriceQueueOptions {
 interface PollOptions {
   /** Returns the pairs that are still needed, and is called before each request. An empty list ends the polling. */
   readonly pairs: () => readonly string[]
-  /** The backoff between this caller's attempts. */
+  /** The backoff between this caller's attempts, unless the source schedules the retries. */
   readonly retry: BackoffOptions
   /** The minimum time between the next request and the previous one, even if the previous one was sent for another caller. */
   readonly spacingMs: number
@@ -36,6 +38,8 @@ interface PollOptions {
 interface Waiter extends Pick<PollOptions, 'pairs' | 'spacingMs'> {
   /** The earliest time at which this caller wants a request to be sent, on the monotonic clock. */
   readonly dueAtMs: number
+  /** Whether the source chose that time to save requests. Earlier requests then leave out this caller's pairs. */
+  readonly isScheduled: boolean
   /** Called without a response if the wait is canceled. */
   readonly resolve: (response?: SourceResponse) => void
 }
@@ -92,7 +96,7 @@ export class PriceQueue {
 
   /** Requests the price of a pair as soon as the source allows it, without retrying. */
   requestOnce(pair: string, signal: AbortSignal): void {
-    void this.#waitForResponse({ pairs: () => [pair], spacingMs: 0, signal }, 0)
+    void this.#waitForResponse({ pairs: () => [pair], spacingMs: 0, signal }, { delayMs: 0, isScheduled: false })
   }
 
   /** Explains why the last request returned no price for a pair. The reason is cleared when the next request is sent. */
@@ -106,10 +110,14 @@ export class PriceQueue {
    */
   async *poll(options: PollOptions): AsyncGenerator<SourceResponse & { readonly retryInMs: number }, void> {
     let delayMs = 0
+    let isScheduled = false
     for (let failures = 0; ; failures++) {
-      const response = await this.#waitForResponse(options, delayMs)
+      const response: SourceResponse | undefined = await this.#waitForResponse(options, { delayMs, isScheduled })
       if (response === undefined) return
-      delayMs = computeRetryDelayMs(this.#components.random, { ...options.retry, failures })
+      // If the request was only for another caller's pairs, this caller's first attempt is still to come.
+      isScheduled ||= response.scheduledRetryInMs !== undefined && coversPairs(response, options.pairs())
+      const scheduledDelayMs = isScheduled ? response.scheduledRetryInMs : undefined
+      delayMs = scheduledDelayMs ?? computeRetryDelayMs(this.#components.random, { ...options.retry, failures })
       yield { ...response, retryInMs: Math.max(delayMs, response.retryAfterMs ?? 0) }
     }
   }
@@ -123,7 +131,7 @@ export class PriceQueue {
 
   #waitForResponse(
     { pairs, spacingMs, signal }: Omit<PollOptions, 'retry'>,
-    delayMs: number,
+    { delayMs, isScheduled }: { readonly delayMs: number; readonly isScheduled: boolean },
   ): Promise<SourceResponse | undefined> {
     if (this.#isStopping || signal.aborted || pairs().length === 0) return Promise.resolve(undefined)
 
@@ -135,7 +143,9 @@ export class PriceQueue {
         resolvePromise(response)
       }
       const onAbort = (): void => resolve()
-      const waiter: Waiter = { pairs, spacingMs, dueAtMs: this.#components.clock.now().monoMs + delayMs, resolve }
+      const dueAtMs = this.#components.clock.now().monoMs + delayMs
+      // Spacing would move a scheduled retry away from those of the other queues, with which it shares its requests.
+      const waiter: Waiter = { pairs, spacingMs: isScheduled ? 0 : spacingMs, dueAtMs, isScheduled, resolve }
 
       signal.addEventListener('abort', onAbort)
       this.#waiters.add(waiter)
@@ -170,9 +180,14 @@ export class PriceQueue {
     for (const waiter of this.#waiters) {
       if (waiter.pairs().length === 0) waiter.resolve()
     }
-    if (this.#waiters.size === 0) return
+    const horizonMs = this.#components.clock.now().monoMs + RETRY_TOLERANCE_MS
+    const included = [...this.#waiters].filter(({ isScheduled, dueAtMs }) => !isScheduled || dueAtMs <= horizonMs)
+    if (included.length === 0) {
+      this.#scheduleRequest()
+      return
+    }
 
-    const pairs = new Set([...this.#waiters].flatMap((waiter) => waiter.pairs()))
+    const pairs = new Set(included.flatMap((waiter) => waiter.pairs()))
     this.#currentRequest = new AbortController()
     const request = this.#fetch([...pairs], this.#currentRequest.signal).finally(() => {
       this.#unsettledRequests.delete(request)
@@ -218,4 +233,9 @@ export class PriceQueue {
 
 function getDistanceMs(observation: Observation, period: ObservationPeriod): number {
   return Math.abs(observation.observedAtMs - period.observedAtMs)
+}
+
+function coversPairs({ observations, failures }: SourceResponse, pairs: readonly string[]): boolean {
+  const covered = new Set([...observations, ...failures].map(({ pair }) => pair))
+  return pairs.every((pair) => covered.has(pair))
 }

@@ -66,7 +66,7 @@ export class RequestPacer {
 
   /** Pauses requests if the error calls for that. Returns the error to report, which includes the length of any pause. */
   recordFailure(error: SourceError): SourceError {
-    const { code, message, retryAfterMs = 0 } = error
+    const { code, retryAfterMs = 0 } = error
     const { monoMs, wallMs } = this.#clock.now()
     if (retryAfterMs > 0) {
       this.#pausedUntilMs = Math.max(this.#pausedUntilMs, monoMs + retryAfterMs)
@@ -80,7 +80,7 @@ export class RequestPacer {
       this.#backoff = { round, untilMs: monoMs + computeBackoffMs(RATE_LIMIT_BACKOFF, this.#consecutiveBackoffs) }
       this.#consecutiveBackoffs += 1
     }
-    return new SourceError(code, message, { retryAfterMs: this.#getRemainingPauseMs() })
+    return error.withRetryAfter(this.#getRemainingPauseMs())
   }
 
   #getRemainingPauseMs(): number {
@@ -117,7 +117,7 @@ export class RequestPacer {
       const message =
         `${this.#server} allows ${requestsPerMinute} requests per minute, so this one could not be sent in time: ` +
         'if this persists, use fewer pairs (GP_PAIRS) or other exchanges (GP_SOURCE)'
-      throw new SourceError('rate-limited', message)
+      throw new SourceError('rate-limited', { reason: message, isPostponed: true })
     }
     bucket.charge(1, monoMs)
     return waitMs

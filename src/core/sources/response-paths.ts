@@ -11,7 +11,7 @@ interface Location {
   readonly key: string
 }
 
-/** Fills in the currencies of a pair, such as `ETH-USD`, in an {@link Exchange}'s URL. */
+/** Fills in the currencies of a pair, such as `ETH-USD`, in one of an {@link Exchange}'s templates. */
 export function fillTemplate(
   template: string,
   pair: string,
@@ -24,6 +24,17 @@ export function fillTemplate(
     .replaceAll('{QUOTE}', quote)
     .replaceAll('{base}', base.toLowerCase())
     .replaceAll('{quote}', quote.toLowerCase())
+}
+
+/** Returns the URL for a pair. Of the characters that a symbol may contain, only `+` and `^` need to be encoded. */
+export function fillUrl(pair: string, exchange: Exchange): string {
+  return fillTemplate(exchange.url, pair, exchange, (symbol) => symbol.replace(/[+^]/g, encodeURIComponent))
+}
+
+/** Returns a string that is the same for identical requests. It may contain API keys. */
+export function getRequestKey(pair: string, exchange: Exchange): string {
+  const headers = Object.entries(exchange.headers ?? {}).map(([name, value]) => `${name.toLowerCase()}: ${value}`)
+  return [fillUrl(pair, exchange), ...headers.toSorted()].join('\n')
 }
 
 /** Like {@link fillTemplate}, but for a path, in which a symbol such as `BRK.B` must stay one segment. */

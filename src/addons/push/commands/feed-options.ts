@@ -12,12 +12,11 @@ import { readTextFile } from '../../../lib/files.ts'
 import type { Logger } from '../../../lib/logger.ts'
 import { isErr } from '../../../lib/result.ts'
 import { SecretValue } from '../../../lib/secret-value.ts'
+import { DURATION_HINT, parseDurationMs } from '../../../lib/time.ts'
 import type { VersionId } from '../../../protocol/members/network-version.ts'
 import { parsePrice } from '../../../protocol/price.ts'
 import type { Payer } from '../account.ts'
 import type * as PushBundle from '../push.ts'
-
-const SECONDS_PER_UNIT: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 }
 
 /** URLs can contain commas, so a comma or space counts as a separator only if a URL or an @FILE comes right after it. */
 const RPC_VALUE_SEPARATOR = /[\s,]+(?=@|https?:)|\n/i
@@ -169,17 +168,10 @@ export class FeedOptionReader {
   }
 }
 
-/** Parses a duration such as `90s`, `15m`, `1h30m` or `1d` into milliseconds. A number without a unit means seconds. */
+/** Parses a duration into milliseconds. */
 export function parseDuration(text: string): ParseResult<number> {
-  const normalized = /^\d+$/.test(text) ? `${text}s` : text.toLowerCase().replaceAll(' ', '')
-  if (!/^(?:\d+[smhd])+$/.test(normalized)) return rejectValue('a duration, for example 90s, 15m, 1h or 1h30m')
-
-  let seconds = 0
-  for (const match of normalized.matchAll(/(?<count>\d+)(?<unit>[smhd])/g)) {
-    const { count, unit = 's' } = match.groups ?? {}
-    seconds += Number(count) * (SECONDS_PER_UNIT[unit] ?? 1)
-  }
-  return { value: seconds * 1_000 }
+  const value = parseDurationMs(text)
+  return value === undefined ? rejectValue(DURATION_HINT) : { value }
 }
 
 function parsePin(text: string): ParseResult<VersionId> {

@@ -27,13 +27,17 @@ const RESPONSES: Readonly<Record<string, (query: Record<string, string>, nowMs: 
     if (price === undefined) return '{"error":["EQuery:Unknown asset pair"]}'
     return JSON.stringify({ error: [], result: { [pair]: [[price, '1', nowMs / 1_000]] } })
   },
-  coingecko({ ids = '', vs_currencies: quote }, nowMs) {
-    const price = { ethereum: '16501.123456789012345678', mantle: '5.15e-1', solana: '150' }[ids]
-    return `{"${ids}":{"${quote}":${price},"last_updated_at":${Math.floor(nowMs / 1_000)}}}`
+  coingecko({ ids = '', vs_currencies: quotes = '' }, nowMs) {
+    const coins = ids.split(',').map((id) => {
+      const price = { ethereum: '16501.123456789012345678', mantle: '5.15e-1', solana: '150' }[id]
+      const prices = quotes.split(',').map((quote) => `"${quote}":${price}`)
+      return `"${id}":{${prices.join()},"last_updated_at":${Math.floor(nowMs / 1_000)}}`
+    })
+    return `{${coins.join()}}`
   },
   coinmarketcap({ id = '', convert }, nowMs) {
     const price = { '1027': '16502', '27075': '0.516' }[id]
-    return `{"data":{"${id}":{"quote":{"${convert}":{"price":${price},"last_updated":"${new Date(nowMs).toISOString()}"}}}}}`
+    return `{"data":[{"id":${id},"quote":[{"symbol":"${convert}","price":${price},"last_updated":"${new Date(nowMs).toISOString()}"}]}]}`
   },
 }
 

@@ -2,7 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { fillTemplate } from '../../../../src/core/sources/response-paths.ts'
 import { resolveExchanges } from '../../../../src/core/sources/source-prices.ts'
-import { parseExchangeResponse, findErrorMessage } from '../../../../src/core/sources/exchange-response.ts'
+import { parseExchangeResponse } from '../../../../src/core/sources/exchange-response.ts'
+import { findErrorMessage } from '../../../../src/core/sources/response-quotes.ts'
+import { tryParseJson } from '../../../../src/lib/text.ts'
 import { SourceError } from '../../../../src/core/fetch/price-source.ts'
 import { createSimulatedResponse } from '../../../../src/core/sources/simulated-price-server.ts'
 import { computeSimulatedRates } from '../../../../src/core/sources/simulated-prices.ts'
@@ -115,12 +117,12 @@ describe('reading exchange rates', () => {
 
   it('shortens an invalid rate in the message and escapes line breaks', () => {
     const reason = getRateFailure(JSON.stringify(`\n${'x'.repeat(1_000)}`))
-    assert.ok(reason.length < 200)
+    assert.ok(reason.length < 340)
     assert.ok(!reason.includes('\n'))
   })
 
-  it('truncates invalid text to 60 characters followed by an ellipsis', () => {
-    const [whole, longer] = ['x'.repeat(60), 'x'.repeat(61)]
+  it('truncates invalid text to 200 characters followed by an ellipsis', () => {
+    const [whole, longer] = ['x'.repeat(200), 'x'.repeat(201)]
     assert.ok(getRateFailure(JSON.stringify(whole)).includes(`"${whole}"`))
     assert.ok(getRateFailure(JSON.stringify(longer)).includes(`"${whole}…"`))
     assert.ok(expectSourceError(longer).message.endsWith(`"${whole}…"`))
@@ -134,7 +136,7 @@ describe('reading exchange rates', () => {
     assert.ok(expectSourceError(text).message.endsWith(`"${shown}"`))
     const currency = JSON.stringify({ data: { currency: text, rates: {} } })
     assert.ok(expectSourceError(currency).message.endsWith(`"${shown}"`), expectSourceError(currency).message)
-    assert.ok(findErrorMessage(JSON.stringify({ errors: [{ message: text }] }))?.includes(shown))
+    assert.ok(expectSourceError(JSON.stringify({ errors: [{ message: text }] })).message.includes(shown))
   })
 
   it('reports HTML in the error message', () => {
@@ -187,13 +189,14 @@ describe('reading exchange rates', () => {
 })
 
 describe('reading an error response', () => {
-  it('quotes the first error message', () => {
+  it('finds the first error message', () => {
     const body = '{"errors":[{"id":"invalid_request","message":"Invalid currency (XYZ)"}]}'
-    assert.equal(findErrorMessage(body), '"Invalid currency (XYZ)"')
+    assert.equal(findErrorMessage(tryParseJson(body)), 'Invalid currency (XYZ)')
   })
 
   for (const body of ['', '<html>', '{}', '{"errors":[]}', '{"errors":[7]}', '{"errors":[{"message":7}]}']) {
-    it(`returns no message for ${JSON.stringify(body)}`, () => assert.equal(findErrorMessage(body), undefined))
+    it(`returns no message for ${JSON.stringify(body)}`, () =>
+      assert.equal(findErrorMessage(tryParseJson(body)), undefined))
   }
 })
 
@@ -262,7 +265,7 @@ describe('exchange responses', () => {
     const responses = [[{ price: '1' }], [{ price: '1', date: '2025-01-01' }]]
     const [missing, invalid] = responses.map((response) => parseResponse('bitstamp', response).failures[0]?.reason)
     assert.match(missing ?? '', /^bitstamp .*ETH-USD /)
-    assert.match(invalid ?? '', /^bitstamp .* ETH-USD: .*"2025-01-01"$/)
+    assert.match(invalid ?? '', /^bitstamp .* ETH-USD .*"2025-01-01"/)
   })
 
   it('can report an error with status 200, as Kraken does', () => {
@@ -286,12 +289,11 @@ describe('exchange responses', () => {
   })
 
   for (const [name, response, message] of [
-    ['coinbase', { errors: [{ id: 'rate_limit_exceeded', message: 'Too many requests' }] }, '"Too many requests"'],
-    ['bitstamp', { response_code: '400.002', response_explanation: 'Too many' }, '"Too many"'],
-    ['gemini', { result: 'error', reason: 'InvalidSymbol', message: 'Unsupported symbol' }, '"Unsupported symbol"'],
+    ['coinbase', { errors: [{ id: 'rate_limit_exceeded', message: 'Too many requests' }] }, 'Too many requests'],
+    ['bitstamp', { response_code: '400.002', response_explanation: 'Too many' }, 'Too many'],
+    ['gemini', { result: 'error', reason: 'InvalidSymbol', message: 'Unsupported symbol' }, 'Unsupported symbol'],
   ] as const) {
-    it(`include the message when ${name} reports an error`, () =>
-      assert.equal(findErrorMessage(JSON.stringify(response)), message))
+    it(`include the message when ${name} reports an error`, () => assert.equal(findErrorMessage(response), message))
   }
 
   it('yield no price if they contain no trade', () => {
@@ -346,8 +348,8 @@ describe('the time that a custom server gives for its prices', () => {
     for (const time of getSpellings(observedAtMs - 86_400_000)) assert.match(getFailure(time) ?? '', / 1440 min /)
   })
 
-  it('is refused if it is in microseconds, in the future, without a time zone or not a time', () => {
-    for (const time of [observedAtMs * 1_000, '2025-01-01T01:00:00Z', '2025-01-01T00:00:00', 'now', null, {}]) {
+  it('is refused if it is in the future, without a time zone or not a time', () => {
+    for (const time of [observedAtMs * 10, '2025-01-01T01:00:00Z', '2025-01-01T00:00:00', 'now', null, {}]) {
       assert.ok(getFailure(time)?.includes(JSON.stringify(time)), JSON.stringify(time))
     }
   })

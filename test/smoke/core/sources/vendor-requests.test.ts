@@ -1,0 +1,202 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { requireConfig } from '../../../../src/config/config.ts'
+import { LocalPrices } from '../../../../src/core/fetch/local-prices.ts'
+import type { PriceSource } from '../../../../src/core/fetch/price-source.ts'
+import { RoundObserver } from '../../../../src/core/fetch/round-observer.ts'
+import { createFileSources } from '../../../../src/core/sources/file-sources.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
+import { createSourceFile } from '../../../helpers/core/sources/vendor-file.ts'
+import { startVendorMock } from '../../../helpers/core/sources/vendor-mock.ts'
+import { defer } from '../../../helpers/defer.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
+
+const COINS = ['BTC', 'ETH', 'SOL', 'MNT', 'ADA']
+const PAIRS = COINS.map((coin) => `${coin}-USD`)
+const PRICES = JSON.stringify(Object.fromEntries(COINS.map((coin, index) => [coin, index + 1])))
+
+const listAll = (sources: readonly string[], pairs = PAIRS): object =>
+  Object.fromEntries(pairs.map((pair) => [pair, sources]))
+
+/** Builds a node's price feed at the start of a default round. The sources `first` and `second` each have one URL for all coins. */
+async function createFeed(t: TestContext, filePairs: object, { query = '', fields = {} } = {}) {
+  const clock = new ManualClock()
+  const components = { clock, logger: new RecordingLogger(), counters: new RecordingCounters(), random: () => 0.99 }
+  const mock = await startVendorMock(t)
+  /** Responses wait until all timers of the same moment have fired. */
+  let advancing = Promise.resolve()
+  function respond(name: string, status: number, body: string): void {
+    mock.overrides.set(name, (_, response) => void advancing.then(() => response.writeHead(status).end(body)))
+  }
+  respond('first', 200, PRICES)
+  respond('second', 200, PRICES)
+
+  const define = (name: string): object => ({ url: `${mock.url}/${name}?${query}`, pricePath: '{BASE}', ...fields })
+  const file = createSourceFile({ sources: { first: define('first'), second: define('second') }, pairs: filePairs })
+  const network = { ...requireConfig({}).settings, pairs: Object.keys(filePairs), source: 'acme' }
+  const source = createFileSources(components, file, network)
+  const fetches: Promise<unknown>[] = []
+  const priceSource: PriceSource = {
+    fetch(pairs, signal) {
+      const response = source.fetch(pairs, signal)
+      fetches.push(response)
+      return response
+    },
+  }
+
+  const settings = createFixedSettings(network)
+  const prices = new LocalPrices({ ...components, priceSource }, settings)
+  const proposed: string[] = []
+  const failures: object[] = []
+  const observer = new RoundObserver(
+    {
+      ...components,
+      prices,
+      onObservation: ({ pair }) => proposed.push(pair),
+      onFailure: (failure) => failures.push(failure),
+    },
+    settings,
+  )
+  defer(t, () => Promise.all([observer.stop(), prices.stop()]))
+
+  async function run(seconds: number): Promise<void> {
+    observer.start()
+    for (let second = 0; second < seconds; second++) {
+      await Promise.allSettled(fetches.splice(0))
+      advancing = clock.advance(1_000)
+      await advancing
+    }
+  }
+  function check(pair: string) {
+    const { wallMs } = clock.now()
+    return prices.getNearest(pair, { observedAtMs: wallMs, withinMs: 60_000, untilMs: wallMs + 60_000 })
+  }
+  const countRequests = (name: string): number => mock.requests.filter((url) => url.includes(name)).length
+  return { ...components, source, prices, proposed, failures, respond, run, check, countRequests }
+}
+
+describe('the requests to a vendor', () => {
+  it('are one per round for a URL with five coins, even under a strict rate limit', async (t) => {
+    const feed = await createFeed(t, listAll(['first']), { fields: { rateLimit: { requestsPerMinute: 1 } } })
+    await feed.run(601)
+    assert.equal(feed.proposed.length, 10)
+    assert.equal(feed.countRequests('first'), 2)
+    assert.equal(feed.counters.count('gp_feed_requests_total', { base: 'ETH', outcome: 'answered' }), 0)
+    assert.deepEqual(feed.logger.at('warn'), [])
+  })
+
+  it('are seven in a round in which another source is down, although proposals wait for a check', async (t) => {
+    const feed = await createFeed(t, listAll(['first', 'second']))
+    feed.respond('second', 500, '')
+    await feed.run(1)
+    for (const pair of PAIRS) void feed.check(pair)
+    await feed.run(598)
+    assert.deepEqual([feed.countRequests('first'), feed.countRequests('second')], [7, 7])
+  })
+
+  it("don't follow the rechecks of another pair", async (t) => {
+    const feed = await createFeed(t, { 'ETH-USD': ['first'], 'ETH-EUR': ['second'] })
+    feed.respond('second', 500, '')
+    feed.prices.recheck('ETH-USD', { observedAtMs: feed.clock.now().wallMs, onResponse: () => undefined })
+    await feed.run(59)
+    assert.ok(feed.countRequests('first') > 10)
+    assert.ok(feed.countRequests('second') <= 4)
+  })
+
+  it('include a fresh one for a proposal that arrives between two retries', async (t) => {
+    const feed = await createFeed(t, listAll(['first']))
+    feed.respond('first', 500, '')
+    await feed.run(200)
+    feed.respond('first', 200, PRICES)
+    const result = await feed.check('ETH-USD')
+    assert.equal('price' in result && result.observedAtMs, feed.clock.now().wallMs)
+  })
+
+  it('all get their turn under a rate limit, even if there are more of them than retries', async (t) => {
+    const pairs = Array.from({ length: 9 }, (_, index) => `COIN${index}-USD`)
+    const fields = { pricePath: 'BTC', rateLimit: { requestsPerMinute: 1 } }
+    const feed = await createFeed(t, listAll(['first'], pairs), { query: '{BASE}', fields })
+    await feed.run(599)
+    assert.deepEqual(feed.proposed.toSorted(), pairs)
+  })
+
+  it('go on for the other callers if one aborts', async (t) => {
+    const feed = await createFeed(t, listAll(['first']))
+    const cancellation = new AbortController()
+    const aborted = assert.rejects(feed.source.fetch(['BTC-USD'], cancellation.signal))
+    const remaining = feed.source.fetch(['ETH-USD'], t.signal)
+    cancellation.abort()
+    await aborted
+    assert.equal((await remaining).observations.length, 1)
+  })
+
+  it('are not shared with the next round', async (t) => {
+    const feed = await createFeed(t, listAll(['first']))
+    feed.clock.compute(599_999)
+    const earlier = feed.source.fetch(['BTC-USD'], t.signal)
+    feed.clock.compute(1)
+    await Promise.all([earlier, feed.source.fetch(['ETH-USD'], t.signal)])
+    assert.equal(feed.countRequests('first'), 2)
+  })
+})
+
+describe("a vendor's response", () => {
+  const TEXT = 'VENDOR-TEXT for pasted-key'
+  const responses: [status: number, body: string][] = [
+    [429, `{"status":{"error_message":"${TEXT}"}}`],
+    [401, TEXT],
+    [503, `<html><style>p { color: red }</style><p>${TEXT}</p></html>`],
+    [200, `<p>${TEXT}</p>`],
+    [200, `${TEXT}\n\u001B[2J`],
+    [200, `{"Information":"${TEXT}"}`],
+    [200, `{"unusual":"${TEXT}"}`],
+    [200, `["${TEXT}"]`],
+    [200, `{"BTC":"${TEXT}"}`],
+    [200, `{"BTC":1,"time":"${TEXT}"}`],
+  ]
+  for (const [status, body] of responses) {
+    it(`${status} ${JSON.stringify(body)} is logged without the key, and is not published`, async (t) => {
+      const pairs = { 'BTC-USD': ['first'], 'ETH-USD': ['first', { source: 'second', multiplyBy: 'BTC-USD' }] }
+      const feed = await createFeed(t, pairs, { query: 'apikey=pasted-key', fields: { timePath: 'time' } })
+      feed.respond('first', status, body)
+      feed.respond('second', 200, JSON.stringify({ ETH: 1, time: feed.clock.now().wallMs }))
+      const checked = feed.check('ETH-USD')
+      await feed.run(61)
+
+      const warnings = feed.logger.at('warn')
+      assert.equal(warnings.length, 4)
+      for (const warning of warnings) {
+        assert.match(warning, /VENDOR-TEXT for \[redacted]/)
+        assert.doesNotMatch(warning, /pasted-key|GP_PAIRS|IP address|gossip-price sources|<|color|\p{Cc}/u)
+      }
+      const published = [feed.failures, await checked, feed.source.getLatestPrices().map(({ problem }) => problem)]
+      assert.doesNotMatch(JSON.stringify(published), /VENDOR-TEXT/)
+    })
+  }
+
+  it('keeps a field whose name is also the value of a parameter that looks like a key', async (t) => {
+    const feed = await createFeed(
+      t,
+      { 'ETH-USD': ['first'] },
+      { query: 'token=ethereum', fields: { pricePath: 'ethereum' } },
+    )
+    feed.respond('first', 200, '{"ethereum":3000}')
+    await feed.run(1)
+    assert.deepEqual(feed.proposed, ['ETH-USD'])
+  })
+
+  it('causes a warning at startup if two pairs would read the same number from it', async (t) => {
+    const feed = await createFeed(t, { 'BTC-USD': ['first'], 'BTC-EUR': ['first'] })
+    assert.match(feed.logger.at('warn').join(), /BTC-USD and BTC-EUR/)
+  })
+
+  it('is frozen only if it has stayed the same for longer than maxAge', async (t) => {
+    const feed = await createFeed(t, { 'ETH-USD': ['first'] }, { fields: { maxAge: '4h' } })
+    for (const hour of [0, 1, 2, 3, 4]) {
+      await feed.source.fetch(['ETH-USD'], t.signal)
+      assert.equal(feed.source.isFrozen('first', 'ETH-USD'), hour === 4)
+      await feed.clock.advance(3_600_000)
+    }
+  })
+})
