@@ -26,7 +26,7 @@ export interface ReadinessProblem extends Finding {
 export interface ReadinessOptions {
   readonly node: Pick<
     MonitoredNode,
-    'writer' | 'clockMonitor' | 'findReachProblem' | 'lastPriceAtMs' | 'hasReachedDatabase'
+    'writer' | 'clockMonitor' | 'findReachProblem' | 'hasEarlyQuorum' | 'lastPriceAtMs' | 'hasReachedDatabase'
   > & {
     readonly signer: Pick<MonitoredNode['signer'], 'getProblem'>
     readonly topics: { readonly prices: Pick<MonitoredNode['topics']['prices'], 'countPeers' | 'countMeshPeers'> }
@@ -117,10 +117,13 @@ function listPeerProblems(options: ReadinessOptions, startedAtMs: number): reado
       return [{ code: 'signers', about: reachProblem.about, reason: `${requirement}, but ${reachProblem.reason}` }]
     }
 
-    // Until the first statuses arrive, we don't know which peers are signers, so all we can do is count them. The message
-    // has no count, because that of the topic omits bootstrap nodes and new connections, and would contradict the list of peers.
+    // The first statuses may still be on their way.
     const requiredPeers = minimumSigners - 1
-    if (peerCount < requiredPeers) {
+    if (peerCount < requiredPeers || !node.hasEarlyQuorum()) {
+      if (reachProblem.hasUnlistedKeys === true) {
+        return [{ code: 'peers', about: reachProblem.about, reason: `${requirement}, but ${reachProblem.reason}` }]
+      }
+      // The message has no count of peers, because that of the topic omits bootstrap nodes and new connections.
       const reason = `this node is still looking for the ${formatCount(requiredPeers, 'other signer')} that a quorum requires`
       return [{ code: 'peers', reason }]
     }

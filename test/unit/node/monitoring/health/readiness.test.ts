@@ -20,6 +20,8 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     mesh: 2,
     reach: undefined as string | undefined,
     isIsolated: false,
+    hasUnlistedKeys: false,
+    hasEarlyQuorum: true,
     priceAtMs: undefined as number | undefined,
     table: undefined as string | undefined,
     clock: undefined as string | undefined,
@@ -35,7 +37,15 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
   const node: ReadinessOptions['node'] = {
     topics: { prices: { countPeers: () => found.peers, countMeshPeers: () => found.mesh } },
     findReachProblem: () =>
-      found.reach === undefined ? undefined : { about: found.reach, reason: found.reach, isIsolated: found.isIsolated },
+      found.reach === undefined
+        ? undefined
+        : {
+            about: found.reach,
+            reason: found.reach,
+            isIsolated: found.isIsolated,
+            hasUnlistedKeys: found.hasUnlistedKeys,
+          },
+    hasEarlyQuorum: () => found.hasEarlyQuorum,
     writer: {
       countWaiting: () => 0,
       getOldestWaitMs: () => found.oldestMs,
@@ -67,7 +77,15 @@ function formatTimeAgo(clock: ManualClock, ms: number): string {
 }
 
 describe('the readiness check', () => {
-  it('reports ready as soon as enough peers are connected, before any status is received', () => {
+  it('is not ready because of peers that cannot sign, and reports unlisted keys immediately', () => {
+    const { found, findProblems, readiness } = createReadyNode()
+    Object.assign(found, { peers: 3, reach: 'the cause', hasEarlyQuorum: false })
+    assert.deepEqual(readiness(), ['peers'])
+    found.hasUnlistedKeys = true
+    assert.match(findProblems()[0]?.reason ?? '', /the cause$/)
+  })
+
+  it('reports ready as soon as enough signers are connected, before any status is received', () => {
     const { found, readiness } = createReadyNode()
     found.reach = 'no status has come yet'
     assert.deepEqual(readiness(), [])
