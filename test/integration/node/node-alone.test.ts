@@ -231,7 +231,7 @@ describe('a node whose own signature is a quorum', { timeout: 480_000, concurren
     const skipped = 'not proposed: failed to write to GP_DATADIR'
     await network.until(() => countLogged('info', skipped) >= 2, 'two rounds are skipped')
     assert.equal(countLogged('error', 'cannot sign: '), 1)
-    assert.equal(countLogged('error', full), 1)
+    await network.until(() => countLogged('error', `this node is not ready: ${full}`) === 1, 'the problem is logged')
     await assert.rejects(network.startNode('node2', { GP_DATADIR: join(directory, 'new') }), {
       name: 'NodeDiskError',
       code: 'full',
