@@ -58,8 +58,9 @@ export function openLiveScreen({ clock, input, output, process, render }: LiveSc
     // Skip frames while the terminal is paused with Ctrl-S, so that it doesn't replay them all when it resumes.
     if (!isOpen || output.writableLength > 0) return
 
-    const lines = render({ ...getLayout(output), width: getTerminalColumns(output) })
-    const visibleLines = truncateToHeight(lines, output.rows > 0 ? output.rows : DEFAULT_ROWS)
+    const height = output.rows > 0 ? output.rows : DEFAULT_ROWS
+    const lines = render({ ...getLayout(output), width: getTerminalColumns(output), height })
+    const visibleLines = truncateToHeight(lines, height)
     const content = visibleLines.map((line) => `${line}${CLEAR_TO_END_OF_LINE}`).join('\r\n')
     output.write(`${BEGIN_FRAME}${CURSOR_HOME}${content}${CLEAR_BELOW}${END_FRAME}`)
   }

@@ -16,6 +16,8 @@ export interface Layout {
   readonly paint: Paint
   /** The number of terminal columns, or Infinity if the stream is not a terminal. */
   readonly width: number
+  /** The number of terminal rows. Undefined if the output can scroll. */
+  readonly height?: number
 }
 
 export interface JsonFlag {

@@ -1,5 +1,6 @@
 /** Decides which nodes, links and labels the network diagram shows, and where. Lengths are in units of the SVG view box. */
 
+import { compareByName } from '../signers/signer-order.ts'
 import type { SeenNode } from '../state/api-types.ts'
 import type { PageState } from '../state/page-state.ts'
 import { type BootstrapState, getBootstrapState, getNodeCondition, isUpToDate } from './node-condition.ts'
@@ -42,7 +43,7 @@ export interface PlacedLink {
 
 /** Arranges the nodes in a circle with this node at the top. They are sorted, so that a network always gets the same layout. */
 export function layOutNodes(state: PageState): readonly PlacedNode[] {
-  const signers = [...state.nodes.keys()].toSorted()
+  const signers = [...state.nodes.keys()].toSorted().toSorted(compareByName(state.network?.names))
   const keys = [...signers, ...listSilentPeers(state)]
   const selfKey = state.network?.self ?? state.selfPeerId ?? ''
   const topIndex = Math.max(0, keys.indexOf(selfKey))

@@ -1,4 +1,5 @@
 import { formatClockOffset } from '../../../../lib/text.ts'
+import { compareByName } from '../signers/signer-order.ts'
 import type { SeenNode } from '../state/api-types.ts'
 import type { BootstrapNode, NodeSnapshot, PageState } from '../state/page-state.ts'
 import type { DialogContent } from '../ui/dialog.ts'
@@ -81,7 +82,8 @@ function formatPeerNames(peerIds: readonly string[], state: PageState): string {
 /** Draws a table of how many statements and signatures a node has received from each signer. */
 function drawReceivedMessages({ received }: SeenNode, names: SignerNames | undefined): Content {
   if (!received?.length) return null
-  const sorted = received.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
+  const compare = compareByName(names)
+  const sorted = received.toSorted((a, b) => compare(a.signer, b.signer) || (a.signer < b.signer ? -1 : 1))
   const rows = sorted.map(({ signer, statements, signatures }) => ({
     key: signer,
     cells: [createSignerCell(signer, names), statements.toLocaleString('en'), signatures.toLocaleString('en')],

@@ -1,4 +1,5 @@
 import { formatClockOffset } from '../../../../lib/text.ts'
+import { compareByName } from '../signers/signer-order.ts'
 import { getSignerAvailability, isNotSigning } from '../signers/signer-status.ts'
 import type { Network } from '../state/api-types.ts'
 import type { BootstrapNode, NodeSnapshot, PageState } from '../state/page-state.ts'
@@ -24,7 +25,9 @@ type OpenNode = (key: string) => void
 /** Draws the network page's table of all nodes, with the bootstrap nodes at the end. */
 export function drawNodeTable(state: PageState, network: Network, openNode: OpenNode): HTMLElement {
   const { conditions } = getSignerAvailability(state)
-  const addresses = [...new Set([...state.nodes.keys(), ...conditions.keys()])].toSorted()
+  const addresses = [...new Set([...state.nodes.keys(), ...conditions.keys()])]
+    .toSorted()
+    .toSorted(compareByName(state.network?.names))
   const nodeRows = addresses.map((address) => {
     const snapshot = state.nodes.get(address)
     const signerCondition = conditions.get(address)

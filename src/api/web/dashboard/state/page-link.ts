@@ -77,9 +77,21 @@ export function toZoomChanges(window?: TimeWindow): LinkChanges {
   return { from: formatLinkTime(fromMs), to: formatLinkTime(toMs) }
 }
 
-/** Returns the requested pair if the network signs it, and otherwise the network's first pair. */
-export function choosePair(pairs: readonly string[], requestedPair: string | null): string | null {
-  return pairs.find((pair) => pair === requestedPair) ?? pairs[0] ?? null
+const PREFERRED_PAIR = 'ETH-USD'
+
+/**
+ * Returns the requested pair if the network signs it. The default is ETH-USD, or else the network's first pair.
+ *
+ * @param originalPairs - the pairs that the network started with. Adding ETH-USD later doesn't change the default
+ */
+export function choosePair(
+  pairs: readonly string[],
+  requestedPair: string | null,
+  originalPairs: readonly string[] = pairs,
+): string | null {
+  if (requestedPair !== null && pairs.includes(requestedPair)) return requestedPair
+  if (pairs.includes(PREFERRED_PAIR) && originalPairs.includes(PREFERRED_PAIR)) return PREFERRED_PAIR
+  return pairs[0] ?? null
 }
 
 /**
