@@ -1,5 +1,5 @@
 // Checked access to the properties of libp2p's packages that their types don't expose. After an upstream rename, a plain assignment
-// would silently do nothing. Every use needs a test of its behavior, and a row in the table in
+// would silently do nothing. Every use needs a test in test/smoke/p2p/internals.test.ts, and a row in the table in
 // docs/contributing/decisions-peers.md.
 
 /** @throws if the property is missing */

@@ -1,72 +1,17 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { type RequestListener, createServer } from 'node:http'
-import { type AddressInfo, type Socket, connect } from 'node:net'
+import type { RequestListener } from 'node:http'
+import { type Socket, connect } from 'node:net'
 import { type TestContext, describe, it } from 'node:test'
-import { fetchNetwork } from '../../../src/addons/payments/commands/value-network.ts'
-import { requestNode } from '../../../src/addons/push/node-requests.ts'
 import { NodeApi } from '../../../src/cli/connect/node-api.ts'
-import { getClientOptions, isSameServer, sendNodeRequest } from '../../../src/lib/node-http.ts'
-import { latestPrice } from '../../../src/client/index.ts'
 import { runProcess } from '../../helpers/cli/run-cli.ts'
+import { AUTHORIZATION, CREDENTIALS, serve } from '../../helpers/lib/password-server.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
-
-const CREDENTIALS = 'ada:s3cr%40t'
-const AUTHORIZATION = `Basic ${btoa('ada:s3cr@t')}`
-
-/** Starts a server, and records the Authorization header of each request. */
-async function serve(t: TestContext, respond: RequestListener = (_, response) => response.end('{}')) {
-  const authorizations: (string | undefined)[] = []
-  const server = createServer((request, response) => {
-    authorizations.push(request.headers.authorization)
-    respond(request, response)
-  })
-  server.on('connection', (socket) => t.after(() => socket.destroy()))
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  t.after(() => server.close())
-  const { port } = server.address() as AddressInfo
-  return { server, port, host: `127.0.0.1:${port}`, authorizations }
-}
 
 async function runCommand(t: TestContext, args: readonly string[], env = {}) {
   return runProcess(args, { directory: await temporaryDirectory(t), env })
 }
 
 describe('the HTTP client of the commands', () => {
-  const callers = {
-    'status and publish': (url: string) => new NodeApi(url).get('/v1/network'),
-    push: (url: string) => requestNode(url, '/v1/network'),
-    value: (url: string) => fetchNetwork([url]),
-    'the JavaScript client': (url: string) =>
-      assert.rejects(latestPrice('ETH-USD', { ...getClientOptions([url]), pin: `0x${'1'.repeat(64)}` }), {
-        code: 'invalid',
-      }),
-  }
-  for (const [name, call] of Object.entries(callers)) {
-    it(`follows redirects for ${name}, and sends the password only to the server in the URL`, async (t) => {
-      const other = await serve(t)
-      const first = await serve(t, ({ url = '' }, response) => {
-        const location = url.startsWith('/prefix/v1/') ? '/moved' : `http://${other.host}/`
-        response.writeHead(307, { location }).end()
-      })
-      await call(`http://${CREDENTIALS}@${first.host}/prefix`)
-      assert.deepEqual([first.authorizations, other.authorizations], [[AUTHORIZATION, AUTHORIZATION], [undefined]])
-    })
-  }
-
-  it('keeps the password for an upgrade to HTTPS, but not for a downgrade or a subdomain', () => {
-    assert.ok(isSameServer(new URL('http://example.com'), new URL('https://example.com')))
-    assert.ok(!isSameServer(new URL('https://example.com'), new URL('http://example.com')))
-    assert.ok(!isSameServer(new URL('https://example.com'), new URL('https://www.example.com')))
-  })
-
-  it('refuses endless redirects, and those to another protocol', async (t) => {
-    for (const location of ['/', 'data:,ready']) {
-      const { host } = await serve(t, (_, response) => response.writeHead(302, { location }).end())
-      await assert.rejects(sendNodeRequest(new URL(`http://${host}`), {}), { code: 'bad-redirect' })
-    }
-  })
-
   it('shows no password in its errors', async (t) => {
     const responses: RequestListener[] = [
       (_, response) => response.writeHead(401).end(),

@@ -2,36 +2,17 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
-import { generateKeyPair, publicKeyToProtobuf } from '@libp2p/crypto/keys'
+import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import { lpStream } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
-import { DHT_PROTOCOL, searchPeers } from '../../../src/p2p/peers/dht.ts'
 import { describeDialError } from '../../../src/p2p/peers/dial-errors.ts'
 import { MAX_KNOWN_PEERS } from '../../../src/p2p/peers/known-peers.ts'
 import { Libp2pNetwork, type NodeOptions, waitUntilAllConnected } from '../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../helpers/until.ts'
 
-/** A protobuf field with fewer than 128 bytes. */
-const encodeField = (number: number, content: Uint8Array): Buffer =>
-  Buffer.from([(number << 3) | 2, content.length, ...content])
-
 describe('the libp2p host', { timeout: 300_000 }, () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
-
-  it('discovers peers through the DHT without dialing them', async () => {
-    const [hub, first, second] = await Promise.all([1, 2, 3].map(() => network.startNode({ idle: true })))
-    assert.ok(hub && first && second)
-    await Promise.all([first.dial(hub), second.dial(hub)])
-    await until(async () => {
-      await searchPeers(first.host.services.dht, second.host.peerId.toMultihash().bytes, new AbortController().signal)
-      return first.host.peerStore.has(second.host.peerId)
-    }, 'the first node knows the address of the second')
-    await searchPeers(first.host.services.dht, second.host.peerId.toMultihash().bytes, new AbortController().signal)
-    assert.deepEqual(first.host.getDialQueue(), [])
-    assert.deepEqual(first.host.getPeers().map(String), [hub.host.peerId.toString()])
-  })
 
   const expectStartFailure = (options: NodeOptions, message: RegExp) =>
     assert.rejects(network.startNode(options), { message })
@@ -126,41 +107,6 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     assert.ok(protocols.includes('/gossip-price/kad/1'))
     assert.ok(protocols.includes('/meshsub/1.2.0'))
     assert.ok(!protocols.some((protocol) => protocol.includes('floodsub')))
-  })
-
-  it('responds to DHT peer lookups, and refuses to store or serve anything else', async () => {
-    const [a, b] = await network.startNodes(2, { idle: true })
-    assert.ok(a && b)
-    await a.host.dial(multiaddr(b.address))
-    const { publicKey } = a.host.peerId
-    assert.ok(publicKey)
-    const id = a.host.peerId.toMultihash().bytes
-    const key = Buffer.concat([Buffer.from('/pk/'), id])
-    const record = Buffer.concat([encodeField(1, key), encodeField(2, publicKeyToProtobuf(publicKey))])
-    const results: Record<string, boolean> = {}
-    for (const [name, type, ...fields] of [
-      ['PUT_VALUE', 0, encodeField(2, key), encodeField(3, record)],
-      ['GET_VALUE', 1, encodeField(2, key)],
-      ['ADD_PROVIDER', 2, encodeField(2, a.host.peerId.toCID().bytes), encodeField(9, encodeField(1, id))],
-      ['GET_PROVIDERS', 3, encodeField(2, a.host.peerId.toCID().bytes)],
-      ['FIND_NODE', 4, encodeField(2, id)],
-      ['PING', 5],
-    ] as const) {
-      const messages = lpStream(await a.host.dialProtocol(b.host.peerId, DHT_PROTOCOL))
-      await messages.write(Buffer.concat([Buffer.from([1 << 3, type]), ...fields]))
-      results[name] = await messages.read().then(
-        () => true,
-        () => false,
-      )
-    }
-    assert.deepEqual(results, {
-      PUT_VALUE: false,
-      GET_VALUE: false,
-      ADD_PROVIDER: false,
-      GET_PROVIDERS: false,
-      FIND_NODE: true,
-      PING: true,
-    })
   })
 
   it('supports several concurrent pings and identify requests to one peer', async () => {

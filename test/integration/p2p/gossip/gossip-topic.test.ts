@@ -13,7 +13,7 @@ import {
   ignore,
   reject,
 } from '../../../../src/core/gossip/validation-result.ts'
-import { Libp2pNetwork, TOPIC, type TestNode, waitUntilAllConnected } from '../../../helpers/p2p/libp2p-network.ts'
+import { Libp2pNetwork, type TestNode, waitUntilAllConnected } from '../../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../../helpers/until.ts'
 
 const RESULTS: Readonly<Record<string, ValidationResult>> = { ignore: ignore('known'), reject: reject('malformed') }
@@ -236,26 +236,6 @@ describe('the statement topic', { timeout: 300_000 }, () => {
     await Promise.all([a.publish('from a'), b.publish('from b')])
     await Promise.all([waitForMessage(a, 'from b'), waitForMessage(b, 'from a')])
     assert.equal(a.host.getConnections(b.host.peerId).length, 1, 'without a new connection')
-  })
-
-  it('reads the last message of a peer that has disconnected, but not its subscriptions', async () => {
-    const { a, b } = await startPair()
-    const streams = b.host.getConnections().flatMap((connection) => connection.streams)
-    const inbound = streams.find(
-      ({ direction, protocol }) => direction === 'inbound' && protocol.startsWith('/meshsub/'),
-    )
-    assert.ok(inbound)
-    inbound.pause()
-    a.host.services.pubsub.unsubscribe(TOPIC)
-    a.host.services.pubsub.subscribe(TOPIC)
-    await a.publish('last')
-    await a.host.services.ping.ping(b.host.peerId)
-    await a.stop()
-    await until(() => b.host.services.pubsub.getPeers().length === 0, 'the peer is gone')
-
-    inbound.resume()
-    await waitForMessage(b, 'last')
-    assert.deepEqual([b.host.services.pubsub.getSubscribers(TOPIC), b.topic.countMeshPeers()], [[], 0])
   })
 
   it('replaces a stream that closed just before gossipsub got it', async () => {

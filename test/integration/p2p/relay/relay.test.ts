@@ -121,16 +121,6 @@ describe('relays', { timeout: 300_000 }, () => {
     )
   })
 
-  it('are not announced by a node that was dialed through them', async () => {
-    const relay = await network.startNode({ idle: true })
-    const [caller, target] = await network.startNodes(2, { listen: [], idle: true })
-    assert.ok(caller && target)
-    await Promise.all([caller.dial(relay), target.dial(relay)])
-    // libp2p would make its reservation before it accepts the connection.
-    await dialThrough(caller, relay, target)
-    assert.deepEqual(target.host.getMultiaddrs().map(String), [])
-  })
-
   it('do not bypass bans or the list of allowed peers', async () => {
     const bootstrap = await network.startBootstrap()
     const banned = await network.startNode({ ...HIDDEN, idle: true })

@@ -7,6 +7,7 @@ import type { SignedDay } from '../../../../src/protocol/days/day-record.ts'
 import { toBase64, toHex } from '../../../../src/protocol/hex.ts'
 import { encodeTimestampRequest } from '../../../../src/protocol/timestamps/timestamp.ts'
 import { defer } from '../../../helpers/defer.ts'
+import { AUTHORIZATION, CREDENTIALS, serve } from '../../../helpers/lib/password-server.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { createSampleDays } from '../../../helpers/db/verify/sample-archive.ts'
@@ -79,6 +80,14 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     assert.equal(stamper.getProblem(), undefined)
     stamper.stop()
     assert.equal(clock.pending, 0)
+  })
+
+  it('follows no redirect, which could pass on its password', async (t) => {
+    const other = await serve(t)
+    const first = await serve(t, (_, response) => response.writeHead(307, { location: `http://${other.host}/` }).end())
+    const trusted = await createAuthority(t, CURVE)
+    await createStamper(t, { servers: [`http://${CREDENTIALS}@${first.host}`], trusted }).stamper.check()
+    assert.deepEqual([first.authorizations, other.authorizations], [[AUTHORIZATION], []])
   })
 
   it('timestamps only the last eight days when it starts late, once each and 15 seconds apart', async (t) => {
