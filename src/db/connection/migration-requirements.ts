@@ -4,6 +4,8 @@
 import type { Client } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { describeDatabase } from './database-target.ts'
+import { ROLE_FILES_ADVICE } from './privilege-advice.ts'
+import { assertNoHiddenRows } from './row-security.ts'
 
 /** The oldest major version that the manual lists, and that we test. */
 const OLDEST_SUPPORTED_VERSION = 15
@@ -23,6 +25,8 @@ SELECT
 FROM pg_namespace
 LEFT JOIN pg_class ON relnamespace = pg_namespace.oid AND relname = 'prices'
 WHERE nspname = 'public'`
+
+const CAN_READ_HISTORY = `SELECT has_table_privilege('public.gossip_price_migrations', 'SELECT') AS "canRead"`
 
 /** What the connected role may do in the schema `public`. Role names are quoted as SQL requires. */
 export interface Privileges {
@@ -61,10 +65,29 @@ export async function readPrivileges(client: Client, url: string): Promise<Privi
   const { role, canUseSchema, owner } = privileges
   if (canUseSchema) return privileges
   const neededPrivileges = owner === null ? 'USAGE, CREATE' : 'USAGE'
+  const roleFile = owner === null ? 'sql/prices-migrator.sql' : 'sql/prices-writer.sql'
   throw new TableUnavailableError(
     'no-permission',
     `Permission denied for the schema public in ${describeDatabase(url)}. As an administrator, run ` +
-      `\`GRANT ${neededPrivileges} ON SCHEMA public TO ${role}\` in that database.`,
+      `\`GRANT ${neededPrivileges} ON SCHEMA public TO ${role}\` in that database, as ${roleFile} does.`,
+  )
+}
+
+/**
+ * To a role that can't read `gossip_price_migrations`, all migrations seem pending, although `migrate` would find nothing to do.
+ *
+ * @throws {TableUnavailableError} if that table, which must exist, is hidden from the role
+ */
+export async function assertHistoryIsReadable(client: Client, url: string, { role, owner }: Privileges): Promise<void> {
+  const database = describeDatabase(url)
+  await assertNoHiddenRows(async (text) => (await client.query(text)).rows, ['gossip_price_migrations'], database)
+
+  const { rows } = await client.query<{ canRead: boolean }>(CAN_READ_HISTORY)
+  if (rows[0]?.canRead === true) return
+  const ownerNote = owner === null ? '' : ` The tables belong to the role ${owner}.`
+  throw new TableUnavailableError(
+    'no-permission',
+    `The role ${role} needs SELECT on gossip_price_migrations in ${database}. ${ROLE_FILES_ADVICE}${ownerNote}`,
   )
 }
 

@@ -1,0 +1,47 @@
+import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
+import { OUR_TABLES } from './lock-holder.ts'
+
+/**
+ * Lists our tables on which row-level security is active for this role, without a policy that exposes all rows.
+ *
+ * In `pg_policy`, the command `r` means SELECT, `*` means all commands, and the role 0 means PUBLIC.
+ */
+const FIND_RESTRICTED_TABLES = `
+SELECT relname AS name, current_user AS role
+FROM pg_class
+WHERE relnamespace = to_regnamespace('public') AND (relname IN ${OUR_TABLES} OR relname = 'gossip_price_migrations')
+  AND has_table_privilege(oid, 'SELECT')
+  AND row_security_active(oid)
+  AND NOT EXISTS (
+    SELECT
+    FROM pg_policy
+    WHERE polrelid = pg_class.oid
+      AND polpermissive
+      AND polcmd IN ('r', '*')
+      AND pg_get_expr(polqual, polrelid) = 'true'
+      AND (0 = ANY (polroles) OR EXISTS (SELECT FROM unnest(polroles) AS role WHERE pg_has_role(role, 'USAGE')))
+  )
+ORDER BY relname`
+
+/**
+ * Throws if row-level security hides rows of any of the required tables. The message covers our other tables too, so that one step
+ * fixes all of them.
+ *
+ * @param database - the database's name, for the message
+ */
+export async function assertNoHiddenRows(
+  query: (text: string) => Promise<readonly { readonly name: string; readonly role: string }[]>,
+  requiredTables: readonly string[],
+  database: string,
+): Promise<void> {
+  const restricted = await query(FIND_RESTRICTED_TABLES)
+  const required = restricted.find(({ name }) => requiredTables.includes(name))
+  if (required === undefined) return
+
+  const statements = restricted.map(({ name }) => `ALTER TABLE public.${name} DISABLE ROW LEVEL SECURITY`)
+  throw new TableUnavailableError(
+    'no-permission',
+    `Row-level security hides rows of the table ${required.name} in ${database} from the role ${required.role}. To turn it ` +
+      `off, run this as the owner of the tables: \`${statements.join('; ')}\`.`,
+  )
+}

@@ -1,0 +1,97 @@
+// Supabase and Neon run the requests of their web APIs as roles that, by default, may write to every new table and view. One insert
+// would set the price. Row-level security doesn't prevent that, because a view such as `undisputed_prices` writes as its owner.
+
+import type { Client } from 'pg'
+import { disableLoadBalancing } from './load-balancing.ts'
+import { readSchema } from './schema-file.ts'
+
+/** A role with TRIGGER could change the rows that nodes insert. */
+const WRITE_PRIVILEGES = ['INSERT', 'UPDATE', 'DELETE', 'TRUNCATE', 'TRIGGER']
+
+/**
+ * $1 lists our tables and views, and $2 the privileges. Every role may run this query.
+ *
+ * A role that can log in or owns the table is an operator's own, despite its name. Other programs may have a `pgmigrations` or a `rate`
+ * too, so the first needs our comment, and the views of sql/rate.sql must read `prices`.
+ */
+const FIND_WEB_GRANTS = `-- name: find_web_grants
+SELECT DISTINCT rolname AS role, relname AS relation, grantor::regrole::text AS grantor,
+  grantor = relowner AND pg_has_role(relowner, 'USAGE') AS "isRevocable"
+FROM pg_class
+CROSS JOIN LATERAL (
+  SELECT relacl AS acl UNION ALL SELECT attacl FROM pg_attribute WHERE attrelid = pg_class.oid AND NOT attisdropped
+) AS acls
+CROSS JOIN aclexplode(acl)
+JOIN pg_roles ON pg_roles.oid = grantee
+WHERE relnamespace = 'public'::regnamespace AND relname = ANY ($1::name[] || '{rate,rate_source}')
+  AND rolname IN ('anon', 'anonymous', 'authenticated') AND NOT rolcanlogin AND grantee <> relowner
+  AND privilege_type = ANY ($2)
+  AND CASE
+    WHEN relname = 'pgmigrations' THEN obj_description(pg_class.oid, 'pg_class') LIKE '%gossip-price%'
+    WHEN relname IN ('rate', 'rate_source') THEN EXISTS (
+      SELECT FROM pg_rewrite JOIN pg_depend ON objid = pg_rewrite.oid
+      WHERE ev_class = pg_class.oid AND refobjid = to_regclass('public.prices')
+    )
+    ELSE true
+  END
+ORDER BY role, relation`
+
+/** A web role's permission to write to one of our tables or views, or to some of its columns. */
+export interface WebGrant {
+  readonly role: string
+  readonly relation: string
+  /** The only role that can revoke the grant. This is the table's owner, unless somebody has used a grant option. */
+  readonly grantor: string
+  /** Whether a REVOKE by the connected role removes the grant. */
+  readonly isRevocable: boolean
+}
+
+export async function findWebGrants(
+  query: (text: string, values: unknown[]) => Promise<readonly WebGrant[]>,
+): Promise<readonly WebGrant[]> {
+  const relations = (await readSchema()).filter(({ type }) => type === 'TABLE' || type === 'VIEW')
+  return query(FIND_WEB_GRANTS, [relations.map(({ name }) => name), WRITE_PRIVILEGES])
+}
+
+export function readWebGrants(client: Client): Promise<readonly WebGrant[]> {
+  return findWebGrants(async (text, values) => (await client.query(disableLoadBalancing(text), values)).rows)
+}
+
+/**
+ * Revokes the grants that the connected role can revoke. The caller must hold the migration lock, because concurrent changes of a
+ * table's privileges fail.
+ *
+ * @returns the roles that have lost privileges
+ */
+export async function revokeWebGrants(client: Client): Promise<readonly string[]> {
+  const grants = (await readWebGrants(client)).filter(({ isRevocable }) => isRevocable)
+  for (const { role, relation } of grants) {
+    await client.query(`REVOKE ${WRITE_PRIVILEGES.join(', ')} ON public.${relation} FROM ${role} CASCADE`)
+  }
+  return listDistinct(grants, 'role')
+}
+
+/** Returns a warning with the remedy, or undefined if there are no grants. */
+export function describeWebGrants(grants: readonly WebGrant[], database: string): string | undefined {
+  if (grants.length === 0) return undefined
+  return (
+    `the roles of a web API (${listDistinct(grants, 'role').join(', ')}) may write to our tables or views in ${database}, so its ` +
+    'users could forge or hide prices. Run `gossip-price migrate` as the owner of the tables, and see "The web API" in ' +
+    'docs/hosted-postgres.md'
+  )
+}
+
+/** Explains which role can revoke the grants that a migration has left. */
+export function describeRemainingGrants(grants: readonly WebGrant[]): string {
+  const roles = listDistinct(grants, 'role').join(', ')
+  const relations = listDistinct(grants, 'relation').join(', ')
+  const grantors = listDistinct(grants, 'grantor').join(' and ')
+  return (
+    `the roles of a web API can still write, and only the role that has granted that can revoke it. As ${grantors}, run ` +
+    `\`REVOKE ${WRITE_PRIVILEGES.join(', ')} ON ${relations} FROM ${roles}\``
+  )
+}
+
+function listDistinct(grants: readonly WebGrant[], field: 'role' | 'relation' | 'grantor'): string[] {
+  return [...new Set(grants.map((grant) => grant[field]))]
+}

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { WRITER_PRIVILEGES } from '../../../src/db/connection/privilege-advice.ts'
+import { readSchema } from '../../../src/db/connection/schema-file.ts'
+import { getErrorCode, getErrorMessage } from '../../../src/lib/errors.ts'
+import { NodeNetwork } from '../../helpers/cluster/running-node.ts'
+import { openShell, skip } from '../../helpers/db/backup-shell.ts'
+import { type HostedPostgres, startHostedPostgres } from '../../helpers/db/hosted-postgres.ts'
+import { createHistory } from '../../helpers/db/old-rows.ts'
+import { query } from '../../helpers/db/postgres-server.ts'
+import { priceRow } from '../../helpers/db/price-rows.ts'
+import { getOutcomeKinds, openPriceTable } from '../../helpers/db/price-tables.ts'
+import { defer } from '../../helpers/defer.ts'
+import { Document } from '../../helpers/documents.ts'
+
+const MANUAL = new Document('docs/database-backups.md')
+const BACK_UP = MANUAL.getBlock('The URL of the embedded Postgres is in')
+
+async function startWithoutPublicGrants(t: TestContext): Promise<HostedPostgres> {
+  const server = await startHostedPostgres(t, 'rds')
+  await query(server.adminUrl, 'REVOKE ALL ON DATABASE hosted FROM PUBLIC; REVOKE ALL ON SCHEMA public FROM PUBLIC')
+  await server.setUpRoles()
+  for (const kind of ['TABLES', 'SEQUENCES', 'FUNCTIONS']) {
+    await query(server.adminUrl, `REVOKE ALL ON ALL ${kind} IN SCHEMA public FROM PUBLIC`)
+  }
+  return server
+}
+
+async function writePrice(t: TestContext, url: string): Promise<void> {
+  const table = openPriceTable({ url, defer: (release) => defer(t, release) })
+  const rows = [priceRow()]
+  try {
+    assert.deepEqual(getOutcomeKinds(await table.write(rows), rows), ['written'])
+  } finally {
+    await table.close()
+  }
+}
+
+/** Expects a write to be denied, and returns the message. */
+async function readDenial(t: TestContext, url: string): Promise<string> {
+  const error = await writePrice(t, url).catch((failure: unknown) => failure)
+  const message = getErrorMessage(error)
+  assert.equal(getErrorCode(error), 'no-permission', message)
+  assert.doesNotMatch(message, /gossip-price migrate/)
+  return message
+}
+
+describe('the role files, with nothing granted to PUBLIC', () => {
+  it('let a node write final prices and serve them', async (t) => {
+    const { getUrl } = await startWithoutPublicGrants(t)
+    const env = { GP_MINIMUMSIGNERCOUNT: '1', GP_HTTPADDR: '127.0.0.1:0' }
+    const network = await NodeNetwork.open(t, { databaseUrl: getUrl('writer'), signers: 1, env })
+    const node = await network.startNode('node1')
+    const finalRounds = 'SELECT FROM price_rounds JOIN signer_quiet_periods USING (network) WHERE final'
+    await network.until(async () => (await query(getUrl('reader'), finalRounds)).length > 0, 'a price is final')
+    const period = 'pair=ETH-USD&from=2026-01-01&to=2026-01-02'
+    for (const route of ['prices/latest', 'prices/finality', `prices/daily?${period}`, `rounds?${period}`]) {
+      const response = await fetch(`${node.httpUrl}/v1/${route}`)
+      assert.equal(response.status, 200, await response.text())
+    }
+  })
+
+  it('let the writer merge a backup, and the reader read, verify and dump everything', { skip }, async (t) => {
+    const { getUrl } = await startWithoutPublicGrants(t)
+    const { succeed } = await openShell(t)
+    await succeed(BACK_UP, (await createHistory(t)).url)
+    await succeed(MANUAL.getBlock('for a dump in the custom format'), getUrl('writer'))
+
+    const views = (await readSchema()).filter(({ type }) => type === 'VIEW').map(({ name }) => name)
+    for (const source of [...views, `daily_prices('Asia/Tokyo')`, `daily_prices('UTC', '00:00', '12:00')`]) {
+      assert.notDeepEqual(await query(getUrl('reader'), `SELECT * FROM ${source}`), [], source)
+    }
+    await succeed(`gossip-price prices && gossip-price verify --network other >&2 && ${BACK_UP}`, getUrl('reader'))
+  })
+
+  it('grant the writer exactly what the error messages list', async (t) => {
+    const { getUrl } = await startWithoutPublicGrants(t)
+    const granted = await query<{ entry: string }>(
+      getUrl('writer'),
+      `SELECT DISTINCT privilege_type || ' ' || name AS entry
+       FROM (SELECT relname AS name, relacl AS acl FROM pg_class UNION ALL SELECT proname, proacl FROM pg_proc) AS objects, aclexplode(acl)
+       WHERE grantee = 'prices_writer'::regrole`,
+    )
+    const listed = Object.entries(WRITER_PRIVILEGES).flatMap(([privileges, objects]) =>
+      objects.flatMap((object) => privileges.split(', ').map((privilege) => `${privilege} ${object}`)),
+    )
+    assert.deepEqual(new Set(granted.map(({ entry }) => entry)), new Set(listed))
+  })
+})
+
+describe('a node that cannot write', () => {
+  it('names the missing privilege, and the file that grants it', async (t) => {
+    const { adminUrl, getUrl, runRoleFile } = await startWithoutPublicGrants(t)
+    const grants = [
+      ['CONNECT', 'DATABASE', 'hosted'],
+      ['USAGE', 'SCHEMA', 'public'],
+      ['SELECT', 'TABLE', 'gossip_price_migrations'],
+      ['UPDATE', 'TABLE', 'networks'],
+      ['INSERT', 'TABLE', 'prices'],
+      ['EXECUTE', 'FUNCTION', 'is_sign_data'],
+    ] as const
+    for (const [privilege, kind, name] of grants) {
+      await query(adminUrl, `REVOKE ${privilege} ON ${kind} ${name} FROM prices_writer`)
+      const message = await readDenial(t, getUrl('writer'))
+      for (const part of [privilege, name, 'sql/prices-writer.sql']) assert.ok(message.includes(part), message)
+      await runRoleFile('writer')
+    }
+    await writePrice(t, getUrl('writer'))
+  })
+
+  it('prints the statements that turn off row-level security', async (t) => {
+    const { adminUrl, getUrl, setUpRoles } = await startHostedPostgres(t, 'supabase')
+    await setUpRoles()
+    const allTables = (await readSchema()).filter(({ type }) => type === 'TABLE').map(({ name }) => name)
+    for (const tables of [allTables, ['excluded_statements']]) {
+      await query(adminUrl, tables.map((table) => `ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`).join(';'))
+      const message = await readDenial(t, getUrl('writer'))
+      await query(adminUrl, /`(ALTER .*)`/.exec(message)?.[1] ?? assert.fail(message))
+    }
+    await writePrice(t, getUrl('writer'))
+  })
+
+  it('works again with the role files after a restore without privileges', { skip }, async (t) => {
+    const { adminUrl, getUrl, setUpRoles, runRoleFile } = await startHostedPostgres(t, 'rds')
+    await setUpRoles()
+    const { succeed } = await openShell(t)
+    await succeed(BACK_UP, adminUrl)
+    await succeed('pg_restore --clean --no-owner --no-acl --dbname=hosted prices.dump', adminUrl)
+    assert.match(await readDenial(t, getUrl('writer')), /sql\/prices-writer\.sql/)
+
+    await runRoleFile('writer')
+    await runRoleFile('reader')
+    await writePrice(t, getUrl('writer'))
+    assert.equal((await query(getUrl('reader'), 'SELECT * FROM current_price')).length, 1)
+    const ownersTriggers = `SELECT FROM pg_proc WHERE prosecdef AND prorettype = 'trigger'::regtype AND has_function_privilege(oid, 'EXECUTE')`
+    assert.deepEqual(await query(getUrl('reader'), ownersTriggers), [])
+  })
+})
