@@ -71,16 +71,6 @@ export async function revokeWebGrants(client: Client): Promise<readonly string[]
   return listDistinct(grants, 'role')
 }
 
-/** Returns a warning with the remedy, or undefined if there are no grants. */
-export function describeWebGrants(grants: readonly WebGrant[], database: string): string | undefined {
-  if (grants.length === 0) return undefined
-  return (
-    `the roles of a web API (${listDistinct(grants, 'role').join(', ')}) may write to our tables or views in ${database}, so its ` +
-    'users could forge or hide prices. Run `gossip-price migrate` as the owner of the tables, and see "The web API" in ' +
-    'docs/hosted-postgres.md'
-  )
-}
-
 /** Explains which role can revoke the grants that a migration has left. */
 export function describeRemainingGrants(grants: readonly WebGrant[]): string {
   const roles = listDistinct(grants, 'role').join(', ')

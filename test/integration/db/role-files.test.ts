@@ -48,7 +48,7 @@ async function readDenial(t: TestContext, url: string): Promise<string> {
 describe('the role files, with nothing granted to PUBLIC', () => {
   it('let a node write final prices and serve them', async (t) => {
     const { getUrl } = await startWithoutPublicGrants(t)
-    const env = { GP_MINIMUMSIGNERCOUNT: '1', GP_HTTPADDR: '127.0.0.1:0' }
+    const env = { GP_MINIMUMSIGNERCOUNT: '1', GP_FETCHPRICEINTERVAL: '3', GP_HTTPADDR: '127.0.0.1:0' }
     const network = await NodeNetwork.open(t, { databaseUrl: getUrl('writer'), signers: 1, env })
     const node = await network.startNode('node1')
     const finalRounds = 'SELECT FROM price_rounds JOIN signer_quiet_periods USING (network) WHERE final'
