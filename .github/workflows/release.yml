@@ -24,6 +24,8 @@ jobs:
             echo "the tag is $GITHUB_REF_NAME, but package.json has version $version: run npm version, and tag that commit" >&2
             exit 1
           fi
+      - name: Check that the changelog describes the release
+        run: .ci/release-notes "${GITHUB_REF_NAME#v}"
       # The registry only accepts names in lower case.
       - name: Name the image
         id: name
@@ -83,6 +85,13 @@ jobs:
           package-manager-cache: false
       - run: npm ci
       - run: .ci/package
+      - name: Write the release notes
+        run: |
+          {
+            .ci/release-notes "${GITHUB_REF_NAME#v}"
+            echo
+            echo "The image is $IMAGE. Before you upgrade, read $GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/upgrading.md"
+          } > .cache/release-notes.md
       - name: Publish one image for both architectures, and the release
         env:
           GH_TOKEN: ${{ github.token }}
@@ -90,4 +99,4 @@ jobs:
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
           docker buildx imagetools create --tag "$IMAGE" "$IMAGE-amd64" "$IMAGE-arm64"
           gh release create "$GITHUB_REF_NAME" .cache/release/* --verify-tag --title "$GITHUB_REF_NAME" \
-            --notes "The image is $IMAGE. Before you upgrade, read $GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/upgrading.md"
+            --notes-file .cache/release-notes.md
