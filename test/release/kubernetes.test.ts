@@ -220,13 +220,24 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
     const exchange = 'deployment/team-gossip-price-prices'
     await kubectl('scale', exchange, '--replicas=0')
     for (const index of [0, 1, 2, 3]) await waitForCheck(getSignerPodName(index), '/readyz', /No price/)
-    // A pod leaves the Service after three failed probes, which take 15 seconds.
+    // A pod stops being ready after three failed probes, which take 15 seconds.
     const lastRound = (await getCurrentRound()) + Math.ceil(30 / ROUND_SECONDS)
     await waitUntil('the probes have run', async () => (await getCurrentRound()) > lastRound)
     assert.deepEqual([await requestApi('/v1/prices'), await requestApi('/')], ['200', '200'])
 
     await kubectl('scale', exchange, '--replicas=1')
     await waitForProposal(getSignerPodName(0))
+  })
+
+  it('serves past prices and the dashboard while two of four signers are down', async () => {
+    await kubectl('scale', SIGNERS, '--replicas=2')
+    const survivors = [0, 1].map((index) => `pod/${getSignerPodName(index)}`)
+    await kubectl('wait', '--for=condition=Ready=false', `--timeout=${TIMEOUT_MS}ms`, ...survivors)
+    await waitForCheck(getSignerPodName(0), '/healthz', /overdue/)
+    assert.deepEqual([await requestApi('/v1/prices'), await requestApi('/')], ['200', '200'])
+
+    await kubectl('scale', SIGNERS, '--replicas=4')
+    await waitForRollout(SIGNERS)
   })
 
   it('keeps its keys and rows when it is uninstalled and installed again, even if the Secret is deleted', async () => {

@@ -97,11 +97,13 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual([GP_DATABASEURL, PGPASSWORD], [{ secretKeyRef: { name: 'database', key: 'url' } }, undefined])
   })
 
-  it('routes to the API during an outage of the exchange', () => {
+  it('routes to the API during an outage of the exchange, and without a quorum', () => {
     const { httpHeaders } = getWorkloads(render())['signer'].template.spec.containers[0].readinessProbe.httpGet
     assert.deepEqual(httpHeaders, [{ name: 'Tolerate-Source-Outage', value: 'true' }])
-    const memberApi = render(MEMBER).find(({ metadata }) => metadata.name === 'gossip-price-api')
-    assert.equal(memberApi.spec.publishNotReadyAddresses, true)
+    for (const objects of [render(), render(MEMBER)]) {
+      const api = objects.find(({ metadata }) => metadata.name === 'gossip-price-api')
+      assert.equal(api.spec.publishNotReadyAddresses, true)
+    }
   })
 
   it("applies a platform's settings to all pods, without changing their selectors", () => {
