@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readFileSync, globSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -165,4 +165,15 @@ describe('the instructions for Docker Compose', () => {
     assert.ok(Number(env['GP_QUIETPERIOD']) < Number(env['GP_FETCHPRICEINTERVAL']))
     for (const name of Object.keys(env)) assert.equal(getService('node1').environment?.[name], null, name)
   })
+})
+
+it('every documented command that starts the whole cluster builds the checkout first', () => {
+  for (const file of ['README.md', 'docker-compose.yaml', ...globSync('docs/*.md', { cwd: ROOT })]) {
+    const commands = readRepositoryFile(file).match(/docker compose up -[^`\n]*/g) ?? []
+    assert.deepEqual(
+      commands.filter((command) => !/--build|--no-deps|--wait postgres/.test(command)),
+      [],
+      file,
+    )
+  }
 })
