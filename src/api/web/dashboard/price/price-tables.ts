@@ -20,6 +20,7 @@ import { findSignedDayStatus } from './signed-days.ts'
 export const CHECK_LABELS = {
   valid: '✓ verified',
   unstored: 'not written',
+  'below-quorum': "below today's quorum",
   invalid: '✕ invalid',
   waiting: 'verifying…',
   unverifiable: 'no proof',
@@ -150,7 +151,8 @@ function toPriceRow(page: Page, round: RoundJson): HtmlRow {
   const checkState = getCheckState(check)
   const isValidButUnstored = checkState === 'valid' && round.unstored !== undefined
   const state = isValidButUnstored ? 'unstored' : checkState
-  const status = CHECK_LABELS[state]
+  const unmetQuorum = check.result?.unmetQuorum
+  const status = unmetQuorum === undefined ? CHECK_LABELS[state] : `quorum is now ${unmetQuorum}`
 
   const price = formatDisplayPrice(round.price, chooseDecimalsForRounds(page.rounds))
   const time = formatRoundTime(Date.parse(round.time), getSettings(page).intervalMs, page.nowMs)

@@ -65,9 +65,13 @@ describe('row verification in the browser', () => {
     assertInvalid(verify(withSignatures(swapped), settings), /^It is signed by 1 trusted signer, but needs 3\.$/)
   })
 
-  it('rejects a row with too few signers for a quorum', () => {
+  it("counts the signatures of a row below today's quorum, and rejects it only if the members have signed that quorum", () => {
     const kept = validRow.proof.signatures.filter(({ signer }) => signer === validRow.proposer)
-    assertInvalid(verify(withSignatures(kept), settings), /^It is signed by 1 trusted signer, but needs 3\.$/)
+    assert.deepEqual(verify(withSignatures(kept), settings), { signers: [validRow.proposer], unmetQuorum: 3 })
+    assertInvalid(
+      verifyRow(withSignatures(kept), () => ({ minimumSigners: 3 })),
+      /^It is signed by 1 trusted signer, but needs 3\.$/,
+    )
   })
 
   it('does not count signers outside the signer set', () => {
