@@ -5,6 +5,7 @@ import type { NodeEvents } from '../../core/events.ts'
 import type { Topic } from '../../core/gossip/topics.ts'
 import type { TableWriter } from '../../core/write/table-writer.ts'
 import type { NodeDirectory } from '../../p2p/notices/node-directory.ts'
+import type { Round } from '../../protocol/statement.ts'
 import type { NodeReport } from '../../protocol/status.ts'
 import type { LateSignatures } from './late-signatures.ts'
 import type { ReachProblem } from './reachability.ts'
@@ -29,6 +30,8 @@ export interface MonitoredNode {
   incompatiblePeers(): readonly string[]
   /** Explains why rounds aren't becoming final. Returns undefined if they are. */
   getFinalityProblem(): string | undefined
+  /** Returns the database's cursor, or undefined if it is unknown. */
+  getFirstOpenRound(): Round | undefined
   /** Returns when the latest local price was observed, on the monotonic clock. */
   lastPriceAtMs(): number | undefined
   /** Whether the database has responded since this node started. */

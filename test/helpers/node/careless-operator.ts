@@ -3,9 +3,12 @@ import { createRandomStreams, drawInteger, drawOne, drawSome } from '../../../si
 import type { Environment } from '../../../src/config/variables.ts'
 import type { PriceRow } from '../../../src/core/consensus/price-rows.ts'
 import { getErrorCode, getErrorMessage } from '../../../src/lib/errors.ts'
-import { createForgedRow, createUnlistedRow } from '../db/foreign-rows.ts'
+import { DAY_MS } from '../../../src/lib/time.ts'
+import { isSignerProblem } from '../../../src/protocol/row-validity.ts'
+import { createForgedRow, createUnlistedRow, stranger } from '../db/foreign-rows.ts'
 import { type TestSigner, testSigner, testSigners } from '../protocol/statements.ts'
-import { type OperatedNetwork, ROUND_MS } from './operated-network.ts'
+import { type OperatedNetwork, ROUNDS_PER_DAY, ROUND_MS } from './operated-network.ts'
+import type { OperatedNode } from './operated-node.ts'
 
 /** The values that the operator tries for each network variable, starting with the first. They also edit the list of signers. */
 export const VALUES_BY_VARIABLE: Readonly<Record<string, readonly string[]>> = {
@@ -14,116 +17,261 @@ export const VALUES_BY_VARIABLE: Readonly<Record<string, readonly string[]>> = {
   GP_SOURCE: ['coinbase', 'kraken'],
   GP_FETCHPRICEINTERVAL: [`${ROUND_MS / 1_000}`, '3600', '86400'],
   GP_QUIETPERIOD: ['30', '5', '60'],
-  GP_MINIMUMSIGNERCOUNT: ['3', '2', '4'],
+  GP_MINIMUMSIGNERCOUNT: ['3', '2', '4', '1'],
   GP_MAXIMUMSIGNERCOUNT: ['16', '8'],
   GP_MAXDEVIATION: ['1', '5'],
-  GP_SIGNERS: [
-    testSigners(4)
-      .map(({ address }) => address)
-      .join(),
-    '',
-  ],
+  GP_SIGNERS: [''],
 }
 /** The operator always changes these back. */
 const IDENTITY_VARIABLES = new Set(['GP_NETWORK', 'GP_FETCHPRICEINTERVAL', 'GP_SIGNERS'])
 const MAX_ROUNDS_OF_MISTAKE = 4
+/** Each node can correct another's advice, but that must come to an end. */
+const MAX_CORRECTIONS = 6
 
-/** An honest operator who edits variables at random, and does what a node says when it refuses to start. */
+/** Returns the variables that a message says to set. */
+export function parseAdvice(message = ''): { GP_SIGNERS?: string; GP_MINIMUMSIGNERCOUNT?: string } {
+  return Object.fromEntries(Array.from(message.matchAll(/(GP_[A-Z]+)=(\S+)/g), ([, name, value]) => [name, value]))
+}
+
+/** An honest operator who makes mistakes at random, and then does only what the nodes print: immediately, late or never. */
 export class CarelessOperator {
   /** What the operator has done, for the message of a failed test. */
   readonly log: string[] = []
   readonly foreignIds = new Set<string>()
+  readonly deletedIds = new Set<string>()
+  /** The days whose deadline has passed while the operator ignored `health`. */
+  readonly neglectedDays = new Set<number>()
   /** The variables that all nodes have between two actions. */
-  env: Environment = Object.fromEntries(Object.entries(VALUES_BY_VARIABLE).map(([name, [value]]) => [name, value]))
+  #env: Environment = Object.fromEntries(Object.entries(VALUES_BY_VARIABLE).map(([name, [value]]) => [name, value]))
   readonly #network
   readonly #random
-  #keys = testSigners(4)
+  readonly #hasSeparateDatabases
+  /** The chance of reading `health` after an action. */
+  readonly #attention
+  #keys: readonly TestSigner[]
   #nextKeyNumber = 5
 
   constructor(network: OperatedNetwork, seed: number) {
     this.#network = network
     this.#random = createRandomStreams(seed)('operator')
+    this.#keys = testSigners(drawOne(this.#random, [1, 4]))
+    this.#hasSeparateDatabases = this.#random() < 1 / 3
+    this.#attention = drawOne(this.#random, [1, 0.3, 0])
+    const quorum = Math.min(3, this.#keys.length)
+    this.#env = { ...this.#env, GP_SIGNERS: listAddresses(this.#keys), GP_MINIMUMSIGNERCOUNT: `${quorum}` }
   }
 
-  async restartAll(): Promise<void> {
-    for (const key of this.#keys) await this.#network.start(key, this.env)
+  async setUp(): Promise<void> {
+    this.#record(`${this.#keys.length} nodes, separate databases: ${this.#hasSeparateDatabases}`)
+    await this.#addDatabases(this.#keys.slice(1))
+    await this.#rollOut()
+    await this.#network.runRound()
   }
 
   /** Does one thing, which takes at least a round. */
-  act(): Promise<void> {
+  async act(): Promise<void> {
     const actions = [
       () => this.#changeAndChangeBack(),
       () => this.#changeEverywhere(),
       () => this.#changeEverywhere(),
-      () => this.#changeSigners(),
-      () => this.#stopOneNode(),
+      () => (this.#keys.length > 4 ? this.#removeSigner() : this.#addSigners()),
+      () => this.#stopNodes(),
       () => this.#letStrangerWrite(),
+      () => this.#loseDisk(),
+      () => this.#loseKey(),
+      () => this.#bootWithWrongClock(),
     ]
-    return drawOne(this.#random, actions)()
+    await drawOne(this.#random, actions)()
+    if (this.#random() < this.#attention) await this.releaseHeldDays()
+  }
+
+  /** Does what `health` says, until it reports no held day. */
+  async releaseHeldDays(): Promise<void> {
+    for (let attempt = 0; attempt < MAX_CORRECTIONS; attempt++) {
+      const nodes = [...this.#network.nodes.values()]
+      for (const node of nodes) await node.audit()
+      await this.#network.runMinutes()
+      const node = nodes.find(({ signing }) => signing.describeHold() !== undefined)
+      if (node === undefined) return
+
+      const today = Math.floor(this.#network.round / ROUNDS_PER_DAY)
+      for (let day: number = node.signing.heldDays.days[0]?.day ?? today; day < today - 7; day++)
+        this.neglectedDays.add(day)
+      const message = node.signing.describeHold() ?? ''
+      this.#record(`${node.key.address} says: ${message}`)
+      const advice = parseAdvice(message)
+      if (message.toLowerCase().includes(stranger.address)) await this.#deleteStrangersRows(node)
+      else if (advice.GP_SIGNERS === undefined) await this.#deleteRows(node)
+      else await this.#keepRows(advice)
+    }
+    assert.fail('following the advice does not release the day')
+  }
+
+  async #keepRows(advice: Environment): Promise<void> {
+    const { GP_MINIMUMSIGNERCOUNT } = this.#env
+    await this.#rollOut(advice)
+    await this.#rollOut({ GP_MINIMUMSIGNERCOUNT })
+  }
+
+  async #deleteStrangersRows(node: OperatedNode): Promise<void> {
+    const rows = (await node.audit()).filter(({ row }) => row.firstSigner === stranger.address)
+    const ids = rows.map(({ row }) => row.id ?? '')
+    for (const id of ids) this.deletedIds.add(id)
+    await this.#network.deleteRows(ids)
+  }
+
+  /** Follows "Delete the rows" in docs/held-days.md. */
+  async #deleteRows(node: OperatedNode): Promise<void> {
+    const network = this.#network
+    const invalidRows = (await node.audit()).filter(({ faults }) => faults.every(isSignerProblem))
+    const ids = invalidRows.map(({ row }) => row.id ?? '')
+    for (const id of ids) this.deletedIds.add(id)
+    for (const key of this.#keys) {
+      await network.deleteRows(ids, network.getDatabase(key))
+      if ((await network.getNode(key).restoreLostRows()) === 0) continue
+      this.#record(`${key.address} has restored the rows, so its node.sqlite is deleted`)
+      await network.loseDisk(key)
+      await network.deleteRows(ids, network.getDatabase(key))
+    }
+    await this.#rollOut()
+  }
+
+  /** Restarts all nodes with a change, and starts over whenever one of them prints another list. */
+  async #rollOut(change: Environment = {}): Promise<void> {
+    this.#env = { ...this.#env, ...change }
+    for (let attempt = 0; attempt < MAX_CORRECTIONS; attempt++) {
+      let refusal: string | undefined
+      for (const key of this.#keys) refusal ??= await this.#tryStart(key)
+      if (refusal === undefined) return
+      this.#env = { ...this.#env, ...parseAdvice(refusal) }
+    }
+    assert.fail("the nodes refuse each other's advice")
+  }
+
+  /** Tries a new list on one node. If the node refuses it, the operator may go on with the old list before pasting the printed one. */
+  async #changeList(change: Environment, oldKeys: readonly TestSigner[], mayBeLate = true): Promise<void> {
+    const key = drawOne(this.#random, oldKeys)
+    const refusal = await this.#tryStart(key, change)
+    if (refusal !== undefined && mayBeLate && this.#random() < 0.5) {
+      await this.#network.start(key, this.#env)
+      await this.#runSomeRounds()
+      this.#record('pastes the advice late')
+    }
+    await this.#rollOut({ ...change, ...parseAdvice(refusal) })
   }
 
   #drawChange(variables: readonly string[]): Environment {
     const variable = drawOne(this.#random, variables)
-    const values =
-      variable === 'GP_SIGNERS'
-        ? ['', this.#listWithout(drawOne(this.#random, this.#keys))]
-        : VALUES_BY_VARIABLE[variable]
-    return { [variable]: drawOne(this.#random, values?.filter((value) => value !== this.env[variable]) ?? []) }
+    let values = VALUES_BY_VARIABLE[variable] ?? []
+    if (variable === 'GP_SIGNERS') values = ['', this.#listWithout(drawOne(this.#random, this.#keys))]
+    if (variable === 'GP_MINIMUMSIGNERCOUNT') values = values.filter((value) => Number(value) <= this.#keys.length)
+    const otherValues = values.filter((value) => value !== this.#env[variable])
+    return otherValues.length === 0 ? {} : { [variable]: drawOne(this.#random, otherValues) }
+  }
+
+  #drawKeys(): readonly TestSigner[] {
+    return drawSome(this.#random, this.#keys, drawInteger(this.#random, 1, this.#keys.length))
+  }
+
+  async #runSomeRounds(): Promise<void> {
+    for (let count = drawInteger(this.#random, 1, MAX_ROUNDS_OF_MISTAKE); count > 0; count--)
+      await this.#network.runRound()
   }
 
   async #changeAndChangeBack(): Promise<void> {
     const change = this.#drawChange(Object.keys(VALUES_BY_VARIABLE))
-    const keys = drawSome(this.#random, this.#keys, drawInteger(this.#random, 1, this.#keys.length))
-    const rounds = drawInteger(this.#random, 1, MAX_ROUNDS_OF_MISTAKE)
-    this.#record(`${JSON.stringify(change)} on ${keys.length} nodes for ${rounds} rounds`)
+    const keys = this.#drawKeys()
+    this.#record(`${JSON.stringify(change)} for a while on ${listAddresses(keys)}`)
     await this.#network.runRound(async () => {
       for (const key of keys) await this.#tryStart(key, change)
     })
-    for (let count = 1; count < rounds; count++) await this.#network.runRound()
-    await this.restartAll()
+    await this.#runSomeRounds()
+    await this.#rollOut()
   }
 
   /** Some nodes restart while a round's rows are waiting to be written, and the others a round later. */
   async #changeEverywhere(): Promise<void> {
     const change = this.#drawChange(Object.keys(VALUES_BY_VARIABLE).filter((name) => !IDENTITY_VARIABLES.has(name)))
-    const firstKeys = drawSome(this.#random, this.#keys, drawInteger(this.#random, 1, this.#keys.length))
-    this.#record(`${JSON.stringify(change)}, first on ${firstKeys.length} nodes`)
-    this.env = { ...this.env, ...change }
+    const firstKeys = this.#drawKeys()
+    this.#record(`${JSON.stringify(change)}, first on ${listAddresses(firstKeys)}`)
     await this.#network.runRound(async () => {
-      for (const key of firstKeys) await this.#network.start(key, this.env)
+      for (const key of firstKeys) await this.#network.start(key, { ...this.#env, ...change })
     })
-    await this.#network.runRound(() => this.restartAll())
+    await this.#network.runRound(() => this.#rollOut(change))
   }
 
-  /** Appends an address, or deletes a line. */
-  async #changeSigners(): Promise<void> {
-    const leaving = this.#keys.length > 4 ? drawOne(this.#random, this.#keys) : undefined
-    const joining = testSigner(this.#nextKeyNumber++)
-    let list = leaving === undefined ? `${this.env['GP_SIGNERS']},${joining.address}` : this.#listWithout(leaving)
-    for (const key of this.#keys) {
-      const refusal = await this.#tryStart(key, { GP_SIGNERS: list })
-      if (refusal !== undefined)
-        list = /GP_SIGNERS=(?<value>\S+)$/.exec(refusal)?.groups?.['value'] ?? assert.fail(refusal)
+  /** Appends addresses. A single node grows to four, with a higher quorum. */
+  async #addSigners(): Promise<void> {
+    const oldKeys = this.#keys
+    const isSingleNode = oldKeys.length === 1
+    const joining = Array.from({ length: isSingleNode ? 3 : 1 }, () => testSigner(this.#nextKeyNumber++))
+    const quorum = isSingleNode ? '3' : drawOne(this.#random, [this.#env['GP_MINIMUMSIGNERCOUNT'], '4'])
+    const change = { GP_SIGNERS: `${this.#env['GP_SIGNERS']},${listAddresses(joining)}`, GP_MINIMUMSIGNERCOUNT: quorum }
+    this.#record(`adds signers: ${JSON.stringify(change)}`)
+    await this.#addDatabases(joining)
+    this.#keys = [...oldKeys, ...joining]
+    const startsNewNodesFirst = this.#random() < 0.5
+    if (startsNewNodesFirst) {
+      this.#record('starts the new nodes first')
+      for (const key of joining) await this.#tryStart(key, change)
+      await this.#network.runRound()
     }
-    this.#record(`GP_SIGNERS=${list}`)
-    this.env = { ...this.env, GP_SIGNERS: list }
-    if (leaving === undefined) {
-      this.#keys.push(joining)
-      // As the manual says for a node that joins after the quorum was raised.
-      await this.#network.start(joining, { ...this.env, GP_MINIMUMSIGNERCOUNT: '2' })
-    }
-    await this.restartAll()
+    // A limit in docs/held-days.md: two groups that each have a quorum must not run with different lists past midnight.
+    const hasTwoQuorums = startsNewNodesFirst && joining.length >= Number(quorum)
+    await this.#changeList(change, oldKeys, !hasTwoQuorums)
     await this.#network.runDays(1)
-    if (leaving !== undefined) await this.#network.stop(leaving)
+  }
+
+  /** Deletes a line, and stops that node a day later. */
+  async #removeSigner(): Promise<void> {
+    const leaving = drawOne(this.#random, this.#keys)
+    this.#record(`removes ${leaving.address}`)
+    await this.#changeList({ GP_SIGNERS: this.#listWithout(leaving) }, this.#keys)
+    await this.#network.runDays(1)
+    await this.#network.stop(leaving)
     this.#keys = this.#keys.filter((key) => key !== leaving)
   }
 
-  async #stopOneNode(): Promise<void> {
-    this.#record('one node is down')
+  /** Deletes a data directory, and replaces the old address with the new one. */
+  async #loseKey(): Promise<void> {
+    const [lost, fresh] = [drawOne(this.#random, this.#keys), testSigner(this.#nextKeyNumber++)]
+    this.#record(`loses the key ${lost.address}, and lists ${fresh.address} instead`)
+    await this.#network.stop(lost)
+    await this.#network.useDatabase(fresh, this.#network.getDatabase(lost))
+    this.#keys = this.#keys.map((key) => (key === lost ? fresh : key))
+    // A single node's list is in its data directory.
+    const list = this.#keys.length === 1 ? fresh.address : `${this.#listWithout(lost)},${fresh.address}`
+    await this.#rollOut({ GP_SIGNERS: list })
+    await this.#network.runDays(1)
+  }
+
+  async #loseDisk(): Promise<void> {
     const key = drawOne(this.#random, this.#keys)
-    await this.#network.stop(key)
+    this.#record(`loses the disk of ${key.address}`)
+    await this.#network.loseDisk(key)
+    await this.#network.start(key, this.#env)
     await this.#network.runRound()
-    await this.#network.start(key, this.env)
+  }
+
+  async #stopNodes(): Promise<void> {
+    const keys = this.#drawKeys()
+    this.#record(`stops ${listAddresses(keys)} for a round`)
+    for (const key of keys) await this.#network.stop(key)
+    await this.#network.runRound()
+    for (const key of keys) await this.#network.start(key, this.#env)
+  }
+
+  async #bootWithWrongClock(): Promise<void> {
+    const network = this.#network
+    const clockAheadMs = drawOne(this.#random, [ROUND_MS, 2 * DAY_MS, 30 * DAY_MS])
+    this.#record(`boots with the clock ${clockAheadMs / ROUND_MS} rounds ahead`)
+    network.isSourceReachable = this.#random() < 0.5
+    for (const key of this.#keys) await network.start(key, this.#env, { clockAheadMs })
+    await network.runMinutes()
+    for (const node of network.nodes.values()) assert.ok(node.firstOpenRound < network.round, 'no open round is final')
+    network.isSourceReachable = true
+    await this.#rollOut()
+    await network.runRound()
   }
 
   /** A forged row takes its slot if it is written before the genuine row, and disputes that row if it is written afterwards. */
@@ -132,9 +280,10 @@ export class CarelessOperator {
     const earlierRows = this.#network.honestRows.slice(-1)
     await this.#network.runRound(async (rows) => {
       const victims = [...earlierRows, ...drawSome(this.#random, rows, Math.min(1, rows.length))]
-      await this.#insert(
-        victims.flatMap(({ attestation }) => [createForgedRow(attestation), createUnlistedRow(attestation)]),
-      )
+      await this.#insert(victims.map(({ attestation }) => createUnlistedRow(attestation)))
+      // Peers copy nothing from a database that contains a forged row.
+      if (!this.#hasSeparateDatabases)
+        await this.#insert(victims.map(({ attestation }) => createForgedRow(attestation)))
     })
   }
 
@@ -144,23 +293,32 @@ export class CarelessOperator {
     }
   }
 
+  async #addDatabases(keys: readonly TestSigner[]): Promise<void> {
+    if (this.#hasSeparateDatabases) for (const key of keys) await this.#network.useDatabase(key)
+  }
+
   #listWithout({ address }: TestSigner): string {
-    const entries = this.env['GP_SIGNERS']?.split(',') ?? []
+    const entries = this.#env['GP_SIGNERS']?.split(',') ?? []
     return entries.filter((entry) => !entry.startsWith(address)).join()
   }
 
   /** Returns the node's message if it refuses the change. */
-  async #tryStart(key: TestSigner, change: Environment): Promise<string | undefined> {
+  async #tryStart(key: TestSigner, change: Environment = {}): Promise<string | undefined> {
     try {
-      await this.#network.start(key, { ...this.env, ...change })
+      await this.#network.start(key, { ...this.#env, ...change })
       return undefined
     } catch (error) {
       if (getErrorCode(error) !== 'bad-configuration' && getErrorCode(error) !== 'other-interval') throw error
+      this.#record(`${key.address} refuses: ${getErrorMessage(error)}`)
       return getErrorMessage(error)
     }
   }
 
   #record(action: string): void {
-    this.log.push(`round ${this.#network.round}: ${action}`)
+    this.log.push(`round ${this.#network.round}: ${action.replaceAll(/(0x\w{4})\w{36}/g, '$1')}`)
   }
+}
+
+function listAddresses(keys: readonly TestSigner[]): string {
+  return keys.map(({ address }) => address).join()
 }

@@ -1,36 +1,27 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { DayAgreementDriver } from '../../../src/agreements/days/day-agreement-driver.ts'
 import { requireConfig } from '../../../src/config/config.ts'
 import type { Environment } from '../../../src/config/variables.ts'
-import { PendingRows } from '../../../src/core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../../src/core/consensus/price-rows.ts'
-import { createLocalSigner } from '../../../src/core/keys/typed-data-signer.ts'
-import { TableWriter } from '../../../src/core/write/table-writer.ts'
 import { NodeDisk } from '../../../src/db/disk/node-disk.ts'
-import { findInvalidRows, rowToAttestation } from '../../../src/db/verify/validate-row.ts'
+import { PostgresPriceHistory } from '../../../src/db/read/price-history.ts'
 import type { PostgresPriceTable } from '../../../src/db/write/price-table.ts'
+import type { Clock } from '../../../src/lib/clock.ts'
 import { getOrInsert } from '../../../src/lib/memoize.ts'
 import { DAY_MS, HOUR_MS } from '../../../src/lib/time.ts'
-import { createAuditPolicy } from '../../../src/node/services/audit.ts'
-import { loadPastSettings } from '../../../src/node/settings/past-settings.ts'
-import { openDayTable } from '../../../src/node/services/services.ts'
-import { assertSettingsKeepHistory } from '../../../src/node/settings/settings-guard.ts'
 import type { RequestHandler, RequestStreams } from '../../../src/p2p/sync/request-streams.ts'
 import { SyncError } from '../../../src/p2p/sync/sync-error.ts'
-import { createCachingCurve } from '../../../src/protocol/caching-curve.ts'
-import { MAX_ROUND } from '../../../src/protocol/days/day-record.ts'
-import { type NetworkSettings, createFixedSettings } from '../../../src/protocol/network.ts'
 import { matchesCurrentSettings } from '../../../src/protocol/row-validity.ts'
 import { getRoundAt } from '../../../src/protocol/statement.ts'
 import { type TestDatabase, createTestDatabase } from '../db/postgres.ts'
 import { openPriceTable } from '../db/price-tables.ts'
 import { defer } from '../defer.ts'
 import { ManualClock } from '../manual-clock.ts'
-import { type TestSigner, attest, price, round, statement, testCurve } from '../protocol/statements.ts'
+import { type TestSigner, attest, price, statement } from '../protocol/statements.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
+import { OperatedNode } from './operated-node.ts'
 
 export const ROUND_MS = 8 * HOUR_MS
 export const ROUNDS_PER_DAY = DAY_MS / ROUND_MS
@@ -38,95 +29,39 @@ export const ROUNDS_PER_DAY = DAY_MS / ROUND_MS
 const STEP_MS = 10_000
 const STEPS_PER_ROUND = 18
 
-const curve = { ...testCurve, ...createCachingCurve(testCurve, 10_000) }
-
-/** A node's real settings checks, disk, table writer and agreement on days. */
-class OperatedNode {
-  readonly key
-  readonly env
-  readonly settings
-  readonly pendingRows
-  readonly writer
-  readonly days
-  readonly #table
-  readonly #auditPolicy
-
-  /** Follows the order of `startGossipNode`. */
-  static async start(network: OperatedNetwork, key: TestSigner, env: Environment): Promise<OperatedNode> {
-    const { settings } = requireConfig(env)
-    assertSettingsKeepHistory(network.createContext(settings), network.getDisk(key))
-    await network.getTable(settings).assertSameInterval()
-    return new OperatedNode(network, key, env)
-  }
-
-  private constructor(network: OperatedNetwork, key: TestSigner, env: Environment) {
-    const context = network.createContext(requireConfig(env).settings)
-    const { settings } = context
-    const disk = network.getDisk(key)
-    const table = network.getTable(settings)
-    const past = loadPastSettings(context, disk)
-    past.save()
-
-    const pendingRows = new PendingRows({ ...context, store: disk.pendingRows, rowRules: past.rowRules })
-    const writer = new TableWriter({
-      ...context,
-      table,
-      writtenRows: pendingRows,
-      onSettled: (row, outcome) => pendingRows.settle(row, outcome),
-      onFatal: assert.fail,
-    })
-    this.days = new DayAgreementDriver({
-      ...context,
-      settings: past.settings,
-      acceptedSettings: past.acceptedSettings,
-      key: createLocalSigner(curve, key),
-      table: openDayTable(context, { disk, past, table, writer }),
-      signingHistory: disk.openDaySigningHistory({ signer: key.address, network: settings.network }),
-      getSigningHistoryStartMs: () => 0,
-    })
-    this.key = key
-    this.env = env
-    this.settings = settings
-    this.pendingRows = pendingRows
-    this.writer = writer
-    this.#table = table
-    this.#auditPolicy = createAuditPolicy({ rowRules: past.rowRules, copies: disk.pendingRows })
-  }
-
-  /** Validates the rows from a round on as the audit does, keeps the valid ones, and returns the others. */
-  async audit(fromRound = 0) {
-    const rows = await this.#table.readRawRows({ from: round(fromRound), before: MAX_ROUND }, [])
-    const invalidRows = findInvalidRows(rows, { curve, ...this.#auditPolicy })
-    for (const row of rows.filter(({ id }) => !invalidRows.some((invalid) => invalid.row.id === id))) {
-      this.pendingRows.settle({ attestation: rowToAttestation(row), lastSignedAtMs: 0 }, { kind: 'present' })
-    }
-    return invalidRows
-  }
-}
-
 /**
- * Statically configured nodes that share a real Postgres database, and run for days on a manual clock. Gossip is not simulated: each
+ * Statically configured nodes with real Postgres databases, which run for days on a manual clock. Gossip is not simulated: each
  * proposal is signed by all running signers whose settings allow it.
  */
 export class OperatedNetwork {
+  /** The true time, which is also that of the price source. */
   readonly clock = new ManualClock()
+  /** The database of all nodes that have no separate one. */
   readonly database: TestDatabase
   readonly nodes = new Map<string, OperatedNode>()
   /** The rows that a quorum of honest signers has signed. */
   readonly honestRows: PriceRow[] = []
+  isSourceReachable = true
+  readonly #t: TestContext
   readonly #directory: string
   readonly #disks = new Map<string, NodeDisk>()
-  readonly #tables = new Map<string, PostgresPriceTable>()
+  readonly #diskLossTimesMs = new Map<string, number>()
+  readonly #databases = new Map<string, TestDatabase>()
+  readonly #tables = new Map<string, { table: PostgresPriceTable; history: PostgresPriceHistory }>()
   readonly #handlers = new Map<string, RequestHandler>()
   readonly #queries = new Set<unknown>()
+  /** The nodes that have not audited their whole table yet. */
+  readonly #newNodes = new Set<OperatedNode>()
+  #diskCount = 0
 
-  private constructor(database: TestDatabase, directory: string) {
+  private constructor(t: TestContext, database: TestDatabase, directory: string) {
+    this.#t = t
     this.database = database
     this.#directory = directory
   }
 
   static async open(t: TestContext): Promise<OperatedNetwork> {
-    const network = new OperatedNetwork(await createTestDatabase(t), await temporaryDirectory(t))
+    const network = new OperatedNetwork(t, await createTestDatabase(t), await temporaryDirectory(t))
     defer(t, async () => {
       for (const { key } of network.nodes.values()) await network.stop(key)
       for (const disk of network.#disks.values()) disk.close()
@@ -139,48 +74,97 @@ export class OperatedNetwork {
     return getRoundAt(this.clock.now().wallMs, ROUND_MS)
   }
 
-  createContext(settings: NetworkSettings) {
-    const components = {
-      clock: this.clock,
-      random: () => 0,
-      logger: new RecordingLogger(),
-      counters: new RecordingCounters(),
-    }
-    return { ...components, curve, settings: createFixedSettings(settings), versions: () => [] }
+  getNode({ address }: TestSigner): OperatedNode {
+    return this.nodes.get(address) ?? assert.fail(`${address} is not running`)
   }
 
   getDisk({ address }: TestSigner): NodeDisk {
-    const components = { clock: this.clock, logger: new RecordingLogger() }
-    return getOrInsert(
-      this.#disks,
-      address,
-      () => new NodeDisk(components, { directory: join(this.#directory, address) }),
-    )
+    return getOrInsert(this.#disks, address, () => this.#createDisk())
   }
 
-  /** The table's queries are tracked, so that the clock can stand still while one is running. */
-  getTable({ network = 'test-network', intervalMs = ROUND_MS } = {}): PostgresPriceTable {
-    const table = getOrInsert(this.#tables, `${network} ${intervalMs}`, () =>
-      openPriceTable(this.database, { network, intervalMs }),
-    )
-    return new Proxy(table, {
-      get:
-        (target, method) =>
-        (...args: unknown[]) => {
-          const query = Reflect.apply(Reflect.get(target, method), target, args)
-          this.#queries.add(query)
-          return query
-        },
+  /** Stops a node, and deletes everything in its data directory except for the key. */
+  async loseDisk(key: TestSigner): Promise<void> {
+    await this.stop(key)
+    this.getDisk(key).close()
+    this.#disks.set(key.address, this.#createDisk())
+    this.#diskLossTimesMs.set(key.address, this.clock.now().wallMs)
+  }
+
+  #createDisk(): NodeDisk {
+    const directory = join(this.#directory, `${this.#diskCount++}`)
+    return new NodeDisk({ clock: this.clock, logger: new RecordingLogger() }, { directory })
+  }
+
+  getDatabase({ address }: TestSigner): TestDatabase {
+    return this.#databases.get(address) ?? this.database
+  }
+
+  /** Gives a node a separate database from its next start on. By default, that is a new one. */
+  async useDatabase({ address }: TestSigner, database?: TestDatabase): Promise<void> {
+    this.#databases.set(address, database ?? (await createTestDatabase(this.#t)))
+  }
+
+  getTable(): PostgresPriceTable {
+    return this.#openTable(this.database).table
+  }
+
+  #openTable(database: TestDatabase, { network = 'test-network', intervalMs = ROUND_MS } = {}) {
+    return getOrInsert(this.#tables, `${database.url} ${network} ${intervalMs}`, () => {
+      const components = { clock: this.clock, logger: new RecordingLogger(), counters: new RecordingCounters() }
+      const history = new PostgresPriceHistory(components, { url: database.url, network, intervalMs })
+      database.defer(() => history.close())
+      return { table: this.#track(openPriceTable(database, { network, intervalMs })), history: this.#track(history) }
     })
   }
 
+  /** Tracks an object's queries, so that the clock can stand still while one is running. */
+  #track<Store extends object>(store: Store): Store {
+    return new Proxy(store, {
+      get: (target, name) => {
+        const member: unknown = Reflect.get(target, name)
+        if (typeof member !== 'function') return member
+        return (...args: unknown[]) => {
+          const query = Reflect.apply(member, target, args)
+          this.#queries.add(query)
+          return query
+        }
+      },
+    })
+  }
+
+  /** Returns the ids of the rows that the views serve, in ascending order. */
+  async readServedIds(database = this.database): Promise<readonly string[]> {
+    const rows = await database.query<{ id: string }>("SELECT id FROM undisputed_prices WHERE network = 'test-network'")
+    return rows.map(({ id }) => id).toSorted()
+  }
+
+  async deleteRows(ids: readonly string[], database = this.database): Promise<void> {
+    for (const table of ['prices', 'equivocations']) {
+      await database.query(
+        `SET session_replication_role = replica; DELETE FROM ${table} WHERE id = ANY ('{${ids.join()}}')`,
+      )
+    }
+  }
+
   /** Restarts a node with these variables. It rejects if the node refuses them, and the node then stays down. */
-  async start(key: TestSigner, env: Environment): Promise<OperatedNode> {
+  async start(key: TestSigner, variables: Environment, { clockAheadMs = 0 } = {}): Promise<OperatedNode> {
     await this.stop(key)
-    const defaults = { GP_NETWORK: 'test-network', GP_FETCHPRICEINTERVAL: `${ROUND_MS / 1_000}` }
-    const node = await OperatedNode.start(this, key, { ...defaults, ...env })
+    const env = { GP_NETWORK: 'test-network', GP_FETCHPRICEINTERVAL: `${ROUND_MS / 1_000}`, ...variables }
+    const clock: Clock = {
+      now: () => ({ ...this.clock.now(), wallMs: this.clock.now().wallMs + clockAheadMs }),
+      after: (delayMs, task) => this.clock.after(delayMs, task),
+      sleep: (delayMs, signal) => this.clock.sleep(delayMs, signal),
+    }
+    const stores = this.#openTable(this.getDatabase(key), requireConfig(env).settings)
+    const disk = { disk: this.getDisk(key), signingHistoryStartMs: this.#diskLossTimesMs.get(key.address) ?? 0 }
+    const node = await OperatedNode.start({ clock, ...disk, ...stores }, key, env)
     this.nodes.set(key.address, node)
-    if (!node.settings.signers.open) node.days.start(this.#createStreams(node))
+    this.#newNodes.add(node)
+    await node.writer.write(node.pendingRows.restore())
+    if (!node.settings.signers.open) {
+      node.days.start(this.#createStreams(node))
+      node.days.reload()
+    }
     return node
   }
 
@@ -188,8 +172,7 @@ export class OperatedNetwork {
     const node = this.nodes.get(address)
     this.nodes.delete(address)
     this.#handlers.delete(address)
-    await node?.days.stop()
-    node?.pendingRows.stop()
+    await node?.stop()
   }
 
   async runDays(count: number): Promise<void> {
@@ -202,13 +185,42 @@ export class OperatedNetwork {
     for (const node of this.nodes.values()) node.pendingRows.flush()
     await beforeWriting?.(rows)
     for (const node of this.nodes.values()) await node.writer.write(node.pendingRows.restore())
-    for (const node of this.nodes.values()) await node.audit(this.round - 1)
+    for (const node of this.nodes.values()) {
+      await this.#finish(node.audit(this.#newNodes.delete(node) ? 0 : this.round - 1))
+    }
+    await this.runMinutes()
+    await this.#syncHistory()
+    this.clock.compute((this.round + 1) * ROUND_MS - this.clock.now().wallMs)
+  }
 
+  /** Lets the nodes work for three minutes, without proposing prices. */
+  async runMinutes(): Promise<void> {
+    if (this.isSourceReachable) {
+      for (const node of this.nodes.values()) node.sourceClock.recordTime('source', this.clock.now().wallMs)
+    }
     for (let step = 0; step < STEPS_PER_ROUND; step++) {
       await this.clock.advance(STEP_MS)
       await this.#waitForQueries()
     }
-    this.clock.compute(ROUND_MS - STEPS_PER_ROUND * STEP_MS)
+  }
+
+  async #syncHistory(): Promise<void> {
+    const nodes = [...this.nodes.values()].filter(({ settings }) => !settings.signers.open)
+    for (const node of nodes) {
+      const peers = nodes.filter((peer) => this.getDatabase(peer.key) !== this.getDatabase(node.key))
+      for (const peer of peers) await this.#finish(node.syncWith(peer))
+    }
+  }
+
+  /** Waits for a task that needs both the database and the clock. */
+  async #finish(task: Promise<unknown>): Promise<void> {
+    const state = { isDone: false }
+    void Promise.allSettled([task]).then(() => (state.isDone = true))
+    for (let stepMs = 0; !state.isDone; stepMs = 100) {
+      await this.clock.advance(stepMs)
+      await this.#waitForQueries()
+    }
+    await task
   }
 
   async #waitForQueries(): Promise<void> {

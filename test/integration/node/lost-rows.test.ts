@@ -62,7 +62,7 @@ async function startNode(t: TestContext, database: TestDatabase) {
       url: new SecretValue(database.url),
       rowRules,
       copies: disk.pendingRows,
-      days: undefined,
+      daySigning: undefined,
       keep: (row) => pendingRows.settle(row, { kind: 'present' }),
     },
   )

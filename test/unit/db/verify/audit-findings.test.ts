@@ -15,14 +15,15 @@ const FORGED = rawRow(createForgedRow(GENUINE).attestation)
 const CHANGED = { ...rawRow(GENUINE), price: '1.000000000000000000' }
 const UNDERSIGNED = rawRow(attest(statement(), alice))
 
-type DayState = 'is unsigned' | 'includes it' | 'leaves it out'
+type DayState = 'is unsigned' | 'includes it' | 'leaves it out' | 'is in an open network'
 
 async function find(row: RawRow, day: DayState, hasCopy = false) {
   const clock = new ManualClock()
   const source = new RowsInMemory()
   const options = { network: GENUINE.statement.network, curve: testCurve, expected: () => ({ minimumSigners: 2 }) }
   const signedIds = new Set(day === 'includes it' ? [row.id ?? ''] : [])
-  const readSignedIds = async () => (day === 'is unsigned' ? undefined : signedIds)
+  const readIds = async () => (day === 'is unsigned' ? undefined : signedIds)
+  const readSignedIds = day === 'is in an open network' ? undefined : readIds
   const findings = new AuditFindings(
     { clock, logger: new RecordingLogger(), source, readSignedIds, hasCopy: () => hasCopy },
     options,
@@ -41,6 +42,8 @@ describe("the audit's findings", () => {
     ['a changed row', CHANGED, 'includes it', false, true],
     ['a row with too few signers', UNDERSIGNED, 'is unsigned', false, true],
     ['a row with too few signers', UNDERSIGNED, 'leaves it out', false, false],
+    ['a row with too few signers', UNDERSIGNED, 'is in an open network', false, false],
+    ['a forged row', FORGED, 'is in an open network', false, true],
   ]
   for (const [name, row, day, hasCopy, fails] of cases) {
     it(`${fails ? 'fail' : 'only warn'} for ${name} whose day ${day}`, async () => {
@@ -48,6 +51,11 @@ describe("the audit's findings", () => {
       assert.deepEqual([findings.getProblem() !== undefined, findings.getWarning() !== undefined], [fails, !fails])
     })
   }
+
+  it('accept a row with too few signers that its day lists', async () => {
+    const { findings } = await find(UNDERSIGNED, 'includes it')
+    assert.deepEqual([findings.getProblem(), findings.getWarning()], [undefined, undefined])
+  })
 
   it('leave the rows of another network to its own nodes', async () => {
     const forged = createForgedRow(attest(statement({ network: 'other-network' }), alice, bob))

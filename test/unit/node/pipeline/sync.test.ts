@@ -48,6 +48,7 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
       signal: new AbortController().signal,
       inbox,
       historyRoot: () => undefined,
+      getDayRecords: () => undefined,
     },
     { syncIntervalMs: 20_000, historyMs },
   )

@@ -1,0 +1,246 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { getErrorMessage } from '../../../../src/lib/errors.ts'
+import { formatUtcTime } from '../../../../src/lib/text.ts'
+import { DAY_MS } from '../../../../src/lib/time.ts'
+import { createForgedRow } from '../../../helpers/db/foreign-rows.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { parseAdvice } from '../../../helpers/node/careless-operator.ts'
+import { OperatedNetwork, ROUND_MS } from '../../../helpers/node/operated-network.ts'
+import { type TestSigner, alice, bob, carol, dave, round, testSigner } from '../../../helpers/protocol/statements.ts'
+
+const FOUR = [alice, bob, carol, dave]
+const erin = testSigner(5)
+const [A, B, C, D, E] = [alice.address, bob.address, carol.address, dave.address, erin.address]
+const INVENTED = [testSigner(91), testSigner(92), testSigner(93)]
+
+/** Starts a network at midnight. A day has three rounds, and is signed in the second round of the next day. */
+async function openNetwork(t: TestContext, firstKeys: readonly TestSigner[], quorum: number) {
+  const network = await OperatedNetwork.open(t)
+  const env = { GP_SIGNERS: firstKeys.map(({ address }) => address).join(), GP_MINIMUMSIGNERCOUNT: `${quorum}` }
+  async function start(keys: readonly TestSigner[], changes = {}) {
+    for (const key of keys) await network.start(key, Object.assign(env, changes))
+  }
+  await start(firstKeys)
+  const countRecords = async () => (await network.database.query('SELECT FROM signed_days')).length
+  const listHonestIds = () => network.honestRows.map(({ attestation }) => attestation.id).toSorted()
+  return {
+    network,
+    env,
+    start,
+    countRecords,
+    firstRound: network.round,
+    getHold: (key: TestSigner) => network.getNode(key).signing.describeHold(),
+    getRefusal: (key: TestSigner, changes: object) => start([key], changes).then(() => assert.fail(), getErrorMessage),
+    assertAllKept: async (recordCount: number) => {
+      await network.runMinutes()
+      assert.deepEqual([await countRecords(), await network.readServedIds()], [recordCount, listHonestIds()])
+      for (const node of network.nodes.values()) {
+        assert.deepEqual(
+          [await node.audit(), node.signing.describeHold(), node.days.getProblem()],
+          [[], undefined, undefined],
+        )
+      }
+    },
+    plant: (roundNumber: number, signers: readonly TestSigner[], pair = 'ETH-USD') => {
+      const fields = { round: round(roundNumber), observedAt: roundNumber * ROUND_MS, pair }
+      return network.getTable().write([priceRow({ ...fields, proposer: signers[0]?.address ?? A }, signers)])
+    },
+  }
+}
+
+/** A single node runs for some rounds, and then for one more with a new data directory and a list of only its new key. */
+async function replaceSingleKey(t: TestContext, roundCount: number) {
+  const setup = await openNetwork(t, [alice], 1)
+  for (let count = 0; count < roundCount; count++) await setup.network.runRound()
+  await setup.network.stop(alice)
+  await setup.start([bob], { GP_SIGNERS: B })
+  await setup.network.runRound()
+  return setup
+}
+
+describe('after a single node has lost its key', () => {
+  it('the first day waits for the list that the node prints before midnight', async (t) => {
+    const { network, start, firstRound, getHold, countRecords, assertAllKept } = await replaceSingleKey(t, 1)
+    const advice = parseAdvice(getHold(bob))
+    assert.deepEqual(advice, { GP_SIGNERS: `${B}@${firstRound + 1}-,${A}@${firstRound}-${firstRound}` })
+    assert.ok(getHold(bob)?.includes(formatUtcTime(firstRound * ROUND_MS + 8 * DAY_MS)))
+    await network.runDays(2)
+    assert.equal(await countRecords(), 1, 'the second day is signed as usual')
+    await start([bob], advice)
+    await assertAllKept(2)
+  })
+
+  it("the printed list also restores the old key's signed days", async (t) => {
+    const { network, start, getHold, assertAllKept } = await replaceSingleKey(t, 8)
+    await start([bob], parseAdvice(getHold(bob)))
+    await network.runRound()
+    await assertAllKept(3)
+  })
+
+  it('the node says which day only that key could sign', async (t) => {
+    const { getHold } = await replaceSingleKey(t, 4)
+    assert.match(getHold(bob) ?? '', /No value can get the rows of 2025-01-01 /)
+  })
+
+  it('the hold outlasts the week and a restart, and then leaves a warning', async (t) => {
+    const { network, start, getHold, assertAllKept } = await replaceSingleKey(t, 1)
+    await network.runDays(8)
+    await start([bob])
+    await network.runRound()
+    await start([bob], parseAdvice(getHold(bob)))
+    await assertAllKept(7)
+    const { expiredDays } = network.getNode(bob).signing
+    await expiredDays.check()
+    assert.match(expiredDays.getProblem() ?? '', /^1 day \(2025-01-01\)/)
+  })
+})
+
+describe('a change of the signers', () => {
+  it("that follows the guard's advice late waits for a corrected last round", async (t) => {
+    const { network, env, start, getRefusal, getHold, countRecords, assertAllKept } = await openNetwork(t, FOUR, 3)
+    await network.runRound()
+    const previous = { ...env }
+    const advice = parseAdvice(await getRefusal(alice, { GP_SIGNERS: [A, B, C].join() }))
+    await start([alice], previous)
+    await network.runDays(1)
+    await network.runRound()
+    const lastRound = network.round - 1
+    await network.stop(dave)
+    await start([alice, bob, carol], advice)
+    await network.runDays(1)
+    assert.equal(await countRecords(), 1)
+
+    assert.deepEqual(parseAdvice(getHold(bob)), { GP_SIGNERS: `${A},${B},${C},${D}@-${lastRound}` })
+    await start([alice, bob, carol], parseAdvice(getHold(bob)))
+    await assertAllKept(2)
+  })
+
+  it('from one to four on the first day is refused by the old node, and held by the new ones', async (t) => {
+    const { network, start, getRefusal, getHold, countRecords, assertAllKept } = await openNetwork(t, [alice], 1)
+    await network.runRound()
+    const refusal = await getRefusal(alice, { GP_SIGNERS: [A, B, C, D].join(), GP_MINIMUMSIGNERCOUNT: '3' })
+    assert.match(refusal, /GP_NETWORK/)
+    const expected = { GP_SIGNERS: [A, ...[B, C, D].map((address) => `${address}@${network.round}-`)].join() }
+    await start([bob, carol, dave])
+    await network.runDays(1)
+    await network.runRound()
+    assert.deepEqual([await countRecords(), parseAdvice(getHold(bob))], [0, expected])
+
+    const correction = parseAdvice(await getRefusal(bob, parseAdvice(refusal)))
+    assert.deepEqual(correction.GP_SIGNERS?.split(',').toSorted(), expected.GP_SIGNERS.split(',').toSorted())
+    await start(FOUR, expected)
+    await assertAllKept(1)
+  })
+
+  it("lets a fifth signer that has started first accept the old nodes' advice", async (t) => {
+    const { network, start, getRefusal, assertAllKept } = await openNetwork(t, FOUR, 3)
+    await network.runDays(2)
+    await start([erin], { GP_SIGNERS: [A, B, C, D, E].join() })
+    await network.runRound()
+    await start([...FOUR, erin], parseAdvice(await getRefusal(alice, {})))
+    await assertAllKept(2)
+  })
+})
+
+/** Only two signers are up in the second round. */
+async function runWithQuorumOfTwo(t: TestContext) {
+  const setup = await openNetwork(t, FOUR, 2)
+  await setup.network.runRound()
+  for (const key of [carol, dave]) await setup.network.stop(key)
+  await setup.network.runRound()
+  await setup.start(FOUR)
+  return setup
+}
+
+describe('after the quorum was raised', () => {
+  it('nodes with new disks hold the day, and offer the earlier quorum', async (t) => {
+    const { network, env, start, getHold, countRecords, assertAllKept } = await runWithQuorumOfTwo(t)
+    for (const key of FOUR) await network.loseDisk(key)
+    await start(FOUR, { GP_MINIMUMSIGNERCOUNT: '3' })
+    await network.runDays(4)
+    const advice = parseAdvice(getHold(dave))
+    assert.deepEqual([await countRecords(), advice], [3, { ...env, GP_MINIMUMSIGNERCOUNT: '2' }])
+    await start(FOUR, advice)
+    await start(FOUR, { GP_MINIMUMSIGNERCOUNT: '3' })
+    await assertAllKept(4)
+  })
+
+  it('a new observer copies the rows that a signed day lists, before its first session counts', async (t) => {
+    const { network, start } = await runWithQuorumOfTwo(t)
+    await start(FOUR, { GP_MINIMUMSIGNERCOUNT: '3' })
+    await network.runDays(1)
+    await network.useDatabase(erin)
+    await start([erin])
+    const observer = network.getNode(erin)
+    const first = await observer.syncWith(network.getNode(alice))
+    const second = await observer.syncWith(network.getNode(bob))
+    assert.deepEqual([first.outcome, first.leftOut], ['stopped', 0], 'one signer could have removed the signatures')
+    assert.deepEqual([second.outcome, second.written], ['complete', 2])
+
+    await network.runMinutes()
+    await network.loseDisk(erin)
+    await start([erin])
+    assert.deepEqual(await network.getNode(erin).audit(), [])
+  })
+})
+
+describe('a planted row', () => {
+  it('neither holds a day nor is signed into it, if it is forged or its keys or pair are invented', async (t) => {
+    const { network, start, firstRound, plant, getHold, countRecords } = await openNetwork(t, FOUR, 3)
+    await network.runDays(1)
+    for (const key of FOUR) await network.stop(key)
+    await network.runRound()
+    await start(FOUR)
+    await plant(firstRound, [alice], 'FOO-USD')
+    await plant(firstRound + 1, [...INVENTED.slice(1), alice])
+    await plant(firstRound + 3, INVENTED)
+    await network
+      .getTable()
+      .write(network.honestRows.slice(0, 1).map(({ attestation }) => createForgedRow(attestation)))
+    assert.equal((await network.getNode(bob).audit()).length, 4)
+    assert.equal(getHold(bob), undefined)
+
+    await network.runDays(1)
+    await network.runMinutes()
+    assert.equal(await countRecords(), 2)
+    assert.deepEqual(
+      await network.readServedIds(),
+      network.honestRows.map(({ attestation }) => attestation.id).toSorted(),
+    )
+  })
+
+  it('with a listed key holds a day with an empty round until it is deleted', async (t) => {
+    const { network, plant, getHold, countRecords, assertAllKept } = await openNetwork(t, FOUR, 3)
+    await network.runRound()
+    const planted = await plant(network.round, [alice])
+    network.clock.compute(ROUND_MS)
+    await network.runDays(1)
+    assert.ok(getHold(bob))
+    assert.deepEqual([await countRecords(), parseAdvice(getHold(bob))], [0, {}], 'a quorum of 1 is never offered')
+    await network.deleteRows([...planted.keys()])
+    await assertAllKept(1)
+  })
+})
+
+describe("the machine's clock", () => {
+  for (const isSourceReachable of [true, false]) {
+    it(`closes nothing while it is ahead, and the source is ${isSourceReachable ? 'up' : 'down'}`, async (t) => {
+      const { network, env, countRecords } = await openNetwork(t, [alice], 1)
+      await network.runRound()
+      network.isSourceReachable = isSourceReachable
+      const node = await network.start(alice, env, { clockAheadMs: 2 * DAY_MS })
+      await network.runMinutes()
+      assert.equal(await countRecords(), 0)
+      assert.equal(node.firstOpenRound, isSourceReachable ? network.round - 1 : 0)
+    })
+  }
+
+  it('may jump over midnight while the machine sleeps', async (t) => {
+    const { network, assertAllKept } = await openNetwork(t, [alice], 1)
+    await network.runRound()
+    await network.runMinutes()
+    network.clock.jumpWall(DAY_MS)
+    await assertAllKept(1)
+  })
+})
