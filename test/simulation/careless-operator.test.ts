@@ -84,7 +84,7 @@ describe('a careless operator', () => {
         await network.runDays(CALM_DAYS)
         for (const node of network.nodes.values()) await checkNode(network, operator, node, lastDay)
       } catch (error) {
-        for (const line of operator.log) t.diagnostic(line)
+        for (const line of [...operator.log, String(error)]) t.diagnostic(line)
         throw error
       }
     })

@@ -49,7 +49,8 @@ describe('the HTTP client of the commands', () => {
 
 function requestPrice(url: string, fields = {}): Promise<unknown> {
   const exchange = { url, pricePath: 'price', ...fields }
-  return sendRequest(url, { source: 'vendor', exchange, timeoutMs: 60_000, clock }, new AbortController().signal)
+  const options = { source: 'vendor', exchange, timeoutMs: 60_000, clock, onServerTime: () => undefined }
+  return sendRequest(url, options, new AbortController().signal)
 }
 
 function requestRpc(host: string, send: Fetch): Promise<unknown> {
