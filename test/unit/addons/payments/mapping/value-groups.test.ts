@@ -77,6 +77,12 @@ describe('values that differ only in an identifier', () => {
     assert.equal(await readOutcomes(createTable(complete(3)), { mapping }), 'no-payment')
   })
 
+  it('are still counted without a question if they are fees or transfers, as in release 1.4', async () => {
+    assert.equal(await readOutcomes(createTable('Deposit', `Fee: ${createHash(1)}`)), '0.1, -0.2')
+    const transfers = `Date,Type,Received ETH,Sent ETH\n@1,Transfer: ${createHash(1)},0.3,0.1`
+    assert.equal(await readOutcomes(transfers), await readOutcomes(transfers.replace(createHash(1), 'x')))
+  })
+
   it('are never addresses', async () => {
     const formats = [
       (id: string) => `COMPLETE: 0x${id.slice(0, 40)}`,
