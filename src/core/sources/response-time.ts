@@ -15,6 +15,9 @@ export const MIN_MILLISECOND_TIMESTAMP = 1e11
 const MIN_MICROSECOND_TIMESTAMP = 1e14
 const MIN_NANOSECOND_TIMESTAMP = 1e17
 
+/** A date such as 20260131, which would otherwise be read as a Unix time in 1970. */
+const COMPACT_DATE = /^20\d{6}$/
+
 const CHECK_CLOCK = 'check the clock of this machine. If it is right, a cache may be serving old responses'
 
 /** The timing information in a response's headers. */
@@ -95,7 +98,7 @@ function parseTimestamp(value: unknown): number | undefined {
   if (hasTimeOfDay) return parseTime(value)
 
   const timestamp = Number(value)
-  if (Number.isNaN(timestamp) || timestamp <= 0) return undefined
+  if (Number.isNaN(timestamp) || timestamp <= 0 || COMPACT_DATE.test(String(timestamp))) return undefined
   if (timestamp >= MIN_NANOSECOND_TIMESTAMP) return Math.round(timestamp / 1e6)
   if (timestamp >= MIN_MICROSECOND_TIMESTAMP) return Math.round(timestamp / 1e3)
   return timestamp >= MIN_MILLISECOND_TIMESTAMP ? timestamp : timestamp * 1_000
@@ -106,8 +109,8 @@ function describeInvalidTimestamp(value: unknown, { isFromFile = false }: Exchan
   const advice = isFromFile
     ? `Point timePath to ${expected}. If the source has neither, remove timePath, and stale prices will go unnoticed`
     : `The server must send ${expected}`
-  const text = typeof value === 'string' ? value : ''
-  const isBareDate = parseTime(text) !== undefined
+  const text = typeof value === 'string' ? value : JSON.stringify(value)
+  const isBareDate = COMPACT_DATE.test(text) || parseTime(text) !== undefined
   if (isBareDate) return `a date without a time of day doesn't show how old the price is. ${advice}`
   const lacksOnlyOffset = parseTime(`${text}Z`) !== undefined
   if (lacksOnlyOffset) return `it has no UTC offset, so the price's age could be wrong by hours. ${advice}`

@@ -95,6 +95,17 @@ describe('the requests to a vendor', () => {
     assert.deepEqual([feed.countRequests('first'), feed.countRequests('second')], [7, 7])
   })
 
+  it('are retried within seconds after a start in the middle of a round', async (t) => {
+    const feed = await createFeed(t, listAll(['first']))
+    await feed.clock.advance(310_000)
+    feed.respond('first', 500, '')
+    await feed.run(5)
+    feed.respond('first', 200, PRICES)
+    await feed.run(12)
+    assert.equal(feed.proposed.length, PAIRS.length)
+    assert.equal(feed.countRequests('first'), 3)
+  })
+
   it("don't follow the rechecks of another pair", async (t) => {
     const feed = await createFeed(t, { 'ETH-USD': ['first'], 'ETH-EUR': ['second'] })
     feed.respond('second', 500, '')
@@ -146,6 +157,8 @@ describe("a vendor's response", () => {
   const responses: [status: number, body: string][] = [
     [429, `{"status":{"error_message":"${TEXT}"}}`],
     [401, TEXT],
+    [401, `{"error":"Unauthorized","detail":"${TEXT}"}`],
+    [403, `<h1>${TEXT}</h1>`],
     [503, `<html><style>p { color: red }</style><p>${TEXT}</p></html>`],
     [200, `<p>${TEXT}</p>`],
     [200, `${TEXT}\n\u001B[2J`],

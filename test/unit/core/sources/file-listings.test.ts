@@ -79,7 +79,9 @@ describe("a vendor's time", () => {
 
   it('is refused with the cause if it has no offset or no time of day', () => {
     assert.match(JSON.stringify(read(withTime('2025-01-01 00:00:00'), { timePath: 'time' })), /offset.*timePath/)
-    assert.match(JSON.stringify(read(withTime('2025-01-01'), { timePath: 'time' })), /time of day.*timePath/)
+    for (const body of [withTime('2025-01-01'), '{"price":1,"time":20250101}']) {
+      assert.match(JSON.stringify(read(body, { timePath: 'time' })), /time of day.*timePath/)
+    }
   })
 })
 
