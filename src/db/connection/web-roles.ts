@@ -16,16 +16,21 @@ const WRITE_PRIVILEGES = ['INSERT', 'UPDATE', 'DELETE', 'TRUNCATE', 'TRIGGER']
  */
 const FIND_WEB_GRANTS = `-- name: find_web_grants
 SELECT DISTINCT rolname AS role, relname AS relation, grantor::regrole::text AS grantor,
-  grantor = relowner AND pg_has_role(relowner, 'USAGE') AS "isRevocable"
+  (grantor = relowner AND pg_has_role(relowner, 'USAGE')) IS TRUE AS "isRevocable"
 FROM pg_class
-CROSS JOIN LATERAL (
-  SELECT relacl AS acl UNION ALL SELECT attacl FROM pg_attribute WHERE attrelid = pg_class.oid AND NOT attisdropped
-) AS acls
-CROSS JOIN aclexplode(acl)
-JOIN pg_roles ON pg_roles.oid = grantee
+CROSS JOIN pg_roles
+LEFT JOIN LATERAL (
+  SELECT grantor
+  FROM (SELECT relacl AS acl UNION ALL SELECT attacl FROM pg_attribute WHERE attrelid = pg_class.oid AND NOT attisdropped) AS acls
+  CROSS JOIN aclexplode(acl)
+  WHERE grantee = pg_roles.oid AND privilege_type = ANY ($2::text[])
+) AS direct_grants ON true
 WHERE relnamespace = 'public'::regnamespace AND relname = ANY ($1::name[] || '{rate,rate_source}')
-  AND rolname IN ('anon', 'anonymous', 'authenticated') AND NOT rolcanlogin AND grantee <> relowner
-  AND privilege_type = ANY ($2)
+  AND rolname IN ('anon', 'anonymous', 'authenticated') AND NOT rolcanlogin AND pg_roles.oid <> relowner
+  AND (
+    has_table_privilege(pg_roles.oid, pg_class.oid, array_to_string($2::text[], ','))
+    OR has_any_column_privilege(pg_roles.oid, pg_class.oid, 'INSERT, UPDATE')
+  )
   AND CASE
     WHEN relname = 'pgmigrations' THEN obj_description(pg_class.oid, 'pg_class') LIKE '%gossip-price%'
     WHEN relname IN ('rate', 'rate_source') THEN EXISTS (
@@ -40,8 +45,11 @@ ORDER BY role, relation`
 export interface WebGrant {
   readonly role: string
   readonly relation: string
-  /** The only role that can revoke the grant. This is the table's owner, unless somebody has used a grant option. */
-  readonly grantor: string
+  /**
+   * The only role that can revoke the grant. This is the table's owner, unless somebody has used a grant option. It is null if the web
+   * role inherits the privilege from PUBLIC or from another role.
+   */
+  readonly grantor: string | null
   /** Whether a REVOKE by the connected role removes the grant. */
   readonly isRevocable: boolean
 }
@@ -71,17 +79,21 @@ export async function revokeWebGrants(client: Client): Promise<readonly string[]
   return listDistinct(grants, 'role')
 }
 
-/** Explains which role can revoke the grants that a migration has left. */
-export function describeRemainingGrants(grants: readonly WebGrant[]): string {
-  const roles = listDistinct(grants, 'role').join(', ')
-  const relations = listDistinct(grants, 'relation').join(', ')
-  const grantors = listDistinct(grants, 'grantor').join(' and ')
-  return (
-    `the roles of a web API can still write, and only the role that has granted that can revoke it. As ${grantors}, run ` +
-    `\`REVOKE ${WRITE_PRIVILEGES.join(', ')} ON ${relations} FROM ${roles}\``
-  )
+/** Returns warnings that explain how to revoke the grants that a migration has left. */
+export function describeRemainingGrants(grants: readonly WebGrant[]): readonly string[] {
+  const grantsByGrantor = Map.groupBy(grants, ({ grantor }) => grantor)
+  return Array.from(grantsByGrantor, ([grantor, group]) => {
+    const roles = listDistinct(group, 'role').join(', ')
+    const relations = listDistinct(group, 'relation').join(', ')
+    const problem = `the roles of a web API (${roles}) can still write`
+    if (grantor === null) {
+      return `${problem} to ${relations}, through membership in another role or a grant to PUBLIC. Revoke that membership or grant`
+    }
+    const statement = `REVOKE ${WRITE_PRIVILEGES.join(', ')} ON ${relations} FROM ${roles}`
+    return `${problem}, because only its grantor can revoke a privilege. As ${grantor}, run \`${statement}\``
+  })
 }
 
-function listDistinct(grants: readonly WebGrant[], field: 'role' | 'relation' | 'grantor'): string[] {
+function listDistinct(grants: readonly WebGrant[], field: 'role' | 'relation'): string[] {
   return [...new Set(grants.map((grant) => grant[field]))]
 }
