@@ -5,7 +5,7 @@ import type { Client } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { describeDatabase } from './database-target.ts'
 import { ROLE_FILES_ADVICE } from './privilege-advice.ts'
-import { assertNoHiddenRows } from './row-security.ts'
+import { FIND_RESTRICTED_TABLES, type RestrictedTable, describeHiddenRows } from './row-security.ts'
 
 /** The oldest major version that the manual lists, and that we test. */
 const OLDEST_SUPPORTED_VERSION = 15
@@ -80,7 +80,9 @@ export async function readPrivileges(client: Client, url: string): Promise<Privi
  */
 export async function assertHistoryIsReadable(client: Client, url: string, { role, owner }: Privileges): Promise<void> {
   const database = describeDatabase(url)
-  await assertNoHiddenRows(async (text) => (await client.query(text)).rows, ['gossip_price_migrations'], database)
+  const { rows: restricted } = await client.query<RestrictedTable>(FIND_RESTRICTED_TABLES)
+  const problem = describeHiddenRows(restricted, ['gossip_price_migrations'], database)
+  if (problem !== undefined) throw new TableUnavailableError('no-permission', problem)
 
   const { rows } = await client.query<{ canRead: boolean }>(CAN_READ_HISTORY)
   if (rows[0]?.canRead === true) return

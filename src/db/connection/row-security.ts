@@ -1,4 +1,3 @@
-import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { OUR_TABLES } from './lock-holder.ts'
 
 /**
@@ -6,7 +5,7 @@ import { OUR_TABLES } from './lock-holder.ts'
  *
  * In `pg_policy`, the command `r` means SELECT, `*` means all commands, and the role 0 means PUBLIC.
  */
-const FIND_RESTRICTED_TABLES = `
+export const FIND_RESTRICTED_TABLES = `
 SELECT relname AS name, current_user AS role
 FROM pg_class
 WHERE relnamespace = to_regnamespace('public') AND (relname IN ${OUR_TABLES} OR relname = 'gossip_price_migrations')
@@ -23,25 +22,28 @@ WHERE relnamespace = to_regnamespace('public') AND (relname IN ${OUR_TABLES} OR 
   )
 ORDER BY relname`
 
+export interface RestrictedTable {
+  readonly name: string
+  /** The connected role. */
+  readonly role: string
+}
+
 /**
- * Throws if row-level security hides rows of any of the required tables. The message covers our other tables too, so that one step
- * fixes all of them.
+ * Returns a message if any of the required tables is restricted. Its remedy covers all restricted tables, so that one step is enough.
  *
  * @param database - the database's name, for the message
  */
-export async function assertNoHiddenRows(
-  query: (text: string) => Promise<readonly { readonly name: string; readonly role: string }[]>,
+export function describeHiddenRows(
+  restricted: readonly RestrictedTable[],
   requiredTables: readonly string[],
   database: string,
-): Promise<void> {
-  const restricted = await query(FIND_RESTRICTED_TABLES)
+): string | undefined {
   const required = restricted.find(({ name }) => requiredTables.includes(name))
-  if (required === undefined) return
+  if (required === undefined) return undefined
 
   const statements = restricted.map(({ name }) => `ALTER TABLE public.${name} DISABLE ROW LEVEL SECURITY`)
-  throw new TableUnavailableError(
-    'no-permission',
+  return (
     `Row-level security hides rows of the table ${required.name} in ${database} from the role ${required.role}. To turn it ` +
-      `off, run this as the owner of the tables: \`${statements.join('; ')}\`.`,
+    `off, run this as the owner of the tables: \`${statements.join('; ')}\`.`
   )
 }

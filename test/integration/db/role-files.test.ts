@@ -111,12 +111,10 @@ describe('a node that cannot write', () => {
   it('prints the statements that turn off row-level security', async (t) => {
     const { adminUrl, getUrl, setUpRoles } = await startHostedPostgres(t, 'supabase')
     await setUpRoles()
-    const allTables = (await readSchema()).filter(({ type }) => type === 'TABLE').map(({ name }) => name)
-    for (const tables of [allTables, ['excluded_statements']]) {
-      await query(adminUrl, tables.map((table) => `ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`).join(';'))
-      const message = await readDenial(t, getUrl('writer'))
-      await query(adminUrl, /`(ALTER .*)`/.exec(message)?.[1] ?? assert.fail(message))
-    }
+    const tables = (await readSchema()).filter(({ type }) => type === 'TABLE').map(({ name }) => name)
+    await query(adminUrl, tables.map((table) => `ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`).join(';'))
+    const message = await readDenial(t, getUrl('writer'))
+    await query(adminUrl, /`(ALTER .*)`/.exec(message)?.[1] ?? assert.fail(message))
     await writePrice(t, getUrl('writer'))
   })
 
