@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { VARIABLES } from '../../src/config/variables.ts'
-import { type DayNumber, getDaySigners } from '../../src/protocol/days/day-record.ts'
+import { type DayNumber, getDaySigners, getFirstRoundOfDay } from '../../src/protocol/days/day-record.ts'
 import { sortRoundStatements } from '../../src/protocol/median-statement.ts'
+import type { Attestation } from '../../src/protocol/statement.ts'
 import { CarelessOperator, VALUES_BY_VARIABLE } from '../helpers/node/careless-operator.ts'
 import { OperatedNetwork, ROUNDS_PER_DAY } from '../helpers/node/operated-network.ts'
 import type { OperatedNode } from '../helpers/node/operated-node.ts'
@@ -35,7 +36,13 @@ function canBeSigned({ nodes }: OperatedNetwork, { settings }: OperatedNode, day
 async function checkNode(network: OperatedNetwork, operator: CarelessOperator, node: OperatedNode, lastDay: number) {
   const database = network.getDatabase(node.key)
   const signedDays = new Set<number>(node.days.getSignedDays().map(({ record }) => record.day))
-  const expectedRows = listExpectedRows(network, operator)
+  const isExcused = (day: number) => operator.neglectedDays.has(day) || day < operator.firstConfirmedDay
+  // A limit in docs/held-days.md: nodes whose databases don't have a row can sign its day, if they don't need any of its signers.
+  const isUnknownToOthers = ({ statement, signatures }: Attestation) =>
+    operator.hasSeparateDatabases &&
+    signatures.size <
+      node.settings.signers.getSizeAt(getFirstRoundOfDay(getDay(statement.round) + 1, node.settings)) / 3
+  const expectedRows = listExpectedRows(network, operator).filter((row) => !isUnknownToOthers(row))
 
   const served = new Set(await network.readServedIds(database))
   const lostRows = expectedRows
@@ -49,10 +56,10 @@ async function checkNode(network: OperatedNetwork, operator: CarelessOperator, n
 
   const firstDay = getDay(expectedRows[0]?.statement.round ?? 0)
   const unsignedDays = Array.from({ length: lastDay - firstDay + 1 }, (_, index) => (firstDay + index) as DayNumber)
-    .filter((day) => !signedDays.has(day) && !operator.neglectedDays.has(day))
+    .filter((day) => !signedDays.has(day) && !isExcused(day))
     .filter((day) => canBeSigned(network, node, day))
   assert.deepEqual(unsignedDays, [], 'every day that can be signed is signed')
-  const voidDays = node.days.getVoidDays().filter((day) => !operator.neglectedDays.has(day))
+  const voidDays = node.days.getVoidDays().filter((day) => !isExcused(day))
   assert.deepEqual([voidDays, node.days.getProblem()], [[], undefined], 'no record is void or ignored')
 
   const reportedIds = new Set((await node.audit()).map(({ row }) => row.id))

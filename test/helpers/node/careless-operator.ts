@@ -6,7 +6,7 @@ import { getErrorCode, getErrorMessage } from '../../../src/lib/errors.ts'
 import { DAY_MS } from '../../../src/lib/time.ts'
 import { isSignerProblem } from '../../../src/protocol/row-validity.ts'
 import { createForgedRow, createUnlistedRow, stranger } from '../db/foreign-rows.ts'
-import { type TestSigner, testSigner, testSigners } from '../protocol/statements.ts'
+import { type TestSigner, round, testSigner, testSigners } from '../protocol/statements.ts'
 import { type OperatedNetwork, ROUNDS_PER_DAY, ROUND_MS } from './operated-network.ts'
 import type { OperatedNode } from './operated-node.ts'
 
@@ -41,28 +41,32 @@ export class CarelessOperator {
   readonly deletedIds = new Set<string>()
   /** The days whose deadline has passed while the operator ignored `health`. */
   readonly neglectedDays = new Set<number>()
+  /** A limit in docs/static-networks.md: if most signers are new, they must have the earlier records before the next midnight. */
+  firstConfirmedDay = 0
   /** The variables that all nodes have between two actions. */
   #env: Environment = Object.fromEntries(Object.entries(VALUES_BY_VARIABLE).map(([name, [value]]) => [name, value]))
   readonly #network
   readonly #random
-  readonly #hasSeparateDatabases
+  readonly hasSeparateDatabases
   /** The chance of reading `health` after an action. */
   readonly #attention
   #keys: readonly TestSigner[]
   #nextKeyNumber = 5
+  /** If a node refuses another node's list, its own advice counts. */
+  #lastRefusingKey: TestSigner | undefined
 
   constructor(network: OperatedNetwork, seed: number) {
     this.#network = network
     this.#random = createRandomStreams(seed)('operator')
     this.#keys = testSigners(drawOne(this.#random, [1, 4]))
-    this.#hasSeparateDatabases = this.#random() < 1 / 3
+    this.hasSeparateDatabases = this.#random() < 1 / 3
     this.#attention = drawOne(this.#random, [1, 0.3, 0])
     const quorum = Math.min(3, this.#keys.length)
     this.#env = { ...this.#env, GP_SIGNERS: listAddresses(this.#keys), GP_MINIMUMSIGNERCOUNT: `${quorum}` }
   }
 
   async setUp(): Promise<void> {
-    this.#record(`${this.#keys.length} nodes, separate databases: ${this.#hasSeparateDatabases}`)
+    this.#record(`${this.#keys.length} nodes, separate databases: ${this.hasSeparateDatabases}`)
     await this.#addDatabases(this.#keys.slice(1))
     await this.#rollOut()
     await this.#network.runRound()
@@ -91,7 +95,8 @@ export class CarelessOperator {
       const nodes = [...this.#network.nodes.values()]
       for (const node of nodes) await node.audit()
       await this.#network.runMinutes()
-      const node = nodes.find(({ signing }) => signing.describeHold() !== undefined)
+      const holdingNodes = nodes.filter(({ signing }) => signing.describeHold() !== undefined)
+      const node = holdingNodes.find(({ key }) => key === this.#lastRefusingKey) ?? holdingNodes[0]
       if (node === undefined) return
 
       const today = Math.floor(this.#network.round / ROUNDS_PER_DAY)
@@ -219,6 +224,11 @@ export class CarelessOperator {
     // A limit in docs/held-days.md: two groups that each have a quorum must not run with different lists past midnight.
     const hasTwoQuorums = startsNewNodesFirst && joining.length >= Number(quorum)
     await this.#changeList(change, oldKeys, !hasTwoQuorums)
+
+    const today = Math.floor(this.#network.round / ROUNDS_PER_DAY)
+    const { signers } = this.#network.getNode(joining[0] ?? assert.fail()).settings
+    const hasGrownBeforeToday = isSingleNode && signers.getSizeAt(round(today * ROUNDS_PER_DAY)) > 1
+    if (hasGrownBeforeToday && this.hasSeparateDatabases) this.firstConfirmedDay = today
     await this.#network.runDays(1)
   }
 
@@ -282,8 +292,7 @@ export class CarelessOperator {
       const victims = [...earlierRows, ...drawSome(this.#random, rows, Math.min(1, rows.length))]
       await this.#insert(victims.map(({ attestation }) => createUnlistedRow(attestation)))
       // Peers copy nothing from a database that contains a forged row.
-      if (!this.#hasSeparateDatabases)
-        await this.#insert(victims.map(({ attestation }) => createForgedRow(attestation)))
+      if (!this.hasSeparateDatabases) await this.#insert(victims.map(({ attestation }) => createForgedRow(attestation)))
     })
   }
 
@@ -294,7 +303,7 @@ export class CarelessOperator {
   }
 
   async #addDatabases(keys: readonly TestSigner[]): Promise<void> {
-    if (this.#hasSeparateDatabases) for (const key of keys) await this.#network.useDatabase(key)
+    if (this.hasSeparateDatabases) for (const key of keys) await this.#network.useDatabase(key)
   }
 
   #listWithout({ address }: TestSigner): string {
@@ -309,6 +318,7 @@ export class CarelessOperator {
       return undefined
     } catch (error) {
       if (getErrorCode(error) !== 'bad-configuration' && getErrorCode(error) !== 'other-interval') throw error
+      this.#lastRefusingKey = key
       this.#record(`${key.address} refuses: ${getErrorMessage(error)}`)
       return getErrorMessage(error)
     }

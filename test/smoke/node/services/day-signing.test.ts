@@ -140,6 +140,9 @@ describe('a change of the signers', () => {
     await network.runRound()
     await start([...FOUR, erin], parseAdvice(await getRefusal(alice, {})))
     await assertAllKept(2)
+
+    await network.runDays(1)
+    await assert.rejects(start([erin], { GP_SIGNERS: [A, B, C, D].join() }), { code: 'bad-configuration' })
   })
 })
 
