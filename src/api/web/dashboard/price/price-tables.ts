@@ -151,12 +151,13 @@ function toPriceRow(page: Page, round: RoundJson): HtmlRow {
   const checkState = getCheckState(check)
   const isValidButUnstored = checkState === 'valid' && round.unstored !== undefined
   const state = isValidButUnstored ? 'unstored' : checkState
+  const signatureCount = check.result?.signers.length ?? 0
   const unmetQuorum = check.result?.unmetQuorum
-  const status = unmetQuorum === undefined ? CHECK_LABELS[state] : `quorum is now ${unmetQuorum}`
+  // The status repeats the number of signatures, because a phone has no column for it.
+  const status = unmetQuorum === undefined ? CHECK_LABELS[state] : `${signatureCount}, quorum ${unmetQuorum}`
 
   const price = formatDisplayPrice(round.price, chooseDecimalsForRounds(page.rounds))
   const time = formatRoundTime(Date.parse(round.time), getSettings(page).intervalMs, page.nowMs)
-  const signatureCount = check.result?.signers.length ?? 0
   // Former signers may no longer be listed, so a row can have more signatures than its round has known signers.
   const signerCount = Math.max(signatureCount, getSignersAt(page, Date.parse(round.startTime))?.length ?? 0)
 
