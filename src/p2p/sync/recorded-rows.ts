@@ -1,9 +1,12 @@
 import type { Clock } from '../../lib/clock.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
+import { RecentMap } from '../../lib/recent-map.ts'
 import { getDayOfRound } from '../../protocol/days/day-record.ts'
-import { type UtcDay, getUtcDay } from '../../protocol/history.ts'
-import type { SettingsByRound } from '../../protocol/network.ts'
-import { type Attestation, type Round, getRoundAt } from '../../protocol/statement.ts'
+import { MAX_SIGNATURES, type SettingsByRound } from '../../protocol/network.ts'
+import { type Attestation, type Round, type StatementId, getRoundAt } from '../../protocol/statement.ts'
+
+/** A longer history takes several sessions with each signer. */
+const MAX_POSTPONED_ROWS_PER_SIGNER = 50_000
 
 /** The records of days that a node has verified. */
 export interface DayRecords {
@@ -28,13 +31,13 @@ export type RowVerdict = 'accept' | 'postpone' | 'skip'
 /**
  * Decides about a peer's rows that have no quorum under this node's settings. Such a row is valid if the record of its day lists it.
  *
- * A record lists only ids, so a dishonest peer could remove signatures from any row, and the stored copy would never get them back. The
- * rows of a day are therefore accepted only once so many signers have had no better copies that one of those signers is honest.
+ * A record lists only ids, so a dishonest peer could remove or add signatures, and a stored row never changes. A copy is therefore
+ * accepted only if it is at least as good as the copies of so many signers that one of them is honest.
  */
 export class RecordedRows {
   readonly #components: RecordedRowsComponents
-  /** The signers whose nodes have sent all of their rows of a day, of which some were postponed. */
-  readonly #triedSigners = new Map<UtcDay, Set<string>>()
+  /** For each signer, the ranks of the postponed copies that its node has sent. */
+  readonly #ranksBySigner = new Map<string, RecentMap<StatementId, number>>()
 
   constructor(components: RecordedRowsComponents) {
     this.#components = components
@@ -47,39 +50,54 @@ export class RecordedRows {
 
   /** Returns the function that judges the rows of one session. */
   createJudge(peerId: string): (row: Attestation) => Promise<RowVerdict> {
-    const { settings, getRecords, getSigners } = this.#components
+    const { settings, getRecords } = this.#components
     let copying: Promise<boolean> | undefined
 
-    return async ({ id, statement: { round, observedAt } }) => {
+    return async (row) => {
+      const { round } = row.statement
       const records = getRecords()
       if (records === undefined) return 'skip'
 
       let signedIds = await records.readSignedIds(round)
       const hasDayEnded = getDayOfRound(round, settings) < getDayOfRound(this.#currentRound, settings)
-      // A session with a signer moves the cursor, so it must not skip rows just because their record hasn't arrived yet.
-      if (signedIds === undefined && hasDayEnded && getSigners(peerId).length > 0) {
+      // The cursor passes skipped rows, so first ask for their record. Any peer may be a signer whose status hasn't arrived yet.
+      if (signedIds === undefined && hasDayEnded) {
         copying ??= records.copyFrom(peerId)
         if (!(await copying)) return 'postpone'
         signedIds = await records.readSignedIds(round)
       }
 
-      if (signedIds?.has(id) !== true) return 'skip'
-      return this.#includesHonestSigner(getUtcDay(observedAt), peerId) ? 'accept' : 'postpone'
+      return signedIds?.has(row.id) === true ? this.#judgeCopy(row, peerId) : 'skip'
     }
   }
 
-  /** Call this when a peer has sent all of its rows of a day, and some of them were postponed. */
-  recordAttempt(day: UtcDay, peerId: string): void {
-    for (const signer of this.#components.getSigners(peerId)) {
-      getOrInsert(this.#triedSigners, day, () => new Set<string>()).add(signer)
-    }
-  }
-
-  #includesHonestSigner(day: UtcDay, peerId: string): boolean {
+  #judgeCopy(row: Attestation, peerId: string): RowVerdict {
     const { settings, getSigners } = this.#components
-    const signers = new Set([...(this.#triedSigners.get(day) ?? []), ...getSigners(peerId)])
+    const rank = this.#rankCopy(row)
+    for (const signer of getSigners(peerId)) {
+      const ranks = getOrInsert(
+        this.#ranksBySigner,
+        signer,
+        () => new RecentMap<StatementId, number>({ limit: MAX_POSTPONED_ROWS_PER_SIGNER }),
+      )
+      ranks.set(row.id, rank)
+    }
+
+    const allRanks = [...this.#ranksBySigner.values()]
+    const matchedSigners = allRanks.filter((ranks) => rank >= (ranks.get(row.id) ?? Infinity)).length
     // Fewer than a third of the signers are assumed to be dishonest.
-    return signers.size >= Math.max(1, settings.signers.getSizeAt(this.#currentRound) / 3)
+    if (matchedSigners < Math.max(1, settings.signers.getSizeAt(this.#currentRound) / 3)) return 'postpone'
+
+    for (const ranks of allRanks) ranks.delete(row.id)
+    return 'accept'
+  }
+
+  /** The better copy has fewer signatures of unlisted keys, which anybody can add, and then more of listed keys. */
+  #rankCopy({ signatures }: Attestation): number {
+    const { entries } = this.#components.settings.signers
+    const listedCount = [...signatures.keys()].filter((key) => entries.some(({ address }) => address === key)).length
+    const unlistedCount = signatures.size - listedCount
+    return listedCount - unlistedCount * MAX_SIGNATURES
   }
 
   get #currentRound(): Round {

@@ -44,6 +44,12 @@ describe('the resync report', () => {
     ])
   })
 
+  it('sends the operator to the node for postponed rows, which another resync would not copy', () => {
+    const problems = listResyncProblems(report({ a: { outcome: 'stopped', reason: 'postponed' } }))
+    assert.match(problems.join(), /start the node/)
+    assert.doesNotMatch(problems.join(), /again/)
+  })
+
   it('counts omitted statements once if several peers have them', () => {
     const [message] = listResyncProblems(report({ a: { leftOut: 3 }, b: { leftOut: 3 } }))
     assert.match(message ?? '', /^3 statements had no quorum/)
