@@ -39,24 +39,62 @@ export interface Repair {
   readonly signers: SignerSet
   /** Undefined if the current quorum works. */
   readonly lowerQuorum: number | undefined
+  /** True if the rows with only one signature stay invalid. */
+  readonly omitsSingleSignatures?: boolean
   /** The days whose stored record becomes valid. */
   readonly restoredDays: readonly DayNumber[]
   /** The other days for which too few signers are left. */
   readonly unsignableDays: readonly DayNumber[]
 }
 
-/** Returns undefined if no settings that a node may suggest make all of the rows valid. */
+/** Returns undefined if no settings that a node may suggest make the rows valid. */
 export function findRepair(context: GuardContext, disk: NodeDisk, history: HeldHistory): Repair | undefined {
-  const { settings, versions } = context
   // Once a network has members, the variables have no effect.
-  if (versions().length > 0) return undefined
-
-  const holding = history.days.flatMap((held) => held.holding)
-  const missingKeys = new Set(
-    listSignatures(holding)
-      .filter(isUnlistedIn(settings.signers))
-      .map(({ signer }) => signer),
+  if (context.versions().length > 0) return undefined
+  return (
+    repairLocalEntry(context, disk, history) ??
+    repairRows(context, disk, history) ??
+    repairCoSignedRows(context, disk, history)
   )
+}
+
+/**
+ * A new signer that is listed without a first round makes the signed days need more signatures, and so their rows seem to have no
+ * record. The other nodes accept only a list that restores those days.
+ */
+function repairLocalEntry(context: GuardContext, disk: NodeDisk, history: HeldHistory): Repair | undefined {
+  const { settings, localSigner } = context
+  const recordSignatures = listRecordSignatures(context, history)
+  const rowSignatures = listSignatures(history.days.flatMap((held) => held.groups))
+  const hasSigned = [...rowSignatures, ...recordSignatures].some(({ signer }) => signer === localSigner)
+  if (hasSigned || recordSignatures.length === 0) return undefined
+
+  const fromRound = (recordSignatures.reduce((last, { round }) => Math.max(last, round), 0) + 1) as Round
+  const entries = settings.signers.entries.map((entry) => {
+    const hasNoRounds = entry.fromRound === undefined && entry.toRound === undefined
+    return entry.address === localSigner && hasNoRounds ? { ...entry, fromRound } : entry
+  })
+  const signers = createSignerSet(entries)
+  const candidate = withSettings(context, { signers })
+  const records = predictRecords(context, loadPastSettings(candidate, disk), history)
+  const restoresHeldDays = history.days.every(({ day }) => records.restoredDays.includes(day))
+  if (!restoresHeldDays || findDamage(candidate, disk, settings.signers) !== undefined) return undefined
+  return { signers, lowerQuorum: undefined, ...records }
+}
+
+/** Any one signer can plant a row that no settings make valid. That must not leave deleting as the only advice for the other rows. */
+function repairCoSignedRows(context: GuardContext, disk: NodeDisk, history: HeldHistory): Repair | undefined {
+  const days = history.days
+    .map((held) => ({ ...held, holding: held.holding.filter(({ signers }) => signers.length > 1) }))
+    .filter(({ holding }) => holding.length > 0)
+  const repair = days.length === 0 ? undefined : repairRows(context, disk, { ...history, days })
+  return repair && { ...repair, omitsSingleSignatures: true }
+}
+
+function repairRows(context: GuardContext, disk: NodeDisk, history: HeldHistory): Repair | undefined {
+  const { settings } = context
+  const holding = history.days.flatMap((held) => held.holding)
+  const missingKeys = findUnlistedKeys(holding, settings.signers)
   if (missingKeys.size > MAX_ADDED_KEYS) return undefined
 
   const groups = history.days.flatMap((held) => held.groups)
@@ -79,6 +117,12 @@ export function findRepair(context: GuardContext, disk: NodeDisk, history: HeldH
     }
   }
   return undefined
+}
+
+/** Returns the keys that have signed a row without being listed for its round. */
+export function findUnlistedKeys(groups: readonly RowGroup[], signers: SignerSet): ReadonlySet<Address> {
+  const unlisted = listSignatures(groups).filter(isUnlistedIn(signers))
+  return new Set(unlisted.map(({ signer }) => signer))
 }
 
 /** Lists the first and the last signature of each key in each group. */

@@ -111,6 +111,8 @@ describe('a change of the signers', () => {
     await network.runDays(1)
     assert.equal(await countRecords(), 1)
 
+    const [explanation = ''] = getHold(bob)?.split('GP_SIGNERS=') ?? []
+    assert.deepEqual(explanation.toLowerCase().match(/0x\w+/g), [D], 'only the key in question is named')
     assert.deepEqual(parseAdvice(getHold(bob)), { GP_SIGNERS: `${A},${B},${C},${D}@-${lastRound}` })
     await start([alice, bob, carol], parseAdvice(getHold(bob)))
     await assertAllKept(2)
@@ -169,6 +171,18 @@ describe('after the quorum was raised', () => {
     await assertAllKept(4)
   })
 
+  it('a fifth signer that has started first prints a list that keeps the signed day valid', async (t) => {
+    const { network, start, getHold, assertAllKept } = await runWithQuorumOfTwo(t)
+    await network.stop(dave)
+    await start([alice, bob, carol], { GP_MINIMUMSIGNERCOUNT: '3' })
+    await network.runDays(1)
+    await start([erin], { GP_SIGNERS: [A, B, C, D, E].join() })
+    await network.runMinutes()
+    await network.getNode(erin).audit()
+    await start([...FOUR, erin], parseAdvice(getHold(erin)))
+    await assertAllKept(1)
+  })
+
   it('a new observer copies the rows that a signed day lists, before its first session counts', async (t) => {
     const { network, start } = await runWithQuorumOfTwo(t)
     await start(FOUR, { GP_MINIMUMSIGNERCOUNT: '3' })
@@ -211,6 +225,23 @@ describe('a planted row', () => {
       await network.readServedIds(),
       network.honestRows.map(({ attestation }) => attestation.id).toSorted(),
     )
+  })
+
+  it('with one signature does not cost the advice that keeps the other rows', async (t) => {
+    const { network, start, firstRound, plant, getHold, assertAllKept } = await openNetwork(t, FOUR, 3)
+    await network.runRound()
+    await network.runRound()
+    const planted = await plant(network.round, [alice])
+    network.clock.compute(ROUND_MS)
+    await network.stop(dave)
+    await start([alice, bob, carol], { GP_SIGNERS: `${A},${B},${C},${D}@-${firstRound}` })
+    await network.getNode(bob).audit()
+    assert.deepEqual(parseAdvice(getHold(bob)), { GP_SIGNERS: `${A},${B},${C},${D}@-${firstRound + 1}` })
+
+    await start([alice, bob, carol], parseAdvice(getHold(bob)))
+    await network.deleteRows([...planted.keys()])
+    await network.runDays(1)
+    await assertAllKept(1)
   })
 
   it('with a listed key holds a day with an empty round until it is deleted', async (t) => {
