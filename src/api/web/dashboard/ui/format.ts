@@ -46,7 +46,7 @@ export function preventLineBreaks(text: string): string {
 /** Matches an address that is followed by its signer's name as a JSON string, for example `0x1d44 "Alice"`. */
 const NAMED_ADDRESS = /\b0x[0-9a-f]+ (?<quotedName>"(?:[^"\\]|\\.)*")/g
 /** The value in `GP_SIGNERS=0x…` is left alone, because the reader has to copy it. */
-const ADDRESS_OR_HASH = /(?<!=)\b0x[0-9a-f]{40,64}\b/g
+const ADDRESS_OR_HASH = /\b0x(?<!=\S*)[0-9a-f]{40,64}\b/g
 const ISO_TIME = /\b\d{4}-\d\d-\d\dT[\d:.]+Z/g
 
 /**

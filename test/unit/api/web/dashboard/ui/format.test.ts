@@ -170,6 +170,11 @@ describe('messages on the page', () => {
     )
   })
 
+  it('contain the complete value of a variable', () => {
+    const message = `Restart with GP_SIGNERS=0x${'ab'.repeat(20)}@-7,0x${'cd'.repeat(20)}@8- on all nodes.`
+    assert.equal(localizeMessage(message), message)
+  })
+
   it('contain names instead of addresses', () => {
     const message = `0x${'ab'.repeat(20)} "a \\"b\\"" refused, and 0xabab1234 "lima" did not respond.`
     assert.equal(localizeMessage(message).replaceAll(/[\u2068\u2069]/g, ''), 'a "b" refused, and lima did not respond.')
