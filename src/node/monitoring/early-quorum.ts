@@ -55,6 +55,6 @@ function listSignersSince({ pool, clock }: EarlyQuorumOptions, sinceMs: number):
   return [...pool.getIds()].flatMap((id) => {
     const state = pool.get(id)
     if (state === undefined || state.statement.observedAt < sinceMs) return []
-    return [...state.snapshot(clock.now()).signatures.keys()]
+    return Array.from(state.snapshot(clock.now()).signatures.keys())
   })
 }

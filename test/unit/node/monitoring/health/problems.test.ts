@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { listWarnings } from '../../../../../src/cli/connect/node-api.ts'
-import { PROBLEMS, PROBLEM_CODES } from '../../../../../src/lib/problem-definitions.ts'
+import { PROBLEMS, PROBLEM_CODES, listCodes } from '../../../../../src/lib/problem-definitions.ts'
 import { type ProblemChecks, runChecks } from '../../../../../src/node/monitoring/health/problems.ts'
 import { createMetrics } from '../../../../../src/node/monitoring/metrics/metrics.ts'
 import { measureProblems } from '../../../../../src/node/monitoring/metrics/node-metrics.ts'
@@ -28,6 +28,18 @@ describe('a problem reaches the health check or the warnings, and the metrics th
       assert.ok(text.includes(`\ngp_healthy ${Number(isWarning)}\n`))
       assert.ok(text.includes(`\ngp_ready ${Number(severity !== 'not-ready')}\n`))
     })
+  }
+})
+
+it('the codes of release 1.4 keep their severity', () => {
+  const released = [
+    ['not-ready', 'starting peers mesh signers isolated price clock disk signer shared-key table waiting-row'],
+    ['unhealthy', 'overdue not-signing unreadable removed not-final'],
+    ['unhealthy', 'database-changed conflicting-versions invalid-rows ignored-records missing-objects'],
+  ] as const
+  for (const [severity, codes] of released) {
+    const current = new Set<string>(listCodes(severity))
+    for (const code of codes.split(' ')) assert.ok(current.has(code), code)
   }
 })
 
