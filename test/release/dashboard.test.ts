@@ -330,7 +330,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await page.locator('dialog[open]').getByText('Needed for a quorum').waitFor()
     await page.keyboard.press('Escape')
     world.commit(pending)
-    await line.getByText(/✕ invalid|✓ verified/).waitFor()
+    await line.getByText("below today's quorum").waitFor()
     await page.getByRole('link', { name: 'Price', exact: true }).click()
     await page.locator('#price').waitFor()
   })
