@@ -26,6 +26,11 @@ const COMMON_VALUES = [
 ]
 const NETWORK_VALUES = [...COMMON_VALUES, `--set=env.GP_FETCHPRICEINTERVAL=${ROUND_SECONDS},env.GP_QUIETPERIOD=2`]
 
+/** It is read even if the tests are skipped, so that a missing command is noticed without a cluster. */
+const COPY_COMMAND =
+  /(?<=```sh\n)[^`]*pg_dump[^`]*psql postgres:[^`]*/.exec(readRepositoryFile('docs/kubernetes.md'))?.[0] ??
+  assert.fail('docs/kubernetes.md has no command that copies the rows to another database')
+
 const KEYS_SECRET = 'team-gossip-price-keys'
 const POSTGRES_POD = 'team-gossip-price-postgres-0'
 const SIGNERS = 'statefulset/team-gossip-price-signer'
@@ -59,6 +64,15 @@ async function waitUntil(description: string, condition: () => Promise<boolean>)
     await sleep(POLL_INTERVAL_MS)
   }
   throw new Error(`timed out while waiting until ${description}`, { cause: lastError })
+}
+
+/** Runs the manual's command that copies the rows of the chart's Postgres to the database at `url`. */
+async function copyRowsAsDocumented(url: string): Promise<void> {
+  const script = COPY_COMMAND.replaceAll('kubectl', `kubectl --namespace ${NAMESPACE}`)
+    .replaceAll('gossip-price-postgres-0', POSTGRES_POD)
+    .replace(/postgres:\/\/\S+/, '"$TARGET_URL"')
+  const env = { ...process.env, TARGET_URL: url }
+  await promisify(execFile)('bash', ['-o', 'pipefail', '-c', script], { cwd: ROOT, env })
 }
 
 async function getCurrentRound(): Promise<number> {
@@ -338,8 +352,7 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
 
     await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set=database.existingSecret=external', ...WAIT)
     await waitForRollout(SIGNERS)
-    const [, script = ''] = /bash -o pipefail -c '([^']+)'/.exec(readRepositoryFile('docs/kubernetes.md')) ?? []
-    await kubectl('exec', POSTGRES_POD, '--', 'bash', '-o', 'pipefail', '-c', script, url)
+    await copyRowsAsDocumented(url)
 
     const oldIds = await query('SELECT id FROM prices')
     currentDatabase = 'external'
