@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { copyFile, mkdir, readdir, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, readFile, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { freePorts } from '../helpers/ports.ts'
@@ -59,6 +59,13 @@ describe('gossip-price network create and join', { timeout: 240_000 }, () => {
     })
     assert.deepEqual([health.exitCode, health.stderr], [1, ''])
     assert.match(health.stdout, /^waiting for a signed version of the network acme/)
+    const { url } = JSON.parse(await readFile(join(getDataDirectory('lagos'), 'http.json'), 'utf8'))
+    const metrics = await fetch(`${url}/metrics`)
+    assert.match(
+      await metrics.text(),
+      /^gp_healthy 0$/m,
+      'the alert Unhealthy covers a node that waits for its network',
+    )
 
     const other = { GP_CONNECTIONADDR: '/ip4/127.0.0.1/tcp/0' }
     const oslo = start('oslo', ['join', invitation, '--name', 'oslo'], other)
