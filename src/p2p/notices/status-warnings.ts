@@ -86,7 +86,9 @@ export function createStatusWarnings(
       ? `${label} uses different network settings, which must be the same on all nodes: ${differences}`
       : `${label}, which is not a signer, uses different network settings: ${differences}. Anybody can run such a node, so do ` +
         "not change this node's settings unless you know its operator"
-    logger.warn(message, { peer: status.peerId, agent: status.agent })
+    // A gossip node warns about signers through the problem `other-settings`. A bootstrap node has no list of problems.
+    const isReportedAsProblem = listed && local !== undefined
+    logger[isReportedAsProblem ? 'info' : 'warn'](message, { peer: status.peerId, agent: status.agent })
   }
 
   return (signed, listed) => {
