@@ -10,14 +10,18 @@ import { signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { alice, bob, carol, dave, statement, testSigner } from '../../../helpers/protocol/statements.ts'
 
 const stranger = testSigner(9)
+const SETTINGS = createSettings([alice, bob, carol, dave])
 const CLAIMS = { b: [bob.address], c: [carol.address], d: [dave.address] }
 
 /** Starts a node that needs a quorum of three, and is connected to the peers `b`, `c` and `d`. */
-function start(claims: Record<string, Address[]>, { local = alice, test = new TestEngine() } = {}) {
+function start(
+  claims: Record<string, Address[]>,
+  { local = alice, settings = SETTINGS, test = new TestEngine() } = {},
+) {
   const nodes: KnownNode[] = []
   const hasQuorum = createEarlyQuorumCheck({
     clock: test.clock,
-    settings: createFixedSettings(createSettings([alice, bob, carol, dave])),
+    settings: createFixedSettings(settings),
     localSigner: local.address,
     pool: test.engine.pool,
     directory: { getNodes: () => nodes },
@@ -43,6 +47,10 @@ describe('a node that has just started', () => {
     assert.equal(hasQuorum(), true)
     nodes.push({ ...signStatus(stranger, { peerId: 'b' }), listed: false, receivedAtMs: 0 })
     assert.equal(hasQuorum(), false)
+  })
+
+  it('needs no evidence in an open network, where every peer can sign', () => {
+    assert.equal(start({}, { settings: createSettings([]) }).hasQuorum(), true)
   })
 
   it('does not rely on earlier peer ids if its own key is not listed', () => {

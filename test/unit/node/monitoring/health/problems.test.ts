@@ -19,6 +19,7 @@ describe('a problem reaches the health check or the warnings, and the metrics th
 
       const isWarning = severity === 'warning'
       assert.deepEqual(await view.checkHealth(), isWarning ? [] : ['The cause.'])
+      assert.equal(view.describe().health.healthy, isWarning)
       assert.deepEqual(listWarnings(view.describe()), isWarning ? ['The cause.'] : [])
 
       const metrics = createMetrics(view)
