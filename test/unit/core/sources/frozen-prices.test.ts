@@ -20,18 +20,18 @@ function createSources(pairs: readonly string[], names = ['coinbase']) {
       await clock.advance(minutes * MINUTE_MS)
     }
   }
-  return { sources, exchanges, runRounds }
+  return { sources, logger, exchanges, runRounds }
 }
 
 describe('a price that stays exactly the same', () => {
   it('is still used, but causes one warning after an hour, which ends when the price moves', async () => {
-    const { sources, exchanges, runRounds } = createSources(['ETH-USD'])
+    const { sources, logger, exchanges, runRounds } = createSources(['ETH-USD'])
     await runRounds(6)
     assert.deepEqual(sources.getWarnings(), [])
     await runRounds(1)
     assert.match(sources.getWarnings().join(), /coinbase .*3021\.455 for ETH-USD/)
     await runRounds(20)
-    assert.equal(sources.getWarnings().length, 1)
+    assert.deepEqual(logger.at('warn'), sources.getWarnings())
 
     exchanges.get('coinbase')?.next(returnPrices({ price: '3021.456' }))
     await runRounds(1)
@@ -55,10 +55,10 @@ describe('a price that stays exactly the same', () => {
   it('is reported only for pairs that normally move', async () => {
     const pegged = ['USDC-USD', 'USD-USDT', 'DAI-USDC', 'PYUSD-USD', 'EURC-EUR', 'WBTC-BTC', 'CBETH-ETH']
     const moving = ['ETH-USDC', 'ETH-BTC', 'USDC-EUR', 'ETHFI-ETH', 'PAXG-USD']
-    const { sources, runRounds } = createSources([...pegged, ...moving])
+    const { logger, runRounds } = createSources([...pegged, ...moving])
     await runRounds(7)
     assert.deepEqual(
-      [...pegged, ...moving].filter((pair) => sources.isFrozen('coinbase', pair)),
+      logger.at('warn').map((warning) => / for (\S+)/.exec(warning)?.[1]),
       moving,
     )
   })
