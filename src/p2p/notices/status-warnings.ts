@@ -86,9 +86,7 @@ export function createStatusWarnings(
       ? `${label} uses different network settings, which must be the same on all nodes: ${differences}`
       : `${label}, which is not a signer, uses different network settings: ${differences}. Anybody can run such a node, so do ` +
         "not change this node's settings unless you know its operator"
-    // A gossip node warns about signers through the problem `other-settings`. A bootstrap node has no list of problems.
-    const isReportedAsProblem = listed && local !== undefined
-    logger[isReportedAsProblem ? 'info' : 'warn'](message, { peer: status.peerId, agent: status.agent })
+    logger.warn(message, { peer: status.peerId, agent: status.agent })
   }
 
   return (signed, listed) => {

@@ -237,8 +237,8 @@ describe('dishonest peers and signers', { timeout: 480_000 }, () => {
     await t.test(
       "a node with different settings and a second process using a node's key are both reported",
       async () => {
-        const warning = new RegExp(`${node4.signer} .*GP_QUIETPERIOD is 2 s there, 1 s here`)
-        await network.until(() => node1.line('warn', warning) ?? false, 'other settings are reported')
+        const warning = `${node4.signer} uses different network settings, which must be the same on all nodes: GP_QUIETPERIOD is 2 s there, 1 s here`
+        await network.until(() => node1.logger.at('warn').includes(warning), 'other settings are reported')
         const key = await loadSigningKey({ kind: 'data-dir', directory: node4.dataDir }, new RecordingLogger())
         await listener.publish(createStatusForPeer(hostile, { peer: listener, signer: key }), TOPICS.status)
         const shared = /^another process signs with this node's key 0x\w{40}: stop one of the two/

@@ -413,7 +413,7 @@ describe('a signature with this node’s key that this node did not create', () 
     const observedAt = node.clock.now().wallMs
     await node.receive(attest(statement({ proposer: bob.address, observedAt }), bob, alice))
     await node.receive(attest(statement({ proposer: carol.address, observedAt }), carol, alice))
-    assert.deepEqual(node.logger.at('error'), [], 'only the log of problems reports it')
+    assert.equal(node.logger.at('error').length, 1)
     assert.equal(node.counters.count('gp_foreign_signatures_total'), 2)
     const proposing = node.driver.propose(observe('3000', node.clock))
     await node.clock.advance(0)

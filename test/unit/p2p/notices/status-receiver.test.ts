@@ -37,7 +37,7 @@ describe('StatusReceiver', () => {
     await node.receiveStatus(withQuietPeriod(3, UNLISTED_SIGNER))
     await node.receiveStatus(withQuietPeriod(4, UNLISTED_SIGNER, { peerId: 'unknown' }), 'unknown')
     assert.deepEqual(
-      [...node.logger.at('info'), ...node.logger.at('warn')].map((line) => line.slice(0, 42).toLowerCase()),
+      node.logger.at('warn').map((line) => line.slice(0, 42).toLowerCase()),
       [alice.address, alice.address, UNLISTED_SIGNER.address],
     )
     assert.deepEqual(

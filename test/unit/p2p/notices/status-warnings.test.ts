@@ -6,7 +6,7 @@ import { SETTINGS, LOCAL_SETTINGS, SELF_INSTANCE, signStatus } from '../../../he
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { OBSERVED_AT, alice, bob, testSigner } from '../../../helpers/protocol/statements.ts'
 
-function createWatch({ isBootstrap = false } = {}): {
+function createWatch(): {
   warn: ReturnType<typeof createStatusWarnings>
   logger: RecordingLogger
   counters: RecordingCounters
@@ -15,11 +15,7 @@ function createWatch({ isBootstrap = false } = {}): {
   const counters = new RecordingCounters()
   const own = { signer: alice.address, instance: SELF_INSTANCE, onSharedKey: () => undefined }
   return {
-    warn: createStatusWarnings(
-      { clock: new ManualClock(), counters, logger },
-      LOCAL_SETTINGS,
-      isBootstrap ? undefined : own,
-    ),
+    warn: createStatusWarnings({ clock: new ManualClock(), counters, logger }, LOCAL_SETTINGS, own),
     logger,
     counters,
   }
@@ -61,16 +57,9 @@ describe('warnings about statuses signed with the key of this node', () => {
   })
 })
 
-it('a gossip node counts a signer with different settings, and leaves the warning to the log of problems', () => {
-  const { warn, logger, counters } = createWatch()
-  warn(signStatus(bob, { constants: { ...SETTINGS, minimumSigners: 4 } }), listed)
-  assert.deepEqual(logger.at('warn'), [])
-  assert.equal(counters.count('gp_other_constants_total'), 1)
-})
-
-describe('a bootstrap node that receives statuses with different settings', () => {
+describe('warnings about statuses with different settings', () => {
   it('logs one warning that names the differences', () => {
-    const { warn, logger, counters } = createWatch({ isBootstrap: true })
+    const { warn, logger, counters } = createWatch()
     const constants = { ...SETTINGS, quietPeriodMs: 20_000, minimumSigners: 4 }
     warn(signStatus(bob, { constants }), listed)
     warn(signStatus(bob, { constants, sequence: OBSERVED_AT + 1 }), listed)
@@ -83,21 +72,21 @@ describe('a bootstrap node that receives statuses with different settings', () =
   })
 
   it('logs another warning when the settings change', () => {
-    const { warn, logger } = createWatch({ isBootstrap: true })
+    const { warn, logger } = createWatch()
     warn(signStatus(bob, { constants: { ...SETTINGS, quietPeriodMs: 20_000 } }), listed)
     warn(signStatus(bob, { constants: { ...SETTINGS, quietPeriodMs: 25_000 } }), listed)
     assert.equal(logger.at('warn').length, 2)
   })
 
   it('logs a warning for each signer', () => {
-    const { warn, logger } = createWatch({ isBootstrap: true })
+    const { warn, logger } = createWatch()
     const constants = { ...SETTINGS, quietPeriodMs: 20_000 }
     for (const signer of [bob, testSigner(3)]) warn(signStatus(signer, { constants }), listed)
     assert.equal(logger.at('warn').length, 2)
   })
 
   it('logs at most 256 warnings', () => {
-    const { warn, logger } = createWatch({ isBootstrap: true })
+    const { warn, logger } = createWatch()
     for (let i = 1; i <= 260; i++) {
       warn(signStatus(testSigner(1 + (i % 3)), { constants: { ...SETTINGS, quietPeriodMs: i } }), listed)
     }
@@ -114,14 +103,14 @@ describe('warnings about statuses of unlisted signers', () => {
   })
 
   it('do not use up the warnings for listed signers and the key of this node', () => {
-    const { warn, logger, counters } = createWatch()
+    const { warn, logger } = createWatch()
     for (let i = 1; i <= 80; i++) {
       const constants = { ...SETTINGS, quietPeriodMs: i }
       warn(signStatus(testSigner(50), { constants, sentAt: OBSERVED_AT + i }), false)
     }
     assert.equal(logger.at('warn').length, 64)
     warn(signStatus(bob, { constants: { ...SETTINGS, quietPeriodMs: 20_000 } }), listed)
-    assert.equal(counters.count('gp_other_constants_total'), 1)
+    assert.equal(logger.at('warn').length, 65)
     warn(signStatus(alice, { sentAt: OBSERVED_AT + 1 }), listed)
     assert.equal(logger.at('error').length, 1)
   })
