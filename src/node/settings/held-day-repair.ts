@@ -69,7 +69,7 @@ function repairLocalEntry(context: GuardContext, disk: NodeDisk, history: HeldHi
   const hasSigned = [...rowSignatures, ...recordSignatures].some(({ signer }) => signer === localSigner)
   if (hasSigned || recordSignatures.length === 0) return undefined
 
-  const fromRound = (recordSignatures.reduce((last, { round }) => Math.max(last, round), 0) + 1) as Round
+  const fromRound = (getLastRound(recordSignatures) + 1) as Round
   const entries = settings.signers.entries.map((entry) => {
     const hasNoRounds = entry.fromRound === undefined && entry.toRound === undefined
     return entry.address === localSigner && hasNoRounds ? { ...entry, fromRound } : entry
@@ -140,6 +140,10 @@ function listRecordSignatures({ settings }: GuardContext, history: HeldHistory):
   })
 }
 
+function getLastRound(signatures: readonly SignedRound[]): number {
+  return signatures.reduce((last, { round }) => Math.max(last, round), 0)
+}
+
 function isUnlistedIn(signers: SignerSet): (signature: SignedRound) => boolean {
   return ({ signer, round }) => !signers.allows(signer, round)
 }
@@ -164,21 +168,24 @@ function listMissingKeys(
  * limits how many signatures its rows and days need.
  */
 function postponeLateKeys(
-  { settings }: GuardContext,
+  context: GuardContext,
   signers: SignerSet,
-  { days }: HeldHistory,
+  history: HeldHistory,
   signatures: readonly SignedRound[],
 ): SignerSet {
+  const { days } = history
   const { day: firstDay, isFirst } = days[0] as HeldDay
   // Nothing is known about who signed before the held days, unless there was nothing to sign.
-  const knownFrom = isFirst ? 0 : getFirstRoundOfDay(firstDay, settings)
+  const knownFrom = isFirst ? 0 : getFirstRoundOfDay(firstDay, context.settings)
   const { firstRound, lastRound } = getHeldRounds(days)
+  // A key may have signed a day after its last price.
+  const lastRoundToKeep = Math.max(lastRound, getLastRound(listRecordSignatures(context, history)))
   const oldestFirst = signatures.toSorted((a, b) => a.round - b.round)
 
   const entries = signers.entries.map((entry) => {
     const { address, fromRound = 0, toRound = Infinity } = entry
     const firstSigned = oldestFirst.find(({ signer, round }) => signer === address && round >= fromRound)
-    const startRound = Math.min(firstSigned?.round ?? Infinity, lastRound + 1, toRound) as Round
+    const startRound = Math.min(firstSigned?.round ?? Infinity, lastRoundToKeep + 1, toRound) as Round
     const hasStartedLate = fromRound >= knownFrom && startRound > Math.max(fromRound, firstRound)
     return hasStartedLate ? { address, fromRound: startRound, toRound: entry.toRound } : entry
   })

@@ -78,6 +78,21 @@ describe('after a single node has lost its key', () => {
     await assertAllKept(3)
   })
 
+  it('the printed list restores a day that the old key signed after its last price', async (t) => {
+    const { network, start, firstRound, getHold, assertAllKept } = await openNetwork(t, [alice], 1)
+    await network.runDays(1)
+    network.clock.compute(ROUND_MS)
+    await network.runMinutes()
+    await network.stop(alice)
+    await start([bob], { GP_SIGNERS: B })
+    await network.runRound()
+
+    const advice = parseAdvice(getHold(bob))
+    assert.deepEqual(advice, { GP_SIGNERS: `${B}@${firstRound + 4}-,${A}@${firstRound}-${firstRound + 3}` })
+    await start([bob], advice)
+    await assertAllKept(1)
+  })
+
   it('the node says which day only that key could sign', async (t) => {
     const { getHold } = await replaceSingleKey(t, 4)
     assert.match(getHold(bob) ?? '', /No value can get the rows of 2025-01-01 /)
