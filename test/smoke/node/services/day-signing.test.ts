@@ -150,6 +150,18 @@ describe('a change of the signers', () => {
     await assertAllKept(1)
   })
 
+  it('from one to four that is scheduled past midnight gives all nodes the days in between', async (t) => {
+    const { network, start, firstRound } = await openNetwork(t, [alice], 1)
+    await network.runRound()
+    for (const key of [bob, carol, dave]) await network.useDatabase(key)
+    const newSigners = [B, C, D].map((address) => `${address}@${firstRound + 7}-`)
+    await start(FOUR, { GP_SIGNERS: [A, ...newSigners].join(), GP_MINIMUMSIGNERCOUNT: '3' })
+    await network.runDays(3)
+    await network.runRound()
+    const dayCounts = FOUR.map((key) => network.getNode(key).days.getSignedDays().length)
+    assert.deepEqual(dayCounts, [3, 3, 3, 3])
+  })
+
   it("lets a fifth signer that has started first accept the old nodes' advice", async (t) => {
     const { network, start, getRefusal, assertAllKept } = await openNetwork(t, FOUR, 3)
     await network.runDays(2)
