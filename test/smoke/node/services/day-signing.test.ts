@@ -93,6 +93,25 @@ describe('after a single node has lost its key', () => {
     await assertAllKept(1)
   })
 
+  it('it can still grow if both keys have signed in one round', async (t) => {
+    const { network, env, start, plant, firstRound, getHold, countRecords } = await replaceSingleKey(t, 1)
+    await plant(firstRound + 1, [alice])
+    await start([bob])
+    await network.runRound()
+    await start([bob], parseAdvice(getHold(bob)))
+    assert.equal(env.GP_SIGNERS, `${B}@${firstRound + 1}-,${A}@${firstRound}-${firstRound + 1}`)
+    await network.runRound()
+
+    const newSigners = [C, D, E].map((address) => `${address}@${network.round}-`)
+    await start([bob, carol, dave, erin], {
+      GP_SIGNERS: [env.GP_SIGNERS, ...newSigners].join(),
+      GP_MINIMUMSIGNERCOUNT: '3',
+    })
+    await network.runDays(1)
+    await network.runMinutes()
+    assert.deepEqual([await countRecords(), (await network.readServedIds()).length], [2, network.honestRows.length + 1])
+  })
+
   it('the node says which day only that key could sign', async (t) => {
     const { getHold } = await replaceSingleKey(t, 4)
     assert.match(getHold(bob) ?? '', /No value can get the rows of 2025-01-01 /)
