@@ -59,6 +59,13 @@ export class RequestPacer {
     return this.#options.timeoutMs - waitMs
   }
 
+  /** Whether {@link waitForTurn} would accept a request now. */
+  hasTurn(url: string): boolean {
+    return (
+      this.#getRemainingPauseMs() <= 0 && this.#getWaitMs(url) <= this.#options.timeoutMs * MAX_TIMEOUT_FRACTION_TO_WAIT
+    )
+  }
+
   recordSuccess(): void {
     // During a pause, a response belongs to an earlier request, and doesn't show that the limit has been lifted.
     if (this.#getRemainingPauseMs() <= 0) this.#consecutiveBackoffs = 0
@@ -97,7 +104,7 @@ export class RequestPacer {
     const remainingMs = this.#getRemainingPauseMs()
     if (remainingMs <= 0) return
     const message = `${this.#server} asked us to wait, so requests are paused for another ${Math.ceil(remainingMs / 1000)} s`
-    throw new SourceError('rate-limited', message, { retryAfterMs: remainingMs })
+    throw new SourceError('rate-limited', { reason: message, isPostponed: true }, { retryAfterMs: remainingMs })
   }
 
   /** Returns the time until the reserved turn. */
@@ -105,22 +112,27 @@ export class RequestPacer {
     const { rateLimit, timeoutMs } = this.#options
     if (rateLimit === undefined) return 0
 
-    const { burst, requestsPerMinute, isPerPair = false } = rateLimit
-    const refillPerSecond = requestsPerMinute / 60
-    const { monoMs } = this.#clock.now()
-    const createBucket = (): TokenBucket => new TokenBucket({ capacity: burst, refillPerSecond }, monoMs)
-    const bucket = getOrInsert(this.#buckets, isPerPair ? url : '', createBucket)
-
-    const missingTokens = Math.max(0, 1 - bucket.available(monoMs))
-    const waitMs = (missingTokens / refillPerSecond) * 1_000
+    const waitMs = this.#getWaitMs(url)
     if (waitMs > timeoutMs * MAX_TIMEOUT_FRACTION_TO_WAIT) {
       const message =
-        `${this.#server} allows ${requestsPerMinute} requests per minute, so this one could not be sent in time: ` +
+        `${this.#server} allows ${rateLimit.requestsPerMinute} requests per minute, so this one could not be sent in time: ` +
         'if this persists, use fewer pairs (GP_PAIRS) or other exchanges (GP_SOURCE)'
       throw new SourceError('rate-limited', { reason: message, isPostponed: true })
     }
-    bucket.charge(1, monoMs)
+    this.#getBucket(url, rateLimit).charge(1, this.#clock.now().monoMs)
     return waitMs
+  }
+
+  #getWaitMs(url: string): number {
+    const { rateLimit } = this.#options
+    if (rateLimit === undefined) return 0
+    const missingTokens = Math.max(0, 1 - this.#getBucket(url, rateLimit).available(this.#clock.now().monoMs))
+    return (missingTokens / (rateLimit.requestsPerMinute / 60)) * 1_000
+  }
+
+  #getBucket(url: string, { burst, requestsPerMinute, isPerPair = false }: RateLimit): TokenBucket {
+    const limit = { capacity: burst, refillPerSecond: requestsPerMinute / 60 }
+    return getOrInsert(this.#buckets, isPerPair ? url : '', () => new TokenBucket(limit, this.#clock.now().monoMs))
   }
 }
 

@@ -19,8 +19,8 @@ const PRICES = JSON.stringify(Object.fromEntries(COINS.map((coin, index) => [coi
 const listAll = (sources: readonly string[], pairs = PAIRS): object =>
   Object.fromEntries(pairs.map((pair) => [pair, sources]))
 
-/** Builds a node's price feed at the start of a default round. The sources `first` and `second` each have one URL for all coins. */
-async function createFeed(t: TestContext, filePairs: object, { query = '', fields = {} } = {}) {
+/** Builds a node's price feed at the start of a default round. Each source has one URL for all coins, and `third` is down. */
+async function createFeed(t: TestContext, filePairs: object, { query = '', fields = {}, firstFields = {} } = {}) {
   const clock = new ManualClock()
   const components = { clock, logger: new RecordingLogger(), counters: new RecordingCounters(), random: () => 0.99 }
   const mock = await startVendorMock(t)
@@ -31,9 +31,11 @@ async function createFeed(t: TestContext, filePairs: object, { query = '', field
   }
   respond('first', 200, PRICES)
   respond('second', 200, PRICES)
+  respond('third', 500, '')
 
   const define = (name: string): object => ({ url: `${mock.url}/${name}?${query}`, pricePath: '{BASE}', ...fields })
-  const file = createSourceFile({ sources: { first: define('first'), second: define('second') }, pairs: filePairs })
+  const sources = { first: { ...define('first'), ...firstFields }, second: define('second'), third: define('third') }
+  const file = createSourceFile({ sources, pairs: filePairs })
   const network = { ...requireConfig({}).settings, pairs: Object.keys(filePairs), source: 'acme' }
   const source = createFileSources(components, file, network)
   const fetches: Promise<unknown>[] = []
@@ -149,6 +151,59 @@ describe('the requests to a vendor', () => {
     feed.clock.compute(1)
     await Promise.all([earlier, feed.source.fetch(['ETH-USD'], t.signal)])
     assert.equal(feed.countRequests('first'), 2)
+  })
+})
+
+describe('more pairs than the rate limit of one source allows at the times of the retries', () => {
+  const pairs = Array.from({ length: 9 }, (_, index) => `COIN${index}-USD`)
+  const quotes = pairs.map((_, index) => `ETH-COIN${index}`)
+  const options = {
+    query: '{BASE}-{QUOTE}',
+    fields: { pricePath: 'BTC' },
+    firstFields: { rateLimit: { requestsPerMinute: 1 } },
+  }
+  const converted = Object.fromEntries(pairs.map((pair) => [pair, [{ source: 'first', multiplyBy: 'USDT-USD' }]]))
+  const files = {
+    'a second source': listAll(['first', 'second'], pairs),
+    'one of three sources down': listAll(['first', 'second', 'third'], pairs),
+    'a conversion': { ...converted, 'USDT-USD': ['second'] },
+    'a failing pair of the same coin': { ...listAll(['first'], quotes), 'ETH-BAD': ['third'] },
+  }
+  for (const [name, filePairs] of Object.entries(files)) {
+    it(`all get a price with ${name}`, async (t) => {
+      const feed = await createFeed(t, filePairs, options)
+      await feed.run(599)
+      assert.deepEqual(
+        feed.proposed.toSorted(),
+        Object.keys(filePairs).filter((pair) => pair !== 'ETH-BAD'),
+      )
+      assert.ok(feed.countRequests('second?COIN8') <= 12)
+      assert.ok(feed.countRequests('ETH-BAD') <= 12)
+    })
+  }
+
+  it('stop waiting for their turn when another source recovers', async (t) => {
+    const feed = await createFeed(t, listAll(['first', 'second', 'third'], pairs), options)
+    await feed.run(10)
+    feed.respond('third', 200, PRICES)
+    await feed.run(10)
+    assert.deepEqual(feed.proposed.toSorted(), pairs)
+  })
+
+  it('all get a price after a short outage of the other source', async (t) => {
+    const feed = await createFeed(t, listAll(['first', 'second'], pairs), options)
+    feed.respond('second', 500, '')
+    await feed.run(10)
+    feed.respond('second', 200, PRICES)
+    await feed.run(589)
+    assert.deepEqual(feed.proposed.toSorted(), pairs)
+  })
+
+  it('get only one extra attempt if that source is down', async (t) => {
+    const feed = await createFeed(t, listAll(['first', 'second'], pairs), options)
+    feed.respond('first', 500, '')
+    await feed.run(599)
+    for (const pair of pairs) assert.ok(feed.countRequests(`second?${pair}`) <= 8)
   })
 })
 
