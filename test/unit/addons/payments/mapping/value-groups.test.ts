@@ -83,6 +83,35 @@ describe('values that differ only in an identifier', () => {
     assert.equal(await readOutcomes(transfers), await readOutcomes(transfers.replace(createHash(1), 'x')))
   })
 
+  it('cause a question about a doubtful word only if there are several, as in release 1.4', async () => {
+    for (const word of ['debit:', 'dr', 'sold', 'open', 'new']) {
+      const values = [1, 2].map((index) => `${word} ${createHash(index)}`)
+      assert.equal(await readOutcomes(createTable(...values.slice(1)).replace('Status', 'Type')), '0.1')
+      assert.equal((await readQuestions(createTable(...values).replace('Status', 'Type'))).length, 1)
+    }
+  })
+
+  it('are sent or skipped if their word clearly says so, unless they are passed in full', async () => {
+    for (const [word, outcome] of Object.entries({ out: '-0.1', fail: 'no-payment' })) {
+      const value = `${word}: ${createHash(1)}`
+      assert.equal(await readOutcomes(createTable(value)), outcome)
+      assert.equal(await readOutcomes(createTable(value), { types: value }), '0.1')
+    }
+  })
+
+  it('keep the meaning that they have with their identifier', async () => {
+    const id = createHash(1)
+    assert.equal(await readOutcomes(createTable(`Sent in ${id}`)), '-0.1')
+    assert.equal(await readOutcomes(`Date,ETH,Status,Type\n@1,0.1,Confirmed in ${id},Withdrawal`), '-0.1')
+    assert.equal(await readOutcomes(createTable(`Error: ${id}`, 'Error', 'OK')), 'no-payment, no-payment, 0.3')
+    assert.equal(await readOutcomes(createTable(`None ${id}`), { sent: 'none' }), '0.1')
+  })
+
+  it("are not selected by another column's full value", async () => {
+    const rows = ['Deposit', 'Reward'].map((word, index) => `@1,0.${index + 1},Deposit,${word} ${createHash(index)}`)
+    assert.equal(await readOutcomes(['Date,ETH,Type,Details', ...rows].join('\n'), { types: 'deposit' }), '0.1, 0.2')
+  })
+
   it('are never addresses', async () => {
     const formats = [
       (id: string) => `COMPLETE: 0x${id.slice(0, 40)}`,
