@@ -133,9 +133,12 @@ function listSignatures(groups: readonly RowGroup[]): readonly SignedRound[] {
 }
 
 /** A day is signed by the signers of the first round after it. */
-function listRecordSignatures({ settings }: GuardContext, history: HeldHistory): readonly SignedRound[] {
+function listRecordSignatures({ clock, settings }: GuardContext, history: HeldHistory): readonly SignedRound[] {
+  const currentRound = getRoundAt(clock.now().wallMs, settings.intervalMs)
   return history.undersignedRecords.flatMap(({ record, signatures }) => {
     const round = getFirstRoundOfDay(record.day + 1, settings)
+    // Anybody with write access can plant a record, so it must not decide who signs in the future.
+    if (round > currentRound) return []
     return Array.from(signatures.keys(), (signer) => ({ signer, round }))
   })
 }
@@ -179,7 +182,9 @@ function postponeLateKeys(
   const knownFrom = isFirst ? 0 : getFirstRoundOfDay(firstDay, context.settings)
   const { firstRound, lastRound } = getHeldRounds(days)
   // A key may have signed a day after its last price.
-  const lastRoundToKeep = Math.max(lastRound, getLastRound(listRecordSignatures(context, history)))
+  const recordSignatures = listRecordSignatures(context, history)
+  const listedSignatures = recordSignatures.filter(({ signer, round }) => signers.allows(signer, round))
+  const lastRoundToKeep = Math.max(lastRound, getLastRound(listedSignatures))
   const oldestFirst = signatures.toSorted((a, b) => a.round - b.round)
 
   const entries = signers.entries.map((entry) => {

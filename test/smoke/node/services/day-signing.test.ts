@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { getDayRounds } from '../../../../src/agreements/days/open-days.ts'
 import { getErrorMessage } from '../../../../src/lib/errors.ts'
 import { formatUtcTime } from '../../../../src/lib/text.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
+import { getDayOfRound } from '../../../../src/protocol/days/day-record.ts'
 import { createForgedRow } from '../../../helpers/db/foreign-rows.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { parseAdvice } from '../../../helpers/node/careless-operator.ts'
 import { OperatedNetwork, ROUND_MS } from '../../../helpers/node/operated-network.ts'
+import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { type TestSigner, alice, bob, carol, dave, round, testSigner } from '../../../helpers/protocol/statements.ts'
 
 const FOUR = [alice, bob, carol, dave]
@@ -45,6 +48,12 @@ async function openNetwork(t: TestContext, firstKeys: readonly TestSigner[], quo
     plant: (roundNumber: number, signers: readonly TestSigner[], pair = 'ETH-USD') => {
       const fields = { round: round(roundNumber), observedAt: roundNumber * ROUND_MS, pair }
       return network.getTable().write([priceRow({ ...fields, proposer: signers[0]?.address ?? A }, signers)])
+    },
+    plantRecord: (roundOfDay: number, signer: TestSigner) => {
+      const { settings } = network.getNode(alice)
+      const day = getDayOfRound(round(roundOfDay), settings)
+      const record = signDay(day, [{ pair: 'ETH-USD', round: round(roundOfDay), ids: [] }], { signers: [signer] })
+      return network.getTable().saveDay(record, getDayRounds(day, settings))
     },
   }
 }
@@ -300,6 +309,33 @@ describe('a planted row', () => {
     assert.deepEqual([await countRecords(), parseAdvice(getHold(bob))], [0, {}], 'a quorum of 1 is never offered')
     await network.deleteRows([...planted.keys()])
     await assertAllKept(1)
+  })
+})
+
+describe('a planted record', () => {
+  it('of a future day neither keeps its key on the printed list nor removes a signer that is down', async (t) => {
+    const { network, start, firstRound, plantRecord, getHold } = await openNetwork(t, [...FOUR, erin], 3)
+    await network.stop(erin)
+    await network.runRound()
+    await network.runRound()
+    await plantRecord(firstRound + 3_000, dave)
+    await start([alice], { GP_SIGNERS: `${A},${B},${C},${E},${D}@-${firstRound}` })
+    await network.runMinutes()
+    await network.getNode(alice).audit()
+    const expected = `${A},${B},${C},${E}@${firstRound + 2}-,${D}@-${firstRound + 1}`
+    assert.deepEqual(parseAdvice(getHold(alice)), { GP_SIGNERS: expected })
+  })
+
+  it('of a stranger does not change the printed list', async (t) => {
+    const { network, start, firstRound, plantRecord, getHold } = await openNetwork(t, [alice], 1)
+    await network.runRound()
+    await plantRecord(firstRound + 3, erin)
+    await network.stop(alice)
+    network.clock.compute(2 * DAY_MS)
+    await start([bob], { GP_SIGNERS: B })
+    await network.runRound()
+    const expected = `${B}@${firstRound + 1}-,${A}@${firstRound}-${firstRound}`
+    assert.deepEqual(parseAdvice(getHold(bob)), { GP_SIGNERS: expected })
   })
 })
 
