@@ -505,19 +505,29 @@ export class DayAgreement {
     if (!getSigners(dayNumber).isSigner(localSigner) || this.#isClosed(dayNumber)) return undefined
 
     const locallySignedRecord = this.#signedLocally.get(dayNumber)
-    if (locallySignedRecord !== undefined) return this.#getTaskForSignedDay(locallySignedRecord)
+    if (locallySignedRecord !== undefined) {
+      const task = this.#getTaskForSignedDay(locallySignedRecord)
+      // If all nodes have restarted, the announcements are gone, and the remaining signers can't sign without them.
+      return task ?? (computed.id === locallySignedRecord.id ? this.#getAnnouncementTask(computed) : undefined)
+    }
 
+    const announcementTask = this.#getAnnouncementTask(computed)
+    if (announcementTask !== undefined) return announcementTask
+    const chosen = this.#choice.choose(dayNumber, nowMs, (day) => this.#keepsKnownAncestors(day))
+    return chosen && { kind: 'sign', day: chosen }
+  }
+
+  /** Makes the record a candidate, and returns a task if the local signer still has to announce it. */
+  #getAnnouncementTask(computed: UnsignedDay): DayTask | undefined {
+    const { localSigner } = this.#options
+    const dayNumber = computed.record.day
     const candidate = this.#candidates.getOrCreate(dayNumber, computed.id)
     candidate.unsignedDay = withoutRounds(computed)
     // Dishonest signers can keep changing the tables, and thus the computed record, with late rows. Once this node has
     // reached its limit of announcements, it stops announcing, even though the day might then never get a record.
     const isAnnounced = candidate.announcements.has(localSigner)
-    if (!isAnnounced && this.#candidates.hasRoomForAnnouncement(dayNumber, localSigner)) {
-      return { kind: 'announce', day: computed }
-    }
-
-    const chosen = this.#choice.choose(dayNumber, nowMs, (day) => this.#keepsKnownAncestors(day))
-    return chosen && { kind: 'sign', day: chosen }
+    if (isAnnounced || !this.#candidates.hasRoomForAnnouncement(dayNumber, localSigner)) return undefined
+    return { kind: 'announce', day: computed }
   }
 
   /** A key that has signed a record never signs another for that day, but it recreates its signature if a crash has lost it. */

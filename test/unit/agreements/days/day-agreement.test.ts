@@ -94,6 +94,14 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.getPending(101 as DayNumber).announcements, [])
   })
 
+  it('announces its signed record again after a restart, but no other', () => {
+    const record = createDay(100, 1)
+    const agreement = createAgreement([record])
+    perform(agreement, [createDay(100, 2), record])
+    const { announcements, days } = agreement.getPending(101 as DayNumber)
+    assert.deepEqual([announcements.map(({ id }) => id), days.map(({ id }) => id)], [[record.id], [record.id]])
+  })
+
   it('signs a record that enough signers have announced, choosing the lowest id if there are several', () => {
     const agreement = createAgreement()
     const records = [createDay(100, 1), createDay(100, 2)] as const
