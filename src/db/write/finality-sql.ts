@@ -11,6 +11,8 @@ const FINALITY = `finality AS MATERIALIZED (
   WHERE network = $1
 )`
 
+export const READ_FIRST_OPEN_ROUND = 'SELECT first_open_round FROM public.price_finality WHERE network = $1'
+
 /**
  * Adds a network together with its first node, unless the network exists. No round is final yet, because there may be history to copy.
  * With two statements, readers would see the cursor of the database's clock in between.

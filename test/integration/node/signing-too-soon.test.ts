@@ -10,6 +10,7 @@ import {
   readEvidenceFile,
 } from '../../../src/db/disk/evidence.ts'
 import { type Clock, systemClock } from '../../../src/lib/clock.ts'
+import { chooseLongRoundLength } from '../../helpers/cluster/round-length.ts'
 import { NodeNetwork, type ObservedNode } from '../../helpers/cluster/running-node.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { testCurve } from '../../helpers/protocol/statements.ts'
@@ -53,6 +54,29 @@ describe('a node that must not sign', { concurrency: true }, () => {
     assert.deepEqual(original.readiness(), [])
     t.diagnostic(`the copy signed ${proposalCount} rounds`)
   })
+
+  for (const isFinal of [true, false]) {
+    it(`${isFinal ? 'adds no price to a final' : 'still proposes in an open'} round after its key was replaced`, async (t) => {
+      const database = await createTestDatabase(t)
+      const seconds = chooseLongRoundLength()
+      const env = { GP_MINIMUMSIGNERCOUNT: '1', GP_QUIETPERIOD: '0.1', GP_FETCHPRICEINTERVAL: `${seconds}` }
+      const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 2, env })
+      const lost = await network.startNode('node1', { GP_SIGNERS: network.getSigner('node1') })
+      await network.waitForCommits([lost], 1)
+      await lost.stop()
+      // The node itself would take more than two minutes to make the round final.
+      const endOfRound = `(SELECT to_timestamp((max(round) + 1) * ${seconds}) FROM prices)`
+      if (isFinal) await database.query(`UPDATE signer_quiet_periods SET final_until = ${endOfRound}`)
+
+      const node = await network.startNode('node2', {
+        GP_SIGNERS: network.getSigner('node2'),
+        GP_HTTPADDR: '127.0.0.1:0',
+      })
+      network.expectErrors(node)
+      await network.until(async () => (await fetch(`${node.httpUrl}/readyz/signing`)).ok, 'it has fetched a price')
+      assert.equal(countProposals(node), isFinal ? 0 : 1)
+    })
+  }
 
   it('proposes nothing if it restarts with its clock ahead', async (t) => {
     const { url: databaseUrl } = await createTestDatabase(t)
