@@ -174,6 +174,12 @@ export class CarelessOperator {
     return otherValues.length === 0 ? {} : { [variable]: drawOne(this.#random, otherValues) }
   }
 
+  /** A limit in docs/held-days.md: the rows of a removed pair may no longer hold their day. */
+  async #prepareFor({ GP_PAIRS: pairs }: Environment): Promise<void> {
+    const removesPair = pairs !== undefined && !pairs.includes(this.#env['GP_PAIRS'] ?? '')
+    if (removesPair) await this.releaseHeldDays()
+  }
+
   #drawKeys(): readonly TestSigner[] {
     return drawSome(this.#random, this.#keys, drawInteger(this.#random, 1, this.#keys.length))
   }
@@ -185,6 +191,7 @@ export class CarelessOperator {
 
   async #changeAndChangeBack(): Promise<void> {
     const change = this.#drawChange(Object.keys(VALUES_BY_VARIABLE))
+    await this.#prepareFor(change)
     const keys = this.#drawKeys()
     this.#record(`${JSON.stringify(change)} for a while on ${listAddresses(keys)}`)
     await this.#network.runRound(async () => {
@@ -197,6 +204,7 @@ export class CarelessOperator {
   /** Some nodes restart while a round's rows are waiting to be written, and the others a round later. */
   async #changeEverywhere(): Promise<void> {
     const change = this.#drawChange(Object.keys(VALUES_BY_VARIABLE).filter((name) => !IDENTITY_VARIABLES.has(name)))
+    await this.#prepareFor(change)
     const firstKeys = this.#drawKeys()
     this.#record(`${JSON.stringify(change)}, first on ${listAddresses(firstKeys)}`)
     await this.#network.runRound(async () => {
