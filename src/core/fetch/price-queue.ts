@@ -99,7 +99,7 @@ export class PriceQueue {
     void this.#waitForResponse({ pairs: () => [pair], spacingMs: 0, signal }, { delayMs: 0, isScheduled: false })
   }
 
-  /** Explains why the last request returned no price for a pair. The reason is cleared when the next request is sent. */
+  /** Explains why the last request returned no price for a pair. The next request clears the reason, unless it is a scheduled retry. */
   getFailureReason(pair: string): string | undefined {
     return this.#lastFailures.find((failure) => failure.pair === pair)?.reason
   }
@@ -188,25 +188,30 @@ export class PriceQueue {
     }
 
     const pairs = new Set(included.flatMap((waiter) => waiter.pairs()))
+    const unscheduledPairs = new Set(
+      included.filter(({ isScheduled }) => !isScheduled).flatMap((waiter) => waiter.pairs()),
+    )
+    const retriedPairs = new Set([...pairs].filter((pair) => !unscheduledPairs.has(pair)))
     this.#currentRequest = new AbortController()
-    const request = this.#fetch([...pairs], this.#currentRequest.signal).finally(() => {
+    const request = this.#fetch([...pairs], retriedPairs, this.#currentRequest.signal).finally(() => {
       this.#unsettledRequests.delete(request)
     })
     this.#unsettledRequests.add(request)
   }
 
-  async #fetch(pairs: readonly string[], signal: AbortSignal): Promise<void> {
+  async #fetch(pairs: readonly string[], retriedPairs: ReadonlySet<string>, signal: AbortSignal): Promise<void> {
     const { clock } = this.#components
-    this.#lastFailures = []
+    this.#lastFailures = this.#lastFailures.filter(({ pair }) => retriedPairs.has(pair))
     const requestedAt = clock.now()
     this.#lastRequestAtMs = requestedAt.monoMs
-    const fetched = await fetchPrices(this.#components, pairs, signal, this.round)
+    const fetched = await fetchPrices(this.#components, pairs, signal, this.round, retriedPairs)
     if (signal.aborted) return
 
     const observations = fetched.observations.map((observation) => this.#correctTime(observation, requestedAt.wallMs))
     const response = { ...fetched, observations }
     this.#blockedUntilMs = clock.now().monoMs + (response.retryAfterMs ?? 0)
-    this.#lastFailures = response.failures
+    const stillWaiting = this.#lastFailures.filter(({ pair }) => !coversPairs(response, [pair]))
+    this.#lastFailures = [...stillWaiting, ...response.failures]
     for (const observation of response.observations) this.#cache(observation)
     // Each waiter removes itself when it is resolved. The last one calls #resetRequest, which clears #currentRequest.
     for (const { resolve } of this.#waiters) resolve(response)

@@ -40,8 +40,8 @@ async function createFeed(t: TestContext, filePairs: object, { query = '', field
   const source = createFileSources(components, file, network)
   const fetches: Promise<unknown>[] = []
   const priceSource: PriceSource = {
-    fetch(pairs, signal) {
-      const response = source.fetch(pairs, signal)
+    fetch(...request) {
+      const response = source.fetch(...request)
       fetches.push(response)
       return response
     },
@@ -197,6 +197,34 @@ describe('more pairs than the rate limit of one source allows at the times of th
     feed.respond('second', 200, PRICES)
     await feed.run(589)
     assert.deepEqual(feed.proposed.toSorted(), pairs)
+  })
+
+  it("don't keep the check of a proposal from requesting a source that has recovered", async (t) => {
+    const feed = await createFeed(t, files['a failing pair of the same coin'], options)
+    await feed.run(203)
+    feed.respond('third', 200, PRICES)
+    const result = feed.check('ETH-BAD')
+    await feed.run(61)
+    assert.ok('price' in (await result))
+  })
+
+  it('keep their turns after a recheck of another pair of the same coin', async (t) => {
+    const feed = await createFeed(t, { ...listAll(['first'], quotes), 'ETH-USD': ['second'] }, options)
+    await feed.run(2)
+    feed.prices.recheck('ETH-USD', { observedAtMs: feed.clock.now().wallMs, onResponse: () => undefined })
+    await feed.run(597)
+    assert.deepEqual(feed.proposed.toSorted(), [...quotes, 'ETH-USD'])
+  })
+
+  it('report no failed attempts while they wait, but still explain a check that times out', async (t) => {
+    const feed = await createFeed(t, listAll(['first'], pairs), options)
+    await feed.run(200)
+    const result = feed.check('COIN8-USD')
+    await feed.run(5)
+    const failureCount = feed.failures.length
+    await feed.run(60)
+    assert.equal(feed.failures.length, failureCount)
+    assert.match(JSON.stringify(await result), /per minute/)
   })
 
   it('get only one extra attempt if that source is down', async (t) => {
