@@ -75,7 +75,7 @@ async function createFeed(t: TestContext, filePairs: object, { query = '', field
     return prices.getNearest(pair, { observedAtMs: wallMs, withinMs: 60_000, untilMs: wallMs + 60_000 })
   }
   const countRequests = (name: string): number => mock.requests.filter((url) => url.includes(name)).length
-  return { ...components, source, prices, proposed, failures, respond, run, check, countRequests }
+  return { ...components, mock, source, prices, proposed, failures, respond, run, check, countRequests }
 }
 
 describe('the requests to a vendor', () => {
@@ -225,6 +225,24 @@ describe('more pairs than the rate limit of one source allows at the times of th
     await feed.run(60)
     assert.equal(feed.failures.length, failureCount)
     assert.match(JSON.stringify(await result), /per minute/)
+  })
+
+  it('all get a price if the limit is not in the file, and the vendor enforces it', async (t) => {
+    const sevenPairs = pairs.slice(0, 7)
+    const feed = await createFeed(t, listAll(['first', 'second'], sevenPairs), { ...options, firstFields: {} })
+    let allowedAtMs = 0
+    feed.mock.overrides.set('first', (_, response) => {
+      const { wallMs } = feed.clock.now()
+      if (wallMs < allowedAtMs) {
+        response.writeHead(429, { 'Retry-After': '60' }).end()
+        return
+      }
+      allowedAtMs = wallMs + 50_000
+      response.end(PRICES)
+    })
+    await feed.run(599)
+    assert.deepEqual(feed.proposed.toSorted(), sevenPairs)
+    for (const pair of sevenPairs) assert.ok(feed.countRequests(`second?${pair}`) <= 12)
   })
 
   it('get only one extra attempt if that source is down', async (t) => {
