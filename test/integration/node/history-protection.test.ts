@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
+import { Client } from 'pg'
 import type { ApiJson } from '../../../src/api/schemas/api-schemas.ts'
 import type { Environment } from '../../../src/config/variables.ts'
 import { NodeDisk } from '../../../src/db/disk/node-disk.ts'
@@ -129,6 +130,15 @@ describe("a real node's history", { timeout: 300_000, concurrency: 3 }, () => {
     await node.stop()
     const outage = { GP_FETCHPRICEINTERVAL: '60', GP_DATABASEURL: 'postgres://127.0.0.1:1/prices' }
     await assert.rejects(start(outage), { code: 'bad-configuration' })
+  })
+
+  it('refuses another round length even if the query for the final rounds is blocked', async (t) => {
+    const { database, start } = await openSingleNode(t)
+    const blocker = new Client({ connectionString: database.url })
+    await blocker.connect()
+    database.defer(() => blocker.end())
+    await blocker.query('BEGIN; LOCK TABLE signed_days IN ACCESS EXCLUSIVE MODE')
+    await assert.rejects(start({ GP_FETCHPRICEINTERVAL: '60' }), { code: 'other-interval' })
   })
 
   it('recovers from statements of another round length on its disk', async (t) => {
