@@ -1,7 +1,9 @@
+import assert from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { generateKeyPair } from '@libp2p/crypto/keys'
+import type { Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
 import { requireConfig } from '../../../src/config/config.ts'
@@ -203,4 +205,10 @@ export function createPeerStoreInMemory(...peers: readonly PeerAddresses[]): Sav
 /** Waits until every node has every other node as a topic peer, and has a stream to it. */
 export async function waitUntilAllConnected(nodes: readonly TestNode[]): Promise<void> {
   await until(() => nodes.every(({ topic }) => topic.countPeers() >= nodes.length - 1), 'all nodes are connected')
+}
+
+export function findGossipStream({ host }: TestNode, direction: 'inbound' | 'outbound'): Stream {
+  const streams = host.getConnections().flatMap((connection) => connection.streams)
+  const gossipStreams = streams.filter(({ protocol }) => protocol.startsWith('/meshsub/'))
+  return gossipStreams.find((stream) => stream.direction === direction) ?? assert.fail('there is no gossip stream')
 }

@@ -2,19 +2,12 @@ import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
-import type { Stream } from '@libp2p/interface'
 import type { AbstractMessageStream } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
-import { Libp2pNetwork, type TestNode, waitUntilAllConnected } from '../../../helpers/p2p/libp2p-network.ts'
+import { Libp2pNetwork, findGossipStream, waitUntilAllConnected } from '../../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../../helpers/until.ts'
 
 const MESSAGE_BYTES = 64 * 1024
-
-function findGossipStream({ host }: TestNode, direction: 'inbound' | 'outbound'): Stream {
-  const streams = host.getConnections().flatMap((connection) => connection.streams)
-  const gossipStreams = streams.filter(({ protocol }) => protocol.startsWith('/meshsub/'))
-  return gossipStreams.find((stream) => stream.direction === direction) ?? assert.fail('there is no gossip stream')
-}
 
 function createLargeMessage(number: number): string {
   return String(number).padEnd(MESSAGE_BYTES)

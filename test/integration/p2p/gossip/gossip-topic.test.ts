@@ -13,7 +13,12 @@ import {
   ignore,
   reject,
 } from '../../../../src/core/gossip/validation-result.ts'
-import { Libp2pNetwork, type TestNode, waitUntilAllConnected } from '../../../helpers/p2p/libp2p-network.ts'
+import {
+  Libp2pNetwork,
+  type TestNode,
+  findGossipStream,
+  waitUntilAllConnected,
+} from '../../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../../helpers/until.ts'
 
 const RESULTS: Readonly<Record<string, ValidationResult>> = { ignore: ignore('known'), reject: reject('malformed') }
@@ -147,11 +152,12 @@ describe('the statement topic', { timeout: 300_000 }, () => {
 
   it('resets the stream of a peer that sends an oversized message, without validating it', async () => {
     const { a, b, c } = await startLine(async () => accept)
-    const stream = await a.host.dialProtocol(b.host.peerId, '/meshsub/1.2.0')
+    const stream = findGossipStream(a, 'outbound')
     // The length prefix of 5 MiB as a varint; gossipsub itself refuses to send such a message.
     stream.send(Uint8Array.of(0x80, 0x80, 0xc0, 0x02))
     await until(() => stream.status === 'reset', 'the stream is reset')
     assert.deepEqual(b.received, [])
+    await until(() => a.topic.countPeers() === 1, 'the stream is replaced')
     await a.publish('on another stream')
     await waitForMessage(c, 'on another stream')
   })
