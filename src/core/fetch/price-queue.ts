@@ -3,7 +3,7 @@ import type { Components } from '../../lib/components.ts'
 import type { Observation } from '../../protocol/price.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
 import type { ObservationPeriod } from '../consensus/price-check.ts'
-import { type PairFailure, type PriceSource, type SourceResponse, fetchPrices } from './price-source.ts'
+import { type PriceSource, type SourceResponse, type SourceRetries, fetchPrices } from './price-source.ts'
 
 /**
  * A statement can be 60 s old when it is checked, and is compared with observations from up to 60 s before it. The third
@@ -11,8 +11,6 @@ import { type PairFailure, type PriceSource, type SourceResponse, fetchPrices } 
  */
 const OBSERVATION_RETENTION_MS = 3 * 60_000
 const MAX_OBSERVATIONS_PER_PAIR = 128
-/** A scheduled retry joins another caller's request if it is due within this time. */
-const RETRY_TOLERANCE_MS = 500
 
 export interface PriceQueueComponents extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly priceSource: PriceSource
@@ -27,19 +25,22 @@ interface PriceQueueOptions {
 interface PollOptions {
   /** Returns the pairs that are still needed, and is called before each request. An empty list ends the polling. */
   readonly pairs: () => readonly string[]
-  /** The backoff between this caller's attempts, unless the source schedules the retries. */
+  /** The backoff between this caller's attempts, unless the source manages the retries. */
   readonly retry: BackoffOptions
   /** The minimum time between the next request and the previous one, even if the previous one was sent for another caller. */
   readonly spacingMs: number
   readonly signal: AbortSignal
 }
 
+interface PollResponse extends SourceResponse {
+  /** The time until the next request, if there is one. */
+  readonly retryInMs: number
+}
+
 /** A caller that is waiting for the next response. */
 interface Waiter extends Pick<PollOptions, 'pairs' | 'spacingMs'> {
   /** The earliest time at which this caller wants a request to be sent, on the monotonic clock. */
   readonly dueAtMs: number
-  /** Whether the source chose that time to save requests. Earlier requests then leave out this caller's pairs. */
-  readonly isScheduled: boolean
   /** Called without a response if the wait is canceled. */
   readonly resolve: (response?: SourceResponse) => void
 }
@@ -56,19 +57,19 @@ export class PriceQueue {
   readonly #components: PriceQueueComponents
   readonly #intervalMs: number
   readonly #observations = new Map<string, readonly Observation[]>()
+  readonly #failureReasons = new Map<string, string>()
   readonly #waiters = new Set<Waiter>()
   /** Called after each response. */
   readonly #listeners = new Set<() => void>()
   /** The current request, plus any aborted requests that haven't settled yet. */
   readonly #unsettledRequests = new Set<Promise<void>>()
+  readonly #stopping = new AbortController()
   #currentRequest: AbortController | undefined
   #cancelTimer: (() => void) | undefined
-  #lastFailures: readonly PairFailure[] = []
   /** On the monotonic clock. */
   #lastRequestAtMs = Number.NEGATIVE_INFINITY
   /** The end of the backoff that the source asked for, on the monotonic clock. */
   #blockedUntilMs = Number.NEGATIVE_INFINITY
-  #isStopping = false
 
   constructor(components: PriceQueueComponents, { round, intervalMs }: PriceQueueOptions) {
     this.round = round
@@ -96,44 +97,63 @@ export class PriceQueue {
 
   /** Requests the price of a pair as soon as the source allows it, without retrying. */
   requestOnce(pair: string, signal: AbortSignal): void {
-    void this.#waitForResponse({ pairs: () => [pair], spacingMs: 0, signal }, { delayMs: 0, isScheduled: false })
+    void this.#waitForResponse({ pairs: () => [pair], spacingMs: 0, signal }, 0)
   }
 
-  /** Explains why the last request returned no price for a pair. The next request clears the reason, unless it is a scheduled retry. */
+  /** Explains why the last request returned no price for a pair. The reason is cleared when the pair is requested again. */
   getFailureReason(pair: string): string | undefined {
-    return this.#lastFailures.find((failure) => failure.pair === pair)?.reason
+    return this.#failureReasons.get(pair)
   }
 
   /**
    * Keeps requesting prices while the caller needs any, and yields every response. Requests are shared, so a response may
-   * cover more or fewer pairs than the caller needs. `retryInMs` is the time until the next request, if there is one.
+   * cover more or fewer pairs than the caller needs.
    */
-  async *poll(options: PollOptions): AsyncGenerator<SourceResponse & { readonly retryInMs: number }, void> {
+  async *poll(options: PollOptions): AsyncGenerator<PollResponse, void> {
     let delayMs = 0
-    let isScheduled = false
     for (let failures = 0; ; failures++) {
-      const response: SourceResponse | undefined = await this.#waitForResponse(options, { delayMs, isScheduled })
+      const response = await this.#waitForResponse(options, delayMs)
       if (response === undefined) return
+      delayMs = computeRetryDelayMs(this.#components.random, { ...options.retry, failures })
+      const { retries } = response
       // If the request was only for another caller's pairs, this caller's first attempt is still to come.
-      isScheduled ||= response.scheduledRetryInMs !== undefined && coversPairs(response, options.pairs())
-      const scheduledDelayMs = isScheduled ? response.scheduledRetryInMs : undefined
-      delayMs = scheduledDelayMs ?? computeRetryDelayMs(this.#components.random, { ...options.retry, failures })
-      yield { ...response, retryInMs: Math.max(delayMs, response.retryAfterMs ?? 0) }
+      if (retries !== undefined && coversPairs(response, options.pairs())) {
+        yield { ...response, retryInMs: retries.estimateDelayMs(options.pairs()) }
+        yield* this.#watchRetries(retries, response, options)
+      } else {
+        yield { ...response, retryInMs: Math.max(delayMs, response.retryAfterMs ?? 0) }
+      }
     }
   }
 
   /** Cancels all waits, and resolves when every request has settled. */
   async stop(): Promise<void> {
-    this.#isStopping = true
+    this.#stopping.abort()
     for (const { resolve } of this.#waiters) resolve()
     await Promise.all(this.#unsettledRequests)
   }
 
+  /** The source's retries don't occupy the queue, so they never delay another caller's first attempt. */
+  async *#watchRetries(
+    retries: SourceRetries,
+    { failures }: SourceResponse,
+    options: PollOptions,
+  ): AsyncGenerator<PollResponse, void> {
+    const failedPairs = options.pairs().filter((pair) => failures.some((failure) => failure.pair === pair))
+    if (failedPairs.length === 0) return
+
+    for await (const response of retries.watch(failedPairs, AbortSignal.any([options.signal, this.#stopping.signal]))) {
+      this.#record(response)
+      for (const listener of this.#listeners) listener()
+      yield { ...response, retryInMs: retries.estimateDelayMs(options.pairs()) }
+    }
+  }
+
   #waitForResponse(
     { pairs, spacingMs, signal }: Omit<PollOptions, 'retry'>,
-    { delayMs, isScheduled }: { readonly delayMs: number; readonly isScheduled: boolean },
+    delayMs: number,
   ): Promise<SourceResponse | undefined> {
-    if (this.#isStopping || signal.aborted || pairs().length === 0) return Promise.resolve(undefined)
+    if (this.#stopping.signal.aborted || signal.aborted || pairs().length === 0) return Promise.resolve(undefined)
 
     return new Promise((resolvePromise) => {
       const resolve: Waiter['resolve'] = (response) => {
@@ -143,9 +163,7 @@ export class PriceQueue {
         resolvePromise(response)
       }
       const onAbort = (): void => resolve()
-      const dueAtMs = this.#components.clock.now().monoMs + delayMs
-      // Spacing would move a scheduled retry away from those of the other queues, with which it shares its requests.
-      const waiter: Waiter = { pairs, spacingMs: isScheduled ? 0 : spacingMs, dueAtMs, isScheduled, resolve }
+      const waiter: Waiter = { pairs, spacingMs, dueAtMs: this.#components.clock.now().monoMs + delayMs, resolve }
 
       signal.addEventListener('abort', onAbort)
       this.#waiters.add(waiter)
@@ -180,39 +198,28 @@ export class PriceQueue {
     for (const waiter of this.#waiters) {
       if (waiter.pairs().length === 0) waiter.resolve()
     }
-    const horizonMs = this.#components.clock.now().monoMs + RETRY_TOLERANCE_MS
-    const included = [...this.#waiters].filter(({ isScheduled, dueAtMs }) => !isScheduled || dueAtMs <= horizonMs)
-    if (included.length === 0) {
-      this.#scheduleRequest()
-      return
-    }
+    if (this.#waiters.size === 0) return
 
-    const pairs = new Set(included.flatMap((waiter) => waiter.pairs()))
-    const unscheduledPairs = new Set(
-      included.filter(({ isScheduled }) => !isScheduled).flatMap((waiter) => waiter.pairs()),
-    )
-    const retriedPairs = new Set([...pairs].filter((pair) => !unscheduledPairs.has(pair)))
+    const pairs = new Set([...this.#waiters].flatMap((waiter) => waiter.pairs()))
     this.#currentRequest = new AbortController()
-    const request = this.#fetch([...pairs], retriedPairs, this.#currentRequest.signal).finally(() => {
+    const request = this.#fetch([...pairs], this.#currentRequest.signal).finally(() => {
       this.#unsettledRequests.delete(request)
     })
     this.#unsettledRequests.add(request)
   }
 
-  async #fetch(pairs: readonly string[], retriedPairs: ReadonlySet<string>, signal: AbortSignal): Promise<void> {
+  async #fetch(pairs: readonly string[], signal: AbortSignal): Promise<void> {
     const { clock } = this.#components
-    this.#lastFailures = this.#lastFailures.filter(({ pair }) => retriedPairs.has(pair))
+    for (const pair of pairs) this.#failureReasons.delete(pair)
     const requestedAt = clock.now()
     this.#lastRequestAtMs = requestedAt.monoMs
-    const fetched = await fetchPrices(this.#components, pairs, signal, this.round, retriedPairs)
+    const fetched = await fetchPrices(this.#components, pairs, signal, this.round)
     if (signal.aborted) return
 
     const observations = fetched.observations.map((observation) => this.#correctTime(observation, requestedAt.wallMs))
     const response = { ...fetched, observations }
     this.#blockedUntilMs = clock.now().monoMs + (response.retryAfterMs ?? 0)
-    const stillWaiting = this.#lastFailures.filter(({ pair }) => !coversPairs(response, [pair]))
-    this.#lastFailures = [...stillWaiting, ...response.failures]
-    for (const observation of response.observations) this.#cache(observation)
+    this.#record(response)
     // Each waiter removes itself when it is resolved. The last one calls #resetRequest, which clears #currentRequest.
     for (const { resolve } of this.#waiters) resolve(response)
     for (const listener of this.#listeners) listener()
@@ -228,10 +235,21 @@ export class PriceQueue {
     return isSameRound || this.round !== undefined ? observation : { ...observation, observedAtMs: requestedAtMs }
   }
 
+  #record({ observations, failures }: SourceResponse): void {
+    for (const { pair, reason } of failures) this.#failureReasons.set(pair, reason)
+    for (const observation of observations) {
+      this.#failureReasons.delete(observation.pair)
+      this.#cache(observation)
+    }
+  }
+
   #cache(observation: Observation): void {
+    const cached = this.#observations.get(observation.pair) ?? []
+    // Every caller that watches the source's retries receives the same observation.
+    if (cached.includes(observation)) return
+
     const oldestMs = this.#components.clock.now().wallMs - OBSERVATION_RETENTION_MS
-    const all = [...(this.#observations.get(observation.pair) ?? []), observation]
-    const recent = all.filter(({ observedAtMs }) => observedAtMs >= oldestMs)
+    const recent = [...cached, observation].filter(({ observedAtMs }) => observedAtMs >= oldestMs)
     this.#observations.set(observation.pair, recent.slice(-MAX_OBSERVATIONS_PER_PAIR))
   }
 }

@@ -26,6 +26,8 @@ export interface Listing {
   readonly multiplyBy: string | undefined
   /** The source's definition, with any changes for this pair. */
   readonly exchange: Exchange
+  /** Listings with the same key share their request. It can contain API keys. */
+  readonly requestKey: string
 }
 
 /** Returns the listings of the signed pairs, followed by those of the pairs that convert them. */
@@ -40,7 +42,8 @@ export function getListings(file: SourceFile, signedPairs: readonly string[]): r
       if (definition === undefined) throw new Error(`the source ${source} has no definition`)
       const symbols = new Map([...(definition.symbols ?? []), ...(changes.symbols ?? [])])
       const exchange = Object.keys(changes).length === 0 ? definition : { ...definition, ...changes, symbols }
-      listings.push({ source, pair, market: getMarket(pair, multiplyBy), multiplyBy, exchange })
+      const market = getMarket(pair, multiplyBy)
+      listings.push({ source, pair, market, multiplyBy, exchange, requestKey: getRequestKey(market, exchange) })
     }
   }
   return listings
@@ -48,21 +51,15 @@ export function getListings(file: SourceFile, signedPairs: readonly string[]): r
 
 /** Counts the requests for one fetch of all pairs. A request that several sources share counts for the first of them. */
 export function countRequests(listings: readonly Listing[], source: string): number {
-  const listingsByRequest = Map.groupBy(listings, ({ market, exchange }) => getRequestKey(market, exchange))
+  const listingsByRequest = Map.groupBy(listings, ({ requestKey }) => requestKey)
   return [...listingsByRequest.values()].filter(([first]) => first?.source === source).length
 }
 
 /** Returns each group of listings that give different pairs the same price, whatever the response is. */
 export function findSameNumbers(listings: readonly Listing[]): readonly (readonly Listing[])[] {
-  const listingsByNumber = Map.groupBy(listings, ({ market, exchange, multiplyBy }) => {
+  const listingsByNumber = Map.groupBy(listings, ({ requestKey, market, exchange, multiplyBy }) => {
     const { pricePath, exponent = 0, invert = false } = exchange
-    return JSON.stringify([
-      getRequestKey(market, exchange),
-      fillPath(pricePath, market, exchange),
-      exponent,
-      invert,
-      multiplyBy,
-    ])
+    return JSON.stringify([requestKey, fillPath(pricePath, market, exchange), exponent, invert, multiplyBy])
   })
   return [...listingsByNumber.values()].filter((group) => new Set(group.map(({ pair }) => pair)).size > 1)
 }

@@ -59,11 +59,12 @@ export class RequestPacer {
     return this.#options.timeoutMs - waitMs
   }
 
-  /** Whether {@link waitForTurn} would accept a request now. */
-  hasTurn(url: string): boolean {
-    return (
-      this.#getRemainingPauseMs() <= 0 && this.#getWaitMs(url) <= this.#options.timeoutMs * MAX_TIMEOUT_FRACTION_TO_WAIT
-    )
+  /** Whether `count` requests, or as many as a burst allows, could be sent without waiting. */
+  hasTurns(url: string, count: number): boolean {
+    const { rateLimit } = this.#options
+    if (this.#getRemainingPauseMs() > 0) return false
+    if (rateLimit === undefined) return true
+    return this.#getBucket(url, rateLimit).available(this.#clock.now().monoMs) >= Math.min(count, rateLimit.burst)
   }
 
   recordSuccess(): void {
@@ -112,7 +113,7 @@ export class RequestPacer {
     const { rateLimit, timeoutMs } = this.#options
     if (rateLimit === undefined) return 0
 
-    const waitMs = this.#getWaitMs(url)
+    const waitMs = this.#getWaitMs(url, rateLimit)
     if (waitMs > timeoutMs * MAX_TIMEOUT_FRACTION_TO_WAIT) {
       const message =
         `${this.#server} allows ${rateLimit.requestsPerMinute} requests per minute, so this one could not be sent in time: ` +
@@ -123,9 +124,7 @@ export class RequestPacer {
     return waitMs
   }
 
-  #getWaitMs(url: string): number {
-    const { rateLimit } = this.#options
-    if (rateLimit === undefined) return 0
+  #getWaitMs(url: string, rateLimit: RateLimit): number {
     const missingTokens = Math.max(0, 1 - this.#getBucket(url, rateLimit).available(this.#clock.now().monoMs))
     return (missingTokens / (rateLimit.requestsPerMinute / 60)) * 1_000
   }

@@ -1,6 +1,6 @@
 import type { PoolView } from '../../../core/consensus/statement-pool.ts'
 import { getSourceDelayMs } from '../../../core/consensus/timing.ts'
-import type { SourcePrice } from '../../../core/sources/combined-source.ts'
+import type { SourcePrice } from '../../../core/sources/medians.ts'
 import { formatSource } from '../../../core/sources/exchanges.ts'
 import type { Clock } from '../../../lib/clock.ts'
 import type { CodeWithSeverity } from '../../../lib/problem-definitions.ts'

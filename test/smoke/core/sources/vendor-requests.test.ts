@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { ClientRequest } from 'node:http'
 import { type TestContext, describe, it } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { requireConfig } from '../../../../src/config/config.ts'
 import { LocalPrices } from '../../../../src/core/fetch/local-prices.ts'
-import type { PriceSource } from '../../../../src/core/fetch/price-source.ts'
 import { RoundObserver } from '../../../../src/core/fetch/round-observer.ts'
 import { createFileSources } from '../../../../src/core/sources/file-sources.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
@@ -19,9 +21,27 @@ const PRICES = JSON.stringify(Object.fromEntries(COINS.map((coin, index) => [coi
 const listAll = (sources: readonly string[], pairs = PAIRS): object =>
   Object.fromEntries(pairs.map((pair) => [pair, sources]))
 
+/** Returns a function that waits until this process has no HTTP request in flight, so that virtual time can stand still meanwhile. */
+function trackRequests(t: TestContext): () => Promise<void> {
+  const closed: Promise<unknown>[] = []
+  function onRequest(message: unknown): void {
+    const { request } = message as { request: ClientRequest }
+    closed.push(new Promise((resolve) => request.once('close', resolve)))
+  }
+  subscribe('http.client.request.created', onRequest)
+  defer(t, () => unsubscribe('http.client.request.created', onRequest))
+  return async () => {
+    do {
+      await Promise.all(closed.splice(0))
+      await setImmediate()
+    } while (closed.length > 0)
+  }
+}
+
 /** Builds a node's price feed at the start of a default round. Each source has one URL for all coins, and `third` is down. */
 async function createFeed(t: TestContext, filePairs: object, { query = '', fields = {}, firstFields = {} } = {}) {
   const clock = new ManualClock()
+  const waitForResponses = trackRequests(t)
   const components = { clock, logger: new RecordingLogger(), counters: new RecordingCounters(), random: () => 0.99 }
   const mock = await startVendorMock(t)
   /** Responses wait until all timers of the same moment have fired. */
@@ -38,17 +58,9 @@ async function createFeed(t: TestContext, filePairs: object, { query = '', field
   const file = createSourceFile({ sources, pairs: filePairs })
   const network = { ...requireConfig({}).settings, pairs: Object.keys(filePairs), source: 'acme' }
   const source = createFileSources(components, file, network)
-  const fetches: Promise<unknown>[] = []
-  const priceSource: PriceSource = {
-    fetch(...request) {
-      const response = source.fetch(...request)
-      fetches.push(response)
-      return response
-    },
-  }
 
   const settings = createFixedSettings(network)
-  const prices = new LocalPrices({ ...components, priceSource }, settings)
+  const prices = new LocalPrices({ ...components, priceSource: source }, settings)
   const proposed: string[] = []
   const failures: object[] = []
   const observer = new RoundObserver(
@@ -64,10 +76,10 @@ async function createFeed(t: TestContext, filePairs: object, { query = '', field
 
   async function run(seconds: number): Promise<void> {
     observer.start()
-    for (let second = 0; second < seconds; second++) {
-      await Promise.allSettled(fetches.splice(0))
-      advancing = clock.advance(1_000)
+    for (let step = 0; step < seconds * 4; step++) {
+      advancing = clock.advance(250)
       await advancing
+      await waitForResponses()
     }
   }
   function check(pair: string) {
@@ -88,13 +100,13 @@ describe('the requests to a vendor', () => {
     assert.deepEqual(feed.logger.at('warn'), [])
   })
 
-  it('are seven in a round in which another source is down, although proposals wait for a check', async (t) => {
+  it('are two in a round in which another source is down, including one to check proposals', async (t) => {
     const feed = await createFeed(t, listAll(['first', 'second']))
     feed.respond('second', 500, '')
     await feed.run(1)
     for (const pair of PAIRS) void feed.check(pair)
     await feed.run(598)
-    assert.deepEqual([feed.countRequests('first'), feed.countRequests('second')], [7, 7])
+    assert.deepEqual([feed.countRequests('first'), feed.countRequests('second')], [2, 11])
   })
 
   it('are retried within seconds after a start in the middle of a round', async (t) => {
@@ -114,7 +126,7 @@ describe('the requests to a vendor', () => {
     feed.prices.recheck('ETH-USD', { observedAtMs: feed.clock.now().wallMs, onResponse: () => undefined })
     await feed.run(59)
     assert.ok(feed.countRequests('first') > 10)
-    assert.ok(feed.countRequests('second') <= 4)
+    assert.ok(feed.countRequests('second') <= 5)
   })
 
   it('include a fresh one for a proposal that arrives between two retries', async (t) => {
@@ -154,7 +166,7 @@ describe('the requests to a vendor', () => {
   })
 })
 
-describe('more pairs than the rate limit of one source allows at the times of the retries', () => {
+describe('more pairs than the rate limit of one source allows at once', () => {
   const pairs = Array.from({ length: 9 }, (_, index) => `COIN${index}-USD`)
   const quotes = pairs.map((_, index) => `ETH-COIN${index}`)
   const options = {
@@ -216,15 +228,23 @@ describe('more pairs than the rate limit of one source allows at the times of th
     assert.deepEqual(feed.proposed.toSorted(), [...quotes, 'ETH-USD'])
   })
 
-  it('report no failed attempts while they wait, but still explain a check that times out', async (t) => {
+  it('give the next turn to a check, explain one that times out, and report no failures while they wait', async (t) => {
     const feed = await createFeed(t, listAll(['first'], pairs), options)
     await feed.run(200)
-    const result = feed.check('COIN8-USD')
+    const [served, timedOut] = [feed.check('COIN7-USD'), feed.check('COIN8-USD')]
     await feed.run(5)
     const failureCount = feed.failures.length
     await feed.run(60)
     assert.equal(feed.failures.length, failureCount)
-    assert.match(JSON.stringify(await result), /per minute/)
+    assert.ok('price' in (await served))
+    assert.match(JSON.stringify(await timedOut), /per minute/)
+  })
+
+  it('wait for two turns if their conversion comes from the same source', async (t) => {
+    const firstFields = { rateLimit: { requestsPerMinute: 6, burst: 2 } }
+    const feed = await createFeed(t, { ...converted, 'USDT-USD': ['first'] }, { ...options, firstFields })
+    await feed.run(240)
+    assert.deepEqual(feed.proposed.toSorted(), [...pairs, 'USDT-USD'])
   })
 
   it('all get a price if the limit is not in the file, and the vendor enforces it', async (t) => {
@@ -245,11 +265,11 @@ describe('more pairs than the rate limit of one source allows at the times of th
     for (const pair of sevenPairs) assert.ok(feed.countRequests(`second?${pair}`) <= 12)
   })
 
-  it('get only one extra attempt if that source is down', async (t) => {
+  it("don't ask the other source again if that one is down", async (t) => {
     const feed = await createFeed(t, listAll(['first', 'second'], pairs), options)
     feed.respond('first', 500, '')
     await feed.run(599)
-    for (const pair of pairs) assert.ok(feed.countRequests(`second?${pair}`) <= 8)
+    for (const pair of pairs) assert.equal(feed.countRequests(`second?${pair}`), 1)
   })
 })
 

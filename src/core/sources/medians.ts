@@ -1,0 +1,151 @@
+import type { NetworkSettings } from '../../protocol/network.ts'
+import { type Observation, type Price, formatPrice } from '../../protocol/price.ts'
+import { exceedsDeviation, formatDeviation } from '../consensus/deviation.ts'
+import { type Failure, type PairResult, getPrivateReason, joinExplanations } from '../fetch/price-source.ts'
+import { FrozenPrices } from './frozen-prices.ts'
+import type { SourceComponents } from './http-source.ts'
+
+/** The latest price of one pair from one exchange. */
+export interface SourcePrice {
+  /** The exchange's name in GP_SOURCE or GP_SOURCEFILE. */
+  readonly name: string
+  readonly pair: string
+  /** Undefined until the first price arrives. */
+  readonly price: Price | undefined
+  /** When the price was received, as a Unix timestamp. */
+  readonly observedAtMs: number | undefined
+  /** When the price is from according to the exchange, if it says so. */
+  readonly priceTimeMs?: number | undefined
+  /** Why the exchange was excluded from the most recent median, or undefined if it was included. */
+  readonly problem: string | undefined
+  /** The same with the text of a vendor's response, which the HTTP API must not publish. */
+  readonly privateProblem?: string | undefined
+}
+
+/** What each exchange has returned, and what became of it. */
+export interface SourceStatus {
+  /** Returns an entry for each pair and exchange, in the configured order. */
+  getLatestPrices(): readonly SourcePrice[]
+  /** Returns the latest median of a pair, or why there was none. */
+  getLatestResult(pair: string): PairResult | undefined
+  /** Whether an exchange's price of a pair has stopped moving. */
+  isFrozen(name: string, pair: string): boolean
+  /** Returns a message for each exchange whose prices have stopped moving. */
+  getWarnings(): readonly string[]
+}
+
+export interface Medians extends SourceStatus {
+  combine(pair: string, resultsByExchange: ReadonlyMap<string, PairResult>): PairResult
+}
+
+interface MedianComponents extends Pick<SourceComponents, 'logger' | 'logsExclusions'> {
+  /** Returns the exchanges that count for a pair. */
+  readonly getExchangeNames: (pair: string) => readonly string[]
+  /** Returns how old an exchange's price of a pair may be, if the operator has set that. */
+  readonly getMaxAgeMs?: (name: string, pair: string) => number | undefined
+}
+
+/**
+ * Computes the median of each pair's exchanges, and remembers what they returned.
+ *
+ * An exchange is excluded if it returns no price, or one that is too far from the others. A pair only gets a price if more than half of
+ * its exchanges remain.
+ */
+export function createMedians(
+  { logger, logsExclusions = true, getExchangeNames, getMaxAgeMs }: MedianComponents,
+  { pairs: configuredPairs, maxDeviation }: Pick<NetworkSettings, 'pairs' | 'maxDeviation'>,
+): Medians {
+  let latestPrices = configuredPairs.flatMap((pair) =>
+    getExchangeNames(pair).map((name) => createEmptyPrice(name, pair)),
+  )
+  const latestResults = new Map<string, PairResult>()
+  const frozenPrices = new FrozenPrices(logger)
+
+  function combineResults(pair: string, resultsByExchange: ReadonlyMap<string, PairResult>): PairResult {
+    const observations = [...resultsByExchange.values()].filter((result) => 'price' in result)
+    const medianOfAll = computeMedian(observations)
+
+    const accepted: Observation[] = []
+    const problems: Failure[] = []
+    for (const [name, result] of resultsByExchange) {
+      const problem = 'reason' in result ? result : findDeviation(name, result, medianOfAll)
+      recordResult(name, result, problem)
+      if (problem !== undefined) problems.push(problem)
+      else if ('price' in result) accepted.push(result)
+    }
+
+    const price = computeMedian(accepted)
+    const majority = getMajority(resultsByExchange.size)
+    if (price !== undefined && accepted.length >= majority) {
+      return { pair, price, observedAtMs: Math.max(...accepted.map(({ observedAtMs }) => observedAtMs)) }
+    }
+    if (resultsByExchange.size <= 1) return { pair, ...(problems[0] ?? { reason: describeUnlistedPairs([pair]) }) }
+    const summary = `Only ${accepted.length} of ${resultsByExchange.size} exchanges returned a usable price for ${pair}, but ${majority} are required`
+    return { pair, ...joinExplanations(summary, problems) }
+  }
+
+  function findDeviation(name: string, { pair, price }: Observation, median: Price | undefined): Failure | undefined {
+    if (median === undefined || !exceedsDeviation(price, { price: median, maxDeviation })) return undefined
+    const distance = `${formatDeviation(price, median)} from the median ${formatPrice(median)}`
+    return { reason: `${name} returned ${formatPrice(price)} for ${pair}, ${distance}` }
+  }
+
+  /** Updates an exchange's latest price. With several exchanges, it also logs when one is excluded or included again. */
+  function recordResult(name: string, result: PairResult, problem: Failure | undefined): void {
+    const { pair } = result
+    const previous = latestPrices.find((entry) => entry.name === name && entry.pair === pair)
+    const status = { problem: problem?.reason, privateProblem: problem?.privateReason }
+    // If there is no new price, the previous one is kept.
+    const update = 'price' in result ? { ...result, ...status } : status
+    latestPrices = latestPrices.map((entry) => (entry === previous ? { ...entry, ...update } : entry))
+    // A converted price keeps moving with its conversion pair, even if the exchange is stuck.
+    if ('price' in result) {
+      frozenPrices.record(
+        name,
+        { ...result, price: result.unconvertedPrice ?? result.price },
+        getMaxAgeMs?.(name, pair),
+      )
+    }
+
+    if (!logsExclusions || getExchangeNames(pair).length === 1) return
+    const wasExcluded = previous?.problem !== undefined
+    if (problem !== undefined && !wasExcluded) {
+      logger.warn(`Excluding ${name} from the median for ${pair}: ${getPrivateReason(problem)}`, { source: name, pair })
+    } else if (problem === undefined && wasExcluded) {
+      logger.info(`Including ${name} in the median for ${pair} again`, { source: name, pair })
+    }
+  }
+
+  return {
+    getLatestPrices: () => latestPrices,
+    getLatestResult: (pair) => latestResults.get(pair),
+    isFrozen: (name, pair) => frozenPrices.isFrozen(name, pair),
+    getWarnings: () => frozenPrices.getWarnings(),
+    combine(pair, resultsByExchange) {
+      const result = combineResults(pair, resultsByExchange)
+      latestResults.set(pair, result)
+      return result
+    },
+  }
+}
+
+export function getMajority(exchangeCount: number): number {
+  return Math.floor(exchangeCount / 2) + 1
+}
+
+export function describeUnlistedPairs(pairs: readonly string[]): string {
+  return `GP_SOURCEFILE lists no source for ${pairs.join(', ')}: add some, check them with "gossip-price sources", and restart the node`
+}
+
+function createEmptyPrice(name: string, pair: string): SourcePrice {
+  return { name, pair, price: undefined, observedAtMs: undefined, problem: undefined }
+}
+
+/** With an even number of prices, this returns the mean of the middle two, truncated to 18 decimals. */
+function computeMedian(observations: readonly Observation[]): Price | undefined {
+  const sorted = observations.map(({ price }) => price).toSorted((a, b) => Number(a - b))
+  const lowerMiddle = sorted[Math.ceil(sorted.length / 2) - 1]
+  const upperMiddle = sorted[Math.floor(sorted.length / 2)]
+  if (lowerMiddle === undefined || upperMiddle === undefined) return undefined
+  return ((lowerMiddle + upperMiddle) / 2n) as Price
+}

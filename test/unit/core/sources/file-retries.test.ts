@@ -1,0 +1,165 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { requireConfig } from '../../../../src/config/config.ts'
+import { type Listing, getListings } from '../../../../src/core/sources/file-listings.ts'
+import { FilePrices } from '../../../../src/core/sources/file-prices.ts'
+import { FileRetries } from '../../../../src/core/sources/file-retries.ts'
+import { SharedRequests } from '../../../../src/core/sources/shared-requests.ts'
+import type { Observation, Price } from '../../../../src/protocol/price.ts'
+import { createSourceFile } from '../../../helpers/core/sources/vendor-file.ts'
+import { defer } from '../../../helpers/defer.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+
+/** Returns the price at a second of the round, or undefined for an error. */
+type Vendor = (second: number) => number | undefined
+
+const healthy: Vendor = () => 1_000
+const rising: Vendor = (second) => 1_000_000 + Math.floor(second) * 2
+const downUntil =
+  (end: number): Vendor =>
+  (second) =>
+    second < end ? undefined : 1_000
+
+/** A vendor with a rate limit that neither the file nor its errors state. */
+function allowOnly(requests: number, windowSeconds: number): Vendor {
+  const counts = new Map<number, number>()
+  return (second) => {
+    const window = Math.floor(second / windowSeconds)
+    const count = (counts.get(window) ?? 0) + 1
+    counts.set(window, count)
+    return count <= requests ? 1_000 : undefined
+  }
+}
+
+const define = (name: string) => ({
+  url: `http://127.0.0.1/${name}${name === 'shared' ? '' : '/{BASE}'}`,
+  pricePath: '{BASE}',
+})
+
+/** Fetches and retries pairs that list all these vendors. The one named `shared` has a single URL, and the others have one per pair. */
+function startRound(t: TestContext, pairCount: number, vendors: Record<string, Vendor>, intervalMs = 600_000) {
+  const clock = new ManualClock({ monoMs: 0 })
+  const logger = new RecordingLogger()
+  const names = Object.keys(vendors)
+  const pairs = Array.from({ length: pairCount }, (_, index) => `COIN${index}-USD`)
+  const file = createSourceFile({
+    sources: Object.fromEntries(names.map((name) => [name, define(name)])),
+    pairs: Object.fromEntries(pairs.map((pair) => [pair, names])),
+  })
+
+  const requestCounts = new Map<string, number>()
+  const sharedRequests = new SharedRequests<number | undefined>()
+  async function fetch({ source, pair, requestKey }: Listing, signal: AbortSignal) {
+    const price = await sharedRequests.join(requestKey, signal, async (sharedSignal) => {
+      requestCounts.set(requestKey, (requestCounts.get(requestKey) ?? 0) + 1)
+      await clock.sleep(100, sharedSignal)
+      return vendors[source]?.(clock.now().monoMs / 1_000)
+    })
+    if (price === undefined) return { pair, reason: 'an error' }
+    return { pair, price: BigInt(price) as Price, observedAtMs: clock.now().wallMs }
+  }
+
+  const listings = getListings(file, pairs)
+  const prices = new FilePrices({ clock, logger }, listings, requireConfig({}).settings)
+  const retries = new FileRetries(
+    { clock, logger, prices, markets: { listings, fetch, hasTurns: () => true } },
+    intervalMs,
+  )
+  const cancellation = new AbortController()
+  const observations: Observation[] = []
+  async function observe(pair: string): Promise<void> {
+    const first = await retries.fetch([pair], cancellation.signal)
+    observations.push(...first.observations)
+    if (first.failures.length === 0) return
+    for await (const response of retries.watch([pair], cancellation.signal)) observations.push(...response.observations)
+  }
+  const done = Promise.all(pairs.map(observe))
+  defer(t, () => cancellation.abort())
+
+  /** Returns the count of the most frequent request whose URL contains this text. */
+  const countRequests = (text = '') =>
+    Math.max(...[...requestCounts].filter(([url]) => url.includes(text)).map(([, count]) => count))
+  return { clock, logger, observations, cancellation, done, countRequests }
+}
+
+describe("the retries of a file's sources", () => {
+  const limits: [name: string, pairCount: number, vendors: Record<string, Vendor>][] = [
+    ['three requests per minute', 20, { limited: allowOnly(3, 60), shared: healthy }],
+    ['one request per minute', 8, { limited: allowOnly(1, 60), shared: healthy }],
+    ['one request in 15 seconds', 20, { limited: allowOnly(1, 15), other: healthy }],
+    ['two vendors', 15, { limited: allowOnly(3, 60), other: allowOnly(5, 60) }],
+    [
+      'one vendor, while another is down',
+      20,
+      { limited: allowOnly(3, 60), shared: healthy, other: downUntil(Infinity) },
+    ],
+  ]
+  for (const [name, pairCount, vendors] of limits) {
+    it(`price every pair within 12 requests, under an unstated limit of ${name}`, async (t) => {
+      const round = startRound(t, pairCount, vendors)
+      await round.clock.advance(599_000)
+      assert.equal(round.observations.length, pairCount)
+      assert.ok(round.countRequests() <= 12)
+    })
+  }
+
+  it('price every pair even if each turn needs the shared request again', async (t) => {
+    const round = startRound(t, 20, { limited: allowOnly(1, 15), shared: healthy })
+    await round.clock.advance(599_000)
+    assert.equal(round.observations.length, 20)
+    assert.ok(round.countRequests('shared') <= 20)
+  })
+
+  it("don't ask the working vendor during an outage, and end with the round", async (t) => {
+    const round = startRound(t, 5, { down: downUntil(Infinity), shared: healthy })
+    await round.clock.advance(601_000)
+    await round.done
+    assert.deepEqual([round.countRequests('down'), round.countRequests('shared'), round.clock.pending], [10, 1, 0])
+  })
+
+  for (const end of [1, 100, 550]) {
+    it(`use the working vendor's current price after an outage of ${end} s`, async (t) => {
+      const round = startRound(t, 20, { down: downUntil(end), shared: (second) => (second < end ? 998 : 1_002) })
+      await round.clock.advance((end + 15) * 1_000)
+      assert.deepEqual(
+        round.observations.map(({ price }) => price),
+        Array(20).fill(1_001n),
+      )
+      assert.equal(round.countRequests('shared'), 2)
+    })
+  }
+
+  it("never use an old price that was fetched for another pair's turn", async (t) => {
+    const limited = allowOnly(1, 60)
+    const round = startRound(t, 5, { limited: (second) => limited(second) && 1_000_000, shared: rising })
+    const startMs = round.clock.now().wallMs
+    await round.clock.advance(599_000)
+    assert.equal(round.observations.length, 5)
+    for (const { price, observedAtMs } of round.observations) {
+      assert.equal(Number(price) - 1_000_000, Math.floor((observedAtMs - startMs) / 1_000))
+    }
+  })
+
+  it('last for the whole round if the sources disagree', async (t) => {
+    const round = startRound(t, 5, { wrong: (second) => (second < 500 ? 2_000 : 1_000), shared: healthy })
+    await round.clock.advance(599_000)
+    assert.equal(round.observations.length, 5)
+    assert.ok(round.countRequests() <= 12)
+  })
+
+  it('last into the second half of a long round', async (t) => {
+    const round = startRound(t, 1, { shared: downUntil(1_900) }, 3_600_000)
+    await round.clock.advance(3_599_000)
+    assert.equal(round.observations.length, 1)
+  })
+
+  it('are aborted when the last caller leaves', async (t) => {
+    const round = startRound(t, 1, { shared: downUntil(Infinity) })
+    while (round.countRequests() < 2) await round.clock.advance(50)
+    round.cancellation.abort()
+    await round.done
+    await round.clock.settle()
+    assert.deepEqual([round.clock.pending, round.logger.at('error')], [0, []])
+  })
+})
