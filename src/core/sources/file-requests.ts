@@ -1,3 +1,4 @@
+import type { Clock } from '../../lib/clock.ts'
 import type { PairResult } from '../fetch/price-source.ts'
 import { type Listing, countRequests } from './file-listings.ts'
 import type { MarketResults } from './file-prices.ts'
@@ -14,13 +15,17 @@ export interface Markets {
 
 /** Sends the file's requests in one round, remembers their results, and charges their retries to the budget. */
 export class FileRequests {
+  readonly #clock: Clock
   readonly #markets: Markets
   readonly #budget: RetryBudget
   readonly #results = new Map<Listing, PairResult>()
+  /** When each of those results arrived, on the monotonic clock. */
+  readonly #receivedAtMs = new Map<Listing, number>()
   /** By request key. */
   readonly #runningRetries = new Map<string, { readonly source: string; readonly done: Promise<void> }>()
 
-  constructor(markets: Markets, budget: RetryBudget) {
+  constructor(clock: Clock, markets: Markets, budget: RetryBudget) {
+    this.#clock = clock
     this.#markets = markets
     this.#budget = budget
   }
@@ -35,11 +40,22 @@ export class FileRequests {
     return result !== undefined && 'reason' in result
   }
 
+  /** Returns Infinity if there is no price. Both clocks count: one can be set back, and the other stops while the machine is suspended. */
+  getPriceAgeMs(listing: Listing): number {
+    const result = this.#results.get(listing)
+    const receivedAtMs = this.#receivedAtMs.get(listing)
+    if (result === undefined || receivedAtMs === undefined || 'reason' in result) return Infinity
+    const { wallMs, monoMs } = this.#clock.now()
+    return Math.max(Math.abs(wallMs - result.observedAtMs), monoMs - receivedAtMs)
+  }
+
   /** Sends a request for a caller's first attempt, which the budget never prevents. */
   async send(listing: Listing, signal: AbortSignal): Promise<PairResult> {
     const hadFailed = this.hasFailed(listing)
     const result = await this.#fetch(listing, signal)
-    if (!isPostponed(result)) this.#recordOutcome(listing, hadFailed)
+    // Other signers can trigger these requests, and must not be able to keep delaying the source's retries with one that always fails.
+    const hasFailedAgain = hadFailed && 'reason' in result
+    if (!isPostponed(result) && !hasFailedAgain) this.#recordOutcome(listing, hadFailed)
     return result
   }
 
@@ -73,8 +89,11 @@ export class FileRequests {
 
   async #sendRetry(listing: Listing, signal: AbortSignal): Promise<void> {
     const hadFailed = this.hasFailed(listing)
-    const sharing = this.#markets.listings.filter(({ requestKey }) => requestKey === listing.requestKey)
-    const results = await Promise.all(sharing.map((other) => this.#fetch(other, signal)))
+    const sharing = this.#markets.listings.filter(
+      (other) => other !== listing && other.requestKey === listing.requestKey,
+    )
+    // The first listing sends the request. Another one may belong to a source that has no turn under its rate limit.
+    const results = await Promise.all([listing, ...sharing].map((other) => this.#fetch(other, signal)))
     if (results.some(isPostponed)) return
     this.#budget.charge(listing)
     this.#recordOutcome(listing, hadFailed)
@@ -84,6 +103,7 @@ export class FileRequests {
     const result = await this.#markets.fetch(listing, signal)
     signal.throwIfAborted()
     this.#results.set(listing, result)
+    this.#receivedAtMs.set(listing, this.#clock.now().monoMs)
     return result
   }
 

@@ -146,6 +146,20 @@ describe('the requests to a vendor', () => {
     assert.deepEqual(feed.proposed.toSorted(), pairs)
   })
 
+  it('are retried under the rate limit of their own source, even if another source has the same URL', async (t) => {
+    const vendor = await startVendorMock(t)
+    const feed = await createFeed(
+      t,
+      { 'BTC-USD': ['first'], 'ETH-USD': ['second'] },
+      { fields: { url: `${vendor.url}/both` }, firstFields: { rateLimit: { requestsPerMinute: 1 } } },
+    )
+    vendor.overrides.set('both', (_, response) => void response.writeHead(500).end())
+    await feed.run(1)
+    vendor.overrides.set('both', (_, response) => void response.end(PRICES))
+    await feed.run(5)
+    assert.deepEqual(feed.proposed.toSorted(), ['BTC-USD', 'ETH-USD'])
+  })
+
   it('go on for the other callers if one aborts', async (t) => {
     const feed = await createFeed(t, listAll(['first']))
     const cancellation = new AbortController()

@@ -12,7 +12,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 /** Returns the price at a second of the round, or undefined for an error. */
-type Vendor = (second: number) => number | undefined
+type Vendor = (second: number, pair: string) => number | undefined
 
 const healthy: Vendor = () => 1_000
 const rising: Vendor = (second) => 1_000_000 + Math.floor(second) * 2
@@ -20,6 +20,10 @@ const downUntil =
   (end: number): Vendor =>
   (second) =>
     second < end ? undefined : 1_000
+
+function recoverExceptFirstPair(atSecond: number): Vendor {
+  return (second, pair) => (second < atSecond || pair === 'COIN0-USD' ? undefined : 1_000)
+}
 
 /** A vendor with a rate limit that neither the file nor its errors state. */
 function allowOnly(requests: number, windowSeconds: number): Vendor {
@@ -54,7 +58,7 @@ function startRound(t: TestContext, pairCount: number, vendors: Record<string, V
     const price = await sharedRequests.join(requestKey, signal, async (sharedSignal) => {
       requestCounts.set(requestKey, (requestCounts.get(requestKey) ?? 0) + 1)
       await clock.sleep(100, sharedSignal)
-      return vendors[source]?.(clock.now().monoMs / 1_000)
+      return vendors[source]?.(clock.now().monoMs / 1_000, pair)
     })
     if (price === undefined) return { pair, reason: 'an error' }
     return { pair, price: BigInt(price) as Price, observedAtMs: clock.now().wallMs }
@@ -80,7 +84,7 @@ function startRound(t: TestContext, pairCount: number, vendors: Record<string, V
   /** Returns the count of the most frequent request whose URL contains this text. */
   const countRequests = (text = '') =>
     Math.max(...[...requestCounts].filter(([url]) => url.includes(text)).map(([, count]) => count))
-  return { clock, logger, observations, cancellation, done, countRequests }
+  return { clock, logger, retries, observations, cancellation, done, observe, countRequests }
 }
 
 describe("the retries of a file's sources", () => {
@@ -132,13 +136,45 @@ describe("the retries of a file's sources", () => {
 
   it("never use an old price that was fetched for another pair's turn", async (t) => {
     const limited = allowOnly(1, 60)
-    const round = startRound(t, 5, { limited: (second) => limited(second) && 1_000_000, shared: rising })
+    const round = startRound(t, 5, { limited: (second, pair) => limited(second, pair) && 1_000_000, shared: rising })
     const startMs = round.clock.now().wallMs
     await round.clock.advance(599_000)
     assert.equal(round.observations.length, 5)
     for (const { price, observedAtMs } of round.observations) {
       assert.equal(Number(price) - 1_000_000, Math.floor((observedAtMs - startMs) / 1_000))
     }
+  })
+
+  it('never use an old price that looks recent because the clock was set back', async (t) => {
+    const round = startRound(t, 20, { limited: allowOnly(1, 15), shared: (second) => (second < 60 ? 998 : 1_002) })
+    await round.clock.advance(59_000)
+    const earlierCount = round.observations.length
+    round.clock.jumpWall(-15_000)
+    await round.clock.advance(10_000)
+    assert.equal(round.observations[earlierCount]?.price, 1_001n)
+  })
+
+  it("don't let the check of a pair that always fails hold up the other pairs", async (t) => {
+    const round = startRound(t, 20, { vendor: recoverExceptFirstPair(40) })
+    await round.clock.advance(30_000)
+    void round.observe('COIN0-USD')
+    await round.clock.advance(30_000)
+    assert.equal(round.observations.length, 19)
+  })
+
+  it('are not postponed by checks that keep failing', async (t) => {
+    const round = startRound(t, 2, { vendor: recoverExceptFirstPair(30) })
+    for (let second = 0; second < 200; second += 5) {
+      void round.retries.fetch(['COIN0-USD'], t.signal)
+      await round.clock.advance(5_000)
+    }
+    assert.equal(round.observations.length, 1)
+  })
+
+  it('announce the next round for a pair that the file does not list', async (t) => {
+    const round = startRound(t, 1, { healthy })
+    await round.clock.advance(1_000)
+    assert.equal(round.retries.estimateDelayMs(['OTHER-USD']), 599_000)
   })
 
   it('last for the whole round if the sources disagree', async (t) => {
