@@ -111,6 +111,7 @@ export class FileRequests {
     if (this.hasFailed(listing)) {
       const failed = this.#markets.listings.filter((other) => other.source === listing.source && this.hasFailed(other))
       this.#budget.recordFailure(listing, countRequests(failed, listing.source))
+      if (!this.#markets.hasTurns(listing, 1)) this.#budget.recordRateLimit(listing)
     } else if (hadFailed) {
       this.#budget.recordRecovery(listing)
     }

@@ -4,6 +4,8 @@ import type { Listing } from './file-listings.ts'
 
 /** How often a request may be repeated in one round without giving any pair a price. */
 const MAX_RETRIES = 9
+/** Most failures are brief, and turns would slow down the recovery. Later retries take turns, because not every limit is reported as one. */
+const RETRIES_WITHOUT_TURNS = 2
 /** This puts four retries into the minute in which the other signers' proposals can be co-signed. */
 const FIRST_DELAY_MS = 3_000
 /** The time between the last retry and the end of the round, as a fraction of a delay. */
@@ -21,6 +23,7 @@ interface SourceState {
   recoveries: number
   dueAtMs: number
   firstFailureAtMs?: number
+  isRateLimited?: boolean
 }
 
 /**
@@ -64,9 +67,14 @@ export class RetryBudget {
 
   /** @param runningCount - how many retries to the listing's source are in flight */
   isDue(listing: Listing, runningCount: number): boolean {
-    const { recoveries, dueAtMs } = this.#getSource(listing)
-    if (runningCount > recoveries / 2) return false
-    return recoveries > 0 || this.#clock.now().monoMs >= Math.max(dueAtMs, this.#getRequest(listing).dueAtMs)
+    const { monoMs } = this.#clock.now()
+    const source = this.#getSource(listing)
+    const request = this.#getRequest(listing)
+    const needsTurn = source.isRateLimited === true || MAX_RETRIES - request.retriesLeft >= RETRIES_WITHOUT_TURNS
+    if (!needsTurn && monoMs >= request.dueAtMs) return true
+
+    if (runningCount > source.recoveries / 2) return false
+    return source.recoveries > 0 || monoMs >= Math.max(source.dueAtMs, request.dueAtMs)
   }
 
   charge(listing: Listing): void {
@@ -95,6 +103,11 @@ export class RetryBudget {
     const delayMs = this.getDelayMs(listing)
     this.#getRequest(listing).dueAtMs = monoMs + delayMs
     source.dueAtMs = monoMs + delayMs / failedCount
+  }
+
+  /** Makes the source's requests take turns from their first retry on. */
+  recordRateLimit(listing: Listing): void {
+    this.#getSource(listing).isRateLimited = true
   }
 
   recordRecovery(listing: Listing): void {

@@ -212,7 +212,7 @@ describe('more pairs than the rate limit of one source allows at once', () => {
     const feed = await createFeed(t, listAll(['first', 'second', 'third'], pairs), options)
     await feed.run(10)
     feed.respond('third', 200, PRICES)
-    await feed.run(10)
+    await feed.run(15)
     assert.deepEqual(feed.proposed.toSorted(), pairs)
   })
 
@@ -277,6 +277,13 @@ describe('more pairs than the rate limit of one source allows at once', () => {
     await feed.run(599)
     assert.deepEqual(feed.proposed.toSorted(), sevenPairs)
     for (const pair of sevenPairs) assert.ok(feed.countRequests(`second?${pair}`) <= 12)
+  })
+
+  it('are retried one at a time after HTTP 429', async (t) => {
+    const feed = await createFeed(t, listAll(['first'], pairs), { ...options, firstFields: {} })
+    feed.respond('first', 429, '')
+    await feed.run(20)
+    assert.equal(feed.countRequests('first'), pairs.length + 1)
   })
 
   it("don't ask the other source again if that one is down", async (t) => {

@@ -125,7 +125,7 @@ describe("the retries of a file's sources", () => {
   for (const end of [1, 100, 550]) {
     it(`use the working vendor's current price after an outage of ${end} s`, async (t) => {
       const round = startRound(t, 20, { down: downUntil(end), shared: (second) => (second < end ? 998 : 1_002) })
-      await round.clock.advance((end + 15) * 1_000)
+      await round.clock.advance((end + 45) * 1_000)
       assert.deepEqual(
         round.observations.map(({ price }) => price),
         Array(20).fill(1_001n),
@@ -175,6 +175,16 @@ describe("the retries of a file's sources", () => {
     const round = startRound(t, 1, { healthy })
     await round.clock.advance(1_000)
     assert.equal(round.retries.estimateDelayMs(['OTHER-USD']), 599_000)
+  })
+
+  it("don't take turns at first, so a vendor that fails every other request soon has most prices", async (t) => {
+    let requestCount = 0
+    const round = startRound(t, 64, { flaky: () => (requestCount++ % 2 === 0 ? 1_000 : undefined), shared: healthy })
+    await round.clock.advance(4_000)
+    assert.ok(round.observations.length >= 48)
+    await round.clock.advance(595_000)
+    assert.equal(round.observations.length, 64)
+    assert.ok(round.countRequests() <= 12)
   })
 
   it('last for the whole round if the sources disagree', async (t) => {
