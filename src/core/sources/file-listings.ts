@@ -26,7 +26,7 @@ export interface Listing {
   readonly multiplyBy: string | undefined
   /** The source's definition, with any changes for this pair. */
   readonly exchange: Exchange
-  /** Listings with the same key share their request. It can contain API keys. */
+  /** Listings with the same key share their request. Never log it, because it can contain API keys. */
   readonly requestKey: string
 }
 

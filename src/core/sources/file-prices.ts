@@ -30,7 +30,7 @@ export class FilePrices {
     )
   }
 
-  /** Returns the listings of a pair, and those of the pairs that convert it. */
+  /** Returns every listing that a pair's price depends on, including the listings of its conversion pairs. */
   getInputs(pair: string): readonly Listing[] {
     const listings = this.#getListings(pair)
     const conversionPairs = new Set(listings.flatMap(({ multiplyBy }) => multiplyBy ?? []))
@@ -46,14 +46,14 @@ export class FilePrices {
     return usable.length >= getMajority(listings.length)
   }
 
-  /** @param markets - must cover all inputs of the pair */
-  combine(pair: string, markets: MarketResults): PairResult {
+  /** @param results - must cover all inputs of the pair */
+  combine(pair: string, results: MarketResults): PairResult {
     const resultsBySource = new Map<string, PairResult>()
     for (const listing of this.#getListings(pair)) {
       const { source, multiplyBy } = listing
-      const market = markets.get(listing)
+      const market = results.get(listing)
       if (market === undefined) throw new Error(`${pair} has not been requested from ${source}`)
-      const result = multiplyBy === undefined ? market : convert(pair, market, this.combine(multiplyBy, markets))
+      const result = multiplyBy === undefined ? market : convert(pair, market, this.combine(multiplyBy, results))
       resultsBySource.set(source, result)
     }
     return this.medians.combine(pair, resultsBySource)

@@ -40,7 +40,10 @@ export class FileRequests {
     return result !== undefined && 'reason' in result
   }
 
-  /** Returns Infinity if there is no price. Both clocks count: one can be set back, and the other stops while the machine is suspended. */
+  /**
+   * Returns Infinity if there is no price. It uses both clocks, because the wall clock can be set back, and the monotonic clock stops
+   * while the machine is suspended.
+   */
   getPriceAgeMs(listing: Listing): number {
     const result = this.#results.get(listing)
     const receivedAtMs = this.#receivedAtMs.get(listing)
@@ -78,6 +81,7 @@ export class FileRequests {
 
     if (this.#budget.countRetriesLeft(listing) <= 0) {
       const reason = `${source} is not asked again in this round, to save its quota`
+      // This replaces the listing's old price, which must not get into a new median.
       this.#results.set(listing, { pair: listing.market, reason })
       return Promise.resolve()
     }

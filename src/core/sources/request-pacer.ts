@@ -64,7 +64,8 @@ export class RequestPacer {
     const { rateLimit } = this.#options
     if (this.#getRemainingPauseMs() > 0) return false
     if (rateLimit === undefined) return true
-    return this.#getBucket(url, rateLimit).available(this.#clock.now().monoMs) >= Math.min(count, rateLimit.burst)
+    const { monoMs } = this.#clock.now()
+    return this.#getBucket(url, rateLimit, monoMs).available(monoMs) >= Math.min(count, rateLimit.burst)
   }
 
   recordSuccess(): void {
@@ -113,25 +114,23 @@ export class RequestPacer {
     const { rateLimit, timeoutMs } = this.#options
     if (rateLimit === undefined) return 0
 
-    const waitMs = this.#getWaitMs(url, rateLimit)
+    const { monoMs } = this.#clock.now()
+    const bucket = this.#getBucket(url, rateLimit, monoMs)
+    const missingTokens = Math.max(0, 1 - bucket.available(monoMs))
+    const waitMs = (missingTokens / (rateLimit.requestsPerMinute / 60)) * 1_000
     if (waitMs > timeoutMs * MAX_TIMEOUT_FRACTION_TO_WAIT) {
       const message =
         `${this.#server} allows ${rateLimit.requestsPerMinute} requests per minute, so this one could not be sent in time: ` +
         'if this persists, use fewer pairs (GP_PAIRS) or other exchanges (GP_SOURCE)'
       throw new SourceError('rate-limited', { reason: message, isPostponed: true })
     }
-    this.#getBucket(url, rateLimit).charge(1, this.#clock.now().monoMs)
+    bucket.charge(1, monoMs)
     return waitMs
   }
 
-  #getWaitMs(url: string, rateLimit: RateLimit): number {
-    const missingTokens = Math.max(0, 1 - this.#getBucket(url, rateLimit).available(this.#clock.now().monoMs))
-    return (missingTokens / (rateLimit.requestsPerMinute / 60)) * 1_000
-  }
-
-  #getBucket(url: string, { burst, requestsPerMinute, isPerPair = false }: RateLimit): TokenBucket {
+  #getBucket(url: string, { burst, requestsPerMinute, isPerPair = false }: RateLimit, monoMs: number): TokenBucket {
     const limit = { capacity: burst, refillPerSecond: requestsPerMinute / 60 }
-    return getOrInsert(this.#buckets, isPerPair ? url : '', () => new TokenBucket(limit, this.#clock.now().monoMs))
+    return getOrInsert(this.#buckets, isPerPair ? url : '', () => new TokenBucket(limit, monoMs))
   }
 }
 

@@ -4,7 +4,10 @@ import type { Listing } from './file-listings.ts'
 
 /** How often a request may be repeated in one round without giving any pair a price. */
 const MAX_RETRIES = 9
-/** Most failures are brief, and turns would slow down the recovery. Later retries take turns, because not every limit is reported as one. */
+/**
+ * The first retries are sent in parallel, because most failures are brief. Later retries take turns, because some vendors report a rate
+ * limit as an ordinary error.
+ */
 const RETRIES_WITHOUT_TURNS = 2
 /** This puts four retries into the minute in which the other signers' proposals can be co-signed. */
 const FIRST_DELAY_MS = 3_000
@@ -52,8 +55,8 @@ export class RetryBudget {
   }
 
   /**
-   * The delay doubles with each retry, or grows faster if the round is too long for that. Once an even spacing of the remaining retries
-   * is shorter, that applies instead.
+   * The delay doubles with each retry, or grows faster if the round is too long for that. It is capped so that all remaining retries
+   * still fit into the round.
    */
   getDelayMs(listing: Listing): number {
     const { monoMs } = this.#clock.now()
