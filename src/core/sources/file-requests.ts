@@ -1,16 +1,21 @@
 import type { Clock } from '../../lib/clock.ts'
-import type { PairResult } from '../fetch/price-source.ts'
+import type { PairResult, SourceObservation } from '../fetch/price-source.ts'
 import { type Listing, countRequests } from './file-listings.ts'
 import type { MarketResults } from './file-prices.ts'
-import type { RetryBudget } from './retry-budget.ts'
+import { RATIONED_INTERVAL_MS, type RetryBudget } from './retry-budget.ts'
+
+/** A pair never has to look further back, or wait longer, for a response to a rationed request. */
+const MAX_RATIONED_DISTANCE_MS = RATIONED_INTERVAL_MS / 2
+/** A pair that waits for a rationed request looks this often, because the check of a proposal may bring a response sooner. */
+const POLL_INTERVAL_MS = 250
 
 /** Access to the sources in GP_SOURCEFILE. */
 export interface Markets {
   readonly listings: readonly Listing[]
   /** Never rejects. Identical requests are shared while they are running. */
   fetch(listing: Listing, signal: AbortSignal): Promise<PairResult>
-  /** Whether the source's rate limit allows `count` requests now, including this one. */
-  hasTurns(listing: Listing, count: number): boolean
+  /** Returns the time until the source's rate limit allows `count` requests, including this one. */
+  getWaitMs(listing: Listing, count: number): number
 }
 
 /** Sends the file's requests in one round, remembers their results, and charges their retries to the budget. */
@@ -19,8 +24,8 @@ export class FileRequests {
   readonly #markets: Markets
   readonly #budget: RetryBudget
   readonly #results = new Map<Listing, PairResult>()
-  /** When each of those results arrived, on the monotonic clock. */
-  readonly #receivedAtMs = new Map<Listing, number>()
+  /** When each result arrived, on the monotonic clock. */
+  readonly #receivedAtMs = new WeakMap<PairResult, number>()
   /** By request key. */
   readonly #runningRetries = new Map<string, { readonly source: string; readonly done: Promise<void> }>()
 
@@ -35,19 +40,25 @@ export class FileRequests {
     return this.#results
   }
 
+  /** Returns a copy of the latest results of these listings. */
+  getResults(listings: readonly Listing[]): MarketResults {
+    return new Map([...this.#results].filter(([listing]) => listings.includes(listing)))
+  }
+
   hasFailed(listing: Listing): boolean {
     const result = this.#results.get(listing)
     return result !== undefined && 'reason' in result
   }
 
-  /**
-   * Returns Infinity if there is no price. It uses both clocks, because the wall clock can be set back, and the monotonic clock stops
-   * while the machine is suspended.
-   */
+  /** Returns Infinity if there is no price. */
   getPriceAgeMs(listing: Listing): number {
     const result = this.#results.get(listing)
-    const receivedAtMs = this.#receivedAtMs.get(listing)
-    if (result === undefined || receivedAtMs === undefined || 'reason' in result) return Infinity
+    return result !== undefined && 'price' in result ? this.getAgeMs(result) : Infinity
+  }
+
+  /** Uses both clocks, because the wall clock can be set back, and the monotonic clock stops while the machine is suspended. */
+  getAgeMs(result: SourceObservation): number {
+    const receivedAtMs = this.#receivedAtMs.get(result) ?? Number.NEGATIVE_INFINITY
     const { wallMs, monoMs } = this.#clock.now()
     return Math.max(Math.abs(wallMs - result.observedAtMs), monoMs - receivedAtMs)
   }
@@ -69,7 +80,7 @@ export class FileRequests {
     if (this.hasFailed(listing) && !this.#budget.isDue(listing, runningCount)) return false
     return (
       this.#budget.countRetriesLeft(listing) > 0 &&
-      this.#markets.hasTurns(listing, countRequests(group, listing.source))
+      this.#markets.getWaitMs(listing, countRequests(group, listing.source)) === 0
     )
   }
 
@@ -91,15 +102,36 @@ export class FileRequests {
     return done
   }
 
+  /** Whether the latest response is recent enough if the request is rationed. */
+  canReuse(listing: Listing): boolean {
+    return this.getPriceAgeMs(listing) <= MAX_RATIONED_DISTANCE_MS
+  }
+
+  /** For each of these rationed requests, keeps the latest response or waits for the next one, whichever is nearer in time. */
+  async refreshRationed(listings: readonly Listing[], signal: AbortSignal): Promise<void> {
+    const isTooEarly = (listing: Listing): boolean =>
+      !this.canReuse(listing) &&
+      this.getPriceAgeMs(listing) < RATIONED_INTERVAL_MS &&
+      this.#budget.countRetriesLeft(listing) > 0
+    const deadlineMs = this.#clock.now().monoMs + MAX_RATIONED_DISTANCE_MS
+    while (listings.some(isTooEarly) && this.#clock.now().monoMs < deadlineMs) {
+      await this.#clock.sleep(POLL_INTERVAL_MS, signal)
+    }
+
+    const outdated = listings.filter((listing) => !this.hasFailed(listing) && !this.canReuse(listing))
+    await Promise.all(outdated.map((listing) => this.retry(listing, signal)))
+  }
+
   async #sendRetry(listing: Listing, signal: AbortSignal): Promise<void> {
     const hadFailed = this.hasFailed(listing)
+    if (hadFailed) this.#budget.takeTurn(listing)
     const sharing = this.#markets.listings.filter(
       (other) => other !== listing && other.requestKey === listing.requestKey,
     )
     // The first listing sends the request. Another one may belong to a source that has no turn under its rate limit.
     const results = await Promise.all([listing, ...sharing].map((other) => this.#fetch(other, signal)))
     if (results.some(isPostponed)) return
-    this.#budget.charge(listing)
+    this.#budget.recordRetry(listing)
     this.#recordOutcome(listing, hadFailed)
   }
 
@@ -107,7 +139,7 @@ export class FileRequests {
     const result = await this.#markets.fetch(listing, signal)
     signal.throwIfAborted()
     this.#results.set(listing, result)
-    this.#receivedAtMs.set(listing, this.#clock.now().monoMs)
+    this.#receivedAtMs.set(result, this.#clock.now().monoMs)
     return result
   }
 
@@ -115,7 +147,7 @@ export class FileRequests {
     if (this.hasFailed(listing)) {
       const failed = this.#markets.listings.filter((other) => other.source === listing.source && this.hasFailed(other))
       this.#budget.recordFailure(listing, countRequests(failed, listing.source))
-      if (!this.#markets.hasTurns(listing, 1)) this.#budget.recordRateLimit(listing)
+      if (this.#markets.getWaitMs(listing, 1) > 0) this.#budget.recordRateLimit(listing)
     } else if (hadFailed) {
       this.#budget.recordRecovery(listing)
     }

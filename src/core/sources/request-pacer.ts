@@ -59,13 +59,15 @@ export class RequestPacer {
     return this.#options.timeoutMs - waitMs
   }
 
-  /** Whether `count` requests, or as many as a burst allows, could be sent without waiting. */
-  hasTurns(url: string, count: number): boolean {
+  /** Returns the time until `count` requests, or as many as a burst allows, can be sent. */
+  getWaitMs(url: string, count: number): number {
     const { rateLimit } = this.#options
-    if (this.#getRemainingPauseMs() > 0) return false
-    if (rateLimit === undefined) return true
+    const pauseMs = Math.max(0, this.#getRemainingPauseMs())
+    if (rateLimit === undefined) return pauseMs
+
     const { monoMs } = this.#clock.now()
-    return this.#getBucket(url, rateLimit, monoMs).available(monoMs) >= Math.min(count, rateLimit.burst)
+    const missingTokens = Math.min(count, rateLimit.burst) - this.#getBucket(url, rateLimit, monoMs).available(monoMs)
+    return Math.max(pauseMs, (missingTokens / (rateLimit.requestsPerMinute / 60)) * 1_000)
   }
 
   recordSuccess(): void {
@@ -114,17 +116,15 @@ export class RequestPacer {
     const { rateLimit, timeoutMs } = this.#options
     if (rateLimit === undefined) return 0
 
-    const { monoMs } = this.#clock.now()
-    const bucket = this.#getBucket(url, rateLimit, monoMs)
-    const missingTokens = Math.max(0, 1 - bucket.available(monoMs))
-    const waitMs = (missingTokens / (rateLimit.requestsPerMinute / 60)) * 1_000
+    const waitMs = this.getWaitMs(url, 1)
     if (waitMs > timeoutMs * MAX_TIMEOUT_FRACTION_TO_WAIT) {
       const message =
         `${this.#server} allows ${rateLimit.requestsPerMinute} requests per minute, so this one could not be sent in time: ` +
         'if this persists, use fewer pairs (GP_PAIRS) or other exchanges (GP_SOURCE)'
       throw new SourceError('rate-limited', { reason: message, isPostponed: true })
     }
-    bucket.charge(1, monoMs)
+    const { monoMs } = this.#clock.now()
+    this.#getBucket(url, rateLimit, monoMs).charge(1, monoMs)
     return waitMs
   }
 

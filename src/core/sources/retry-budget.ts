@@ -2,8 +2,12 @@ import type { Clock } from '../../lib/clock.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import type { Listing } from './file-listings.ts'
 
-/** How often a request may be repeated in one round without giving any pair a price. */
-const MAX_RETRIES = 9
+/** With the first attempt, a request is sent at most 12 times in a round of up to ten minutes. */
+const MAX_RETRIES = 11
+/** How many of those retries may end without a price for any pair. */
+const MAX_UNSUCCESSFUL_RETRIES = 9
+/** The time between two retries of a rationed request. A longer round gets more than `MAX_RETRIES`, so that it can keep this pace. */
+export const RATIONED_INTERVAL_MS = 60_000
 /**
  * The first retries are sent in parallel, because most failures are brief. Later retries take turns, because some vendors report a rate
  * limit as an ordinary error.
@@ -15,15 +19,17 @@ const FIRST_DELAY_MS = 3_000
 const FINAL_MARGIN = 0.25
 
 interface RequestState {
-  retriesLeft: number
-  /** Whether the latest retry has been charged, and not yet refunded. */
-  isRefundable: boolean
+  retries: number
+  /** The retries that have given a pair its price, by their number. */
+  readonly successfulRetries: Set<number>
   dueAtMs: number
 }
 
 interface SourceState {
   /** How many failed requests have succeeded since the source's last failure. */
   recoveries: number
+  /** The time between two turns. */
+  turnMs: number
   dueAtMs: number
   firstFailureAtMs?: number
   isRateLimited?: boolean
@@ -40,6 +46,7 @@ export class RetryBudget {
   readonly #clock: Clock
   readonly #startMs: number
   readonly #endMs: number
+  readonly #maxRetries: number
   readonly #requests = new Map<string, RequestState>()
   readonly #sources = new Map<string, SourceState>()
 
@@ -48,10 +55,32 @@ export class RetryBudget {
     this.#clock = clock
     this.#startMs = clock.now().monoMs
     this.#endMs = this.#startMs + durationMs
+    this.#maxRetries = Math.max(MAX_RETRIES, Math.ceil(countRationedRetries(durationMs)))
   }
 
+  countUnsuccessfulRetries(listing: Listing): number {
+    const { retries, successfulRetries } = this.#getRequest(listing)
+    return retries - successfulRetries.size
+  }
+
+  /** Returns how many more retries are allowed if none of them succeeds. */
   countRetriesLeft(listing: Listing): number {
-    return this.#getRequest(listing).retriesLeft
+    return Math.min(
+      this.#maxRetries - this.#getRequest(listing).retries,
+      MAX_UNSUCCESSFUL_RETRIES - this.countUnsuccessfulRetries(listing),
+    )
+  }
+
+  /**
+   * Whether another retry now could leave none for a pair that needs the same request later in the round.
+   *
+   * @param laterPairCount - how many such pairs there are
+   */
+  isRationed(listing: Listing, laterPairCount: number): boolean {
+    if (this.countRetriesLeft(listing) <= 0) return true
+    const remainingMs = this.#endMs - this.#clock.now().monoMs
+    const neededRetries = Math.min(1 + laterPairCount, countRationedRetries(remainingMs))
+    return this.#getRequest(listing).retries + neededRetries > this.#maxRetries
   }
 
   /**
@@ -73,27 +102,27 @@ export class RetryBudget {
     const { monoMs } = this.#clock.now()
     const source = this.#getSource(listing)
     const request = this.#getRequest(listing)
-    const needsTurn = source.isRateLimited === true || MAX_RETRIES - request.retriesLeft >= RETRIES_WITHOUT_TURNS
+    const needsTurn = source.isRateLimited === true || this.countUnsuccessfulRetries(listing) >= RETRIES_WITHOUT_TURNS
     if (!needsTurn && monoMs >= request.dueAtMs) return true
 
-    if (runningCount > source.recoveries / 2) return false
-    return source.recoveries > 0 || monoMs >= Math.max(source.dueAtMs, request.dueAtMs)
+    if (source.recoveries > 0 && runningCount <= source.recoveries / 2) return true
+    return monoMs >= Math.max(source.dueAtMs, request.dueAtMs)
   }
 
-  charge(listing: Listing): void {
-    const request = this.#getRequest(listing)
-    request.retriesLeft -= 1
-    request.isRefundable = true
+  /** The next turn doesn't wait for the response, so that requests that hang can't use up the round. */
+  takeTurn(listing: Listing): void {
+    const source = this.#getSource(listing)
+    source.dueAtMs = this.#clock.now().monoMs + source.turnMs
   }
 
-  /**
-   * Call this when a response has given a pair its price. Pairs that take turns at one source may each need a request that they share
-   * at another, and the last of them would get no price if those requests counted.
-   */
-  refund(listing: Listing): void {
-    const request = this.#getRequest(listing)
-    if (request.isRefundable) request.retriesLeft += 1
-    request.isRefundable = false
+  recordRetry(listing: Listing): void {
+    this.#getRequest(listing).retries += 1
+  }
+
+  /** Call this when the latest response has given a pair its price. */
+  recordPrice(listing: Listing): void {
+    const { retries, successfulRetries } = this.#getRequest(listing)
+    if (retries > 0) successfulRetries.add(retries)
   }
 
   /** @param failedCount - how many of the source's requests have failed, including this one */
@@ -105,7 +134,8 @@ export class RetryBudget {
 
     const delayMs = this.getDelayMs(listing)
     this.#getRequest(listing).dueAtMs = monoMs + delayMs
-    source.dueAtMs = monoMs + delayMs / failedCount
+    source.turnMs = delayMs / failedCount
+    source.dueAtMs = monoMs + source.turnMs
   }
 
   /** Makes the source's requests take turns from their first retry on. */
@@ -119,13 +149,18 @@ export class RetryBudget {
 
   #getRequest({ requestKey }: Listing): RequestState {
     return getOrInsert(this.#requests, requestKey, () => ({
-      retriesLeft: MAX_RETRIES,
-      isRefundable: false,
+      retries: 0,
+      successfulRetries: new Set<number>(),
       dueAtMs: this.#startMs,
     }))
   }
 
   #getSource({ source }: Listing): SourceState {
-    return getOrInsert(this.#sources, source, () => ({ recoveries: 0, dueAtMs: this.#startMs }))
+    return getOrInsert(this.#sources, source, () => ({ recoveries: 0, turnMs: 0, dueAtMs: this.#startMs }))
   }
+}
+
+/** Returns how many retries cover a period, if the first is sent at its start. Each response covers half an interval in both directions. */
+function countRationedRetries(durationMs: number): number {
+  return 0.5 + durationMs / RATIONED_INTERVAL_MS
 }

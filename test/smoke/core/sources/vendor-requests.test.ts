@@ -38,8 +38,12 @@ function trackRequests(t: TestContext): () => Promise<void> {
   }
 }
 
-/** Builds a node's price feed at the start of a default round. Each source has one URL for all coins, and `third` is down. */
-async function createFeed(t: TestContext, filePairs: object, { query = '', fields = {}, firstFields = {} } = {}) {
+/** Builds a node's price feed at the start of a round. Each source has one URL for all coins, and `third` is down. */
+async function createFeed(
+  t: TestContext,
+  filePairs: object,
+  { query = '', fields = {}, firstFields = {}, intervalMs = 600_000 } = {},
+) {
   const clock = new ManualClock()
   const waitForResponses = trackRequests(t)
   const components = { clock, logger: new RecordingLogger(), counters: new RecordingCounters(), random: () => 0.99 }
@@ -56,7 +60,7 @@ async function createFeed(t: TestContext, filePairs: object, { query = '', field
   const define = (name: string): object => ({ url: `${mock.url}/${name}?${query}`, pricePath: '{BASE}', ...fields })
   const sources = { first: { ...define('first'), ...firstFields }, second: define('second'), third: define('third') }
   const file = createSourceFile({ sources, pairs: filePairs })
-  const network = { ...requireConfig({}).settings, pairs: Object.keys(filePairs), source: 'acme' }
+  const network = { ...requireConfig({}).settings, intervalMs, pairs: Object.keys(filePairs), source: 'acme' }
   const source = createFileSources(components, file, network)
 
   const settings = createFixedSettings(network)
@@ -158,6 +162,13 @@ describe('the requests to a vendor', () => {
     vendor.overrides.set('both', (_, response) => void response.end(PRICES))
     await feed.run(5)
     assert.deepEqual(feed.proposed.toSorted(), ['BTC-USD', 'ETH-USD'])
+  })
+
+  it('are not announced before the time in Retry-After', async (t) => {
+    const feed = await createFeed(t, listAll(['first']))
+    feed.mock.overrides.set('first', (_, response) => void response.writeHead(429, { 'Retry-After': '60' }).end())
+    const { retries } = await feed.source.fetch(PAIRS, t.signal)
+    assert.equal(retries?.estimateDelayMs(PAIRS), 60_000)
   })
 
   it('go on for the other callers if one aborts', async (t) => {
@@ -291,6 +302,43 @@ describe('more pairs than the rate limit of one source allows at once', () => {
     feed.respond('first', 500, '')
     await feed.run(599)
     for (const pair of pairs) assert.equal(feed.countRequests(`second?${pair}`), 1)
+  })
+})
+
+/** `first` has a URL for each pair and a turn every 15 seconds. `second` has one URL for all pairs. */
+async function createLimitedFeed(t: TestContext, pairCount: number, intervalMs = 600_000) {
+  const limited = await startVendorMock(t)
+  limited.overrides.set('limited', (_, response) => void response.end(PRICES))
+  const pairs = Array.from({ length: pairCount }, (_, index) => `COIN${index + 10}-USD`)
+  return createFeed(t, listAll(['first', 'second'], pairs), {
+    intervalMs,
+    fields: { pricePath: 'BTC' },
+    firstFields: { url: `${limited.url}/limited?{BASE}`, rateLimit: { requestsPerMinute: 4 } },
+  })
+}
+
+describe('a URL that is shared by pairs that take turns at another source', () => {
+  it('is requested at most 12 times, even if the turns fill the round', async (t) => {
+    const feed = await createLimitedFeed(t, 40)
+    await feed.run(599)
+    assert.equal(feed.proposed.length, 40)
+    assert.ok(feed.countRequests('second') <= 12)
+  })
+
+  it('lasts for all turns of a longer round', async (t) => {
+    const feed = await createLimitedFeed(t, 55, 900_000)
+    await feed.run(899)
+    assert.equal(feed.proposed.length, 55)
+  })
+
+  it('is requested at once for a check, which gives a waiting pair its price', async (t) => {
+    const feed = await createLimitedFeed(t, 40)
+    await feed.run(137)
+    assert.ok(!feed.proposed.includes('COIN19-USD'))
+    const checked = feed.check('COIN19-USD')
+    await feed.run(2)
+    assert.ok(feed.proposed.includes('COIN19-USD'))
+    assert.ok('price' in (await checked))
   })
 })
 

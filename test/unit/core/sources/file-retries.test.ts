@@ -10,11 +10,13 @@ import { createSourceFile } from '../../../helpers/core/sources/vendor-file.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { seededRandom } from '../../../helpers/seeded-random.ts'
 
-/** Returns the price at a second of the round, or undefined for an error. */
-type Vendor = (second: number, pair: string) => number | undefined
+/** Returns the price at a second of the round, undefined for an error, or `timeout` for an error after five seconds. */
+type Vendor = (second: number, pair: string) => number | undefined | 'timeout'
 
 const healthy: Vendor = () => 1_000
+const steady: Vendor = () => 1_000_000
 const rising: Vendor = (second) => 1_000_000 + Math.floor(second) * 2
 const downUntil =
   (end: number): Vendor =>
@@ -58,7 +60,10 @@ function startRound(t: TestContext, pairCount: number, vendors: Record<string, V
     const price = await sharedRequests.join(requestKey, signal, async (sharedSignal) => {
       requestCounts.set(requestKey, (requestCounts.get(requestKey) ?? 0) + 1)
       await clock.sleep(100, sharedSignal)
-      return vendors[source]?.(clock.now().monoMs / 1_000, pair)
+      const response = vendors[source]?.(clock.now().monoMs / 1_000, pair)
+      if (response !== 'timeout') return response
+      await clock.sleep(4_900, sharedSignal)
+      return undefined
     })
     if (price === undefined) return { pair, reason: 'an error' }
     return { pair, price: BigInt(price) as Price, observedAtMs: clock.now().wallMs }
@@ -67,7 +72,7 @@ function startRound(t: TestContext, pairCount: number, vendors: Record<string, V
   const listings = getListings(file, pairs)
   const prices = new FilePrices({ clock, logger }, listings, requireConfig({}).settings)
   const retries = new FileRetries(
-    { clock, logger, prices, markets: { listings, fetch, hasTurns: () => true } },
+    { clock, logger, prices, markets: { listings, fetch, getWaitMs: () => 0 } },
     intervalMs,
   )
   const cancellation = new AbortController()
@@ -92,6 +97,8 @@ describe("the retries of a file's sources", () => {
     ['three requests per minute', 20, { limited: allowOnly(3, 60), shared: healthy }],
     ['one request per minute', 8, { limited: allowOnly(1, 60), shared: healthy }],
     ['one request in 15 seconds', 20, { limited: allowOnly(1, 15), other: healthy }],
+    ['one request in 15 seconds, with a shared URL', 20, { limited: allowOnly(1, 15), shared: healthy }],
+    ['one request per second', 30, { limited: allowOnly(1, 1), shared: healthy }],
     ['two vendors', 15, { limited: allowOnly(3, 60), other: allowOnly(5, 60) }],
     [
       'one vendor, while another is down',
@@ -108,11 +115,45 @@ describe("the retries of a file's sources", () => {
     })
   }
 
-  it('price every pair even if each turn needs the shared request again', async (t) => {
-    const round = startRound(t, 20, { limited: allowOnly(1, 15), shared: healthy })
-    await round.clock.advance(599_000)
-    assert.equal(round.observations.length, 20)
-    assert.ok(round.countRequests('shared') <= 20)
+  for (const [name, limited, shared] of [
+    ['limited', rising, steady],
+    ['shared', steady, rising],
+  ] as const) {
+    it(`never hide the age of the ${name} vendor's response when a request is rationed`, async (t) => {
+      const allow = allowOnly(1, 15)
+      const round = startRound(t, 20, {
+        limited: (second, pair) => allow(second, pair) && limited(second, pair),
+        shared,
+      })
+      const startMs = round.clock.now().wallMs
+      await round.clock.advance(599_000)
+      assert.equal(round.observations.length, 20)
+      for (const { price, observedAtMs } of round.observations) {
+        const secondsAfterTimestamp = Number(price) - 1_000_000 - Math.floor((observedAtMs - startMs) / 1_000)
+        assert.ok(secondsAfterTimestamp >= -6 && secondsAfterTimestamp <= 31, String(secondsAfterTimestamp))
+      }
+    })
+  }
+
+  for (const seed of [1, 2, 3]) {
+    it(`send no request more than 12 times if all vendors fail at random (seed ${seed})`, async (t) => {
+      const random = seededRandom(seed)
+      const round = startRound(t, 40, {
+        flaky: () => (random.below(100) < 80 ? undefined : 1_000),
+        shared: () => (random.below(100) < 30 ? undefined : 1_000),
+      })
+      await round.clock.advance(599_000)
+      assert.ok(round.observations.length > 0)
+      assert.ok(round.countRequests() <= 12)
+    })
+  }
+
+  it("don't wait for other pairs' requests to time out", async (t) => {
+    const round = startRound(t, 64, {
+      vendor: (second, pair) => (pair === 'COIN9-USD' && second > 60 ? 1_000 : 'timeout'),
+    })
+    await round.clock.advance(240_000)
+    assert.equal(round.observations.length, 1)
   })
 
   it("don't ask the working vendor during an outage, and end with the round", async (t) => {
@@ -134,7 +175,7 @@ describe("the retries of a file's sources", () => {
     })
   }
 
-  it("never use an old price that was fetched for another pair's turn", async (t) => {
+  it("don't use a price from another pair's turn if there is a retry for each pair", async (t) => {
     const limited = allowOnly(1, 60)
     const round = startRound(t, 5, { limited: (second, pair) => limited(second, pair) && 1_000_000, shared: rising })
     const startMs = round.clock.now().wallMs
@@ -146,12 +187,11 @@ describe("the retries of a file's sources", () => {
   })
 
   it('never use an old price that looks recent because the clock was set back', async (t) => {
-    const round = startRound(t, 20, { limited: allowOnly(1, 15), shared: (second) => (second < 60 ? 998 : 1_002) })
-    await round.clock.advance(59_000)
-    const earlierCount = round.observations.length
-    round.clock.jumpWall(-15_000)
+    const round = startRound(t, 1, { down: downUntil(15), shared: (second) => (second < 15 ? 998 : 1_002) })
+    await round.clock.advance(20_000)
+    round.clock.jumpWall(-20_000)
     await round.clock.advance(10_000)
-    assert.equal(round.observations[earlierCount]?.price, 1_001n)
+    assert.equal(round.observations[0]?.price, 1_001n)
   })
 
   it("don't let the check of a pair that always fails hold up the other pairs", async (t) => {
