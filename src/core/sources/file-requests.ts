@@ -129,7 +129,12 @@ export class FileRequests {
       (other) => other !== listing && other.requestKey === listing.requestKey,
     )
     // The first listing sends the request. Another one may belong to a source that has no turn under its rate limit.
-    const results = await Promise.all([listing, ...sharing].map((other) => this.#fetch(other, signal)))
+    const fetches = [listing, ...sharing].map((other) => this.#fetch(other, signal))
+    const results = await Promise.all(fetches).catch((error: unknown) => {
+      // The vendor also counts a request that we abort.
+      this.#budget.recordRetry(listing)
+      throw error
+    })
     if (results.some(isPostponed)) return
     this.#budget.recordRetry(listing)
     this.#recordOutcome(listing, hadFailed)

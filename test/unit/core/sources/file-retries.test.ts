@@ -135,6 +135,32 @@ describe("the retries of a file's sources", () => {
     })
   }
 
+  it('fetch a pair again if the process was paused while it waited for a rationed request', async (t) => {
+    const round = startRound(t, 20, { limited: allowOnly(1, 15), shared: healthy })
+    await round.clock.advance(130_000)
+    const countBeforePause = round.observations.length
+    round.clock.compute(70_000)
+    const resumedAtMs = round.clock.now().wallMs
+    await round.clock.advance(399_000)
+    const outdated = round.observations.slice(countBeforePause).filter(({ observedAtMs }) => observedAtMs < resumedAtMs)
+    assert.deepEqual(outdated, [])
+    assert.equal(round.observations.length, 20)
+  })
+
+  it('count a request that is aborted because its caller leaves', async (t) => {
+    const round = startRound(t, 1, { shared: () => 'timeout' })
+    await round.clock.advance(6_000)
+    round.cancellation.abort()
+    for (let callers = 0; callers < 20; callers++) {
+      const caller = new AbortController()
+      const response = round.retries.watch(['COIN0-USD'], caller.signal).next()
+      await round.clock.advance(4_000)
+      caller.abort()
+      await response
+    }
+    assert.equal(round.countRequests(), 10)
+  })
+
   for (const seed of [1, 2, 3]) {
     it(`send no request more than 12 times if all vendors fail at random (seed ${seed})`, async (t) => {
       const random = seededRandom(seed)
