@@ -152,7 +152,8 @@ export class FileRequests {
     if (this.hasFailed(listing)) {
       const failed = this.#markets.listings.filter((other) => other.source === listing.source && this.hasFailed(other))
       this.#budget.recordFailure(listing, countRequests(failed, listing.source))
-      if (this.#markets.getWaitMs(listing, 1) > 0) this.#budget.recordRateLimit(listing)
+      const pauseMs = this.#markets.getWaitMs(listing, 1)
+      if (pauseMs > 0) this.#budget.recordRateLimit(listing, pauseMs)
     } else if (hadFailed) {
       this.#budget.recordRecovery(listing)
     }

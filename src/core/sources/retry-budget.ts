@@ -1,4 +1,4 @@
-import type { Clock } from '../../lib/clock.ts'
+import type { Clock, Random } from '../../lib/clock.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import type { Listing } from './file-listings.ts'
 
@@ -17,6 +17,8 @@ const RETRIES_WITHOUT_TURNS = 2
 const FIRST_DELAY_MS = 3_000
 /** The time between the last retry and the end of the round, as a fraction of a delay. */
 const FINAL_MARGIN = 0.25
+/** The longest random delay after a source has paused its requests. */
+const MAX_JITTER_MS = 10_000
 
 interface RequestState {
   retries: number
@@ -44,6 +46,7 @@ interface SourceState {
  */
 export class RetryBudget {
   readonly #clock: Clock
+  readonly #random: Random
   readonly #startMs: number
   readonly #endMs: number
   readonly #maxRetries: number
@@ -51,8 +54,9 @@ export class RetryBudget {
   readonly #sources = new Map<string, SourceState>()
 
   /** @param durationMs - the time until the round ends */
-  constructor(clock: Clock, durationMs: number) {
+  constructor(clock: Clock, random: Random, durationMs: number) {
     this.#clock = clock
+    this.#random = random
     this.#startMs = clock.now().monoMs
     this.#endMs = this.#startMs + durationMs
     this.#maxRetries = Math.max(MAX_RETRIES, Math.ceil(countRationedRetries(durationMs)))
@@ -138,9 +142,16 @@ export class RetryBudget {
     source.dueAtMs = monoMs + source.turnMs
   }
 
-  /** Makes the source's requests take turns from their first retry on. */
-  recordRateLimit(listing: Listing): void {
-    this.#getSource(listing).isRateLimited = true
+  /**
+   * Makes the source's requests take turns from their first retry on, and adds a random delay to its pause. If all nodes resumed together,
+   * they could spend their few requests on different pairs. This way one proposes first, and the others fetch the pairs that it proposed.
+   */
+  recordRateLimit(listing: Listing, pauseMs: number): void {
+    const source = this.#getSource(listing)
+    const pauseEndMs = this.#clock.now().monoMs + pauseMs
+    const maxJitterMs = Math.min(MAX_JITTER_MS, pauseMs, Math.max(0, this.#endMs - pauseEndMs) / 2)
+    source.isRateLimited = true
+    source.dueAtMs = Math.max(source.dueAtMs, pauseEndMs + this.#random() * maxJitterMs)
   }
 
   recordRecovery(listing: Listing): void {

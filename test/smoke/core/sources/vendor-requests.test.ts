@@ -42,11 +42,11 @@ function trackRequests(t: TestContext): () => Promise<void> {
 async function createFeed(
   t: TestContext,
   filePairs: object,
-  { query = '', fields = {}, firstFields = {}, intervalMs = 600_000 } = {},
+  { query = '', fields = {}, firstFields = {}, intervalMs = 600_000, random = 0.99 } = {},
 ) {
   const clock = new ManualClock()
   const waitForResponses = trackRequests(t)
-  const components = { clock, logger: new RecordingLogger(), counters: new RecordingCounters(), random: () => 0.99 }
+  const components = { clock, logger: new RecordingLogger(), counters: new RecordingCounters(), random: () => random }
   const mock = await startVendorMock(t)
   /** Responses wait until all timers of the same moment have fired. */
   let advancing = Promise.resolve()
@@ -171,6 +171,17 @@ describe('the requests to a vendor', () => {
     assert.equal(retries?.estimateDelayMs(PAIRS), 60_000)
   })
 
+  it('resume at different times on different nodes after a pause', async (t) => {
+    const requestCounts = []
+    for (const random of [0.1, 0.9]) {
+      const feed = await createFeed(t, listAll(['first']), { random })
+      feed.mock.overrides.set('first', (_, response) => void response.writeHead(429, { 'Retry-After': '60' }).end())
+      await feed.run(65)
+      requestCounts.push(feed.countRequests('first'))
+    }
+    assert.deepEqual(requestCounts, [2, 1])
+  })
+
   it('go on for the other callers if one aborts', async (t) => {
     const feed = await createFeed(t, listAll(['first']))
     const cancellation = new AbortController()
@@ -293,7 +304,7 @@ describe('more pairs than the rate limit of one source allows at once', () => {
   it('are retried one at a time after HTTP 429', async (t) => {
     const feed = await createFeed(t, listAll(['first'], pairs), { ...options, firstFields: {} })
     feed.respond('first', 429, '')
-    await feed.run(20)
+    await feed.run(25)
     assert.equal(feed.countRequests('first'), pairs.length + 1)
   })
 

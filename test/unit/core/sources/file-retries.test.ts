@@ -213,11 +213,21 @@ describe("the retries of a file's sources", () => {
   })
 
   it('never use an old price that looks recent because the clock was set back', async (t) => {
-    const round = startRound(t, 1, { down: downUntil(15), shared: (second) => (second < 15 ? 998 : 1_002) })
-    await round.clock.advance(20_000)
-    round.clock.jumpWall(-20_000)
-    await round.clock.advance(10_000)
-    assert.equal(round.observations[0]?.price, 1_001n)
+    const round = startRound(t, 2, {
+      down: recoverExceptFirstPair(100),
+      shared: (second) => (second < 100 ? 998 : 1_002),
+    })
+    await round.clock.advance(80_000)
+    void round.retries.fetch(['COIN0-USD'], t.signal)
+    // The wall clock stays at the time of that response.
+    for (let second = 0; second < 120; second++) {
+      await round.clock.advance(1_000)
+      round.clock.jumpWall(-1_000)
+    }
+    assert.deepEqual(
+      round.observations.map(({ price }) => price),
+      [1_001n],
+    )
   })
 
   it("don't let the check of a pair that always fails hold up the other pairs", async (t) => {
