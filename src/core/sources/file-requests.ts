@@ -67,6 +67,10 @@ export class FileRequests {
   async send(listing: Listing, signal: AbortSignal): Promise<PairResult> {
     const hadFailed = this.hasFailed(listing)
     const result = await this.#fetch(listing, signal)
+    // A retry may have used its turn for the recent price, and still be waiting for another source.
+    if ('reason' in result && this.canReuse(listing)) return result
+
+    this.#results.set(listing, result)
     // Other signers can trigger these requests, and must not be able to keep delaying the source's retries with one that always fails.
     const hasFailedAgain = hadFailed && 'reason' in result
     if (!isPostponed(result) && !hasFailedAgain) this.#recordOutcome(listing, hadFailed)
@@ -129,7 +133,11 @@ export class FileRequests {
       (other) => other !== listing && other.requestKey === listing.requestKey,
     )
     // The first listing sends the request. Another one may belong to a source that has no turn under its rate limit.
-    const fetches = [listing, ...sharing].map((other) => this.#fetch(other, signal))
+    const fetches = [listing, ...sharing].map(async (other) => {
+      const result = await this.#fetch(other, signal)
+      this.#results.set(other, result)
+      return result
+    })
     const results = await Promise.all(fetches).catch((error: unknown) => {
       // The vendor also counts a request that we abort.
       this.#budget.recordRetry(listing)
@@ -143,7 +151,6 @@ export class FileRequests {
   async #fetch(listing: Listing, signal: AbortSignal): Promise<PairResult> {
     const result = await this.#markets.fetch(listing, signal)
     signal.throwIfAborted()
-    this.#results.set(listing, result)
     this.#receivedAtMs.set(result, this.#clock.now().monoMs)
     return result
   }

@@ -238,6 +238,18 @@ describe("the retries of a file's sources", () => {
     assert.equal(round.observations.length, 19)
   })
 
+  it("keep a turn's price if a check fails while they wait for another vendor", async (t) => {
+    const round = startRound(t, 1, {
+      limited: (second) => (second > 1 && second < 6 ? 1_000 : undefined),
+      slow: (second) => (second < 1 ? undefined : 'timeout'),
+      shared: healthy,
+    })
+    await round.clock.advance(6_000)
+    void round.retries.fetch(['COIN0-USD'], t.signal)
+    await round.clock.advance(10_000)
+    assert.equal(round.observations.length, 1)
+  })
+
   it('are not postponed by checks that keep failing', async (t) => {
     const round = startRound(t, 2, { vendor: recoverExceptFirstPair(30) })
     for (let second = 0; second < 200; second += 5) {
