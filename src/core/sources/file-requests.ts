@@ -6,7 +6,7 @@ import { RATIONED_INTERVAL_MS, type RetryBudget } from './retry-budget.ts'
 
 /** A pair never has to look further back, or wait longer, for a response to a rationed request. */
 const MAX_RATIONED_DISTANCE_MS = RATIONED_INTERVAL_MS / 2
-/** A pair that waits for a rationed request looks this often, because the check of a proposal may bring a response sooner. */
+/** How often a pair polls while it waits for a rationed request. Checking a proposal may bring a response sooner. */
 const POLL_INTERVAL_MS = 250
 
 /** Access to the sources in GP_SOURCEFILE. */

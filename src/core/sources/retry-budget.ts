@@ -17,7 +17,7 @@ const RETRIES_WITHOUT_TURNS = 2
 const FIRST_DELAY_MS = 3_000
 /** The time between the last retry and the end of the round, as a fraction of a delay. */
 const FINAL_MARGIN = 0.25
-/** The longest random delay after a source has paused its requests. */
+/** The longest random delay that is added to a rate limit's pause. */
 const MAX_JITTER_MS = 10_000
 
 interface RequestState {
