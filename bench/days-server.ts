@@ -9,7 +9,7 @@ import { type DayNumber, computeRecordsPath } from '../src/protocol/days/day-rec
 import { toHex } from '../src/protocol/hex.ts'
 import { INTERVAL_MS, attestBy, statement, testSigners } from '../test/helpers/protocol/statements.ts'
 import { createArchiveFiles, createSampleDays } from '../test/helpers/db/verify/sample-archive.ts'
-import { type HttpServer, startListening } from '../src/lib/http-server.ts'
+import { type HttpServer, startListening } from '../src/lib/http/http-server.ts'
 import { HOST } from './node-process.ts'
 
 export const SIGNERS = testSigners(4)

@@ -1,7 +1,7 @@
 import { appendFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
-import { type HttpServer, startListening } from '../src/lib/http-server.ts'
+import { type HttpServer, startListening } from '../src/lib/http/http-server.ts'
 import { HOST, NodeProcess, type Settings, type Version, runCommand } from './node-process.ts'
 import type { Workbench } from './workbench.ts'
 

@@ -1,7 +1,7 @@
-import { parseExchangeResponse } from '../../src/core/sources/exchange-response.ts'
+import { parseExchangeResponse } from '../../src/core/sources/http/exchange-response.ts'
 import { SourceError } from '../../src/core/fetch/price-source.ts'
 import { EXCHANGES, type Exchange } from '../../src/core/sources/exchanges.ts'
-import { explain, selectExcerpt } from '../../src/core/sources/response-quotes.ts'
+import { explain, selectExcerpt } from '../../src/core/sources/http/response-quotes.ts'
 import { formatPrice, parsePrice } from '../../src/protocol/price.ts'
 import { type Target, encodeUtf8, assertRule, decodeUtf8 } from '../target.ts'
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { Command } from 'commander'
 import { expandHome } from '../config/home-path.ts'
-import { mayHaveAbandonedProxy } from '../lib/proxy-fallback.ts'
+import { mayHaveAbandonedProxy } from '../lib/http/proxy-fallback.ts'
 import { stripInvisible } from '../lib/text.ts'
 import { EXIT_CODES } from '../node/runtime/stop-signals.ts'
 import { PACKAGE_DIRECTORY, VERSION } from '../version.ts'

@@ -1,7 +1,7 @@
 import type { RemoteSignerSource } from '../core/keys/remote-signer.ts'
 import type { SigningKeySource } from '../core/keys/signing-key.ts'
 import { toSignedSource } from '../core/sources/exchanges.ts'
-import type { SourceFile } from '../core/sources/file-listings.ts'
+import type { SourceFile } from '../core/sources/file/file-listings.ts'
 import { isErr } from '../lib/result.ts'
 import type { SecretValue } from '../lib/secret-value.ts'
 import type { Address } from '../protocol/address.ts'

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import type { SourceFile } from '../core/sources/file-listings.ts'
+import type { SourceFile } from '../core/sources/file/file-listings.ts'
 import { readTextFileLeniently } from '../lib/files.ts'
 import { isErr } from '../lib/result.ts'
 import { SecretValue } from '../lib/secret-value.ts'

@@ -1,6 +1,6 @@
 import { type ServerResponse, createServer } from 'node:http'
 import { Counter, Gauge, Registry } from 'prom-client'
-import { type HttpServer, startListening } from '../../lib/http-server.ts'
+import { type HttpServer, startListening } from '../../lib/http/http-server.ts'
 import type { FeedPusher } from './feed-pusher.ts'
 
 /**

@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { CodedError } from '../../lib/errors.ts'
-import { getStatusAdvice, resolveNodeUrl, sendNodeRequest } from '../../lib/node-http.ts'
+import { getStatusAdvice, resolveNodeUrl, sendNodeRequest } from '../../lib/http/node-http.ts'
 import { isErr } from '../../lib/result.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Hex } from '../../protocol/hex.ts'

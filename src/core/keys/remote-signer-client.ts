@@ -1,10 +1,15 @@
 import { Agent as HttpAgent } from 'node:http'
 import { type AgentOptions, Agent as HttpsAgent } from 'node:https'
-import { getCertificateAdvice } from '../../lib/certificate-errors.ts'
+import { getCertificateAdvice } from '../../lib/http/certificate-errors.ts'
 import type { Clock } from '../../lib/clock.ts'
-import { type Fetch, JsonRpcClient, type JsonRpcResponse, JsonRpcTransportError } from '../../lib/json-rpc-client.ts'
+import {
+  type Fetch,
+  JsonRpcClient,
+  type JsonRpcResponse,
+  JsonRpcTransportError,
+} from '../../lib/http/json-rpc-client.ts'
 import { isObject } from '../../lib/json.ts'
-import { lightFetch } from '../../lib/light-fetch.ts'
+import { lightFetch } from '../../lib/http/light-fetch.ts'
 import type { SecretValue } from '../../lib/secret-value.ts'
 import { escapeUnprintable } from '../../lib/text.ts'
 import { SigningError } from './typed-data-signer.ts'

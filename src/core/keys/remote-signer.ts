@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { type BackoffOptions, computeRetryDelayMs, sleepUnlessAborted } from '../../lib/backoff.ts'
-import { validateClientCertificate } from '../../lib/client-certificate.ts'
+import { validateClientCertificate } from '../../lib/http/client-certificate.ts'
 import type { Components } from '../../lib/components.ts'
 import { readTextFile } from '../../lib/files.ts'
 import { followFile } from '../../lib/follow-file.ts'

@@ -3,7 +3,7 @@ import { type Observation, type Price, formatPrice } from '../../protocol/price.
 import { exceedsDeviation, formatDeviation } from '../consensus/deviation.ts'
 import { type Failure, type PairResult, getPrivateReason, joinExplanations } from '../fetch/price-source.ts'
 import { FrozenPrices } from './frozen-prices.ts'
-import type { SourceComponents } from './http-source.ts'
+import type { SourceComponents } from './http/http-source.ts'
 
 /** The latest price of one pair from one exchange. */
 export interface SourcePrice {

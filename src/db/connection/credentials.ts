@@ -10,7 +10,7 @@ import {
   createSecureContext,
   getCACertificates,
 } from 'node:tls'
-import { validateClientCertificate } from '../../lib/client-certificate.ts'
+import { validateClientCertificate } from '../../lib/http/client-certificate.ts'
 import type { ConnectionSettings } from '../../lib/connection-string.ts'
 import { TextFileError } from '../../lib/decode-text.ts'
 import { getErrorCode } from '../../lib/errors.ts'

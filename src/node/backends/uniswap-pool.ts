@@ -4,7 +4,7 @@ import { ChainClient, ChainError } from '../../core/sources/chain/chain-client.t
 import { PoolReader } from '../../core/sources/chain/pool-reader.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
-import { lightFetch } from '../../lib/light-fetch.ts'
+import { lightFetch } from '../../lib/http/light-fetch.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 

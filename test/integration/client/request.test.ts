@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { describe, it } from 'node:test'
-import { startListening } from '../../../src/lib/http-server.ts'
+import { startListening } from '../../../src/lib/http/http-server.ts'
 import { startForgetfulGateway } from '../../helpers/db/forgetful-gateway.ts'
 import { OPTIONS, client, startNodeWithRows, createProposal } from '../../helpers/client/price-nodes.ts'
 import { TEST_CHAIN } from '../../helpers/agreements/members/version-chains.ts'

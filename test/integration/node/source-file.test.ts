@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { NodeNetwork } from '../../helpers/cluster/running-node.ts'
-import { VENDOR_KEYS, startVendorMock } from '../../helpers/core/sources/vendor-mock.ts'
+import { VENDOR_KEYS, startVendorMock } from '../../helpers/core/sources/file/vendor-mock.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 

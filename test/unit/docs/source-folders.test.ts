@@ -132,7 +132,7 @@ describe('code that runs outside a node', () => {
   })
 
   it('in the bundle of `push` reads prices only through the client', () => {
-    const shared = ['client', 'core/keys', 'core/sources/chain', 'protocol', 'lib', '../contracts']
+    const shared = ['client', 'core/keys', 'core/sources/chain/chain-client.ts', 'protocol', 'lib', '../contracts']
     assertImports(
       (file) => isInside(file, 'addons/push') && !isInside(file, 'addons/push/commands'),
       ({ target }) => isInside(target, 'addons/push', ...shared),

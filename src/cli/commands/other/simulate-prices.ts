@@ -5,7 +5,7 @@ import {
   type SimulatedFailure,
   SIMULATED_FAILURES,
   startSimulatedPriceServer,
-} from '../../../core/sources/simulated-price-server.ts'
+} from '../../../core/sources/simulated/simulated-price-server.ts'
 import { systemClock } from '../../../lib/clock.ts'
 import { CommandError } from '../../errors.ts'
 import { createProcessLogger, readVariables, runUntilStopped } from '../../runtime.ts'

@@ -1,9 +1,14 @@
-import { getCertificateAdvice } from '../../../lib/certificate-errors.ts'
+import { getCertificateAdvice } from '../../../lib/http/certificate-errors.ts'
 import { type Clock, systemClock } from '../../../lib/clock.ts'
 import { CodedError } from '../../../lib/errors.ts'
-import { type Fetch, JsonRpcClient, type JsonRpcResponse, JsonRpcTransportError } from '../../../lib/json-rpc-client.ts'
+import {
+  type Fetch,
+  JsonRpcClient,
+  type JsonRpcResponse,
+  JsonRpcTransportError,
+} from '../../../lib/http/json-rpc-client.ts'
 import type { Logger } from '../../../lib/logger.ts'
-import { parseRetryAfter } from '../../../lib/retry-after.ts'
+import { parseRetryAfter } from '../../../lib/http/retry-after.ts'
 import type { SecretValue } from '../../../lib/secret-value.ts'
 import { escapeUnprintable } from '../../../lib/text.ts'
 import { TokenBucket } from '../../../lib/token-bucket.ts'

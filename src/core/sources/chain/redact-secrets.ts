@@ -1,5 +1,5 @@
 import { REDACTED } from '../../../lib/secret-value.ts'
-import { decodeUrlComponent, encodeCredentials } from '../../../lib/url-credentials.ts'
+import { decodeUrlComponent, encodeCredentials } from '../../../lib/http/url-credentials.ts'
 
 /** Shorter components of a URL, such as `v3`, can't be secrets. Redacting them would only garble messages. */
 const MIN_SECRET_LENGTH = 4

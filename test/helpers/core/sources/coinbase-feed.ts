@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { resolveExchanges } from '../../../../src/core/sources/source-prices.ts'
-import { type SourceComponents, createHttpSource } from '../../../../src/core/sources/http-source.ts'
+import { type SourceComponents, createHttpSource } from '../../../../src/core/sources/http/http-source.ts'
 import type { PriceSource } from '../../../../src/core/fetch/price-source.ts'
 import { RecordingLogger } from '../../recorders.ts'
 

@@ -4,7 +4,7 @@ import { createNetworkSource, createExchangeSources } from '../../../../src/core
 import {
   type SimulatedFailure,
   startSimulatedPriceServer,
-} from '../../../../src/core/sources/simulated-price-server.ts'
+} from '../../../../src/core/sources/simulated/simulated-price-server.ts'
 import { EXCHANGE_NAMES, type ExchangeName } from '../../../../src/core/sources/exchanges.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { formatPrice } from '../../../../src/protocol/price.ts'

@@ -1,4 +1,4 @@
-import { isLoopback } from '../../../../lib/loopback.ts'
+import { isLoopback } from '../../../../lib/http/loopback.ts'
 
 interface PeerPageTarget {
   /** The multiaddrs that the node listens on. */

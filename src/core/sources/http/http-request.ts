@@ -1,0 +1,309 @@
+import { Agent as HttpAgent } from 'node:http'
+import { Agent as HttpsAgent } from 'node:https'
+import process from 'node:process'
+import {
+  type AxiosError,
+  type AxiosRequestConfig,
+  type AxiosResponse,
+  create as createAxios,
+  isAxiosError,
+} from 'axios'
+import { getCertificateAdvice } from '../../../lib/http/certificate-errors.ts'
+import type { Clock } from '../../../lib/clock.ts'
+import { isLoopback } from '../../../lib/http/loopback.ts'
+import { parseRetryAfter } from '../../../lib/http/retry-after.ts'
+import { tryParseJson } from '../../../lib/text.ts'
+import { SourceError } from '../../fetch/price-source.ts'
+import { CHECK_PAIRS } from './exchange-response.ts'
+import { type Exchange, getUrlVariable } from '../exchanges.ts'
+import {
+  type Quote,
+  createRateLimitError,
+  explain,
+  findErrorMessage,
+  isHtml,
+  isRateLimitMessage,
+  selectExcerpt,
+} from './response-quotes.ts'
+import type { ResponseTimes } from './response-time.ts'
+
+const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/
+
+const http = createAxios({
+  headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
+  responseType: 'text',
+  // This limit applies after decompression. Bitstamp returns all trades of the last hour, which is usually about 170 kB, but several
+  // times as much on a volatile day.
+  maxContentLength: 5_000_000,
+  maxRedirects: 3,
+  validateStatus: () => true,
+})
+
+/** A proxy that is configured in the environment. */
+interface Proxy {
+  /** The name of the variable, for example `HTTPS_PROXY`. */
+  readonly variable: string
+  /** The host and port, without credentials. */
+  readonly address: string
+  /** Whether it is an HTTP proxy, which is the only kind that we support. */
+  readonly isHttp: boolean
+}
+
+/** Describes where a request went, for error messages. */
+interface Route {
+  readonly exchange: Exchange
+  /** The source's name and host, and any proxy. Messages start with it. */
+  readonly serverName: string
+  /** The host and port of the URL. */
+  readonly host: string
+  /** Undefined for a direct connection. */
+  readonly proxy: Proxy | undefined
+  /** The host of the last redirect, if it differs from `host`. */
+  readonly redirectedTo: string | undefined
+  /** The variable that configures the URL. */
+  readonly urlVariable: string
+}
+
+interface RequestOptions {
+  /** The source's name, for messages. */
+  readonly source: string
+  readonly exchange: Exchange
+  /** How long the caller waits before it aborts the signal. This value is only used in the error message. */
+  readonly timeoutMs: number
+  readonly clock: Clock
+  /** Called with the current Unix time according to the server, if its response has a date. The status doesn't matter. */
+  readonly onServerTime: (timeMs: number) => void
+}
+
+export interface SuccessfulResponse {
+  /** It may contain API keys. */
+  readonly body: string
+  /** Describes the actual route, including any proxy. */
+  readonly serverName: string
+  readonly times: ResponseTimes
+}
+
+/**
+ * Sends a GET request to a price source, through the proxy from the environment if there is one.
+ *
+ * @param signal - must abort when the request times out. We don't use axios's timeout, because every received byte restarts it.
+ * @throws {SourceError} with advice for the operator, if the request fails or the response's status is not 2xx
+ */
+export async function sendRequest(
+  url: string,
+  { source, exchange, timeoutMs, clock, onServerTime }: RequestOptions,
+  signal: AbortSignal,
+): Promise<SuccessfulResponse> {
+  const parsedUrl = new URL(url)
+  const { host } = parsedUrl
+  const { headers = {}, secrets = [] } = exchange
+  const hasCredentials = Object.keys(headers).length > 0 || secrets.length > 0
+  const isLocal = isLoopback(parsedUrl)
+  const connectedHosts = new Set<string>()
+  let redirectedTo: string | undefined
+
+  const config: AxiosRequestConfig = {
+    httpAgent: createAgent(HttpAgent, connectedHosts, signal),
+    httpsAgent: createAgent(HttpsAgent, connectedHosts, signal),
+    headers,
+    signal,
+    beforeRedirect(to, _response, from) {
+      const isDowngrade = from.url.startsWith('https:') && to['protocol'] !== 'https:'
+      if (isDowngrade) throw new Error('redirect from HTTPS to an unencrypted URL')
+      const targetHost = new URL(String(to['href'])).host
+      // Dropping the headers wouldn't be enough, because the server may have copied a key from the URL into the new one.
+      if (hasCredentials && targetHost !== host)
+        throw new Error('redirect of a request with credentials to another host')
+      redirectedTo = targetHost === host ? undefined : targetHost
+    },
+  }
+  if (isLocal) config.proxy = false
+  const outcome = await http.get<string>(url, config).catch((error: unknown) => ({ error }))
+
+  // axios doesn't report whether it used a proxy, so we check whether any connection went directly to the server.
+  const hostWithoutBrackets = parsedUrl.hostname.replace(/^\[|\]$/g, '')
+  const wasDirect = isLocal || connectedHosts.has(hostWithoutBrackets)
+  const proxy = wasDirect ? undefined : findEnvironmentProxy(parsedUrl)
+  const via = proxy === undefined ? '' : ` through ${describeProxy(proxy)}`
+  const route = {
+    exchange,
+    serverName: `${source} (${host}${via})`,
+    host,
+    proxy,
+    redirectedTo,
+    urlVariable: getUrlVariable(exchange),
+  }
+
+  if ('error' in outcome) throw explainFailedRequest(outcome.error, route, { timeoutMs, hasTimedOut: signal.aborted })
+  const isSuccess = outcome.status >= 200 && outcome.status <= 299
+  const times = parseResponseTimes(outcome)
+  // A proxy's error page has the proxy's time, which may be as wrong as this machine's.
+  const isFromServer = isSuccess || wasDirect
+  if (isFromServer && times.dateMs !== undefined) onServerTime(times.dateMs + (times.cacheAgeMs ?? 0))
+
+  if (!isSuccess) throw createStatusError(outcome, route, clock.now().wallMs)
+  return { body: outcome.data, serverName: route.serverName, times }
+}
+
+/**
+ * Creates an agent for a single request, which records the hosts that it connects to.
+ *
+ * @param signal - closes the agent's connections. axios would otherwise leave a connection to an unresponsive proxy open.
+ */
+function createAgent(Agent: typeof HttpAgent, connectedHosts: Set<string>, signal: AbortSignal): HttpAgent {
+  // Requests are minutes apart, so the server would close an idle connection before we could reuse it.
+  const options = { keepAlive: false, signal }
+  const agent = new Agent(options)
+  const createConnection = agent.createConnection.bind(agent)
+  agent.createConnection = (target, callback) => {
+    connectedHosts.add(String(target.host))
+    return createConnection(target, callback)
+  }
+  return agent
+}
+
+/** Finds the proxy for a URL. It checks the variables in the same order as axios. */
+function findEnvironmentProxy(url: URL): Proxy | undefined {
+  const schemeVariable = `${url.protocol.slice(0, -1)}_proxy`
+  const candidates = [schemeVariable, schemeVariable.toUpperCase(), 'all_proxy', 'ALL_PROXY']
+  const variable = candidates.find((name) => process.env[name])
+  if (variable === undefined) return undefined
+
+  const value = process.env[variable] ?? ''
+  // If the value has no scheme, axios uses the scheme of the requested URL.
+  const proxyUrl = URL.parse(value.includes('://') ? value : `${url.protocol}//${value}`)
+  return {
+    variable,
+    // A value that isn't a URL is not shown, because it may be a password.
+    address: proxyUrl?.host || '(invalid URL)',
+    isHttp: value.startsWith('https://') || proxyUrl?.protocol === 'http:',
+  }
+}
+
+function describeProxy({ address, variable }: Proxy): string {
+  return `the proxy ${address} from ${variable}`
+}
+
+/** Creates the error for a response whose status is not 2xx. */
+function createStatusError(response: AxiosResponse<string>, route: Route, nowMs: number): SourceError {
+  const { exchange, serverName, proxy } = route
+  const { status, headers, data } = response
+  if (status === 407 && proxy !== undefined) {
+    const advice = `set ${proxy.variable} to http://USER:PASSWORD@HOST:PORT`
+    return new SourceError('unreachable', `Authentication is required by ${describeProxy(proxy)} (HTTP 407): ${advice}`)
+  }
+
+  const retryAfterMs = parseRetryAfter({ get: (name) => headers[name] }, nowMs)
+  const retryHint = retryAfterMs === undefined ? '' : `, retry after ${Math.ceil(retryAfterMs / 1000)} s`
+  const hasBody = data.trim() !== ''
+  const describeResponse = (quote: Quote): string =>
+    hasBody ? `HTTP ${status} ${quote(selectExcerpt(data))}${retryHint}` : `HTTP ${status}${retryHint}`
+  const isRateLimit = status === 429 || isRateLimitMessage(findErrorMessage(tryParseJson(data)) ?? '')
+  if (isRateLimit) return createRateLimitError(route, describeResponse, retryAfterMs)
+
+  // Vendors use the same status for different problems, so their own message is better than a guess.
+  const mayBeFromProxy = proxy !== undefined && isHtml(data)
+  const hasVendorMessage = exchange.isFromFile === true && hasBody && !mayBeFromProxy
+  const advice = hasVendorMessage ? '' : `: ${getStatusAdvice(status, route)}`
+  const explanation = explain(exchange, (quote) => `${serverName} returned ${describeResponse(quote)}${advice}`)
+  return new SourceError('http-status', explanation, { retryAfterMs })
+}
+
+function getStatusAdvice(status: number, { exchange, proxy, urlVariable }: Route): string {
+  if (status === 401) return `check the API key for ${urlVariable}`
+  if (status === 403 || status === 451) {
+    const advice = 'Connect from another address, or use other exchanges (GP_SOURCE). If you use an API key, check it'
+    if (proxy === undefined) return `the server is probably blocking this machine's IP address or its region. ${advice}`
+    return `the proxy forbids the request, or the server is blocking the proxy's IP address or its region. ${advice}`
+  }
+  if (status < 500 && exchange.isFromFile === true) return 'check its url, symbols and any API key in GP_SOURCEFILE'
+  if (status < 500) return `it may not list the pair, or ${urlVariable} may be wrong; ${CHECK_PAIRS}`
+  if (proxy === undefined) return 'the problem is on the server'
+  return 'the problem is on the server, or the proxy cannot reach it'
+}
+
+/** Returns the error to throw for a request that got no complete response. Unexpected errors are returned unchanged. */
+function explainFailedRequest(
+  error: unknown,
+  route: Route,
+  { timeoutMs, hasTimedOut }: { readonly timeoutMs: number; readonly hasTimedOut: boolean },
+): unknown {
+  const { serverName, proxy } = route
+  if (proxy?.isHttp === false) {
+    const advice = `${proxy.variable} must be the URL of an HTTP proxy, such as http://HOST:PORT`
+    // We don't attach the original error as the cause, because it could reveal a password in the variable.
+    return new SourceError('unreachable', `Cannot connect to ${serverName}: ${advice}`)
+  }
+  if (hasTimedOut) {
+    const advice = "check this machine's network connection if this persists"
+    return new SourceError('timeout', `${serverName} timed out after ${timeoutMs / 1000} s: ${advice}`)
+  }
+  return isAxiosError(error) ? convertAxiosError(error, route) : error
+}
+
+function convertAxiosError(error: AxiosError, route: Route): SourceError {
+  const { exchange, serverName, urlVariable, redirectedTo } = route
+  // axios has no separate code for this error.
+  if (error.message.startsWith('maxContentLength')) {
+    return new SourceError(
+      'unexpected-shape',
+      `${serverName} returned a response that is too large: check ${urlVariable}`,
+    )
+  }
+
+  // The axios error itself must not become the cause, because it contains the whole request, including any credentials.
+  const options = error.cause === undefined ? {} : { cause: error.cause }
+  const code = error.code ?? 'no code'
+  const advice = `check GP_PAIRS and ${urlVariable}`
+  if (code === 'ERR_FR_TOO_MANY_REDIRECTS') {
+    return new SourceError('http-status', `${serverName} redirected too many times: ${advice}`, options)
+  }
+  if (code === 'ERR_FR_REDIRECTION_FAILURE') {
+    return new SourceError('http-status', `${serverName} redirected to an unsafe address: ${advice}`, options)
+  }
+  // The target of a redirect is text from a response too.
+  const isTargetPrivate = exchange.isFromFile === true && redirectedTo !== undefined
+  const explanation = explain(exchange, (quote) =>
+    describeConnectionError(code, isTargetPrivate ? { ...route, redirectedTo: quote(redirectedTo) } : route),
+  )
+  return new SourceError('unreachable', explanation, options)
+}
+
+function describeConnectionError(code: string, { serverName, host, proxy, redirectedTo, urlVariable }: Route): string {
+  const target = redirectedTo ?? host
+  const details = redirectedTo === undefined ? `(${code})` : `(${code}, after a redirect from ${host})`
+
+  const certificateAdvice = getCertificateAdvice(code)
+  if (certificateAdvice !== undefined || /CERT|TLS/.test(code)) {
+    const advice = certificateAdvice ?? 'check whether something intercepts TLS'
+    return `The certificate of ${target} is not trusted ${details}: ${advice}`
+  }
+  if (proxy !== undefined) {
+    const advice = `start the proxy, correct ${proxy.variable}, or add ${target} to NO_PROXY`
+    return `The connection to ${describeProxy(proxy)} failed ${details}: ${advice}`
+  }
+  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
+    return `Cannot resolve ${target} ${details}: check this machine's network connection and DNS, and ${urlVariable}`
+  }
+  if (code === 'ECONNREFUSED') {
+    return `Connection refused by ${target} ${details}: start the price server, or correct ${urlVariable}`
+  }
+  const advice = `check this machine's network connection and ${urlVariable}`
+  return `The connection to ${redirectedTo ?? serverName} failed ${details}: ${advice}`
+}
+
+/** @see https://www.rfc-editor.org/rfc/rfc9111#name-age */
+function parseResponseTimes({ headers }: AxiosResponse<string>): ResponseTimes {
+  // If the header is a list, only its first value is used. An invalid value is ignored.
+  const ageSeconds = /^(?<seconds>\d+)\s*(?:,|$)/.exec(String(headers['age']))?.groups?.['seconds']
+  return {
+    cacheAgeMs: ageSeconds === undefined ? undefined : Number(ageSeconds) * 1_000,
+    dateMs: parseHttpDate(headers['date']),
+  }
+}
+
+function parseHttpDate(header: unknown): number | undefined {
+  if (typeof header !== 'string' || !HTTP_DATE.test(header)) return undefined
+  const timeMs = Date.parse(header)
+  return Number.isNaN(timeMs) ? undefined : timeMs
+}

@@ -1,0 +1,149 @@
+import type { PriceRow, PriceTable, ReadablePriceTable, UndisputedPrice, WriteResult } from '../consensus/price-rows.ts'
+import type { Components } from '../../lib/components.ts'
+import type { Logger } from '../../lib/logger.ts'
+import { RecentMap } from '../../lib/recent-map.ts'
+import { formatList, formatUtcTime } from '../../lib/text.ts'
+import { throttleWarnings } from '../../lib/throttle-warnings.ts'
+import { computeFinalTimeMs } from '../../protocol/finality.ts'
+import { selectMedianStatement } from '../../protocol/median-statement.ts'
+import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
+import { type Price, formatPrice } from '../../protocol/price.ts'
+import type { Round, StatementId } from '../../protocol/statement.ts'
+
+/** A node that catches up gets the rows of a round in no particular order. They normally all arrive within this time. */
+export const CATCH_UP_MS = 600_000
+const MAX_FILLED_ROUNDS = 32_768
+
+interface FinalPriceComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
+  readonly settings: SettingsByRound
+  /** Describes a peer for the log. */
+  readonly formatPeer: (peerId: string) => string
+  /** Whether the cursor has passed a round. If that is unknown, the round's deadline is used. */
+  readonly mayBeFinal?: ((round: Round) => boolean | undefined) | undefined
+}
+
+/** Prices by the result of {@link getRoundKey}. */
+type RoundPrices = ReadonlyMap<string, Price | undefined>
+
+/**
+ * Wraps a table, and reports each write that changes the price of a final round.
+ *
+ * Such a row can't be left out: it has a quorum, other tables may contain it, and all tables must converge. But readers may already have
+ * used the earlier price, and a dishonest signer can cause the change on purpose, by withholding the signature that completes a row.
+ */
+export function watchFinalPrices(components: FinalPriceComponents, table: ReadablePriceTable): PriceTable {
+  const watch = new FinalPriceWatch(components, table)
+  return {
+    write: (rows) => watch.write(rows),
+    readContents: (rounds) => table.readContents(rounds),
+    watch: (onLost) => table.watch?.(onLost),
+  }
+}
+
+class FinalPriceWatch {
+  readonly #components: FinalPriceComponents
+  readonly #table: ReadablePriceTable
+  readonly #throttledLogger: Logger
+  /** When a final round without a price got its first row, on the monotonic clock. Filling such a gap doesn't count as a change. */
+  readonly #filledAtMs = new RecentMap<string, number>({ limit: MAX_FILLED_ROUNDS })
+
+  constructor(components: FinalPriceComponents, table: ReadablePriceTable) {
+    this.#components = components
+    this.#table = table
+    this.#throttledLogger = throttleWarnings(components)
+  }
+
+  async write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
+    const lateRows = rows.filter((row) => this.#isFinal(row) && !this.#isBeingFilled(row))
+    if (lateRows.length === 0) return this.#table.write(rows)
+
+    // A failed check must not keep rows from being written, so it is reported only afterwards.
+    const [before] = await Promise.allSettled([this.#readPrices(lateRows)])
+    const results = await this.#table.write(rows)
+    const addedRows = lateRows.filter(({ attestation }) => wasAdded(results.get(attestation.id)))
+    try {
+      if (before.status === 'rejected') throw before.reason
+      await this.#compare(addedRows, before.value)
+    } catch (error) {
+      this.#throttledLogger.warn('cannot check whether late rows have changed the price of a final round', { error })
+    }
+    return results
+  }
+
+  #isFinal({ attestation }: PriceRow): boolean {
+    const { clock, settings, mayBeFinal } = this.#components
+    const { round } = attestation.statement
+    const deadlineMs = computeFinalTimeMs(round, settings.intervalMs, settings.at(round).quietPeriodMs)
+    return mayBeFinal?.(round) ?? clock.now().wallMs >= deadlineMs
+  }
+
+  #isBeingFilled({ attestation }: PriceRow): boolean {
+    const filledAtMs = this.#filledAtMs.get(getRoundKey(attestation)) ?? Number.NEGATIVE_INFINITY
+    return this.#components.clock.now().monoMs - filledAtMs < CATCH_UP_MS
+  }
+
+  async #readPrices(rows: readonly PriceRow[]): Promise<RoundPrices> {
+    const rounds = new Set(rows.map(({ attestation }) => attestation.statement.round))
+    const stored = await this.#table.readUndisputedPrices([...rounds])
+    const byRound = Map.groupBy(stored, getRoundKey)
+    return new Map(Array.from(byRound, ([key, prices]) => [key, selectMedianStatement(prices)?.statement.price]))
+  }
+
+  async #compare(addedRows: readonly PriceRow[], before: RoundPrices): Promise<void> {
+    const rowsOfPricedRounds: PriceRow[] = []
+    for (const row of addedRows) {
+      const key = getRoundKey(row.attestation)
+      if (before.has(key)) rowsOfPricedRounds.push(row)
+      else this.#recordFilledGap(row)
+    }
+    if (rowsOfPricedRounds.length === 0) return
+
+    const after = await this.#readPrices(rowsOfPricedRounds)
+    for (const [key, rows] of Map.groupBy(rowsOfPricedRounds, ({ attestation }) => getRoundKey(attestation))) {
+      const change = { from: before.get(key), to: after.get(key) }
+      if (change.from !== change.to) this.#report(rows[0] as PriceRow, change)
+    }
+  }
+
+  #recordFilledGap({ attestation }: PriceRow): void {
+    const { clock, mayBeFinal } = this.#components
+    const { pair, round } = attestation.statement
+    this.#filledAtMs.set(getRoundKey(attestation), clock.now().monoMs)
+    if (mayBeFinal?.(round) !== true) return
+    this.#throttledLogger.warn(
+      'a late row has given a price to a round that was final without one: if you follow price_finality, read that round again',
+      { pair, round },
+    )
+  }
+
+  #report({ attestation, suppliedBy }: PriceRow, change: Record<'from' | 'to', Price | undefined>): void {
+    const { settings, counters, logger, formatPeer } = this.#components
+    const { id, statement, signatures } = attestation
+    const { pair, round } = statement
+    counters.add('gp_final_price_changes_total', { pair, origin: suppliedBy === undefined ? 'local' : 'peer' })
+
+    const [from, to] = [change.from, change.to].map((price) => (price === undefined ? 'no price' : formatPrice(price)))
+    const start = formatUtcTime(round * settings.intervalMs)
+    let cause = 'This node could not write the row in time, or the database had lost it'
+    if (suppliedBy !== undefined) {
+      const signers = Array.from(signatures.keys(), (signer) => formatSignerLabel(settings, signer))
+      cause =
+        `The row came from ${formatPeer(suppliedBy)}. Unless this node or a database was down at that time, one of the row's ` +
+        `signers may have withheld its signature: ${formatList(signers, signers.length)}`
+    }
+    logger.warn(
+      `a late row has changed the final price of ${pair} at ${start} from ${from} to ${to}: check whether you have used the ` +
+        `earlier price. ${cause}`,
+      { id, round, peer: suppliedBy },
+    )
+  }
+}
+
+/** A row whose slot is taken changes the table too, because it makes the row in that slot disputed. */
+function wasAdded(result: WriteResult | undefined): boolean {
+  return result?.kind === 'written' || result?.kind === 'slot-taken'
+}
+
+function getRoundKey({ statement }: UndisputedPrice): string {
+  return `${statement.pair} ${statement.round}`
+}

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type Server, createServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
+import { after, before, describe, it } from 'node:test'
+import { getCACertificates, setDefaultCACertificates } from 'node:tls'
+import { SourceError } from '../../../../../src/core/fetch/price-source.ts'
+import { ChainClient } from '../../../../../src/core/sources/chain/chain-client.ts'
+import { systemClock } from '../../../../../src/lib/clock.ts'
+import { SecretValue } from '../../../../../src/lib/secret-value.ts'
+import { createCoinbaseFeed } from '../../../../helpers/core/sources/coinbase-feed.ts'
+import { type CoinbaseMock, startCoinbaseMock } from '../../../../helpers/core/sources/coinbase-mock.ts'
+import { ManualClock } from '../../../../helpers/manual-clock.ts'
+import { createSelfSignedCertificate } from '../../../../helpers/self-signed.ts'
+
+describe('the Coinbase source over TLS', () => {
+  const { key, certificate } = createSelfSignedCertificate()
+  const trusted = getCACertificates('default')
+  let plain: CoinbaseMock
+  let secure: Server
+  let location: string | undefined
+
+  before(async () => {
+    plain = await startCoinbaseMock()
+    secure = createServer({ key, cert: certificate }, (request, response) => {
+      if (location === undefined || request.url?.startsWith('/moved') === true) {
+        response.end('{"data":{"currency":"ETH","rates":{"USD":"3021.455"}}}')
+      } else {
+        response.writeHead(302, { location }).end()
+      }
+    })
+    secure.listen(0, '127.0.0.1')
+    await once(secure, 'listening')
+  })
+  after(async () => {
+    setDefaultCACertificates(trusted)
+    await plain.close()
+    await new Promise((resolve) => secure.close(resolve))
+  })
+
+  const fetchUsd = () => {
+    const url = `https://127.0.0.1:${(secure.address() as AddressInfo).port}`
+    return createCoinbaseFeed({ clock: new ManualClock() }, { url }).fetch(['ETH-USD'], new AbortController().signal)
+  }
+
+  it('reports an untrusted certificate, and what to check', async () => {
+    await assert.rejects(fetchUsd(), (error) => {
+      assert.ok(error instanceof SourceError)
+      assert.equal(error.code, 'unreachable')
+      assert.match(error.message, /certificate of 127\.0\.0\.1:\d+ .*\([A-Z_]+\): .* NODE_EXTRA_CA_CERTS/)
+      return true
+    })
+  })
+
+  it('gives the same advice for an RPC endpoint', async () => {
+    const url = new SecretValue(`https://127.0.0.1:${(secure.address() as AddressInfo).port}`)
+    const clock = { ...systemClock, sleep: async () => undefined }
+    await assert.rejects(new ChainClient(url, clock).call('eth_chainId'), { message: /NODE_EXTRA_CA_CERTS/ })
+  })
+
+  describe('with a trusted certificate', () => {
+    before(() => setDefaultCACertificates([certificate]))
+
+    it('reads a price', async () => {
+      location = undefined
+      assert.equal((await fetchUsd()).observations.length, 1)
+    })
+
+    it('follows a redirect to HTTPS', async () => {
+      location = '/moved'
+      assert.equal((await fetchUsd()).observations.length, 1)
+    })
+
+    it('does not follow a redirect to HTTP', async () => {
+      location = `${plain.url}/v2/exchange-rates`
+      await assert.rejects(fetchUsd(), /unsafe address/)
+      assert.equal(plain.requests.length, 0)
+    })
+  })
+})
