@@ -1,8 +1,10 @@
 -- Example queries for the pair ETH-USD. Replace 'gossip-price' with the name of your network, which is listed in the table
 -- networks. To run them all: gossip-price psql -v ON_ERROR_STOP=1 -f sql/queries.sql
+--
+-- They use statement_timestamp(), because now() and current_date stand still for as long as a transaction is open.
 
 -- The current price and its age.
-SELECT price, now() - time AS age
+SELECT price, statement_timestamp() - time AS age
   FROM current_price
  WHERE network = 'gossip-price' AND pair = 'ETH-USD';
 
@@ -15,7 +17,7 @@ SELECT price, time, id
 -- Closing prices for the last 365 days, and the latest price of today.
 SELECT day, close, missing, close_id
   FROM daily_prices
- WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND day >= current_date - 365
+ WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND day >= (statement_timestamp() AT TIME ZONE 'UTC')::date - 365
  ORDER BY day;
 
 -- A price for settlement: the price of the newest final round.
@@ -27,13 +29,13 @@ SELECT price, round, id
 -- One point per round for a chart of the last 24 hours.
 SELECT time, price
   FROM price_rounds
- WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND time > now() - interval '1 day'
+ WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND time > statement_timestamp() - interval '1 day'
  ORDER BY time;
 
 -- Hourly low, high and mean for the last 24 hours.
 SELECT date_trunc('hour', time) AS hour, min(lowest) AS low, max(highest) AS high, avg(price) AS mean
   FROM price_rounds
- WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND time > now() - interval '1 day'
+ WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND time > statement_timestamp() - interval '1 day'
  GROUP BY 1 ORDER BY 1 DESC;
 
 -- Disputed slots, with the signers that signed both of the conflicting statements.
