@@ -260,7 +260,7 @@ CREATE VIEW public.daily_prices AS
      CROSS JOIN LATERAL ( SELECT day.day,
             (ceil((EXTRACT(epoch FROM public.start_of_day(day.day, 'UTC'::text)) / networks.interval_seconds)))::bigint AS first_round,
             (ceil((EXTRACT(epoch FROM public.start_of_day((day.day + 1), 'UTC'::text)) / networks.interval_seconds)))::bigint AS end_round
-           FROM unnest(ARRAY( SELECT (generate_series(date_trunc('day'::text, (first."time" AT TIME ZONE 'UTC'::text)), (now() AT TIME ZONE 'UTC'::text), '1 day'::interval))::date AS generate_series)) day(day)) days)
+           FROM unnest(ARRAY( SELECT (generate_series(date_trunc('day'::text, (first."time" AT TIME ZONE 'UTC'::text)), (statement_timestamp() AT TIME ZONE 'UTC'::text), '1 day'::interval))::date AS generate_series)) day(day)) days)
      CROSS JOIN LATERAL ( SELECT count(*) AS rounds,
             count(*) FILTER (WHERE (of_round.round < final.end_round)) AS final_rounds,
             max(of_round.round) AS last_round,
@@ -365,7 +365,7 @@ CREATE FUNCTION public.daily_prices(timezone text) RETURNS SETOF public.daily_pr
         SELECT
           generate_series(
             date_trunc('day', first.time AT TIME ZONE timezone),
-            now() AT TIME ZONE timezone,
+            statement_timestamp() AT TIME ZONE timezone,
             interval '1 day'
           )::date
       )) AS day
@@ -479,7 +479,7 @@ CREATE FUNCTION public.daily_prices(timezone text, from_time time without time z
         SELECT
           generate_series(
             date_trunc('day', first.time AT TIME ZONE timezone),
-            now() AT TIME ZONE timezone,
+            statement_timestamp() AT TIME ZONE timezone,
             interval '1 day'
           )::date
       )) AS day
@@ -725,6 +725,31 @@ $$;
 
 COMMENT ON FUNCTION public.notify_price_committed() IS 'Announces new rows of prices on the channel price_committed, as {"network": name, "ids": [...]} with up to 100 ids per notification. Listeners should ignore fields that they do not know, such as "probe".';
 
+-- FUNCTION: notify_round_final()
+CREATE FUNCTION public.notify_round_final() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $$
+BEGIN
+  PERFORM pg_notify(
+    'round_final',
+    json_build_object('network', network, 'first_open_round', floor(extract(epoch FROM new_cursor) / interval_seconds))::text
+  )
+  FROM (SELECT network, max(final_until) AS new_cursor FROM new_rows GROUP BY network) AS updated
+  JOIN public.networks USING (network)
+  WHERE new_cursor IS NOT NULL AND NOT EXISTS (
+    SELECT FROM (
+      SELECT network, final_until FROM old_rows
+      UNION ALL
+      SELECT network, final_until FROM public.signer_quiet_periods WHERE (network, signer) NOT IN (SELECT network, signer FROM new_rows)
+    ) AS earlier
+    WHERE earlier.network = updated.network AND earlier.final_until >= new_cursor
+  );
+  RETURN NULL;
+END
+$$;
+
+COMMENT ON FUNCTION public.notify_round_final() IS 'Announces on the channel round_final that nodes have advanced a network''s cursor, as {"network": name, "first_open_round": round}.';
+
 -- FUNCTION: refuse_change()
 CREATE FUNCTION public.refuse_change() RETURNS trigger
     LANGUAGE plpgsql
@@ -856,7 +881,7 @@ CREATE VIEW public.current_price AS
      JOIN public.networks USING (network))
      CROSS JOIN LATERAL ( SELECT undisputed_prices.round
            FROM public.undisputed_prices
-          WHERE ((undisputed_prices.network = pairs.network) AND (undisputed_prices.pair = pairs.pair) AND (undisputed_prices.round <= (floor(((EXTRACT(epoch FROM now()) + (3600)::numeric) / networks.interval_seconds)))::bigint))
+          WHERE ((undisputed_prices.network = pairs.network) AND (undisputed_prices.pair = pairs.pair) AND (undisputed_prices.round <= (floor(((EXTRACT(epoch FROM statement_timestamp()) + (3600)::numeric) / networks.interval_seconds)))::bigint))
           ORDER BY undisputed_prices.round DESC
          LIMIT 1) newest)
      CROSS JOIN LATERAL ( SELECT price_rounds.network,
@@ -1320,6 +1345,9 @@ CREATE TRIGGER signed_days_exclude AFTER INSERT ON public.signed_days FOR EACH R
 
 -- TRIGGER: signed_days signed_days_wait
 CREATE TRIGGER signed_days_wait BEFORE INSERT ON public.signed_days FOR EACH ROW EXECUTE FUNCTION public.exclude_unsigned_statements();
+
+-- TRIGGER: signer_quiet_periods signer_quiet_periods_round_final
+CREATE TRIGGER signer_quiet_periods_round_final AFTER UPDATE ON public.signer_quiet_periods REFERENCING OLD TABLE AS old_rows NEW TABLE AS new_rows FOR EACH STATEMENT EXECUTE FUNCTION public.notify_round_final();
 
 -- FK CONSTRAINT: day_stamps day_stamps_network_known
 ALTER TABLE ONLY public.day_stamps

@@ -42,15 +42,17 @@ SELECT relname AS name FROM pg_class
 WHERE relnamespace = 'public'::regnamespace AND relkind = 'v' AND relname = ANY ($1)
 ORDER BY relname = 'price_finality', oid DESC`
 
+/** @param migrations - the SQL of the pending migrations */
+export function listReplacedViews(migrations: readonly string[]): readonly string[] {
+  return migrations.flatMap((sql) => sql.match(REPLACED_VIEW) ?? [])
+}
+
 /**
  * Locks the views that the migrations will replace. Readers lock a view before its tables, so they would deadlock with a migration that
  * alters a table first.
- *
- * @param migrations - the SQL of the pending migrations
  */
-export async function lockReplacedViews(client: Client, migrations: readonly string[]): Promise<void> {
-  const names = migrations.flatMap((sql) => sql.match(REPLACED_VIEW) ?? [])
-  const { rows } = await client.query<{ name: string }>(SORT_VIEWS, [names])
-  // LOCK would also lock all tables of the view. This locks only the view, whose replacement resets the option anyway.
-  for (const { name } of rows) await client.query(`ALTER VIEW public.${name} RESET (security_barrier)`)
+export async function lockViews(client: Client, views: readonly string[]): Promise<void> {
+  const { rows } = await client.query<{ name: string }>(SORT_VIEWS, [views])
+  // LOCK would also lock all tables of the view. This locks only the view, and resets an option that only updatable views can have.
+  for (const { name } of rows) await client.query(`ALTER VIEW public.${name} RESET (check_option)`)
 }

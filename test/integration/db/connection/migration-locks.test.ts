@@ -71,3 +71,51 @@ describe('an upgrade under readers', () => {
     assert.ok((await migrating).includes('0017_final_when_reported'))
   })
 })
+
+describe('an upgrade from release 1.5 under readers that never commit', () => {
+  const MIGRATIONS_OF_1_5 = 18
+
+  async function startReading(database: TestDatabase, relation: string): Promise<{ client: Client; pid: number }> {
+    const client = await connect(database)
+    await client.query(`BEGIN; SELECT * FROM ${relation}`)
+    const { rows } = await client.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
+    return { client, pid: rows[0]?.pid ?? 0 }
+  }
+
+  it("doesn't wait for a reader of prices or price_rounds", async (t) => {
+    const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
+    await database.query(`INSERT INTO networks VALUES ('test-network', 600)`)
+    for (const relation of ['prices', 'price_rounds', 'price_finality']) await startReading(database, relation)
+    const logger = new RecordingLogger()
+    assert.ok((await migrate({ logger }, database)).includes('0019_readers'))
+    assert.deepEqual(logger.at('warn'), [])
+  })
+
+  for (const relation of ['current_price', 'daily_prices_scaled']) {
+    it(`names the reader of ${relation} and not an older reader of a table, and closes neither`, async (t) => {
+      const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
+      const tableReader = await startReading(database, 'prices')
+      const viewReader = await startReading(database, relation)
+      const logger = new RecordingLogger()
+      const migrating = migrate({ logger }, database)
+      const warning = await until(() => logger.at('warn')[0], 'the migration warns')
+      await viewReader.client.query(`SELECT * FROM ${relation}; COMMIT`)
+      assert.ok((await migrating).includes('0019_readers'))
+
+      assert.deepEqual(warning.match(/(?<=connection )\d+/g), [`${viewReader.pid}`])
+      await tableReader.client.query('SELECT * FROM current_price')
+    })
+  }
+
+  it('keeps the options and grants that an administrator has given the views', async (t) => {
+    const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
+    await database.query(`
+      ALTER VIEW current_price SET (security_invoker = on, security_barrier = on);
+      GRANT SELECT ON current_price TO PUBLIC`)
+    const read = (): Promise<object[]> =>
+      database.query(`SELECT reloptions, relacl FROM pg_class WHERE relname = 'current_price'`)
+    const before = await read()
+    await migrate({ logger: new RecordingLogger() }, database)
+    assert.deepEqual(await read(), before)
+  })
+})
