@@ -12,10 +12,11 @@ export declare function latestPrice(pair: string, options: PriceOptions): Promis
  * Yields the newest price of a pair, and then the price of every later round.
  *
  * A round can be yielded more than once: with a different `id` if further statements change its median, and with
- * `provisional: false` once a provisional price has been written.
+ * `provisional: false` once a provisional price has been written. That can happen after a later round has been yielded.
  *
  * After an interruption, the iterator keeps reconnecting and then catches up. Unless you pass `onProblem`, it logs one
- * console warning per interruption, so that a wrong option doesn't look like the wait for the next round.
+ * console warning per interruption, so that a wrong option or a network that has stopped doesn't look like the wait for
+ * the next round.
  *
  * @throws {PriceError} only if an option is missing or invalid
  */
@@ -184,7 +185,10 @@ export interface NodeOptions {
   readonly afterRound?: number | undefined
   /** Cancels the call. `watchPrices` ends its iteration, and the other functions throw the signal's reason. */
   readonly signal?: AbortSignal | undefined
-  /** Called for each node that doesn't respond or returns invalid data. It replaces the warnings of `watchPrices`. */
+  /**
+   * Called for each node that doesn't respond, returns invalid data or has only old prices. It replaces the warnings of
+   * `watchPrices`, which also calls it when the next price is overdue.
+   */
   readonly onProblem?: ((problem: NodeProblem) => void) | undefined
   /** Called with the completed fraction of a long request, from 0 to 1. */
   readonly onProgress?: ((fraction: number) => void) | undefined

@@ -1,8 +1,13 @@
+import { sleepUnlessAborted } from '../lib/backoff.ts'
+import { systemClock } from '../lib/clock.ts'
 import { computeFinalTimeMs } from '../protocol/finality.ts'
 import type { NodeProblem, VerifiedPrice } from './client.d.ts'
 import type { NodeResult } from './node-result.ts'
 import { toPriceError } from './price-error.ts'
 import type { Settings } from './settings.ts'
+
+/** A timer doesn't notice that the clock was set or the device was suspended, so a long wait is split up. */
+const CLOCK_CHECK_MS = 60_000
 
 /** The outcome of one query of all nodes by `watchPrices`. */
 export interface Poll {
@@ -11,12 +16,14 @@ export interface Poll {
   readonly problems: readonly NodeProblem[]
   /** False if the poll was meant to catch up on missed rounds, but couldn't read all of them. */
   readonly isComplete: boolean
+  /** True if the price after the newest one of any poll should have arrived by now. */
+  readonly isOverdue: boolean
 }
 
 /** Returns true if problems keep `watchPrices` from yielding prices, and false if it is just between rounds. */
-export function isStalled({ results, prices, problems, isComplete }: Poll, maxAgeMs: number): boolean {
+export function isStalled({ results, prices, problems, isComplete, isOverdue }: Poll, maxAgeMs: number): boolean {
   if (problems.length === 0) return false
-  if (!isComplete) return true
+  if (!isComplete || isOverdue) return true
 
   const failingNodes = new Set(problems.map(({ node }) => node))
   const hasWorkingNode = results.some(({ node }) => !failingNodes.has(node))
@@ -27,20 +34,52 @@ export function isStalled({ results, prices, problems, isComplete }: Poll, maxAg
 }
 
 /**
- * Returns true if the newest price is older than `maxAgeMs`, and the next round's price should have arrived by now. The
- * age alone is not enough: if rounds are longer than `maxAgeMs`, a healthy network exceeds it in every round.
+ * Returns the time after which the newest price is older than `maxAgeMs`, and the next round's price should have arrived.
+ * The age alone is not enough: if rounds are longer than `maxAgeMs`, a healthy network exceeds it in every round.
  */
-function isNextPriceOverdue({ time, round }: VerifiedPrice, maxAgeMs: number): boolean {
+function computeOverdueTimeMs({ time, round }: VerifiedPrice, maxAgeMs: number): number {
   // Rounds are numbered from the Unix epoch, so dividing a price's time by its round gives the round length.
   const intervalMs = Math.floor(time.getTime() / round / 1_000) * 1_000
-  return Date.now() > Math.max(time.getTime() + maxAgeMs, computeFinalTimeMs(round + 1, intervalMs))
+  return Math.max(time.getTime() + maxAgeMs, computeFinalTimeMs(round + 1, intervalMs))
+}
+
+export function isNextPriceOverdue(newest: VerifiedPrice, maxAgeMs: number): boolean {
+  return Date.now() > computeOverdueTimeMs(newest, maxAgeMs)
+}
+
+/** Resolves once the price after `newest` is overdue, or the signal is aborted. */
+export async function waitUntilOverdue(newest: VerifiedPrice, maxAgeMs: number, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted && !isNextPriceOverdue(newest, maxAgeMs)) {
+    const remainingMs = computeOverdueTimeMs(newest, maxAgeMs) - Date.now() + 1
+    await sleepUnlessAborted(systemClock, Math.min(remainingMs, CLOCK_CHECK_MS), signal)
+  }
+}
+
+/**
+ * Returns a problem for each node that has none, although prices are overdue. Such a node has listed nothing new, or only
+ * disputed statements, and must not pass for a working one.
+ */
+export function findSilentNodes(
+  nodes: readonly string[],
+  problems: readonly NodeProblem[],
+  newest: VerifiedPrice,
+): readonly NodeProblem[] {
+  const message = `the node has delivered no price since the one from ${newest.time.toISOString()}`
+  return nodes
+    .filter((node) => !problems.some((problem) => problem.node === node))
+    .map((node) => ({ node, code: 'too-old', message }))
 }
 
 export function warnAboutStall(problems: readonly NodeProblem[], { pair, pin }: Settings): void {
-  const optionsToCheck = pin === undefined ? 'pair, nodes, signers and network' : 'pair, nodes and pin'
+  const { code, message } = toPriceError(problems)
+  const optionsToCheck = pin === undefined ? 'pair, nodes, signers, minimum and network' : 'pair, nodes and pin'
+  const advice =
+    code === 'too-old'
+      ? "Check this device's clock, or ask a node's operator why prices have stopped"
+      : `Check the ${optionsToCheck}`
   // oxlint-disable-next-line no-console -- The console is the only place for warnings that all JavaScript runtimes have.
   console.warn(
-    `gossip-price: watchPrices is not getting prices for ${pair}, and keeps trying. ${toPriceError(problems).message}. ` +
-      `Check the ${optionsToCheck}. To handle such problems yourself, pass onProblem.`,
+    `gossip-price: watchPrices is not getting prices for ${pair}, and keeps trying. ${message}. ` +
+      `${advice}. To handle such problems yourself, pass onProblem.`,
   )
 }

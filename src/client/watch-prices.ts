@@ -7,7 +7,14 @@ import { type NodeResult, computeFirstCompleteRound } from './node-result.ts'
 import { queryNodes } from './query-nodes.ts'
 import { computeRoundPrices } from './round-prices.ts'
 import { type Settings, parseSettings } from './settings.ts'
-import { type Poll, isStalled, warnAboutStall } from './stall-warning.ts'
+import {
+  type Poll,
+  findSilentNodes,
+  isNextPriceOverdue,
+  isStalled,
+  waitUntilOverdue,
+  warnAboutStall,
+} from './stall-warning.ts'
 
 /** After missed events, this many recent rounds are fetched again, because their prices may have changed. */
 const REFETCHED_ROUNDS = 12
@@ -41,7 +48,7 @@ export const watchPrices: typeof Api.watchPrices = async function* watchPrices(p
   }
 }
 
-/** Polls the nodes whenever one of their event streams reports a change. */
+/** Polls the nodes whenever one of their event streams reports a change, and when the next price becomes overdue. */
 class PriceWatcher {
   readonly #settings: WatchSettings
   /** The price that was last yielded for each round. */
@@ -52,6 +59,8 @@ class PriceWatcher {
   #startRound: number | undefined
   /** The newest round that has been yielded, or the start round before that. */
   #newestRound: number
+  /** The newest price that a poll has found, whether or not it was yielded. It determines when the next one is overdue. */
+  #newestPrice: Api.VerifiedPrice | undefined
   /** The oldest round whose price may have changed since the last poll. */
   #oldestChangedRound: number
   /** True if rounds may have been missed, in which case the next poll must read all of them. */
@@ -81,6 +90,7 @@ class PriceWatcher {
       const query = this.#takeNextQuery()
       const onVerified = query.isRange ? onProgress : undefined
       const results = await queryNodes(this.#settings, { ...query, onVerified })
+      await this.#findPriceBeforeStart(results)
       if (signal.aborted) return
 
       const poll = this.#evaluateResults(results, query)
@@ -88,15 +98,32 @@ class PriceWatcher {
       if (isInterrupted) this.#warnOnce(poll.problems)
 
       const haveAllFailed = results.every(({ statements, problem }) => statements.size === 0 && problem !== undefined)
-      if (!poll.isComplete || haveAllFailed) await this.#retryAfterDelay(query)
+      // Until a price is known, there is no telling when the next one is overdue.
+      const needsRetry = !poll.isComplete || haveAllFailed || this.#newestPrice === undefined
+      if (needsRetry) await this.#retryAfterDelay(query)
       if (!poll.isComplete) continue
 
       for (const price of this.#takeNewPrices(poll.prices)) {
         if (!isInterrupted) this.#hasWarned = false
         yield price
       }
-      await pollRequested
+      await (poll.isOverdue ? pollRequested : this.#waitUnlessOverdue(pollRequested))
     }
+  }
+
+  /** With `afterRound`, a poll is empty until the next round has a price. The newest price then needs a query of its own. */
+  async #findPriceBeforeStart(results: readonly NodeResult[]): Promise<void> {
+    const hasNothingNew = results.some(({ statements, problem }) => statements.size === 0 && problem === undefined)
+    if (this.#newestPrice !== undefined || !hasNothingNew) return
+    this.#newestPrice = computeRoundPrices(await queryNodes(this.#settings), this.#settings).prices.at(-1)
+  }
+
+  /** Waits for a request to poll, but only until the next price is overdue, because no event says that prices have stopped. */
+  async #waitUnlessOverdue(pollRequested: Promise<void>): Promise<void> {
+    if (this.#newestPrice === undefined) return pollRequested
+    const timer = new AbortController()
+    await Promise.race([pollRequested, waitUntilOverdue(this.#newestPrice, this.#settings.maxAgeMs, timer.signal)])
+    timer.abort()
   }
 
   #followEventStreams(): void {
@@ -132,15 +159,23 @@ class PriceWatcher {
 
   /** Computes the prices of a poll, and reports its problems. */
   #evaluateResults(results: readonly NodeResult[], { firstRound, isRange }: WatchQuery): Poll {
-    const { onProblem } = this.#settings
-    const { prices, unsettledRound, problems } = computeRoundPrices(results, this.#settings)
+    const { nodes, maxAgeMs, onProblem } = this.#settings
+    const { prices, unsettledRound, problems: nodeProblems } = computeRoundPrices(results, this.#settings)
+    const newest = this.#updateNewestPrice(prices.at(-1))
+    const isOverdue = newest !== undefined && isNextPriceOverdue(newest, maxAgeMs)
+    const problems = isOverdue ? [...nodeProblems, ...findSilentNodes(nodes, nodeProblems, newest)] : nodeProblems
     for (const problem of problems) onProblem?.(problem)
     // Too few nodes have reached this round to compute its price, so the next poll has to read it again.
     if (unsettledRound !== undefined) this.#markChanged(unsettledRound)
 
     const isCatchingUp = isRange && firstRound !== undefined
     const isComplete = !isCatchingUp || computeFirstCompleteRound(results, firstRound) <= firstRound
-    return { results, prices, problems, isComplete }
+    return { results, prices, problems, isComplete, isOverdue }
+  }
+
+  #updateNewestPrice(candidate: Api.VerifiedPrice | undefined): Api.VerifiedPrice | undefined {
+    if (candidate !== undefined && candidate.round >= (this.#newestPrice?.round ?? 0)) this.#newestPrice = candidate
+    return this.#newestPrice
   }
 
   #warnOnce(problems: readonly Api.NodeProblem[]): void {

@@ -65,7 +65,8 @@ class Options(TypedDict, total=False):
     after_round: int | None
     """For `watch_prices`: start with the round after this one, to resume where an earlier process stopped."""
     on_problem: Callable[[NodeProblem], None] | None
-    """Called for each node that doesn't respond or returns invalid data. It replaces the warnings of `watch_prices`."""
+    """Called for each node that doesn't respond, returns invalid data or has only old prices. It replaces the warnings
+    of `watch_prices`, which also calls it when the next price is overdue."""
     on_progress: Callable[[float], None] | None
     """Called with the completed fraction of a long request, from 0 to 1."""
 

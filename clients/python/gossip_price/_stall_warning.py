@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from ._errors import to_price_error
 from ._query_nodes import NodeResult
 from ._settings import Settings
+from ._time import to_datetime
 from ._types import NodeProblem, Price
 
 # A price is written at most this long after its last signature: the default quiet period, plus a margin.
@@ -23,11 +24,15 @@ def is_stalled(
     has_working_node = any(result.node not in failing_nodes for result in results)
     if not failing_nodes or has_working_node:
         return False
-    return not prices or _is_next_price_overdue(prices[-1], max_age)
+    return not prices or is_next_price_overdue(prices[-1], max_age)
 
 
-def _is_next_price_overdue(newest: Price, max_age: float) -> bool:
-    """Returns True if the newest price is older than `max_age`, and the next round's price should have arrived by now.
+def is_next_price_overdue(newest: Price, max_age: float) -> bool:
+    return time.time() > compute_overdue_time(newest, max_age)
+
+
+def compute_overdue_time(newest: Price, max_age: float) -> float:
+    """Returns the time after which the newest price is older than `max_age`, and the next one should have arrived.
 
     The age alone is not enough: if rounds are longer than `max_age`, a healthy network exceeds it in every round.
     """
@@ -37,7 +42,17 @@ def _is_next_price_overdue(newest: Price, max_age: float) -> bool:
     next_round = newest.round + 1
     # A round collects signatures for two intervals from its start.
     signing_ends_at = (next_round + 2) * interval
-    return time.time() > max(observed_at + max_age, signing_ends_at + _FINALITY_SECONDS)
+    return max(observed_at + max_age, signing_ends_at + _FINALITY_SECONDS)
+
+
+def find_silent_nodes(nodes: Sequence[str], problems: Sequence[NodeProblem], newest: Price) -> list[NodeProblem]:
+    """Returns a problem for each node that has none, although prices are overdue.
+
+    Such a node has listed nothing new, or only disputed statements, and must not pass for a working one.
+    """
+    failing_nodes = {problem.node for problem in problems}
+    message = f"the node has delivered no price since the one from {newest.time.isoformat()}"
+    return [NodeProblem(node, "too-old", message) for node in nodes if node not in failing_nodes]
 
 
 def warn_about_stall(problems: Sequence[NodeProblem], settings: Settings) -> None:
@@ -45,10 +60,16 @@ def warn_about_stall(problems: Sequence[NodeProblem], settings: Settings) -> Non
 
     Call it directly from the generator, so that the warning points at the code that iterates over `watch_prices`.
     """
-    options_to_check = "pair, nodes, signers and network" if settings.pin is None else "pair, nodes and pin"
+    error = to_price_error(problems)
+    options_to_check = "pair, nodes, signers, minimum and network" if settings.pin is None else "pair, nodes and pin"
+    advice = f"Check the {options_to_check}"
+    if error.code == "too-old":
+        advice = "Check this device's clock, or ask a node's operator why prices have stopped"
+    # By default, Python shows a warning with the same text only once. The time lets it show the next outage too.
+    now = to_datetime(int(time.time() * 1000)).isoformat()
     message = (
-        f"watch_prices is not getting prices for {settings.pair}, and keeps trying. {to_price_error(problems)}. "
-        f"Check the {options_to_check}. To handle such problems yourself, pass on_problem."
+        f"watch_prices is not getting prices for {settings.pair} at {now}, and keeps trying. {error}. "
+        f"{advice}. To handle such problems yourself, pass on_problem."
     )
     try:
         warnings.warn(message, RuntimeWarning, stacklevel=3)

@@ -6,7 +6,7 @@ import math
 import threading
 import time
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ._event_stream import follow_rounds
@@ -15,7 +15,13 @@ from ._price_pages import PriceQuery
 from ._query_nodes import NodeResult, compute_first_complete_round, query_nodes
 from ._round_prices import compute_round_prices
 from ._settings import Options, Settings, ignore, parse_settings
-from ._stall_warning import is_stalled, warn_about_stall
+from ._stall_warning import (
+    compute_overdue_time,
+    find_silent_nodes,
+    is_next_price_overdue,
+    is_stalled,
+    warn_about_stall,
+)
 from ._types import NodeProblem, Price, PriceError
 
 if TYPE_CHECKING:
@@ -24,16 +30,20 @@ if TYPE_CHECKING:
 # After missed events, this many recent rounds are fetched again, because their prices may have changed.
 _REFETCHED_ROUNDS = 12
 _RETRY_SECONDS = 5.0
+# A timer doesn't notice that the clock was set or the device was suspended, so a long wait is split up.
+_CLOCK_CHECK_SECONDS = 60.0
 
 
 def watch_prices(pair: str, **options: Unpack[Options]) -> Iterator[Price]:
     """Yields the newest price of a pair, and then the price of every later round.
 
     A round can be yielded more than once: with a different `id` if further statements change its median, and with
-    `provisional` set to False once a provisional price has been written.
+    `provisional` set to False once a provisional price has been written. That can happen after a later round has been
+    yielded.
 
     After an interruption, the iterator keeps reconnecting and then catches up. Unless you pass `on_problem`, it issues one
-    RuntimeWarning per interruption, so that a wrong option doesn't look like the wait for the next round.
+    RuntimeWarning per interruption, so that a wrong option or a network that has stopped doesn't look like the wait for
+    the next round.
 
     :param options: see :class:`Options`
     """
@@ -49,10 +59,15 @@ class _Poll:
     problems: Sequence[NodeProblem]
     unsettled_round: int | None = None
     """The first round that some node lists, but that half of the nodes haven't reached yet. The next poll rereads it."""
+    is_overdue: bool = False
+    """True if the price after the newest one of any poll should have arrived by now."""
 
 
 class _PriceWatcher:
-    """Polls the nodes whenever one of their event streams reports a change. Each stream has its own thread."""
+    """Polls the nodes whenever one of their event streams reports a change, and when the next price becomes overdue.
+
+    Each stream has its own thread.
+    """
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
@@ -61,6 +76,8 @@ class _PriceWatcher:
         # The first round to yield. It is None until there is a recent price.
         self._start_round = None if settings.after_round is None else settings.after_round + 1
         self._newest_round = self._start_round or 0
+        # The newest price that a poll has found, whether or not it was yielded. It determines when the next is overdue.
+        self._newest_price: Price | None = None
         self._poll_requested = threading.Event()
 
         # The lock guards the next two attributes, which the streams' threads also change.
@@ -77,21 +94,21 @@ class _PriceWatcher:
         try:
             while True:
                 query = self._take_next_query()
-                poll = self._poll(query)
+                poll = self._check_if_overdue(self._poll(query))
                 for problem in poll.problems:
                     self._settings.on_problem(problem)
 
                 is_complete = _is_complete(poll, query)
                 cannot_catch_up = not is_complete and bool(poll.problems)
-                is_interrupted = cannot_catch_up or is_stalled(
-                    poll.results, poll.prices, poll.problems, self._settings.max_age
-                )
+                has_stalled = is_stalled(poll.results, poll.prices, poll.problems, self._settings.max_age)
+                is_interrupted = cannot_catch_up or poll.is_overdue or has_stalled
                 if is_interrupted and not has_warned and self._settings.on_problem is ignore:
                     warn_about_stall(poll.problems, self._settings)
                     has_warned = True
 
                 has_statements = any(result.statements for result in poll.results)
-                if not is_complete or not has_statements:
+                # Until a price is known, there is no telling when the next one is overdue.
+                if not is_complete or not has_statements or self._newest_price is None:
                     self._requeue(query)
                     time.sleep(_RETRY_SECONDS)
                     continue
@@ -102,9 +119,34 @@ class _PriceWatcher:
                     if not is_interrupted:
                         has_warned = False
                     yield price
-                self._poll_requested.wait()
+                if poll.is_overdue:
+                    self._poll_requested.wait()
+                else:
+                    self._wait_unless_overdue(self._newest_price)
         finally:
             stop.set()
+
+    def _wait_unless_overdue(self, newest: Price) -> None:
+        """Waits for a request to poll, but only until the next price is overdue, because no event announces that."""
+        overdue_time = compute_overdue_time(newest, self._settings.max_age)
+        while (remaining := overdue_time - time.time()) >= 0:
+            if self._poll_requested.wait(min(remaining, _CLOCK_CHECK_SECONDS)):
+                return
+
+    def _check_if_overdue(self, poll: _Poll) -> _Poll:
+        """Remembers the newest price. If the next one is overdue, the returned poll has a problem for every node."""
+        candidates = list(poll.prices[-1:])
+        if self._newest_price is not None:
+            candidates.append(self._newest_price)
+        elif any(not result.statements and result.problem is None for result in poll.results):
+            # With `after_round`, a poll is empty until the next round has a price.
+            candidates += compute_round_prices(query_nodes(self._settings), self._settings).prices
+        newest = self._newest_price = max(candidates, key=lambda price: price.round, default=None)
+
+        if newest is None or not is_next_price_overdue(newest, self._settings.max_age):
+            return poll
+        silent_nodes = find_silent_nodes(self._settings.nodes, poll.problems, newest)
+        return replace(poll, problems=[*poll.problems, *silent_nodes], is_overdue=True)
 
     def _follow_event_streams(self, stop: threading.Event) -> None:
         settings = self._settings

@@ -7,7 +7,7 @@ import time
 import unittest
 import warnings
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import Any
 from unittest.mock import patch
 
@@ -101,6 +101,51 @@ class WatchWarningTest(unittest.TestCase):
             self.nodes.rows["node0"] = ["exact"] if poll == 1 else []
 
         self.assertEqual(len(self.watch(before_poll=serve_only_second_poll)), 2)
+
+    def test_shows_the_warning_of_each_outage_with_the_default_filter(self) -> None:
+        now = [time.time()]
+
+        def serve_only_second_poll(poll: int) -> None:
+            now[0] += 1
+            self.nodes.rows["node0"] = ["exact"] if poll == 1 else []
+
+        with patch.object(time, "time", lambda: now[0]):
+            self.assertEqual(len(self.watch("default", before_poll=serve_only_second_poll)), 2)
+
+    def test_reports_an_overdue_price_without_any_event(self) -> None:
+        newest = latest_price("ETH-USD", nodes=[self.node], **OPTIONS)
+        for after_round in (None, ROW["round"]):
+            with self.subTest(after_round=after_round):
+                code, seconds = self.watch_until_problem(newest.time.timestamp(), after_round)
+                self.assertEqual(code, "too-old")
+                # The next price is overdue three rounds and 90 seconds after the start of the newest round.
+                interval = newest.time.timestamp() // newest.round
+                self.assertAlmostEqual(seconds, (newest.round + 3) * interval + 90, delta=60)
+
+    def watch_until_problem(self, start: float, after_round: int | None) -> tuple[str, float]:
+        """Watches a node that sends no events, on a clock that advances whenever the watcher waits."""
+        now = [start]
+        problems: list[Any] = []
+
+        def wait(seconds: float | None = None) -> bool:
+            if seconds is None:
+                self.fail("the watcher waits forever")
+            now[0] += seconds + 0.001
+            return False
+
+        def on_problem(problem: Any) -> None:
+            problems.append(problem)
+            raise Finished
+
+        options = OPTIONS | {"nodes": [self.node], "max_age": 900, "after_round": after_round, "on_problem": on_problem}
+        watcher = _watch_prices._PriceWatcher(_watch_prices.parse_settings("ETH-USD", options))
+        with ExitStack() as stack, self.assertRaises(Finished):
+            stack.enter_context(patch.object(time, "time", lambda: now[0]))
+            stack.enter_context(patch.object(time, "sleep", lambda seconds: wait(12 * seconds)))
+            stack.enter_context(patch.object(watcher._poll_requested, "wait", wait))
+            stack.enter_context(patch.object(_watch_prices, "follow_rounds", lambda *arguments: None))
+            list(watcher.watch())
+        return problems[0].code, now[0]
 
     def test_continues_if_warnings_are_errors(self) -> None:
         self.assertEqual(len(self.watch("error", nodes=[self.dead_node])), 1)

@@ -23,17 +23,37 @@ interface Scenario {
   readonly options?: object
   /** When the client starts, in minutes after START. */
   readonly startMinutes?: number
+  /** By default, the event stream times out, which makes the client poll. */
+  readonly isStreamSilent?: boolean
+}
+
+/** Serves an event stream that contains only keep-alive comments. */
+async function fetchWithSilentStream(url: string, init: RequestInit): Promise<Response> {
+  if (!url.includes('/v1/stream')) return fetch(url, init)
+  const body = new ReadableStream<Uint8Array>({
+    async pull(controller) {
+      await new Promise((resolve) => setTimeout(resolve, 15_000))
+      controller.enqueue(Buffer.from(': keep-alive\n\n'))
+    },
+  })
+  return new Response(body)
 }
 
 /** Watches for three simulated minutes. The node `down` never responds successfully. */
-async function watch(t: TestContext, { node = HEALTHY, options, startMinutes = 1 }: Scenario) {
-  const settle = simulateNodes(t, { node, down: { rows: [], fails: () => true } }, START + startMinutes * MINUTE_MS)
+async function watch(t: TestContext, { node = HEALTHY, options, startMinutes = 1, isStreamSilent }: Scenario) {
+  const nodes = { node, down: { rows: [], fails: () => true }, lagging: { rows: [signPrice(START - INTERVAL_MS)] } }
+  const settle = simulateNodes(t, nodes, START + startMinutes * MINUTE_MS)
   const warn = t.mock.method(console, 'warn', () => undefined)
   const end = new AbortController()
   setTimeout(() => end.abort(), 3 * MINUTE_MS)
   const rounds: number[] = []
   const iterate = async (): Promise<void> => {
-    const allOptions = { ...OPTIONS, ...options, signal: end.signal }
+    const allOptions = {
+      ...OPTIONS,
+      ...options,
+      signal: end.signal,
+      ...(isStreamSilent && { fetch: fetchWithSilentStream }),
+    }
     for await (const { round } of watchPrices('ETH-USD', allOptions)) rounds.push(round)
   }
   await settle(iterate())
@@ -84,6 +104,47 @@ describe('watchPrices without onProblem', () => {
     const node = { ...HEALTHY, fails: () => Math.floor((Date.now() - START) / MINUTE_MS) !== 2 }
     const { rounds, warnings } = await watch(t, { node })
     assert.deepEqual([rounds, warnings.length], [[ROUND], 2])
+  })
+})
+
+describe('watchPrices while the node is up, and sends no events', () => {
+  /** The next price is overdue three rounds and 90 seconds after the start of the newest round. */
+  const OVERDUE_MINUTES = 181.5
+  const SCENARIOS: Readonly<Record<string, object>> = {
+    'after its last price': { afterRound: ROUND - 1 },
+    'if its first price is already too old to yield': {},
+    'after the newest round': { afterRound: ROUND },
+  }
+  for (const [name, options] of Object.entries(SCENARIOS)) {
+    it(`warns once the next price is overdue, ${name}`, async (t) => {
+      const { warnings } = await watch(t, { options, startMinutes: OVERDUE_MINUTES - 1, isStreamSilent: true })
+      assert.equal(warnings.length, 1)
+    })
+
+    it(`calls onProblem at that time, ${name}`, async (t) => {
+      const calls: [string, number][] = []
+      const onProblem = ({ code }: NodeProblem): number =>
+        calls.push([code, Math.floor((Date.now() - START) / 30_000) / 2])
+      const startMinutes = OVERDUE_MINUTES - 2
+      await watch(t, { options: { ...options, onProblem }, startMinutes, isStreamSilent: true })
+      assert.deepEqual(
+        calls.filter(([, minutes]) => minutes > startMinutes),
+        [['too-old', OVERDUE_MINUTES]],
+      )
+    })
+  }
+
+  it('reports nothing when a price merely exceeds maxAgeMs in a long round', async (t) => {
+    const problems: NodeProblem[] = []
+    const options = { onProblem: (problem: NodeProblem) => problems.push(problem) }
+    const { rounds } = await watch(t, { options, startMinutes: 14, isStreamSilent: true })
+    assert.deepEqual([rounds, problems], [[ROUND], []])
+  })
+
+  it('warns even if another node lists only older rounds, which is no problem of its own', async (t) => {
+    const options = { nodes: ['http://node', 'http://lagging'], afterRound: ROUND - 1 }
+    const { warnings } = await watch(t, { options, startMinutes: OVERDUE_MINUTES - 1, isStreamSilent: true })
+    assert.equal(warnings.length, 1)
   })
 })
 
