@@ -9,8 +9,8 @@ import { HttpProblem } from '../problem.ts'
 export const API_LIMITS = {
   /** The maximum number of characters in a request's path and query. */
   urlLength: 2_048,
-  /** The maximum size of all of a request's headers. */
-  headerBytes: 8_192,
+  /** The maximum size of all of a request's headers. A sign-on proxy can add many kilobytes of cookies. */
+  headerBytes: 32_768,
   /** The maximum number of open connections, including event streams. */
   connections: 256,
   requestsPerConnection: 1_000,

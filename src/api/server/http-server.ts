@@ -14,6 +14,7 @@ import { type HttpProblem, PROBLEM_TYPE, handleClientError, toProblem } from '..
 import { type ApiRequest, type ApiResponse, type Endpoint, HTML_TYPE, type Routes, STREAM_PATH } from '../route.ts'
 import { API_LIMITS, type ApiLimits, createAccessControl, isAllowedHost, isLoopbackHost } from './access-control.ts'
 import { forwardWebSockets, limitConnections } from './connections.ts'
+import { createProxyWarning, listTrustedProxies } from './proxy-trust.ts'
 import { GZIP_HEADERS } from './static-files.ts'
 
 export type ServerComponents = Pick<Components, 'logger' | 'clock' | 'counters' | 'histograms'>
@@ -107,8 +108,7 @@ export async function startServer(
   const app = fastify({
     return503OnClosing: false,
     bodyLimit: 1,
-    // If a reverse proxy is configured, it may run in another container, so private addresses are trusted too.
-    trustProxy: hosts.length === 0 ? ['loopback'] : ['loopback', 'uniquelocal', 'linklocal'],
+    trustProxy: listTrustedProxies(hosts),
     rewriteUrl: ({ url = '/' }) => stripTrailingSlash(stripProxyPrefix(addValueExtension(url), routeRoots)),
     routerOptions: { maxParamLength: limits.urlLength },
     connectionTimeout: limits.silenceMs,
@@ -132,6 +132,7 @@ export async function startServer(
   })
 
   limitConnections(app.server, limits.connections)
+  app.server.prependListener('request', createProxyWarning(logger, hosts))
   const closeWebSockets = forwardWebSockets(app.server, () => acceptWebSocket, acceptsHost)
   app.addHook('onRequest', accessControl)
   app.setErrorHandler(sendError)

@@ -242,7 +242,7 @@ describe('request handling', () => {
 
   it('returns a problem document for oversized headers (431) and for malformed requests (400)', async (t) => {
     const { server } = await startApi(t)
-    const large = await exchange(t, server.url, `GET / HTTP/1.1\r\nhost: localhost\r\nx: ${'y'.repeat(9_000)}\r\n\r\n`)
+    const large = await exchange(t, server.url, `GET / HTTP/1.1\r\nhost: localhost\r\nx: ${'y'.repeat(33_000)}\r\n\r\n`)
     assert.match(large, /^HTTP\/1\.1 431 [\s\S]*application\/problem\+json[\s\S]*"status":431/)
     assert.match(await exchange(t, server.url, 'nonsense\r\n\r\n'), /^HTTP\/1\.1 400 [\s\S]*"status":400/)
     const smuggled = 'GET / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 3\r\ntransfer-encoding: chunked\r\n\r\n'
@@ -331,6 +331,38 @@ describe('request handling', () => {
     assert.equal(await requestFrom('198.51.100.1, 203.0.113.2'), 429)
     assert.deepEqual([await requestFrom('made up'), await requestFrom('made up too')], [200, 429])
   })
+
+  it('accepts the large cookies of a sign-on proxy', async (t) => {
+    const { request } = await startApi(t)
+    assert.equal((await request('/livez', { headers: { cookie: `session=${'y'.repeat(32_000)}` } })).status, 200)
+  })
+
+  const PROXIES = [
+    { proxy: '172.18.0.5', hosts: [], isTrusted: false, warnings: 1 },
+    { proxy: '::ffff:10.0.0.5', hosts: [], isTrusted: false, warnings: 1 },
+    { proxy: '::ffff:10.0.0.5', hosts: ['prices.example.com'], isTrusted: true, warnings: 0 },
+    { proxy: 'fd00::5', hosts: ['prices.example.com'], isTrusted: true, warnings: 0 },
+    { proxy: '::1', hosts: [], isTrusted: true, warnings: 0 },
+    { proxy: '198.51.100.5', hosts: [], isTrusted: false, warnings: 0 },
+    { proxy: '198.51.100.5', hosts: ['prices.example.com'], isTrusted: false, warnings: 0 },
+  ]
+  for (const { proxy, hosts, isTrusted, warnings } of PROXIES) {
+    const setting = hosts.length === 0 ? 'without GP_HTTPHOSTS' : 'with GP_HTTPHOSTS'
+    it(`${isTrusted ? 'trusts' : 'ignores'} a proxy at ${proxy} ${setting}, with ${warnings} warnings`, async (t) => {
+      const disguise = (message: unknown): void => {
+        Object.defineProperty((message as { socket: Socket }).socket, 'remoteAddress', { value: proxy })
+      }
+      subscribe('http.server.request.start', disguise)
+      t.after(() => unsubscribe('http.server.request.start', disguise))
+      const { request, logger } = await startApi(t, { hosts, limits: { burst: 2, costPerSecond: 0.001 } })
+      await request('/livez')
+      assert.deepEqual(logger.at('warn'), [])
+
+      await request('/livez', { headers: { 'x-forwarded-for': '203.0.113.1' } })
+      const { status } = await request('/livez', { headers: { 'x-forwarded-for': '203.0.113.2' } })
+      assert.deepEqual([status, logger.at('warn').length], [isTrusted ? 200 : 429, warnings])
+    })
+  }
 
   it('serves the node below a path prefix of a proxy, whether or not the proxy strips the prefix', async (t) => {
     const { request } = await startApi(t, { components: { files: FILES } })
