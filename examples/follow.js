@@ -1,4 +1,5 @@
-// Prints each price as it is written to the database, and catches up after a lost connection:
+// Prints every signer's proposal as it is written to the database, including old ones that a node copies, and catches up after a
+// lost connection. For one price per round, see final-prices.js.
 //   npm install pg
 //   GP_DATABASEURL=postgres://… node follow.js
 import { once } from 'node:events'

@@ -11,7 +11,7 @@ const CROSS_ORIGIN_EVENTS: ReadonlySet<string> = new Set(['round', 'price', 'sig
 const STREAM_HEADERS = { 'x-accel-buffering': 'no' }
 
 const EVENT_DESCRIPTIONS: Readonly<Record<keyof typeof EVENT_SCHEMAS, string>> = {
-  round: 'A round has a new or changed price. The event includes its proof.',
+  round: 'A round has a new or changed price. The event includes its proof. An older round can follow a newer one.',
   price: 'A statement was committed.',
   statement: 'A statement is new or has changed phase.',
   signature: 'A signature arrived. The event includes the proof if the signature completed a quorum.',

@@ -1,0 +1,57 @@
+// Handles the price of every final round, in order, and resumes where it stopped:
+//   npm install pg
+//   GP_DATABASEURL=postgres://… node final-prices.js gossip-price ETH-USD
+import { once } from 'node:events'
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import pg from 'pg'
+
+const [network = 'gossip-price', pair = 'ETH-USD'] = process.argv.slice(2)
+const POSITION_FILE = `${network}-${pair}.round`
+const POLL_MS = 30_000
+const GRACE_SECONDS = 120 // the network's quiet period, plus 90 seconds
+
+// If a round has several sources, the one with the most rows counts.
+const NEXT_ROUNDS = `
+  SELECT DISTINCT ON (round) round, price, time FROM price_rounds
+  WHERE network = $1 AND pair = $2 AND round > $3 AND final
+  ORDER BY round, rows DESC, source COLLATE "C" LIMIT 1000`
+// The next round is final at the latest shortly after the round that follows it has ended.
+const IS_ON_TIME = `
+  SELECT FROM networks WHERE network = $1
+  AND extract(epoch FROM statement_timestamp()) - $2 * interval_seconds BETWEEN 0 AND 3 * interval_seconds + $3`
+
+let lastRound = existsSync(POSITION_FILE) ? readFileSync(POSITION_FILE, 'utf8').trim() : 0
+
+async function handleFinalRounds(client) {
+  while (true) {
+    const { rows } = await client.query(NEXT_ROUNDS, [network, pair, lastRound])
+    if (rows.length === 0) break
+    for (const { round, price, time } of rows) {
+      console.log(round, price, time.toISOString()) // Use the price here.
+      lastRound = round
+      writeFileSync(`${POSITION_FILE}.new`, round, { flush: true })
+      renameSync(`${POSITION_FILE}.new`, POSITION_FILE)
+    }
+  }
+  const { rowCount } = await client.query(IS_ON_TIME, [network, lastRound, GRACE_SECONDS])
+  if (rowCount === 0) console.error(`overdue: ${network} has no final ${pair} price after round ${lastRound}`)
+}
+
+// Each pass opens a new connection, which also reaches the new server after a failover.
+while (true) {
+  const timeouts = { connectionTimeoutMillis: 10_000, query_timeout: 30_000 }
+  const client = new pg.Client({ connectionString: process.env.GP_DATABASEURL, ...timeouts })
+  client.on('error', () => {}) // The next query or connection reports the failure.
+  try {
+    await client.connect()
+    const notified = once(client, 'notification', { signal: AbortSignal.timeout(POLL_MS) }).catch(() => {})
+    await client.query('LISTEN round_final').catch(() => {}) // A read replica refuses this, and is only polled.
+    await handleFinalRounds(client)
+    await notified
+  } catch (error) {
+    console.error(`cannot read prices: ${error.message || error.code}`)
+    await sleep(5_000)
+  }
+  client.end()
+}

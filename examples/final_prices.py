@@ -1,0 +1,56 @@
+"""Handles the price of every final round, in order, and resumes where it stopped:
+
+pip install 'psycopg[binary]>=3.2.4'
+GP_DATABASEURL=postgres://… python final_prices.py gossip-price ETH-USD
+"""
+
+import os
+import sys
+import time
+from contextlib import suppress
+from pathlib import Path
+
+import psycopg
+
+NETWORK, PAIR = sys.argv[1:] or ["gossip-price", "ETH-USD"]
+POSITION_FILE = Path(f"{NETWORK}-{PAIR}.round")
+POLL_SECONDS = 30
+GRACE_SECONDS = 120  # the network's quiet period, plus 90 seconds
+
+# If a round has several sources, the one with the most rows counts.
+NEXT_ROUNDS = """
+  SELECT DISTINCT ON (round) round, price, time FROM price_rounds
+  WHERE network = %s AND pair = %s AND round > %s AND final
+  ORDER BY round, rows DESC, source COLLATE "C" LIMIT 1000"""
+# The next round is final at the latest shortly after the round that follows it has ended.
+IS_ON_TIME = """
+  SELECT true FROM networks WHERE network = %s
+  AND extract(epoch FROM statement_timestamp()) - %s * interval_seconds BETWEEN 0 AND 3 * interval_seconds + %s"""
+
+
+def handle_final_rounds(connection):
+    last_round = int(POSITION_FILE.read_text()) if POSITION_FILE.exists() else 0
+    while rows := connection.execute(NEXT_ROUNDS, (NETWORK, PAIR, last_round)).fetchall():
+        for last_round, price, observed in rows:
+            print(last_round, f"{price:f}", observed.isoformat(), flush=True)  # Use the price here.
+            with open(f"{POSITION_FILE}.new", "w") as file:
+                print(last_round, file=file, flush=True)
+                os.fsync(file)
+            os.replace(file.name, POSITION_FILE)
+    if not connection.execute(IS_ON_TIME, (NETWORK, last_round, GRACE_SECONDS)).fetchone():
+        print(f"overdue: {NETWORK} has no final {PAIR} price after round {last_round}", file=sys.stderr)
+
+
+# Each pass opens a new connection, which also reaches the new server after a failover.
+while True:
+    timeouts = {"connect_timeout": 10, "keepalives_idle": 10, "tcp_user_timeout": 30_000}
+    try:
+        # Without autocommit, psycopg would keep a transaction open, and get no notifications.
+        with psycopg.connect(os.environ["GP_DATABASEURL"], autocommit=True, **timeouts) as connection:
+            with suppress(psycopg.errors.ReadOnlySqlTransaction):  # A read replica refuses this, and is only polled.
+                connection.execute("LISTEN round_final")
+            handle_final_rounds(connection)
+            list(connection.notifies(timeout=POLL_SECONDS, stop_after=1))
+    except psycopg.Error as error:
+        print(f"cannot read prices: {error}", file=sys.stderr)
+        time.sleep(5)

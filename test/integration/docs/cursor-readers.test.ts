@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { describe, it } from 'node:test'
+import { SIGNERS, openDatabase } from '../../helpers/core/finality-database.ts'
+import { startOwnPostgres } from '../../helpers/db/postgres.ts'
+import { priceRow } from '../../helpers/db/price-rows.ts'
+import { openPriceTable } from '../../helpers/db/price-tables.ts'
+import { alice, dave, price } from '../../helpers/protocol/statements.ts'
+import { type RunningProgram, listCursorReaders, startProgram } from '../../helpers/reader-programs.ts'
+import { until } from '../../helpers/until.ts'
+
+/** So long that only a notification can wake a reader during a test. */
+const NEVER_SECONDS = 3_600
+
+const getRounds = (reader: RunningProgram): number[] => reader.getPrices().map(({ round }) => round)
+
+async function waitForPosition({ name, directory }: RunningProgram, round: number): Promise<void> {
+  const read = (): Promise<string> => readFile(join(directory, 'test-network-ETH-USD.round'), 'utf8').catch(() => '')
+  await until(async () => Number(await read()) === round, `${name} has saved round ${round}`)
+}
+
+describe('the examples that follow the cursor', () => {
+  it('wake on the notification, handle only final rounds, and resume after a restart', async (t) => {
+    for (const program of listCursorReaders(t, NEVER_SECONDS, 120)) {
+      const { database, openTable, stopAt, write } = await openDatabase(t)
+      await openTable(alice).write([])
+      await stopAt(51)
+      for (const round of [52, 50, 51]) await write(round)
+      await write(53, SIGNERS.slice(0, 3))
+      await write(53, [dave], { source: 'a-minority', price: price('1') })
+
+      const first = await startProgram(t, program, { databaseUrl: database.url })
+      await until(() => first.isReporting(/^overdue: /), 'the reader has reached the cursor')
+      assert.deepEqual(getRounds(first), [50])
+      await stopAt(52)
+      await waitForPosition(first, 51)
+      await first.stop()
+      assert.deepEqual(getRounds(first), [50, 51])
+
+      await stopAt(54)
+      const second = await startProgram(t, program, { databaseUrl: database.url, directory: first.directory })
+      await waitForPosition(second, 53)
+      await second.stop()
+      assert.deepEqual(second.getPrices(), [
+        { round: 52, price: '3021.455' },
+        { round: 53, price: '3021.455' },
+      ])
+    }
+  })
+
+  it('poll if no notification arrives, and report nothing while the next round is on time', async (t) => {
+    for (const program of listCursorReaders(t, 0.05, 120)) {
+      const { database, openTable, stopAt, write } = await openDatabase(t)
+      await database.query('DROP FUNCTION notify_round_final CASCADE')
+      await openTable(alice).write([])
+      for (const round of [97, 98]) await write(round)
+
+      const reader = await startProgram(t, program, { databaseUrl: database.url })
+      await waitForPosition(reader, 97)
+      await stopAt(99)
+      await waitForPosition(reader, 98)
+      await reader.stop()
+      assert.deepEqual([getRounds(reader), reader.lines.length], [[97, 98], 2])
+    }
+  })
+
+  it('work on a read replica, which refuses LISTEN', async (t) => {
+    const primary = await startOwnPostgres(t)
+    const row = priceRow()
+    const closers: (() => unknown)[] = []
+    await openPriceTable({ url: primary.url, defer: (close) => closers.push(close) }).write([row])
+    for (const close of closers) await close()
+    const replica = await startOwnPostgres(t, { standbyOf: primary })
+    for (const program of listCursorReaders(t, NEVER_SECONDS, 120)) {
+      const reader = await startProgram(t, program, { databaseUrl: replica.url })
+      await waitForPosition(reader, row.attestation.statement.round)
+    }
+  })
+})
