@@ -17,6 +17,15 @@ import { ManualClock } from '../../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
 import { until } from '../../helpers/until.ts'
 
+/** Makes every request during the test seem to come from this address. */
+function fakeRemoteAddress(t: TestContext, address: string): void {
+  const onRequest = (message: unknown): void => {
+    Object.defineProperty((message as { socket: Socket }).socket, 'remoteAddress', { value: address })
+  }
+  subscribe('http.server.request.start', onRequest)
+  t.after(() => unsubscribe('http.server.request.start', onRequest))
+}
+
 const PAGE_TEXT = '<!doctype html><title>prices</title>'
 const PAGE = createStaticFile('text/html; charset=utf-8', PAGE_TEXT)
 const FILES = new Map([
@@ -349,11 +358,7 @@ describe('request handling', () => {
   for (const { proxy, hosts, isTrusted, warnings } of PROXIES) {
     const setting = hosts.length === 0 ? 'without GP_HTTPHOSTS' : 'with GP_HTTPHOSTS'
     it(`${isTrusted ? 'trusts' : 'ignores'} a proxy at ${proxy} ${setting}, with ${warnings} warnings`, async (t) => {
-      const disguise = (message: unknown): void => {
-        Object.defineProperty((message as { socket: Socket }).socket, 'remoteAddress', { value: proxy })
-      }
-      subscribe('http.server.request.start', disguise)
-      t.after(() => unsubscribe('http.server.request.start', disguise))
+      fakeRemoteAddress(t, proxy)
       const { request, logger } = await startApi(t, { hosts, limits: { burst: 2, costPerSecond: 0.001 } })
       await request('/livez')
       assert.deepEqual(logger.at('warn'), [])

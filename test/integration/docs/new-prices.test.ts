@@ -183,15 +183,14 @@ describe('the programs of docs/new-prices.md', () => {
       postgres.url,
       'SELECT round::int, price, rows::int FROM price_rounds WHERE final ORDER BY round',
     )
-    const lateRounds = allNodes
+    const lateRowWarnings = allNodes
       .flatMap(({ logger }) => logger.lines)
       .filter(({ message }) => message.startsWith('a late row'))
-      .map(({ facts }) => facts['round'])
-      .concat(oldRound)
+    const lateRounds = new Set([oldRound, ...lateRowWarnings.map(({ facts }) => facts['round'])])
     for (const reader of cursorReaders) {
       const handled = reader.getPrices()
       const lastRound = Math.min(handled.at(-1)?.round ?? 0, finalRounds.at(-1)?.round ?? 0)
-      const isComparable = ({ round }: { round: number }): boolean => round <= lastRound && !lateRounds.includes(round)
+      const isComparable = ({ round }: { round: number }): boolean => round <= lastRound && !lateRounds.has(round)
       const expected = finalRounds.filter(isComparable).map(({ round, price }) => ({ round, price }))
       assert.deepEqual(handled.filter(isComparable), expected, reader.name)
     }

@@ -27,6 +27,13 @@ async function connect(database: TestDatabase): Promise<Client> {
   return client
 }
 
+async function startReading(database: TestDatabase, relation: string): Promise<{ client: Client; pid: number }> {
+  const client = await connect(database)
+  await client.query(`BEGIN; SELECT * FROM ${relation}`)
+  const { rows } = await client.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
+  return { client, pid: rows[0]?.pid ?? 0 }
+}
+
 describe('an upgrade under readers', () => {
   const VIEWS = [
     { count: 8, view: 'daily_prices' },
@@ -74,13 +81,6 @@ describe('an upgrade under readers', () => {
 
 describe('an upgrade from release 1.5 under readers that never commit', () => {
   const MIGRATIONS_OF_1_5 = 18
-
-  async function startReading(database: TestDatabase, relation: string): Promise<{ client: Client; pid: number }> {
-    const client = await connect(database)
-    await client.query(`BEGIN; SELECT * FROM ${relation}`)
-    const { rows } = await client.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
-    return { client, pid: rows[0]?.pid ?? 0 }
-  }
 
   it("doesn't wait for a reader of prices or price_rounds", async (t) => {
     const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
