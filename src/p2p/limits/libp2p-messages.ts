@@ -23,7 +23,7 @@ import {
 } from '../../lib/protobuf.ts'
 import type { Bytes, FrameAssembler } from '../connection/frame-assembler.ts'
 import { createMessageAssembler, stripLengthPrefix } from '../connection/message-stream.ts'
-import { MAX_ADDRESSES_PER_PEER } from '../peers/addresses.ts'
+import { MAX_STORED_ADDRESSES } from '../peers/addresses.ts'
 import { DHT_PROTOCOL } from '../peers/dht.ts'
 import { MAX_RELAY_MESSAGE_BYTES } from '../relay/relay-messages.ts'
 
@@ -38,8 +38,6 @@ const MAX_ID_BYTES = 64
 const MAX_PROTOCOLS = 64
 /** libp2p reads no more addresses than this from an identify response either. */
 const MAX_LISTED_ADDRESSES = 100
-/** How many addresses of one peer libp2p's peer store keeps, which are the first that it gets. */
-export const MAX_STORED_ADDRESSES: number = 2 * MAX_ADDRESSES_PER_PEER
 /** This leaves room for the longest host name. */
 const MAX_ADDRESS_BYTES = 320
 /** The protocols in an address: a host and a port, which may be followed by a WebSocket and by a relay. */

@@ -3,8 +3,8 @@ import type { Libp2pOptions } from 'libp2p'
 import type { Clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { createFixedTimeSlice } from '../../lib/time-slices.ts'
+import { MAX_STORED_ADDRESSES } from '../peers/addresses.ts'
 import { MAX_KNOWN_PEERS } from '../peers/known-peers.ts'
-import { MAX_STORED_ADDRESSES } from './libp2p-messages.ts'
 import type { UnknownPeerBudget } from './unknown-peer-budget.ts'
 
 /**

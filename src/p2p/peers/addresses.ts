@@ -8,6 +8,8 @@ import { multiaddr } from '@multiformats/multiaddr'
 
 /** The number of addresses that are stored and dialed for one peer. */
 export const MAX_ADDRESSES_PER_PEER = 8
+/** How many addresses of one peer libp2p's peer store keeps, which are the first that it gets. */
+export const MAX_STORED_ADDRESSES: number = 2 * MAX_ADDRESSES_PER_PEER
 /** How long the result of `networkInterfaces` is cached. A call takes a millisecond or two, and peers send hundreds of addresses. */
 const LOCAL_NETWORKS_TTL_MS = 10_000
 

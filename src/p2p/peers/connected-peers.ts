@@ -1,6 +1,7 @@
 import type { IdentifyPushComponents } from '@libp2p/identify'
 import type { Connection, IdentifyResult, PeerId, Startable } from '@libp2p/interface'
-import { getDialableAddresses } from './addresses.ts'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { MAX_STORED_ADDRESSES, getDialableAddresses } from './addresses.ts'
 
 /** Whether a peer is connected directly or through a relay. */
 export type PeerConnection = 'direct' | 'relayed'
@@ -28,7 +29,9 @@ const MAX_AGENT_LENGTH = 64
 const CLOSE_TIMEOUT_MS = 500
 
 /**
- * Tracks the connected peers and their results from the identify protocol, which libp2p's own peer store drops after a few hours.
+ * Tracks the connected peers and their results from the identify protocol. libp2p's peer store can't replace it, because it hides
+ * an address an hour after learning it, even while the peer is connected.
+ *
  * This class is registered as a libp2p service, so that it subscribes to libp2p's events before the first peer connects.
  */
 export class ConnectedPeers implements Startable {
@@ -86,6 +89,11 @@ export class ConnectedPeers implements Startable {
   /** Returns what a peer has reported about itself, or undefined if it isn't connected or hasn't been identified yet. */
   getIdentifyResult(peerId: string): IdentifyResult | undefined {
     return this.#identified.get(peerId)
+  }
+
+  /** Returns the addresses that a peer has announced, or undefined if it isn't connected or hasn't been identified yet. */
+  getAnnouncedAddresses(peerId: string): Multiaddr[] | undefined {
+    return this.#identified.get(peerId)?.listenAddrs.slice(0, MAX_STORED_ADDRESSES)
   }
 
   /** Like {@link getIdentifyResult}, but waits for a peer that has just connected. Returns undefined if `signal` aborts first. */

@@ -81,7 +81,7 @@ export function upgradeRelayedConnection(
   )
 }
 
-/** Dials the given addresses of a peer first, and then any others in libp2p's peer store. */
+/** Dials the given addresses of a peer first, and then any others that are stored for it. */
 async function dialDirectly(host: GossipHost, peer: PeerAddresses, signal: AbortSignal): Promise<Connection> {
   const stored = await readStoredAddresses(host, peer.peerId)
   const storedDirect = stored.filter((address) => !isRelayed(address)).map(stripPeerId)
@@ -127,7 +127,11 @@ function toDialTargets(addresses: readonly string[], peerId: string): Multiaddr[
   return addresses.slice(0, MAX_ADDRESSES_PER_PEER).map((address) => multiaddr(`${address}/p2p/${peerId}`))
 }
 
-async function readStoredAddresses({ peerStore }: GossipHost, peerId: string): Promise<string[]> {
+/** Returns the addresses that a connected peer has announced. For any other peer, it returns those learned within the last hour. */
+async function readStoredAddresses({ peerStore, services }: GossipHost, peerId: string): Promise<string[]> {
+  const announced = services.connectedPeers.getAnnouncedAddresses(peerId)
+  if (announced !== undefined) return announced.map(String)
+
   const id = peerIdFromString(peerId)
   if (!(await peerStore.has(id))) return []
   const { addresses } = await peerStore.get(id)

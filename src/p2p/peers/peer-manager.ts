@@ -403,7 +403,10 @@ export class PeerManager {
     counters.add('gp_peer_searches_total')
     this.#startOperation({ schedule, timeoutMs: DIAL_OR_SEARCH_TIMEOUT_MS, isPaced: true }, async (signal) => {
       try {
-        await searchPeers(host.services.dht, this.#chooseSearchKey(wantedPeers), signal)
+        // libp2p announces only the peers that are new to its peer store, which still contains those that this node has forgotten.
+        await searchPeers(host.services.dht, this.#chooseSearchKey(wantedPeers), signal, (peerId) => {
+          if (!peerId.equals(host.peerId)) this.#onDiscovery(peerId.toString())
+        })
       } catch (error) {
         logger.debug('the search for peers failed', { error })
       }

@@ -186,6 +186,14 @@ describe("the DHT's private members", () => {
     assert.equal(String(mock.calls[0]?.arguments[0].peerId), b.peerId)
   })
 
+  it('routingTable.remove: a peer is removed when it disconnects', async () => {
+    const { a, b } = await startPair()
+    const routingTable = Reflect.get(a.host.services.dht, 'routingTable')
+    await until(() => routingTable.size === 1, 'the peer is in the routing table')
+    await b.stop()
+    await until(() => routingTable.size === 0, 'the peer has left the routing table')
+  })
+
   it('rpc.handlers: only lookups of peers and pings get a response', async () => {
     const [a, b] = await network.startNodes(2, { idle: true })
     assert.ok(a && b)

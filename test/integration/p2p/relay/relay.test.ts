@@ -11,8 +11,10 @@ import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { type Libp2p, createLibp2p } from 'libp2p'
 import { DHT_PROTOCOL } from '../../../../src/p2p/peers/dht.ts'
-import { dialPeer } from '../../../../src/p2p/peers/dialer.ts'
-import { MAX_STORED_ADDRESSES } from '../../../../src/p2p/limits/libp2p-messages.ts'
+import { systemClock } from '../../../../src/lib/clock.ts'
+import { HOUR_MS } from '../../../../src/lib/time.ts'
+import { dialPeer, upgradeRelayedConnection } from '../../../../src/p2p/peers/dialer.ts'
+import { MAX_STORED_ADDRESSES } from '../../../../src/p2p/peers/addresses.ts'
 import {
   Libp2pNetwork,
   type NodeOptions,
@@ -21,6 +23,7 @@ import {
 } from '../../../helpers/p2p/libp2p-network.ts'
 import { freePorts } from '../../../helpers/ports.ts'
 import { until } from '../../../helpers/until.ts'
+import { setWallClockBack } from '../../../helpers/wall-clock.ts'
 
 /** A node that does not listen, and announces an address at which it cannot be reached. */
 const HIDDEN: NodeOptions = { listen: [], announce: [`/ip4/127.0.0.1/tcp/${await freePorts(1)}`] }
@@ -92,6 +95,28 @@ describe('relays', { timeout: 300_000 }, () => {
       await Promise.all([open.publish(`${Math.random()}`), hidden.publish(`${Math.random()}`)])
       return open.received.length > 0 && hidden.received.length > 0
     }, 'they receive messages of each other')
+  })
+
+  it('are replaced by a direct connection that becomes possible only hours later', async (t) => {
+    const advanceWallClock = setWallClockBack(t, 7 * HOUR_MS)
+    const bootstrap = await network.startBootstrap()
+    const open = await network.startNode({ idle: true })
+    const hidden = await network.startNode({ ...HIDDEN, idle: true })
+    await Promise.all([open, hidden].map(({ host }) => host.dial(multiaddr(bootstrap.address))))
+    const dial = t.mock.method(hidden.host, 'dial', () => Promise.reject(new Error('blocked by a firewall')))
+    await dialThrough(open, bootstrap, hidden)
+    await until(() => dial.mock.callCount() > 0, 'the first direct dial has failed')
+    dial.mock.restore()
+
+    advanceWallClock(7 * HOUR_MS)
+    const clock = { ...systemClock, now: () => ({ wallMs: Date.now(), monoMs: performance.now() + 7 * HOUR_MS }) }
+    const [relayed] = hidden.host.getConnections(open.host.peerId)
+    assert.ok(relayed)
+    upgradeRelayedConnection({ host: hidden.host, logger: hidden.logger, clock, random: () => 0 }, relayed)
+    await until(
+      () => listConnections(hidden, open).some((address) => !address.includes('/p2p-circuit')),
+      'they have a direct connection',
+    )
   })
 
   it('lead to a direct connection between nodes that have stored only false addresses of each other', async (t) => {

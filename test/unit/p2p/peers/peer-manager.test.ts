@@ -44,12 +44,14 @@ class FakeHost extends EventTarget {
   /** Dials hang until they are aborted. */
   isHanging = false
   closesAtOnce = false
+  /** The peers in the response to each search. */
+  reported: readonly string[] = []
   onSearch = (): void => undefined
   readonly #connected = new Set<string>()
   readonly #discovered = new Set<string>()
   readonly #identified = new Map<string, object>()
   readonly peerStore = {
-    has: async (id: PeerId) => this.#discovered.has(id.toString()),
+    has: async (id: PeerId) => id.equals(this.peerId) || this.#discovered.has(id.toString()),
     get: async (id: PeerId) => ({ addresses: [{ multiaddr: getAddress(id.toString()) }] }),
   }
   readonly services = {
@@ -58,6 +60,7 @@ class FakeHost extends EventTarget {
         ...this.#identified.get(peerId),
         agentVersion: this.agents.get(peerId),
       }),
+      getAnnouncedAddresses: () => undefined,
     },
     dht: { getClosestPeers: (key: Uint8Array) => this.#search(key) },
   }
@@ -106,11 +109,11 @@ class FakeHost extends EventTarget {
     this.#emit('peer:identify', { peerId, connection, listenAddrs })
   }
 
-  #search(key: Uint8Array): [] {
+  #search(key: Uint8Array): object[] {
     this.searchedKeys.push(key)
     this.searches += 1
     this.onSearch()
-    return []
+    return [{ name: 'PEER_RESPONSE', closer: this.reported.map((id) => ({ id: peerIdFromString(id) })) }]
   }
 
   #emit(event: string, detail: unknown): void {
@@ -323,6 +326,19 @@ describe('PeerManager: other peers', () => {
     const { length } = host.dials
     await clock.advance(600_000)
     assert.equal(host.dials.length, length)
+  })
+
+  it('dials a forgotten peer again when a search reports it, but never the node itself', async (t) => {
+    const { host, clock } = startManager(t, { bootstrapAddresses: [] })
+    host.connect(B)
+    host.discover(A)
+    await clock.advance(2 * MAX_DIAL_FAILURES * 60_000)
+    assert.equal(host.dials.length, MAX_DIAL_FAILURES)
+
+    for (const peerId of [A, SELF]) host.online.set(getAddress(peerId), peerId)
+    host.reported = [SELF, A]
+    await clock.advance(1_200_000)
+    assert.deepEqual(host.dials.slice(MAX_DIAL_FAILURES), [getAddress(A)])
   })
 
   it('saves a connected peer once for each change of its addresses', (t) => {

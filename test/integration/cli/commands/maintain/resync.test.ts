@@ -1,16 +1,23 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
 import { type TestContext, describe, it } from 'node:test'
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { Client } from 'pg'
 import type { PriceRow } from '../../../../../src/core/consensus/price-rows.ts'
+import { NodeDisk } from '../../../../../src/db/disk/node-disk.ts'
 import { PostgresPriceHistory } from '../../../../../src/db/read/price-history.ts'
 import { systemClock } from '../../../../../src/lib/clock.ts'
 import { DAY_MS } from '../../../../../src/lib/time.ts'
+import { stripPeerId } from '../../../../../src/p2p/peers/addresses.ts'
+import { MAX_KNOWN_PEERS } from '../../../../../src/p2p/peers/known-peers.ts'
 import { type UtcDay, type HistoryRange, type PriceHistory } from '../../../../../src/protocol/history.ts'
 import { type TestDatabase, createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { readHistoryRoot } from '../../../../helpers/db/price-history-contract.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
+import { defer } from '../../../../helpers/defer.ts'
 import { RecordingCounters, RecordingLogger } from '../../../../helpers/recorders.ts'
 import { type CliResult, runCli, spawnCli } from '../../../../helpers/cli/run-cli.ts'
 import { NodeNetwork } from '../../../../helpers/cluster/running-node.ts'
@@ -47,7 +54,7 @@ async function createNetwork(t: TestContext) {
   const full = await createTestDatabase(t)
   await write(full, createHistoryRows())
   const network = await NodeNetwork.open(t, { databaseUrl: full.url, signers: 0, env: { GP_SIGNERS: SIGNERS } })
-  const { address } = await network.startNode('full')
+  const { address, peerId } = await network.startNode('full')
   const directory = await temporaryDirectory(t)
   const env = {
     GP_NETWORK: 'test-network',
@@ -62,7 +69,7 @@ async function createNetwork(t: TestContext) {
   }
   const resync = (args: readonly string[] = [], other: Readonly<Record<string, string>> = {}): Promise<CliResult> =>
     runCli(['resync', ...args], { directory, env: { ...env, ...other } })
-  return { full, resync, environment: { directory, env } }
+  return { full, fullNode: { address, peerId }, resync, environment: { directory, env } }
 }
 
 /** Blocks all reads of prices until the returned function is called, so that a resync cannot complete before. */
@@ -119,5 +126,29 @@ describe('gossip-price resync', { timeout: 300_000 }, () => {
       assert.equal(last, 0, stderr)
       assert.equal(await readHistoryRoot(openHistory(empty), ALL), await readHistoryRoot(openHistory(full), ALL))
     })
+  })
+
+  it('dials the known signers before the many peers that have left', async (t) => {
+    const { fullNode, resync, environment } = await createNetwork(t)
+    // Each dial of this server ends in a timeout, like that of a machine that is gone.
+    const silentServer = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1')
+    await once(silentServer, 'listening')
+    defer(t, () => void silentServer.close())
+    const silentAddress = `/ip4/127.0.0.1/tcp/${(silentServer.address() as AddressInfo).port}`
+
+    const disk = new NodeDisk(
+      { clock: systemClock, logger: new RecordingLogger() },
+      { directory: environment.directory },
+    )
+    for (let index = 1; index < MAX_KNOWN_PEERS; index++) {
+      const peerId = peerIdFromPrivateKey(await generateKeyPair('Ed25519')).toString()
+      disk.peers.save({ peerId, addresses: [silentAddress] })
+    }
+    disk.peers.save({ peerId: fullNode.peerId, addresses: [stripPeerId(fullNode.address)] })
+    disk.peerClaims.save({ signer: alice.address, peerId: fullNode.peerId, sentAt: OBSERVED_AT })
+    disk.close()
+
+    const { exitCode, stderr } = await resync([], { GP_BOOTSTRAPADDR: '' })
+    assert.equal(exitCode, 0, stderr)
   })
 })
