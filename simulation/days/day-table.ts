@@ -43,7 +43,12 @@ export class SimulatedDayTable implements DayTable {
 
   async readSignedDays(): Promise<readonly Json[]> {
     this.#throwIfDown()
-    return Array.from(this.#records.values(), toSignedDayJson)
+    return Array.from(this.#records.values(), (day) => ({ ...toSignedDayJson(day), historyDays: undefined }))
+  }
+
+  async readHistoryDays(day: DayNumber): Promise<unknown> {
+    this.#throwIfDown()
+    return this.#records.get(day)?.historyDays
   }
 
   async listRecordIds(): Promise<readonly string[]> {

@@ -3,7 +3,7 @@ import {
   type DayNumber,
   type DayRecordId,
   ANCESTOR_DELAY_DAYS,
-  type SignedDay,
+  type CompactSignedDay,
 } from '../../protocol/days/day-record.ts'
 import type { VerifiedSignature } from '../../protocol/statement.ts'
 
@@ -55,12 +55,12 @@ export class Confirmations {
   }
 
   /** Whether enough current signers have signed or confirmed a record. */
-  isConfirmed(signedDay: SignedDay): boolean {
+  isConfirmed(signedDay: CompactSignedDay): boolean {
     return this.#currentSigners.areEnoughCurrentSigners(this.#getSupporters(signedDay))
   }
 
   /** Whether a signer still has to confirm a record, so that nodes that don't have the record yet will accept it. */
-  isNeededFrom(signedDay: SignedDay, signer: Address): boolean {
+  isNeededFrom(signedDay: CompactSignedDay, signer: Address): boolean {
     if (!this.#currentSigners.isCurrentSigner(signer)) return false
     return !this.isConfirmed(signedDay) && !this.#getSupporters(signedDay).includes(signer)
   }
@@ -74,7 +74,7 @@ export class Confirmations {
   }
 
   /** Returns the signers that have signed or confirmed a record. */
-  #getSupporters({ id, signatures }: SignedDay): readonly Address[] {
+  #getSupporters({ id, signatures }: CompactSignedDay): readonly Address[] {
     const confirmations = this.getAll().filter((confirmation) => confirmation.id === id)
     return [...new Set([...signatures.keys(), ...confirmations.map(({ signer }) => signer)])]
   }

@@ -1,5 +1,7 @@
 import type { Address } from '../../protocol/address.ts'
 import {
+  type CompactDay,
+  type CompactSignedDay,
   type DayNumber,
   type DayRecord,
   type DayRecordId,
@@ -13,6 +15,13 @@ import {
 import type { Signature, SignatureSet, VerifiedSignature } from '../../protocol/statement.ts'
 import { type Candidate, CandidatePool } from './candidate-pool.ts'
 import { type Confirmation, Confirmations, type CurrentSigners } from './confirmations.ts'
+import {
+  dropNeedlessHistoryDays,
+  getPossibleAncestorDays,
+  hasInferableHistoryDays,
+  inferHistoryDays,
+  isOldEnoughForAncestor,
+} from './history-days.ts'
 import { RecordChoice, getFewestWithHonestSigner } from './record-choice.ts'
 
 /** A day can be signed for this many days after it ends. */
@@ -44,7 +53,7 @@ export interface DayAgreementOptions extends CurrentSigners {
   readonly localSigner: Address
   readonly getSigners: (day: DayNumber) => DaySigners
   /** The records that the local key has signed, by day. */
-  readonly signed: ReadonlyMap<DayNumber, UnsignedDay>
+  readonly signed: ReadonlyMap<DayNumber, CompactDay>
 }
 
 /** The records of earlier days, without their rounds and signatures. */
@@ -88,7 +97,8 @@ interface MissingSigners {
  */
 export class DayAgreement {
   readonly #options: DayAgreementOptions
-  readonly #complete = new Map<DayNumber, SignedDay>()
+  /** Each `historyDays` in this map has been verified. */
+  readonly #complete = new Map<DayNumber, CompactSignedDay>()
   #newest: SignedDay | undefined
   /** The ancestors of the newest record. */
   #decided: EarlierRecords = new Map()
@@ -96,13 +106,13 @@ export class DayAgreement {
    * Holds two kinds of entries: records that are newer than `#newest` but whose ancestors can't be verified yet, and the earlier
    * records that have arrived to verify them.
    */
-  readonly #awaitingAncestors = new Map<DayNumber, SignedDay>()
+  readonly #awaitingAncestors = new Map<DayNumber, CompactSignedDay>()
   readonly #candidates = new CandidatePool()
   readonly #choice: RecordChoice
   readonly #confirmations: Confirmations
   /** Days whose record is fully signed, but could be a forgery by former signers until more current signers confirm it. */
   readonly #awaitingConfirmation = new Set<DayNumber>()
-  readonly #signedLocally: Map<DayNumber, UnsignedDay>
+  readonly #signedLocally: Map<DayNumber, CompactDay>
 
   constructor(options: DayAgreementOptions) {
     this.#options = options
@@ -117,10 +127,34 @@ export class DayAgreement {
   }
 
   /** Returns the complete record of a day, unless the day has been decided without that record. */
-  get(day: DayNumber): SignedDay | undefined {
+  get(day: DayNumber): CompactSignedDay | undefined {
     const complete = this.#complete.get(day)
     if (complete === undefined || this.#isRuledOut(complete)) return undefined
     return complete
+  }
+
+  /** Like {@link get}, but with `historyDays`. In rare cases an inferred list is wrong, which does no harm because peers verify it. */
+  getForPeer(day: DayNumber): SignedDay | undefined {
+    const complete = this.get(day)
+    return complete && this.#withHistoryDays(complete)
+  }
+
+  /** Like {@link get}, but with the right `historyDays`. Returns undefined if that list is unknown. This can hash all ancestors. */
+  getForTable(day: DayNumber): SignedDay | undefined {
+    const signedDay = this.getForPeer(day)
+    if (signedDay === undefined) return undefined
+    const isVerified = this.get(day)?.historyDays !== undefined || this.#resolveAncestors(signedDay) !== undefined
+    return isVerified ? signedDay : undefined
+  }
+
+  /** Offers an unverified list for a complete record that has none. The list is kept if it is right and can't be inferred. */
+  offerHistoryDays(day: DayNumber, historyDays: readonly DayNumber[] | undefined): void {
+    const complete = this.get(day)
+    if (complete === undefined || complete.historyDays !== undefined || historyDays === undefined) return
+    const offered = { ...complete, historyDays }
+    if (hasInferableHistoryDays(offered, this.#newest)) return
+    const ancestors = this.#resolveAncestors(offered)
+    if (ancestors !== undefined) this.#complete.set(day, { ...complete, ...withAncestors(complete, ancestors) })
   }
 
   /** Returns the days for which {@link get} returns a record. */
@@ -159,9 +193,10 @@ export class DayAgreement {
   /**
    * Loads the complete records from the local table, skipping those that the newest record rules out.
    *
+   * @param table - only the records that are too new to be ancestors of the newest one need their `historyDays`
    * @returns false if some of the newest record's ancestors are missing, and have to come from peers first
    */
-  restore(table: readonly SignedDay[]): boolean {
+  restore(table: readonly CompactSignedDay[]): boolean {
     const records = new Map(table.map(({ record }) => [record.day, record]))
     const newestFirst = table.toSorted((a, b) => b.record.day - a.record.day)
 
@@ -171,9 +206,8 @@ export class DayAgreement {
 
       // The newest record already proves this one. Verifying every record's ancestors would take seconds for a year of records.
       if (this.#isDecided(dayNumber)) {
-        // Release 0.3 could store `historyDays` as a peer had sent it.
-        const historyDays = getPossibleAncestorDays(signedDay).filter((day) => this.#decided.has(day))
-        this.#complete.set(dayNumber, { ...signedDay, historyDays })
+        this.#complete.set(dayNumber, { ...signedDay, historyDays: undefined })
+        this.offerHistoryDays(dayNumber, this.#signedLocally.get(dayNumber)?.historyDays)
         continue
       }
 
@@ -215,7 +249,7 @@ export class DayAgreement {
    * @param peerDays - the days whose records the peer has. The peer already knows the ancestors of the newest of those records
    */
   getAncestorsForPeer(days: readonly DayNumber[], peerDays: readonly DayNumber[]): readonly DayRecord[] {
-    const getAncestorDays = (day: DayNumber): readonly DayNumber[] => this.get(day)?.historyDays ?? []
+    const getAncestorDays = (day: DayNumber): readonly DayNumber[] => this.getForPeer(day)?.historyDays ?? []
     const sharedDays = peerDays.filter((day) => this.get(day) !== undefined)
     const newestSharedDay = Math.max(...sharedDays) as DayNumber
     const knownToPeer = new Set(getAncestorDays(newestSharedDay))
@@ -247,7 +281,7 @@ export class DayAgreement {
    * Returns the complete records that the local signer has to confirm because most of their signers have left. Without
    * confirmations, nodes that don't have these records would reject them and choose different ancestors.
    */
-  getDaysToConfirm(): readonly UnsignedDay[] {
+  getDaysToConfirm(): readonly CompactDay[] {
     const { localSigner } = this.#options
     return this.#getUndecidedRecords().filter((signedDay) => this.#confirmations.isNeededFrom(signedDay, localSigner))
   }
@@ -390,7 +424,8 @@ export class DayAgreement {
     const dayNumber = unsignedDay.record.day
     if (this.#conflictsWithKnownRecords(unsignedDay)) return false
 
-    const complete = this.get(dayNumber)
+    this.offerHistoryDays(dayNumber, unsignedDay.historyDays)
+    const complete = this.getForPeer(dayNumber)
     const candidate = this.#candidates.find(dayNumber, unsignedDay.id)
     const knownSignatures: SignatureSet = (complete ?? candidate)?.signatures ?? new Map()
     const newSignatures = new Map(
@@ -463,7 +498,13 @@ export class DayAgreement {
     return true
   }
 
-  #markComplete(signedDay: SignedDay, ancestors: readonly DayRecord[]): void {
+  #markComplete(signedDay: CompactSignedDay, ancestors: readonly DayRecord[]): void {
+    // This comes first, because the list of the new record is needed right away to save it.
+    if (this.#newest !== undefined) {
+      dropNeedlessHistoryDays(this.#complete, this.#newest)
+      dropNeedlessHistoryDays(this.#signedLocally, this.#newest)
+    }
+
     const dayNumber = signedDay.record.day
     const complete = { ...withAncestors(signedDay, ancestors), signatures: signedDay.signatures }
     this.#complete.set(dayNumber, complete)
@@ -493,9 +534,10 @@ export class DayAgreement {
     const hasSignedAgain = this.#candidates
       .find(dayNumber, locallySignedRecord.id)
       ?.signatures.has(this.#options.localSigner)
+    if (hasSignedAgain) return undefined
+    const day = this.#withHistoryDays(locallySignedRecord)
     // Without the ancestors, the signature would be dropped, and this task would come up again forever.
-    if (hasSignedAgain || this.#resolveAncestors(locallySignedRecord) === undefined) return undefined
-    return { kind: 'sign', day: locallySignedRecord }
+    return this.#resolveAncestors(day) === undefined ? undefined : { kind: 'sign', day }
   }
 
   /** As a side effect, this stores the computed record as a candidate, because announcements from peers contain only its id. */
@@ -506,7 +548,7 @@ export class DayAgreement {
 
     const locallySignedRecord = this.#signedLocally.get(dayNumber)
     if (locallySignedRecord !== undefined) {
-      const task = this.#getTaskForSignedDay(locallySignedRecord)
+      const task = this.#getTaskForSignedDay(this.#withHistoryDays(locallySignedRecord))
       // If all nodes have restarted, the announcements are gone, and the remaining signers can't sign without them.
       return task ?? (computed.id === locallySignedRecord.id ? this.#getAnnouncementTask(computed) : undefined)
     }
@@ -552,7 +594,7 @@ export class DayAgreement {
     return this.getConfirmedAncestors(record.day)?.every(({ day }) => includedDays.has(day)) ?? false
   }
 
-  #selectAncestors(day: DayNumber, undecided: readonly SignedDay[]): readonly DayRecord[] | undefined {
+  #selectAncestors(day: DayNumber, undecided: readonly CompactDay[]): readonly DayRecord[] | undefined {
     if (this.#awaitingAncestors.size > 0) return undefined
     return [...this.#decided.values(), ...undecided.map(({ record }) => record)]
       .filter((record) => isOldEnoughForAncestor(record.day, day))
@@ -565,11 +607,16 @@ export class DayAgreement {
    *
    * @returns undefined if a record is unknown, or the hash doesn't match
    */
-  #resolveAncestors(unsignedDay: UnsignedDay, earlier?: EarlierRecords): readonly DayRecord[] | undefined {
+  #resolveAncestors(unsignedDay: CompactDay, earlier?: EarlierRecords): readonly DayRecord[] | undefined {
     const days = getPossibleAncestorDays(unsignedDay)
     const records = days.flatMap((day) => earlier?.get(day) ?? this.#findRecord(day) ?? [])
     const root = computeRecordsRoot(records.map(computeRecordId))
     return root === unsignedDay.record.history ? records : undefined
+  }
+
+  /** Infers the list of a record that has none. The result is not verified. */
+  #withHistoryDays<Day extends CompactDay>(day: Day): Day & UnsignedDay {
+    return { ...day, historyDays: day.historyDays ?? inferHistoryDays(day.record.day, this.#newest) }
   }
 
   /** Returns any known record of a day, even one that is incomplete or has been ruled out. */
@@ -591,7 +638,7 @@ export class DayAgreement {
   }
 
   /** Returns the complete records that are not ancestors of any record yet. */
-  #getUndecidedRecords(): readonly SignedDay[] {
+  #getUndecidedRecords(): readonly CompactSignedDay[] {
     return [...this.#complete.values()].filter(({ record }) => !this.#isDecided(record.day))
   }
 
@@ -614,7 +661,7 @@ export class DayAgreement {
   }
 
   /** Whether a record's day has been decided without it. Such a record is invalid, even if it has enough signatures. */
-  #isRuledOut({ id, record }: UnsignedDay): boolean {
+  #isRuledOut({ id, record }: CompactDay): boolean {
     return this.#isDecided(record.day) && this.getDecidedId(record.day) !== id
   }
 
@@ -628,24 +675,13 @@ export class DayAgreement {
     return this.#newest !== undefined && isOldEnoughForAncestor(day, this.#newest.record.day)
   }
 
-  #isAfterNewest({ record }: UnsignedDay): boolean {
+  #isAfterNewest({ record }: CompactDay): boolean {
     return this.#newest === undefined || record.day > this.#newest.record.day
   }
 }
 
-/** Whether the day `earlier` is old enough to be an ancestor of the record for `day`. */
-function isOldEnoughForAncestor(earlier: DayNumber, day: DayNumber): boolean {
-  return earlier <= day - ANCESTOR_DELAY_DAYS
-}
-
-/** Returns the distinct days in an unverified `historyDays` that are old enough to be the record's ancestors, oldest first. */
-export function getPossibleAncestorDays({ record, historyDays }: UnsignedDay): readonly DayNumber[] {
-  const days = historyDays.filter((day) => isOldEnoughForAncestor(day, record.day))
-  return [...new Set(days)].toSorted((a, b) => a - b)
-}
-
 /** Replaces `historyDays`, which isn't signed and may be padded, with the days of the record's verified ancestors. */
-function withAncestors({ id, record }: UnsignedDay, ancestors: readonly DayRecord[]): UnsignedDay {
+function withAncestors({ id, record }: CompactDay, ancestors: readonly DayRecord[]): UnsignedDay {
   return { id, record, historyDays: ancestors.map(({ day }) => day) }
 }
 

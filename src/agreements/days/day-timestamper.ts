@@ -9,7 +9,7 @@ import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { encodeUtf8, formatUtcTime } from '../../lib/text.ts'
 import { DAY_MS, HOUR_MS } from '../../lib/time.ts'
 import type { DayTimestamp } from '../../protocol/days/day-proof.ts'
-import { type DayNumber, type SignedDay, formatDay } from '../../protocol/days/day-record.ts'
+import { type DayNumber, type CompactSignedDay, formatDay } from '../../protocol/days/day-record.ts'
 import { toBase64, toHex } from '../../protocol/hex.ts'
 import { listSignatures } from '../../protocol/statement.ts'
 import { getTimestampRoots } from '../../protocol/timestamps/authorities.ts'
@@ -33,7 +33,7 @@ export interface TimestampTable {
 interface TimestamperOptions extends Pick<Components, 'clock' | 'random' | 'logger'> {
   readonly table: TimestampTable
   /** Returns all complete records, as this node has verified them. */
-  readonly getSignedDays: () => readonly SignedDay[]
+  readonly getSignedDays: () => readonly CompactSignedDay[]
   /** The timestamp servers, in the order in which they are tried. There must be at least one. */
   readonly servers: readonly URL[]
   /** The root certificates of additional trusted authorities, in base64. */
@@ -126,13 +126,13 @@ export class DayTimestamper {
   }
 
   /** `historyDays` lists the days whose records are hashed into the newest record. Its timestamp covers those days as well. */
-  #getDaysThatNeedTimestamps(): readonly SignedDay[] {
+  #getDaysThatNeedTimestamps(): readonly CompactSignedDay[] {
     const oldestFirst = this.#options.getSignedDays().toSorted((a, b) => a.record.day - b.record.day)
     const coveredDays = new Set(oldestFirst.at(-1)?.historyDays)
     return oldestFirst.filter(({ record }) => !coveredDays.has(record.day))
   }
 
-  async #addMissingTimestamps(days: readonly SignedDay[]): Promise<void> {
+  async #addMissingTimestamps(days: readonly CompactSignedDay[]): Promise<void> {
     const { table, logger } = this.#options
     let remaining = days
     while (remaining.length > 0) {

@@ -36,7 +36,7 @@ import { parseAndVerifySignature } from '../../protocol/members/version-json.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Curve } from '../../protocol/signature.ts'
 import { isNonNegativeInteger } from '../../protocol/statement.ts'
-import { type Announcement, type EarlierRecords, getPossibleAncestorDays } from './day-agreement.ts'
+import type { Announcement, EarlierRecords } from './day-agreement.ts'
 import type { DaysMessage } from './days-message.ts'
 import {
   MAX_CLOSES,
@@ -46,6 +46,7 @@ import {
   getMaxAncestors,
   getMaxRounds,
 } from './days-message-limits.ts'
+import { getPossibleAncestorDays } from './history-days.ts'
 
 /**
  * How many items of one signer in a list are verified. The others are skipped. An honest signer makes at most 32 announcements for each of

@@ -43,6 +43,8 @@ export function createDurableDayTable(components: DurableDayTableComponents): Da
       return table.readSignedDays()
     },
 
+    readHistoryDays: (day) => table.readHistoryDays(day),
+
     listRecordIds: () => table.listRecordIds(),
 
     /** Falls back to the disk, so that peers can get the newest records while the database is unavailable. */

@@ -1,4 +1,5 @@
 import type { Address } from '../../protocol/address.ts'
+import { MAX_ANCESTORS } from '../../protocol/days/day-json.ts'
 import { type DayNumber, formatDayRange, getFirstRoundOfDay, getDayStartMs } from '../../protocol/days/day-record.ts'
 import { type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import type { DayAgreement } from './day-agreement.ts'
@@ -15,6 +16,8 @@ interface OverdueContext {
   readonly settings: SettingsByRound
   /** Whether this node is missing an earlier record, which the record of the overdue day has to include among its ancestors. */
   readonly isAncestorMissing: boolean
+  /** Whether the record would have too many ancestors. */
+  readonly isHistoryFull: boolean
   /** The local signer, if it can't sign the day because its list of past signatures doesn't go back far enough. */
   readonly unableSigner: Address | undefined
 }
@@ -31,7 +34,15 @@ export function getOverdueDelayMs(settings: SettingsByRound): number {
 
 /** Explains to an operator why the signers have not agreed on a day's record, and what to do about it. */
 export function explainOverdueDay(day: DayNumber, context: OverdueContext): string {
-  const { agreement, settings, isAncestorMissing } = context
+  const { agreement, settings, isAncestorMissing, isHistoryFull } = context
+  if (isHistoryFull) {
+    return (
+      `this network has reached the limit of ${MAX_ANCESTORS.toLocaleString('en-US')} signed days in a record's history, and will ` +
+      'sign no further day. Prices continue, but only their own signatures prove them. To get signed days again, start a new ' +
+      'network: see "Start over or uninstall" in docs/install.md'
+    )
+  }
+
   const unconfirmed = agreement.getUnconfirmedDays(day)
   const [firstUnconfirmed] = unconfirmed
   if (firstUnconfirmed !== undefined) {

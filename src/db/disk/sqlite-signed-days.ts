@@ -1,7 +1,9 @@
 import type { DaySigningHistory } from '../../agreements/days/day-agreement-driver.ts'
 import type { SavedDays } from '../../agreements/days/durable-day-table.ts'
+import { DAYS_WITH_LISTS, hasNeedlessHistoryDays } from '../../agreements/days/history-days.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { DayNumber, UnsignedDay } from '../../protocol/days/day-record.ts'
+import type { CompactDay, DayNumber, UnsignedDay } from '../../protocol/days/day-record.ts'
+import { ZERO_HASH } from '../../protocol/hex.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
 // After each day, the signers sign a record that contains a hash of all of that day's prices. This file stores those records locally.
@@ -16,23 +18,72 @@ CREATE TABLE IF NOT EXISTS signed_days (
   PRIMARY KEY (signer, network, day)
 ) STRICT, WITHOUT ROWID`
 
-/** Stores which record a key has signed for each day, so that it never signs a different one for the same day. */
+/**
+ * Stores which record a key has signed for each day, so that it never signs a different one for the same day.
+ *
+ * The `historyDays` of an old record is replaced with an empty list once it isn't needed. Release 1.5 then still knows what the key has
+ * signed, but can't sign that record again if it is lost.
+ */
 export function createDaySigningHistory(
   database: SqliteDatabase,
   { signer, network }: { readonly signer: Address; readonly network: string },
 ): DaySigningHistory {
   database.exec(CREATE_SIGNED_DAYS)
+
+  /** Reads one record at a time, because those of release 1.5 can add up to gigabytes. Returns how many lists were dropped. */
+  function dropNeedlessLists(): number {
+    const ofKey = 'signer = ? AND network = ?'
+    const selectNewest = `SELECT document FROM signed_days WHERE ${ofKey} ORDER BY day DESC LIMIT 1`
+    const selectOldDays = `SELECT day FROM signed_days WHERE ${ofKey} AND day <= ? AND instr(document, '"historyDays":[]') = 0`
+    const selectDay = `SELECT document FROM signed_days WHERE ${ofKey} AND day = ?`
+    const update = `UPDATE signed_days SET document = ? WHERE ${ofKey} AND day = ?`
+
+    const newestDocument = database.getValue(selectNewest, signer, network)
+    if (typeof newestDocument !== 'string') return 0
+    const newest = JSON.parse(newestDocument) as UnsignedDay
+    const lastOldDay = newest.record.day - DAYS_WITH_LISTS
+    const oldDays = database.all<{ day: DayNumber }>(selectOldDays, signer, network, lastOldDay)
+
+    let droppedCount = 0
+    for (const { day } of oldDays) {
+      const saved = parseSavedDay(database.getValue(selectDay, signer, network, day) as string)
+      if (!hasNeedlessHistoryDays(saved, newest)) continue
+      droppedCount += database.run(update, JSON.stringify({ ...saved, historyDays: [] }), signer, network, day)
+    }
+    return droppedCount
+  }
+
   return {
     load() {
+      const droppedCount = database.transaction(dropNeedlessLists)
+      if (droppedCount > 0) shrinkIfMostlyFree(database)
+
       const select = 'SELECT day, document FROM signed_days WHERE signer = ? AND network = ?'
       const rows = database.all<{ day: DayNumber; document: string }>(select, signer, network)
-      return new Map(rows.map(({ day, document }) => [day, JSON.parse(document) as UnsignedDay]))
+      return new Map(rows.map(({ day, document }) => [day, parseSavedDay(document)]))
     },
     save({ id, record, historyDays }) {
       const insert = 'INSERT INTO signed_days (signer, network, day, document) VALUES (?, ?, ?, ?)'
-      database.write(insert, signer, network, record.day, JSON.stringify({ id, record, historyDays }))
+      database.transaction(() => {
+        database.run(insert, signer, network, record.day, JSON.stringify({ id, record, historyDays }))
+        dropNeedlessLists()
+      })
     },
   }
+}
+
+function parseSavedDay(document: string): CompactDay {
+  const { id, record, historyDays } = JSON.parse(document) as UnsignedDay
+  const isListDropped = historyDays.length === 0 && record.history !== ZERO_HASH
+  return { id, record, historyDays: isListDropped ? undefined : historyDays }
+}
+
+/** Returns the space of release 1.5's lists to the file system. `VACUUM` keeps the inode, so the file isn't mistaken for a copy. */
+function shrinkIfMostlyFree(database: SqliteDatabase): void {
+  const freePages = Number(database.getValue('PRAGMA freelist_count'))
+  if (2 * freePages <= Number(database.getValue('PRAGMA page_count'))) return
+  // A container may have no writable directory for the temporary copy.
+  database.exec('PRAGMA temp_store = MEMORY; VACUUM; PRAGMA temp_store = DEFAULT; PRAGMA wal_checkpoint(TRUNCATE)')
 }
 
 /** This table is created without a new schema version, so that release 0.3 can still open the file. */

@@ -7,7 +7,7 @@ import type { SignedRound } from '../../db/disk/sqlite-settings.ts'
 import type { Address } from '../../protocol/address.ts'
 import {
   type DayNumber,
-  type SignedDay,
+  type CompactSignedDay,
   getDayOfRound,
   getDaySigners,
   getFirstRoundOfDay,
@@ -30,7 +30,7 @@ export interface HeldHistory {
   /** In ascending order, and not empty. */
   readonly days: readonly HeldDay[]
   /** The genuine records in the table that have too few signatures under the current list. */
-  readonly undersignedRecords: readonly SignedDay[]
+  readonly undersignedRecords: readonly CompactSignedDay[]
   /** Whether the local key's signing history goes back far enough for it to sign a day. */
   readonly canSignLocally: (day: DayNumber) => boolean
 }

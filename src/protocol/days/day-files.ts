@@ -13,7 +13,7 @@ import { isSimulatedNetwork } from '../network.ts'
 import { isNonNegativeInteger, listSignatures } from '../statement.ts'
 import { parseDayRecord } from './day-json.ts'
 import type { SignedRecord } from './day-proof.ts'
-import { type DayNumber, type DayRecordId, type SignedDay, computeRecordsRoot } from './day-record.ts'
+import { type DayNumber, type DayRecordId, type CompactSignedDay, computeRecordsRoot } from './day-record.ts'
 import type { ListedDay } from './verify-day.ts'
 
 /** The path of the {@link DayIndex}. */
@@ -72,7 +72,7 @@ export function serializeDayIndex({ network, intervalMs, pairs, signed, days }: 
  * @returns undefined if there are no days, or if one of the days in the newest record's `history` is missing
  */
 export function createDayIndex(
-  days: readonly SignedDay[],
+  days: readonly CompactSignedDay[],
   { network, intervalMs, pairs }: Pick<DayIndex, 'network' | 'intervalMs' | 'pairs'>,
 ): DayIndex | undefined {
   const newestFirst = days.toSorted((a, b) => b.record.day - a.record.day)

@@ -9,6 +9,7 @@ import { parseAndVerifySignatures } from '../members/version-json.ts'
 import type { Curve } from '../signature.ts'
 import { type StatementId, isNonNegativeInteger, listSignatures } from '../statement.ts'
 import {
+  type CompactSignedDay,
   type DayNumber,
   type DayRecord,
   type RoundContent,
@@ -17,7 +18,7 @@ import {
   computeRecordId,
 } from './day-record.ts'
 
-/** The maximum number of a record's ancestors. That is over a year even in a simulated network with 10-second rounds. */
+/** The maximum number of a record's ancestors. That is 179 years, or 455 days in a simulated network with 10-second rounds. */
 export const MAX_ANCESTORS = 65_536
 
 /** A signed day together with the rounds from which its `prices` root was computed. */
@@ -59,11 +60,20 @@ export function toStoredDayJson(day: StoredDay): JsonObject {
  * @throws {InvalidDataError} if the day is malformed or any signature is invalid
  */
 export function parseSignedDay(curve: Curve, json: JsonObject, network: string): SignedDay {
+  return { ...parseCompactSignedDay(curve, json, network), historyDays: parseDayNumbers(json['historyDays']) }
+}
+
+/**
+ * Like {@link parseSignedDay}, but ignores `historyDays`.
+ *
+ * @throws {InvalidDataError} if the day is malformed or any signature is invalid
+ */
+export function parseCompactSignedDay(curve: Curve, json: JsonObject, network: string): CompactSignedDay {
   const record = parseDayRecord(json['record'], network)
   const id = computeRecordId(record)
   const signatures = parseAndVerifySignatures(curve, id, json['signatures'])
   if (isErr(signatures)) throw new InvalidDataError(signatures.error)
-  return { id, record, historyDays: parseDayNumbers(json['historyDays']), signatures }
+  return { id, record, historyDays: undefined, signatures }
 }
 
 /**

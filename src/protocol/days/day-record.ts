@@ -53,9 +53,19 @@ export interface RoundContent {
   readonly ids: readonly StatementId[]
 }
 
-export interface UnsignedDay {
+/** A record as a node keeps it for the long term. */
+export interface CompactDay {
   readonly id: DayRecordId
   readonly record: DayRecord
+  /** Undefined for most old records, because their lists can be inferred from the newest one. The newest record always has its list. */
+  readonly historyDays: readonly DayNumber[] | undefined
+}
+
+export interface CompactSignedDay extends CompactDay {
+  readonly signatures: ReadonlyMap<Address, Signature>
+}
+
+export interface UnsignedDay extends CompactDay {
   /** The days whose records are in the record's `history`, in ascending order. */
   readonly historyDays: readonly DayNumber[]
 }

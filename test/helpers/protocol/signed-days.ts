@@ -7,6 +7,7 @@ import {
   verifyPriceInclusion,
 } from '../../../src/protocol/days/day-proof.ts'
 import {
+  ANCESTOR_DELAY_DAYS,
   type DayNumber,
   type DayRecord,
   type DayRules,
@@ -14,6 +15,7 @@ import {
   type UnsignedDay,
   createUnsignedDay,
   getDayOfRound,
+  getFirstRoundOfDay,
   hashRoundLeaf,
 } from '../../../src/protocol/days/day-record.ts'
 import { fromHex, toHex } from '../../../src/protocol/hex.ts'
@@ -100,4 +102,26 @@ export function proveByDay(
     historyPath: [],
     signed: { record, signatures: listSignatures(signatures) },
   }
+}
+
+/**
+ * Signs a record without prices for each day, with all earlier records that are old enough as its ancestors.
+ *
+ * @param days - in ascending order
+ * @param options - `isLate` says whether the record of `earlier` was still unknown when `day` was signed
+ */
+export function signDayChain(
+  days: readonly number[],
+  {
+    isLate = () => false,
+    signers,
+  }: { readonly isLate?: (earlier: number, day: number) => boolean; readonly signers?: readonly TestSigner[] } = {},
+): StoredDay[] {
+  const chain: StoredDay[] = []
+  for (const day of days) {
+    const history = chain.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS && !isLate(record.day, day))
+    const round = getFirstRoundOfDay(day, { network: 'test-network', intervalMs: INTERVAL_MS })
+    chain.push(signDay(day as DayNumber, [{ pair: 'ETH-USD', round, ids: [] }], { history, signers }))
+  }
+  return chain
 }

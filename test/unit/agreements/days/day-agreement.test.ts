@@ -4,6 +4,7 @@ import { DayAgreement, type EarlierRecords } from '../../../../src/agreements/da
 import { STEP_MS } from '../../../../src/agreements/days/record-choice.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
 import {
+  type CompactDay,
   type DayNumber,
   type SignedDay,
   type UnsignedDay,
@@ -28,7 +29,7 @@ function createDay(day: number, statement: number, history: readonly UnsignedDay
 }
 
 /** @param signed - what the key has signed */
-function createAgreement(signed: readonly UnsignedDay[] = [], localSigner = LOCAL): DayAgreement {
+function createAgreement(signed: readonly CompactDay[] = [], localSigner = LOCAL): DayAgreement {
   return new DayAgreement({
     localSigner,
     signed: new Map(signed.map((day) => [day.record.day, day])),
@@ -413,5 +414,64 @@ describe('the unsigned list historyDays', () => {
     const agreement = createAgreement([{ ...second, historyDays: [] }])
     agreement.restore([first, complete(createDay(2_016, 4, [first, second]))])
     assert.equal(agreement.getNextTask([], 0), undefined)
+  })
+})
+
+function withoutList<Day extends UnsignedDay>(day: Day) {
+  return { ...day, historyDays: undefined }
+}
+
+function listDaysWithLists(agreement: DayAgreement): readonly number[] {
+  const days = agreement.getCompleteDays().filter((day) => agreement.get(day)?.historyDays !== undefined)
+  return days.toSorted((a, b) => a - b)
+}
+
+describe('the historyDays of old records', () => {
+  /** The record of day 10 omits day 2, which the records after it include. Day 5 has no record. */
+  const chain: SignedDay[] = []
+  for (let day = 1; day <= 40; day++) {
+    const history = chain.filter(({ record }) => record.day <= day - 8 && !(day === 10 && record.day === 2))
+    if (day !== 5) chain.push(complete(createDay(day, day, history)))
+  }
+  const getDay = (day: number): SignedDay => chain.find(({ record }) => record.day === day) ?? assert.fail()
+  const [irregular, regular] = [getDay(10), getDay(20)]
+  const table = chain.map((day) => (day.record.day > 32 ? day : withoutList(day)))
+
+  it('are dropped as days are signed, unless they cannot be inferred', () => {
+    const agreement = createAgreement()
+    for (const day of chain) agreement.addSignatures(day)
+    assert.deepEqual(listDaysWithLists(agreement), [10, ...Array.from({ length: 17 }, (_, index) => 24 + index)])
+    for (const day of chain) assert.deepEqual(agreement.getForTable(day.record.day), day)
+  })
+
+  it('are inferred after a restart, but only written to the table if they match the signed hash', () => {
+    const agreement = createAgreement()
+    assert.equal(agreement.restore(table), true)
+    assert.deepEqual(agreement.getForTable(regular.record.day), regular)
+    assert.deepEqual(agreement.getForPeer(regular.record.day), regular)
+    assert.equal(agreement.getForTable(irregular.record.day), undefined)
+  })
+
+  it('are accepted from a row or a peer only if they are right and cannot be inferred', () => {
+    const agreement = createAgreement()
+    agreement.restore(table)
+    agreement.offerHistoryDays(regular.record.day, regular.historyDays)
+    agreement.offerHistoryDays(irregular.record.day, [2 as DayNumber])
+    assert.equal(listDaysWithLists(agreement)[0], 33)
+    agreement.addSignatures(pad(irregular))
+    assert.deepEqual(agreement.getForTable(irregular.record.day), irregular)
+  })
+
+  it('come from the signing history if they cannot be inferred', () => {
+    const agreement = createAgreement([irregular])
+    agreement.restore(table)
+    assert.deepEqual(agreement.getForTable(irregular.record.day), irregular)
+  })
+
+  it('are not needed to sign a lost record again', () => {
+    const agreement = createAgreement([withoutList(regular)])
+    agreement.restore(table.filter(({ id }) => id !== regular.id))
+    const { id, record, historyDays } = agreement.getNextTask([], 0)?.day ?? assert.fail()
+    assert.deepEqual(complete({ id, record, historyDays }), regular)
   })
 })

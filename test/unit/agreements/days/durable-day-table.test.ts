@@ -40,6 +40,7 @@ it('rewrites signed days that the database has lost, and computes no record whil
   const saved = new Map<DayNumber, StoredDay>()
   const table: DayTable = {
     readSignedDays: async () => [...saved.values()].map(({ id }) => ({ id })),
+    readHistoryDays: async () => [],
     listRecordIds: async () => [],
     readStoredDays: async () => (isAway ? Promise.reject(new Error('the database is away')) : []),
     saveDay: async (day) => void saved.set(day.record.day, day),

@@ -2,13 +2,16 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { DayAgreement } from '../../../../src/agreements/days/day-agreement.ts'
 import { OpenDays } from '../../../../src/agreements/days/open-days.ts'
+import { explainOverdueDay } from '../../../../src/agreements/days/overdue-days.ts'
 import { encodeUtf8 } from '../../../../src/lib/text.ts'
+import { MAX_ANCESTORS } from '../../../../src/protocol/days/day-json.ts'
 import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import { keccak256 } from '../../../../src/protocol/keccak.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { signDayChain } from '../../../helpers/protocol/signed-days.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 
@@ -83,4 +86,25 @@ it('the record of a day on which the pairs change matches the one that earlier r
     open.days.map(({ id }) => id),
     ['0x51f7aa301460176701d79c8463c363e4d7de90e43d58d1d5bde3a687cf01ba24'],
   )
+})
+
+it('no record is computed with more ancestors than peers accept, and the operator is told why', async (t) => {
+  const day = 100_000 as DayNumber
+  const settings = createFixedSettings(SETTINGS)
+  const agreement = createAgreement()
+  const { record } = signDayChain([1])[0] ?? assert.fail()
+  const ancestors = Array.from({ length: MAX_ANCESTORS + 1 }, () => record)
+  t.mock.method(agreement, 'getAncestors', () => ancestors)
+  const clock = new ManualClock({ wallMs: (day + 2) * DAY_MS })
+  const table = { readStatementsBetween }
+  const open = new OpenDays({ clock, settings, table, getSigningHistoryStartMs: () => 0 }, agreement)
+
+  await open.compute([day])
+  assert.deepEqual([open.days, open.unsignedDays, open.isHistoryFull], [[], [day], true])
+  const context = { agreement, settings, isAncestorMissing: false, isHistoryFull: true, unableSigner: undefined }
+  assert.match(explainOverdueDay(day, context), /65,536 .*Start over/)
+
+  ancestors.pop()
+  await open.compute([day])
+  assert.deepEqual([open.days[0]?.historyDays.length, open.isHistoryFull], [MAX_ANCESTORS, false])
 })

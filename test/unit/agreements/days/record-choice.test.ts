@@ -101,7 +101,7 @@ async function runAttack(seed: number, signerCount: number, dishonestCount: numb
     }
 
     const { announcements, endorsements, days } = node.agreement.getPending(TODAY)
-    const complete = node.agreement.get(DAY)
+    const complete = node.agreement.getForPeer(DAY)
     const state = JSON.stringify([announcements.length, endorsements.length, days.length, node.signedId, complete?.id])
     if (lastSent.get(node) === state) return
     lastSent.set(node, state)

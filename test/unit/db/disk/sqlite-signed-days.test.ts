@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict'
+import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, it } from 'node:test'
+import { gunzipSync } from 'node:zlib'
+import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
+import { createDaySigningHistory } from '../../../../src/db/disk/sqlite-signed-days.ts'
+import { SqliteDatabase } from '../../../../src/db/disk/sqlite.ts'
+import type { CompactDay, UnsignedDay } from '../../../../src/protocol/days/day-record.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { signDay, signDayChain } from '../../../helpers/protocol/signed-days.ts'
+import { alice } from '../../../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+
+const KEY = { signer: alice.address, network: 'test-network' }
+const FIRST_DAY = 20_000
+/** The ancestors of this day's record omit a day that later records include. */
+const IRREGULAR_DAY = 20_030
+
+/** The records that each release has saved to its file in `test/vectors/disks`. Day 20,010 has none. */
+const DAYS = signDayChain(
+  Array.from({ length: 250 }, (_, index) => FIRST_DAY + index).filter((day) => day !== 20_010),
+  { isLate: (earlier, day) => day === IRREGULAR_DAY && earlier === day - 8, signers: [] },
+)
+
+/** Returns what a history should contain once the key has signed `days`. */
+function toExpected(days: readonly UnsignedDay[]): readonly CompactDay[] {
+  const newestDay = days.at(-1)?.record.day ?? 0
+  return days.map(({ id, record, historyDays }) => {
+    const isKept = historyDays.length === 0 || record.day === IRREGULAR_DAY || record.day > newestDay - 16
+    return { id, record, historyDays: isKept ? historyDays : undefined }
+  })
+}
+
+function countLists(database: SqliteDatabase): unknown {
+  // Release 1.5 needs an array in every record.
+  assert.equal(database.getValue(`SELECT count(*) FROM signed_days WHERE document -> 'historyDays' IS NULL`), 0)
+  return database.getValue(`SELECT count(*) FROM signed_days WHERE json_array_length(document, '$.historyDays') > 0`)
+}
+
+describe('the signing history of days', () => {
+  it('keeps only the lists of the newest records, and those that cannot be inferred', () => {
+    const database = new SqliteDatabase(':memory:')
+    const history = createDaySigningHistory(database, KEY)
+    const days = DAYS.slice(0, 60)
+    for (const day of days) history.save(day)
+    assert.equal(countLists(database), 17)
+    assert.deepEqual([...history.load().values()], toExpected(days))
+  })
+
+  it('drops the lists of void records', () => {
+    const database = new SqliteDatabase(':memory:')
+    const history = createDaySigningHistory(database, KEY)
+    for (const day of DAYS.slice(0, 20)) history.save(day)
+    const { record, rounds } = DAYS[50] ?? assert.fail()
+    history.save(signDay(record.day, rounds))
+    assert.equal(countLists(database), 0)
+  })
+
+  it('leaves the records of other networks alone', () => {
+    const database = new SqliteDatabase(':memory:')
+    const other = createDaySigningHistory(database, { ...KEY, network: 'other' })
+    for (const day of DAYS.slice(0, 10)) other.save(day)
+    const history = createDaySigningHistory(database, KEY)
+    for (const day of DAYS.slice(0, 60)) history.save(day)
+    assert.deepEqual([...other.load().values()], toExpected(DAYS.slice(0, 10)))
+  })
+
+  for (const release of ['0.3', '1.1.0', '1.5.0']) {
+    it(`opens and shrinks the file of release ${release}, and refuses a second record of any day`, async (t) => {
+      const directory = await temporaryDirectory(t)
+      const file = join(directory, 'node.sqlite')
+      const vector = new URL(`../../../vectors/disks/${release}-signed-days.sqlite.gz`, import.meta.url)
+      writeFileSync(file, gunzipSync(readFileSync(vector)))
+      const before = statSync(file)
+
+      for (let start = 0; start < 2; start++) {
+        const disk = new NodeDisk({ clock: new ManualClock(), logger: new RecordingLogger() }, { directory })
+        const history = disk.openDaySigningHistory(KEY)
+        assert.deepEqual([...history.load().values()], toExpected(DAYS))
+        for (const { record, rounds } of DAYS)
+          assert.throws(() => history.save(signDay(record.day, rounds, { signers: [] })), /UNIQUE/)
+        disk.close()
+      }
+      const after = statSync(file)
+      assert.ok(after.size < before.size / 2, `${before.size} bytes became ${after.size}`)
+      assert.equal(after.ino, before.ino)
+    })
+  }
+})
