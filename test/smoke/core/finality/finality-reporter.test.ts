@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { type TestContext, describe, it } from 'node:test'
 import { createEquivocation } from '../../../../src/core/consensus/equivocation.ts'
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import { MAX_STALL_MS } from '../../../../src/core/finality/finality-reporter.ts'
 import type { Comparison } from '../../../../src/core/finality/finality-rule.ts'
+import { REPORT_INTERVAL_MS } from '../../../../src/core/finality/finality-table.ts'
 import { createEvidenceStore, getEvidenceDirectory } from '../../../../src/db/disk/evidence.ts'
 import { NodeNetwork } from '../../../helpers/cluster/running-node.ts'
-import { openDatabase } from '../../../helpers/core/finality-database.ts'
+import { SIGNERS, openDatabase } from '../../../helpers/core/finality-database.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
-import { alice, bob, carol, dave, price, round } from '../../../helpers/protocol/statements.ts'
+import { type TestSigner, alice, bob, carol, dave, price, round } from '../../../helpers/protocol/statements.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
@@ -165,4 +166,56 @@ describe('the cursor of final rounds', () => {
     await network.until(async () => (await readFinalRounds()).length > 0, 'a round is final')
     assert.deepEqual(await readFinalRounds(), [{ round: current - 1 }])
   })
+})
+
+async function setUpWaitingNodes(t: TestContext) {
+  const setup = await openDatabase(t)
+  async function startNode(signer: TestSigner, { isWaitingForSource }: { readonly isWaitingForSource: boolean }) {
+    const node = await setup.startNode(signer)
+    Object.assign(node.state, { isWaitingForSource, compare: compareWithQuorum })
+    return node
+  }
+  const ageReports = () =>
+    setup.database.query("UPDATE signer_quiet_periods SET reported_time = reported_time - interval '91 seconds'")
+  return { ...setup, startNode, ageReports }
+}
+
+describe('a node that is waiting for the time of a source', () => {
+  it("doesn't hold up the other nodes of its database", async (t) => {
+    const { startNode, stopAt, write, ageReports, readFirstOpenRound } = await setUpWaitingNodes(t)
+    const waiting = await startNode(dave, { isWaitingForSource: true })
+    const node = await startNode(alice, { isWaitingForSource: false })
+    await stopAt(98)
+    await waiting.report()
+    await write(98, [alice, bob, carol])
+
+    await ageReports()
+    await waiting.report()
+    await waiting.advance(REPORT_INTERVAL_MS)
+    await node.report()
+    assert.equal(await readFirstOpenRound(), 99)
+    assert.equal(waiting.reporter.mayBeFinal(round(97)), true)
+    assert.equal(waiting.reporter.mayBeFinal(round(98)), undefined)
+  })
+
+  for (const signers of [[alice], SIGNERS]) {
+    it(`makes nothing final if no node has a source (${signers.length} running), and resumes by itself`, async (t) => {
+      const { startNode, stopAt, write, ageReports, readFirstOpenRound } = await setUpWaitingNodes(t)
+      const nodes = []
+      for (const signer of signers) nodes.push(await startNode(signer, { isWaitingForSource: true }))
+      await stopAt(90)
+      for (const node of nodes) await node.report()
+
+      // A row that arrives after all reports have expired must not put the database's clock in charge.
+      await ageReports()
+      await write(95, [alice])
+      for (const node of nodes) await node.advance(REPORT_INTERVAL_MS)
+      assert.equal(await readFirstOpenRound(), 90)
+
+      const [first = assert.fail()] = nodes
+      first.state.isWaitingForSource = false
+      await first.advance(REPORT_INTERVAL_MS)
+      assert.equal(await readFirstOpenRound(), 98)
+    })
+  }
 })
