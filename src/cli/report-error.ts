@@ -3,14 +3,19 @@ import { systemClock } from '../lib/clock.ts'
 import { isBug } from '../lib/errors.ts'
 import { readTextFileLeniently } from '../lib/files.ts'
 import type { LogFormat } from '../lib/logger.ts'
+import { addPriority, isJournal } from '../node/monitoring/logging/journal.ts'
 import { createLogger } from '../node/monitoring/logging/logger.ts'
 import { formatError } from './errors.ts'
 import { supportsColor } from './output/terminal.ts'
 
 /** Writes the error that a command has failed with to standard error: a bug as a log record, and anything else as one line. */
 export function reportError(error: unknown, { stack = process.env['GP_LOGLEVEL'] === 'debug' } = {}): void {
-  if (isUnexpected(error)) reportBug('the command failed unexpectedly; please report this', error)
-  else process.stderr.write(formatError(error, { stack }))
+  if (isUnexpected(error)) {
+    reportBug('the command failed unexpectedly; please report this', error)
+    return
+  }
+  const text = formatError(error, { stack })
+  process.stderr.write(isJournal(process.stderr) ? addPriority(text, 'error') : text)
 }
 
 /** Whether a command's failure is our bug. Built-ins throw the last two classes for bad input, but we must explain bad input. */

@@ -100,12 +100,13 @@ async function runClusterWithLog(
   let isStarting = true
 
   function onLine(name: string, line: string): void {
+    const lineLevel = parseRecord(line)?.level
     if (format === 'json') {
-      logger.print(`${line}\n`)
+      logger.print(`${line}\n`, lineLevel)
       return
     }
     if (isStarting && isRepeated(name, line)) return
-    logger.print(`${formatLine(line, { color, prefix: getLogPrefix(name, options) })}\n`)
+    logger.print(`${formatLine(line, { color, prefix: getLogPrefix(name, options) })}\n`, lineLevel)
   }
 
   async function start({ fail }: StopRequest): Promise<Cluster> {
