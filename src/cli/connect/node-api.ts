@@ -31,7 +31,7 @@ export type NetworkResponse = WithOptionalFields<
   Omit<ApiJson<'Network'>, 'health'>,
   'names' | 'signedNames' | 'nextPrice' | 'requests' | 'sources' | 'voidDays'
 > & {
-  readonly health: WithOptionalFields<ApiJson<'Health'>, 'healthy' | 'problems' | 'notSigning'>
+  readonly health: WithOptionalFields<ApiJson<'Health'>, 'codes' | 'healthy' | 'problems' | 'notSigning'>
 }
 
 interface RawResponse {
