@@ -4,14 +4,21 @@ const ECDSA_WITH_SHA256 = Buffer.from('300a06082a8648ce3d040302', 'hex')
 const COMMON_NAME = Buffer.from('0603550403', 'hex')
 const SUBJECT_ALT_NAME = Buffer.from('0603551d11', 'hex')
 
-/** Creates a key and a self-signed certificate for 127.0.0.1, both as PEM. */
-export function createSelfSignedCertificate(): { readonly key: string; readonly certificate: string } {
+/**
+ * Creates a key and a self-signed certificate for 127.0.0.1, both as PEM.
+ *
+ * @param notAfter - when it expires, as `YYMMDDhhmmssZ`
+ */
+export function createSelfSignedCertificate(notAfter = '491231235959Z'): {
+  readonly key: string
+  readonly certificate: string
+} {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const name = encodeDer(0x30, encodeDer(0x31, encodeDer(0x30, COMMON_NAME, encodeDer(0x0c, Buffer.from('stand-in')))))
   const validity = encodeDer(
     0x30,
     encodeDer(0x17, Buffer.from('250101000000Z')),
-    encodeDer(0x17, Buffer.from('491231235959Z')),
+    encodeDer(0x17, Buffer.from(notAfter)),
   )
   const loopback = encodeDer(0x30, encodeDer(0x87, Buffer.from([127, 0, 0, 1])))
   const extensions = encodeDer(0xa3, encodeDer(0x30, encodeDer(0x30, SUBJECT_ALT_NAME, encodeDer(0x04, loopback))))

@@ -9,6 +9,7 @@ type ConnectErrorCode =
   /** The error's `cause` is Node's original TLS error. */
   | 'tls-handshake-failed'
   | 'no-channel-binding'
+  | 'lookup-timeout'
 
 /**
  * A failure to connect to Postgres that this client detected, as opposed to one that the server reported. Code outside this folder

@@ -1,7 +1,9 @@
+import { Socket, isIP } from 'node:net'
 import type { ConnectionOptions as TlsOptions } from 'node:tls'
 import { Client, DatabaseError } from 'pg'
 import type { ConnectionSettings } from '../../lib/connection-string.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
+import { LOOKUP_TIMEOUT_MS, hostLookups } from '../../lib/host-lookups.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { ConnectError, isTlsNegotiationError } from './connect-error.ts'
 import { createTlsOptions, findPasswordInFile } from './credentials.ts'
@@ -16,7 +18,7 @@ const KEEP_ALIVE_MS = 30_000
 
 export interface ConnectOptions {
   /**
-   * How long each server may take to accept the connection.
+   * How long each server may take to accept the connection. As in libpq, this doesn't include the DNS lookup.
    *
    * @default `connect_timeout` from the connection string, or 10 seconds
    */
@@ -107,7 +109,7 @@ async function openConnection(client: Client, context: ConnectContext): Promise<
   signal?.addEventListener('abort', abort)
   // `toUnavailableError` recognizes this error by the word "timeout".
   const timeoutError = new Error(`connection timeout after ${timeoutMs / 1_000} s`)
-  const cancelTimeout = setStallTolerantTimeout(() => connection.stream.destroy(timeoutError), timeoutMs)
+  const cancelTimeout = limitConnectTime(client, timeoutMs, timeoutError)
 
   try {
     await client.connect()
@@ -121,6 +123,32 @@ async function openConnection(client: Client, context: ConnectContext): Promise<
   } finally {
     cancelTimeout()
     signal?.removeEventListener('abort', abort)
+  }
+}
+
+/**
+ * Destroys a client's socket if connecting takes too long. The lookup of a host name has a separate limit.
+ *
+ * @returns a function that cancels the timeout
+ */
+function limitConnectTime({ host, connection }: Client, timeoutMs: number, timeoutError: Error): () => void {
+  const failAfter = (ms: number, error: Error): (() => void) =>
+    setStallTolerantTimeout(() => connection.stream.destroy(error), ms)
+  const needsLookup = isIP(host) === 0 && !host.startsWith('/')
+  if (!needsLookup) return failAfter(timeoutMs, timeoutError)
+
+  const socket = connection.stream
+  const message = `the DNS lookup of ${host} timed out after ${LOOKUP_TIMEOUT_MS / 1_000} s`
+  let cancel = failAfter(LOOKUP_TIMEOUT_MS, new ConnectError('lookup-timeout', message))
+  function onLookup(): void {
+    cancel()
+    cancel = failAfter(timeoutMs, timeoutError)
+  }
+  socket.once('lookup', onLookup)
+  return () => {
+    // A lookup can't be aborted, so it may end after the attempt.
+    socket.off('lookup', onLookup)
+    cancel()
   }
 }
 
@@ -157,6 +185,7 @@ function createClient(context: ConnectContext, server: DatabaseServer, useTls: b
   const client = new Client({
     host: server.address ?? server.host,
     port: server.port,
+    stream: createSocket,
     user,
     database,
     // `pg` calls this only if the server asks for a password.
@@ -178,6 +207,18 @@ function createClient(context: ConnectContext, server: DatabaseServer, useTls: b
   client.on('error', (error) => logger.debug('lost a connection to the database', { error }))
   if (needsChannelBinding) enforceChannelBinding(client)
   return client
+}
+
+/** Creates a socket that uses {@link hostLookups}. `pg` has no option for that, and calls `connect(port, host)` or `connect(path)`. */
+function createSocket(): Socket {
+  const socket = new Socket()
+  const connect = socket.connect.bind(socket)
+  return Object.assign(socket, {
+    connect: (portOrPath: number | string, host: string): Socket =>
+      typeof portOrPath === 'string'
+        ? connect(portOrPath)
+        : connect({ port: portOrPath, host, lookup: hostLookups.lookup }),
+  })
 }
 
 function createTlsOptionsForServer({ logger, target }: ConnectContext, { host, address }: DatabaseServer): TlsOptions {

@@ -7,6 +7,11 @@ export function isUnknownAuthorityCode(code: string): boolean {
   return UNKNOWN_AUTHORITY_CODE.test(code)
 }
 
+/** @param code - the error code from Node.js or OpenSSL */
+export function isExpiredCertificateCode(code: string | undefined): boolean {
+  return code === 'CERT_HAS_EXPIRED'
+}
+
 /**
  * Returns what to do about a server's certificate that Node.js has rejected, or undefined if the error is about something else.
  *
@@ -19,7 +24,7 @@ export function getCertificateAdvice(code: string): string | undefined {
       "for example because your company inspects TLS, set NODE_EXTRA_CA_CERTS to that authority's PEM file in the environment, and restart"
     )
   }
-  if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') {
+  if (isExpiredCertificateCode(code) || code === 'CERT_NOT_YET_VALID') {
     return "check this machine's clock, and the dates of the certificate"
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {

@@ -1,6 +1,7 @@
 import { withTimeout } from '../async.ts'
 import type { Clock } from '../clock.ts'
 import { CodedError } from '../errors.ts'
+import { DNS_ADVICE, hostLookups } from '../host-lookups.ts'
 import { type JsonObject, isObject } from '../json.ts'
 import { tryParseJson } from '../text.ts'
 import { encodeCredentials } from './url-credentials.ts'
@@ -81,7 +82,7 @@ export class JsonRpcClient {
         return await readResponse(response, id)
       } catch (error) {
         signal?.throwIfAborted()
-        if (requestSignal.aborted) throw new JsonRpcTransportError('timeout', `timed out after ${timeoutMs / 1_000} s`)
+        if (requestSignal.aborted) throw createTimeoutError(url, timeoutMs)
         throw toTransportError(error)
       }
     })
@@ -93,6 +94,13 @@ async function readResponse(response: FetchResponse, requestId: number): Promise
   const { id, result, error, message }: JsonObject = isObject(json) ? json : {}
   const { status, headers } = response
   return { status, headers, hasRequestId: id === requestId, result, error: error ?? undefined, message }
+}
+
+/** The message doesn't mention the host, which can be a secret. */
+function createTimeoutError({ hostname }: URL, timeoutMs: number): JsonRpcTransportError {
+  const timeout = `timed out after ${timeoutMs / 1_000} s`
+  if (!hostLookups.hasDelayed(hostname, timeoutMs)) return new JsonRpcTransportError('timeout', timeout)
+  return new JsonRpcTransportError('timeout', `${timeout}, because the DNS lookup was too slow: ${DNS_ADVICE}`)
 }
 
 /** The original error doesn't become the cause, because it may contain secret parts of the URL. */

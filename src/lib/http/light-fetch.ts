@@ -1,5 +1,6 @@
 import { type Agent, type IncomingMessage, request as httpRequest } from 'node:http'
 import { request as httpsRequest } from 'node:https'
+import { hostLookups } from '../host-lookups.ts'
 import { type FetchOptions, type FetchResponse, JsonRpcTransportError } from './json-rpc-client.ts'
 
 interface LightFetchOptions extends FetchOptions {
@@ -30,7 +31,7 @@ function sendRequest(
   const createRequest = url.startsWith('https:') ? httpsRequest : httpRequest
   return new Promise((resolve, reject) => {
     let hasResponse = false
-    const request = createRequest(url, { method, headers, signal, agent }, (response) => {
+    const request = createRequest(url, { method, headers, signal, agent, lookup: hostLookups.lookup }, (response) => {
       hasResponse = true
       resolve(response)
     })

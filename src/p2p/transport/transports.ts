@@ -1,9 +1,12 @@
+import type { TcpNetConnectOpts } from 'node:net'
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import type { Libp2p, Transport } from '@libp2p/interface'
-import { tcp } from '@libp2p/tcp'
+import { type TCPSocketOptions, tcp } from '@libp2p/tcp'
 import type { Libp2pOptions } from 'libp2p'
 import { getErrorCode } from '../../lib/errors.ts'
+import { DNS_ADVICE, hostLookups } from '../../lib/host-lookups.ts'
 import { getInternal, replaceInternal } from '../internals.ts'
+import { DialError } from '../peers/dial-errors.ts'
 import { MAX_RELAY_STREAMS } from '../relay/relay-server.ts'
 import { type SharedHttpServer, type WebSocketComponents, WebSocketTransport } from './websocket-transport.ts'
 
@@ -17,12 +20,12 @@ export function createTransports(
   httpServer: SharedHttpServer,
   onListenError: (error: Error) => void,
 ): NonNullable<Libp2pOptions['transports']> {
+  // libp2p passes these options on to `net.connect`, but its type lists only some of them.
+  const dialOpts: TCPSocketOptions & Pick<TcpNetConnectOpts, 'lookup'> = { lookup: hostLookups.lookup }
+  const webSockets = (components: WebSocketComponents): Transport => new WebSocketTransport(components, httpServer)
   return [
-    reportListenErrors(tcp(), onListenError),
-    reportListenErrors(
-      (components: WebSocketComponents) => new WebSocketTransport(components, httpServer),
-      onListenError,
-    ),
+    reportListenErrors(explainSlowLookups(tcp({ dialOpts })), onListenError),
+    reportListenErrors(explainSlowLookups(webSockets), onListenError),
     createRelayTransport(),
   ]
 }
@@ -44,6 +47,27 @@ export async function startListening(host: Libp2p, listenErrors: readonly Error[
   if (error === undefined) return
   await host.stop()
   throw error
+}
+
+/** Wraps a transport factory so that a dial which times out because of DNS says so. */
+function explainSlowLookups<Components>(
+  create: (components: Components) => Transport,
+): (components: Components) => Transport {
+  return (components) => {
+    const transport = create(components)
+    const dial = transport.dial.bind(transport)
+    transport.dial = async (address, options) => {
+      const startedAtMs = performance.now()
+      try {
+        return await dial(address, options)
+      } catch (cause) {
+        const host = address.getComponents()[0]?.value ?? ''
+        if (!options.signal.aborted || !hostLookups.hasDelayed(host, performance.now() - startedAtMs)) throw cause
+        throw new DialError('unknown-name', `the DNS lookup of its host name timed out: ${DNS_ADVICE}`, { cause })
+      }
+    }
+    return transport
+  }
 }
 
 /** Wraps a transport factory so that its listeners pass their errors to `onListenError`. */

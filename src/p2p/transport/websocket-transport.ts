@@ -18,6 +18,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { WebSockets, WebSocketsSecure } from '@multiformats/multiaddr-matcher'
 import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
 import { WebSocket } from 'ws'
+import { hostLookups } from '../../lib/host-lookups.ts'
 import { createWebSocketError } from '../peers/dial-errors.ts'
 import { WEBSOCKET_LIMITS, WebSocketConnection } from './websocket-connection.ts'
 import { type AcceptWebSocket, WebSocketListener, toTcpAddress } from './websocket-listener.ts'
@@ -100,7 +101,7 @@ export class WebSocketTransport implements Transport {
     const url = multiaddrToUri(remoteAddr)
     // With NODE_USE_ENV_PROXY, the global agent tunnels through HTTPS_PROXY.
     const agent = url.startsWith('wss:') ? globalAgent : undefined
-    const websocket = new WebSocket(url, { ...WEBSOCKET_LIMITS, agent })
+    const websocket = new WebSocket(url, { ...WEBSOCKET_LIMITS, agent, lookup: hostLookups.lookup })
     // The connection must listen before the socket opens, because messages can arrive together with the response.
     const connection = new WebSocketConnection(websocket, {
       remoteAddr,

@@ -2,6 +2,7 @@
 declare module 'ws' {
   import type { EventEmitter } from 'node:events'
   import type { Agent, IncomingMessage } from 'node:http'
+  import type { LookupFunction } from 'node:net'
   import type { Duplex } from 'node:stream'
 
   interface Limits {
@@ -13,7 +14,7 @@ declare module 'ws' {
   }
 
   export class WebSocket extends EventEmitter {
-    constructor(url: string, options?: Limits & { readonly agent: Agent | undefined })
+    constructor(url: string, options?: Limits & { readonly agent: Agent | undefined; readonly lookup?: LookupFunction })
     readonly bufferedAmount: number
     send(data: Uint8Array, onWritten: () => void): void
     pause(): void

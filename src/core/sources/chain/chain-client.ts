@@ -1,4 +1,4 @@
-import { getCertificateAdvice } from '../../../lib/http/certificate-errors.ts'
+import { getCertificateAdvice, isExpiredCertificateCode } from '../../../lib/http/certificate-errors.ts'
 import { type Clock, systemClock } from '../../../lib/clock.ts'
 import { CodedError } from '../../../lib/errors.ts'
 import {
@@ -49,7 +49,7 @@ interface ChainClientOptions {
 }
 
 /** `wrong-chain` means that the endpoint serves a different chain than we need. */
-type ChainErrorCode = RpcErrorKind | 'wrong-chain'
+type ChainErrorCode = RpcErrorKind | 'wrong-chain' | 'expired-certificate'
 
 interface ChainErrorOptions {
   readonly code?: ChainErrorCode
@@ -193,7 +193,8 @@ export class ChainClient {
       // If the connection failed, the message is the error's code.
       const advice = getCertificateAdvice(error.message)
       if (advice !== undefined) description += `: ${advice}`
-      throw new ChainError(description, { isTemporary: error.code !== 'timeout' })
+      const code = isExpiredCertificateCode(error.message) ? 'expired-certificate' : 'other'
+      throw new ChainError(description, { code, isTemporary: error.code !== 'timeout' })
     }
   }
 

@@ -60,6 +60,7 @@ export function createChainSource(
       return await raceSignal(readPrice(roundStartMs), signal)
     } catch (cause) {
       if (!(cause instanceof ChainError)) throw cause
+      if (cause.code === 'expired-certificate') components.sourceClock?.recordExpiredCertificate()
       throw new SourceError('error-answer', `${source}: ${cause.message}`, { cause })
     }
   }

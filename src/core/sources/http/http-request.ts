@@ -8,7 +8,8 @@ import {
   create as createAxios,
   isAxiosError,
 } from 'axios'
-import { getCertificateAdvice } from '../../../lib/http/certificate-errors.ts'
+import { DNS_ADVICE, hostLookups } from '../../../lib/host-lookups.ts'
+import { getCertificateAdvice, isExpiredCertificateCode } from '../../../lib/http/certificate-errors.ts'
 import type { Clock } from '../../../lib/clock.ts'
 import { isLoopback } from '../../../lib/http/loopback.ts'
 import { parseRetryAfter } from '../../../lib/http/retry-after.ts'
@@ -28,6 +29,8 @@ import {
 import type { ResponseTimes } from './response-time.ts'
 
 const HTTP_DATE = /^[A-Z][a-z]{2}, \d{2} [A-Z][a-z]{2} \d{4} \d{2}:\d{2}:\d{2} GMT$/
+/** The error codes of Node's HTTP parser, and of its decompressors for gzip and Brotli. */
+const INVALID_RESPONSE_CODE = /^(?:HPE_|Z_DATA_ERROR$|ERR__ERROR_FORMAT)/
 
 const http = createAxios({
   headers: { 'User-Agent': 'gossip-price', Accept: 'application/json' },
@@ -64,15 +67,24 @@ interface Route {
   readonly urlVariable: string
 }
 
+interface FailureTiming {
+  readonly timeoutMs: number
+  readonly hasTimedOut: boolean
+  /** Whether the request has had to wait for a slow DNS lookup. */
+  readonly isDnsSlow: boolean
+}
+
 interface RequestOptions {
   /** The source's name, for messages. */
   readonly source: string
   readonly exchange: Exchange
-  /** How long the caller waits before it aborts the signal. This value is only used in the error message. */
+  /** How long the caller waits before it aborts the signal. This value is only used to explain a timeout. */
   readonly timeoutMs: number
   readonly clock: Clock
   /** Called with the current Unix time according to the server, if its response has a date. The status doesn't matter. */
   readonly onServerTime: (timeMs: number) => void
+  /** Called if the server's certificate has expired according to this machine's clock. */
+  readonly onExpiredCertificate: () => void
 }
 
 export interface SuccessfulResponse {
@@ -91,7 +103,7 @@ export interface SuccessfulResponse {
  */
 export async function sendRequest(
   url: string,
-  { source, exchange, timeoutMs, clock, onServerTime }: RequestOptions,
+  { source, exchange, timeoutMs, clock, onServerTime, onExpiredCertificate }: RequestOptions,
   signal: AbortSignal,
 ): Promise<SuccessfulResponse> {
   const parsedUrl = new URL(url)
@@ -134,7 +146,13 @@ export async function sendRequest(
     urlVariable: getUrlVariable(exchange),
   }
 
-  if ('error' in outcome) throw explainFailedRequest(outcome.error, route, { timeoutMs, hasTimedOut: signal.aborted })
+  if ('error' in outcome) {
+    const { error } = outcome
+    if (isAxiosError(error) && isExpiredCertificateCode(error.code)) onExpiredCertificate()
+    const hosts = proxy === undefined ? [...connectedHosts] : [proxy.address.replace(/:\d+$/, '')]
+    const isDnsSlow = hosts.some((name) => hostLookups.hasDelayed(name, timeoutMs))
+    throw explainFailedRequest(error, route, { timeoutMs, hasTimedOut: signal.aborted, isDnsSlow })
+  }
   const isSuccess = outcome.status >= 200 && outcome.status <= 299
   const times = parseResponseTimes(outcome)
   // A proxy's error page has the proxy's time, which may be as wrong as this machine's.
@@ -152,7 +170,7 @@ export async function sendRequest(
  */
 function createAgent(Agent: typeof HttpAgent, connectedHosts: Set<string>, signal: AbortSignal): HttpAgent {
   // Requests are minutes apart, so the server would close an idle connection before we could reuse it.
-  const options = { keepAlive: false, signal }
+  const options = { keepAlive: false, signal, lookup: hostLookups.lookup }
   const agent = new Agent(options)
   const createConnection = agent.createConnection.bind(agent)
   agent.createConnection = (target, callback) => {
@@ -226,7 +244,7 @@ function getStatusAdvice(status: number, { exchange, proxy, urlVariable }: Route
 function explainFailedRequest(
   error: unknown,
   route: Route,
-  { timeoutMs, hasTimedOut }: { readonly timeoutMs: number; readonly hasTimedOut: boolean },
+  { timeoutMs, hasTimedOut, isDnsSlow }: FailureTiming,
 ): unknown {
   const { serverName, proxy } = route
   if (proxy?.isHttp === false) {
@@ -235,8 +253,9 @@ function explainFailedRequest(
     return new SourceError('unreachable', `Cannot connect to ${serverName}: ${advice}`)
   }
   if (hasTimedOut) {
-    const advice = "check this machine's network connection if this persists"
-    return new SourceError('timeout', `${serverName} timed out after ${timeoutMs / 1000} s: ${advice}`)
+    const timeout = `${serverName} timed out after ${timeoutMs / 1000} s`
+    if (isDnsSlow) return new SourceError('timeout', `${timeout}, because the DNS lookup was too slow: ${DNS_ADVICE}`)
+    return new SourceError('timeout', `${timeout}: check this machine's network connection if this persists`)
   }
   return isAxiosError(error) ? convertAxiosError(error, route) : error
 }
@@ -260,6 +279,11 @@ function convertAxiosError(error: AxiosError, route: Route): SourceError {
   }
   if (code === 'ERR_FR_REDIRECTION_FAILURE') {
     return new SourceError('http-status', `${serverName} redirected to an unsafe address: ${advice}`, options)
+  }
+  if (INVALID_RESPONSE_CODE.test(code)) {
+    const flaw = code === 'HPE_HEADER_OVERFLOW' ? 'its headers are too large' : 'it is malformed'
+    const message = `The response of ${serverName} is invalid, because ${flaw} (${code}): check ${urlVariable}, and any proxy in front of that server`
+    return new SourceError('unreachable', message, options)
   }
   // The target of a redirect is text from a response too.
   const isTargetPrivate = exchange.isFromFile === true && redirectedTo !== undefined

@@ -13,7 +13,7 @@ import { getOldDateWarning } from './response-time.ts'
 import { SharedRequests } from './shared-requests.ts'
 import type { SourceClock } from '../source-clock.ts'
 
-/** The timeout covers the whole request, including the wait for its turn, redirects and the last byte of the body. */
+/** The timeout covers the whole request, including the wait for its turn, the DNS lookup, redirects and the last byte of the body. */
 export const DEFAULT_REQUEST_TIMEOUT_MS = 5_000
 
 export interface SourceComponents extends Pick<Components, 'clock' | 'logger'> {
@@ -63,6 +63,7 @@ export function createHttpSource(
   const { source, exchange, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
   const server = formatServer(options)
   const onServerTime = (timeMs: number): void => components.sourceClock?.recordTime(server, timeMs)
+  const onExpiredCertificate = (): void => components.sourceClock?.recordExpiredCertificate()
   /** The URLs whose last response had an old `Date` header. The warning is only logged for the first of them, so that it isn't repeated. */
   const urlsWithOldDate = new Set<string>()
 
@@ -81,7 +82,7 @@ export function createHttpSource(
     const remainingMs = await pacer.waitForTurn(url, signal)
     try {
       const request = withTimeout({ clock, ms: remainingMs, signal }, (timeoutSignal) =>
-        sendRequest(url, { source, exchange, timeoutMs, clock, onServerTime }, timeoutSignal),
+        sendRequest(url, { source, exchange, timeoutMs, clock, onServerTime, onExpiredCertificate }, timeoutSignal),
       )
       const { body, serverName, times } = await raceSignal(request, signal)
       // After a pause of the process, a response can be read although the timer hasn't fired. Its timestamp would make an old price look

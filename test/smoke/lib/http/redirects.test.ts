@@ -49,7 +49,14 @@ describe('the HTTP client of the commands', () => {
 
 function requestPrice(url: string, fields = {}): Promise<unknown> {
   const exchange = { url, pricePath: 'price', ...fields }
-  const options = { source: 'vendor', exchange, timeoutMs: 60_000, clock, onServerTime: () => undefined }
+  const options = {
+    source: 'vendor',
+    exchange,
+    timeoutMs: 60_000,
+    clock,
+    onServerTime: () => undefined,
+    onExpiredCertificate: () => undefined,
+  }
   return sendRequest(url, options, new AbortController().signal)
 }
 

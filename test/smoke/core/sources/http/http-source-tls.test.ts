@@ -4,13 +4,20 @@ import { type Server, createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { after, before, describe, it } from 'node:test'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
+import { requireConfig } from '../../../../../src/config/config.ts'
 import { SourceError } from '../../../../../src/core/fetch/price-source.ts'
 import { ChainClient } from '../../../../../src/core/sources/chain/chain-client.ts'
+import { PoolReader } from '../../../../../src/core/sources/chain/pool-reader.ts'
+import { createNetworkSource } from '../../../../../src/core/sources/source-prices.ts'
 import { systemClock } from '../../../../../src/lib/clock.ts'
 import { SecretValue } from '../../../../../src/lib/secret-value.ts'
+import { HOUR_MS } from '../../../../../src/lib/time.ts'
+import { createFixedSettings } from '../../../../../src/protocol/network.ts'
+import { UNISWAP } from '../../../../../src/protocol/uniswap-v3.ts'
 import { createCoinbaseFeed } from '../../../../helpers/core/sources/coinbase-feed.ts'
 import { type CoinbaseMock, startCoinbaseMock } from '../../../../helpers/core/sources/coinbase-mock.ts'
 import { ManualClock } from '../../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../../helpers/recorders.ts'
 import { createSelfSignedCertificate } from '../../../../helpers/self-signed.ts'
 
 describe('the Coinbase source over TLS', () => {
@@ -77,4 +84,38 @@ describe('the Coinbase source over TLS', () => {
       assert.equal(plain.requests.length, 0)
     })
   })
+})
+
+describe('a source whose certificate is rejected', () => {
+  const cases = [
+    { source: 'coinbase', isExpired: true },
+    { source: UNISWAP.source, isExpired: true },
+    { source: 'coinbase', isExpired: false },
+  ]
+  for (const { source, isExpired } of cases) {
+    const outcome = isExpired ? 'as expired extends' : "for another reason doesn't extend"
+    it(`${outcome} the wait for the time of ${source}`, async (t) => {
+      const { key, certificate } = createSelfSignedCertificate(isExpired ? '250102000000Z' : undefined)
+      const server = createServer({ key, cert: certificate }).listen(0, '127.0.0.1')
+      t.after(() => server.close())
+      await once(server, 'listening')
+      const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+
+      const [clock, logger] = [new ManualClock(), new RecordingLogger()]
+      const client = new ChainClient(new SecretValue(url), { ...systemClock, sleep: async () => undefined })
+      const isChain = source === UNISWAP.source
+      const pairs = [isChain ? UNISWAP.pair : 'ETH-USD']
+      const settings = createFixedSettings({ ...requireConfig({}).settings, source, pairs })
+      const options = { sources: [source], priceUrl: new URL(url), settings }
+      const priceSource = createNetworkSource(
+        { clock, logger },
+        { ...options, pool: isChain ? new PoolReader(client) : undefined },
+      )
+      const { failures } = await priceSource.fetch(pairs, new AbortController().signal)
+      assert.match(failures[0]?.reason ?? '', /CERT/)
+
+      clock.compute(HOUR_MS)
+      assert.equal(priceSource.clock.getSafeNowMs(), isExpired ? undefined : clock.now().wallMs)
+    })
+  }
 })

@@ -373,6 +373,22 @@ describe('the Coinbase source', () => {
       assert.match(failure.message, / prices\.invalid .*\(E[A-Z_]+\): .* DNS/)
     })
 
+    for (const [flaw, header] of Object.entries({
+      'a malformed header': 'Bad Name: 1',
+      'an oversized header': `Cookie: ${'a'.repeat(100_000)}`,
+      'a corrupt gzip body': 'Content-Encoding: gzip',
+      'a corrupt Brotli body': 'Content-Encoding: br',
+    })) {
+      it(`reports ${flaw} as an invalid response, and not as a network problem`, async () => {
+        coinbase.next(({ response }) => {
+          response.socket?.end(`HTTP/1.1 200 OK\r\n${header}\r\nContent-Length: 12\r\n\r\n{"data":"a"}`)
+        })
+        const { message } = await expectSourceError(fetchUsd())
+        assert.match(message, /response .* is invalid/)
+        assert.doesNotMatch(message, /network connection/)
+      })
+    }
+
     it('reports a server that does not speak HTTP as unreachable', async () => {
       const server = createServer((socket) => socket.resume().end('220 mail.example ESMTP\r\n'))
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))

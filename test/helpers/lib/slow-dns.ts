@@ -1,0 +1,42 @@
+import dns, { type LookupAddress, type LookupOptions } from 'node:dns'
+import type { TestContext } from 'node:test'
+import { until } from '../until.ts'
+
+type LookupCallback = (error: Error | null, addresses: string | LookupAddress[], family?: number) => void
+
+export interface SlowDns {
+  /** The host names of the lookups that have no answer yet. */
+  listWaitingHosts(): readonly string[]
+  waitForLookup(): Promise<void>
+  /** Ends the waiting lookups, with an address or an error. */
+  answer(result?: string | Error): void
+}
+
+/** Makes each lookup of a name in the domain `.test` wait until the test answers it. */
+export function mockSlowDns(t: TestContext): SlowDns {
+  const realLookup = dns.lookup
+  const waiting: { readonly host: string; readonly options: LookupOptions; readonly callback: LookupCallback }[] = []
+  t.mock.method(dns, 'lookup', (host: string, options: LookupOptions, callback: LookupCallback) => {
+    if (host.endsWith('.test')) waiting.push({ host, options, callback })
+    else realLookup(host, options, callback)
+  })
+
+  return {
+    listWaitingHosts: () => waiting.map(({ host }) => host),
+    async waitForLookup() {
+      await until(() => waiting.length > 0, 'a name is looked up')
+    },
+    answer(result = '127.0.0.1') {
+      for (const { options, callback } of waiting.splice(0)) {
+        if (result instanceof Error) callback(result, [])
+        else if (options.all === true) callback(null, [{ address: result, family: 4 }])
+        else callback(null, result, 4)
+      }
+    },
+  }
+}
+
+/** Returns the URL with a host name instead of 127.0.0.1. Use each name only once, because a process remembers the answers. */
+export function withHostName(url: string, name: `${string}.test`): string {
+  return url.replace('127.0.0.1', name)
+}
