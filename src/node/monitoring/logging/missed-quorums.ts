@@ -8,6 +8,9 @@ import type { PriceStatement, Round } from '../../../protocol/statement.ts'
 import { type Viewpoint, wasSentToAllSigners } from '../missing-signatures.ts'
 import { formatMissingSigners, describeRefusal, summarizeRefusal } from '../refusal-descriptions.ts'
 
+/** Every message about a missed quorum starts with this. */
+export const MISSED_QUORUM_PREFIX = 'no quorum for'
+
 /** How many characters of an address are shown for a signer that has no name. */
 const PROPOSER_ADDRESS_LENGTH = 8
 const SIGNER_ADDRESS_LENGTH = 10
@@ -59,7 +62,7 @@ function explainStatement({ statement, signatures, refusals }: MissedQuorum, con
   }))
   const count = `${signatures.size} of ${settings.at(statement.round).minimumSigners} signers`
   const causes = formatCauses(formatMissingSigners(refusingSigners), context)
-  return `no quorum for ${describeStatement(statement, settings)}: ${count}; ${causes}`
+  return `${MISSED_QUORUM_PREFIX} ${describeStatement(statement, settings)}: ${count}; ${causes}`
 }
 
 /** Explains why several statements of one round missed their quorum. `mostSigned` is the one with the most signatures. */
@@ -88,7 +91,7 @@ function explainRound(missed: readonly MissedQuorum[], mostSigned: MissedQuorum,
 
   const subject = `${missed.length} statements of ${pairs} in round ${round}, proposed by ${proposers}`
   const causes = formatCauses(reasonClauses.join('; '), context)
-  return `no quorum for ${subject}: ${count}; ${causes}. For details, run "gossip-price why ${round}"`
+  return `${MISSED_QUORUM_PREFIX} ${subject}: ${count}; ${causes}. For details, run "gossip-price why ${round}"`
 }
 
 function formatDistinct(items: readonly string[]): string {
