@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
-import { tryPriceSource } from '../../../src/cli/connect/try-price-source.ts'
+import { tryPriceSource } from '../../../src/core/fetch/try-price-source.ts'
 import { createRemoteSignerClient } from '../../../src/core/keys/remote-signer-client.ts'
 import { ChainClient } from '../../../src/core/sources/chain/chain-client.ts'
 import { DEFAULT_REQUEST_TIMEOUT_MS } from '../../../src/core/sources/http/http-source.ts'

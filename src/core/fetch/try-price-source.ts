@@ -1,4 +1,4 @@
-import { type PriceSource, type SourceResponse, fetchPrices } from '../../core/fetch/price-source.ts'
+import { type PriceSource, type SourceResponse, fetchPrices } from './price-source.ts'
 import { systemClock } from '../../lib/clock.ts'
 import { DNS_ADVICE, hostLookups } from '../../lib/host-lookups.ts'
 import type { Logger } from '../../lib/logger.ts'
