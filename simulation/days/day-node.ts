@@ -1,4 +1,5 @@
-import { DayAgreementDriver, type DaySigningHistory } from '../../src/agreements/days/day-agreement-driver.ts'
+import { DayAgreementDriver } from '../../src/agreements/days/day-agreement-driver.ts'
+import type { DaySigningHistory } from '../../src/agreements/days/day-signer.ts'
 import { DAYS_PROTOCOL } from '../../src/agreements/days/days-message.ts'
 import type { PrivateKey } from '../../src/core/keys/keystore.ts'
 import type { TypedDataSigner } from '../../src/core/keys/typed-data-signer.ts'

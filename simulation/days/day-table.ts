@@ -1,4 +1,4 @@
-import type { DayTable } from '../../src/agreements/days/day-agreement-driver.ts'
+import type { DayTable } from '../../src/agreements/days/day-store.ts'
 import { getOrInsert } from '../../src/lib/memoize.ts'
 import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../src/protocol/days/day-json.ts'
 import type { DayNumber, RoundContent } from '../../src/protocol/days/day-record.ts'

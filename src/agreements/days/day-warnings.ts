@@ -1,9 +1,32 @@
-/** The warnings for an operator who has to restore a backup of `signed_days`, or has restored it too late. */
+/** The warnings for an operator who has to restore a backup of `signed_days`, has restored it too late, or has revoked a signature. */
 import { formatCount, formatUtcTime } from '../../lib/text.ts'
 import { type DayNumber, formatDay } from '../../protocol/days/day-record.ts'
+import { type IgnoredRecord, describeIgnoredRecords } from './ignored-records.ts'
+
+interface DayFindings {
+  /** The Unix time until which this node waits for a backup, if it does. */
+  readonly restoreWaitEndMs: number | undefined
+  /** In ascending order. */
+  readonly voidDays: readonly DayNumber[]
+  readonly ignoredRecords: readonly IgnoredRecord[]
+}
+
+export function listDayWarnings(
+  { restoreWaitEndMs, voidDays, ignoredRecords }: DayFindings,
+  network: string,
+): readonly string[] {
+  const warnings: string[] = []
+  if (restoreWaitEndMs !== undefined) warnings.push(describeRestoreWait(restoreWaitEndMs))
+  if (voidDays.length > 0) warnings.push(describeVoidDays(voidDays, network))
+
+  const revokedRecords = ignoredRecords.filter(({ cause }) => cause === 'revoked')
+  const revocation = describeIgnoredRecords(revokedRecords, network)
+  if (revocation !== undefined) warnings.push(revocation)
+  return warnings
+}
 
 /** @param endMs - the Unix time from which this node signs days even without a backup */
-export function describeRestoreWait(endMs: number): string {
+function describeRestoreWait(endMs: number): string {
   return (
     `this node signs no day before ${formatUtcTime(endMs)}, because its key may have signed days that are not in its database. If you ` +
     'have a backup of the database, restore it before then, or its signed days become void permanently: follow "Restore a backup" ' +
@@ -13,7 +36,7 @@ export function describeRestoreWait(endMs: number): string {
 }
 
 /** @param days - in ascending order, and not empty */
-export function describeVoidDays(days: readonly DayNumber[], network: string): string {
+function describeVoidDays(days: readonly DayNumber[], network: string): string {
   const [first, last] = [days.at(0), days.at(-1)].map((day) => formatDay(day as DayNumber, network))
   const period = first === last ? first : `${formatCount(days.length, 'day')} from ${first} to ${last}`
   return (

@@ -5,7 +5,7 @@ import { type StoredDay, parseStoredDay, toStoredDayJson } from '../../protocol/
 import type { DayNumber, RoundContent } from '../../protocol/days/day-record.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
-import type { DayTable, StoredDayTable } from './day-agreement-driver.ts'
+import type { DayTable, StoredDayTable } from './day-store.ts'
 import { getDayRounds } from './open-days.ts'
 
 /** Copies of the newest fully signed day records, which are kept on the node's disk. */

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { DaySigningHistory } from '../../agreements/days/day-agreement-driver.ts'
+import type { DaySigningHistory } from '../../agreements/days/day-signer.ts'
 import type { SavedDays } from '../../agreements/days/durable-day-table.ts'
 import type { SigningHistory } from '../../core/consensus/signer.ts'
 import { MAX_CLOCK_SKEW_MS } from '../../core/consensus/timing.ts'

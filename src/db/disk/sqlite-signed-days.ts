@@ -1,4 +1,4 @@
-import type { DaySigningHistory } from '../../agreements/days/day-agreement-driver.ts'
+import type { DaySigningHistory } from '../../agreements/days/day-signer.ts'
 import type { SavedDays } from '../../agreements/days/durable-day-table.ts'
 import { DAYS_WITH_LISTS, hasNeedlessHistoryDays } from '../../agreements/days/history-days.ts'
 import type { Address } from '../../protocol/address.ts'

@@ -1,6 +1,7 @@
 // Connects the agreement on days to the database, the node's disk, and the checks that must pass before a day is signed.
 
-import { DayAgreementDriver, type StoredDayTable } from '../../agreements/days/day-agreement-driver.ts'
+import { DayAgreementDriver } from '../../agreements/days/day-agreement-driver.ts'
+import type { StoredDayTable } from '../../agreements/days/day-store.ts'
 import { createDurableDayTable } from '../../agreements/days/durable-day-table.ts'
 import { describeExpiredDays, findExpiredDays } from '../../agreements/days/expired-days.ts'
 import { type HeldDay, HeldDays, type RoundIndex } from '../../agreements/days/held-days.ts'

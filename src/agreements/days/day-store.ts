@@ -1,0 +1,200 @@
+import * as v from 'valibot'
+import type { RoundRange } from '../../core/consensus/price-rows.ts'
+import type { Components } from '../../lib/components.ts'
+import type { JsonObject } from '../../lib/json.ts'
+import { DayNumbersSchema, type StoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
+import type {
+  CompactSignedDay,
+  DayNumber,
+  DayRecordId,
+  DayTiming,
+  RoundContent,
+} from '../../protocol/days/day-record.ts'
+import type { DayAgreement } from './day-agreement.ts'
+import { type IgnoredRecord, markIfReplaced } from './ignored-records.ts'
+import { type StatementTable, getDayRounds } from './open-days.ts'
+import type { RecordReader, RecordTable } from './record-reader.ts'
+
+/** The signed days in a node's database. */
+export interface StoredDayTable extends RecordTable {
+  /** Reads the complete records of the given days, as JSON with their rounds. */
+  readStoredDays(days: readonly DayNumber[]): Promise<readonly JsonObject[]>
+  saveDay(day: StoredDay, rounds: RoundRange): Promise<void>
+}
+
+export type DayTable = StoredDayTable & StatementTable
+
+/** The progress of loading the table into the agreement. */
+type LoadState =
+  | { readonly kind: 'unread' }
+  /** The agreement can't restore these records until peers have sent the earlier records that the table is missing. */
+  | { readonly kind: 'awaiting-ancestors'; readonly records: readonly CompactSignedDay[] }
+  | { readonly kind: 'loaded' }
+
+interface DayStoreComponents extends Pick<Components, 'logger'> {
+  readonly agreement: DayAgreement
+  readonly reader: RecordReader
+  readonly table: StoredDayTable
+  readonly settings: DayTiming
+  /** Called when this node has records for its peers, or needs some from them. */
+  readonly scheduleBroadcast: () => void
+  /** Called when a record is waiting for {@link DayStore.saveQueued}. */
+  readonly scheduleSave: () => void
+}
+
+/** Loads the table `signed_days` into the agreement, writes new complete records to it, and knows which days it has. */
+export class DayStore {
+  readonly #components: DayStoreComponents
+  readonly #agreement: DayAgreement
+  #loadState: LoadState = { kind: 'unread' }
+  /** The ids of the records in the table. */
+  readonly #storedIds = new Map<DayNumber, DayRecordId>()
+  /** Complete records that have not been written to the table yet. */
+  readonly #unsavedRecords = new Map<DayNumber, StoredDay>()
+
+  constructor(components: DayStoreComponents) {
+    this.#components = components
+    this.#agreement = components.agreement
+  }
+
+  get isUnread(): boolean {
+    return this.#loadState.kind === 'unread'
+  }
+
+  /** The records in the table that this node can't accept. */
+  get ignoredRecords(): readonly IgnoredRecord[] {
+    return this.#components.reader.ignoredRecords.map((record) => markIfReplaced(record, this.#agreement))
+  }
+
+  /** Makes the next {@link load} read the table again. */
+  markUnread(): void {
+    this.#loadState = { kind: 'unread' }
+  }
+
+  /**
+   * Restores the agreement from the table, unless that is done and the table hasn't changed. If earlier records are missing, each
+   * call tries again until peers have sent them.
+   *
+   * @returns false if earlier records are missing
+   */
+  async load(): Promise<boolean> {
+    const { logger, reader, scheduleBroadcast } = this.#components
+    const hasChanged = !this.isUnread && (await this.hasTableChanged())
+    if (hasChanged || this.isUnread) {
+      this.#loadState = { kind: 'awaiting-ancestors', records: await reader.read() }
+      this.#storedIds.clear()
+      // Peers that use another database may have records that are missing from this table.
+      scheduleBroadcast()
+    }
+    if (this.#loadState.kind !== 'awaiting-ancestors') return true
+
+    const { records } = this.#loadState
+    const isRestored = this.#agreement.restore(records)
+    if (!isRestored) {
+      scheduleBroadcast()
+      return false
+    }
+
+    for (const { id, record } of records) this.#storedIds.set(record.day, id)
+    if (records.some(({ id, record }) => this.#contradictsAncestors(record.day, id))) {
+      logger.error('a record in signed_days conflicts with the history of later records: run gossip-price verify')
+    }
+    this.#loadState = { kind: 'loaded' }
+    return true
+  }
+
+  /** Whether the table has changed in a way that this node doesn't know about, for example because a backup was restored. */
+  hasTableChanged(): Promise<boolean> {
+    const unsavedIds = Array.from(this.#unsavedRecords.values(), ({ id }) => id)
+    return this.#components.reader.hasChanged(new Set([...this.#storedIds.values(), ...unsavedIds]))
+  }
+
+  /** @param rounds - must match the day's complete record */
+  queueSave(day: DayNumber, rounds: readonly RoundContent[]): void {
+    // Several peers can send the same record.
+    if (this.hasRecordWithRounds(day)) return
+    const signedDay = this.#agreement.getForTable(day)
+    // The day is reported as missing until a peer sends the record with its `historyDays`.
+    if (signedDay === undefined) return
+
+    const { id, signatures } = signedDay
+    this.#unsavedRecords.set(day, { ...signedDay, rounds })
+    this.#components.scheduleSave()
+    this.#components.logger.info(`day ${day} is signed`, { id, signers: signatures.size })
+  }
+
+  /** Writes those of the queued records that are final. */
+  async saveQueued(today: DayNumber): Promise<void> {
+    const { settings, table, scheduleBroadcast } = this.#components
+    for (const [dayNumber, storedDay] of this.#unsavedRecords) {
+      // While this record was waiting to be saved, a newer record may have made it invalid by leaving it out of its ancestors.
+      const isStillValid = this.#agreement.get(dayNumber) !== undefined
+      if (!isStillValid) {
+        this.#unsavedRecords.delete(dayNumber)
+        continue
+      }
+      if (!this.#agreement.isFinal(dayNumber, today)) continue
+
+      await table.saveDay(storedDay, getDayRounds(dayNumber, settings))
+      this.#storedIds.set(dayNumber, storedDay.id)
+      this.#unsavedRecords.delete(dayNumber)
+      // Peers that have not computed this record need its rounds.
+      scheduleBroadcast()
+    }
+  }
+
+  /** Returns one row, or none if the table has lost the record. */
+  async readRecord(day: DayNumber): Promise<readonly JsonObject[]> {
+    const unsaved = this.#unsavedRecords.get(day)
+    if (unsaved !== undefined) return [toStoredDayJson(unsaved)]
+
+    const [row] = await this.#components.table.readStoredDays([day])
+    if (row === undefined) return []
+
+    // Nobody has signed `historyDays`, and release 0.3 could store it as a peer had sent it. So peers get the agreement's list.
+    const storedList = row['historyDays']
+    if (v.is(DayNumbersSchema, storedList)) this.#agreement.offerHistoryDays(day, storedList)
+    return [{ ...row, historyDays: this.#agreement.getForPeer(day)?.historyDays ?? [] }]
+  }
+
+  /** Whether this node has the complete record of a day together with its rounds, in the table or waiting to be saved. */
+  hasRecordWithRounds(day: DayNumber): boolean {
+    if (this.#unsavedRecords.has(day)) return true
+    const storedId = this.#storedIds.get(day)
+    return storedId !== undefined && !this.#contradictsAncestors(day, storedId)
+  }
+
+  /** Returns the days for which {@link hasRecordWithRounds} is true. */
+  getDaysWithRounds(): readonly DayNumber[] {
+    return [...this.#storedIds.keys(), ...this.#unsavedRecords.keys()].filter((day) => this.hasRecordWithRounds(day))
+  }
+
+  /** Returns the newest complete days whose rounds no peer has sent. The rounds may be computable from the local table. */
+  getDaysWithoutRounds(limit: number): readonly DayNumber[] {
+    const days = this.#agreement.getCompleteDays().filter((day) => !this.hasRecordWithRounds(day))
+    return days.toSorted((a, b) => b - a).slice(0, limit)
+  }
+
+  /** Returns the days that are known to be signed, but whose record is missing from the table, in ascending order. */
+  getMissingDays(): readonly DayNumber[] {
+    const signedDays = new Set([
+      ...(this.#agreement.newest?.historyDays ?? []),
+      ...this.#agreement.getCompleteDays(),
+      ...this.#agreement.getUnknownDays(),
+    ])
+    return [...signedDays].filter((day) => !this.hasRecordWithRounds(day)).toSorted((a, b) => a - b)
+  }
+
+  /** Returns the days whose record is in the table, but is void because the newest record's ancestors omit it, in ascending order. */
+  getVoidDays(): readonly DayNumber[] {
+    const ignoredDays = this.ignoredRecords.flatMap((record) => (record.cause === 'undersigned' ? [record.day] : []))
+    const days = new Set([...this.#storedIds.keys(), ...ignoredDays])
+    return [...days].filter((day) => this.#agreement.isOmitted(day)).toSorted((a, b) => a - b)
+  }
+
+  /** Whether the ancestors of the newest record contain a different record for this day. */
+  #contradictsAncestors(day: DayNumber, id: DayRecordId): boolean {
+    const decidedId = this.#agreement.getDecidedId(day)
+    return decidedId !== undefined && decidedId !== id
+  }
+}
