@@ -128,7 +128,7 @@ class WatchWarningTest(unittest.TestCase):
         problems: list[Any] = []
 
         def wait(seconds: float | None = None) -> bool:
-            if seconds is None:
+            if seconds is None or now[0] > start + 86_400:
                 self.fail("the watcher waits forever")
             now[0] += seconds + 0.001
             return False
