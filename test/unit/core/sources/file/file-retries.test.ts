@@ -288,6 +288,16 @@ describe("the retries of a file's sources", () => {
     assert.equal(round.observations.length, 1)
   })
 
+  it('deliver no price that arrives after the round has ended', async (t) => {
+    const round = startRound(t, 1, { shared: (second) => (second < 0.2 ? undefined : 1_000) })
+    while (round.countRequests() < 2) await round.clock.advance(10)
+    // The retry's response is on its way.
+    round.clock.jumpWall(600_000)
+    await round.clock.advance(1_000)
+    await round.done
+    assert.deepEqual(round.observations, [])
+  })
+
   it('are aborted when the last caller leaves', async (t) => {
     const round = startRound(t, 1, { shared: downUntil(Infinity) })
     while (round.countRequests() < 2) await round.clock.advance(50)
