@@ -12,6 +12,7 @@ import { measureLatestReaders } from './latest-readers.ts'
 import { measureColdStart, measureNodeCost } from './many-signers.ts'
 import { withNetworks } from './network.ts'
 import { prepareVersion } from './node-process.ts'
+import { measureOldNetwork } from './old-network.ts'
 import { measurePayments } from './payments.ts'
 import { measurePrices } from './prices.ts'
 import { measureLargeTable } from './large-tables.ts'
@@ -54,6 +55,20 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     measure: measureIdle,
   },
   start: { description: 'CPU time to start a signing node', measure: measureStart },
+  'start-1y': {
+    description: 'start of a signer with one year of signed days',
+    measure: (workbench) => measureOldNetwork(workbench, 365),
+  },
+  'start-10y': {
+    description: 'start of a signer with ten years of signed days',
+    measure: (workbench) => measureOldNetwork(workbench, 3_650),
+  },
+  'start-13k': {
+    description:
+      'start of a signer with 12,960 signed days, like the quick start after 90 days (takes several minutes)',
+    optional: true,
+    measure: (workbench) => measureOldNetwork(workbench, 90 * 144),
+  },
   help: { description: 'CPU time of "gossip-price --help"', measure: measureHelp },
   latest: { description: 'CPU time of /v1/prices/latest with many readers', measure: measureLatestReaders },
   default: {

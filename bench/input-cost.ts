@@ -112,8 +112,12 @@ async function sendToFirstSigner(workbench: Workbench, network: Network, input: 
   }
 }
 
-/** @throws if the node has exited */
-async function measureLongestStall(
+/**
+ * Returns the most CPU time that passes between two of the node's responses, until the signal is aborted.
+ *
+ * @throws if the node has exited
+ */
+export async function measureLongestStall(
   workbench: Workbench,
   { node, url, signal }: { readonly node: NodeProcess; readonly url: string; readonly signal: AbortSignal },
 ): Promise<number> {

@@ -195,7 +195,7 @@ export async function readMetrics(httpUrls: readonly string[]): Promise<(name: s
 }
 
 /** Serves a constant ETH price for each quote currency, in Coinbase's format. */
-function startPriceServer(quotes: readonly string[], getSourceOffSeconds: () => number): Promise<HttpServer> {
+export function startPriceServer(quotes: readonly string[], getSourceOffSeconds: () => number): Promise<HttpServer> {
   const rates = Object.fromEntries(quotes.map((quote) => [quote, '3000.25']))
   const body = JSON.stringify({ data: { currency: 'ETH', rates } })
   const server = createServer((_, response) => {

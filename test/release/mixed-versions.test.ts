@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { ANCESTOR_DELAY_DAYS } from '../../src/protocol/days/day-record.ts'
+import { toHex } from '../../src/protocol/hex.ts'
+import { writeOldNetwork } from '../helpers/agreements/days/old-network.ts'
 import { runProcess } from '../helpers/cli/run-cli.ts'
 import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
 import { defer } from '../helpers/defer.ts'
@@ -7,7 +10,7 @@ import { MemberMachine } from '../helpers/cluster/mixed-network.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { type Program, THIS_VERSION, buildRelease } from '../helpers/cluster/release.ts'
 import { OperatedNetwork } from '../helpers/node/operated-network.ts'
-import { testSigners } from '../helpers/protocol/statements.ts'
+import { alice, testSigners } from '../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
 
@@ -178,6 +181,60 @@ describe('a network that mixes this version with an earlier release', { timeout:
       await verifyTables([oldFounder, oldSharing], [release, THIS_VERSION])
       for (const machine of lastMembers) await machine.stop()
     })
+  })
+})
+
+it('an earlier release copies a long history from this version, and signs again after going back', async (t) => {
+  const release = await buildRelease()
+  const source = await startCoinbaseMock()
+  defer(t, () => source.close())
+  const create = async (name: string, program: Program) => {
+    const { url } = await createTestDatabase(t)
+    return MemberMachine.create(t, { name, program, databaseUrl: url, priceUrl: source.url })
+  }
+  const signer = await create('signer', THIS_VERSION)
+  const observer = await create('observer', release)
+  const intervalMs = 2_000
+  const getToday = () => Math.floor(Date.now() / (60 * intervalMs))
+  const settings = {
+    ...SETTINGS,
+    GP_FETCHPRICEINTERVAL: `${intervalMs / 1_000}`,
+    GP_MINIMUMSIGNERCOUNT: '1',
+    GP_NETWORK: NETWORK,
+    GP_SIGNERS: alice.address,
+  }
+  const signerSettings = { ...settings, GP_PRIVATEKEY: toHex(alice.privateKey.reveal()) }
+  const dayCount = 40
+  const lastDay = getToday() - 1
+  const databaseUrl = await signer.getDatabaseUrl()
+  const { dataDir } = signer
+  await writeOldNetwork({ network: NETWORK, intervalMs, dayCount, lastDay, signers: [alice], databaseUrl, dataDir })
+  const readDays = (machine: MemberMachine) =>
+    machine.query('SELECT id, history_days FROM signed_days WHERE day <= $1 ORDER BY day', [lastDay])
+
+  await step(t, 'the release copies every record with its list', async () => {
+    const [listening] = await signer.start(['node'], signerSettings).printed(/listening on (\S+\/p2p\/\w+)/)
+    observer.start(['node'], { ...settings, GP_BOOTSTRAPADDR: listening?.[1] ?? assert.fail() })
+    await until(async () => (await readDays(observer)).length === dayCount, 'the observer has all days', PATIENCE)
+    assert.deepEqual(await readDays(observer), await readDays(signer))
+  })
+
+  await step(t, 'the release signs a day with the disk that this version has used', async () => {
+    await signer.stop()
+    signer.program = release
+    const day = getToday()
+    signer.start(['node'], signerSettings)
+    await expectSignedDay([signer, observer], day)
+    const select = 'SELECT jsonb_array_length(history_days) AS count FROM signed_days WHERE day = $1'
+    const [{ count } = assert.fail()] = await signer.query<{ count: number }>(select, [day])
+    assert.equal(count, dayCount - (lastDay - (day - ANCESTOR_DELAY_DAYS)))
+    assert.doesNotMatch(signer.process.lines.join('\n'), /"level":"error"/)
+  })
+
+  await step(t, 'verify of each version accepts the table', async () => {
+    const args = ['verify', '--database', databaseUrl, '--signers', alice.address, '--threshold', '1']
+    for (const program of [release, THIS_VERSION]) await signer.run(args, program)
+    for (const machine of [signer, observer]) await machine.stop()
   })
 })
 

@@ -53,6 +53,10 @@ export class MemberMachine {
     return new MemberMachine(t, options, directory, await freePorts(2))
   }
 
+  get dataDir(): string {
+    return join(this.#directory, 'data')
+  }
+
   /** The running node. */
   get process(): Command {
     return this.#process ?? assert.fail(`${this.name} is not running`)
@@ -88,7 +92,7 @@ export class MemberMachine {
 
   /** An embedded Postgres has a URL only while its node runs. */
   async getDatabaseUrl(): Promise<string> {
-    const [embedded] = await connectionFile.find([join(this.#directory, 'data')])
+    const [embedded] = await connectionFile.find([this.dataDir])
     return this.#env['GP_DATABASEURL'] || (embedded?.url ?? assert.fail(`${this.name} has no database`))
   }
 
