@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { DayAgreement } from '../../../../src/agreements/days/day-agreement.ts'
+import {
+  type IgnoredRecord,
+  blocksSigning,
+  isBeyondRepair,
+  markIfReplaced,
+} from '../../../../src/agreements/days/ignored-records.ts'
+import type { DayNumber, DayRecordId } from '../../../../src/protocol/days/day-record.ts'
+import { signDayChain } from '../../../helpers/protocol/signed-days.ts'
+import { alice } from '../../../helpers/protocol/statements.ts'
+
+const DAY = 100 as DayNumber
+const OTHER_ID = `0x${'1'.repeat(64)}` as DayRecordId
+
+function createAgreement(...signedDays: readonly number[]): DayAgreement {
+  const agreement = new DayAgreement({
+    localSigner: alice.address,
+    signed: new Map(),
+    getSigners: () => ({ isSigner: () => true, requiredSignatures: 1 }),
+    areEnoughCurrentSigners: () => true,
+    isCurrentSigner: () => true,
+  })
+  agreement.restore(signDayChain(signedDays))
+  return agreement
+}
+
+function ignore(cause: IgnoredRecord['cause'], id = OTHER_ID): IgnoredRecord {
+  return cause === 'malformed' ? { cause, reason: 'damaged' } : { cause, day: DAY, id }
+}
+
+describe('an ignored record', () => {
+  it('with too few signatures blocks the days that would make it void', () => {
+    const blocks = (day: number, agreement: DayAgreement) =>
+      blocksSigning(ignore('undersigned'), day as DayNumber, agreement)
+    assert.equal(blocks(107, createAgreement(99)), false)
+    assert.equal(blocks(108, createAgreement(99)), true)
+    assert.equal(blocks(108, createAgreement(100)), false, 'the day has a valid record')
+    assert.equal(blocks(109, createAgreement(108)), false, 'it is already void')
+  })
+
+  it('of strangers blocks every day while the node accepts no record', () => {
+    assert.equal(blocksSigning(ignore('unlisted'), DAY, createAgreement()), true)
+    assert.equal(blocksSigning(ignore('unlisted'), 108 as DayNumber, createAgreement(99)), false)
+  })
+
+  it('that is malformed or revoked blocks nothing', () => {
+    for (const cause of ['malformed', 'revoked'] as const) {
+      assert.equal(blocksSigning(ignore(cause), 108 as DayNumber, createAgreement()), false)
+    }
+  })
+
+  it('is beyond repair only if it is revoked, or genuine and void', () => {
+    const causes = ['malformed', 'unlisted', 'undersigned', 'revoked', 'replaced'] as const
+    const listBeyondRepair = (agreement: DayAgreement) =>
+      causes.filter((cause) => isBeyondRepair(ignore(cause), agreement))
+    assert.deepEqual(listBeyondRepair(createAgreement(107)), ['revoked'])
+    assert.deepEqual(listBeyondRepair(createAgreement(108)), ['undersigned', 'revoked'])
+  })
+
+  it('counts as replaced if it is revoked and its day has another record', () => {
+    const agreement = createAgreement(100)
+    assert.equal(markIfReplaced(ignore('revoked'), agreement).cause, 'replaced')
+    assert.equal(markIfReplaced(ignore('revoked', agreement.newest?.id), agreement).cause, 'revoked')
+    assert.equal(markIfReplaced(ignore('revoked'), createAgreement()).cause, 'revoked')
+    assert.equal(markIfReplaced(ignore('undersigned'), agreement).cause, 'undersigned')
+  })
+})
