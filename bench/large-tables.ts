@@ -13,7 +13,7 @@ import { readRepositoryFile } from '../test/helpers/documents.ts'
 import { INTERVAL_MS, testSigner } from '../test/helpers/protocol/statements.ts'
 import type { Version } from './node-process.ts'
 import { type Measurement, computeMedian } from './report.ts'
-import { fillLargeTable } from './unsigned-rows.ts'
+import { fillLargeTable } from '../test/helpers/db/unsigned-rows.ts'
 import { type Workbench, logger } from './workbench.ts'
 
 /** The network name that the documented queries use. */
