@@ -1298,6 +1298,9 @@ CREATE INDEX prices_newest_of_feed ON public.prices USING btree (network, pair, 
 -- INDEX: prices_newest_of_proposer
 CREATE INDEX prices_newest_of_proposer ON public.prices USING btree (network, pair, source, first_signer, observed_time);
 
+-- INDEX: prices_of_pair
+CREATE INDEX prices_of_pair ON public.prices USING btree (network, pair, observed_time);
+
 -- INDEX: prices_of_round
 CREATE INDEX prices_of_round ON public.prices USING btree (network, pair, round, source, price) INCLUDE (id);
 

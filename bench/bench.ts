@@ -13,6 +13,7 @@ import { measureColdStart, measureNodeCost } from './many-signers.ts'
 import { withNetworks } from './network.ts'
 import { prepareVersion } from './node-process.ts'
 import { measureOldNetwork } from './old-network.ts'
+import { measureOrderJoin } from './order-join.ts'
 import { measurePayments } from './payments.ts'
 import { measurePrices } from './prices.ts'
 import { measureLargeTable } from './large-tables.ts'
@@ -151,6 +152,10 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     description: 'query times on a table of 2,000,000 rows (takes several minutes)',
     optional: true,
     measure: (workbench) => measureLargeTable(workbench, 2_000_000),
+  },
+  join: {
+    description: 'cost of joining 10,000 orders to their prices, with 1 and with 64 pairs',
+    measure: measureOrderJoin,
   },
   strangers: {
     description: 'CPU time of a signer, and lost rows, while peers without a key flood it in five ways',

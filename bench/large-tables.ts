@@ -9,15 +9,12 @@ import { noopMetrics } from '../src/lib/measurements.ts'
 import { DAY_MS, findDayStartingAt } from '../src/lib/time.ts'
 import type { UtcDay } from '../src/protocol/history.ts'
 import type * as RowReader from '../src/db/verify/row-reader.ts'
-import { readRepositoryFile } from '../test/helpers/documents.ts'
+import { fillLargeTable } from '../test/helpers/db/unsigned-rows.ts'
 import { INTERVAL_MS, testSigner } from '../test/helpers/protocol/statements.ts'
+import { NETWORK, readDocumentedQueries } from './documented-queries.ts'
 import type { Version } from './node-process.ts'
 import { type Measurement, computeMedian } from './report.ts'
-import { fillLargeTable } from '../test/helpers/db/unsigned-rows.ts'
 import { type Workbench, logger } from './workbench.ts'
-
-/** The network name that the documented queries use. */
-const NETWORK = 'gossip-price'
 
 /** Each query is run at least this many times, and for at least this long in total. */
 const MIN_RUNS = 21
@@ -165,10 +162,4 @@ function addCurrentMethodNames<T extends object>(instance: T): T {
 function getDateDaysAgo(days: number): string | undefined {
   const today = Math.floor(Date.now() / DAY_MS)
   return findDayStartingAt((today - days) * DAY_MS)
-}
-
-/** Reads the queries in sql/queries.sql. Each is named after the first words of the comment above it. */
-function readDocumentedQueries(): readonly { readonly name: string; readonly sql: string }[] {
-  const matches = readRepositoryFile('sql/queries.sql').matchAll(/^-- (?<name>[^,:\n]*).*\n(?<sql>[^;\n][^;]*);/gm)
-  return Array.from(matches, ({ groups }) => ({ name: groups?.['name'] ?? '', sql: groups?.['sql'] ?? '' }))
 }

@@ -44,3 +44,28 @@ SELECT prices.network, prices.pair, prices.round, prices.first_signer, one ->> '
   JOIN equivocations AS other USING (network, pair, round, first_signer)
  CROSS JOIN jsonb_array_elements(prices.sign_data) AS one
  WHERE other.sign_data @> jsonb_build_array(jsonb_build_object('signer', one ->> 'signer'));
+
+-- The price of each order, which is the last one observed at or before its time. Remove the WITH line to use your own table.
+WITH orders (id, pair, time) AS (VALUES (1, 'ETH-USD', statement_timestamp()), (2, 'ETH-USD', '2020-01-01T00:00:00Z'))
+SELECT orders.id, latest.price, latest.time
+  FROM orders
+  LEFT JOIN LATERAL (
+        SELECT price, time
+          FROM price_rounds
+         WHERE network = 'gossip-price' AND pair = orders.pair AND time <= orders.time
+         ORDER BY time DESC LIMIT 1
+       ) AS latest ON true
+ ORDER BY orders.id;
+
+-- The last seven days, including today. Without the filter, ORDER BY day DESC LIMIT 7 would compute every day first.
+SELECT day, open, high, low, close
+  FROM daily_prices
+ WHERE network = 'gossip-price' AND pair = 'ETH-USD' AND day > (statement_timestamp() AT TIME ZONE 'UTC')::date - 7
+ ORDER BY day DESC;
+
+-- The rounds that are not final yet, without reading all rounds as WHERE NOT final would.
+SELECT round, price
+  FROM price_rounds
+ WHERE network = 'gossip-price' AND pair = 'ETH-USD'
+   AND round >= (SELECT first_open_round FROM price_finality WHERE network = 'gossip-price')
+ ORDER BY round;

@@ -15,6 +15,8 @@ const INDEXES = [
   { name: 'prices_round', on: 'public.prices (round, pair, network)' },
   // This covers every column that is needed to compute the price of a round.
   { name: 'prices_of_round', on: 'public.prices (network, pair, round, source, price) INCLUDE (id)' },
+  // Without this, a query for one pair by time also reads the rows of all other pairs.
+  { name: 'prices_of_pair', on: 'public.prices (network, pair, observed_time)' },
 ] as const
 
 type Index = (typeof INDEXES)[number]

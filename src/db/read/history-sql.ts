@@ -43,17 +43,9 @@ export const SELECT_LEAVES = `
  *
  * - Before the cutoff: the SHA-256 hash of the concatenated leaves. The inner query concatenates, and the outer query hashes.
  * - From the cutoff on: the leaves themselves, each followed by 4 bytes with its time of day in ms (see {@link decodeLeaves}).
- *
- * If there are no leaves at all, the outer join still returns one row without a day, so that the caller gets `previous_ms`.
  */
 export const READ_HISTORY_DAYS = `-- name: root_days
 SELECT
-  (
-    SELECT ${sqlEpochMs('max(observed_time)')}::bigint
-    FROM (
-      ${(['prices', 'equivocations'] as const).map(selectNewestBefore).join('\n      UNION ALL\n      ')}
-    ) AS newest
-  ) AS previous_ms,
   day,
   leaves,
   CASE WHEN day < $6::integer THEN sha256(bytes) ELSE bytes END AS bytes,
@@ -76,14 +68,21 @@ FROM (
   ) AS dated
   GROUP BY day
 ) AS days
-RIGHT JOIN (VALUES (true)) AS always ON true
 ORDER BY day`
 
-/** Selects the newest observation time before the requested range, which starts at $2. */
-function selectNewestBefore(table: 'prices' | 'equivocations'): string {
-  return `SELECT max(observed_time) AS observed_time FROM public.${table}
-      WHERE network = $1 AND observed_time < ${sqlTimestamp('$2')} AND observed_time >= 'epoch'`
-}
+/**
+ * Returns when the row was observed that has $3 newer rows in the range from $1 to $2 (as Unix milliseconds), or nothing if the range
+ * has fewer rows. It counts the rows of all networks, so that it reads only the index `prices_newest`.
+ */
+export const FIND_CHUNK_START = `-- name: root_chunk
+SELECT ${sqlEpochMs('observed_time')}::bigint AS observed_ms
+FROM (
+  SELECT observed_time
+  FROM public.prices
+  WHERE observed_time >= ${sqlTimestamp('$1')} AND observed_time < ${sqlTimestamp('$2')}
+  ORDER BY observed_time DESC
+  OFFSET $3 LIMIT 1
+) AS oldest`
 
 /** A leaf with the Unix timestamp at which its statement was observed. */
 export interface DatedLeaf extends HistoryLeaf {
@@ -91,13 +90,11 @@ export interface DatedLeaf extends HistoryLeaf {
 }
 
 export interface HistoryDayRow {
-  /** When the last statement before the requested range was observed. It is the same in every row. */
-  readonly previous_ms: string | null
-  readonly day: UtcDay | null
+  readonly day: UtcDay
   /** The number of leaves. */
   readonly leaves: number
   /** Either the day's hash, or its leaves in the format that {@link decodeLeaves} reads. */
-  readonly bytes: Buffer | null
+  readonly bytes: Buffer
   /** When the day's newest undisputed statement was observed. */
   readonly newest_ms: string | null
 }

@@ -1,9 +1,11 @@
 import { hash } from 'node:crypto'
+import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import type { TableEvent } from '../../core/events.ts'
 import { RECENT_ROUNDS } from '../../core/write/table-poller.ts'
 import { createSerialQueue } from '../../lib/async.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
+import type { Logger } from '../../lib/logger.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import { MAX_DATE_MS } from '../../lib/text.ts'
 import { DAY_MS } from '../../lib/time.ts'
@@ -23,15 +25,22 @@ import { ConnectionPool } from '../connection/connection-pool.ts'
 import type { NetworkDatabaseOptions } from '../write/prepared-database.ts'
 import { STORED_COLUMNS } from '../write/price-sql.ts'
 import { type RowColumns, parseStoredRow } from '../write/stored-row.ts'
-import { READ_HISTORY_DAYS, type DatedLeaf, type HistoryDayRow, SELECT_LEAVES, decodeLeaves } from './history-sql.ts'
+import {
+  FIND_CHUNK_START,
+  READ_HISTORY_DAYS,
+  type DatedLeaf,
+  type HistoryDayRow,
+  SELECT_LEAVES,
+  decodeLeaves,
+} from './history-sql.ts'
 
 /** How often the whole cache is reloaded, because other nodes may have written rows for old rounds without our noticing. */
 const RELOAD_INTERVAL_MS = 6 * 3_600_000
 const MAX_CACHED_RANGES = 16
 /** A single connection limits the load that a peer can put on the database by sending many requests. */
 const POOL_SIZE = 1
-/** With five proposers, a year has 263,000 rows, which take about 600 ms to read. */
-const DAYS_PER_QUERY = 365
+/** A query reads this many rows and the rest of their oldest day. That takes about a second, far less than the statement timeout. */
+export const ROWS_PER_QUERY = 100_000
 /** The last day that a `Date` can represent. It serves as the end of open-ended ranges. */
 const MAX_DAY = getUtcDay(MAX_DATE_MS)
 
@@ -65,6 +74,7 @@ interface DayRange {
 export class PostgresPriceHistory implements PriceHistory {
   newestObservedMs: number | undefined
   readonly #clock: Clock
+  readonly #logger: Logger
   readonly #options: NetworkDatabaseOptions
   readonly #pool: ConnectionPool
   /** The oldest day that the cache covers. */
@@ -80,12 +90,16 @@ export class PostgresPriceHistory implements PriceHistory {
   /** When the whole cache expires, on the monotonic clock. */
   #expiresAtMs = Number.NEGATIVE_INFINITY
   #isLoading = false
+  #isClosed = false
+  /** Whether a failure has been logged since the last successful load. */
+  #hasWarned = false
   /** Refreshes run one at a time, so that concurrent requests cause only one load. */
   readonly #enqueueRefresh = createSerialQueue()
   readonly #resultsByRange = new RecentMap<string, readonly UtcDayHash[]>({ limit: MAX_CACHED_RANGES })
 
   constructor(components: Pick<Components, 'clock' | 'counters' | 'logger'>, options: NetworkDatabaseOptions) {
     this.#clock = components.clock
+    this.#logger = components.logger
     this.#options = options
     this.#pool = new ConnectionPool(components, { url: options.url, size: POOL_SIZE })
   }
@@ -152,6 +166,7 @@ export class PostgresPriceHistory implements PriceHistory {
 
   /** Closes the connection, even while a query is running. Later queries fail. It is safe to call more than once. */
   close(): Promise<void> {
+    this.#isClosed = true
     return this.#pool.close()
   }
 
@@ -162,13 +177,26 @@ export class PostgresPriceHistory implements PriceHistory {
     try {
       if (this.#needsFullLoad(range)) await this.#loadAll(range.fromDay)
       else if (staleDays !== undefined) await this.#loadDays(staleDays)
+      if (this.#hasWarned) this.#logger.info('the price history can be read again')
+      this.#hasWarned = false
     } catch (error) {
+      this.#reportFailure(error)
       // After an outage, we may be connected to a different server with different rows.
       this.#expireCache()
       throw error
     } finally {
       this.#isLoading = false
     }
+  }
+
+  /** Logs a failure that may affect only these queries, such as a timeout. The table's writer reports outages and wrong settings. */
+  #reportFailure(error: unknown): void {
+    const isQueryFailure = error instanceof TableUnavailableError && error.code === 'other'
+    if (!isQueryFailure || this.#isClosed || this.#hasWarned) return
+    this.#hasWarned = true
+    this.#logger.warn('failed to read the price history, so this node cannot exchange old rows with its peers', {
+      error,
+    })
   }
 
   async #loadAll(fromDay: UtcDay): Promise<void> {
@@ -198,7 +226,7 @@ export class PostgresPriceHistory implements PriceHistory {
   }
 
   /**
-   * Reads a range from the database. It goes backwards one year at a time, and skips years without rows.
+   * Reads a range from the database. It goes backwards in chunks of whole days.
    *
    * @param firstLeafDay - days from this one on are returned as individual leaves, and earlier days as hashes
    */
@@ -209,15 +237,12 @@ export class PostgresPriceHistory implements PriceHistory {
     const days: UtcDayHash[] = []
     const leaves: DatedLeaf[] = []
     let chunkEndMs = untilMs
-    let chunkLastDay = Math.min(getUtcDay(untilMs - 1), firstLeafDay)
-    for (;;) {
-      const chunkFirstDay = Math.max(fromDay, chunkLastDay - DAYS_PER_QUERY + 1) as UtcDay
-      const chunkStartMs = getUtcDayStartMs(chunkFirstDay)
+    do {
+      const chunkStartMs = getUtcDayStartMs(await this.#findFirstDayOfChunk({ fromDay, untilMs: chunkEndMs }))
       const values = [...this.#toRangeParameters(chunkStartMs, chunkEndMs), firstLeafDay]
       const rows = await this.#pool.query<HistoryDayRow>(READ_HISTORY_DAYS, values)
 
       for (const { day, leaves: leafCount, bytes, newest_ms: newestMs } of rows) {
-        if (day === null || bytes === null) continue
         if (day < firstLeafDay) {
           days.push({ day, hash: toHex(bytes), leaves: leafCount })
         } else {
@@ -225,15 +250,16 @@ export class PostgresPriceHistory implements PriceHistory {
         }
         if (newestMs !== null) this.newestObservedMs = Math.max(this.newestObservedMs ?? 0, Number(newestMs))
       }
-
-      // Continue at the day of the newest row before this chunk, which skips any empty years.
-      const previousMs = rows[0]?.previous_ms ?? null
-      if (previousMs === null) break
-      chunkLastDay = getUtcDay(Number(previousMs))
-      if (chunkLastDay < fromDay) break
       chunkEndMs = chunkStartMs
-    }
+    } while (chunkEndMs > getUtcDayStartMs(fromDay))
     return { days, leaves }
+  }
+
+  /** The rows are counted instead of estimated, because the number of pairs and signers may have changed at any time. */
+  async #findFirstDayOfChunk({ fromDay, untilMs }: HistoryRange): Promise<UtcDay> {
+    const values = [getUtcDayStartMs(fromDay), untilMs, ROWS_PER_QUERY]
+    const [oldest] = await this.#pool.query<{ observed_ms: string }>(FIND_CHUNK_START, values)
+    return oldest === undefined ? fromDay : getUtcDay(Number(oldest.observed_ms))
   }
 
   /** Returns the parameters $1 to $5 of {@link SELECT_LEAVES}. */

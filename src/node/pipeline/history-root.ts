@@ -54,6 +54,7 @@ export function createHistoryRoot(
       const range = getHistoryRange(settings, { wallMs: clock.now().wallMs, historyMs })
       updateRoot(await history.readDays(range))
     } catch (error) {
+      // The history or the table's writer has logged the cause.
       if (error instanceof TableUnavailableError) return
       logger.bug('failed to compute the history root; please report this', { error })
     } finally {

@@ -1,14 +1,14 @@
 import { Client } from 'pg'
 
-/** The number of rows per round. The SQL in {@link INSERT_ROWS} hard-codes the same number. */
+/** The number of rows per round and pair. The SQL in {@link INSERT_ROWS} hard-codes the same number. */
 const PROPOSERS = 5
 
 export interface LargeTableOptions {
   /** @default 'large' */
   readonly network?: string
-  /** @default 'ETH-USD' */
-  readonly pair?: string
-  /** Each round gets five rows, and the newest round is the current one. */
+  /** @default ['ETH-USD'] */
+  readonly pairs?: readonly string[]
+  /** The total number of rows. Each round gets five rows per pair, and the newest round is the current one. */
   readonly rows: number
   /** @default 600 */
   readonly intervalSeconds?: number
@@ -20,7 +20,7 @@ export interface LargeTableOptions {
  */
 export async function fillLargeTable(
   url: string,
-  { network = 'large', pair = 'ETH-USD', rows, intervalSeconds = 600 }: LargeTableOptions,
+  { network = 'large', pairs = ['ETH-USD'], rows, intervalSeconds = 600 }: LargeTableOptions,
 ): Promise<void> {
   const client = new Client({ connectionString: url })
   await client.connect()
@@ -34,7 +34,8 @@ export async function fillLargeTable(
         ${constraints.map(({ name }) => `DROP CONSTRAINT ${name}`).join(', ')}`,
     )
     await client.query('INSERT INTO public.networks VALUES ($1, $2) ON CONFLICT DO NOTHING', [network, intervalSeconds])
-    await client.query(INSERT_ROWS, [network, pair, Math.ceil(rows / PROPOSERS), intervalSeconds])
+    const rounds = Math.ceil(rows / (PROPOSERS * pairs.length))
+    await client.query(INSERT_ROWS, [network, pairs, rounds, intervalSeconds])
     await client.query(
       `ALTER TABLE public.prices ENABLE TRIGGER USER,
         ${constraints.map(({ name, definition }) => `ADD CONSTRAINT ${name} ${definition}`).join(', ')}`,
@@ -55,7 +56,7 @@ SELECT
 FROM pg_constraint
 WHERE conrelid = 'public.prices'::regclass AND contype IN ('c', 'f', 'p', 'u')`
 
-/** Parameters: $1 is the network, $2 the pair, $3 the number of rounds, and $4 the round interval in seconds. */
+/** Parameters: $1 is the network, $2 the pairs, $3 the number of rounds, and $4 the round interval in seconds. */
 const INSERT_ROWS = `
 WITH signers AS MATERIALIZED (
   SELECT '0x' || repeat(to_hex(number), 40) AS signer, number FROM generate_series(1, 5) AS number
@@ -79,18 +80,18 @@ SELECT
   observed_time + interval '2 seconds',
   observed_time + interval '12 seconds',
   $1,
-  $2,
+  pair,
   round,
   'simulated',
   observed_time,
   4
 FROM (
-  SELECT floor(extract(epoch FROM now()) / $4)::bigint - $3 + nth AS round, proposers.*
-  FROM generate_series(1, $3::bigint) AS nth CROSS JOIN proposers
-  ORDER BY nth, number
+  SELECT floor(extract(epoch FROM now()) / $4)::bigint - $3 + nth AS round, pair, proposers.*
+  FROM generate_series(1, $3::bigint) AS nth CROSS JOIN proposers CROSS JOIN unnest($2::text[]) AS pair
+  ORDER BY nth, number, pair
 ) AS slots
 CROSS JOIN LATERAL (
   SELECT
-    encode(sha256(convert_to(concat_ws(' ', $1::text, $2::text, round, number), 'UTF8')), 'hex') AS hash,
+    encode(sha256(convert_to(concat_ws(' ', $1::text, pair, round, number), 'UTF8')), 'hex') AS hash,
     to_timestamp(round * $4 + number) AS observed_time
 ) AS row`

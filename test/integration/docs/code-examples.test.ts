@@ -107,7 +107,7 @@ describe('the example programs for rows', () => {
 })
 
 describe('the files in sql/', () => {
-  it('select current and past prices, the last final round, chart data, hourly prices and disputed slots', async (t) => {
+  it('select current and past prices, the last final round, chart data, hourly prices, disputed slots, orders and open rounds', async (t) => {
     const database = await createTestDatabase(t)
     const network = 'gossip-price'
     // A round that is final.
@@ -119,10 +119,9 @@ describe('the files in sql/', () => {
       priceRow({ network, price: price('5'), observedAt: startMs, proposer: bob.address }),
     ])
     const results: Record<string, unknown>[][] = []
-    for (const text of readRepositoryFile('sql/queries.sql').split(';').slice(0, -1)) {
-      results.push(await database.query(text))
-    }
-    const [current, atTime, days, final, chart, hours, disputed] = results
+    const queries = readRepositoryFile('sql/queries.sql').split(';').slice(0, -1)
+    for (const text of queries) results.push(await database.query(text))
+    const [current, atTime, days, final, chart, hours, disputed, orders, week, openRounds] = results
     assert.equal(current?.[0]?.['price'], '3')
     assert.deepEqual(atTime, [])
     // Soon after midnight, today has no price yet.
@@ -131,6 +130,17 @@ describe('the files in sql/', () => {
     assert.deepEqual(chart, [{ time: new Date(startMs + 1), price: '3' }])
     assert.deepEqual([hours?.[0]?.['low'], hours?.[0]?.['high']], ['3.000000000000000000', '5.000000000000000000'])
     assert.deepEqual(new Set(disputed?.map((row) => row['signed_both'])), new Set([alice.address, bob.address]))
+    assert.deepEqual(orders, [
+      { id: 1, price: '3', time: new Date(startMs + 1) },
+      { id: 2, price: null, time: null },
+    ])
+    assert.equal(week?.find(({ close }) => close !== null)?.['close'], '3')
+
+    assert.deepEqual(openRounds, [])
+    const observedAt = Date.now()
+    await openPriceTable(database, { network }).write([priceRow({ network, price: price('7'), observedAt })])
+    const openRound = { round: `${Math.floor(observedAt / INTERVAL_MS)}`, price: '7' }
+    assert.deepEqual(await database.query(queries.at(-1) ?? ''), [openRound])
   })
 
   it("recreate the Go original's table as a view of ETH-USD in one network, replacing the view from release 0.5", async (t) => {

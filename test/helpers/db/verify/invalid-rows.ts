@@ -33,7 +33,7 @@ export async function dropConstraints(database: Pick<TestDatabase, 'query'>): Pr
     END
     $$;
     DROP INDEX prices_newest, prices_newest_of_feed, prices_newest_of_proposer, prices_created, prices_round, prices_of_round,
-      equivocations_slot;
+      prices_of_pair, equivocations_slot;
     ALTER TABLE prices ALTER COLUMN price TYPE numeric;
   `)
 }

@@ -44,6 +44,13 @@ it('concurrent processes build each missing or unfinished index only once', asyn
   assert.equal(logger.at('info').length, 2)
 })
 
+it('an upgrade adds the index by pair and time to the database of release 1.5', async (t) => {
+  const database = await createTestDatabase(t)
+  await database.query('DROP INDEX prices_of_pair')
+  await buildIndexes({ logger: new RecordingLogger() }, { url: database.url })
+  assert.equal((await listIndexes(database)).find(({ name }) => name === 'prices_of_pair')?.valid, true)
+})
+
 it('a role that does not own the tables builds no indexes', async (t) => {
   const database = await createTestDatabase(t)
   await damage(database)

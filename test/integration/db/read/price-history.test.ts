@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { PriceRow, PriceTable } from '../../../../src/core/consensus/price-rows.ts'
 import type { NetworkDatabaseOptions } from '../../../../src/db/write/prepared-database.ts'
-import { PostgresPriceHistory } from '../../../../src/db/read/price-history.ts'
+import { PostgresPriceHistory, ROWS_PER_QUERY } from '../../../../src/db/read/price-history.ts'
 import type { KnownRow } from '../../../../src/core/events.ts'
 import { systemClock } from '../../../../src/lib/clock.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
@@ -19,11 +19,14 @@ import {
 } from '../../../helpers/db/price-history-contract.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { fillLargeTable } from '../../../helpers/db/unsigned-rows.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { INTERVAL_MS, OBSERVED_AT, price } from '../../../helpers/protocol/statements.ts'
 
 const ALL: HistoryRange = { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT + 10 * DAY_MS }
 const TODAY = getUtcDay(OBSERVED_AT)
+/** The statements that read a history of few rows. */
+const ONE_CHUNK = ['root_chunk', 'root_days']
 
 const toKnownRow = ({ attestation }: PriceRow): KnownRow => ({ id: attestation.id, attestation })
 const toUnknownRow = ({ attestation }: PriceRow): KnownRow => ({ id: attestation.id, attestation: undefined })
@@ -82,7 +85,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     await table.write(createRows(3))
     assert.deepEqual([history.getCachedDays(ALL), statements()], [undefined, []])
     const roots = await Promise.all(Array.from({ length: 5 }, () => readHistoryRoot(history, ALL)))
-    assert.deepEqual([new Set(roots).size, statements()], [1, ['root_days']])
+    assert.deepEqual([new Set(roots).size, statements()], [1, ONE_CHUNK])
     assert.equal(computeHistoryRoot(history.getCachedDays({ ...ALL, fromDay: TODAY }) ?? []), roots[0])
     assert.equal(history.newestObservedMs, OBSERVED_AT + 2 * INTERVAL_MS)
   })
@@ -93,7 +96,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     const rows = createRows(1)
     const reading = history.readDays(ALL)
     await nextTurn()
-    assert.deepEqual(statements(), ['root_days'])
+    assert.deepEqual(statements(), ['root_chunk'])
     history.handle({ kind: 'committed', rows: rows.map(toKnownRow) })
     assert.deepEqual(await reading, [])
     await openPriceTable(database).write(rows)
@@ -123,7 +126,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     await table.write([priceRow({ observedAt: OBSERVED_AT - 5 * DAY_MS })])
     statements()
     const [days, again] = [await history.readDays(ALL), await history.readDays(ALL)]
-    assert.deepEqual(statements(), ['root_days'])
+    assert.deepEqual(statements(), ONE_CHUNK)
     assert.deepEqual([days.map(({ day, leaves }) => [day, leaves]), again], [[[TODAY - 5, 1]], days])
   })
 
@@ -156,8 +159,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     history.handle({ kind: 'committed', rows: old.slice(0, 2).map(toUnknownRow) })
     assert.equal(history.getCachedDays(ALL), undefined)
     assert.deepEqual(await history.readDays(ALL), await openHistory(database).history.readDays(ALL))
-    // Reading everything takes a statement for each year.
-    assert.deepEqual(statements(), ['root_days'])
+    assert.deepEqual(statements(), ONE_CHUNK)
   })
 
   it('is cached for six hours', async (t) => {
@@ -221,7 +223,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     assert.equal((await history.readAttestations([getRowId(row)])).length, 1)
   })
 
-  it('is read one year at a time, skipping years without rows', async (t) => {
+  it('is read in one chunk if it has few rows, however many years they span', async (t) => {
     const database = await createTestDatabase(t)
     const clock = new ManualClock()
     const { table } = openHistory(database, { clock })
@@ -230,14 +232,10 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     )
     await table.write([...old, ...createRowsInOneSlot(2), priceRow({ observedAt: OBSERVED_AT + DAY_MS / 2 + 123 })])
     await openPriceTable(database, { network: 'another' }).write([priceRow({ network: 'another' })])
-    for (const [fromDay, reads] of [
-      [0, 3],
-      [TODAY - 366, 2],
-      [TODAY - 30, 1],
-    ] as const) {
+    for (const fromDay of [0, TODAY - 366, TODAY - 30]) {
       const { history, statements } = openHistory(database, { clock })
       const days = await history.readDays({ fromDay: fromDay as UtcDay, untilMs: OBSERVED_AT + DAY_MS })
-      assert.equal(statements().length, reads)
+      assert.deepEqual(statements(), ONE_CHUNK)
       const expected = [-1_200, -366, -365, -364, -1, 0].map((ago) => TODAY + ago).filter((day) => day >= fromDay)
       assert.deepEqual(
         days.map(({ day }) => day),
@@ -250,6 +248,23 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
         assert.deepEqual(history.getCachedDays(range), await later.history.readDays(range), `${fromDay} ${ms}`)
       }
     }
+  })
+
+  it('is read in chunks of whole days if it has many rows', async (t) => {
+    const database = await createTestDatabase(t)
+    const pairs = Array.from({ length: 20 }, (_, index) => `COIN${index}-USD`)
+    await fillLargeTable(database.url, { network: 'test-network', pairs, rows: 1.3 * ROWS_PER_QUERY })
+    const { history, statements } = openHistory(database)
+    const days = await history.readDays({ fromDay: 0 as UtcDay, untilMs: Date.now() + DAY_MS })
+    assert.deepEqual(statements(), [...ONE_CHUNK, ...ONE_CHUNK])
+
+    const expected = await database.query(`
+      SELECT
+        floor(extract(epoch FROM observed_time) / 86400)::integer AS day,
+        '0x' || encode(sha256(decode(string_agg(substr(id, 3) || '00', '' ORDER BY id COLLATE "C"), 'hex')), 'hex') AS hash,
+        count(*)::integer AS leaves
+      FROM prices GROUP BY 1 ORDER BY 1`)
+    assert.deepEqual(days, expected)
   })
 
   it('can be read when the table contains out-of-range timestamps', async (t) => {
