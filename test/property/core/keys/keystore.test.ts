@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
+import { createCipheriv, scryptSync } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { privFromLegacyKeystore, privToLegacyKeystore } from 'micro-eth-signer/keystore.js'
 import { KeyError } from '../../../../src/core/keys/key-error.ts'
 import { type PrivateKey, decryptKeystore } from '../../../../src/core/keys/keystore.ts'
 import { SecretValue } from '../../../../src/lib/secret-value.ts'
+import { keccak256 } from '../../../../src/protocol/keccak.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
 import { getCpuTimeMs } from '../../../helpers/cpu-time.ts'
 import * as fc from '../../../helpers/fast-check.ts'
@@ -102,6 +104,24 @@ describe('keystores', () => {
       }),
       { numRuns: 200 },
     )
+  })
+
+  it('open with cost parameters that are within our limits, but above those of micro-eth-signer', async () => {
+    const bytes = Buffer.alloc(32, 7)
+    const [salt, iv] = [Buffer.alloc(32, 1), Buffer.alloc(16, 2)]
+    const [n, r, p] = [2, 64, 64]
+    const derived = scryptSync('right', salt, 32, { N: n, r, p })
+    const ciphertext = createCipheriv('aes-128-ctr', derived.subarray(0, 16), iv).update(bytes)
+    const crypto = {
+      cipher: 'aes-128-ctr',
+      cipherparams: { iv: iv.toString('hex') },
+      ciphertext: ciphertext.toString('hex'),
+      kdf: 'scrypt',
+      kdfparams: { n, r, p, dklen: 32, salt: salt.toString('hex') },
+      mac: Buffer.from(keccak256(Buffer.concat([derived.subarray(16), ciphertext]))).toString('hex'),
+    }
+    const opened = await open({ version: 3, crypto }, 'right')
+    assert.deepEqual(Buffer.from(opened.privateKey.reveal()), bytes)
   })
 
   it('reject excessive memory or time parameters before key derivation', async () => {
