@@ -22,8 +22,25 @@ export class MalformedMessageError extends CodedError<'malformed'> {
  */
 export type EncodingDifference = 'groups' | 'overlong varints' | 'a bool other than 0 and 1' | 'a split nested message'
 
+/** A type as a `.proto` file declares it: the name of a scalar type, or the fields of a message. Tests compare it with those files. */
+export type ProtoType =
+  | 'uint32'
+  | 'uint64'
+  | 'sint64'
+  | 'bool'
+  | 'string'
+  | 'bytes'
+  | Readonly<Record<string, ProtoField>>
+
+export interface ProtoField {
+  readonly number: number
+  readonly protoType: ProtoType
+  readonly isRepeated?: boolean
+}
+
 /** Describes how values of one type are encoded. */
 export interface FieldType<T> {
+  readonly protoType: ProtoType
   readonly wireType: WireType
   /** The default value, which a field has when it is absent. */
   readonly absent: T
@@ -32,9 +49,7 @@ export interface FieldType<T> {
   readonly write: (output: BinaryWriter, value: T) => void
 }
 
-export interface Field<T> extends FieldType<T> {
-  readonly number: number
-}
+export interface Field<T> extends FieldType<T>, ProtoField {}
 
 /** The codec for a message. Unknown fields are skipped when decoding, and fields are encoded in the order of the schema. */
 export interface MessageType<T> extends FieldType<T> {
@@ -133,6 +148,7 @@ class MessageReader extends BinaryReader {
 }
 
 export const uint32: FieldType<number> = {
+  protoType: 'uint32',
   wireType: WireType.Varint,
   absent: 0,
   read: (input) => input.readVarint32(),
@@ -140,6 +156,7 @@ export const uint32: FieldType<number> = {
 }
 
 export const uint64: FieldType<bigint> = {
+  protoType: 'uint64',
   wireType: WireType.Varint,
   absent: 0n,
   read: (input) => BigInt(input.uint64()),
@@ -153,6 +170,7 @@ function toClampedNumber(value: bigint | string): number {
 
 /** A `uint64` that is decoded as a JavaScript number. */
 export const uint64Number: FieldType<number> = {
+  protoType: 'uint64',
   wireType: WireType.Varint,
   absent: 0,
   read: (input) => toClampedNumber(input.uint64()),
@@ -162,11 +180,13 @@ export const uint64Number: FieldType<number> = {
 /** A `sint64` that is decoded as a JavaScript number. */
 export const sint64Number: FieldType<number> = {
   ...uint64Number,
+  protoType: 'sint64',
   read: (input) => toClampedNumber(input.sint64()),
   write: (output, value) => output.sint64(value),
 }
 
 export const bool: FieldType<boolean> = {
+  protoType: 'bool',
   wireType: WireType.Varint,
   absent: false,
   read(input) {
@@ -186,6 +206,7 @@ export const bool: FieldType<boolean> = {
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 export const string: FieldType<string> = {
+  protoType: 'string',
   wireType: WireType.LengthDelimited,
   absent: '',
   read: (input) => utf8.decode(input.readDelimited()),
@@ -193,6 +214,7 @@ export const string: FieldType<string> = {
 }
 
 export const bytes: FieldType<Uint8Array> = {
+  protoType: 'bytes',
   wireType: WireType.LengthDelimited,
   absent: new Uint8Array(0),
   // Sockets deliver Buffers, whose `slice` method would not make a copy.
@@ -213,6 +235,7 @@ export function converted<Encoded, T>(
   { absent, read, write }: Conversion<Encoded, T>,
 ): FieldType<T> {
   return {
+    protoType: type.protoType,
     wireType: type.wireType,
     absent,
     read: (input) => read(type.read(input, type.absent)),
@@ -222,8 +245,15 @@ export function converted<Encoded, T>(
 
 /** Declares a field that is always written, even if it has its default value. */
 export function field<T>(number: number, type: FieldType<T>): Field<T> {
-  const { wireType, absent, read } = type
-  return { number, wireType, absent, read, write: (output, value) => type.write(output.tag(number, wireType), value) }
+  const { protoType, wireType, absent, read } = type
+  return {
+    number,
+    protoType,
+    wireType,
+    absent,
+    read,
+    write: (output, value) => type.write(output.tag(number, wireType), value),
+  }
 }
 
 /** Declares a field that is omitted when it is 0, false or empty. */
@@ -257,6 +287,7 @@ export function repeated<T>(number: number, type: FieldType<T>, limit: number): 
   const absent: readonly T[] = []
   return {
     ...item,
+    isRepeated: true,
     absent,
     read(input, previous) {
       if (previous.length >= limit) throw new RangeError(`field ${number} has more than ${limit} items`)
@@ -302,6 +333,7 @@ export function message<T extends object>(fields: { readonly [Name in keyof T]: 
   }
 
   return {
+    protoType: fields,
     wireType: WireType.LengthDelimited,
     absent,
     read(input, previous) {

@@ -101,8 +101,10 @@ const RESPONSES = {
 
 export type SyncRequest = FieldUnion<typeof REQUESTS>
 export type SyncResponse = FieldUnion<typeof RESPONSES>
-export const { encode: encodeSyncRequest, decode: decodeSyncRequest } = createCodec(REQUESTS)
-export const { encode: encodeSyncResponse, decode: decodeSyncResponse } = createCodec(RESPONSES, hasRequiredFields)
+export const SyncRequestCodec = createCodec(REQUESTS)
+export const SyncResponseCodec = createCodec(RESPONSES, hasRequiredFields)
+export const { encode: encodeSyncRequest, decode: decodeSyncRequest } = SyncRequestCodec
+export const { encode: encodeSyncResponse, decode: decodeSyncResponse } = SyncResponseCodec
 
 /** Protobuf has no required fields, so they are checked after decoding. */
 function hasRequiredFields(response: SyncResponse): boolean {
@@ -124,6 +126,7 @@ type FieldUnion<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>, 'abs
 type DecodeFailure = 'malformed' | 'version' | 'wrong-network' | 'unknown-kind'
 
 interface Codec<Content> {
+  readonly protoType: pb.ProtoType
   readonly encode: (content: Content, header: { readonly network: string }) => Uint8Array
   /** Accepts any valid protobuf encoding. Sync messages are never forwarded, so they don't have to be canonical. */
   readonly decode: (data: Uint8Array, expected: { readonly network: string }) => Content | DecodeFailure
@@ -144,6 +147,7 @@ function createCodec<Fields extends Record<keyof Fields, Pick<pb.Field<unknown>,
   }
 
   return {
+    protoType: Message.protoType,
     encode: (content, { network }) => Message.encode({ version: SYNC_VERSION, network, [content.kind]: content }),
 
     decode(data, expected) {

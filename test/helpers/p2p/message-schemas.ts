@@ -1,13 +1,21 @@
 import assert from 'node:assert/strict'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
 import protobuf from 'protobufjs'
-import { readRepositoryFile } from '../documents.ts'
+import { ROOT, readRepositoryFile } from '../documents.ts'
 
-/** Returns the protobuf schema in docs/protocol.md that defines this message. */
+const DIRECTORY = 'proto/gossip_price/v1'
+
+/** Returns the contents of all `.proto` files. */
+export function readSchemas(): readonly string[] {
+  return readdirSync(join(ROOT, DIRECTORY)).map((file) => readRepositoryFile(`${DIRECTORY}/${file}`))
+}
+
+/** Returns the contents of the `.proto` file that defines this message. */
 export function readSchema(message: string): string {
-  const blocks = readRepositoryFile('docs/protocol.md').matchAll(/```proto\n([\s\S]*?)```/g)
-  const [, schema = ''] = [...blocks].find(([, text = '']) => text.includes(`message ${message} {`)) ?? []
-  assert.notEqual(schema, '', message)
-  return `syntax = "proto3";\n${schema}`
+  return (
+    readSchemas().find((schema) => schema.includes(`message ${message} {`)) ?? assert.fail(`no file defines ${message}`)
+  )
 }
 
 /** Loads the message type with an independent protobuf library. */
