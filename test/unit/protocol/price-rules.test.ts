@@ -107,3 +107,7 @@ it('findInvalidFields lists the fields that no statement can have', () => {
   }
   assert.equal(parseStatement(valid), valid)
 })
+
+it('a price must be a bigint, and not a number or a string with the same value', () => {
+  for (const price of [3_000, '3000']) assert.deepEqual(findInvalidFields({ ...valid, price }), ['price'])
+})

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { Engine } from '../../../../src/core/consensus/engine.ts'
 import { createEngineSettings } from '../../../../src/core/consensus/statement-state.ts'
-import { countUnwrittenRows } from '../../../../src/core/finality/unwritten-rows.ts'
+import { countUnwrittenRows, findFirstUnwrittenRound } from '../../../../src/core/finality/unwritten-rows.ts'
+import type { PoolView } from '../../../../src/core/consensus/statement-pool.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
@@ -17,4 +18,22 @@ it("a day is missing the rows that were restored from disk and haven't reached t
     countUnwrittenRows(engine.pool, { countMissing: async () => 0 }, { from: round(from), before: round(from + 1) })
   const rowRound = row.attestation.statement.round
   assert.deepEqual([await count(rowRound), await count(rowRound + 1)], [1, 0])
+})
+
+/** A pool in which the rows of rounds 11 and 12 are waiting. The other statements have no quorum, or have reached the writer. */
+function createPool(): PoolView {
+  const phases = { 9: 'committed', 10: 'collecting', 11: 'closed', 12: 'quorum', 13: 'expired' }
+  const states = new Map(Object.entries(phases).map(([id, phase]) => [id, { phase, statement: { round: Number(id) } }]))
+  return { getIds: () => states.keys(), get: (id: string) => states.get(id) } as unknown as PoolView
+}
+
+it('the first unwritten round is the oldest one with a row in the pool or in the writer', () => {
+  const find = (inWriter: number) => findFirstUnwrittenRound(createPool(), { getFirstUnwrittenRound: () => inWriter })
+  assert.deepEqual([find(Infinity), find(5)], [11, 5])
+})
+
+it("a range of rounds is missing the writer's rows and its own rows in the pool", async () => {
+  const count = (before: number) =>
+    countUnwrittenRows(createPool(), { countMissing: async () => 5 }, { from: round(0), before: round(before) })
+  assert.deepEqual([await count(11), await count(12), await count(20)], [5, 6, 7])
 })
