@@ -475,3 +475,137 @@ describe('the historyDays of old records', () => {
     assert.deepEqual(complete({ id, record, historyDays }), regular)
   })
 })
+
+describe('the guards of DayAgreement', () => {
+  const first = complete(createDay(1, 1))
+  const newest = complete(createDay(9, 2, [first]))
+  /** Only former signers have signed this record. */
+  const unconfirmed = complete(createDay(1, 1), OTHERS)
+  const confirmation = { day: first.record.day, id: first.id, signer: LOCAL, signature: SIGNATURE }
+
+  it('lets a day be signed for seven days', () => {
+    assert.deepEqual(createAgreement().getOpenDays(20 as DayNumber), [13, 14, 15, 16, 17, 18, 19])
+  })
+
+  it("accepts one endorsement per signer, and only a signer's for a permitted record", () => {
+    const [permitted, other] = [createDay(100, 1), createDay(100, 2)]
+    const agreement = createAgreement()
+    announce(agreement, permitted, ...OTHERS)
+    announce(agreement, other, BOB)
+    const add = ({ id, record }: UnsignedDay, signer: Address) =>
+      agreement.addEndorsement({ day: record.day, id, signer, signature: SIGNATURE })
+    assert.deepEqual(
+      [add(other, BOB), add(permitted, STRANGER), add(permitted, BOB), add(permitted, BOB)],
+      [false, false, true, false],
+    )
+    assert.deepEqual(
+      agreement.getPending(101 as DayNumber).endorsements.map(({ id }) => id),
+      [permitted.id],
+    )
+  })
+
+  it('endorses nothing for a day that it has signed, or on which it is not a signer', () => {
+    const day = createDay(100, 1)
+    const counts = [createAgreement(), createAgreement([createDay(100, 2)]), createAgreement([], STRANGER)].map(
+      (agreement) => {
+        announce(agreement, day, ...OTHERS)
+        return agreement.getRecordsToEndorse(101 as DayNumber, 0).length
+      },
+    )
+    assert.deepEqual(counts, [1, 0, 0])
+  })
+
+  it("accepts an announcement beyond its signer's limit once an honest signer must have made it too", () => {
+    const agreement = createAgreement()
+    for (let index = 1; index <= 32; index++) announce(agreement, createDay(100, index), BOB)
+    const day = createDay(100, 0)
+    announce(agreement, day, CAROL)
+    assert.deepEqual([announce(agreement, day, CAROL), announce(agreement, day, BOB)], [false, false])
+    announce(agreement, day, DAVE)
+    assert.equal(announce(agreement, day, BOB), true)
+  })
+
+  it('never adds the signatures of another record to a complete one', () => {
+    const agreement = createAgreement()
+    agreement.addSignatures(complete(createDay(100, 1), [LOCAL, BOB, CAROL]))
+    assert.equal(agreement.addSignatures(complete(createDay(100, 2), [DAVE])), false)
+    assert.equal(agreement.addSignatures(complete(createDay(100, 1), [BOB])), false)
+    assert.equal(agreement.get(100 as DayNumber)?.signatures.size, 3)
+  })
+
+  it('keeps no signature of a record whose ancestors it cannot verify', () => {
+    for (const signers of [[BOB], OTHERS]) {
+      const agreement = createAgreement()
+      announce(agreement, newest, BOB)
+      assert.equal(agreement.addSignatures(complete(newest, signers)), false)
+      assert.deepEqual(agreement.getPending(10 as DayNumber).days, [])
+    }
+  })
+
+  it('does not restore a record that the newest one leaves out', () => {
+    const agreement = createAgreement()
+    agreement.restore([first, complete(createDay(2, 2)), complete(createDay(10, 3, [createDay(2, 2)]))])
+    assert.deepEqual(
+      [1, 2, 3].map((day) => agreement.isOmitted(day as DayNumber)),
+      [true, false, false],
+    )
+    assert.deepEqual(agreement.getCompleteDays(), [10, 2])
+  })
+
+  it('stops signing for unknown ancestors only if their record would be the newest', () => {
+    const withUnknownAncestors = (day: number) => complete(createDay(day, 5, [first]))
+    const known = complete(createDay(20, 4))
+    const agreement = createAgreement()
+    assert.equal(agreement.restore([withUnknownAncestors(19), known]), true)
+    agreement.addSignatures(withUnknownAncestors(18))
+    assert.deepEqual(agreement.getAncestors(28 as DayNumber), [known.record])
+    agreement.addSignatures(withUnknownAncestors(21))
+    assert.equal(agreement.getAncestors(28 as DayNumber), undefined)
+  })
+
+  it('signs a lost record again only if it has signed exactly that record', () => {
+    const getTask = (signed: UnsignedDay[]) => {
+      const agreement = createAgreement(signed)
+      agreement.addSignatures(newest, toEarlierRecords(first))
+      return agreement.getNextTask([], 0)
+    }
+    assert.equal(getTask([first])?.day.id, first.id)
+    assert.deepEqual([getTask([]), getTask([createDay(1, 7)])], [undefined, undefined])
+  })
+
+  it('does not recreate its signature on a record that would void a known one, or while a newer one is unverified', () => {
+    const omitting = createDay(9, 2)
+    const agreement = createAgreement([omitting])
+    agreement.addSignatures(first)
+    assert.equal(agreement.getNextTask([createDay(9, 3, [first])], 0), undefined)
+
+    const waiting = createAgreement([omitting])
+    waiting.addSignatures(complete(createDay(10, 3, [first])))
+    assert.equal(waiting.getNextTask([createDay(9, 3)], 0), undefined)
+  })
+
+  it('confirms a record of former signers from its table, and until then leaves it out of the confirmed ancestors', () => {
+    const agreement = createAgreement()
+    agreement.restore([unconfirmed, complete(createDay(2, 2))])
+    const getState = () => [
+      agreement.getDaysToConfirm().map(({ record }) => record.day),
+      agreement.getUnconfirmedDays(10 as DayNumber),
+      agreement.getConfirmedAncestors(10 as DayNumber)?.map(({ day }) => day),
+    ]
+    assert.deepEqual(getState(), [[1], [1], [2]])
+    agreement.addConfirmation(confirmation)
+    assert.deepEqual(getState(), [[], [], [1, 2]])
+  })
+
+  it('waits for the confirmation of a record until its day is decided', () => {
+    const agreement = createAgreement()
+    agreement.addSignatures(unconfirmed)
+    agreement.addSignatures(complete(createDay(8, 2)))
+    assert.equal(agreement.getAncestors(10 as DayNumber), undefined)
+    agreement.addConfirmation({ ...confirmation, id: newest.id })
+    agreement.addSignatures(complete(createDay(9, 2)))
+    assert.deepEqual(agreement.getAncestors(10 as DayNumber), [])
+    assert.equal(agreement.addConfirmation(confirmation), false)
+    assert.deepEqual(agreement.getPending(10 as DayNumber).confirmations, [])
+  })
+})

@@ -103,6 +103,15 @@ describe('HeldDays', () => {
     assert.deepEqual(listHeld(), [])
   })
 
+  it('keeps holding a neighboring day after the day that led to it is released', async (t) => {
+    const rows: Record<number, RowStatus[]> = { 100: ['holds'], 101: ['holds'] }
+    const { heldDays, clock, listHeld } = createHeldDays(t, rows)
+    await heldDays.watch(DAY)
+    rows[100] = ['valid']
+    await clock.advance(CHECK_INTERVAL_MS)
+    assert.deepEqual(listHeld(), [101])
+  })
+
   it('holds a watched day again when the earlier prices disappear', async (t) => {
     const rows: Record<number, RowStatus[]> = { 99: ['valid'], 100: ['holds-if-first'] }
     const { heldDays, clock, listHeld } = createHeldDays(t, rows)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { RecordReader } from '../../../../src/agreements/days/record-reader.ts'
 import { type StoredDay, toSignedDayJson } from '../../../../src/protocol/days/day-json.ts'
-import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
+import { type DayNumber, getFirstRoundOfDay } from '../../../../src/protocol/days/day-record.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
@@ -98,8 +98,10 @@ describe('RecordReader', () => {
   })
 
   it("does not count strangers' signatures, and tells why a record has too few", async () => {
+    // A day is signed by the signers of the first round after it.
+    const lastRoundOfDay3 = round(getFirstRoundOfDay(4, SETTINGS) - 1)
     const entries = SETTINGS.signers.entries.map((entry) =>
-      entry.address === dave.address ? { ...entry, toRound: round(1) } : entry,
+      entry.address === dave.address ? { ...entry, toRound: lastRoundOfDay3 } : entry,
     )
     const settings = createFixedSettings({ ...SETTINGS, signers: createSignerSet(entries) })
     const rows = [

@@ -88,6 +88,14 @@ describe('a row without a quorum', () => {
     assert.equal((await survey([createRow(2, [bob])], { hasMembers: true })).groups[0]?.status, 'invalid')
   })
 
+  it('is reported separately from the valid rows', async () => {
+    const { groups } = await survey([valid, createRow(2, [bob])])
+    assert.deepEqual(
+      groups.map(({ status }) => status),
+      ['valid', 'holds'],
+    )
+  })
+
   it('is grouped with the rows of the same signers, and gives its day no price', async () => {
     const { groups, hasPrice } = await survey([2, 1, 4, 3].map((laterRounds) => createRow(laterRounds, [bob])))
     assert.deepEqual(
