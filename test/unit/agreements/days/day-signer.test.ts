@@ -4,6 +4,7 @@ import { DayAgreement } from '../../../../src/agreements/days/day-agreement.ts'
 import { DaySigner } from '../../../../src/agreements/days/day-signer.ts'
 import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
+import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { signDayChain } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, alice, testCurve } from '../../../helpers/protocol/statements.ts'
@@ -58,9 +59,11 @@ describe('DaySigner', () => {
     const { signer, agreement, events } = createSigner()
     await signer.performTask({ kind: 'announce', day: DAY })
     assert.deepEqual([events.splice(0), agreement.newest], [['sign'], undefined])
+    assert.equal(agreement.getPending((DAY.record.day + 1) as DayNumber).announcements[0]?.signer, alice.address)
     await signer.performTask({ kind: 'sign', day: DAY })
     await signer.performTask({ kind: 'sign', day: DAY })
     assert.deepEqual([events, agreement.newest?.id], [['save', 'sign', 'sign'], DAY.id])
+    assert.deepEqual(agreement.newest?.signatures, signDayChain([100], { signers: [alice] })[0]?.signatures)
   })
 
   it('signs nothing that it cannot save', async () => {

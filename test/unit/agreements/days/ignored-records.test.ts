@@ -30,10 +30,12 @@ function ignore(cause: IgnoredRecord['cause'], id = OTHER_ID): IgnoredRecord {
   return cause === 'malformed' ? { cause, reason: 'damaged' } : { cause, day: DAY, id }
 }
 
+function blocks(day: number, agreement: DayAgreement): boolean {
+  return blocksSigning(ignore('undersigned'), day as DayNumber, agreement)
+}
+
 describe('an ignored record', () => {
   it('with too few signatures blocks the days that would make it void', () => {
-    const blocks = (day: number, agreement: DayAgreement) =>
-      blocksSigning(ignore('undersigned'), day as DayNumber, agreement)
     assert.equal(blocks(107, createAgreement(99)), false)
     assert.equal(blocks(108, createAgreement(99)), true)
     assert.equal(blocks(108, createAgreement(100)), false, 'the day has a valid record')
