@@ -12,7 +12,7 @@ export const LOOKUP_TIMEOUT_MS = 12_000
 /** An older answer is never used. This is long enough to last from one round to the next. */
 const MAX_ANSWER_AGE_MS = HOUR_MS
 /** Peers can announce any number of host names. */
-const MAX_HOSTS = 256
+export const MAX_HOSTS = 256
 
 export const DNS_ADVICE = "check this machine's name servers (/etc/resolv.conf)"
 

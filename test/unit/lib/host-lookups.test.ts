@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { HostLookups, SLOW_LOOKUP_MS } from '../../../src/lib/host-lookups.ts'
+import { HostLookups, MAX_HOSTS, SLOW_LOOKUP_MS } from '../../../src/lib/host-lookups.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../src/lib/time.ts'
 import { mockSlowDns } from '../../helpers/lib/slow-dns.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
@@ -48,6 +48,15 @@ describe('host lookups', () => {
     assert.equal(await lookUpIn(5_000, error), error)
   })
 
+  it('forget the oldest answer if there are too many hosts', async (t) => {
+    const { clock, dns, lookups, lookUpIn } = setUp(t)
+    await lookUpIn(0, '127.0.0.1')
+    for (let index = 0; index < MAX_HOSTS; index++) lookups.lookup(`peer${index}.test`, {}, () => undefined)
+    dns.answer()
+    await clock.settle()
+    assert.equal(await lookUpIn(5_000, '127.0.0.2'), '127.0.0.2')
+  })
+
   it('are shared while they run, unless they ask for another IP version', async (t) => {
     const { dns, lookUp } = setUp(t)
     const results = Promise.all([lookUp(), lookUp({ all: true })])
@@ -70,5 +79,13 @@ describe('host lookups', () => {
     assert.equal(lookups.hasDelayed('other.test', 5_000), false)
     clock.compute(5_000)
     assert.equal(lookups.hasDelayed(HOST, 5_000), false)
+  })
+
+  it('explain a timeout even if another connection has joined the lookup just before its end', async (t) => {
+    const { clock, lookups, lookUp, lookUpIn } = setUp(t)
+    void lookUp()
+    await clock.advance(4_900)
+    await lookUpIn(0, '127.0.0.1')
+    assert.equal(lookups.hasDelayed(HOST, 5_000), true)
   })
 })
