@@ -44,11 +44,13 @@ export interface RawPeerOptions {
   readonly addresses: readonly string[]
   /** Whether the nodes may refuse or close its connections. */
   readonly mayBeRejected?: boolean
+  /** Whether it keeps the nodes out of its mesh, although it subscribes to their topics. */
+  readonly refusesMesh?: boolean
 }
 
 /** Starts a peer that connects to the nodes at `addresses` and does not listen. It is stopped after the test. */
 export async function startRawPeer(t: TestContext, options: RawPeerOptions): Promise<RawPeer> {
-  const { topics, moreTopics = [], addresses, mayBeRejected = false } = options
+  const { topics, moreTopics = [], addresses, mayBeRejected = false, refusesMesh = false } = options
   const received: { readonly topic: string; readonly data: Uint8Array }[] = []
   const host = await createLibp2p({
     privateKey: await generateKeyPair('Ed25519'),
@@ -69,7 +71,11 @@ export async function startRawPeer(t: TestContext, options: RawPeerOptions): Pro
         floodPublish: true,
         fallbackToFloodsub: false,
         allowPublishToZeroTopicPeers: true,
-        scoreParams: { IPColocationFactorWeight: 0 },
+        scoreParams: {
+          IPColocationFactorWeight: 0,
+          // Gossipsub admits no peer with a negative score to a mesh.
+          ...(refusesMesh && { appSpecificScore: () => -1, appSpecificWeight: 1 }),
+        },
       }),
     },
   })
