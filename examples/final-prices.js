@@ -16,7 +16,7 @@ const NEXT_ROUNDS = `
   SELECT DISTINCT ON (round) round, price, time FROM price_rounds
   WHERE network = $1 AND pair = $2 AND round > $3 AND final
   ORDER BY round, rows DESC, source COLLATE "C" LIMIT 1000`
-// The next round is final at the latest shortly after the round that follows it has ended.
+// Round N + 1 is overdue if it isn't final shortly after round N + 2 has ended.
 const IS_ON_TIME = `
   SELECT FROM networks WHERE network = $1
   AND extract(epoch FROM statement_timestamp()) - $2 * interval_seconds BETWEEN 0 AND 3 * interval_seconds + $3`
@@ -45,6 +45,7 @@ while (true) {
   client.on('error', () => {}) // The next query or connection reports the failure.
   try {
     await client.connect()
+    await client.query("SET lock_timeout = '10s'") // Otherwise, blocked queries would pile up on the server.
     const notified = once(client, 'notification', { signal: AbortSignal.timeout(POLL_MS) }).catch(() => {})
     await client.query('LISTEN round_final').catch(() => {}) // A read replica refuses this, and is only polled.
     await handleFinalRounds(client)

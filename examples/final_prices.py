@@ -22,7 +22,7 @@ NEXT_ROUNDS = """
   SELECT DISTINCT ON (round) round, price, time FROM price_rounds
   WHERE network = %s AND pair = %s AND round > %s AND final
   ORDER BY round, rows DESC, source COLLATE "C" LIMIT 1000"""
-# The next round is final at the latest shortly after the round that follows it has ended.
+# Round N + 1 is overdue if it isn't final shortly after round N + 2 has ended.
 IS_ON_TIME = """
   SELECT true FROM networks WHERE network = %s
   AND extract(epoch FROM statement_timestamp()) - %s * interval_seconds BETWEEN 0 AND 3 * interval_seconds + %s"""
@@ -47,6 +47,7 @@ while True:
     try:
         # Without autocommit, psycopg would keep a transaction open, and get no notifications.
         with psycopg.connect(os.environ["GP_DATABASEURL"], autocommit=True, **timeouts) as connection:
+            connection.execute("SET lock_timeout = '10s'")  # Otherwise, a blocked query would wait silently.
             with suppress(psycopg.errors.ReadOnlySqlTransaction):  # A read replica refuses this, and is only polled.
                 connection.execute("LISTEN round_final")
             handle_final_rounds(connection)

@@ -2,12 +2,14 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { Client } from 'pg'
 import { SIGNERS, openDatabase } from '../../helpers/core/finality-database.ts'
 import { startOwnPostgres } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
+import { defer } from '../../helpers/defer.ts'
 import { alice, dave, price } from '../../helpers/protocol/statements.ts'
-import { type RunningProgram, listCursorReaders, startProgram } from '../../helpers/reader-programs.ts'
+import { type RunningProgram, listCursorReaders, replaceValues, startProgram } from '../../helpers/reader-programs.ts'
 import { until } from '../../helpers/until.ts'
 
 /** So long that only a notification can wake a reader during a test. */
@@ -62,6 +64,25 @@ describe('the examples that follow the cursor', () => {
       await waitForPosition(reader, 98)
       await reader.stop()
       assert.deepEqual([getRounds(reader), reader.lines.length], [[97, 98], 2])
+    }
+  })
+
+  it('report a lock that blocks their query, and resume once it is released', async (t) => {
+    for (const program of listCursorReaders(t, NEVER_SECONDS, 120)) {
+      const { database, write } = await openDatabase(t)
+      await write(50)
+      const locker = new Client({ connectionString: database.url })
+      await locker.connect()
+      defer(t, () => locker.end())
+      await locker.query('BEGIN; LOCK prices')
+
+      const code = replaceValues(program.code, { "lock_timeout = '10s'": "lock_timeout = '50ms'" })
+      const reader = await startProgram(t, { ...program, code }, { databaseUrl: database.url })
+      // A timeout in the program alone would leave each of its connections waiting on the server.
+      await until(() => reader.isReporting(/^cannot read prices: .*lock timeout/), 'the server has ended the query')
+      await locker.query('ROLLBACK')
+      await waitForPosition(reader, 50)
+      await reader.stop()
     }
   })
 
