@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type CoSignResult, type CoSignOptions, coSign } from '../../../../src/core/consensus/co-signer.ts'
+import {
+  type CoSignResult,
+  type CoSignOptions,
+  type CoSignerComponents,
+  coSign,
+} from '../../../../src/core/consensus/co-signer.ts'
 import { type Objection, toRefusal } from '../../../../src/core/consensus/objection.ts'
 import type { LocalObservations } from '../../../../src/core/consensus/price-check.ts'
 import { ProposalChanges } from '../../../../src/core/consensus/proposal-changes.ts'
@@ -24,6 +29,7 @@ import {
   round,
   statement,
   testCurve,
+  testSigners,
 } from '../../../helpers/protocol/statements.ts'
 
 const ONE_PERCENT = 10n ** 7n
@@ -67,7 +73,11 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   })
   let signatures: SignatureSet = new Map()
   let contested = false
-  const decide = async (one: PriceStatement, others = settings): Promise<ReturnType<typeof getOutcome>> => {
+  const decide = async (
+    one: PriceStatement,
+    others = settings,
+    overrides: Partial<CoSignerComponents> = {},
+  ): Promise<ReturnType<typeof getOutcome>> => {
     const pool = { ...POOL, get: () => ({ isOpen: true, signatures }), isContested: () => contested }
     const components = {
       signer,
@@ -76,6 +86,7 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
       pool,
       changes: new ProposalChanges(clock),
       requestMissingProposals() {},
+      ...overrides,
     }
     const result = coSign(components, { id: digest(one), statement: one, settings: others })
     await clock.settle()
@@ -106,6 +117,34 @@ describe('a co-signing node', () => {
     hold(attest(proposed, alice))
     assert.equal(await decide(proposed), 'signed')
     assert.deepEqual(history.writes, [[attest(proposed, alice, bob)]])
+  })
+
+  it('refuses a statement that may be late because of what it signed before a restart', async () => {
+    const { history, settings, decide } = createCoSigner()
+    assert.equal(await decide(proposed, settings, { mayBeLateAfterRestart: () => true }), 'outside-window')
+    assert.deepEqual(history.writes, [])
+    assert.equal(await decide(proposed, settings, { mayBeLateAfterRestart: () => false }), 'signed')
+  })
+
+  it('signs nothing that has left the pool while the price was fetched', async () => {
+    let isInPool = true
+    const { history, settings, decide } = createCoSigner(async (pair) => {
+      isInPool = false
+      return createObservation(pair)
+    })
+    const pool = { ...POOL, get: () => (isInPool ? POOL.get() : undefined) }
+    assert.equal(await decide(proposed, settings, { pool }), 'not needed')
+    assert.deepEqual(history.writes, [])
+  })
+
+  it('counts its own proposal as evidence, if it has fetched no price since the round began', async () => {
+    const observedAtMs = proposed.round * INTERVAL_MS - 1
+    const { settings, decide } = createCoSigner(async (pair) => ({ pair, price: LOCAL_PRICE, observedAtMs }))
+    // With a quorum of 5, two proposals aren't evidence by themselves. The list leaves no spare signer, so they are support.
+    const signers = createSignerSet(
+      testSigners(5).map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })),
+    )
+    assert.equal(await decide(proposed, { ...settings, signers, minimumSigners: 5, maximumSigners: 5 }), 'signed')
   })
 
   it('requests the local price once, within 60 s of the statement’s time and until the window closes', async () => {

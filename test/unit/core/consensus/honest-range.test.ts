@@ -2,11 +2,13 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
   STRAGGLER_MS,
+  findLeftOutReason,
   getPatienceMs,
   includesHonestProposer,
   isLate,
   judgeRange,
 } from '../../../../src/core/consensus/honest-range.ts'
+import { findUncoveredSide } from '../../../../src/core/consensus/price-evidence.ts'
 import type { PriceStatement } from '../../../../src/protocol/statement.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
 import {
@@ -81,4 +83,47 @@ describe('the range check counts a signer with two proposals once', () => {
     )
     assert.deepEqual(outcomes, [false, true])
   })
+})
+
+describe('once a round has a price', () => {
+  const [signed, ...others] = [propose(bob, '3000'), propose(carol, '3000'), propose(dave, '3000')] as const
+  const getProposals = (judged: PriceStatement) => ({ all: [judged, signed, ...others], withQuorum: [signed] })
+  const explain = (judged: PriceStatement, wasRefusedForPrice = false) =>
+    findLeftOutReason({ statement: judged, wasRefusedForPrice }, getProposals(judged), SETTINGS)
+
+  it('a late proposal is refused, although it has support and evidence', () => {
+    const late = propose(alice, '3000', OBSERVED_AT + STRAGGLER_MS + 1)
+    const state = { localPrices: [late.price], waitedMs: 0, untilDeadlineMs: 1_000 }
+    assert.deepEqual(judgeRange(late, getProposals(late), SETTINGS, state), { kind: 'late' })
+    assert.equal(explain(late), 'late')
+  })
+
+  it('a proposal without support is refused, however long the signer has waited', () => {
+    const edge = propose(alice, '3020')
+    const state = { localPrices: [edge.price], waitedMs: 10 * PATIENCE_MS, untilDeadlineMs: 1_000 }
+    assert.deepEqual(judgeRange(edge, { all: [edge, signed], withQuorum: [signed] }, SETTINGS, state), { kind: 'edge' })
+  })
+
+  it('a proposal counts as left out only if it has no evidence, or was refused for its price', () => {
+    assert.equal(explain(propose(alice, '3020')), 'edge')
+    assert.equal(explain(propose(alice, '3000'), true), 'edge')
+    assert.equal(explain(propose(alice, '3000')), undefined)
+  })
+})
+
+it('proposals form a simultaneous quorum only within 30 seconds', () => {
+  const outcomes = [-30_001, -30_000, 30_000, 30_001].map((offsetMs) => {
+    const others = [propose(bob, '3020'), propose(carol, '3030', OBSERVED_AT + offsetMs)]
+    return judge(propose(alice, '3000'), others, PATIENCE_MS)
+  })
+  assert.deepEqual(outcomes, ['pass', 'wait', 'wait', 'pass'])
+})
+
+it('a signer waits for a quorum of proposals for half a round, and at most 20 seconds', () => {
+  assert.deepEqual([getPatienceMs(10_000), getPatienceMs(600_000)], [5_000, 20_000])
+})
+
+it('a local price is evidence on both sides only within 0.1%', () => {
+  const sides = ['2990', '2999', '3001', '3010'].map((local) => findUncoveredSide(price('3000'), price(local)))
+  assert.deepEqual(sides, ['above', undefined, undefined, 'below'])
 })

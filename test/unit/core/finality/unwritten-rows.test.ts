@@ -27,13 +27,15 @@ function createPool(): PoolView {
   return { getIds: () => states.keys(), get: (id: string) => states.get(id) } as unknown as PoolView
 }
 
+const findFirstRound = (inWriter: number) =>
+  findFirstUnwrittenRound(createPool(), { getFirstUnwrittenRound: () => inWriter })
+const countRowsBefore = (before: number) =>
+  countUnwrittenRows(createPool(), { countMissing: async () => 5 }, { from: round(0), before: round(before) })
+
 it('the first unwritten round is the oldest one with a row in the pool or in the writer', () => {
-  const find = (inWriter: number) => findFirstUnwrittenRound(createPool(), { getFirstUnwrittenRound: () => inWriter })
-  assert.deepEqual([find(Infinity), find(5)], [11, 5])
+  assert.deepEqual([findFirstRound(Infinity), findFirstRound(5)], [11, 5])
 })
 
 it("a range of rounds is missing the writer's rows and its own rows in the pool", async () => {
-  const count = (before: number) =>
-    countUnwrittenRows(createPool(), { countMissing: async () => 5 }, { from: round(0), before: round(before) })
-  assert.deepEqual([await count(11), await count(12), await count(20)], [5, 6, 7])
+  assert.deepEqual(await Promise.all([11, 12, 20].map(countRowsBefore)), [5, 6, 7])
 })
