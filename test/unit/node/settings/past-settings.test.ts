@@ -75,6 +75,11 @@ describe('while fewer signers are listed than the quorum', () => {
     assert.equal(getQuorums(past, 2_000, B).row, 3)
   })
 
+  it('the earlier rows of a network that is less than a day old need only those signers too', () => {
+    const past = startNewNode({ signers: [`${A}@950-`, `${B}@2000-`, `${C}@2000-`] })
+    assert.deepEqual([getQuorums(past, 1_000).row, getQuorums(past, 1_001).row], [1, 3])
+  })
+
   it('a round whose settings the members have signed keeps its quorum', () => {
     const past = startNewNode({ signers, signedFrom: 500 })
     assert.deepEqual(getQuorums(past, 499), { row: 1, day: 1, record: 1 })
