@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client } from 'pg'
 import { raceSignal } from '../../lib/async.ts'
 import type { Logger } from '../../lib/logger.ts'
+import { waitForBlockedBuild } from './blocked-index.ts'
 import { connectDatabase } from './connection.ts'
 import { toUnavailableError } from './database-errors.ts'
 
@@ -68,13 +69,41 @@ interface BuildOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+/** The caller can wait as long as it takes, or return as soon as another connection holds up the build. Both log a warning. */
+type WhenBlocked = 'wait' | 'return'
+
 /**
  * Builds the missing indexes of a migrated database, or waits until another process has built them. It does nothing if the role
  * doesn't own the tables. Any number of processes may call it concurrently.
  *
  * @throws {TableUnavailableError}
  */
-export async function buildIndexes({ logger }: { readonly logger: Logger }, options: BuildOptions): Promise<void> {
+export async function buildIndexes(
+  { logger }: { readonly logger: Logger },
+  { url, signal, whenBlocked = 'wait' }: BuildOptions & { readonly whenBlocked?: WhenBlocked },
+): Promise<void> {
+  const finished = new AbortController()
+  const watching = waitForBlockedBuild(logger, url, finished.signal).then((blocker) => {
+    if (blocker === undefined) return
+    logger.warn(
+      `building an index has to wait until ${blocker} ends its transaction, and some queries are slow until then. Postgres ` +
+        'finishes the index by itself afterwards. If that transaction never ends, stop its program',
+    )
+    if (whenBlocked === 'return') finished.abort()
+  })
+
+  try {
+    const signals = signal === undefined ? [finished.signal] : [finished.signal, signal]
+    await buildMissingIndexes(logger, { url, signal: AbortSignal.any(signals) })
+  } catch (error) {
+    if (error !== finished.signal.reason) throw error
+  } finally {
+    finished.abort()
+    await watching
+  }
+}
+
+async function buildMissingIndexes(logger: Logger, options: BuildOptions): Promise<void> {
   const { url, signal } = options
   try {
     await using client = await connectDatabase({ logger }, url, { signal })

@@ -9,7 +9,7 @@ export const OUR_TABLES = `(
  * Describes a row of `pg_stat_activity`. `concat_ws` leaves out the details that are null: an empty application name, or the transaction's
  * start time, which is only visible to administrators and to the transaction's own role. A session without a role belongs to autovacuum.
  */
-const CONNECTION_DESCRIPTION = `format('connection %s (%s)', pid, concat_ws(', ',
+export const CONNECTION_DESCRIPTION = `format('connection %s (%s)', pid, concat_ws(', ',
   nullif(application_name, ''),
   coalesce('role ' || usename::text, 'autovacuum'),
   'since ' || to_char(xact_start AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS "UTC"')

@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { Client } from 'pg'
 import { buildIndexes } from '../../../../src/db/connection/indexes.ts'
+import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { WITHOUT_POOLER, startPooler } from '../../../helpers/db/pgbouncer.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+import { until } from '../../../helpers/until.ts'
 
 interface IndexState {
   readonly name: string
@@ -49,6 +53,33 @@ it('an upgrade adds the index by pair and time to the database of release 1.5', 
   await database.query('DROP INDEX prices_of_pair')
   await buildIndexes({ logger: new RecordingLogger() }, { url: database.url })
   assert.equal((await listIndexes(database)).find(({ name }) => name === 'prices_of_pair')?.valid, true)
+})
+
+it('`migrate` does not wait for a reader that never commits, a node warns about it, and the index is finished afterwards', async (t) => {
+  const database = await createTestDatabase(t)
+  await database.query('DROP INDEX prices_of_pair')
+  const reader = new Client(database.url)
+  await reader.connect()
+  database.defer(() => reader.end())
+  await reader.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
+  const { rows } = await reader.query('SELECT pg_backend_pid() AS pid, count(*) FROM prices WHERE pair = $1', [
+    'ETH-USD',
+  ])
+  const namesReader = new RegExp(`connection ${rows[0].pid} `)
+
+  const { stdout, stderr } = await runCli(['migrate', '--json', '--database', database.url], {
+    directory: await temporaryDirectory(t),
+  })
+  assert.deepEqual(JSON.parse(stdout), { applied: [] })
+  assert.match(stderr, namesReader)
+
+  const logger = new RecordingLogger()
+  const building = buildIndexes({ logger }, { url: database.url })
+  assert.match(await until(() => logger.at('warn')[0], 'the node warns'), namesReader)
+  await reader.query('COMMIT')
+  await building
+  assert.equal((await listIndexes(database)).find(({ name }) => name === 'prices_of_pair')?.valid, true)
+  assert.deepEqual(logger.at('info'), [], "the command's build has finished, so the node has started none")
 })
 
 it('a role that does not own the tables builds no indexes', async (t) => {
