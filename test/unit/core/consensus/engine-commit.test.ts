@@ -206,3 +206,15 @@ describe('write outcome', () => {
     assert.equal(node.engine.getNextTickDelayMs(node.clock.now()), undefined)
   })
 })
+
+it('a statement gives its round a price from its quorum on, also after its row has been written', async () => {
+  const node = new TestEngine()
+  const getProposals = () => node.engine.pool.getProposals(proposed)
+  node.receive(attest(proposed, alice, bob))
+  assert.deepEqual(getProposals(), { all: [proposed], withQuorum: [] })
+  node.receive(quorum)
+  assert.deepEqual(getProposals(), { all: [proposed], withQuorum: [proposed] })
+  await node.until(QUIET_MS)
+  node.settle(id)
+  assert.deepEqual(getProposals(), { all: [proposed], withQuorum: [proposed] })
+})
