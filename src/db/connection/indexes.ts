@@ -83,15 +83,17 @@ export async function buildIndexes(
   { url, signal, whenBlocked = 'wait' }: BuildOptions & { readonly whenBlocked?: WhenBlocked },
 ): Promise<void> {
   const finished = new AbortController()
-  const watching = waitForBlockedBuild(logger, url, finished.signal).then((blocker) => {
+  async function watch(): Promise<void> {
+    const blocker = await waitForBlockedBuild(logger, url, finished.signal)
     if (blocker === undefined) return
     logger.warn(
       `building an index has to wait until ${blocker} ends its transaction, and some queries are slow until then. Postgres ` +
         'finishes the index by itself afterwards. If that transaction never ends, stop its program',
     )
     if (whenBlocked === 'return') finished.abort()
-  })
+  }
 
+  const watching = watch()
   try {
     const signals = signal === undefined ? [finished.signal] : [finished.signal, signal]
     await buildMissingIndexes(logger, { url, signal: AbortSignal.any(signals) })
