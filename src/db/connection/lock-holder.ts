@@ -52,9 +52,13 @@ WHERE datname = current_database() AND pid <> pg_backend_pid() AND granted
 GROUP BY connection, xact_start
 ORDER BY xact_start, connection`
 
-/** Describes the connections whose transactions have read one of the views, for example `connection 123 (role alice) locks current_price`. */
+/**
+ * Describes the connections whose transactions have read one of the views, for example `connection 123 (role alice) locks current_price`.
+ * The result only improves a message, so it is empty if this lookup fails.
+ */
 export async function findViewReaders(client: Client, views: readonly string[]): Promise<readonly string[]> {
-  const { rows } = await client.query<{ connection: string; views: string }>(FIND_VIEW_READERS, [views])
+  const lookup = client.query<{ connection: string; views: string }>(FIND_VIEW_READERS, [views])
+  const { rows } = await lookup.catch(() => ({ rows: [] }))
   return rows.map((row) => `${row.connection} locks ${row.views}`)
 }
 

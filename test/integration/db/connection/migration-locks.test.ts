@@ -107,6 +107,25 @@ describe('an upgrade from release 1.5 under readers that never commit', () => {
     })
   }
 
+  it("keeps retrying if its role can't look up who holds the lock", async (t) => {
+    const database = await createTestDatabase(t, { migrated: false })
+    const owner = await database.createRole()
+    await database.query(
+      `GRANT CREATE ON SCHEMA public TO ${owner.role}; REVOKE SELECT ON pg_stat_activity FROM PUBLIC`,
+    )
+    const options = { dir: MIGRATIONS_DIRECTORY, migrationsTable: 'pgmigrations', log: () => undefined }
+    await runner({ ...options, databaseUrl: owner.url, direction: 'up', count: MIGRATIONS_OF_1_5 })
+    const reader = await startReading(database, 'current_price')
+
+    const logger = new RecordingLogger()
+    async function commitAfterWarning(): Promise<void> {
+      await until(() => logger.at('warn')[0], 'the migration warns')
+      await reader.client.query('COMMIT')
+    }
+    const [applied] = await Promise.all([migrate({ logger }, owner), commitAfterWarning()])
+    assert.ok(applied.includes('0019_readers'))
+  })
+
   it('keeps the options and grants that an administrator has given the views', async (t) => {
     const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
     await database.query(`
