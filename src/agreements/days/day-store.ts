@@ -123,7 +123,7 @@ export class DayStore {
     this.#components.logger.info(`day ${day} is signed`, { id, signers: signatures.size })
   }
 
-  /** Writes those of the queued records that are final. */
+  /** Writes the queued records that are final. */
   async saveQueued(today: DayNumber): Promise<void> {
     const { settings, table, scheduleBroadcast } = this.#components
     for (const [dayNumber, storedDay] of this.#unsavedRecords) {

@@ -30,7 +30,7 @@ export function createDaySigningHistory(
 ): DaySigningHistory {
   database.exec(CREATE_SIGNED_DAYS)
 
-  /** Reads one record at a time, because those of release 1.5 can add up to gigabytes. Returns how many lists were dropped. */
+  /** Reads one record at a time, because release 1.5's lists can add up to gigabytes. Returns how many lists were dropped. */
   function dropNeedlessLists(): number {
     const ofKey = 'signer = ? AND network = ?'
     const selectNewest = `SELECT document FROM signed_days WHERE ${ofKey} ORDER BY day DESC LIMIT 1`

@@ -141,7 +141,7 @@ describe('watchPrices while the node is up, and sends no events', () => {
     assert.deepEqual([rounds, problems], [[ROUND], []])
   })
 
-  it('warns even if another node lists only older rounds, which is no problem of its own', async (t) => {
+  it('warns even if another node lists only older rounds and reports no problem', async (t) => {
     const options = { nodes: ['http://node', 'http://lagging'], afterRound: ROUND - 1 }
     const { warnings } = await watch(t, { options, startMinutes: OVERDUE_MINUTES - 1, isStreamSilent: true })
     assert.equal(warnings.length, 1)

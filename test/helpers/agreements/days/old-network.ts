@@ -18,7 +18,7 @@ import { signDay } from '../../protocol/signed-days.ts'
 import type { TestSigner } from '../../protocol/statements.ts'
 import { RecordingLogger } from '../../recorders.ts'
 
-/** Hashing the ancestors of every record takes quadratic time, and a starting node checks only those of the newest records. */
+/** Hashing the ancestors of every record takes quadratic time, and a starting node checks only the newest records' ancestors. */
 const DAYS_WITH_TRUE_HISTORY = 50
 
 interface OldNetwork extends DayTiming {
