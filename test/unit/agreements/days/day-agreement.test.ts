@@ -441,15 +441,13 @@ describe('the historyDays of old records', () => {
     const agreement = createAgreement()
     for (const day of chain) agreement.addSignatures(day)
     assert.deepEqual(listDaysWithLists(agreement), [10, ...Array.from({ length: 17 }, (_, index) => 24 + index)])
-    for (const day of chain) assert.deepEqual(agreement.getForTable(day.record.day), day)
+    for (const day of chain) assert.deepEqual(agreement.getForPeer(day.record.day), day)
   })
 
-  it('are inferred after a restart, but only written to the table if they match the signed hash', () => {
+  it('are inferred after a restart', () => {
     const agreement = createAgreement()
     assert.equal(agreement.restore(table), true)
-    assert.deepEqual(agreement.getForTable(regular.record.day), regular)
     assert.deepEqual(agreement.getForPeer(regular.record.day), regular)
-    assert.equal(agreement.getForTable(irregular.record.day), undefined)
   })
 
   it('are accepted from a row or a peer only if they are right and cannot be inferred', () => {
@@ -459,13 +457,13 @@ describe('the historyDays of old records', () => {
     agreement.offerHistoryDays(irregular.record.day, [2 as DayNumber])
     assert.equal(listDaysWithLists(agreement)[0], 33)
     agreement.addSignatures(pad(irregular))
-    assert.deepEqual(agreement.getForTable(irregular.record.day), irregular)
+    assert.deepEqual(agreement.getForPeer(irregular.record.day), irregular)
   })
 
   it('come from the signing history if they cannot be inferred', () => {
     const agreement = createAgreement([irregular])
     agreement.restore(table)
-    assert.deepEqual(agreement.getForTable(irregular.record.day), irregular)
+    assert.deepEqual(agreement.getForPeer(irregular.record.day), irregular)
   })
 
   it('are not needed to sign a lost record again', () => {
