@@ -20,6 +20,17 @@ export interface HistoryLeaf {
   readonly disputed: boolean
 }
 
+/** Selects up to `limit` leaves in ascending order of id, starting after the id `after`. */
+export interface LeafPage {
+  readonly after?: StatementId | undefined
+  readonly limit: number
+}
+
+/** The leaves that one day had when they were read. */
+export interface LeafList {
+  getPage(page: LeafPage): readonly HistoryLeaf[]
+}
+
 /** The hash of all leaves of one day. */
 export interface UtcDayHash {
   readonly day: UtcDay
@@ -42,12 +53,10 @@ export interface PriceHistory {
   getCachedDays(range: HistoryRange): readonly UtcDayHash[] | undefined
   /** When the newest undisputed row was observed, in milliseconds since the Unix epoch. Undefined until {@link readDays} has run. */
   readonly newestObservedMs?: number | undefined
-  /** Reads one page of a day's leaves within the range, sorted by id. The page starts after the id `after`. */
-  readLeaves(
-    day: UtcDay,
-    range: HistoryRange,
-    page: { readonly after?: StatementId | undefined; readonly limit: number },
-  ): Promise<readonly HistoryLeaf[]>
+  /** Reads one page of a day's leaves within the range. */
+  readLeaves(day: UtcDay, range: HistoryRange, page: LeafPage): Promise<readonly HistoryLeaf[]>
+  /** Reads all pages at once. A database offers this because it has no index of a day's ids, and so scans the day for each page. */
+  readLeafList?(day: UtcDay, range: HistoryRange): Promise<LeafList>
   /** Reads statements with their signatures, in any order. Disputed statements are included, and unknown ids are skipped. */
   readAttestations(ids: readonly StatementId[]): Promise<readonly Attestation[]>
 }

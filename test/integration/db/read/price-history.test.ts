@@ -90,6 +90,20 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     assert.equal(history.newestObservedMs, OBSERVED_AT + 2 * INTERVAL_MS)
   })
 
+  it('lists a day with one query, and gets the same pages as with a query for each', async (t) => {
+    const { history, table, statements } = openHistory(await createTestDatabase(t))
+    const rows = [...createRows(9), ...createRowsInOneSlot(2)]
+    await table.write(rows)
+    for (const range of [ALL, { ...ALL, untilMs: OBSERVED_AT + 4 * INTERVAL_MS }]) {
+      statements()
+      const list = await history.readLeafList(TODAY, range)
+      assert.deepEqual(statements(), ['root_days'])
+      for (const after of [undefined, ...rows.map(getRowId)]) {
+        assert.deepEqual(list.getPage({ after, limit: 3 }), await history.readLeaves(TODAY, range, { after, limit: 3 }))
+      }
+    }
+  })
+
   it('includes a row that was committed during the first read but missed by it', async (t) => {
     const database = await createTestDatabase(t)
     const { history, statements } = openHistory(database, { clock: new ManualClock() })

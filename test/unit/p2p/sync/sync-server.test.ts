@@ -1,15 +1,18 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { TableUnavailableError } from '../../../../src/core/consensus/price-rows.ts'
+import { LISTING_LIFETIME_MS, MAX_UNKNOWN_PEER_LISTINGS } from '../../../../src/p2p/sync/history-listings.ts'
 import {
   BYTES_PER_REQUEST,
   DATABASE_TIMEOUT_MS,
   MAX_CONCURRENT_HISTORY_QUERIES,
   UNKNOWN_PEERS_REQUEST_RATE,
   PEER_REQUEST_RATE,
+  REQUESTS_PER_LISTING,
 } from '../../../../src/p2p/sync/sync-server.ts'
 import { type SyncResponse, type SyncRequest, encodeSyncRequest } from '../../../../src/p2p/sync/sync-messages.ts'
 import type { Hex } from '../../../../src/protocol/hex.ts'
-import type { UtcDay } from '../../../../src/protocol/history.ts'
+import type { LeafList, UtcDay } from '../../../../src/protocol/history.ts'
 import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
 import { ALLOWED } from '../../../helpers/core/test-inbox.ts'
@@ -199,5 +202,87 @@ describe('SyncServer: rate limits', () => {
     waiting.resolve([])
     assert.equal(await responseCodes[0], 'answered')
     assert.equal(await getResponseCode(sendRequest(node, DAYS)), 'answered')
+  })
+})
+
+describe('SyncServer: listing a day', () => {
+  const firstPage = {
+    kind: 'leaves',
+    range: { ...RANGE, untilMs: 864_000_000 },
+    day: RANGE.fromDay,
+    after: undefined,
+  } as const
+  const laterPage = { ...firstPage, after: `0x${'12'.repeat(32)}` as StatementId }
+  const emptyList: LeafList = { getPage: () => [] }
+
+  function createServer(read = async (): Promise<LeafList> => emptyList): { node: TestSync; countReads: () => number } {
+    let readCount = 0
+    const readLeafList = (): Promise<LeafList> => {
+      readCount += 1
+      return read()
+    }
+    const history = Object.assign(createTestSync().table, { readLeafList })
+    return { node: addSignerPeers(createTestSync({ serving: { history } }), 'peer'), countReads: () => readCount }
+  }
+
+  it('reads the day once for all later pages, and anew when the peer starts over', async () => {
+    for (const peerId of ['peer', 'observer']) {
+      const { node, countReads } = createServer()
+      for (const expectedReads of [1, 2]) {
+        for (const page of [firstPage, laterPage, laterPage]) await sendRequest(node, page, { peerId })
+        assert.equal(countReads(), expectedReads)
+      }
+    }
+  })
+
+  it('uses no listing of another day or range, and none that has expired', async () => {
+    const { node, countReads } = createServer()
+    const otherDay = { ...laterPage, day: 2 as UtcDay }
+    const otherRange = { ...otherDay, range: { ...RANGE, untilMs: 200_000_000 } }
+    for (const page of [laterPage, otherDay, otherRange]) await sendRequest(node, page)
+    await node.clock.advance(LISTING_LIFETIME_MS)
+    await sendRequest(node, otherRange)
+    assert.equal(countReads(), 4)
+  })
+
+  it("lets strangers evict each other's listings, but not a signer's", async () => {
+    const { node, countReads } = createServer()
+    await sendRequest(node, laterPage)
+    for (let index = 0; index <= MAX_UNKNOWN_PEER_LISTINGS; index++) {
+      for (const page of [firstPage, laterPage]) await sendRequest(node, page, { peerId: `stranger ${index}` })
+    }
+    const readsBefore = countReads()
+    await sendRequest(node, laterPage)
+    assert.equal(countReads(), readsBefore)
+    await sendRequest(node, laterPage, { peerId: 'stranger 0' })
+    assert.equal(countReads(), readsBefore + 1)
+  })
+
+  it('charges strangers for each day that it reads', async () => {
+    const { node, countReads } = createServer()
+    const { capacity } = UNKNOWN_PEERS_REQUEST_RATE
+    for (let index = 0; index < capacity; index++) await sendRequest(node, laterPage, { peerId: `stranger ${index}` })
+    assert.equal(countReads(), Math.ceil(capacity / (REQUESTS_PER_LISTING + 1)))
+    assert.equal(await getResponseCode(sendRequest(node, laterPage)), 'answered')
+  })
+
+  it('serves a retry from the query that was too slow for the first request', async () => {
+    const query = Promise.withResolvers<LeafList>()
+    const { node, countReads } = createServer(() => query.promise)
+    const response = sendRequest(node, laterPage)
+    await node.clock.advance(DATABASE_TIMEOUT_MS.other)
+    assert.equal(await getResponseCode(response), 'overload')
+    query.resolve(emptyList)
+    assert.deepEqual([await getResponseCode(sendRequest(node, laterPage)), countReads()], ['answered', 1])
+  })
+
+  it('repeats a query that has failed', async () => {
+    const { node, countReads } = createServer(() => Promise.reject(new TableUnavailableError('unreachable', 'down')))
+    for (const expectedReads of [1, 2]) {
+      assert.deepEqual(
+        [await getResponseCode(sendRequest(node, laterPage)), countReads()],
+        ['unavailable', expectedReads],
+      )
+    }
   })
 })
