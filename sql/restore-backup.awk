@@ -20,6 +20,8 @@ BEGIN {
   print "\\set QUIET on"
   print "BEGIN;"
   print "SET LOCAL statement_timeout = 0;"
+  # While this transaction waits for a lock, nodes may be waiting for the rows that it has written.
+  print "SET LOCAL lock_timeout = '5s';"
   print "SET LOCAL idle_in_transaction_session_timeout = 0;"
   require_migrated_database()
   for (i = 1; i <= table_count; i++) create_dump_table(tables[i])

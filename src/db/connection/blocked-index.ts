@@ -6,36 +6,53 @@ import { systemClock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { connectDatabase } from './connection.ts'
 import { disableLoadBalancing } from './load-balancing.ts'
-import { CONNECTION_DESCRIPTION } from './lock-holder.ts'
+import { CONNECTION_DESCRIPTION, selectQueueHeads } from './lock-holder.ts'
 
 const CHECK_INTERVAL_MS = 3_000
 
+/** The queries of other roles are hidden, but the progress view lists their builds too. */
+const LIST_WAITING_BUILDS = `
+SELECT pid
+FROM pg_stat_activity
+JOIN pg_locks USING (pid)
+WHERE datname = current_database() AND waitstart < clock_timestamp() - interval '${CHECK_INTERVAL_MS} ms'
+  AND (
+    query ~ '^(CREATE|DROP) INDEX CONCURRENTLY (IF EXISTS public.)?prices_'
+    OR pid IN (SELECT pid FROM pg_stat_progress_create_index)
+  )`
+
 const FIND_BLOCKER = `
 SELECT ${CONNECTION_DESCRIPTION} AS blocker
-FROM pg_stat_activity
-WHERE pid IN (
-  SELECT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity
-  WHERE datname = current_database() AND query ~ '^(CREATE|DROP) INDEX CONCURRENTLY (IF EXISTS public.)?prices_'
-)
+FROM (${selectQueueHeads(LIST_WAITING_BUILDS)}) AS heads
+JOIN pg_stat_activity USING (pid)
+WHERE pid <> start_pid
 ORDER BY xact_start, pid
 LIMIT 1`
 
-/**
- * Resolves with a description of the connection that holds up an index build, once two checks in a row have found the same one.
- * Resolves with undefined when the signal aborts.
- */
-export async function waitForBlockedBuild(
-  logger: Logger,
-  url: string,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  let previousBlocker: string | undefined
-  while (await sleepUnlessAborted(systemClock, CHECK_INTERVAL_MS, signal)) {
-    const blocker = await findBlocker(logger, url, signal)
-    if (blocker !== undefined && blocker === previousBlocker) return blocker
-    previousBlocker = blocker
+interface BuildWatch extends AsyncDisposable {
+  /** Describes the connection that has most recently held up a build for several seconds. */
+  readonly getBlocker: () => string | undefined
+}
+
+/** Watches the index builds of all processes. Once a build has given up, Postgres no longer knows what it was waiting for. */
+export function watchBuilds(logger: Logger, url: string): BuildWatch {
+  const stopping = new AbortController()
+  let blocker: string | undefined
+
+  async function watch(): Promise<void> {
+    while (await sleepUnlessAborted(systemClock, CHECK_INTERVAL_MS, stopping.signal)) {
+      blocker = (await findBlocker(logger, url, stopping.signal)) ?? blocker
+    }
   }
-  return undefined
+
+  const watching = watch()
+  return {
+    getBlocker: () => blocker,
+    async [Symbol.asyncDispose]() {
+      stopping.abort()
+      await watching
+    },
+  }
 }
 
 /** This needs its own connection. A query in the transaction that holds the build lock would make the build wait for that transaction. */

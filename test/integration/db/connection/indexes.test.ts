@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { Client } from 'pg'
 import { buildIndexes } from '../../../../src/db/connection/indexes.ts'
+import { MINUTE_MS } from '../../../../src/lib/time.ts'
+import { createMaintenance } from '../../../../src/node/backends/table-maintenance.ts'
+import { leaveWaitingBuild, openTransaction } from '../../../helpers/db/locks.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { WITHOUT_POOLER, startPooler } from '../../../helpers/db/pgbouncer.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
@@ -55,39 +58,63 @@ it('an upgrade adds the index by pair and time to the database of release 1.5', 
   assert.equal((await listIndexes(database)).find(({ name }) => name === 'prices_of_pair')?.valid, true)
 })
 
-it('`migrate` does not wait for a reader that never commits, a node warns about it, and the index is finished afterwards', async (t) => {
+it('`migrate` succeeds despite a reader that never commits, names it, and leaves no lock behind', async (t) => {
   const database = await createTestDatabase(t)
   await database.query('DROP INDEX prices_of_pair')
-  const reader = new Client(database.url)
-  await reader.connect()
-  database.defer(() => reader.end())
-  await reader.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
-  const { rows } = await reader.query('SELECT pg_backend_pid() AS pid, count(*) FROM prices WHERE pair = $1', [
-    'ETH-USD',
-  ])
-  const namesReader = new RegExp(`connection ${rows[0].pid} `)
+  const reader = await openTransaction(database)
 
-  const { stdout, stderr } = await runCli(['migrate', '--json', '--database', database.url], {
+  const { exitCode, stdout, stderr } = await runCli(['migrate', '--json', '--database', database.url], {
     directory: await temporaryDirectory(t),
   })
-  assert.deepEqual(JSON.parse(stdout), { applied: [] })
-  assert.match(stderr, namesReader)
-
-  const logger = new RecordingLogger()
-  const building = buildIndexes({ logger }, { url: database.url })
-  assert.match(await until(() => logger.at('warn')[0], 'the node warns'), namesReader)
-  await reader.query('COMMIT')
-  await building
-  assert.equal((await listIndexes(database)).find(({ name }) => name === 'prices_of_pair')?.valid, true)
-  assert.deepEqual(logger.at('info'), [], "the command's build has finished, so the node has started none")
+  assert.deepEqual([exitCode, JSON.parse(stdout)], [0, { applied: [] }])
+  assert.match(stderr, reader.pattern)
+  await database.query('BEGIN; LOCK TABLE prices IN EXCLUSIVE MODE NOWAIT; COMMIT')
 })
 
-it('a role that does not own the tables builds no indexes', async (t) => {
+it('a node retries a blocked build with a growing delay, until the index is complete', async (t) => {
+  const database = await createTestDatabase(t)
+  await database.query('DROP INDEX prices_of_pair')
+  const reader = await openTransaction(database)
+  const [clock, logger] = [new ManualClock(), new RecordingLogger()]
+  const maintenance = createMaintenance({ clock, logger }, database.url)
+  database.defer(maintenance.stop)
+
+  maintenance.schedule()
+  assert.equal(await until(() => clock.nextInMs, 'a retry is scheduled'), 10 * MINUTE_MS)
+  await clock.advance(10 * MINUTE_MS)
+  assert.equal(await until(() => clock.nextInMs, 'another retry is scheduled'), 20 * MINUTE_MS)
+  assert.deepEqual(
+    logger.at('warn').map((warning) => reader.pattern.test(warning)),
+    [true, true],
+  )
+
+  await reader.commit()
+  await clock.advance(20 * MINUTE_MS)
+  const isComplete = async () =>
+    (await listIndexes(database)).some(({ name, valid }) => name === 'prices_of_pair' && valid)
+  await until(isComplete, 'the index is complete')
+})
+
+it('a build that release 1.6 has left waiting is reported, and is neither awaited nor canceled', async (t) => {
+  const database = await createTestDatabase(t)
+  const reader = await leaveWaitingBuild(database)
+  const logger = new RecordingLogger()
+  assert.equal(await buildIndexes({ logger }, database), 'blocked')
+  assert.match(logger.at('warn').join(), reader.pattern)
+
+  await reader.commit()
+  assert.equal(await buildIndexes({ logger }, database), 'complete')
+  assert.deepEqual(logger.at('info'), [], 'no other build was started')
+})
+
+it('a role that does not own the tables builds no indexes, but warns that they are missing', async (t) => {
   const database = await createTestDatabase(t)
   await damage(database)
   const before = await listIndexes(database)
   const { url } = await database.createRole()
-  await buildIndexes({ logger: new RecordingLogger() }, { url })
+  const logger = new RecordingLogger()
+  assert.equal(await buildIndexes({ logger }, { url }), 'not-owner')
+  assert.equal(logger.at('warn').length, 1)
   assert.deepEqual(await listIndexes(database), before)
 })
 

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict'
+import { execFile, execFileSync } from 'node:child_process'
+import { describe, it } from 'node:test'
+import { promisify } from 'node:util'
+import { SQL_STATE } from '../../../src/db/connection/sql-state.ts'
+import { leaveWaitingBuild, openTransaction, waitUntilQueued } from '../../helpers/db/locks.ts'
+import { createHistory, network, skip } from '../../helpers/db/old-rows.ts'
+import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
+import { priceRow } from '../../helpers/db/price-rows.ts'
+import { getOutcomeKinds, openPriceTable } from '../../helpers/db/price-tables.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
+
+/** The lock of VACUUM and of an index build. */
+const LOCK_PRICES = 'LOCK TABLE prices IN SHARE UPDATE EXCLUSIVE MODE'
+const GAVE_UP = { code: 3, stderr: new RegExp(SQL_STATE.lockNotAvailable) }
+
+/** Rejects if psql fails. */
+function runScript({ url }: TestDatabase, script: string): Promise<{ readonly stderr: string }> {
+  const variables = ['ON_ERROR_STOP=1', 'VERBOSITY=verbose', `network=${network}`, 'keep_days=90', 'day=1']
+  const running = promisify(execFile)('psql', ['--no-psqlrc', url, ...variables.map((variable) => `--set=${variable}`)])
+  running.child.stdin?.end(script)
+  return running
+}
+
+describe('the files in sql/ behind a lock', { skip, concurrency: true }, () => {
+  const deleteOldDays = readRepositoryFile('sql/delete-old-days.sql')
+
+  it('delete-old-days.sql lets inserts pass a waiting index build, and continues afterwards', async (t) => {
+    const database = await createHistory(t)
+    const reader = await leaveWaitingBuild(database)
+    const deleting = runScript(database, deleteOldDays)
+    await waitUntilQueued(database, 'keep_days')
+
+    const rows = [priceRow({ observedAt: Date.now() })]
+    assert.deepEqual(getOutcomeKinds(await openPriceTable(database).write(rows), rows), ['written'])
+    await reader.commit()
+    assert.match((await deleting).stderr, /Deleted [1-9]/)
+  })
+
+  it('delete-old-days.sql fails after its last attempt', async (t) => {
+    const database = await createHistory(t)
+    await openTransaction(database, LOCK_PRICES)
+    const script = deleteOldDays.replace(/(?<=max_lock_attempts CONSTANT integer := )\d+/, '2')
+    await assert.rejects(runScript(database, script), GAVE_UP)
+  })
+
+  const scripts = {
+    'delete-network.sql': readRepositoryFile('sql/delete-network.sql'),
+    // The script itself is on standard input, so it can't read any findings from there.
+    'delete-invalid-rows.sql': readRepositoryFile('sql/delete-invalid-rows.sql').replace(/^\\copy .*/m, ''),
+    'rate.sql': `CREATE TABLE rate (); ${readRepositoryFile('sql/rate.sql').replace("'gossip-price'", `'${network}'`)}`,
+  }
+  for (const [name, script] of Object.entries(scripts)) {
+    it(`${name} gives up`, async (t) => {
+      const database = await createTestDatabase(t)
+      await database.query('INSERT INTO networks VALUES ($1, 60)', [network])
+      await openTransaction(database, LOCK_PRICES)
+      await assert.rejects(runScript(database, script), GAVE_UP)
+    })
+  }
+
+  it('the script from restore-backup.awk gives up', async (t) => {
+    const database = await createTestDatabase(t)
+    await openTransaction(database, 'LOCK TABLE day_stamps IN SHARE MODE')
+    const input = '-- Data for Name: prices; Type: TABLE DATA; Schema: public;\n-- PostgreSQL database dump complete\n'
+    const script = execFileSync('awk', [readRepositoryFile('sql/restore-backup.awk')], { input, encoding: 'utf8' })
+    await assert.rejects(runScript(database, script), GAVE_UP)
+  })
+})
