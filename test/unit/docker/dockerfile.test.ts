@@ -65,4 +65,10 @@ describe('Dockerfile', () => {
     assert.ok(finalStage.includes('ENTRYPOINT ["/app/entrypoint.sh"]'))
     assert.ok(finalStage.includes('RUN ln -s /app/entrypoint.sh /usr/local/bin/gossip-price'))
   })
+
+  it('has mount points for the signers that users add to the Compose file', () => {
+    const script = `install() { printf '%s\\n' "$@"; }; ${findCommand('install -d')}`
+    const directories = spawnSync('/bin/sh', ['-c', script], { encoding: 'utf8' }).stdout.split('\n')
+    for (const number of [1, 5, 16]) assert.ok(directories.includes(`/data/node${number}`))
+  })
 })
