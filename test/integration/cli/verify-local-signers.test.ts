@@ -114,3 +114,27 @@ describe('gossip-price verify without trust flags', () => {
     assert.doesNotMatch(named.stdout, /local network/)
   })
 })
+
+describe('gossip-price verify on rows that an unlisted key has signed too', () => {
+  it('reports them all, and calls a price valid only if its proposer and a quorum are listed', async (t) => {
+    const { table, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
+    const [stranger] = STRANGERS
+    const valid = priceRow({ proposer: bob.address }, [alice, bob, carol, stranger])
+    await table.write([
+      valid,
+      priceRow({ proposer: stranger.address }, [alice, bob, carol, stranger]),
+      priceRow({ proposer: carol.address }, [alice, carol, stranger]),
+    ])
+    assert.match((await verify()).stdout, /price is valid in 1 reported row/)
+
+    const flags = ['--signers', [alice, bob, carol].map(({ address }) => address).join(',')]
+    const { exitCode, stdout } = await verify(...flags)
+    assert.equal(exitCode, 1)
+    assert.deepEqual(stdout.match(/^0x\w+(?=.*price is valid)/gm), [valid.attestation.id])
+
+    const json = await verify(...flags, '--json')
+    assert.equal(json.exitCode, 1)
+    assert.match(json.stdout, /"falseRows":3/)
+    assert.doesNotMatch(json.stdout, /is valid|ExtraSignatures/)
+  })
+})

@@ -50,23 +50,24 @@ export class FindingFormatter {
   }
 
   /** Formats one line per problem of the row. On a terminal, those lines go below the row's id. */
-  formatInvalidRow({ row, faults: problems }: InvalidRow): string {
+  formatInvalidRow({ row, faults: problems }: InvalidRow, { isPriceValid = false } = {}): string {
     const { json, width } = this.#layout
     this.counts.invalidRows++
     for (const { code } of problems) this.counts.codes.add(code)
     if (json) return formatJsonLine({ kind: 'false-row', ...row, faults: problems })
 
+    const messages = problems.map(({ message }) => (isPriceValid ? `${message}, but the price is valid` : message))
     const isFirstRow = this.counts.invalidRows === 1
     const label = formatColumns(identifyRow(row), row.table)
     const isTerminal = width < Infinity
     if (isTerminal) {
       const header = isFirstRow ? 'Invalid rows, with id, table and reasons:\n' : ''
-      const reasons = problems.map(({ message }) => wrapLine(`  ${message}`, width, '    '))
+      const reasons = messages.map((message) => wrapLine(`  ${message}`, width, '    '))
       return `${header}${label.trimEnd()}\n${reasons.join('')}`
     }
 
     const header = isFirstRow ? `${formatColumns('row', 'table')}  reason\n` : ''
-    return header + problems.map(({ message }) => `${label}  ${message}\n`).join('')
+    return header + messages.map((message) => `${label}  ${message}\n`).join('')
   }
 
   /** Formats a problem with a signed day. Except in JSON, some problems are held back and summarized by {@link finish}. */

@@ -6,7 +6,7 @@ import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postg
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { type ObservedNode, NodeNetwork } from '../../../helpers/cluster/running-node.ts'
-import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol } from '../../../helpers/protocol/statements.ts'
+import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
 
 /** The rows that exist are judged by the quorum of their time, so one signature less makes none of them false. */
 const CASES = INSERTED_INVALID_ROWS.filter(({ takes }) => takes !== 'threshold')
@@ -66,5 +66,22 @@ describe('the table audit of a running node', { timeout: 300_000 }, () => {
     }
     const belowQuorum = /^FALSE ROW in table prices: it is signed by 2 trusted signers, but needs 3/
     assert.ok(node.line('error', belowQuorum), 'a day later, a row needs the new quorum')
+  })
+
+  it('accepts rows that an unlisted key has signed too, with one warning', async (t) => {
+    const database = await createTestDatabase(t)
+    const listed = [alice, bob, carol]
+    await openPriceTable(database).write(
+      listed.map(({ address }) => priceRow({ proposer: address }, [...listed, dave])),
+    )
+    const env = {
+      GP_FETCHPRICEINTERVAL: `${INTERVAL_MS / 1_000}`,
+      GP_SIGNERS: listed.map(({ address }) => address).join(','),
+    }
+    const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env })
+    const node = await network.startNode('node1')
+    await network.until(async () => /^gp_audited_rows 3$/m.test(await node.metrics.text()), 'all rows are verified')
+    assert.deepEqual(node.logger.at('error'), [])
+    assert.equal(node.logger.at('warn').filter((line) => line.includes(dave.address)).length, 1)
   })
 })
