@@ -64,7 +64,8 @@ export async function startProgram(
   { databaseUrl = '', directory = '' } = {},
 ): Promise<RunningProgram> {
   const cwd = directory || (await createProject(t))
-  const script = language === 'js' ? 'program.mjs' : 'program.py'
+  // A program gets the file name from its own instructions.
+  const script = /\bnode (?<file>\S+\.m?js)\b/.exec(code)?.groups?.['file'] ?? `program.${language}`
   await writeFile(join(cwd, script), code)
 
   const interpreter = language === 'js' ? [process.execPath, '--experimental-eventsource'] : [PYTHON, '-B']
@@ -95,10 +96,12 @@ export async function startProgram(
   }
 }
 
-async function createProject(t: TestContext): Promise<string> {
+/** Creates a project with the examples' packages. `npm init -y` chooses the type `commonjs`. */
+export async function createProject(t: TestContext): Promise<string> {
   const directory = await temporaryDirectory(t)
+  await writeFile(join(directory, 'package.json'), JSON.stringify({ type: 'commonjs' }))
   await mkdir(join(directory, 'node_modules'))
-  await symlink(join(ROOT, 'node_modules/pg'), join(directory, 'node_modules/pg'))
+  for (const path of ['node_modules/pg', 'node_modules/viem']) await symlink(join(ROOT, path), join(directory, path))
   await symlink(join(ROOT, 'dist/client'), join(directory, 'node_modules/gossip-price-client'))
   return directory
 }

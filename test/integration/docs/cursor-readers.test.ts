@@ -4,6 +4,8 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { Client } from 'pg'
 import { SIGNERS, openDatabase } from '../../helpers/core/finality-database.ts'
+import { WITHOUT_POOLER, startPooler } from '../../helpers/db/pgbouncer.ts'
+import { query } from '../../helpers/db/postgres-server.ts'
 import { startOwnPostgres } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
@@ -83,6 +85,26 @@ describe('the examples that follow the cursor', () => {
       await locker.query('ROLLBACK')
       await waitForPosition(reader, 50)
       await reader.stop()
+    }
+  })
+
+  it('print the same with any DateStyle, and leave no setting in a pooler', { skip: WITHOUT_POOLER }, async (t) => {
+    for (const program of listCursorReaders(t, NEVER_SECONDS, 120)) {
+      const { database, write } = await openDatabase(t)
+      await write(50)
+      async function readLines(databaseUrl: string): Promise<readonly string[]> {
+        const reader = await startProgram(t, program, { databaseUrl })
+        await until(() => reader.isReporting(/^overdue: |^cannot read|Error/), 'the reader has finished its queries')
+        await reader.stop()
+        return reader.lines
+      }
+      const expected = await readLines(database.url)
+
+      await database.query(`ALTER DATABASE ${new URL(database.url).pathname.slice(1)} SET DateStyle = German`)
+      const pooledUrl = await startPooler(t, database.url, { mode: 'transaction' })
+      assert.deepEqual(await readLines(pooledUrl), expected)
+      const readSettings = `SELECT current_setting('lock_timeout') AS timeout, current_setting('DateStyle') AS style`
+      assert.deepEqual(await query(pooledUrl, readSettings), [{ timeout: '0', style: 'German, DMY' }])
     }
   })
 
