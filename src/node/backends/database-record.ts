@@ -2,15 +2,12 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { describeDatabase } from '../../db/connection/database-target.ts'
-import { parseConnectionString } from '../../lib/connection-string.ts'
+import { isMarkedAsEmbedded } from '../../db/embedded/embedded-url.ts'
 import { ignoreMissingFile, writeFileAtomically } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
 
 /** Contains one line, `USER@HOST:PORT/NAME`. It never contains a password. */
 const RECORD_FILE = 'external-database'
-
-/** A URL parameter that has no effect on the connection. */
-const EMBEDDED_URL_PARAMETER = 'gossip_price_embedded'
 
 /**
  * Remembers which external database a data directory has written to. Without that record, a node that is restarted without
@@ -31,19 +28,12 @@ interface DatabaseRecordOptions {
   readonly url: string
 }
 
-/** Marks the URL of a cluster's embedded Postgres. The nodes get it in GP_DATABASEURL, and would mistake it for an external one. */
-export function markAsEmbedded(url: string): string {
-  const marked = new URL(url)
-  marked.searchParams.set(EMBEDDED_URL_PARAMETER, 'true')
-  return marked.href
-}
-
 /** Reads the record, to find out whether the node has switched to an embedded Postgres. */
 export async function openDatabaseRecord(logger: Logger, options: DatabaseRecordOptions): Promise<DatabaseRecord> {
   const { dataDir, configuredUrl, url } = options
   const file = resolve(dataDir, RECORD_FILE)
   const database = describeDatabase(url)
-  const isEmbedded = configuredUrl === undefined || EMBEDDED_URL_PARAMETER in parseConnectionString(configuredUrl)
+  const isEmbedded = configuredUrl === undefined || isMarkedAsEmbedded(configuredUrl)
   let recorded = await readRecord(logger, file)
 
   let problem: string | undefined

@@ -1,0 +1,33 @@
+// Tells the URL of an embedded Postgres from that of an external database.
+
+import { join } from 'node:path'
+import { parseConnectionString } from '../../lib/connection-string.ts'
+import { getServerPaths, readPassword } from './data-directory.ts'
+
+/** A URL parameter that has no effect on the connection. */
+const EMBEDDED_URL_PARAMETER = 'gossip_price_embedded'
+
+/** Marks the URL of a cluster's embedded Postgres. The nodes get it in GP_DATABASEURL, and would mistake it for an external one. */
+export function markAsEmbedded(url: string): string {
+  const marked = new URL(url)
+  marked.searchParams.set(EMBEDDED_URL_PARAMETER, 'true')
+  return marked.href
+}
+
+export function isMarkedAsEmbedded(url: string): boolean {
+  return EMBEDDED_URL_PARAMETER in parseConnectionString(url)
+}
+
+/**
+ * Whether a URL from the node or cluster in `dataDir` leads to an embedded Postgres. The URL in `connection.json` can't be marked,
+ * because libpq rejects unknown parameters, so it is recognized by the server's random password.
+ */
+export async function isEmbeddedUrl(url: string, dataDir: string): Promise<boolean> {
+  if (isMarkedAsEmbedded(url)) return true
+  const { host, password } = parseConnectionString(url)
+  if (host !== '127.0.0.1' || password === undefined) return false
+
+  // A directory without an embedded Postgres has no password file.
+  const embeddedPassword = await readPassword(getServerPaths(join(dataDir, 'postgres'))).catch(() => undefined)
+  return password === embeddedPassword
+}
