@@ -138,3 +138,23 @@ describe('an upgrade from release 1.5 under readers that never commit', () => {
     assert.deepEqual(await read(), before)
   })
 })
+
+describe('an upgrade from release 1.6', () => {
+  const MIGRATIONS_OF_1_6 = 19
+
+  it('waits for no reader of daily prices, and needs no new grant', async (t) => {
+    const database = await createOldDatabase(t, MIGRATIONS_OF_1_6)
+    const { role } = await database.createRole()
+    await database.query(`
+      ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC;
+      GRANT SELECT ON ALL TABLES IN SCHEMA public TO ${role}`)
+    const reader = await connect(database)
+    const read = `SELECT FROM current_price, daily_prices; SELECT FROM daily_prices('CET')`
+    await reader.query(`SET ROLE ${role}; BEGIN; ${read}`)
+
+    const logger = new RecordingLogger()
+    assert.ok((await migrate({ logger }, database)).includes('0021_advice'))
+    assert.deepEqual(logger.at('warn'), [])
+    await reader.query(`${read}; COMMIT; ${read}`)
+  })
+})

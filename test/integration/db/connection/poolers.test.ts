@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { describeReadOnlyCause } from '../../../../src/db/connection/database-errors.ts'
 import { migrate } from '../../../../src/db/connection/migrations.ts'
+import { getErrorMessage } from '../../../../src/lib/errors.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { WITHOUT_POOLER, startPooler } from '../../../helpers/db/pgbouncer.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
@@ -52,4 +56,14 @@ describe('behind pgbouncer with its default settings', { skip: WITHOUT_POOLER, t
       assert.deepEqual(left, fresh)
     })
   }
+
+  it('a write names the pooler if a reader has left the session read-only', async (t) => {
+    const database = await createTestDatabase(t)
+    const pooledUrl = await startPooler(t, database.url, { mode: 'transaction' })
+    await query(pooledUrl, 'SET default_transaction_read_only = on')
+    for (const url of [pooledUrl, `${pooledUrl}?target_session_attrs=read-write`]) {
+      const writing = openPriceTable({ ...database, url }).write([priceRow()])
+      await assert.rejects(writing, (error) => getErrorMessage(error).endsWith(describeReadOnlyCause('pooler')))
+    }
+  })
 })

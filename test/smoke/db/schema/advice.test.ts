@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { Client } from 'pg'
+import { DAY_MS } from '../../../../src/lib/time.ts'
+import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
+
+async function createDatabase(t: TestContext): Promise<TestDatabase> {
+  const database = await createTestDatabase(t)
+  const observedAt = Date.now() - 3 * DAY_MS
+  await openPriceTable(database).write(['ETH-USD', 'BTC-USD'].map((pair) => priceRow({ pair, observedAt })))
+  return database
+}
+
+describe('daily prices', () => {
+  it('warn once per call how an offset or an abbreviation was read', async (t) => {
+    const database = await createDatabase(t)
+    const client = new Client(database.url)
+    await client.connect()
+    database.defer(() => client.end())
+    const readings: unknown[] = []
+    client.on('notice', ({ message = '' }) => readings.push(/\d\d:\d\d (?:behind|ahead)/.exec(message)?.[0]))
+
+    const expectedByZone = {
+      'UTC+8': ['08:00 behind'],
+      '+08:00': ['08:00 behind'],
+      'Etc/UTC+5:30': ['05:30 behind'],
+      'GMT-3': ['03:00 ahead'],
+      IST: ['02:00 ahead'],
+      cet: ['01:00 ahead'],
+      MET: ['01:00 ahead'],
+      EET: ['02:00 ahead'],
+      WET: ['00:00 ahead'],
+      UTC: [],
+      'Europe/Brussels': [],
+      'America/Port-au-Prince': [],
+      'Etc/GMT-8': [],
+    }
+    for (const [zone, expected] of Object.entries(expectedByZone)) {
+      for (const call of ['daily_prices($1)', "daily_prices($1, '00:00', '24:00')"]) {
+        const { rowCount } = await client.query(`SELECT * FROM ${call} WHERE rounds > 0`, [zone])
+        assert.deepEqual([rowCount, readings.splice(0)], [2, expected], `${call} with ${zone}`)
+      }
+    }
+  })
+
+  it('have the same dates with any DateStyle', async (t) => {
+    const database = await createDatabase(t)
+    const to = new Date(Date.now() - DAY_MS).toISOString().slice(0, 10)
+    function readDays(style: string): Promise<readonly object[]> {
+      const url = `${database.url}?options=-cDateStyle=${style}`
+      return openPriceReader({ ...database, url }).listDailyPrices({ timezone: 'UTC', to })
+    }
+    const expected = await readDays('ISO')
+    assert.notDeepEqual(expected, [])
+    for (const style of ['German', 'SQL,DMY']) assert.deepEqual(await readDays(style), expected, style)
+  })
+})
+
+it('the refusal of TRUNCATE says how to start over', async (t) => {
+  const database = await createTestDatabase(t)
+  await assert.rejects(database.query('TRUNCATE prices'), { code: '55000', hint: /GP_NETWORK/ })
+})

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { createMissingObjectsCheck } from '../../../../../src/node/monitoring/health/missing-objects.ts'
+import { ManualClock } from '../../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../../helpers/recorders.ts'
+
+async function describeMissing(...types: string[]): Promise<string> {
+  const findMissingObjects = async () => types.map((type) => ({ type, name: 'dropped', sql: '' }))
+  const components = { clock: new ManualClock(), logger: new RecordingLogger(), findMissingObjects }
+  const { check, getProblem, stop } = createMissingObjectsCheck(components, 'prices')
+  await check()
+  stop()
+  return getProblem() ?? ''
+}
+
+it('the advice for missing objects is `migrate`, unless it would refuse because a table is missing', async () => {
+  assert.match(await describeMissing('VIEW'), /gossip-price migrate/)
+  const withTable = await describeMissing('TABLE', 'VIEW')
+  assert.match(withTable, /docs\/repairs\.md/)
+  assert.doesNotMatch(withTable, /gossip-price migrate/)
+})
