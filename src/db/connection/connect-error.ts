@@ -9,6 +9,8 @@ type ConnectErrorCode =
   /** The error's `cause` is Node's original TLS error. */
   | 'tls-handshake-failed'
   | 'no-channel-binding'
+  /** The server has not completed a method that `require_auth` allows. */
+  | 'forbidden-authentication'
   | 'lookup-timeout'
 
 /**

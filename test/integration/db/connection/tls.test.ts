@@ -65,6 +65,9 @@ it('sslmode, sslrootcert, sslcert and sslkey behave as they do in psql', async (
     ['sslmode=require&sslrootcert=system', /expected sslmode to be verify-full/],
     ['sslmode=require&sslnegotiation=direct', true],
     ['sslmode=require&channel_binding=require', true],
+    ['channel_binding=require&require_auth=scram-sha-256', true],
+    ['sslmode=disable&require_auth=!password,!none', false],
+    ['require_auth=md5', /require_auth=md5/],
     ['sslmode=disable&channel_binding=require', /channel_binding=require/],
   ])
   assert.match(logger.at('warn').join('\n'), /^ignoring sslrootcert: the file \/nowhere does not exist$/)
