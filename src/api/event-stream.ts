@@ -71,6 +71,7 @@ const RECONNECT_DELAY_MS = 2_000
 /** A client that lost its connection, or is reloading its page, is expected to be back within this time. */
 const RESUME_WINDOW_MS = 60_000
 
+const RETRY_LATER = { headers: { 'retry-after': '10' } }
 const RESET_DATA = { detail: 'Some events were missed: reload your data.' }
 
 interface Client {
@@ -132,8 +133,13 @@ export class EventPublisher {
    */
   open(reply: FastifyReply, lastEventId: string | undefined, subscriber: Pick<Client, 'clientKey' | 'accepts'>): void {
     this.#assertBelowStreamLimits(subscriber.clientKey)
+    // A pipelined response has no socket until the previous one has ended, and gets no `close` event if that never happens.
+    if (reply.raw.socket === null)
+      throw new HttpProblem(503, 'An event stream needs a connection of its own.', RETRY_LATER)
     reply.hijack()
     const { raw: response } = reply
+    // The client may have left while its request was waiting for the database. No event would then free its slot.
+    if (response.req.socket.destroyed) return
     for (const [name, value] of Object.entries(reply.getHeaders())) response.setHeader(name, value ?? '')
     response.writeHead(200)
 
@@ -174,11 +180,11 @@ export class EventPublisher {
 
   #assertBelowStreamLimits(clientKey: string): void {
     const { streams, streamsPerClient } = this.#limits
-    const options = { headers: { 'retry-after': '10' } }
     const clientStreamCount = [...this.#clients].filter((client) => client.clientKey === clientKey).length
-    if (clientStreamCount >= streamsPerClient) throw new HttpProblem(503, 'You have too many event streams.', options)
+    if (clientStreamCount >= streamsPerClient)
+      throw new HttpProblem(503, 'You have too many event streams.', RETRY_LATER)
     if (this.#clients.size >= streams) {
-      throw new HttpProblem(503, 'There are too many event streams: try again later.', options)
+      throw new HttpProblem(503, 'There are too many event streams: try again later.', RETRY_LATER)
     }
   }
 

@@ -8,7 +8,7 @@ import { type HostCheck, isLoopbackHost } from './access-control.ts'
  * Limits the number of open connections. At the limit, a new connection replaces the one that has been idle the longest, and is
  * only refused if none is idle. Node's `maxConnections` would always refuse it, so idle connections could lock everyone out.
  */
-export function limitConnections(server: Server, limit: number): void {
+export function limitConnections(server: Server, getLimit: () => number): void {
   const openSockets = new Set<Socket>()
   // A set keeps its insertion order, so the first socket is the one that has been idle the longest.
   const idleSockets = new Set<Socket>()
@@ -22,7 +22,7 @@ export function limitConnections(server: Server, limit: number): void {
     openSockets.add(socket)
     idleSockets.add(socket)
     socket.once('close', () => forget(socket))
-    if (openSockets.size <= limit) return
+    if (openSockets.size <= getLimit()) return
 
     const [longestIdle = socket] = idleSockets
     idleSockets.delete(longestIdle)
