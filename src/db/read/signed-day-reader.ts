@@ -4,7 +4,6 @@ import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import { createSerialQueue } from '../../lib/async.ts'
 import { InvalidDataError, getErrorMessage } from '../../lib/errors.ts'
-import { splitIntoChunks } from '../../lib/lists.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
@@ -42,8 +41,6 @@ import {
 const MAX_CACHED_PROVING_DAYS = 16
 /** The Merkle roots of each day's pairs are cached for up to two years' worth of days. */
 const MAX_CACHED_PAIR_ROOTS = 732
-/** To find a day's pairs, Postgres has to scan all of the day's statement ids. A year has a million ids, so days are read in batches. */
-const DAYS_PER_PAIRS_QUERY = 100
 /** How many different warnings about invalid data are logged. */
 const MAX_WARNINGS = 100
 
@@ -139,6 +136,7 @@ export class SignedDayReader {
   readonly #pairRoots = new RecentMap<DayRecordId, readonly Uint8Array[]>({ limit: MAX_CACHED_PAIR_ROOTS })
   readonly #pairsByDay = new Map<DayNumber, readonly string[]>()
   readonly #enqueuePage = createSerialQueue()
+  readonly #enqueuePairsLookup = createSerialQueue()
 
   readonly timestamps: TimestampSource = {
     listDays: async () => {
@@ -201,12 +199,7 @@ export class SignedDayReader {
 
   /** Returns every pair that was configured in the network during any of these signed days, including pairs that never had a price. */
   async listSignedPairs(days: readonly DayNumber[]): Promise<readonly string[]> {
-    const uncachedDays = days.filter((day) => !this.#pairsByDay.has(day))
-    for (const batch of splitIntoChunks(uncachedDays, DAYS_PER_PAIRS_QUERY)) {
-      type PairsRow = { day: DayNumber; pairs: string[] }
-      const rows = await this.#queryIfReadable<PairsRow>('signed_days', sql.READ_PAIRS_OF_DAYS, [batch])
-      for (const { day, pairs } of rows) this.#pairsByDay.set(day, pairs)
-    }
+    await this.#enqueuePairsLookup(() => this.#loadPairs(days))
     const allPairs = new Set(days.flatMap((day) => this.#pairsByDay.get(day) ?? []))
     return [...allPairs].toSorted()
   }
@@ -238,6 +231,17 @@ export class SignedDayReader {
   ): Promise<R[]> {
     if (!(await this.canRead(table))) return []
     return this.query<R>(text, values)
+  }
+
+  async #loadPairs(days: readonly DayNumber[]): Promise<void> {
+    for (;;) {
+      const uncachedDays = days.filter((day) => !this.#pairsByDay.has(day))
+      if (uncachedDays.length === 0) return
+      type PairsRow = { day: DayNumber; pairs: string[] }
+      const rows = await this.#queryIfReadable<PairsRow>('signed_days', sql.READ_PAIRS_OF_DAYS, [uncachedDays])
+      if (rows.length === 0) return
+      for (const { day, pairs } of rows) this.#pairsByDay.set(day, pairs)
+    }
   }
 
   async #buildPage(query: SignedRoundsQuery): Promise<SignedRoundsPage> {
