@@ -77,7 +77,16 @@ export async function readOnlyMessage(stream: Stream, { maxBytes, signal, onChun
 
 /** Sends the only message of a stream, and closes its writing side as soon as the peer has let all of it through. */
 export async function writeOnlyMessage(stream: Stream, message: Uint8Array, signal?: AbortSignal): Promise<void> {
-  stream.send(new BinaryWriter().bytes(message).finish())
+  await sendAndClose(stream, new BinaryWriter().bytes(message).finish(), signal)
+}
+
+/** Like {@link writeOnlyMessage}, but sends only the length prefix. */
+export async function writeOnlyLength(stream: Stream, length: number): Promise<void> {
+  await sendAndClose(stream, new BinaryWriter().uint32(length).finish())
+}
+
+async function sendAndClose(stream: Stream, bytes: Uint8Array, signal?: AbortSignal): Promise<void> {
+  stream.send(bytes)
   // libp2p's `close` never settles if this node aborts the stream while data is still waiting to be sent.
   const failure = Promise.withResolvers<never>()
   stream.addEventListener('close', ({ error }) => {

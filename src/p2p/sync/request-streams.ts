@@ -1,7 +1,7 @@
 import type { Connection, Stream } from '@libp2p/interface'
 import type { AccessPolicy } from '../peers/connection-gater.ts'
 import type { HostComponents } from '../host-types.ts'
-import { readOnlyMessage, writeOnlyMessage } from '../connection/message-stream.ts'
+import { readOnlyMessage, writeOnlyLength, writeOnlyMessage } from '../connection/message-stream.ts'
 import { BufferedBytes } from './buffered-bytes.ts'
 import { INCOMPATIBLE_PEER, SyncError, type SyncErrorCode } from './sync-error.ts'
 import { SYNC_PROTOCOL } from './sync-messages.ts'
@@ -92,6 +92,11 @@ export function createRequestStreams(
       const request = await readOnlyMessage(stream, { maxBytes, onChunk: reservation.add })
       const response = await unknownPeers.chargeWhile(peerId, () => handler(request, peerId))
       if (response === undefined) throw new SyncError('refused', 'the request was refused without a response')
+      if (response.length > responseLimit) {
+        // The peer would read no further than the length, which tells it why its request has failed.
+        await writeOnlyLength(stream, response.length)
+        return
+      }
       reservation.add(response.length)
       await writeOnlyMessage(stream, response)
     } catch (cause) {

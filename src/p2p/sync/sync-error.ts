@@ -32,3 +32,8 @@ export class SyncError extends CodedError<SyncErrorCode> {
 export function createTimeoutError(timeoutMs: number, reason = 'timeout'): SyncError {
   return new SyncError('timeout', `timed out after ${timeoutMs / 1_000} s`, { reason })
 }
+
+/** Whether a single message was too long. The code `too-long` also covers messages that were only too long together. */
+export function isOversizedMessage(error: unknown): boolean {
+  return error instanceof SyncError && error.cause instanceof Error && error.cause.name === 'InvalidDataLengthError'
+}

@@ -10,6 +10,7 @@ import {
   type RequestStreams,
   createRequestStreams,
 } from '../../../../src/p2p/sync/request-streams.ts'
+import { isOversizedMessage } from '../../../../src/p2p/sync/sync-error.ts'
 import { SYNC_PROTOCOL } from '../../../../src/p2p/sync/sync-messages.ts'
 import { Libp2pNetwork, type TestNode } from '../../../helpers/p2p/libp2p-network.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -108,6 +109,11 @@ describe('sync requests over libp2p', { timeout: 300_000 }, () => {
     const tooLong = new Uint8Array(SYNC_PROTOCOL.requestLimit + 1)
     await assert.rejects(client.streams.request(server.node.peerId, tooLong, NO_ABORT), { code: 'broken' })
     assert.equal(server.counters.count('gp_sync_streams_failed_total', { code: 'too-long' }), 1)
+  })
+
+  it('fail with the same error if a response is even too long for its sender to buffer', async () => {
+    const [client, server] = await startPair(async () => new Uint8Array(MAX_BUFFERED_BYTES_PER_PEER + 1))
+    await assert.rejects(client.streams.request(server.node.peerId, REQUEST, NO_ABORT), isOversizedMessage)
   })
 
   it('time out when the request is missing or incomplete', async () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { InvalidDataLengthError } from '@libp2p/utils'
 import { SLICE_MS } from '../../../../src/lib/time-slices.ts'
 import { MAX_RETRIES, PeerExchange } from '../../../../src/p2p/sync/peer-exchange.ts'
 import {
@@ -7,6 +8,7 @@ import {
   type RequestStreams,
   STREAM_TIMEOUT_MS,
 } from '../../../../src/p2p/sync/request-streams.ts'
+import { SyncError } from '../../../../src/p2p/sync/sync-error.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
@@ -22,6 +24,7 @@ function timeOut(): Promise<Uint8Array> {
 function startExchange(t: TestContext, processingMs: number, streams: Partial<RequestStreams> = {}) {
   const clock = new ManualClock()
   const senders: string[] = []
+  const oversized: string[] = []
   const exchange = new PeerExchange<Uint8Array>(
     { clock, random: () => 0.5, logger: new RecordingLogger() },
     {
@@ -29,6 +32,7 @@ function startExchange(t: TestContext, processingMs: number, streams: Partial<Re
       decode: (bytes) => bytes,
       createMessage: () => MESSAGE,
       needsFollowUp: () => true,
+      responseLimit: { bytes: MESSAGE.length - 1, onExceeded: (direction) => void oversized.push(direction) },
       async onMessage(_message, peerId) {
         senders.push(peerId)
         if (processingMs > 0) await clock.sleep(processingMs)
@@ -44,7 +48,7 @@ function startExchange(t: TestContext, processingMs: number, streams: Partial<Re
     ...streams,
   })
   t.after(() => exchange.stop())
-  return { clock, exchange, senders, requestAs: (peerId: string) => handler(MESSAGE, peerId) }
+  return { clock, exchange, senders, oversized, requestAs: (peerId: string) => handler(MESSAGE, peerId) }
 }
 
 describe('PeerExchange', () => {
@@ -67,6 +71,20 @@ describe('PeerExchange', () => {
     isOverBudget = false
     const [response] = await Promise.all([requestAs('peer'), clock.advance(0)])
     assert.deepEqual(response, MESSAGE)
+  })
+
+  it('reports an oversized response on both sides, but not messages that are only too long together', async (t) => {
+    for (const { cause, expected } of [
+      { cause: new InvalidDataLengthError(), expected: ['sent', 'received'] },
+      { cause: undefined, expected: ['sent'] },
+    ]) {
+      const request = (): Promise<Uint8Array> => Promise.reject(new SyncError('too-long', 'too long', { cause }))
+      const { clock, exchange, oversized, requestAs } = startExchange(t, 0, { request })
+      await requestAs('peer')
+      exchange.scheduleBroadcast()
+      await clock.advance(1_000)
+      assert.deepEqual(oversized, expected)
+    }
   })
 
   it('reads only a request that its peer can afford', async (t) => {
