@@ -53,7 +53,7 @@ function createLoginCheck(methods: readonly AuthMethod[]): (message: ServerMessa
   let possibleLogins = methods
     .map((method) => CHALLENGES[method])
     .filter((challenges) => challenges !== undefined)
-    .map((challenges) => [...challenges, 'authenticationOk'])
+    .map((challenges) => challenges.concat('authenticationOk'))
   let step = 0
 
   return ({ name }) => {

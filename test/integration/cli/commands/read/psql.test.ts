@@ -41,6 +41,15 @@ describe('gossip-price psql', () => {
     assert.deepEqual(found, { ...started, stdout: formatExpectedOutput('') })
   })
 
+  it('does not start psql if require_auth forbids the login', async (t) => {
+    const { url } = await createTestDatabase(t)
+    const directory = await createDirectoryWithPsql(t)
+    const env = { PATH: directory, GP_DATABASEURL: url, PGREQUIREAUTH: 'md5' }
+    const { exitCode, stdout, stderr } = await runProcess(['psql'], { directory, env })
+    assert.deepEqual([exitCode, stdout], [1, ''])
+    assert.match(stderr, /require_auth=md5/)
+  })
+
   it('explains how to install psql, or how to use the one in docker compose', async (t) => {
     const { url } = await createTestDatabase(t)
     const directory = await temporaryDirectory(t)
