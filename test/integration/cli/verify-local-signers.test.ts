@@ -127,7 +127,10 @@ describe('gossip-price verify on rows that an unlisted key has signed too', () =
     ])
     assert.match((await verify()).stdout, /price is valid in 1 reported row/)
 
-    const flags = ['--signers', [alice, bob, carol].map(({ address }) => address).join(',')]
+    const signers = [alice, bob, carol].map(({ address }) => address).join(',')
+    assert.match((await verify('--signers', signers)).stdout, /price is valid if .*--threshold/)
+
+    const flags = ['--signers', signers, '--threshold', '3']
     const { exitCode, stdout } = await verify(...flags)
     assert.equal(exitCode, 1)
     assert.deepEqual(stdout.match(/^0x\w+(?=.*price is valid)/gm), [valid.attestation.id])

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { connectionFile } from '../../../../src/db/connection/connection-file.ts'
+import { migrate } from '../../../../src/db/connection/migrations.ts'
 import { getServerPaths } from '../../../../src/db/embedded/data-directory.ts'
 import { startEmbeddedPostgres } from '../../../../src/db/embedded/embedded-postgres.ts'
 import { findPostmaster } from '../../../../src/db/embedded/postmaster.ts'
@@ -20,7 +21,8 @@ describe('an embedded Postgres', () => {
     const dataDir = join(directory, 'node')
     const network = await NodeNetwork.open(t, { databaseUrl: '', signers: 1 })
     const node = await network.startNode('node1', { GP_DATADIR: dataDir, GP_MINIMUMSIGNERCOUNT: '1' })
-    await network.waitForCommits([node], 1)
+    const [embedded = assert.fail('the node has saved no URL')] = await connectionFile.find([dataDir])
+    await migrate({ logger: new RecordingLogger() }, embedded)
 
     const env = { PGSSLMODE: 'require', PGOPTIONS: '-c role=nobody_here' }
     // In the parent directory, a command finds the node through its control socket.
@@ -32,7 +34,6 @@ describe('an embedded Postgres', () => {
     }
 
     // A cluster saves its external URL too. The command first tries the newer file, whose embedded server is gone.
-    const [embedded = assert.fail('the node has saved no URL')] = await connectionFile.find([dataDir])
     await node.stop()
     await connectionFile.write(join(directory, '.gossip-price'), (await createTestDatabase(t)).url)
     await connectionFile.write(dataDir, embedded.url)
