@@ -2,8 +2,10 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { runner } from 'node-pg-migrate'
 import { Client } from 'pg'
+import { buildIndexes } from '../../../../src/db/connection/indexes.ts'
 import { MIGRATIONS_DIRECTORY } from '../../../../src/db/connection/migration-status.ts'
 import { migrate } from '../../../../src/db/connection/migrations.ts'
+import { leaveWaitingBuild } from '../../../helpers/db/locks.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { until } from '../../../helpers/until.ts'
@@ -66,6 +68,19 @@ describe('an upgrade under readers', () => {
       assert.deepEqual(awaited, [{ name: view }])
     })
   }
+
+  it('names the reader for which an index build of release 1.6 is waiting, and succeeds once it has ended', async (t) => {
+    const database = await createOldDatabase(t, 19)
+    const reader = await leaveWaitingBuild(database)
+    const logger = new RecordingLogger()
+    const migrating = migrate({ logger }, database)
+    const warning = await until(() => logger.at('warn')[0], 'the migration warns')
+    await reader.commit()
+
+    assert.ok((await migrating).includes('0020_large_days'))
+    assert.match(warning, reader.pattern)
+    assert.equal(await buildIndexes({ logger }, database), 'complete')
+  })
 
   it('gives way to a transaction that reads a table before its view', async (t) => {
     const database = await createOldDatabase(t, 16)
