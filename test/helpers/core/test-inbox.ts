@@ -13,7 +13,7 @@ import {
   type WireMessage,
   toWireAttestation,
 } from '../../../src/core/gossip/price-message.ts'
-import { createSignerSet } from '../../../src/protocol/signer-set.ts'
+import { type SignerSet, createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
 import { type FixedSettings, ENGINE_SETTINGS, createEngineSettings } from './test-engine.ts'
 import { type KeyedHashCurve, createKeyedHashCurve } from './keys/keyed-hash-curve.ts'
@@ -58,12 +58,14 @@ export interface InboxOptions {
   readonly limits?: Partial<TrafficLimits>
   /** Whether the network is open to all signers. */
   readonly open?: boolean
+  /** Replaces {@link ALLOWED}. */
+  readonly signers?: SignerSet
 }
 
 /** A price inbox that delivers to an engine, with fast fake signatures. */
 export function createTestInbox(
   components: Partial<PriceValidatorComponents> & { readonly yieldToEventLoop?: () => Promise<void> } = {},
-  { settings = {}, limits = {}, open = false }: InboxOptions = {},
+  { settings = {}, limits = {}, open = false, signers }: InboxOptions = {},
 ): TestInbox {
   const { yieldToEventLoop = () => Promise.resolve(), ...overrides } = components
   const work = createTestScores({}, limits)
@@ -90,7 +92,7 @@ export function createTestInbox(
       intervalMs: ENGINE_SETTINGS.intervalMs,
       maximumSigners: settings.maximumSigners ?? ENGINE_SETTINGS.maximumSigners,
       at: () => ({ pairs: ['ETH-USD', 'BTC-USD'], source: statement().source }),
-      signers: createSignerSet(open ? [] : allowed),
+      signers: signers ?? createSignerSet(open ? [] : allowed),
     },
   )
   const openInbox = (topic: Topic): Inbox =>

@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { ConfigError } from '../../../../src/config/problem.ts'
+import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
+import { assertSettingsKeepHistory } from '../../../../src/node/settings/settings-guard.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
+import { parseReportedSigners } from '../../../../src/protocol/signer-set.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { defer } from '../../../helpers/defer.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  bob,
+  carol,
+  dave,
+  statement,
+  testCurve,
+} from '../../../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+
+const [A, B, C, D] = [alice.address, bob.address, carol.address, dave.address]
+const { network, round } = statement()
+
+interface Restart {
+  readonly signers?: readonly string[]
+  readonly intervalMs?: number
+  /** Whether the disk has a written row that A, B and C have signed. */
+  readonly hasRow?: boolean
+}
+
+/** Restarts a node that has run with the signers A, B and C, and returns the variables that it refuses. */
+async function restart(t: TestContext, { signers = [A, B, C], intervalMs = INTERVAL_MS, hasRow = true }: Restart) {
+  const components = { clock: new ManualClock({ wallMs: OBSERVED_AT }), logger: new RecordingLogger() }
+  const disk = new NodeDisk(components, { directory: await temporaryDirectory(t) })
+  defer(t, () => disk.close())
+  disk.settings.save(network, { intervalMs: INTERVAL_MS, signers: parseReportedSigners([A, B, C]) })
+  const rows = hasRow ? [priceRow()] : []
+  disk.pendingRows.write({ keep: rows, release: [], reject: new Map() })
+  disk.pendingRows.write({ keep: [], release: rows, reject: new Map() })
+
+  const settings = createFixedSettings({
+    ...createSettings([]),
+    network,
+    intervalMs,
+    signers: parseReportedSigners(signers),
+  })
+  try {
+    assertSettingsKeepHistory({ ...components, curve: testCurve, settings, versions: () => [], localSigner: A }, disk)
+    return []
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    return error.problems.map(({ variable }) => variable)
+  }
+}
+
+describe('assertSettingsKeepHistory', () => {
+  it('accepts unchanged settings, and a change of signers that begins after the stored rows', async (t) => {
+    assert.deepEqual(await restart(t, {}), [])
+    assert.deepEqual(await restart(t, { signers: [A, B, `${C}@0-${round}`, `${D}@${round + 1}-`] }), [])
+  })
+
+  it('refuses the removal of GP_SIGNERS once the node has prices', async (t) => {
+    assert.deepEqual(await restart(t, { signers: [] }), ['GP_SIGNERS'])
+    assert.deepEqual(await restart(t, { signers: [], hasRow: false }), [])
+  })
+
+  it('refuses a list that omits a signer of a stored row, unless it revokes that signer', async (t) => {
+    assert.deepEqual(await restart(t, { signers: [A, B, D] }), ['GP_SIGNERS'])
+    assert.deepEqual(await restart(t, { signers: [B, C, D] }), ['GP_SIGNERS'])
+    assert.deepEqual(await restart(t, { signers: [A, B, `${C}@0-${round - 1}`, D] }), [])
+  })
+
+  it('refuses another round length once the node has prices', async (t) => {
+    assert.deepEqual(await restart(t, { intervalMs: 2 * INTERVAL_MS }), ['GP_FETCHPRICEINTERVAL'])
+    assert.deepEqual(await restart(t, { intervalMs: 2 * INTERVAL_MS, hasRow: false }), [])
+  })
+})
