@@ -8,6 +8,7 @@ import { measureFlood } from './flood.ts'
 import { HOSTILE_INPUTS } from './hostile-inputs.ts'
 import { HOSTILE_MESSAGES } from './hostile-messages.ts'
 import { measureInputs } from './input-cost.ts'
+import { measureLargeDays } from './large-days.ts'
 import { measureLatestReaders } from './latest-readers.ts'
 import { measureColdStart, measureNodeCost } from './many-signers.ts'
 import { withNetworks } from './network.ts'
@@ -152,6 +153,10 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     description: 'query times on a table of 2,000,000 rows (takes several minutes)',
     optional: true,
     measure: (workbench) => measureLargeTable(workbench, 2_000_000),
+  },
+  'large-days': {
+    description: 'CPU time to store, extend and compare a day of 175,000 rows (ignores --compare)',
+    measure: measureLargeDays,
   },
   join: {
     description: 'cost of joining 10,000 orders to their prices, with 1 and with 64 pairs',
