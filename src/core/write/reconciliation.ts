@@ -4,27 +4,20 @@ import { MAX_LOST_ROWS_PER_QUERY, ROW_RETENTION_MS } from '../consensus/pending-
 import type { PriceRow, RoundRange } from '../consensus/price-rows.ts'
 
 const RETENTION_DAYS = ROW_RETENTION_MS / DAY_MS
-/** New rows wait while a step runs, and a step is repeated for every {@link MAX_LOST_ROWS_PER_QUERY} rows that it has lost. */
-export const MAX_ROWS_PER_STEP = 20_000
 
 /** Compares a range of rounds in the database with the node's disk, and queues the rows that the database has lost. */
-type CompareRounds = (
-  rounds: RoundRange,
-) => Promise<{ readonly lost: readonly PriceRow[]; readonly committed: { readonly size: number } }>
+type CompareRounds = (rounds: RoundRange) => Promise<{ readonly lost: readonly PriceRow[] }>
 
 /**
  * The progress of a reconciliation, which searches the last two weeks for rows that the database has lost. It starts with the
- * newest day and handles one day at a time, because lost rows stay in memory until they have been rewritten. If a day turns out
- * to have many rows, the following steps are shorter.
+ * newest day and handles at most one day at a time, because lost rows stay in memory until they have been rewritten.
  */
 export class Reconciliation {
   readonly #roundsPerDay: number
-  #roundsPerStep: number
   #remaining: RoundRange = { from: 0 as Round, before: 0 as Round }
 
   constructor(roundsPerDay: number) {
     this.#roundsPerDay = roundsPerDay
-    this.#roundsPerStep = roundsPerDay
   }
 
   get isDone(): boolean {
@@ -37,18 +30,16 @@ export class Reconciliation {
     this.#remaining = { from, before: nextRound }
   }
 
-  async compareNextDay(compare: CompareRounds): Promise<void> {
+  async compareNextStep(roundsPerStep: number, compare: CompareRounds): Promise<void> {
     const remaining = this.#remaining
-    const dayStart = Math.max(remaining.from, remaining.before - this.#roundsPerStep) as Round
-    const { lost, committed } = await compare({ from: dayStart, before: remaining.before })
-    const stepsNeeded = Math.ceil(committed.size / MAX_ROWS_PER_STEP)
-    if (stepsNeeded > 1) this.#roundsPerStep = Math.ceil(this.#roundsPerStep / stepsNeeded)
+    const stepStart = Math.max(remaining.from, remaining.before - roundsPerStep) as Round
+    const { lost } = await compare({ from: stepStart, before: remaining.before })
 
-    // If the query for lost rows hit its limit, the day has to be compared again. `lost` can be shorter than the limit even
+    // If the query for lost rows hit its limit, the step has to be compared again. `lost` can be shorter than the limit even
     // then, because corrupt rows are removed from it afterwards. So only a result far below the limit counts as complete.
-    const isDayComplete = lost.length < MAX_LOST_ROWS_PER_QUERY / 2
+    const isStepComplete = lost.length < MAX_LOST_ROWS_PER_QUERY / 2
     // If the comparison revealed another failover, `restart` has replaced the range, which must not be overwritten here.
     const wasRestarted = remaining !== this.#remaining
-    if (isDayComplete && !wasRestarted) this.#remaining = { from: remaining.from, before: dayStart }
+    if (isStepComplete && !wasRestarted) this.#remaining = { from: remaining.from, before: stepStart }
   }
 }

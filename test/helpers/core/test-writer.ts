@@ -84,6 +84,7 @@ export interface TestWriter {
 export interface TestWriterOptions {
   readonly settings?: TableWriterOptions['settings']
   readonly turnDelayMs?: (attestation: Attestation) => number
+  readonly getRowsPerRound?: () => number
   readonly random?: () => number
 }
 

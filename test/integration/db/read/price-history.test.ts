@@ -112,7 +112,7 @@ describe('the price history in Postgres', { timeout: 300_000 }, () => {
     await nextTurn()
     assert.deepEqual(statements(), ['root_chunk'])
     history.handle({ kind: 'committed', rows: rows.map(toKnownRow) })
-    assert.deepEqual(await reading, [])
+    assert.deepEqual(await reading, history.getCachedDays(ALL))
     await openPriceTable(database).write(rows)
     assert.equal(await readHistoryRoot(history, ALL), await readHistoryRoot(openHistory(database).history, ALL))
   })
