@@ -86,7 +86,7 @@ interface Client {
 
 /**
  * Sends server-sent events to all connected clients. Each client reads from the shared buffer at its own pace, so a slow client
- * needs no extra memory. If a client's next event has already left the buffer, the client is disconnected. It then reconnects
+ * fills only its socket. If a client's next event has already left the buffer, the client is disconnected. It then reconnects
  * with the id of its last event, and is told to reload its data.
  */
 export class EventPublisher {
@@ -147,6 +147,7 @@ export class EventPublisher {
     const client: Client = { ...subscriber, response, nextNumber: resumeNumber ?? this.#buffer.lastNumber + 1 }
     this.#clients.add(client)
     response.on('error', () => response.destroy())
+    response.on('timeout', () => resetConnection(response))
     response.on('drain', () => this.#sendPendingEvents(client))
     response.on('close', () => {
       const wasBehind = client.nextNumber <= this.#buffer.lastNumber
@@ -194,7 +195,7 @@ export class EventPublisher {
       const event = this.#buffer.get(client.nextNumber)
       if (event === undefined) {
         // The client is so slow that its next event is no longer buffered.
-        response.destroy()
+        resetConnection(response)
         return
       }
       // The client hasn't read the earlier events yet. Sending continues on `drain`.
@@ -223,4 +224,9 @@ export class EventPublisher {
     this.#lastDisconnectMs = this.#components.clock.now().monoMs
     this.#components.counters.add('gp_http_streams_ended_total', { reason })
   }
+}
+
+/** After a normal close, the kernel would keep the unsent events for minutes, while a new client takes the free slot. */
+function resetConnection({ socket }: ServerResponse): void {
+  if (socket?.destroyed === false) socket.resetAndDestroy()
 }
