@@ -2,8 +2,9 @@
 import { isInvalidData } from '../../lib/errors.ts'
 import type { JsonObject } from '../../lib/json.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
+import type { YieldIfDue } from '../../lib/time-slices.ts'
 import type { DayRecords } from '../../p2p/sync/recorded-rows.ts'
-import { parseStoredDay } from '../../protocol/days/day-json.ts'
+import { parseStoredDayInSlices } from '../../protocol/days/day-json.ts'
 import { type DayNumber, type DayRecordId, type DayTiming, getDayOfRound } from '../../protocol/days/day-record.ts'
 import type { Curve } from '../../protocol/signature.ts'
 
@@ -13,6 +14,7 @@ const MAX_CACHED_DAYS = 4
 interface SignedIdSources {
   readonly curve: Curve
   readonly settings: DayTiming
+  readonly yieldIfDue: YieldIfDue
   /** Returns the id of the day's verified record, if there is one. */
   readonly findRecordId: (day: DayNumber) => Promise<DayRecordId | undefined>
   /** Returns the stored record with its rounds, or nothing. The result is not trusted. */
@@ -20,7 +22,7 @@ interface SignedIdSources {
 }
 
 export function createSignedIdReader(sources: SignedIdSources): DayRecords['readSignedIds'] {
-  const { curve, settings, findRecordId, readRecord } = sources
+  const { curve, settings, yieldIfDue, findRecordId, readRecord } = sources
   const cache = new RecentMap<DayRecordId, ReadonlySet<string>>({ limit: MAX_CACHED_DAYS })
 
   return async (round) => {
@@ -32,7 +34,7 @@ export function createSignedIdReader(sources: SignedIdSources): DayRecords['read
     const [json] = await readRecord(day)
     if (json === undefined) return undefined
     try {
-      const { id, rounds } = parseStoredDay(curve, json, settings.network)
+      const { id, rounds } = await parseStoredDayInSlices(curve, json, settings.network, yieldIfDue)
       if (id === recordId) cache.set(id, new Set(rounds.flatMap(({ ids }) => ids)))
     } catch (error) {
       if (!isInvalidData(error)) throw error

@@ -3,9 +3,11 @@ import type { QueryResultRow } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import { createSerialQueue } from '../../lib/async.ts'
+import { systemClock } from '../../lib/clock.ts'
 import { InvalidDataError, getErrorMessage } from '../../lib/errors.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
+import { createFixedTimeSlice } from '../../lib/time-slices.ts'
 import type { Address } from '../../protocol/address.ts'
 import { parseDayRecord, parseRoundContents, parseSignedDay } from '../../protocol/days/day-json.ts'
 import type { DayProof, PriceDayProof, SignedRecord } from '../../protocol/days/day-proof.ts'
@@ -14,9 +16,8 @@ import {
   type DayRecordId,
   type RoundContent,
   formatDay,
-  computePairRoot,
   getMedianId,
-  computePairRoots,
+  computePairRootsInSlices,
 } from '../../protocol/days/day-record.ts'
 import { computeMerkleRoot } from '../../protocol/days/merkle-tree.ts'
 import type { ListedDay } from '../../protocol/days/verify-day.ts'
@@ -136,6 +137,9 @@ export class SignedDayReader {
   readonly #pairRoots = new RecentMap<DayRecordId, readonly Uint8Array[]>({ limit: MAX_CACHED_PAIR_ROOTS })
   readonly #pairsByDay = new Map<DayNumber, readonly string[]>()
   readonly #enqueuePage = createSerialQueue()
+  /** Concurrent requests for a day would otherwise each hold its whole record in memory, and hash it. */
+  readonly #enqueueRootsLookup = createSerialQueue()
+  readonly #yieldIfDue = createFixedTimeSlice(systemClock)
   readonly #enqueuePairsLookup = createSerialQueue()
 
   readonly timestamps: TimestampSource = {
@@ -316,7 +320,9 @@ export class SignedDayReader {
 
     return this.#skipIfInvalid(row.day, async () => {
       const rounds = parseRoundContents(row.rounds).toSorted((a, b) => a.round - b.round)
-      const pairRoots = this.#pairRoots.get(row.id) ?? (await this.#loadPairRoots(row, rounds, dayProof))
+      const pairRoots =
+        this.#pairRoots.get(row.id) ??
+        (await this.#enqueueRootsLookup(() => this.#loadPairRoots(row, rounds, dayProof)))
       return proveRounds(rounds, pairRoots, dayProof)
     })
   }
@@ -338,13 +344,17 @@ export class SignedDayReader {
     pairRounds: readonly RoundContent[],
     { record }: DayProof,
   ): Promise<readonly Uint8Array[]> {
-    let pairRoots: readonly Uint8Array[] = [computePairRoot(pairRounds)]
+    const cached = this.#pairRoots.get(row.id)
+    if (cached !== undefined) return cached
+
+    let rounds = pairRounds
     const hasOtherPairs = pairRounds.length < row.roundCount
     if (hasOtherPairs) {
       const [storedDay] = await this.query<{ readonly rounds: unknown }>(sql.READ_STORED_DAYS, [[row.day]])
-      pairRoots = computePairRoots(parseRoundContents(storedDay?.rounds))
+      rounds = parseRoundContents(storedDay?.rounds)
     }
 
+    const pairRoots = await computePairRootsInSlices(rounds, this.#yieldIfDue)
     if (toHex(computeMerkleRoot(pairRoots)) !== record.prices) {
       throw new InvalidDataError('the stored rounds differ from the signed ones')
     }

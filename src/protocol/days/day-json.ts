@@ -3,6 +3,7 @@ import * as v from 'valibot'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { type JsonObject, isStringArray } from '../../lib/json.ts'
 import { isErr } from '../../lib/result.ts'
+import type { YieldIfDue } from '../../lib/time-slices.ts'
 import type { Hex } from '../hex.ts'
 import { HashSchema, PairSchema, RoundSchema, StatementIdSchema } from '../json-schemas.ts'
 import { parseAndVerifySignatures } from '../members/version-json.ts'
@@ -15,6 +16,7 @@ import {
   type RoundContent,
   type SignedDay,
   computePricesRoot,
+  computePricesRootInSlices,
   computeRecordId,
 } from './day-record.ts'
 
@@ -85,6 +87,19 @@ export function parseStoredDay(curve: Curve, json: JsonObject, network: string):
   const signedDay = parseSignedDay(curve, json, network)
   const rounds = parseRoundContents(json['rounds'])
   assertPricesRoot(signedDay.record, computePricesRoot(rounds))
+  return { ...signedDay, rounds }
+}
+
+/** Like {@link parseStoredDay}, but lets other tasks run while it hashes the rounds, which takes seconds for a large day. */
+export async function parseStoredDayInSlices(
+  curve: Curve,
+  json: JsonObject,
+  network: string,
+  yieldIfDue: YieldIfDue,
+): Promise<StoredDay> {
+  const signedDay = parseSignedDay(curve, json, network)
+  const rounds = parseRoundContents(json['rounds'])
+  assertPricesRoot(signedDay.record, await computePricesRootInSlices(rounds, yieldIfDue))
   return { ...signedDay, rounds }
 }
 

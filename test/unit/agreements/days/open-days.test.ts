@@ -21,6 +21,8 @@ async function readStatementsBetween(round: Round) {
   return [{ pair: 'ETH-USD', source: 'coinbase', round, ids: [] }]
 }
 
+const yieldIfDue = async (): Promise<void> => undefined
+
 function createStatementId(round: Round, pair: string): StatementId {
   return toHex(keccak256(encodeUtf8(`${round} ${pair}`))) as StatementId
 }
@@ -44,6 +46,7 @@ it('the record of a day is computed one quiet period and one minute after its la
   const open = new OpenDays(
     {
       clock,
+      yieldIfDue,
       settings: createFixedSettings(SETTINGS),
       table: { readStatementsBetween },
       getSigningHistoryStartMs: () => 0,
@@ -77,7 +80,13 @@ it('the record of a day on which the pairs change matches the one that earlier r
     },
   }
   const open = new OpenDays(
-    { clock: new ManualClock({ wallMs: (day + 2) * DAY_MS }), settings, table, getSigningHistoryStartMs: () => 0 },
+    {
+      clock: new ManualClock({ wallMs: (day + 2) * DAY_MS }),
+      settings,
+      table,
+      yieldIfDue,
+      getSigningHistoryStartMs: () => 0,
+    },
     createAgreement(),
   )
   await open.compute([day])
@@ -97,7 +106,7 @@ it('no record is computed with more ancestors than peers accept, and the operato
   t.mock.method(agreement, 'getAncestors', () => ancestors)
   const clock = new ManualClock({ wallMs: (day + 2) * DAY_MS })
   const table = { readStatementsBetween }
-  const open = new OpenDays({ clock, settings, table, getSigningHistoryStartMs: () => 0 }, agreement)
+  const open = new OpenDays({ clock, settings, table, yieldIfDue, getSigningHistoryStartMs: () => 0 }, agreement)
 
   await open.compute([day])
   assert.deepEqual([open.days, open.unsignedDays, open.isHistoryFull], [[], [day], true])

@@ -19,6 +19,7 @@ const OTHER = signDay(DAY, [{ pair, round, ids: [digest(statement({ price: price
 function createReader(rows: JsonObject[]) {
   return createSignedIdReader({
     curve: testCurve,
+    yieldIfDue: async () => undefined,
     settings: SETTINGS,
     findRecordId: async (day) => (day === DAY ? VERIFIED.id : undefined),
     readRecord: async () => rows,
