@@ -23,6 +23,8 @@ export interface NetworkPlan {
   readonly fillDatabase?: (url: string) => Promise<void>
   /** Additional variables for the signing nodes. */
   readonly settings?: Settings
+  /** Overrides variables for the first signing node. */
+  readonly firstSignerSettings?: Settings
   /** The versions to start. By default, all versions of the workbench. */
   readonly versions?: readonly Version[]
   /**
@@ -107,7 +109,7 @@ async function startSigners(
 async function createNetwork(
   workbench: Workbench,
   version: Version,
-  { signers: signerCount, absentSigners = [], settings, fillDatabase }: NetworkPlan,
+  { signers: signerCount, absentSigners = [], settings, firstSignerSettings, fillDatabase }: NetworkPlan,
   cleanups: Cleanup[],
 ): Promise<StartingNetwork> {
   const databaseUrl = await workbench.createDatabase(version)
@@ -156,6 +158,7 @@ async function createNetwork(
         GP_SIGNERS: `@${signersFile}`,
         GP_SOURCE: 'bench',
         ...settings,
+        ...(index === 0 ? firstSignerSettings : {}),
       })
       signers.push(signer)
     },
@@ -195,8 +198,12 @@ export async function readMetrics(httpUrls: readonly string[]): Promise<(name: s
 }
 
 /** Serves a constant ETH price for each quote currency, in Coinbase's format. */
-export function startPriceServer(quotes: readonly string[], getSourceOffSeconds: () => number): Promise<HttpServer> {
-  const rates = Object.fromEntries(quotes.map((quote) => [quote, '3000.25']))
+export function startPriceServer(
+  quotes: readonly string[],
+  getSourceOffSeconds: () => number,
+  price = '3000.25',
+): Promise<HttpServer> {
+  const rates = Object.fromEntries(quotes.map((quote) => [quote, price]))
   const body = JSON.stringify({ data: { currency: 'ETH', rates } })
   const server = createServer((_, response) => {
     const offSeconds = getSourceOffSeconds()

@@ -2,7 +2,7 @@ import process from 'node:process'
 import { checkNoLostRows, checkSameHistory, checkSamePending } from './checks/final-checks.ts'
 import { InvariantChecker, type RunCounters } from './checks/invariant-checker.ts'
 import { Violation } from './checks/violation.ts'
-import { type QueryCounts, SimulatedDatabase } from './database/database.ts'
+import type { QueryCounts, SimulatedDatabase } from './database/database.ts'
 import { type Cluster, scheduleFaults } from './fault-plan.ts'
 import { Liar } from './liar/liar.ts'
 import { Machine, SYNC_INTERVAL_MS } from './machine/machine.ts'
@@ -43,6 +43,8 @@ export interface SimulationResult {
   /** The first violation, which ended the run. */
   readonly violation: Violation | undefined
   readonly counters: RunCounters
+  /** The incomplete rounds that became final by closing. */
+  readonly closedRounds: number
   readonly restarts: number
   readonly messages: number
   readonly bytes: number
@@ -85,6 +87,7 @@ export async function simulate(
     scenario,
     violation: checker.violation,
     counters: checker.counters,
+    closedRounds: checker.earlyFinality.closedRounds.size,
     elapsedMs: performance.now() - startMs,
     digest: world.trace.digest,
   }
@@ -111,10 +114,7 @@ function createCluster(world: World, checker: InvariantChecker, disabledGuards: 
   const { scenario, streams } = world
   const honestKeys = scenario.keys.slice(0, scenario.nodes - scenario.dishonest)
   const databaseCount = scenario.tables === 'shared' ? 1 : honestKeys.length
-  const databases = Array.from(
-    { length: databaseCount },
-    (_, index) => new SimulatedDatabase((row, table, writerIndex) => checker.onRow(row, table, writerIndex), index),
-  )
+  const databases = Array.from({ length: databaseCount }, (_, index) => checker.createDatabase(index))
 
   const isSkewed = scenario.faults.includes('skew')
   const skewRandom = streams('skew')

@@ -29,6 +29,7 @@ const REQUESTS: readonly SyncRequest[] = [
   { kind: 'days', range: RANGE },
   { kind: 'leaves', range: RANGE, day: RANGE.fromDay, after: FIRST_ID },
   { kind: 'attestations', ids: IDS },
+  { kind: 'close', round: statement().round },
 ]
 
 /** Creates at least one valid response of each kind. */
@@ -67,6 +68,7 @@ function createResponses(): readonly SyncResponse[] {
     { kind: 'statements', messages: encodeAttestations([attest(statement(), ...signers)], NETWORK) },
     { kind: 'days', days: IDS.map((hash, index) => ({ day: index as UtcDay, hash, leaves: 144 })), more: true },
     { kind: 'leaves', leaves: IDS.map((id) => ({ id, disputed: id === FIRST_ID })), more: false },
+    { kind: 'closed', ids: IDS, signer: statement().proposer, round: statement().round },
   ]
 }
 

@@ -13,6 +13,8 @@ export const INVARIANTS = {
   'not-before-quiet': 'no row is written before its quiet period is over',
   'not-too-late': 'a row is written as soon as the design allows',
   'no-lost-row': 'every row that an honest node saved at quorum eventually reaches the table',
+  'no-row-after-closing':
+    'a round that is final before its deadline has every row that a quorum of honest signers ever signs',
   'same-pending': 'after the faults have ended, all honest nodes have the same pending statements',
   'same-history': 'after the faults have ended, all databases have the same history',
   // A status must be newer than the signer's last accepted status. The interval is the time between a node's status messages.

@@ -27,6 +27,7 @@ export function formatReport(runs: readonly RunSummary[], { useColor }: ReportOp
     range:
       `checked for ${formatCounter('checkedSignatures')} signatures; the narrower range of the proposals in ` +
       `${formatCounter('coveredRounds')} of ${formatCounter('pricedRounds')} rounds with a price`,
+    closed: `${formatTotal((run) => run.closedRounds)} incomplete rounds were final before their deadline`,
     messages:
       `${formatTotal((run) => run.messages)}, ${formatPerRow((run) => run.messages)} per row; ` +
       `${formatPerRow((run) => run.bytes)} bytes per row; ${formatTotal((run) => run.syncRequests)} sync requests`,

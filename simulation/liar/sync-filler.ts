@@ -1,6 +1,7 @@
 import type { Random } from '../../src/lib/clock.ts'
 import {
   MAX_DAYS_PER_PAGE,
+  MAX_IDS_PER_LIST,
   MAX_IDS_PER_REQUEST,
   MAX_LEAVES_PER_PAGE,
   MAX_PENDING_PER_PAGE,
@@ -24,6 +25,7 @@ export function fillSyncMessage(message: SyncRequest | SyncResponse, random: Ran
   const idPrefix = drawHex(random, ID_DIGITS - COUNTER_DIGITS)
   const createId = (index: number): StatementId => `${idPrefix}${formatHex(index, COUNTER_DIGITS)}` as StatementId
 
+  if (message.kind === 'closed') return { ...message, ids: fill(message.ids, MAX_IDS_PER_LIST, createId) }
   if ('ids' in message) return { ...message, ids: fill(message.ids, MAX_IDS_PER_REQUEST, createId) }
   if ('entries' in message) {
     const signers = fill([], MAX_SIGNATURES, (index) => `0x${formatHex(index, ADDRESS_DIGITS)}` as Address)

@@ -30,13 +30,14 @@ export interface SourceState {
   isDown: boolean
   /** All prices are multiplied by this. It is 1 for a correct source. */
   priceFactor: number
+  minLatencyMs: number
   /** The maximum random latency that is added to the minimum. */
   maxJitterMs: number
 }
 
 /** Returns the state of a source without any faults. */
 export function createSourceState(): SourceState {
-  return { isDown: false, priceFactor: 1, maxJitterMs: DEFAULT_MAX_JITTER_MS }
+  return { isDown: false, priceFactor: 1, minLatencyMs: MIN_LATENCY_MS, maxJitterMs: DEFAULT_MAX_JITTER_MS }
 }
 
 interface MarketOptions {
@@ -109,7 +110,7 @@ interface SourceComponents {
 export function createSimulatedSource({ clock, random, market, state, cachePhase }: SourceComponents): PriceSource {
   return {
     async fetch(pairs, signal) {
-      await clock.sleep(MIN_LATENCY_MS + random() * state.maxJitterMs, signal)
+      await clock.sleep(state.minLatencyMs + random() * state.maxJitterMs, signal)
       if (state.isDown) throw new SourceError('unreachable', 'the simulated source is down')
 
       const observedAtMs = clock.now().wallMs

@@ -31,14 +31,14 @@ for (const tables of ['shared', 'own'] as const) {
       })
     }
 
-    it('passes a round within 180 s of its start if a signer has just stopped', async () => {
+    it('passes a round within 100 s of its start if a signer has just stopped', async () => {
       const network = new CursorNetwork({ tables })
       network.start(0, 1, 2, 3)
       await network.runUntil(2, -1)
       network.kill(3)
-      await network.runUntil(2, 150)
+      await network.runUntil(2, 29)
       assert.equal(network.getCursor(0), 2)
-      await network.runUntil(2, 180)
+      await network.runUntil(2, 100)
       assert.equal(network.getCursor(0), 3)
     })
 

@@ -16,6 +16,7 @@ describe('no statement is lost or written twice', () => {
     runs.forEach(assertNoViolation)
     for (const { counters, restarts, dishonest } of runs) assert.ok(counters.rows > 0 && restarts > 0 && dishonest > 0)
     assert.ok(runs.some(({ counters }) => counters.rows > 20))
+    assert.ok(runs.some(({ closedRounds }) => closedRounds > 0))
     assert.equal(new Set(runs.map(({ digest }) => digest)).size, SEEDS)
     assert.ok(runs.some(({ counters }) => counters.equivocations > 0))
     assert.ok(runs.some(({ counters }) => counters.refusals > 0))

@@ -13,7 +13,7 @@ export const REFUSAL_DESCRIPTIONS: Readonly<Record<RefusalReason, string>> = {
   'feed-down': 'had no price of its own',
   'slot-signed': 'had already signed a different price from this proposer',
   'slot-contested': 'had received two different prices from this proposer',
-  'old-round': 'no longer signs rounds this old',
+  'old-round': 'had already closed the round',
   'no-memory': 'has no complete signing history yet, and is waiting for a full round',
   disk: 'could not write to its disk',
 }

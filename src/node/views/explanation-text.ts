@@ -30,7 +30,7 @@ interface StatementContext {
 /** A proposal is "left out" if it gets no quorum although others in its round do. Each text follows the words "was left out because". */
 const LEFT_OUT_CAUSES: Readonly<Record<LeftOutReason, string>> = {
   edge: "its price is at the edge of the round's proposals, and no single signer may pull the price up or down",
-  late: 'it was observed after the other signers had already agreed on a price',
+  late: 'it was observed after the other signers had already agreed on a price, or still had no quorum when they closed the round',
 }
 
 /** @param subject - the start of the sentence, for example `It` */

@@ -90,6 +90,10 @@ export class MemberMachine {
     return JSON.parse(await this.run(['members', '--json']))
   }
 
+  async readMetrics(): Promise<string> {
+    return (await fetch(`http://${this.#env['GP_HTTPADDR']}/metrics`)).text()
+  }
+
   /** An embedded Postgres has a URL only while its node runs. */
   async getDatabaseUrl(): Promise<string> {
     const [embedded] = await connectionFile.find([this.dataDir])

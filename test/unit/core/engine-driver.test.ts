@@ -143,6 +143,16 @@ describe('engine driver', () => {
     })
   }
 
+  it('reports a proposal for a closed round as not proposed, and is still ready', async () => {
+    const { driver, clock, events, logger, memory, published } = createDriver()
+    const kinds: string[] = []
+    events.subscribe(({ kind }) => kinds.push(kind))
+    memory.closedRounds.add(statement().round)
+    await driver.propose(observe('3000', clock))
+    assert.deepEqual([published, kinds, driver.hasProposed], [[], ['observed', 'not-proposed'], true])
+    assert.equal(logger.at('info').length, 1)
+  })
+
   it('co-signs a received statement, and commits the row one quiet period after the last signature', async () => {
     const { driver, clock, rows, published } = createDriver()
     const received = attest(statement({ proposer: bob.address }), bob, carol)

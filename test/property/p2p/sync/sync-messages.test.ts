@@ -18,7 +18,7 @@ import {
 import type { Address } from '../../../../src/protocol/address.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import type { UtcDay, HistoryRange } from '../../../../src/protocol/history.ts'
-import type { StatementId } from '../../../../src/protocol/statement.ts'
+import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
 import { loadReferenceType } from '../../../helpers/p2p/message-schemas.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 import { encodeUnusually } from '../../../helpers/core/unusual-encodings.ts'
@@ -33,6 +33,7 @@ const untilMs = fc.oneof(
   fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
   fc.constantFrom(0, 2 ** 31, 2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER),
 )
+const round = untilMs as fc.Arbitrary<Round>
 const range: fc.Arbitrary<HistoryRange> = fc.record({ fromDay: day, untilMs }, plain)
 const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined })
 const kind = <const Kind extends string>(name: Kind) => fc.constant(name)
@@ -44,8 +45,10 @@ const anyRequest: fc.Arbitrary<SyncRequest> = fc.oneof(
   fc.record({ kind: kind('days'), range }, plain),
   fc.record({ kind: kind('leaves'), range, day, after: optional(id) }, plain),
   fc.record({ kind: kind('attestations'), ids: fc.array(id, { maxLength: MAX_IDS_PER_REQUEST }) }, plain),
+  fc.record({ kind: kind('close'), round }, plain),
 )
 const anyResponse: fc.Arbitrary<SyncResponse> = fc.oneof(
+  fc.record({ kind: kind('closed'), ids: fc.array(id, { maxLength: 5 }), signer: address, round }, plain),
   fc.record({ kind: kind('refused'), code: fc.string({ maxLength: 20 }) }, plain),
   fc
     .tuple(

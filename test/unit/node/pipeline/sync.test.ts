@@ -49,6 +49,7 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
       inbox,
       historyRoot: () => undefined,
       getDayRecords: () => undefined,
+      closeRound: () => undefined,
     },
     { syncIntervalMs: 20_000, historyMs },
   )

@@ -540,6 +540,17 @@ describe('a proposal without a quorum in a round that has a price', () => {
     })
   }
 
+  it('is late if a signer had closed the round, which blames no clock', async () => {
+    const { handle, getExplanation } = await createLeftOut({})
+    assert.equal(getExplanation().leftOut, undefined)
+    handle({
+      kind: 'refused',
+      refusal: createSignedRefusal(getExplanation().id as typeof id, { signer: dave, reason: 'old-round' }),
+    })
+    assert.equal(getExplanation().leftOut, 'late')
+    assert.doesNotMatch(JSON.stringify(getExplanation()), /clock/)
+  })
+
   it('is not called normal if it is further from that price than the allowed deviation', async () => {
     const { getExplanation, expire, countMissing } = await createLeftOut({ price: price('1') })
     await expire()

@@ -1,0 +1,89 @@
+// A signer *closes* a round by promising on disk to sign nothing more in it, and lists what it has signed. Enough of these lists show
+// which statements can have a quorum. That conclusion doesn't depend on a clock: closing too early can cost rows, but never changes a
+// final price. "Closing a round" in docs/protocol.md specifies these rules.
+
+import { getOrInsert } from '../../lib/memoize.ts'
+import type { Address } from '../../protocol/address.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
+import {
+  type Attestation,
+  type PriceStatement,
+  type Round,
+  type StatementId,
+  getRoundAt,
+} from '../../protocol/statement.ts'
+import { countToleratedLiars } from '../consensus/price-evidence.ts'
+import { RETAINED_ROUNDS } from '../consensus/signing-history.ts'
+import { getCoSignDeadlineMs } from '../consensus/timing.ts'
+
+/** However short the quiet period is, a slow signer has this long after the newest row's timestamp. */
+const GRACE_MS = 20_000
+/** One list is never enough, because a second process may be using that signer's key. */
+const MIN_LISTS = 2
+
+export type WrittenRow = Pick<PriceStatement, 'round' | 'pair' | 'observedAt'>
+
+/** What a node knows about the signatures of one round. */
+export interface RoundSignatures {
+  /** The statements that each signer listed when it closed the round. */
+  readonly lists: ReadonlyMap<Address, readonly StatementId[]>
+  /** The signatures that this node has received. They count even if a list omits them. */
+  readonly seen: readonly Pick<Attestation, 'id' | 'signatures'>[]
+  /** The fewest signatures with which this node would accept a row. After the quorum was raised, that is still the former one. */
+  readonly lowestQuorum: number
+}
+
+/**
+ * Returns the time until a round may be closed, which is 0 if it may be now, and Infinity if it never will.
+ *
+ * @param rows - may include rows of other rounds
+ */
+export function getClosingDelayMs(
+  round: Round,
+  rows: readonly WrittenRow[],
+  settings: SettingsByRound,
+  nowMs: number,
+): number {
+  if (settings.signers.open || settings.at(round).minimumSigners === 1) return Infinity
+  // Without this limit, any peer could make a signer write a promise for every round since 1970.
+  if (round < getRoundAt(nowMs, settings.intervalMs) - RETAINED_ROUNDS) return Infinity
+
+  const roundRows = rows.filter((row) => row.round === round)
+  return Math.max(0, getClosingTimeMs(round, roundRows, settings) - nowMs)
+}
+
+function getClosingTimeMs(round: Round, rows: readonly WrittenRow[], settings: SettingsByRound): number {
+  const roundEndMs = (round + 1) * settings.intervalMs
+  // From then on, a signer would refuse every statement of the round as too old.
+  const signingEndMs = getCoSignDeadlineMs({ round, observedAt: roundEndMs }, settings.intervalMs)
+
+  const pricedPairs = new Set(rows.map(({ pair }) => pair))
+  if (!settings.at(round).pairs.every((pair) => pricedPairs.has(pair))) return signingEndMs
+  const newestMs = rows.reduce((newest, { observedAt }) => Math.max(newest, observedAt), 0)
+  return Math.min(signingEndMs, newestMs + GRACE_MS)
+}
+
+/** Whether every statement that can have a quorum is a row, assuming that the signers without a list sign everything. */
+export function hasAllPossibleRows(
+  round: Round,
+  rows: readonly { readonly id: StatementId }[],
+  { lists, seen, lowestQuorum }: RoundSignatures,
+  settings: SettingsByRound,
+): boolean {
+  const { minimumSigners } = settings.at(round)
+  const closedSigners = settings.signers.getSignersAt(round).filter((signer) => lists.has(signer))
+  if (closedSigners.length < Math.max(MIN_LISTS, minimumSigners)) return false
+
+  // Every quorum must include an honest signer with a list. Otherwise a statement that nobody has listed could have one.
+  const missingListCount = settings.signers.getSizeAt(round) - closedSigners.length
+  if (missingListCount + countToleratedLiars({ minimumSigners }) >= lowestQuorum) return false
+
+  const signersById = new Map<StatementId, Set<Address>>()
+  for (const signer of closedSigners) {
+    const seenIds = seen.filter(({ signatures }) => signatures.has(signer)).map(({ id }) => id)
+    for (const id of [...(lists.get(signer) ?? []), ...seenIds])
+      getOrInsert(signersById, id, () => new Set()).add(signer)
+  }
+  for (const { id } of rows) signersById.delete(id)
+  return [...signersById.values()].every((signers) => signers.size + missingListCount < lowestQuorum)
+}
