@@ -97,7 +97,10 @@ async function runHere(args: readonly string[], { stdin = '', ...options }: CliO
   process.chdir(options.directory)
   process.exitCode = undefined
   try {
-    await run([process.execPath, MAIN, ...args])
+    await run([process.execPath, MAIN, ...args]).catch((error: unknown) => {
+      // Once any test of this process has used a proxy, every command ends by calling `process.exit`.
+      if (exit === undefined) throw error
+    })
     return { ...output, exitCode: exit?.code ?? exitCodeNow() }
   } finally {
     Object.defineProperties(process, originals)

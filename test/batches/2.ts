@@ -1,0 +1,3 @@
+import { importBatch } from '../helpers/test-batch.ts'
+
+await importBatch(2)
