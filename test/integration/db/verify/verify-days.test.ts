@@ -132,6 +132,14 @@ const FOURTH_SIGNER = {
 }
 
 describe('verifying signed days', () => {
+  it('accepts a proven record whose inferred list omits its void ancestors', async (t) => {
+    const sign = (index: number, history: readonly StoredDay[]): StoredDay =>
+      signDay(getDay(index), toRoundContents(createDayRows(getDay(index))), { history })
+    const proven = sign(0, [sign(-8, [])])
+    const database = await createDatabaseWith(t, [{ ...proven, historyDays: [] }, sign(8, [proven])])
+    assert.deepEqual((await verify(database)).found, [])
+  })
+
   it('finds no problem in an unmodified table, and counts late rows and unsigned days', async (t) => {
     const database = await createDatabaseWith(t, signDays({ unsigned: getDay(5) }))
     const late = priceRow({ ...createDayRows(getDay(2))[0].attestation.statement, proposer: carol.address })

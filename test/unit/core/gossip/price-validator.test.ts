@@ -13,7 +13,7 @@ async function validate(entries: readonly string[]) {
   const node = createTestInbox({}, { signers: parseReportedSigners(entries) })
   const result = await node.receive(attestFake(statement(), alice, bob, carol))
   const delivered = node.deliveries.flatMap(({ attestations }) => attestations)
-  return { result, signers: new Set(delivered.flatMap(({ signatures }) => [...signatures.keys()])) }
+  return { result, signers: new Set(delivered.flatMap(({ signatures }) => Array.from(signatures.keys()))) }
 }
 
 describe('the price validator', () => {
