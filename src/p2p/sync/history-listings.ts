@@ -4,7 +4,7 @@ import type { HistoryLeaf, HistoryRange, LeafList, LeafPage, PriceHistory, UtcDa
 
 /** A listing takes 37 bytes per row of its day, and anybody can create peer ids. */
 export const MAX_UNKNOWN_PEER_LISTINGS = 4
-/** A node's session ends after this time, and its next one starts at the first page again. */
+/** A node's session ends after this time. */
 export const LISTING_LIFETIME_MS = 60_000
 
 interface Listing {
