@@ -106,6 +106,7 @@ function* iterateEntries<T>(items: readonly T[]): Generator<readonly [number, T]
 export async function mapInParallel<T, Mapped>(
   items: readonly T[],
   mapItem: (item: T, index: number) => Promise<Mapped>,
+  maxCalls: number = MAX_PARALLEL_CALLS,
 ): Promise<Mapped[]> {
   const results: Mapped[] = []
   // The workers share a generator and not an array iterator. If one worker's loop throws, it closes the generator, which stops
@@ -114,6 +115,6 @@ export async function mapInParallel<T, Mapped>(
   const runWorker = async (): Promise<void> => {
     for (const [index, item] of remaining) results[index] = await mapItem(item, index)
   }
-  await Promise.all(Array.from({ length: MAX_PARALLEL_CALLS }, runWorker))
+  await Promise.all(Array.from({ length: Math.min(maxCalls, MAX_PARALLEL_CALLS) }, runWorker))
   return results
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
 import { describe, it } from 'node:test'
-import { createSerialQueue, raceSignal, waitAtMost, withTimeout } from '../../../src/lib/async.ts'
+import { createSerialQueue, mapInParallel, raceSignal, waitAtMost, withTimeout } from '../../../src/lib/async.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 
 const never = new Promise<never>(() => undefined)
@@ -76,4 +76,18 @@ it('createSerialQueue starts each task after the previous one has finished or fa
   first.reject(new Error('a fault'))
   await Promise.all([assert.rejects(failed, /a fault/), second])
   assert.deepEqual(order, ['first', 'second'])
+})
+
+it('mapInParallel keeps to a lower limit of calls', async () => {
+  const gate = Promise.withResolvers<void>()
+  const started: number[] = []
+  const start = (item: number): Promise<void> => {
+    started.push(item)
+    return gate.promise
+  }
+  const mapping = mapInParallel([1, 2, 3], start, 2)
+  assert.deepEqual(started, [1, 2])
+  gate.resolve()
+  await mapping
+  assert.deepEqual(started, [1, 2, 3])
 })

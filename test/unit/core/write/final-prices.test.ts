@@ -37,6 +37,7 @@ function createRow(proposerIndex: number, value: string, suppliedBy?: string): P
 
 function createWatchedTable({
   wallMs = FINAL_AT_MS,
+  pairs = SETTINGS.pairs,
   isBehindCursor = undefined as boolean | undefined,
   stored = [createRow(0, '3000'), createRow(1, '3004')],
 } = {}) {
@@ -62,7 +63,7 @@ function createWatchedTable({
     clock: new ManualClock({ wallMs }),
     logger: new RecordingLogger(),
     counters: new RecordingCounters(),
-    settings: createFixedSettings(SETTINGS),
+    settings: createFixedSettings({ ...SETTINGS, pairs }),
     formatPeer: (peerId: string) => `<${peerId}>`,
     mayBeFinal: () => isBehindCursor,
   }
@@ -142,6 +143,15 @@ describe('watchFinalPrices', () => {
     await clock.advance(CATCH_UP_MS)
     await table.write([createRow(2, '3008', 'liar')])
     assert.equal(logger.at('warn').length, 1)
+  })
+
+  test('allows more time for filling a gap in a large day', async () => {
+    const pairs = Array.from({ length: 64 }, (_, index) => `ETH-Q${index}`)
+    const { table, logger, clock } = createWatchedTable({ stored: [], pairs })
+    await table.write([createRow(0, '3004', 'peer')])
+    await clock.advance(CATCH_UP_MS)
+    await table.write([createRow(1, '3000', 'peer')])
+    assert.deepEqual(logger.lines, [])
   })
 
   test('writes the rows and warns if it cannot read the prices', async () => {
