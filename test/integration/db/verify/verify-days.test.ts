@@ -124,6 +124,10 @@ async function verify(database: TestDatabase, options: Partial<DayVerificationOp
 const getDayIds = (day: DayNumber) => createDayRows(day).map(({ attestation }) => attestation.id)
 const getDay = (index: number) => (FIRST + index) as DayNumber
 
+function signNthDay(index: number, history: readonly StoredDay[]): StoredDay {
+  return signDay(getDay(index), toRoundContents(createDayRows(getDay(index))), { history })
+}
+
 /** From the day after the last one on, a quorum takes four. */
 const FOURTH_SIGNER = {
   members: [...SIGNERS, testSigner(24)].map(({ address }) => ({ signer: address, name: '' })),
@@ -133,10 +137,8 @@ const FOURTH_SIGNER = {
 
 describe('verifying signed days', () => {
   it('accepts a proven record whose inferred list omits its void ancestors', async (t) => {
-    const sign = (index: number, history: readonly StoredDay[]): StoredDay =>
-      signDay(getDay(index), toRoundContents(createDayRows(getDay(index))), { history })
-    const proven = sign(0, [sign(-8, [])])
-    const database = await createDatabaseWith(t, [{ ...proven, historyDays: [] }, sign(8, [proven])])
+    const proven = signNthDay(0, [signNthDay(-8, [])])
+    const database = await createDatabaseWith(t, [{ ...proven, historyDays: [] }, signNthDay(8, [proven])])
     assert.deepEqual((await verify(database)).found, [])
   })
 
