@@ -76,7 +76,8 @@ export function hasAllPossibleRows(
 
   // Every quorum must include an honest signer with a list. Otherwise a statement that nobody has listed could have one.
   const missingListCount = settings.signers.getSizeAt(round) - closedSigners.length
-  if (missingListCount + countToleratedLiars({ minimumSigners }) >= lowestQuorum) return false
+  const liarCount = countToleratedLiars({ minimumSigners })
+  if (missingListCount + liarCount >= lowestQuorum) return false
 
   const signersById = new Map<StatementId, Set<Address>>()
   for (const signer of closedSigners) {
@@ -85,5 +86,11 @@ export function hasAllPossibleRows(
       getOrInsert(signersById, id, () => new Set()).add(signer)
   }
   for (const { id } of rows) signersById.delete(id)
-  return [...signersById.values()].every((signers) => signers.size + missingListCount < lowestQuorum)
+
+  const receivedIds = new Set(seen.map(({ id }) => id))
+  return [...signersById].every(([id, signers]) => {
+    // A node that has missed a statement can't tell if a list omits it. One false list would hide rows that all other nodes have.
+    const possibleOmissions = receivedIds.has(id) ? 0 : liarCount
+    return signers.size + missingListCount + possibleOmissions < lowestQuorum
+  })
 }

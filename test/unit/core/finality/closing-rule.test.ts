@@ -31,7 +31,8 @@ const createEmptyLists = (length: number) => Array.from({ length }, () => [])
 
 function isFinal(lists: StatementId[][], { signerCount = 4, quorum = 3, rows = [], ...known }: Options = {}) {
   const settings = createFixedSettings({ ...createSettings(testSigners(signerCount)), minimumSigners: quorum })
-  return hasAllPossibleRows(ROUND, rows, { lists: toLists(lists), seen: [], lowestQuorum: quorum, ...known }, settings)
+  const seen = [{ id: ID, signatures: new Map() }]
+  return hasAllPossibleRows(ROUND, rows, { lists: toLists(lists), seen, lowestQuorum: quorum, ...known }, settings)
 }
 
 describe('finality by closing', () => {
@@ -67,7 +68,18 @@ describe('finality by closing', () => {
   })
 
   it('counts a signature that a list omits', () => {
-    assert.equal(isFinal([[ID], [], []], { seen: [attest(statement(), alice, bob)] }), false)
+    assert.equal(isFinal([[ID], [], []], { seen: [attest(statement(), bob)] }), false)
+    assert.equal(isFinal([[ID], [], []], { seen: [attest(statement(), alice, bob)], rows: [{ id: ID }] }), true)
+  })
+
+  it('assumes that dishonest signers omit a statement that this node has missed', () => {
+    assert.equal(isFinal([[ID], [ID], [], []], { seen: [] }), false)
+    assert.equal(isFinal([[ID], [], []], { seen: [] }), false)
+    assert.equal(isFinal([[ID], [ID], [], []], { seen: [], rows: [{ id: ID }] }), true)
+  })
+
+  it("isn't delayed by a statement that one signer has made up", () => {
+    assert.equal(isFinal([[ID], [], [], []], { seen: [] }), true)
   })
 
   it('counts each signer once', () => {
