@@ -28,6 +28,8 @@ const DEFAULT_MAX_JITTER_MS = 60
 /** The current faults of one machine's price source. */
 export interface SourceState {
   isDown: boolean
+  /** A pair for which the source has no price. */
+  missingPair?: string | undefined
   /** All prices are multiplied by this. It is 1 for a correct source. */
   priceFactor: number
   minLatencyMs: number
@@ -114,14 +116,18 @@ export function createSimulatedSource({ clock, random, market, state, cachePhase
       if (state.isDown) throw new SourceError('unreachable', 'the simulated source is down')
 
       const observedAtMs = clock.now().wallMs
-      const observations = pairs.map((pair) => {
+      const pricedPairs = pairs.filter((pair) => pair !== state.missingPair)
+      const observations = pricedPairs.map((pair) => {
         const noiseFactor = 1 + MAX_SOURCE_NOISE * drawPlusMinusOne(random)
         const cents = market.getCents(pair, cachePhase) * state.priceFactor * noiseFactor
         const price = parsePrice((Math.round(cents) / 100).toFixed(2))
         if (isPriceParseError(price)) throw new RangeError(`invalid simulated price for ${pair}: ${cents} cents`)
         return { pair, price, observedAtMs }
       })
-      return { observations, failures: [] }
+      const failures = pairs
+        .filter((pair) => pair === state.missingPair)
+        .map((pair) => ({ pair, reason: 'the simulated source has no price' }))
+      return { observations, failures }
     },
   }
 }
