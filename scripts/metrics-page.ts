@@ -35,7 +35,7 @@ const INTRODUCTION = `[All pages of the manual](README.md)
 # Metrics
 
 A node serves these metrics at \`GET /metrics\`, in the Prometheus text format.
-[Alerts](operations.md#alerts) explains how to scrape them and load the ready-made alert rules and Grafana dashboard.
+[Monitoring](monitoring.md#with-prometheus-and-grafana) explains how to scrape them and load the ready-made alert rules and Grafana dashboard.
 
 If you watch only a few, start with these:
 

@@ -27,7 +27,7 @@ export function renderProblemsPage(): string {
     renderSection(
       'not-ready',
       'Not ready',
-      'These fail the [health checks](operations.md#health-checks) `/readyz` and `/healthz`.',
+      'These fail the [health checks](monitoring.md#health-endpoints) `/readyz` and `/healthz`.',
     ),
     renderSection('unhealthy', 'Unhealthy', 'These fail only `/healthz`.'),
     renderSection('warning', 'Warnings', 'These fail no check.'),

@@ -41,7 +41,7 @@ export class CarelessOperator {
   readonly deletedIds = new Set<string>()
   /** The days whose deadline has passed while the operator ignored `health`. */
   readonly neglectedDays = new Set<number>()
-  /** A limit in docs/static-networks.md: if most signers are new, they must have the earlier records before the next midnight. */
+  /** A limit in docs/setting-changes.md: if most signers are new, they must have the earlier records before the next midnight. */
   firstConfirmedDay = 0
   /** The variables that all nodes have between two actions. */
   #env: Environment = Object.fromEntries(Object.entries(VALUES_BY_VARIABLE).map(([name, [value]]) => [name, value]))

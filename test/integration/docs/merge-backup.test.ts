@@ -17,6 +17,9 @@ import { alice, bob, carol, round } from '../../helpers/protocol/statements.ts'
 import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
 
 const MANUAL = new Document('docs/database-backups.md')
+const COMPOSE = new Document('docs/docker-compose.md')
+const KUBERNETES = new Document('docs/kubernetes.md')
+const DETAILS = new Document('docs/backup-details.md')
 const REPAIRS = new Document('docs/repairs.md')
 const SIGNERS = [alice, bob, carol].map(({ address }) => address).join()
 
@@ -32,10 +35,10 @@ describe('making a backup with the commands from the manual', { skip, timeout: 4
     const { url } = await createTestDatabase(t)
     const recipes = [
       ['prices.dump', BACK_UP],
-      ['prices.dump', MANUAL.getBlock('With Docker Compose:')],
-      ['prices.dump', MANUAL.getBlock("With the Helm chart's Postgres:")],
-      ['keys.yaml', MANUAL.getBlock('Back up the Secret after')],
-      ['keys.tar', MANUAL.getBlock('### Keys of a Compose cluster')],
+      ['prices.dump', COMPOSE.getBlock('Dump the database')],
+      ['prices.dump', KUBERNETES.getBlock("With the Helm chart's Postgres:")],
+      ['keys.yaml', KUBERNETES.getBlock('Back up the Secret after')],
+      ['keys.tar', COMPOSE.getBlock('## Back up the cluster')],
     ] as const
     for (const [file, commands] of recipes) {
       await writeFile(join(directory, file), 'previous')
@@ -200,7 +203,7 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
       const { exitCode } = await run(`${commands}; ${MERGE_PLAIN}`, live.url)
       assert.deepEqual([exitCode, await live.query('SELECT network FROM networks')], [3, []], commands)
     }
-    for (const commands of [MANUAL.getBlock('To extract the database'), 'cp one.sql prices.dump']) {
+    for (const commands of [DETAILS.getBlock('To extract the database'), 'cp one.sql prices.dump']) {
       await succeed(`${commands}\n${MERGE_PLAIN}`, live.url)
       assert.deepEqual(await live.query('SELECT network FROM networks'), [{ network: 'production' }])
     }
