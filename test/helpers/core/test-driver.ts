@@ -54,6 +54,7 @@ export interface DriverOptions {
   readonly near?: LocalObservations['getNearest']
   /** Replaces `near` and `setLocalPrice`. */
   readonly observations?: LocalObservations
+  readonly finalRoundAtStartup?: number
   readonly onPublished?: (attestation: Attestation | undefined, attempt: number) => void
   readonly onRefused?: (refusal: SignedRefusal) => void
 }
@@ -68,6 +69,7 @@ export function createDriver(
     logger = new RecordingLogger(),
     near,
     observations,
+    finalRoundAtStartup,
     onPublished,
     onRefused,
   }: DriverOptions = {},
@@ -109,6 +111,7 @@ export function createDriver(
     {
       engine,
       signer,
+      finalRoundAtStartup,
       clockMonitor: { getProblem: () => clockWatch.problem },
       publisher: { announce: (id) => publish(id, 0), resend: publish },
       coSigner: new CoSigner(

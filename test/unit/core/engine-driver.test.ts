@@ -153,6 +153,14 @@ describe('engine driver', () => {
     assert.equal(logger.at('info').length, 1)
   })
 
+  it('reports a proposal as not proposed if its round was final at startup, and is still ready', async () => {
+    const { driver, clock, events, published } = createDriver(undefined, { finalRoundAtStartup: statement().round })
+    const kinds: string[] = []
+    events.subscribe(({ kind }) => kinds.push(kind))
+    await driver.propose(observe('3000', clock))
+    assert.deepEqual([published, kinds, driver.hasProposed], [[], ['observed', 'not-proposed'], true])
+  })
+
   it('co-signs a received statement, and commits the row one quiet period after the last signature', async () => {
     const { driver, clock, rows, published } = createDriver()
     const received = attest(statement({ proposer: bob.address }), bob, carol)
