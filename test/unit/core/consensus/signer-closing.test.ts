@@ -86,11 +86,12 @@ describe('a signer that closes a round', () => {
 
 describe('a signer refuses to close a round', () => {
   it('that it has pruned, but closes one in which it has signed nothing', async (t) => {
-    const { signer, sign } = await start(t)
+    const { logger, signer, sign } = await start(t)
     await sign(FIRST)
     signer.forgetBefore(network, round(ROUND + 2))
     assert.equal(signer.closeRound(network, ROUND), undefined)
     assert.deepEqual(signer.closeRound(network, NEXT.round), [])
+    assert.deepEqual(logger.at('error'), [])
   })
 
   it('of which its history is incomplete', async (t) => {

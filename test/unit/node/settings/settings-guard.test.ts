@@ -27,17 +27,21 @@ const { network, round } = statement()
 
 interface Restart {
   readonly signers?: readonly string[]
+  readonly previousSigners?: readonly string[]
+  readonly minimumSigners?: number
   readonly intervalMs?: number
   /** Whether the disk has a written row that A, B and C have signed. */
   readonly hasRow?: boolean
 }
 
-/** Restarts a node that has run with the signers A, B and C, and returns the variables that it refuses. */
-async function restart(t: TestContext, { signers = [A, B, C], intervalMs = INTERVAL_MS, hasRow = true }: Restart) {
+/** Restarts a node that has run with `previousSigners`, and returns the variables that it refuses. */
+async function restart(t: TestContext, options: Restart) {
+  const { signers = [A, B, C], previousSigners = [A, B, C] } = options
+  const { minimumSigners = 3, intervalMs = INTERVAL_MS, hasRow = true } = options
   const components = { clock: new ManualClock({ wallMs: OBSERVED_AT }), logger: new RecordingLogger() }
   const disk = new NodeDisk(components, { directory: await temporaryDirectory(t) })
   defer(t, () => disk.close())
-  disk.settings.save(network, { intervalMs: INTERVAL_MS, signers: parseReportedSigners([A, B, C]) })
+  disk.settings.save(network, { intervalMs: INTERVAL_MS, signers: parseReportedSigners(previousSigners) })
   const rows = hasRow ? [priceRow()] : []
   disk.pendingRows.write({ keep: rows, release: [], reject: new Map() })
   disk.pendingRows.write({ keep: [], release: rows, reject: new Map() })
@@ -46,6 +50,7 @@ async function restart(t: TestContext, { signers = [A, B, C], intervalMs = INTER
     ...createSettings([]),
     network,
     intervalMs,
+    minimumSigners,
     signers: parseReportedSigners(signers),
   })
   try {
@@ -72,6 +77,21 @@ describe('assertSettingsKeepHistory', () => {
     assert.deepEqual(await restart(t, { signers: [A, B, D] }), ['GP_SIGNERS'])
     assert.deepEqual(await restart(t, { signers: [B, C, D] }), ['GP_SIGNERS'])
     assert.deepEqual(await restart(t, { signers: [A, B, `${C}@0-${round - 1}`, D] }), [])
+  })
+
+  it('refuses a new signer for past rounds if their rows would then need more signatures', async (t) => {
+    assert.deepEqual(await restart(t, { signers: [A, B, C, D], minimumSigners: 4 }), ['GP_SIGNERS'])
+    assert.deepEqual(await restart(t, { signers: [A, B, C, D] }), [])
+    assert.deepEqual(await restart(t, { signers: [A, B, C, `${D}@${round + 1}-`], minimumSigners: 4 }), [])
+  })
+
+  it('accepts a later first round only for the local signer', async (t) => {
+    assert.deepEqual(await restart(t, { signers: [`${A}@${round + 1}-`, B, C] }), [])
+    assert.deepEqual(await restart(t, { signers: [A, `${B}@${round + 1}-`, C] }), ['GP_SIGNERS'])
+  })
+
+  it('accepts any list in a network that was open', async (t) => {
+    for (const signers of [[], [A, B, D]]) assert.deepEqual(await restart(t, { previousSigners: [], signers }), [])
   })
 
   it('refuses another round length once the node has prices', async (t) => {
