@@ -34,7 +34,7 @@ export interface SigningHistory {
    * @returns the statements that were signed in the round, or undefined if the round may have been pruned
    */
   closeRound(network: string, round: Round): readonly StatementId[] | undefined
-  /** A round that may have been pruned counts as closed, because its promise is pruned with it. */
+  /** A promise outlasts pruning, which may extend it to all earlier rounds. */
   isClosed(network: string, round: Round): boolean
   /** Deletes all rounds before this one, and raises the low-water marks so that those rounds can't be signed again. */
   forgetBefore(network: string, round: Round): void

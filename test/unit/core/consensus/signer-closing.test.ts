@@ -75,6 +75,14 @@ describe('a signer that closes a round', () => {
     assert.deepEqual(signer.closeRound(network, ROUND), [digest(FIRST)])
   })
 
+  it('still co-signs in open rounds after it has pruned its proposals for future ones', async (t) => {
+    const { signer, sign } = await start(t)
+    signer.closeRound(network, ROUND)
+    await sign(statement({ proposer: bob.address, round: round(ROUND + 500) }))
+    signer.forgetBefore(network, round(ROUND + 501))
+    assert.deepEqual([await sign(LATE), await sign(NEXT)], ['old-round', 'signed'])
+  })
+
   it('keeps its promise after pruning, as when its clock was far ahead', async (t) => {
     const { signer, sign } = await start(t)
     await sign(FIRST)
