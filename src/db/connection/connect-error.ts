@@ -11,6 +11,8 @@ type ConnectErrorCode =
   | 'no-channel-binding'
   /** The server has not completed a method that `require_auth` allows. */
   | 'forbidden-authentication'
+  /** The server asks for a method that `pg` doesn't implement. */
+  | 'unsupported-authentication'
   | 'lookup-timeout'
 
 /**

@@ -1,10 +1,10 @@
-// A TLS server that poses as Postgres without knowing the password.
+// A server that poses as Postgres without knowing the password.
 // See https://www.postgresql.org/docs/18/protocol-message-formats.html
 
 import { once } from 'node:events'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, type Socket, createServer } from 'node:net'
 import type { TestContext } from 'node:test'
-import { createServer } from 'node:tls'
+import { createServer as createTlsServer } from 'node:tls'
 import { defer } from '../defer.ts'
 import { createSelfSignedCertificate } from '../self-signed.ts'
 
@@ -19,6 +19,7 @@ const MESSAGES = {
   ok: () => encodeAuthentication(0),
   password: () => encodeAuthentication(3),
   md5: () => encodeAuthentication(5, 'salt'),
+  gss: () => encodeAuthentication(7),
   boundOffer: () => encodeAuthentication(10, 'SCRAM-SHA-256-PLUS\0SCRAM-SHA-256\0\0'),
   unboundOffer: () => encodeAuthentication(10, 'OTHER-PLUS\0SCRAM-SHA-256\0\0'),
   challenge: (request: string) => encodeAuthentication(11, `r=${request.split(',r=')[1]}server,s=c2FsdA==,i=1`),
@@ -36,10 +37,14 @@ interface ScriptedLogin {
   readonly sentAfterwards: Promise<string>
 }
 
-export async function startScriptedLogin(t: TestContext, script: LoginScript): Promise<ScriptedLogin> {
+export async function startScriptedLogin(
+  t: TestContext,
+  script: LoginScript,
+  { tls = true } = {},
+): Promise<ScriptedLogin> {
   const { key, certificate } = createSelfSignedCertificate()
   const sentAfterwards = Promise.withResolvers<string>()
-  const server = createServer({ key, cert: certificate, ALPNProtocols: ['postgresql'] }, (socket) => {
+  function serve(socket: Socket): void {
     const remaining = [...script]
     // A client that refuses the server may reset the connection.
     socket.on('error', () => undefined)
@@ -53,12 +58,16 @@ export async function startScriptedLogin(t: TestContext, script: LoginScript): P
       }
       socket.write(Buffer.concat(names.map((name) => MESSAGES[name](String(request)))))
     })
-  })
+  }
+
+  const server = tls
+    ? createTlsServer({ key, cert: certificate, ALPNProtocols: ['postgresql'] }, serve)
+    : createServer(serve)
   await once(server.listen(0, '127.0.0.1'), 'listening')
   defer(t, () => server.close())
   const { port } = server.address() as AddressInfo
   return {
-    url: `postgres://user:secret@127.0.0.1:${port}/prices?sslmode=no-verify&sslnegotiation=direct`,
+    url: `postgres://user:secret@127.0.0.1:${port}/prices?${tls ? 'sslmode=no-verify&sslnegotiation=direct' : 'sslmode=disable'}`,
     sentAfterwards: sentAfterwards.promise,
   }
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { connectDatabase } from '../../../../src/db/connection/connection.ts'
 import { parseConnectionString } from '../../../../src/lib/connection-string.ts'
+import { getErrorCode } from '../../../../src/lib/errors.ts'
 import { type LoginScript, startScriptedLogin } from '../../../helpers/db/scripted-login.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
@@ -73,6 +74,22 @@ it('require_auth refuses unknown methods, and a mix with negated ones', () => {
   for (const value of ['scram', '!pasword', 'md5,!password', '!password,md5', 'md5,']) {
     assert.throws(() => parseConnectionString(`require_auth=${value}`), { code: 'invalid-connection-string' })
   }
+})
+
+for (const tls of [true, false]) {
+  it(`a server that asks for GSSAPI fails only the connection, ${tls ? 'with' : 'without'} TLS`, async (t) => {
+    const { url } = await startScriptedLogin(t, [['gss']], { tls })
+    await assert.rejects(
+      connectDatabase({ logger: new RecordingLogger() }, url),
+      (error: Error) => getErrorCode(error.cause) === 'unsupported-authentication',
+    )
+  })
+}
+
+it('channel_binding=require refuses an offer of binding without TLS', async (t) => {
+  const { url, sentAfterwards } = await startScriptedLogin(t, [['boundOffer']], { tls: false })
+  await assert.rejects(connectDatabase({ logger: new RecordingLogger() }, `${url}&channel_binding=require`))
+  assert.equal(await sentAfterwards, '')
 })
 
 it('a protection that is not enforced is logged once', async (t) => {
