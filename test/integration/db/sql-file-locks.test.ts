@@ -15,7 +15,7 @@ const LOCK_PRICES = 'LOCK TABLE prices IN SHARE UPDATE EXCLUSIVE MODE'
 const GAVE_UP = { code: 3, stderr: new RegExp(SQL_STATE.lockNotAvailable) }
 
 /** Rejects if psql fails. */
-function runScript({ url }: TestDatabase, script: string): Promise<{ readonly stderr: string }> {
+function runScript({ url }: Pick<TestDatabase, 'url'>, script: string): Promise<{ readonly stderr: string }> {
   const variables = ['ON_ERROR_STOP=1', 'VERBOSITY=verbose', `network=${network}`, 'keep_days=90', 'day=1']
   const running = promisify(execFile)('psql', ['--no-psqlrc', url, ...variables.map((variable) => `--set=${variable}`)])
   running.child.stdin?.end(script)
@@ -42,6 +42,23 @@ describe('the files in sql/ behind a lock', { skip, concurrency: true }, () => {
     await openTransaction(database, LOCK_PRICES)
     const script = deleteOldDays.replace(/(?<=max_lock_attempts CONSTANT integer := )\d+/, '2')
     await assert.rejects(runScript(database, script), GAVE_UP)
+  })
+
+  it('delete-old-days.sql outlasts the statement timeout, and leaves no setting behind when it fails', async (t) => {
+    const database = await createHistory(t)
+    await openTransaction(database, LOCK_PRICES)
+    const url = new URL(database.url)
+    url.searchParams.set('options', '-cstatement_timeout=1500')
+    const script = deleteOldDays
+      .replace(/(?<=max_lock_attempts CONSTANT integer := )\d+/, '1')
+      .replace('ON_ERROR_STOP on', 'ON_ERROR_STOP off')
+    const printSettings = `
+      SELECT current_setting('statement_timeout') || current_setting('gossip_price.network')
+        || current_setting('gossip_price.keep_days') AS settings \\gset
+      \\warn :settings`
+    const { stderr } = await runScript({ url: url.href }, script + printSettings)
+    assert.match(stderr, GAVE_UP.stderr)
+    assert.match(stderr, /^1500ms$/m)
   })
 
   const scripts = {
