@@ -1,3 +1,3 @@
-import { importBatch } from '../helpers/test-batch.ts'
+import { importTests, listBatch } from '../helpers/test-batch.ts'
 
-await importBatch(1)
+await importTests(listBatch(1))
