@@ -12,6 +12,7 @@ export const WRITER_PRIVILEGES: Readonly<Record<string, readonly string[]>> = {
     'is_sign_data',
     'start_of_day',
     'daily_prices',
+    'warn_about_time_zone',
   ],
 }
 
