@@ -180,6 +180,8 @@ export async function addNode(
   const history = new Set(log.committed)
   node.start()
   await waitUntilActive({ cluster, node })
+  // A node signs even before it has created its tables.
+  await log.until(() => log.findRecords(node.name, /^committed /).length > 0, `${node.name} has stored a row`)
   const watch = await watchTable(await node.getDatabaseUrl())
   try {
     await watch.until((rows) => {
