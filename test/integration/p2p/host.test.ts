@@ -59,16 +59,27 @@ describe('the libp2p host', { timeout: 300_000 }, () => {
     await leaving.stop()
     await until(() => node.host.getPeers().length === 1, 'the peer has left')
 
-    const addPeers = async (count: number) => {
-      for (let index = 0; index < count; index++) {
-        const peerId = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
-        await peerStore.merge(peerId, { protocols: ['/reported-by-others'] })
-      }
+    const addPeer = async () => {
+      const peerId = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
+      await peerStore.merge(peerId, { protocols: ['/reported-by-others'] })
+      return peerId
     }
-    await addPeers(MAX_KNOWN_PEERS - 1)
+    const addPeers = async (count: number) => {
+      for (let index = 0; index < count; index++) await addPeer()
+    }
+    const oldPeer = await addPeer()
+    await addPeers(MAX_KNOWN_PEERS - 3)
+    const newPeer = await addPeer()
     assert.equal(await peerStore.has(leaving.host.peerId), true)
     await addPeers(100)
-    assert.equal(await peerStore.has(leaving.host.peerId), false)
+    await until(async () => !(await peerStore.has(oldPeer)), 'the old peer is forgotten')
+    assert.equal(await peerStore.has(newPeer), true)
+
+    // libp2p can still update a peer after it has left, which makes it the newest one again.
+    await until(async () => {
+      await addPeers(100)
+      return !(await peerStore.has(leaving.host.peerId))
+    }, 'the peer that has left is forgotten')
     assert.equal(await peerStore.has(staying.host.peerId), true)
     const listOtherPeers = async () => (await peerStore.all()).filter(({ id }) => !id.equals(node.host.peerId))
     await until(async () => (await listOtherPeers()).length === MAX_KNOWN_PEERS + 1, 'the store is at its limit')
