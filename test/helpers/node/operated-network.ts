@@ -25,6 +25,8 @@ import { OperatedNode } from './operated-node.ts'
 
 export const ROUND_MS = 8 * HOUR_MS
 export const ROUNDS_PER_DAY = DAY_MS / ROUND_MS
+/** A day is signed in the second round of the next day. */
+const SIGNING_ROUND = 1
 /** In each round, the clock runs in steps for long enough to sign a day. It then jumps to the next round. */
 const STEP_MS = 10_000
 const STEPS_PER_ROUND = 18
@@ -179,8 +181,23 @@ export class OperatedNetwork {
     for (let index = 0; index < count * ROUNDS_PER_DAY; index++) await this.runRound()
   }
 
+  /** A cheaper {@link runDays}, which skips {@link runMinutes} except in the rounds in which a day is signed. */
+  async fastForwardDays(count: number): Promise<void> {
+    for (let index = 0; index < count * ROUNDS_PER_DAY; index++) {
+      await this.#writeRound()
+      if (this.round % ROUNDS_PER_DAY === SIGNING_ROUND) await this.runMinutes()
+      await this.#endRound()
+    }
+  }
+
   /** @param beforeWriting - runs while the round's rows are only on the nodes' disks */
   async runRound(beforeWriting?: (rows: readonly PriceRow[]) => Promise<void>): Promise<void> {
+    await this.#writeRound(beforeWriting)
+    await this.runMinutes()
+    await this.#endRound()
+  }
+
+  async #writeRound(beforeWriting?: (rows: readonly PriceRow[]) => Promise<void>): Promise<void> {
     const rows = [...this.nodes.values()].flatMap((node) => this.#propose(node))
     for (const node of this.nodes.values()) node.pendingRows.flush()
     await beforeWriting?.(rows)
@@ -188,7 +205,9 @@ export class OperatedNetwork {
     for (const node of this.nodes.values()) {
       await this.#finish(node.audit(this.#newNodes.delete(node) ? 0 : this.round - 1))
     }
-    await this.runMinutes()
+  }
+
+  async #endRound(): Promise<void> {
     await this.#syncHistory()
     this.clock.compute((this.round + 1) * ROUND_MS - this.clock.now().wallMs)
   }

@@ -74,7 +74,7 @@ describe('after a single node has lost its key', () => {
     const advice = parseAdvice(getHold(bob))
     assert.deepEqual(advice, { GP_SIGNERS: `${B}@${firstRound + 1}-,${A}@${firstRound}-${firstRound}` })
     assert.ok(getHold(bob)?.includes(formatUtcTime(firstRound * ROUND_MS + 8 * DAY_MS)))
-    await network.runDays(2)
+    await network.fastForwardDays(2)
     assert.equal(await countRecords(), 1, 'the second day is signed as usual')
     await start([bob], advice)
     await assertAllKept(2)
@@ -89,7 +89,7 @@ describe('after a single node has lost its key', () => {
 
   it('the printed list restores a day that the old key signed after its last price', async (t) => {
     const { network, start, firstRound, getHold, assertAllKept } = await openNetwork(t, [alice], 1)
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     network.clock.compute(ROUND_MS)
     await network.runMinutes()
     await network.stop(alice)
@@ -116,7 +116,7 @@ describe('after a single node has lost its key', () => {
       GP_SIGNERS: [env.GP_SIGNERS, ...newSigners].join(),
       GP_MINIMUMSIGNERCOUNT: '3',
     })
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     await network.runMinutes()
     assert.deepEqual([await countRecords(), (await network.readServedIds()).length], [2, network.honestRows.length + 1])
   })
@@ -128,7 +128,7 @@ describe('after a single node has lost its key', () => {
 
   it('the hold outlasts the week and a restart, and then leaves a warning', async (t) => {
     const { network, start, getHold, assertAllKept } = await replaceSingleKey(t, 1)
-    await network.runDays(8)
+    await network.fastForwardDays(8)
     await start([bob])
     await network.runRound()
     await start([bob], parseAdvice(getHold(bob)))
@@ -146,12 +146,12 @@ describe('a change of the signers', () => {
     const previous = { ...env }
     const advice = parseAdvice(await getRefusal(alice, { GP_SIGNERS: [A, B, C].join() }))
     await start([alice], previous)
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     await network.runRound()
     const lastRound = network.round - 1
     await network.stop(dave)
     await start([alice, bob, carol], advice)
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     assert.equal(await countRecords(), 1)
 
     const [explanation = ''] = getHold(bob)?.split('GP_SIGNERS=') ?? []
@@ -168,7 +168,7 @@ describe('a change of the signers', () => {
     assert.match(refusal, /GP_NETWORK/)
     const expected = { GP_SIGNERS: [A, ...[B, C, D].map((address) => `${address}@${network.round}-`)].join() }
     await start([bob, carol, dave])
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     await network.runRound()
     assert.deepEqual([await countRecords(), parseAdvice(getHold(bob))], [0, expected])
 
@@ -184,7 +184,7 @@ describe('a change of the signers', () => {
     for (const key of [bob, carol, dave]) await network.useDatabase(key)
     const newSigners = [B, C, D].map((address) => `${address}@${firstRound + 7}-`)
     await start(FOUR, { GP_SIGNERS: [A, ...newSigners].join(), GP_MINIMUMSIGNERCOUNT: '3' })
-    await network.runDays(3)
+    await network.fastForwardDays(3)
     await network.runRound()
     const dayCounts = FOUR.map((key) => network.getNode(key).days.getSignedDays().length)
     assert.deepEqual(dayCounts, [3, 3, 3, 3])
@@ -192,13 +192,13 @@ describe('a change of the signers', () => {
 
   it("lets a fifth signer that has started first accept the old nodes' advice", async (t) => {
     const { network, start, getRefusal, assertAllKept } = await openNetwork(t, FOUR, 3)
-    await network.runDays(2)
+    await network.fastForwardDays(2)
     await start([erin], { GP_SIGNERS: [A, B, C, D, E].join() })
     await network.runRound()
     await start([...FOUR, erin], parseAdvice(await getRefusal(alice, {})))
     await assertAllKept(2)
 
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     await assert.rejects(start([erin], { GP_SIGNERS: [A, B, C, D].join() }), { code: 'bad-configuration' })
   })
 })
@@ -218,7 +218,7 @@ describe('after the quorum was raised', () => {
     const { network, env, start, getHold, countRecords, assertAllKept } = await runWithQuorumOfTwo(t)
     for (const key of FOUR) await network.loseDisk(key)
     await start(FOUR, { GP_MINIMUMSIGNERCOUNT: '3' })
-    await network.runDays(4)
+    await network.fastForwardDays(4)
     const advice = parseAdvice(getHold(dave))
     assert.deepEqual([await countRecords(), advice], [3, { ...env, GP_MINIMUMSIGNERCOUNT: '2' }])
     await start(FOUR, advice)
@@ -230,7 +230,7 @@ describe('after the quorum was raised', () => {
     const { network, start, getHold, assertAllKept } = await runWithQuorumOfTwo(t)
     await network.stop(dave)
     await start([alice, bob, carol], { GP_MINIMUMSIGNERCOUNT: '3' })
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     await start([erin], { GP_SIGNERS: [A, B, C, D, E].join() })
     await network.runMinutes()
     await network.getNode(erin).audit()
@@ -241,7 +241,7 @@ describe('after the quorum was raised', () => {
   it('a new observer copies the rows that a signed day lists, before its first session counts', async (t) => {
     const { network, start } = await runWithQuorumOfTwo(t)
     await start(FOUR, { GP_MINIMUMSIGNERCOUNT: '3' })
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     await network.useDatabase(erin)
     await start([erin])
     const observer = network.getNode(erin)
@@ -260,7 +260,7 @@ describe('after the quorum was raised', () => {
 describe('a planted row', () => {
   it('neither holds a day nor is signed into it, if it is forged or its keys or pair are invented', async (t) => {
     const { network, start, firstRound, plant, getHold, countRecords } = await openNetwork(t, FOUR, 3)
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     for (const key of FOUR) await network.stop(key)
     await network.runRound()
     await start(FOUR)
@@ -273,7 +273,7 @@ describe('a planted row', () => {
     assert.equal((await network.getNode(bob).audit()).length, 4)
     assert.equal(getHold(bob), undefined)
 
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     await network.runMinutes()
     assert.equal(await countRecords(), 2)
     assert.deepEqual(
@@ -295,7 +295,7 @@ describe('a planted row', () => {
 
     await start([alice, bob, carol], parseAdvice(getHold(bob)))
     await network.deleteRows([...planted.keys()])
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     await assertAllKept(1)
   })
 
@@ -304,7 +304,7 @@ describe('a planted row', () => {
     await network.runRound()
     const planted = await plant(network.round, [alice])
     network.clock.compute(ROUND_MS)
-    await network.runDays(1)
+    await network.fastForwardDays(1)
     assert.ok(getHold(bob))
     assert.deepEqual([await countRecords(), parseAdvice(getHold(bob))], [0, {}], 'a quorum of 1 is never offered')
     await network.deleteRows([...planted.keys()])
