@@ -1,20 +1,28 @@
+import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { basename, resolve } from 'node:path'
 import { after, before, it } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { ROOT } from './documents.ts'
 
-const BATCH_COUNT = 2
+const BATCHES_PER_KIND = 2
+/** The files directly in `test/smoke` are not batched, because they spend most of their time waiting for child processes. */
+const PATTERNS_BY_KIND: Readonly<Record<string, string>> = {
+  unit: 'test/{property,unit}/**/*.test.ts',
+  smoke: 'test/smoke/*/**/*.test.ts',
+}
 
-/** Lists the unit and property tests of the file `test/batches/NUMBER.ts`. */
-export function listBatch(number: number): string[] {
-  const files = globSync('test/{property,unit}/**/*.test.ts', { cwd: ROOT }).toSorted()
-  return files.filter((_, index) => index % BATCH_COUNT === number - 1)
+/** Lists the test files that belong to the batch `test/batches/KIND-NUMBER.ts`. */
+export function listBatch(batchFile: string): string[] {
+  const [kind = '', number] = basename(batchFile, '.ts').split('-')
+  const pattern = PATTERNS_BY_KIND[kind] ?? assert.fail(`${batchFile} is not a known kind of batch`)
+  const files = globSync(pattern, { cwd: ROOT }).toSorted()
+  return files.filter((_, index) => index % BATCHES_PER_KIND === Number(number) - 1)
 }
 
 /**
  * Lets many test files share this process, which saves importing the sources for each of them. `--test-isolation=none` does the same,
- * but for the whole run, which would leave one core idle and put the smoke tests into that process too.
+ * but for the whole run, which would leave one core idle.
  */
 export async function importTests(files: readonly string[]): Promise<void> {
   process.on('exit', reportEarlyExit)

@@ -21,18 +21,22 @@ export function mockSlowDns(t: TestContext): SlowDns {
     else realLookup(host, options, callback)
   })
 
+  function answer(result: string | Error = '127.0.0.1'): void {
+    for (const { options, callback } of waiting.splice(0)) {
+      if (result instanceof Error) callback(result, [])
+      else if (options.all === true) callback(null, [{ address: result, family: 4 }])
+      else callback(null, result, 4)
+    }
+  }
+  // Lookups are tracked for the whole process, so an unanswered one would hold up later tests.
+  t.after(() => answer(new Error('the test has ended')))
+
   return {
     listWaitingHosts: () => waiting.map(({ host }) => host),
     async waitForLookup() {
       await until(() => waiting.length > 0, 'a name is looked up')
     },
-    answer(result = '127.0.0.1') {
-      for (const { options, callback } of waiting.splice(0)) {
-        if (result instanceof Error) callback(result, [])
-        else if (options.all === true) callback(null, [{ address: result, family: 4 }])
-        else callback(null, result, 4)
-      }
-    },
+    answer,
   }
 }
 

@@ -18,7 +18,6 @@ import {
 import { until } from '../../helpers/until.ts'
 
 const network = new Libp2pNetwork()
-afterEach(() => network.stop())
 
 /** A protobuf field with fewer than 128 bytes. */
 const encodeField = (number: number, content: Uint8Array): Buffer =>
@@ -47,6 +46,8 @@ async function startLine(options: NodeOptions): Promise<{ a: TestNode; hub: Test
 }
 
 describe("gossipsub's private members", () => {
+  afterEach(() => network.stop())
+
   it('forwardMessage, getMeshPeers: a message is not forwarded to a peer that its author reaches', async () => {
     const { a, hub, b } = await startLine({
       validate: async (text) => (text === 'by the author' ? acceptFromAuthor : accept),
@@ -162,6 +163,8 @@ describe("gossipsub's private members", () => {
 })
 
 describe("the DHT's private members", () => {
+  afterEach(() => network.stop())
+
   it('network.sendRequest: peers are discovered without being dialed', async () => {
     const [hub, first, second] = await Promise.all([1, 2, 3].map(() => network.startNode({ idle: true })))
     assert.ok(hub && first && second)
@@ -231,6 +234,8 @@ describe("the DHT's private members", () => {
 })
 
 describe("the relay transport's private members", () => {
+  afterEach(() => network.stop())
+
   it('reservationStore.hasReservation: a node does not listen at a relay through which it was dialed', async (t) => {
     const relay = await network.startNode({ idle: true })
     const [caller, target] = await network.startNodes(2, { listen: [], idle: true })

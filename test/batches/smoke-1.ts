@@ -1,3 +1,3 @@
 import { importTests, listBatch } from '../helpers/test-batch.ts'
 
-await importTests(listBatch(2))
+await importTests(listBatch(import.meta.filename))
