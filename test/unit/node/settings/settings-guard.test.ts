@@ -5,6 +5,8 @@ import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
 import { assertSettingsKeepHistory } from '../../../../src/node/settings/settings-guard.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { parseReportedSigners } from '../../../../src/protocol/signer-set.ts'
+import { getRoundAt } from '../../../../src/protocol/statement.ts'
+import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { defer } from '../../../helpers/defer.ts'
@@ -32,17 +34,25 @@ interface Restart {
   readonly intervalMs?: number
   /** Whether the disk has a written row that A, B and C have signed. */
   readonly hasRow?: boolean
+  /** Whether the disk also has a row with the new round length. */
+  readonly hasNewRow?: boolean
+  readonly hasSavedSettings?: boolean
+  readonly hasMembers?: boolean
 }
 
 /** Restarts a node that has run with `previousSigners`, and returns the variables that it refuses. */
 async function restart(t: TestContext, options: Restart) {
   const { signers = [A, B, C], previousSigners = [A, B, C] } = options
   const { minimumSigners = 3, intervalMs = INTERVAL_MS, hasRow = true } = options
+  const { hasNewRow = false, hasSavedSettings = true, hasMembers = false } = options
   const components = { clock: new ManualClock({ wallMs: OBSERVED_AT }), logger: new RecordingLogger() }
   const disk = new NodeDisk(components, { directory: await temporaryDirectory(t) })
   defer(t, () => disk.close())
-  disk.settings.save(network, { intervalMs: INTERVAL_MS, signers: parseReportedSigners(previousSigners) })
+  if (hasSavedSettings) {
+    disk.settings.save(network, { intervalMs: INTERVAL_MS, signers: parseReportedSigners(previousSigners) })
+  }
   const rows = hasRow ? [priceRow()] : []
+  if (hasNewRow) rows.push(priceRow({ round: getRoundAt(OBSERVED_AT, intervalMs) }))
   disk.pendingRows.write({ keep: rows, release: [], reject: new Map() })
   disk.pendingRows.write({ keep: [], release: rows, reject: new Map() })
 
@@ -53,8 +63,9 @@ async function restart(t: TestContext, options: Restart) {
     minimumSigners,
     signers: parseReportedSigners(signers),
   })
+  const versions = () => (hasMembers ? [firstVersion([[alice, 'alice']], { minimum: 1 })] : [])
   try {
-    assertSettingsKeepHistory({ ...components, curve: testCurve, settings, versions: () => [], localSigner: A }, disk)
+    assertSettingsKeepHistory({ ...components, curve: testCurve, settings, versions, localSigner: A }, disk)
     return []
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
@@ -92,6 +103,18 @@ describe('assertSettingsKeepHistory', () => {
 
   it('accepts any list in a network that was open', async (t) => {
     for (const signers of [[], [A, B, D]]) assert.deepEqual(await restart(t, { previousSigners: [], signers }), [])
+  })
+
+  it('accepts any list after an upgrade from a release that saved no settings', async (t) => {
+    assert.deepEqual(await restart(t, { signers: [A, B, D], hasSavedSettings: false }), [])
+  })
+
+  it('accepts any list that the members have agreed on', async (t) => {
+    assert.deepEqual(await restart(t, { signers: [A, B, D], hasMembers: true }), [])
+  })
+
+  it('accepts another round length if the node has prices of both lengths', async (t) => {
+    assert.deepEqual(await restart(t, { intervalMs: INTERVAL_MS / 2, hasNewRow: true }), [])
   })
 
   it('refuses another round length once the node has prices', async (t) => {
