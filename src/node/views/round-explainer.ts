@@ -95,7 +95,7 @@ export class RoundExplainer {
       endTime: formatApiTime(endMs),
       known: record !== undefined || nowMs < startMs || incompletePairs.length > 0 || statements.length > 0,
       sentences: [
-        ...this.#describeRound(round, record, rememberedStatements),
+        ...this.#describeRound(round, record, rememberedStatements, rowsById.size > 0),
         ...this.#describeLeftOutProposals(statements),
         ...incompletePairs.map((pair) => `The database is missing ${pair} prices that were signed in this round.`),
         describeTable(page, rowsById.size),
@@ -110,7 +110,12 @@ export class RoundExplainer {
   }
 
   /** Describes when the round ran, and what this node saw of it. */
-  #describeRound(round: Round, record: RoundRecord | undefined, statements: readonly Story[]): readonly string[] {
+  #describeRound(
+    round: Round,
+    record: RoundRecord | undefined,
+    statements: readonly Story[],
+    hasRows: boolean,
+  ): readonly string[] {
     const { clock, settings } = this.#options
     const startMs = round * settings.intervalMs
     const endMs = startMs + settings.intervalMs
@@ -125,14 +130,21 @@ export class RoundExplainer {
     const hasMissedStart = startMs < this.#startedAtMs
     if (hasMissedStart) sentences.push(`This node was started during the round, at ${nodeStartedAt}.`)
 
-    if (record !== undefined) sentences.push(...this.#describeActivity(round, record, statements))
+    const mayHaveMissedProposals = hasMissedStart || hasRows
+    if (record !== undefined)
+      sentences.push(...this.#describeActivity(round, record, statements, mayHaveMissedProposals))
     else if (hasMissedStart) sentences.push('This node received nothing for this round.')
     else sentences.push('This node only remembers more recent rounds.')
     return sentences
   }
 
   /** Describes the statements that arrived, this node's own proposals, and its connections. */
-  #describeActivity(round: Round, record: RoundRecord, statements: readonly Story[]): readonly string[] {
+  #describeActivity(
+    round: Round,
+    record: RoundRecord,
+    statements: readonly Story[],
+    mayHaveMissedProposals: boolean,
+  ): readonly string[] {
     const { clock, settings, localSigner } = this.#options
     const { statementCount, proposalFailures, maxPeerCount, reachabilityProblem } = record
     const { pairs, source } = settings.at(round)
@@ -143,6 +155,8 @@ export class RoundExplainer {
     } else {
       const isWaitingForChain = clock.now().wallMs < round * settings.intervalMs + getSourceDelayMs(source)
       if (isWaitingForChain) sentences.push('The chain has not confirmed its price yet.')
+      else if (mayHaveMissedProposals)
+        sentences.push('No statements for this round have reached this node since it started.')
       else sentences.push('No statements arrived for this round: no reachable node proposed a price.')
       // If there are statements, their explanations already mention the reachability problem.
       if (reachabilityProblem !== undefined) sentences.push(toSentence(reachabilityProblem))

@@ -73,6 +73,20 @@ describe('RoundExplainer', () => {
     assert.match(getExplanation(), /This node was connected to no other node during the round\.$/)
   })
 
+  it("doesn't claim that nobody proposed a price if the table has one", () => {
+    const { rounds, now, explain } = createRounds()
+    rounds.recordConnections(now(), 1, undefined)
+    assert.doesNotMatch(explain(now(), [createCommittedRow()]).sentences.join(' '), /proposed a price/)
+  })
+
+  it("doesn't claim that nobody proposed a price if it has missed the start of the round", async () => {
+    const clock = new ManualClock()
+    await clock.advance(INTERVAL_MS / 2)
+    const { rounds, now, getExplanation } = createRounds(alice, clock)
+    rounds.recordConnections(now(), 1, undefined)
+    assert.doesNotMatch(getExplanation(), /proposed a price/)
+  })
+
   it('reports that an on-chain price is not confirmed yet, which is not a failure', async () => {
     const { clock, rounds, now, getExplanation } = createRounds(alice, new ManualClock(), [], 'uniswap-v3')
     rounds.recordConnections(now(), 1, undefined)
