@@ -24,9 +24,12 @@ export function listBatch(batchFile: string): string[] {
  * Lets many test files share this process, which saves importing the sources for each of them. `--test-isolation=none` does the same,
  * but for the whole run, which would leave one core idle.
  */
-export async function importTests(files: readonly string[]): Promise<void> {
+export async function importTests(files: readonly string[], { exitTimeoutMs = 60_000 } = {}): Promise<void> {
   process.on('exit', reportEarlyExit)
-  after(() => process.off('exit', reportEarlyExit))
+  after(() => {
+    process.off('exit', reportEarlyExit)
+    setTimeout(reportOpenHandles, exitTimeoutMs).unref()
+  })
 
   // Some tests change the working directory or mock globals, so none may run while files are being imported.
   const imported = Promise.withResolvers<void>()
@@ -43,4 +46,12 @@ export async function importTests(files: readonly string[]): Promise<void> {
 function reportEarlyExit(): void {
   process.exitCode = 1
   process.stderr.write(`${new Error('the process exited before all of its tests had run').stack}\n`)
+}
+
+/** The runner would wait forever for a process in which a test has left a socket or a timer open, and never list the failed tests. */
+function reportOpenHandles(): void {
+  process.stderr.write(
+    `Error: the tests have left these handles open: ${process.getActiveResourcesInfo().join(', ')}\n`,
+  )
+  process.exit(1)
 }

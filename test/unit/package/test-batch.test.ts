@@ -6,13 +6,17 @@ import { type TestContext, describe, it } from 'node:test'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 /** Runs a batch with one test file, and returns its exit code. */
-async function runBatch(t: TestContext, source: string): Promise<number | null> {
+async function runBatch(t: TestContext, source: string, options = {}): Promise<number | null> {
   const file = join(await temporaryDirectory(t), 'example.mjs')
   writeFileSync(file, `import { it } from 'node:test'\n${source}`)
   const batch = `
     import { importTests } from ${JSON.stringify(import.meta.resolve('../../helpers/test-batch.ts'))}
-    await importTests(${JSON.stringify([file])})`
-  return spawnSync(process.execPath, ['--input-type=module', '--eval', batch], { env: {} }).status
+    await importTests(${JSON.stringify([file])}, ${JSON.stringify(options)})`
+  return spawnSync(process.execPath, ['--input-type=module', '--eval', batch], {
+    env: {},
+    timeout: 60_000,
+    killSignal: 'SIGKILL',
+  }).status
 }
 
 describe('a batch of tests', () => {
@@ -22,6 +26,10 @@ describe('a batch of tests', () => {
 
   it('fails if a file cannot be imported', async (t) => {
     assert.equal(await runBatch(t, "throw new Error('broken')"), 1)
+  })
+
+  it('fails instead of hanging if a test leaves a timer running', async (t) => {
+    assert.equal(await runBatch(t, "it('leaks', () => void setInterval(() => {}, 1_000))", { exitTimeoutMs: 1 }), 1)
   })
 
   it('fails if a test ends the process with exit code 0', async (t) => {
