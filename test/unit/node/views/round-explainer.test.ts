@@ -76,7 +76,9 @@ describe('RoundExplainer', () => {
   it("doesn't claim that nobody proposed a price if the table has one", () => {
     const { rounds, now, explain } = createRounds()
     rounds.recordConnections(now(), 1, undefined)
-    assert.doesNotMatch(explain(now(), [createCommittedRow()]).sentences.join(' '), /proposed a price/)
+    const explanation = explain(now(), [createCommittedRow()]).sentences.join(' ')
+    assert.match(explanation, /reached this node/)
+    assert.doesNotMatch(explanation, /proposed a price/)
   })
 
   it("doesn't claim that nobody proposed a price if it has missed the start of the round", async () => {
@@ -84,6 +86,7 @@ describe('RoundExplainer', () => {
     await clock.advance(INTERVAL_MS / 2)
     const { rounds, now, getExplanation } = createRounds(alice, clock)
     rounds.recordConnections(now(), 1, undefined)
+    assert.match(getExplanation(), /reached this node/)
     assert.doesNotMatch(getExplanation(), /proposed a price/)
   })
 
