@@ -23,7 +23,7 @@ async function findAddresses({ host }: TestNode, wanted: TestNode, signal: Abort
   return multiaddrs.map(String)
 }
 
-describe('the DHT of an old node', () => {
+describe('the DHT of a long-running node', () => {
   const network = new Libp2pNetwork()
   afterEach(() => network.stop())
 
