@@ -25,10 +25,12 @@ export function listBatch(batchFile: string): string[] {
  * but for the whole run, which would leave one core idle.
  */
 export async function importTests(files: readonly string[], { exitTimeoutMs = 60_000 } = {}): Promise<void> {
+  let isImporting = true
   process.on('exit', reportEarlyExit)
   after(() => {
     process.off('exit', reportEarlyExit)
-    setTimeout(reportOpenHandles, exitTimeoutMs).unref()
+    // If a filter skips the whole first file, Node.js runs this hook before the tests.
+    if (!isImporting) setTimeout(reportOpenHandles, exitTimeoutMs).unref()
   })
 
   // Some tests change the working directory or mock globals, so none may run while files are being imported.
@@ -39,6 +41,7 @@ export async function importTests(files: readonly string[], { exitTimeoutMs = 60
       it(`${file} can be imported`, () => Promise.reject(error))
     })
   }
+  isImporting = false
   imported.resolve()
 }
 
