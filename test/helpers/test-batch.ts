@@ -5,19 +5,21 @@ import { after, before, it } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { ROOT } from './documents.ts'
 
-const BATCHES_PER_KIND = 2
-/** The files directly in `test/smoke` are not batched, because they spend most of their time waiting for child processes. */
-const PATTERNS_BY_KIND: Readonly<Record<string, string>> = {
-  unit: 'test/{property,unit}/**/*.test.ts',
-  smoke: 'test/smoke/*/**/*.test.ts',
+/**
+ * Smoke tests often wait, so with fewer batches, one of them would still be running when all other processes have finished. The files
+ * directly in `test/smoke` are not batched, because they spend most of their time waiting for child processes.
+ */
+const BATCHES_BY_KIND: Readonly<Record<string, { readonly pattern: string; readonly count: number }>> = {
+  unit: { pattern: 'test/{property,unit}/**/*.test.ts', count: 2 },
+  smoke: { pattern: 'test/smoke/*/**/*.test.ts', count: 3 },
 }
 
 /** Lists the test files that belong to the batch `test/batches/KIND-NUMBER.ts`. */
 export function listBatch(batchFile: string): string[] {
   const [kind = '', number] = basename(batchFile, '.ts').split('-')
-  const pattern = PATTERNS_BY_KIND[kind] ?? assert.fail(`${batchFile} is not a known kind of batch`)
+  const { pattern, count } = BATCHES_BY_KIND[kind] ?? assert.fail(`${batchFile} is not a known kind of batch`)
   const files = globSync(pattern, { cwd: ROOT }).toSorted()
-  return files.filter((_, index) => index % BATCHES_PER_KIND === Number(number) - 1)
+  return files.filter((_, index) => index % count === Number(number) - 1)
 }
 
 /**
