@@ -83,6 +83,15 @@ describe('a signer that closes a round', () => {
     assert.deepEqual([await sign(LATE), await sign(NEXT)], ['old-round', 'signed'])
   })
 
+  it('signs in open rounds again after its clock was briefly far ahead', async (t) => {
+    const { signer, sign } = await start(t)
+    await sign(FIRST)
+    const futureRound = round(ROUND + 50_000)
+    assert.deepEqual(signer.closeRound(network, futureRound), [])
+    signer.forgetBefore(network, round(futureRound + 1))
+    assert.deepEqual([await sign(NEXT), await sign(statement({ round: futureRound }))], ['signed', 'old-round'])
+  })
+
   it('keeps its promise after pruning, as when its clock was far ahead', async (t) => {
     const { signer, sign } = await start(t)
     await sign(FIRST)
