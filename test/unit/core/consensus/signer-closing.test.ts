@@ -95,6 +95,7 @@ describe('a signer that closes a round', () => {
   it('keeps its promise after pruning, as when its clock was far ahead', async (t) => {
     const { signer, sign } = await start(t)
     await sign(FIRST)
+    await sign(statement({ proposer: bob.address, round: NEXT.round }))
     for (const closed of [ROUND, NEXT.round]) signer.closeRound(network, closed)
     signer.forgetBefore(network, round(ROUND + 50))
     assert.deepEqual([await sign(LATE), await sign(NEXT)], ['old-round', 'old-round'])
