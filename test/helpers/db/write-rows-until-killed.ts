@@ -27,13 +27,13 @@ import { createNetworkSettings } from '../core/traffic.ts'
 // to which the test responds with `ID OUTCOME`. In runs 0 and up, it accepts and creates statements until it is killed.
 // In run −1, it writes the remaining rows. Other signers' statements in `steadily` are the same in every run, and all
 // other statements differ.
-const PAIRS = 400
 const NEW_PAIRS_A_RUN = 12
 const OVERLAP = 6
 
-const [, , directory = '', runText = '', startedText = ''] = process.argv
+const [, , directory = '', runText = '', startedText = '', runCountText = '', minLinesText = ''] = process.argv
 const run = Number(runText)
 const startedAtMs = Number(startedText)
+const minLines = Number(minLinesText)
 const STDOUT = 1
 /** Writes synchronously, so that printed lines are not lost by a kill. Retries while the pipe is full. */
 function print(line: string): void {
@@ -52,7 +52,7 @@ const attest = attestBy(curve)
 const clock = systemClock
 const logger = new RecordingLogger()
 const counters = new RecordingCounters()
-const pairs = Array.from({ length: PAIRS }, (_, index) => `P${index}-USD`)
+const pairs = Array.from({ length: Number(runCountText) * minLines }, (_, index) => `P${index}-USD`)
 const settings = createFixedSettings(
   createNetworkSettings({ network: 'test-network', signers: 4, pairs, quietPeriodMs: 20, minimumSigners: 3 }),
 )
@@ -168,7 +168,9 @@ writer.start()
 for (const attestation of signer.loadUnfinished(settings)) driver.handle({ kind: 'restored', attestation })
 print('started')
 
-for (const pair of run < 0 ? [] : pairs.slice(Math.max(0, run * NEW_PAIRS_A_RUN - OVERLAP))) {
+// A pair that an earlier run has handled may print nothing. So each run ends with `minLines` pairs that no earlier run could reach.
+const pairsOfRun = run < 0 ? [] : pairs.slice(Math.max(0, run * NEW_PAIRS_A_RUN - OVERLAP), (run + 1) * minLines)
+for (const pair of pairsOfRun) {
   const receive = (attestation: Attestation): void => driver.handle({ kind: 'received', attestation, reemit: false })
   const observedAt = Date.now()
   const now = { pair, observedAt, price: price(`${run + 2}`) }

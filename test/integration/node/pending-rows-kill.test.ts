@@ -89,7 +89,8 @@ async function runUntilKilled(
   record: NodeRecord,
   options: { readonly args: readonly string[]; readonly isUnavailable: boolean; readonly isDone: () => boolean },
 ): Promise<void> {
-  const child = spawn(process.execPath, [PROGRAM, ...options.args], { stdio: ['pipe', 'pipe', 'inherit'] })
+  const args = [PROGRAM, ...options.args, `${KILLS}`, `${LINES_BEFORE_A_KILL}`]
+  const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] })
   defer(t, () => void child.kill('SIGKILL'))
   child.stdin.on('error', () => undefined)
   const closed = once(child, 'close')
