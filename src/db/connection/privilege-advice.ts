@@ -13,6 +13,7 @@ export const WRITER_PRIVILEGES: Readonly<Record<string, readonly string[]>> = {
     'start_of_day',
     'daily_prices',
     'warn_about_time_zone',
+    'warn_about_hours',
   ],
 }
 

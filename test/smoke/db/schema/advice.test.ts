@@ -45,6 +45,24 @@ describe('daily prices', () => {
     }
   })
 
+  it('are empty, and warn once, if the hours do not end after they start', async (t) => {
+    const database = await createDatabase(t)
+    const client = new Client(database.url)
+    await client.connect()
+    database.defer(() => client.end())
+    const severities: unknown[] = []
+    client.on('notice', ({ severity }) => severities.push(severity))
+
+    for (const hours of [
+      ['23:00', '00:00'],
+      ['17:00', '17:00'],
+      ['18:00', '17:00'],
+    ]) {
+      const { rows } = await client.query("SELECT DISTINCT rounds, signed FROM daily_prices('UTC', $1, $2)", hours)
+      assert.deepEqual([rows, severities.splice(0)], [[{ rounds: '0', signed: false }], ['WARNING']], hours.join())
+    }
+  })
+
   it('have the same dates with any DateStyle', async (t) => {
     const database = await createDatabase(t)
     const to = new Date(Date.now() - DAY_MS).toISOString().slice(0, 10)
