@@ -100,7 +100,7 @@ export class NodeApi {
 }
 
 /**
- * Returns warnings that don't make the node unhealthy. There are two kinds:
+ * Returns warnings that don't make the node unhealthy. There are three kinds:
  *
  * - Messages for the operator. They are in the JSON field `requests`, which has nothing to do with HTTP requests.
  * - A message about the signers that are offline.
