@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { globSync } from 'node:fs'
-import { basename, resolve } from 'node:path'
+import { existsSync, globSync } from 'node:fs'
+import { basename, dirname, resolve } from 'node:path'
 import { after, before, it } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { ROOT } from './documents.ts'
@@ -16,10 +16,24 @@ const BATCHES_BY_KIND: Readonly<Record<string, { readonly pattern: string; reado
 
 /** Lists the test files that belong to the batch `test/batches/KIND-NUMBER.ts`. */
 export function listBatch(batchFile: string): string[] {
+  assertAllBatchesExist(dirname(resolve(ROOT, batchFile)))
   const [kind = '', number] = basename(batchFile, '.ts').split('-')
   const { pattern, count } = BATCHES_BY_KIND[kind] ?? assert.fail(`${batchFile} is not a known kind of batch`)
   const files = globSync(pattern, { cwd: ROOT }).toSorted()
   return files.filter((_, index) => index % count === Number(number) - 1)
+}
+
+/** Every batch checks this, because a test of it could be in the very batch that is missing. */
+function assertAllBatchesExist(directory: string): void {
+  for (const [kind, { count }] of Object.entries(BATCHES_BY_KIND)) {
+    for (let number = 1; number <= count; number++) {
+      const file = resolve(directory, `${kind}-${number}.ts`)
+      assert.ok(
+        existsSync(file),
+        `${file} is missing, so its tests would not run: restore it, or change BATCHES_BY_KIND`,
+      )
+    }
+  }
 }
 
 /**
