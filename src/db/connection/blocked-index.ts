@@ -17,7 +17,7 @@ FROM pg_stat_activity
 JOIN pg_locks USING (pid)
 WHERE datname = current_database() AND waitstart < clock_timestamp() - interval '${CHECK_INTERVAL_MS} ms'
   AND (
-    query ~ '^(CREATE|DROP) INDEX CONCURRENTLY (IF EXISTS public.)?prices_'
+    query ~ '^(CREATE|CREATE UNIQUE|DROP) INDEX CONCURRENTLY (IF EXISTS )?(public.)?prices_'
     OR pid IN (SELECT pid FROM pg_stat_progress_create_index)
   )`
 

@@ -8,8 +8,14 @@ import { OUR_TABLES } from './lock-holder.ts'
  * quickly and try again. The timeout is also well below `deadlock_timeout`: in a deadlock, the migration then gives way before Postgres
  * cancels the other query.
  */
-export const SET_LOCK_TIMEOUT = `
+const SET_LOCK_TIMEOUT = `
 SELECT set_config('lock_timeout', least(ceil(setting::bigint / 2.0), 1000)::text, true) FROM pg_settings WHERE name = 'deadlock_timeout'`
+
+export const BEGIN_MIGRATION = `
+BEGIN ISOLATION LEVEL READ COMMITTED;
+SET LOCAL search_path = public;
+SET LOCAL statement_timeout = 0;
+${SET_LOCK_TIMEOUT}`
 
 /**
  * Takes the lock that VACUUM uses on each existing table, which makes autovacuum give way. Postgres cancels autovacuum only after we

@@ -16,7 +16,7 @@ export interface SchemaEntry {
 }
 
 /** A database works with only one of these. */
-const MIGRATIONS_TABLES: ReadonlySet<string> = new Set(['gossip_price_migrations', 'pgmigrations'])
+export const MIGRATIONS_TABLES: ReadonlySet<string> = new Set(['gossip_price_migrations', 'pgmigrations'])
 const CHECKED_TYPES: ReadonlySet<string> = new Set(['TABLE', 'VIEW', 'FUNCTION', 'TRIGGER'])
 
 /** Lists the expected objects that don't exist. $1 contains their types, and $2 their names. Every role may run this query. */

@@ -8,6 +8,7 @@ import { disableLoadBalancing } from './load-balancing.ts'
 import { readPrivileges } from './migration-requirements.ts'
 import { readMigrationStatus } from './migration-status.ts'
 import { type SchemaEntry, findMissingObjects, formatObject, readSchema } from './schema-file.ts'
+import { readTableParts } from './table-parts.ts'
 
 /** These views show single rows with their signatures. The others show no more than `price_rounds` does. */
 const ROW_VIEWS: ReadonlySet<string> = new Set(['undisputed_prices', 'latest_price'])
@@ -20,9 +21,6 @@ WHERE relnamespace = 'public'::regnamespace AND relname = ANY ($1) AND NOT relro
   AND privilege_type = 'SELECT' AND grantee <> relowner`
 
 const FIND_FOREIGN_KEYS = `SELECT FROM pg_constraint WHERE confrelid = 'public.networks'::regclass`
-
-/** Matches a constraint in CREATE TABLE that calls one of our functions. */
-const FUNCTION_CONSTRAINT = /CONSTRAINT (?<constraint>\w+) CHECK \(public\.(?<called>\w+)\(.*\)\)/g
 
 /** Catches up on the work of the triggers that maintain `excluded_statements`. */
 const UPDATE_EXCLUDED_STATEMENTS = `
@@ -50,10 +48,8 @@ export async function recreateMissingObjects(client: Client, url: string): Promi
   if (missing.length === 0) return []
   await assertTablesAreComplete(client, url, missing)
 
-  const { owner, isOwner } = await readPrivileges(client, url)
-  const { isNewer } = await readMigrationStatus(client)
-  if (isNewer || isOwner !== true) {
-    const requirement = isNewer ? 'the newer release that has migrated it' : `a GP_DATABASEURL for the role ${owner}`
+  const requirement = await findRepairRequirement(client, url)
+  if (requirement !== undefined) {
     throw new TableUnavailableError(
       'not-migrated',
       `The database ${describeDatabase(url)} is missing: ${missing.map(formatObject).join(', ')}. ` +
@@ -61,6 +57,7 @@ export async function recreateMissingObjects(client: Client, url: string): Promi
     )
   }
 
+  const { owner } = await readPrivileges(client, url)
   // A function's body may refer to an object that comes later in the file.
   await client.query('SET LOCAL check_function_bodies = off')
   for (const { type, name, sql } of missing) {
@@ -75,12 +72,21 @@ export async function recreateMissingObjects(client: Client, url: string): Promi
   return missing
 }
 
+/** Returns what `migrate` must be run with, if this release or this role may not repair the database. */
+export async function findRepairRequirement(client: Client, url: string): Promise<string | undefined> {
+  const { isNewer } = await readMigrationStatus(client)
+  if (isNewer) return 'the newer release that has migrated the database'
+  const { owner, isOwner } = await readPrivileges(client, url)
+  return isOwner === true ? undefined : `a GP_DATABASEURL for the role ${owner}`
+}
+
 /** A repair must not hide the loss of a table, or an interrupted restore. */
 async function assertTablesAreComplete(client: Client, url: string, missing: readonly SchemaEntry[]): Promise<void> {
   const tables = missing.filter(({ type }) => type === 'TABLE').map(({ name }) => name)
   if (tables.length > 0) throw createIncompleteDatabaseError(url, `these tables are missing: ${tables.join(', ')}`)
 
   // pg_restore creates the foreign keys after the triggers.
+  if (!missing.some(({ type }) => type === 'TRIGGER')) return
   const { rowCount } = await client.query(FIND_FOREIGN_KEYS)
   if (rowCount === 0) throw createIncompleteDatabaseError(url, 'its foreign keys are missing')
 }
@@ -101,14 +107,15 @@ async function completeFunction(client: Client, signature: string): Promise<void
   const privileges = await findPrivileges(`FUNCTION ${signature}`)
   await client.query(privileges ?? `GRANT EXECUTE ON FUNCTION public.${signature} TO PUBLIC`)
 
-  const tables = (await readSchema()).filter(({ type }) => type === 'TABLE')
-  for (const table of tables) {
-    for (const match of table.sql.matchAll(FUNCTION_CONSTRAINT)) {
-      const { constraint, called } = match.groups ?? {}
-      if (!signature.startsWith(`${called}(`)) continue
-      // The constraint still exists if the function was renamed.
-      await client.query(`ALTER TABLE public.${table.name} DROP CONSTRAINT IF EXISTS ${constraint}, ADD ${match[0]}`)
-    }
+  const call = `public.${signature.slice(0, signature.indexOf('('))}(`
+  const checks = (await readTableParts()).filter(
+    ({ type, definition }) => type === 'CHECK' && definition.includes(call),
+  )
+  for (const { table, name, definition } of checks) {
+    // The constraint still exists if the function was renamed. `repairTables` validates it later, without blocking inserts.
+    await client.query(
+      `ALTER TABLE public.${table} DROP CONSTRAINT IF EXISTS ${name}, ADD CONSTRAINT ${name} CHECK ${definition} NOT VALID`,
+    )
   }
 }
 

@@ -1,7 +1,7 @@
 import { DatabaseError } from 'pg'
 import type { WriteResult } from '../../core/consensus/price-rows.ts'
 import type { StatementId } from '../../protocol/statement.ts'
-import { isServerFailure } from '../connection/sql-state.ts'
+import { SQL_STATE, isServerFailure } from '../connection/sql-state.ts'
 
 /** The CHECK constraints that our migrations put on `prices` and `equivocations`. A row that violates one can never be stored. */
 export const ROW_CONSTRAINTS: ReadonlySet<string> = new Set([
@@ -43,9 +43,17 @@ export function isRowError(error: unknown): error is DatabaseError {
  * @param database - the name of the database, for the message
  */
 export function classifyRowError(error: DatabaseError, database: string): WriteResult {
-  const { code, message, schema, table = '', constraint = '', where } = error
-  const isOurConstraint = schema === 'public' && ROW_TABLES.has(table) && ROW_CONSTRAINTS.has(constraint)
+  const { code, message, schema, table = '', constraint = '', column, where } = error
+  const isOurTable = schema === 'public' && ROW_TABLES.has(table)
+  const isOurConstraint = isOurTable && ROW_CONSTRAINTS.has(constraint)
   if (isOurConstraint) return { kind: 'rejected', reason: `SQLSTATE ${code}: ${message}` }
+
+  if (isOurTable && code === SQL_STATE.notNullViolation && column === 'created_time') {
+    const reason =
+      `${database} rejects rows, because the default of ${table}.created_time was dropped. Run \`gossip-price migrate\` as the ` +
+      'owner of the tables. The pending rows will then be written automatically.'
+    return { kind: 'deferred', reason }
+  }
 
   // The last line of the call stack is the outermost function, which is the trigger.
   const context = where === undefined ? '' : `, in ${where.split('\n').at(-1)}`

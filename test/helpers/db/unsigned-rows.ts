@@ -16,7 +16,7 @@ export interface LargeTableOptions {
 
 /**
  * Quickly fills a migrated database with rows that look like real ones, with four signatures each. The ids and signatures are
- * just hashes, which only an audit would notice. The database role must own the tables.
+ * just hashes, which only an audit would notice. The database role must be a superuser.
  */
 export async function fillLargeTable(
   url: string,
@@ -40,6 +40,8 @@ export async function fillLargeTable(
       `ALTER TABLE public.prices ENABLE TRIGGER USER,
         ${constraints.map(({ name, definition }) => `ADD CONSTRAINT ${name} ${definition}`).join(', ')}`,
     )
+    // Nodes would report a constraint that hasn't been validated.
+    await client.query(`UPDATE pg_constraint SET convalidated = true WHERE conrelid = 'public.prices'::regclass`)
     await client.query('COMMIT')
     await client.query('VACUUM (ANALYZE) public.prices')
   } finally {

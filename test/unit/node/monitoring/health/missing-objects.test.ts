@@ -4,9 +4,16 @@ import { createMissingObjectsCheck } from '../../../../../src/node/monitoring/he
 import { ManualClock } from '../../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../../helpers/recorders.ts'
 
+const KEY = { type: 'UNIQUE', table: 'prices', name: 'prices_slot', definition: '' } as const
+
 async function describeMissing(...types: string[]): Promise<string> {
   const findMissingObjects = async () => types.map((type) => ({ type, name: 'dropped', sql: '' }))
-  const components = { clock: new ManualClock(), logger: new RecordingLogger(), findMissingObjects }
+  const components = {
+    clock: new ManualClock(),
+    logger: new RecordingLogger(),
+    findMissingObjects,
+    findMissingParts: async () => [KEY],
+  }
   const { check, getProblem, stop } = createMissingObjectsCheck(components, 'prices')
   await check()
   stop()
@@ -18,4 +25,8 @@ it('the advice for missing objects is `migrate`, unless it would refuse because 
   const withTable = await describeMissing('TABLE', 'VIEW')
   assert.match(withTable, /docs\/repairs\.md/)
   assert.doesNotMatch(withTable, /gossip-price migrate/)
+})
+
+it('a missing key is reported even if no other object is missing', async () => {
+  assert.match(await describeMissing(), /prices_slot.*gossip-price migrate/)
 })
