@@ -3,20 +3,27 @@ import { execFile, execFileSync } from 'node:child_process'
 import { describe, it } from 'node:test'
 import { promisify } from 'node:util'
 import { SQL_STATE } from '../../../src/db/connection/sql-state.ts'
+import { DAY_MS } from '../../../src/lib/time.ts'
 import { leaveWaitingBuild, openTransaction, waitUntilQueued } from '../../helpers/db/locks.ts'
-import { createHistory, network, skip } from '../../helpers/db/old-rows.ts'
+import { FIRST_DAY, createHistory, network, skip } from '../../helpers/db/old-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { getOutcomeKinds, openPriceTable } from '../../helpers/db/price-tables.ts'
 import { readRepositoryFile } from '../../helpers/documents.ts'
+import { until } from '../../helpers/until.ts'
 
 /** The lock of VACUUM and of an index build. */
 const LOCK_PRICES = 'LOCK TABLE prices IN SHARE UPDATE EXCLUSIVE MODE'
+const CREATE_GO_TABLE = `
+CREATE TABLE rate (id text PRIMARY KEY, price text, first_signer text, sign_data text, lastsigned_time timestamp, created_time timestamp)`
+const FIND_LONG_WAIT = `
+SELECT mode FROM pg_locks
+WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND waitstart < now() - interval '3 s'`
 const GAVE_UP = { code: 3, stderr: new RegExp(SQL_STATE.lockNotAvailable) }
 
 /** Rejects if psql fails. */
 function runScript({ url }: Pick<TestDatabase, 'url'>, script: string): Promise<{ readonly stderr: string }> {
-  const variables = ['ON_ERROR_STOP=1', 'VERBOSITY=verbose', `network=${network}`, 'keep_days=90', 'day=1']
+  const variables = ['ON_ERROR_STOP=1', 'VERBOSITY=verbose', `network=${network}`, 'keep_days=90', `day=${FIRST_DAY}`]
   const running = promisify(execFile)('psql', ['--no-psqlrc', url, ...variables.map((variable) => `--set=${variable}`)])
   running.child.stdin?.end(script)
   return running
@@ -65,7 +72,8 @@ describe('the files in sql/ behind a lock', { skip, concurrency: true }, () => {
     'delete-network.sql': readRepositoryFile('sql/delete-network.sql'),
     // The script itself is on standard input, so it can't read any findings from there.
     'delete-invalid-rows.sql': readRepositoryFile('sql/delete-invalid-rows.sql').replace(/^\\copy .*/m, ''),
-    'rate.sql': `CREATE TABLE rate (); ${readRepositoryFile('sql/rate.sql').replace("'gossip-price'", `'${network}'`)}`,
+    'repair-rows.sql': readRepositoryFile('sql/repair-rows.sql'),
+    'rate.sql': `${CREATE_GO_TABLE}; ${readRepositoryFile('sql/rate.sql').replace("'gossip-price'", `'${network}'`)}`,
   }
   for (const [name, script] of Object.entries(scripts)) {
     it(`${name} gives up`, async (t) => {
@@ -75,6 +83,40 @@ describe('the files in sql/ behind a lock', { skip, concurrency: true }, () => {
       await assert.rejects(runScript(database, script), GAVE_UP)
     })
   }
+
+  for (const [name, script] of Object.entries({ ...scripts, 'delete-old-days.sql': deleteOldDays })) {
+    it(`${name} waits until autovacuum would give way, without blocking inserts`, async (t) => {
+      const database = await createHistory(t)
+      const vacuum = await openTransaction(database, LOCK_PRICES)
+      async function giveWay(): Promise<void> {
+        const wait = await until(
+          async () => (await database.query(FIND_LONG_WAIT))[0],
+          'the file has waited for 3 seconds',
+        )
+        await vacuum.commit()
+        assert.deepEqual(wait, { mode: 'ShareUpdateExclusiveLock' })
+      }
+      await Promise.all([runScript(database, `SET deadlock_timeout = '1h';\n${script}`), giveWay()])
+    })
+  }
+
+  it('delete-old-days.sql finishes a partly deleted day when it runs again', async (t) => {
+    const database = await createHistory(t)
+    const lateRow = priceRow({ observedAt: (FIRST_DAY + 1) * DAY_MS - 1 })
+    await openPriceTable(database).write([lateRow])
+    const { id, statement } = lateRow.attestation
+    const readFirstDay = () =>
+      database.query('SELECT id FROM prices WHERE network = $1 AND round <= $2', [network, statement.round])
+    // This makes every day count as large.
+    const script = deleteOldDays.replace('1500000', '100')
+
+    const rowLock = await openTransaction(database, `SELECT FROM prices WHERE id = '${id}' FOR SHARE`)
+    await assert.rejects(runScript(database, script), GAVE_UP)
+    assert.deepEqual(await readFirstDay(), [{ id }])
+    await rowLock.commit()
+    await runScript(database, script)
+    assert.deepEqual(await readFirstDay(), [])
+  })
 
   it('the script from restore-backup.awk gives up', async (t) => {
     const database = await createTestDatabase(t)
