@@ -6,7 +6,7 @@ import { repairTables } from '../../../../src/db/connection/table-repair.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
 import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
 import { readTables, skip } from '../../../helpers/db/backup-shell.ts'
-import { openTransaction, waitUntilQueued } from '../../../helpers/db/locks.ts'
+import { openTransaction } from '../../../helpers/db/locks.ts'
 import { createHistory, createShell } from '../../../helpers/db/old-rows.ts'
 import { WITHOUT_POOLER, startPooler } from '../../../helpers/db/pgbouncer.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
@@ -69,7 +69,6 @@ describe('dropped constraints, indexes and defaults', { skip }, () => {
     const reader = await openTransaction(database)
     const logger = new RecordingLogger()
     const repairing = repairTables(logger, database.url)
-    await waitUntilQueued(database, 'BEGIN')
     const rows = [priceRow()]
     assert.deepEqual(getOutcomeKinds(await openPriceTable(database).write(rows), rows), ['written'])
     assert.equal((await repairing).missing.length, 1)
