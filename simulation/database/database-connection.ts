@@ -6,6 +6,7 @@ import {
 } from '../../src/core/consensus/price-rows.ts'
 import type { FinalityTable } from '../../src/core/finality/finality-table.ts'
 import type { Random } from '../../src/lib/clock.ts'
+import type { Address } from '../../src/protocol/address.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import type { Scheduler } from '../runtime/scheduler.ts'
 import type { SimulatedDatabase } from './database.ts'
@@ -28,6 +29,7 @@ export interface ConnectionComponents {
   readonly deliver: (readResponse: () => void) => void
   /** The index of the node that uses the connection. */
   readonly writerIndex: number
+  readonly localSigner: Address
   /** Called when rows are sent to the database. */
   readonly onWrite: (rows: readonly PriceRow[]) => void
 }
@@ -37,7 +39,7 @@ export interface ConnectionComponents {
  * write can succeed even though the process sees it fail.
  */
 export function createSimulatedTable(components: ConnectionComponents): ReadablePriceTable & FinalityTable {
-  const { scheduler, random, database, isAlive, deliver, writerIndex, onWrite } = components
+  const { scheduler, random, database, isAlive, deliver, writerIndex, localSigner, onWrite } = components
 
   function drawLatencyMs(): number {
     return MIN_LATENCY_MS + random() * (MAX_LATENCY_MS - MIN_LATENCY_MS)
@@ -65,7 +67,7 @@ export function createSimulatedTable(components: ConnectionComponents): Readable
 
       const requestLatencyMs = drawLatencyMs() + random() * database.maxExtraLatencyMs
       scheduler.after(requestLatencyMs * 1_000, () => {
-        if (!database.isUp) {
+        if (!database.isUp || database.cutOffWriters.has(writerIndex)) {
           runLaterIfAlive(drawFailureDelayMs(0.8), fail)
           return
         }
@@ -114,7 +116,7 @@ export function createSimulatedTable(components: ConnectionComponents): Readable
     },
     readContents: (rounds) => query(() => database.readContents(rounds)),
     readProposals: (rounds) => query(() => database.readProposals(rounds)),
-    reportFinality: (report) => query(() => database.reportFinality(writerIndex, report)),
+    reportFinality: (report) => query(() => database.reportFinality(localSigner, report)),
     // This query only serves a warning, so it is given no latency and no faults.
     readUndisputedPrices: async (rounds) => database.readUndisputedPrices(rounds),
   }

@@ -63,21 +63,34 @@ function getClosingTimeMs(round: Round, rows: readonly WrittenRow[], settings: S
   return Math.min(signingEndMs, newestMs + GRACE_MS)
 }
 
+/** Whether so many signers have closed a round that every statement with a quorum is on one of their lists. */
+export function hasEnoughLists(
+  round: Round,
+  { lists, lowestQuorum }: RoundSignatures,
+  settings: SettingsByRound,
+): boolean {
+  const { minimumSigners } = settings.at(round)
+  const listCount = settings.signers.getSignersAt(round).filter((signer) => lists.has(signer)).length
+  if (listCount < Math.max(MIN_LISTS, minimumSigners)) return false
+
+  // Every quorum must include an honest signer with a list. Otherwise a statement that nobody has listed could have one.
+  const missingListCount = settings.signers.getSizeAt(round) - listCount
+  return missingListCount + countToleratedLiars({ minimumSigners }) < lowestQuorum
+}
+
 /** Whether every statement that can have a quorum is a row, assuming that the signers without a list sign everything. */
 export function hasAllPossibleRows(
   round: Round,
   rows: readonly { readonly id: StatementId }[],
-  { lists, seen, lowestQuorum }: RoundSignatures,
+  roundSignatures: RoundSignatures,
   settings: SettingsByRound,
 ): boolean {
-  const { minimumSigners } = settings.at(round)
-  const closedSigners = settings.signers.getSignersAt(round).filter((signer) => lists.has(signer))
-  if (closedSigners.length < Math.max(MIN_LISTS, minimumSigners)) return false
+  if (!hasEnoughLists(round, roundSignatures, settings)) return false
 
-  // Every quorum must include an honest signer with a list. Otherwise a statement that nobody has listed could have one.
+  const { lists, seen, lowestQuorum } = roundSignatures
+  const closedSigners = settings.signers.getSignersAt(round).filter((signer) => lists.has(signer))
   const missingListCount = settings.signers.getSizeAt(round) - closedSigners.length
-  const liarCount = countToleratedLiars({ minimumSigners })
-  if (missingListCount + liarCount >= lowestQuorum) return false
+  const liarCount = countToleratedLiars(settings.at(round))
 
   const signersById = new Map<StatementId, Set<Address>>()
   for (const signer of closedSigners) {

@@ -1,0 +1,83 @@
+// A round is final before its deadline only if all running nodes of its database agree. A node without peers, or with a wrong clock,
+// can't prove that any round is done. It *abstains* instead: it lets the reports of the other nodes decide, as they would if it had
+// stopped. These pure functions find the rounds in which it must not abstain, because it knows something that the others may not.
+
+import type { Address } from '../../protocol/address.ts'
+import type { Round } from '../../protocol/statement.ts'
+import type { RoundRange } from '../consensus/price-rows.ts'
+import { MAX_CLOCK_SKEW_MS, getCollectWindowEndMs } from '../consensus/timing.ts'
+import { hasAllPossibleRows, hasEnoughLists } from './closing-rule.ts'
+import {
+  type Knowledge,
+  type StoredProposal,
+  canBeFinalEarly,
+  getEarliestShortDeadlineMs,
+  hasIrregularity,
+} from './finality-rule.ts'
+
+export interface AbstentionKnowledge extends Knowledge {
+  readonly localSigner: Address
+  /** Whether a signer has announced other settings since this node's were last confirmed. That signer may be offline by now. */
+  readonly hasSeenOtherSettings: boolean
+  /** The pending statements of other proposers that this node has signed. */
+  readonly coSigned: readonly Pick<StoredProposal, 'id' | 'round'>[]
+  /** The time by which this node signs. */
+  readonly localNowMs: number
+  readonly databaseNowMs: number
+}
+
+/**
+ * Returns the first of these rounds that this node must keep open, or the end of the range if there is none.
+ *
+ * @param rows - must include all of the table's rows in these rounds
+ */
+export function findFirstVeto(
+  rounds: RoundRange,
+  rows: readonly StoredProposal[],
+  knowledge: AbstentionKnowledge,
+): Round {
+  const rowsByRound = Map.groupBy(rows, ({ round }) => round)
+  for (let round = rounds.from; round < rounds.before; round++) {
+    if (mustVeto(round, rowsByRound.get(round) ?? [], knowledge)) return round
+  }
+  return rounds.before
+}
+
+function mustVeto(round: Round, rows: readonly StoredProposal[], knowledge: AbstentionKnowledge): boolean {
+  const { settings, hasSeenOtherSettings, firstUnwrittenRound, databaseNowMs } = knowledge
+  const hasBegun = round * settings.intervalMs <= databaseNowMs
+  if (!hasBegun || hasSeenOtherSettings || !canBeFinalEarly(settings, round)) return true
+  if (round >= firstUnwrittenRound || hasIrregularity(round, rows, knowledge)) return true
+  return doListsAllowAnotherRow(round, rows, knowledge) || canLocalSignerAddRow(round, rows, knowledge)
+}
+
+/** A node with enough lists can judge the round itself. It may have seen a signature that a dishonest signer's list omits. */
+function doListsAllowAnotherRow(
+  round: Round,
+  rows: readonly StoredProposal[],
+  { settings, getSignatures }: Knowledge,
+): boolean {
+  const signatures = getSignatures(round)
+  if (signatures === undefined || !hasEnoughLists(round, signatures, settings)) return false
+  return !hasAllPossibleRows(round, rows, signatures, settings)
+}
+
+function canLocalSignerAddRow(round: Round, rows: readonly StoredProposal[], knowledge: AbstentionKnowledge): boolean {
+  const { settings, localSigner, coSigned, localNowMs, databaseNowMs } = knowledge
+  if (!settings.signers.allows(localSigner, round)) return false
+  if (settings.at(round).minimumSigners === 1) return true
+
+  // Before the short deadline, the others must have found the round complete or closed, which holds whatever this signer signs.
+  // Afterwards, they may be assuming that it has delivered its signatures, and that its clock keeps it from signing more.
+  const deadlineMs = getEarliestShortDeadlineMs(round, rows, settings)
+  if (databaseNowMs < deadlineMs) return false
+
+  const writtenIds = new Set(rows.map(({ id }) => id))
+  const mayHoldMissingSignature = coSigned.some(
+    (statement) => statement.round === round && !writtenIds.has(statement.id),
+  )
+  // If the local clock is far behind, peers drop the round's statements before this node would accept them.
+  const localWindowEndMs = getCollectWindowEndMs(round, settings.intervalMs) - (databaseNowMs - localNowMs)
+  const canReceiveStatements = localWindowEndMs + 2 * MAX_CLOCK_SKEW_MS >= round * settings.intervalMs
+  return mayHoldMissingSignature || (localNowMs < deadlineMs && canReceiveStatements)
+}
