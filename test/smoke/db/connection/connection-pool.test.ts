@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { ConnectionPool } from '../../../../src/db/connection/connection-pool.ts'
+import { createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+
+it('a pool lets the server end an abandoned transaction, and then opens a new connection', async (t) => {
+  const database = await createTestDatabase(t)
+  const pool = new ConnectionPool({ logger: new RecordingLogger() }, { url: database.url, size: 1 })
+  database.defer(() => pool.close())
+  const readSession = () =>
+    pool.queryOne("SELECT pg_backend_pid() AS pid, current_setting('idle_in_transaction_session_timeout') AS timeout")
+
+  const session = await readSession()
+  assert.equal(session['timeout'], '10s')
+  await assert.rejects(pool.query('DO $$ BEGIN RAISE idle_in_transaction_session_timeout; END $$'), {
+    code: 'unreachable',
+  })
+  assert.notEqual((await readSession())['pid'], session['pid'])
+})
