@@ -2,11 +2,11 @@ import type { Instant } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { SettingsByRound } from '../../protocol/network.ts'
+import { type SettingsByRound, getSettingsAtTime } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import type { SignedStatus } from '../../protocol/status.ts'
 import { ClockSamples, type OffsetRange, SAMPLE_SPACING_MS } from './clock-samples.ts'
-import { getCoSignWindowState } from './timing.ts'
+import { MAX_CLOCK_SKEW_MS, getCoSignWindowState } from './timing.ts'
 
 /** A comparison with a single signer can't show which of the two clocks is wrong. */
 export const MIN_COMPARED_SIGNERS = 2
@@ -198,6 +198,21 @@ export class ClockMonitor {
     const offset = this.getOffset()
     if (offset === undefined || !this.#wouldBeRefused(offset, observedAtMs)) return undefined
     return `${describeOffset(offset)}: nobody would sign this node's proposals`
+  }
+
+  /**
+   * Returns the latest time that the clocks of a quorum have reached, counting the local one and allowing for normal skew. Returns
+   * undefined if too few signers have reported their time. Expired samples count too, because losing its peers doesn't correct a clock.
+   */
+  getQuorumNowMs(): number | undefined {
+    const { wallMs, monoMs } = this.#components.clock.now()
+    const { minimumSigners } = getSettingsAtTime(this.#options.settings, wallMs)
+    const otherTimesMs = Array.from(
+      this.#signerClocks.values(),
+      ({ samples }) => wallMs - samples.estimateOffset(wallMs - monoMs).atMostMs + MAX_CLOCK_SKEW_MS,
+    )
+    const quorumTimesMs = [wallMs, ...otherTimesMs.toSorted((a, b) => b - a)].slice(0, minimumSigners)
+    return quorumTimesMs.length < minimumSigners ? undefined : Math.min(...quorumTimesMs)
   }
 
   /** Returns one offset range for each signer that the clock is compared with, or undefined if there are too few. */

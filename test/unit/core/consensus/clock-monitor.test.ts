@@ -188,3 +188,20 @@ describe('replayed old statuses', () => {
     assert.equal(offset.getOffset()?.ms, 0)
   })
 })
+
+describe('the time of a quorum', () => {
+  it('is the local time, even if one signer is far behind and the others are slightly off', () => {
+    const { offset, clock, receive } = createOffset()
+    receive(-DAY_MS, -2_000, 2_000)
+    assert.equal(offset.getQuorumNowMs(), clock.now().wallMs)
+  })
+
+  it('is earlier if the local clock is ahead, even if one signer confirms it and the others have gone offline', async () => {
+    const { offset, clock, receive } = createOffset()
+    receive(0)
+    assert.equal(offset.getQuorumNowMs(), undefined)
+    receive(0, -DAY_MS)
+    await clock.advance(2 * LIFETIME_MS)
+    assert.equal(offset.getQuorumNowMs(), clock.now().wallMs - DAY_MS + 10_000)
+  })
+})

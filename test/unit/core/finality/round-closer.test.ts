@@ -18,7 +18,12 @@ function createRow(seconds: number, fields: Partial<PriceStatement> = {}, phase:
 }
 
 /** Whether the signer closes the round, some seconds after its start. */
-function closes(seconds: number | undefined, rows = [createRow(0)], overrides: Partial<NetworkSettings> = {}) {
+function closes(
+  seconds: number | undefined,
+  rows = [createRow(0)],
+  overrides: Partial<NetworkSettings> = {},
+  clocks = {},
+) {
   const settings = createFixedSettings({ ...createSettings(testSigners(4)), pairs: ['ETH-USD'], ...overrides })
   const closeRound = createRoundCloser({
     clock: new ManualClock(),
@@ -26,6 +31,9 @@ function closes(seconds: number | undefined, rows = [createRow(0)], overrides: P
     signer: { address: alice.address, closeRound: () => [] },
     pool: { getPending: () => rows },
     getNowMs: () => (seconds === undefined ? undefined : ROUND * settings.intervalMs + seconds * 1_000),
+    getQuorumNowMs: () => undefined,
+    hasStarted: () => true,
+    ...clocks,
   })
   return closeRound(ROUND) !== undefined
 }
@@ -60,6 +68,16 @@ describe('a signer closes a round', () => {
 
 describe("a node doesn't close a round", () => {
   it('while the time is unknown', () => assert.equal(closes(undefined), false))
+
+  it("while it is too early on the other signers' clocks", () => {
+    const results = [659, 660].map((seconds) =>
+      closes(7_200, [], {}, { getQuorumNowMs: () => ROUND * INTERVAL_MS + seconds * 1_000 }),
+    )
+    assert.deepEqual(results, [false, true])
+  })
+
+  it('before it has had a chance to compare its clock', () =>
+    assert.equal(closes(700, [], {}, { hasStarted: () => false }), false))
 
   it('with a quorum of 1', () => assert.equal(closes(700, [], { minimumSigners: 1 }), false))
 
