@@ -32,7 +32,7 @@ async function cutOffAndHeal(
   })
   await cluster.start()
   await disconnectNode({ cluster, hosts, number: 1 }, { rounds: SHORT_ROUNDS, from })
-  await disconnectNode({ cluster, hosts, number: 0 }, { rounds: LONG_ROUNDS, from })
+  await disconnectNode({ cluster, hosts, number: 0 }, { rounds: LONG_ROUNDS, from, untilFinal: true })
   await checkCluster(cluster)
 }
 
@@ -45,6 +45,10 @@ async function createDatabases(t: TestContext, count: number): Promise<string[]>
 describe('a node after a temporary network partition', { timeout: 1_800_000 }, () => {
   it('participates again and loses no row after being cut off from all hosts, with a shared Postgres', async (t) => {
     await cutOffAndHeal(t, { from: 'everything', databases: await createDatabases(t, 1) })
+  })
+
+  it('has not held up the cursor while it was cut off from its peers only, with a shared Postgres', async (t) => {
+    await cutOffAndHeal(t, { from: 'peers', databases: await createDatabases(t, 1) })
   })
 
   it('receives the rows it missed after being cut off from all hosts, with one Postgres per node', async (t) => {

@@ -5,7 +5,7 @@ import { getEvidenceDirectory } from '../../../src/db/disk/evidence.ts'
 import { getRoundAt } from '../../../src/protocol/statement.ts'
 import { responders } from '../core/sources/coinbase-mock.ts'
 import { query } from '../db/postgres-server.ts'
-import type { ProcessCluster } from './process-cluster.ts'
+import type { ClusterNode, ProcessCluster } from './process-cluster.ts'
 import { type TableRow, prove } from '../protocol/row-proof.ts'
 import { watchTable } from './table-watch.ts'
 import { until } from '../until.ts'
@@ -13,15 +13,19 @@ import { until } from '../until.ts'
 const TIMEOUT_MS = 240_000
 
 /**
- * Checks a cluster's invariants after injected faults, once all nodes are running again. Every statement that reached
- * quorum on any node is in every table exactly once, every row is valid, no signer signed two statements for one slot,
- * every process exits with code 0, and the only logged errors are those that the fault causes.
+ * Checks a cluster's invariants after injected faults, once all nodes are running again. Every cursor passes the current
+ * round, and every node is healthy. Every statement that reached quorum on any node is in every table exactly once,
+ * every row is valid, no signer signed two statements for one slot, every process exits with code 0, and the only
+ * logged errors are those that the fault causes.
  */
 export async function checkCluster(
   cluster: ProcessCluster,
   { expectedErrors = [] }: { readonly expectedErrors?: readonly RegExp[] } = {},
 ): Promise<void> {
   const { log, nodes } = cluster
+  await waitUntilFinal(cluster, nodes)
+  for (const node of nodes) await waitUntilHealthy(node)
+
   cluster.coinbase.always(responders.status(503))
   await waitForCollectWindows(cluster)
   const urls = new Set(await Promise.all(nodes.map((node) => node.getDatabaseUrl())))
@@ -47,6 +51,28 @@ export async function checkCluster(
     [],
     'no node logs an unexpected error',
   )
+}
+
+/** Resolves when the round that is running now is final in the databases of these nodes. */
+export async function waitUntilFinal({ interval }: ProcessCluster, nodes: readonly ClusterNode[]): Promise<void> {
+  const round = getRoundAt(Date.now(), interval * 1_000)
+  for (const node of nodes) {
+    const url = await node.getDatabaseUrl()
+    const isFinal = async () =>
+      (await query(url, 'SELECT FROM price_finality WHERE first_open_round > $1', [round])).length > 0
+    await until(isFinal, `round ${round} is final in the database of ${node.name}`, { timeoutMs: TIMEOUT_MS })
+  }
+}
+
+async function waitUntilHealthy(node: ClusterNode): Promise<void> {
+  let problem: string | undefined
+  async function isHealthy(): Promise<boolean> {
+    problem = await node.findHealthProblem()
+    return problem === undefined
+  }
+  await until(isHealthy, `${node.name} is healthy`).catch((cause: unknown) => {
+    throw new Error(problem, { cause })
+  })
 }
 
 /** Resolves when the collect windows of all statements proposed so far have ended. */

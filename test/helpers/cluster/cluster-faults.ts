@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import process from 'node:process'
 import type { TestContext } from 'node:test'
-import { waitForCollectWindows } from './cluster-checks.ts'
+import { waitForCollectWindows, waitUntilFinal } from './cluster-checks.ts'
 import { query } from '../db/postgres-server.ts'
 import type { OwnPostgres } from '../db/postgres.ts'
 import type { ClusterNode, ProcessCluster } from './process-cluster.ts'
@@ -141,6 +141,12 @@ export async function pauseNode(
   await waitUntilActive({ cluster, node })
 }
 
+interface DisconnectOptions extends FaultOptions {
+  readonly from?: Parameters<Host['disconnect']>[0]
+  /** Keeps the node disconnected until the others have also made those rounds final. */
+  readonly untilFinal?: boolean
+}
+
 /** Disconnects a node from the network, and reconnects it when the others have committed this many rounds. */
 export async function disconnectNode(
   {
@@ -148,7 +154,7 @@ export async function disconnectNode(
     hosts,
     number,
   }: { readonly cluster: ProcessCluster; readonly hosts: readonly Host[]; readonly number: number },
-  { rounds, from: cut = 'everything' }: FaultOptions & { readonly from?: Parameters<Host['disconnect']>[0] },
+  { rounds, from: cut = 'everything', untilFinal = false }: DisconnectOptions,
 ): Promise<void> {
   const { log, nodes } = cluster
   const [node, host] = [nodes[number], hosts[number]]
@@ -164,6 +170,11 @@ export async function disconnectNode(
     const laterIds = new Set(listLaterProposals().map(({ id }) => id))
     const coSigned = log.findRecords(node.name, /^co-signed /).filter(({ id }) => laterIds.has(id))
     assert.deepEqual(coSigned, [], 'a disconnected node receives no statements')
+    if (untilFinal)
+      await waitUntilFinal(
+        cluster,
+        nodes.filter((other) => other !== node),
+      )
   } finally {
     await host.reconnect()
   }

@@ -76,7 +76,7 @@ export async function createProcessCluster(t: TestContext, plan: ClusterPlan): P
     GP_SIGNERS: signers.join(','),
     GP_SYNCINTERVAL: '2',
     GP_HISTORY: 'all',
-    GP_HTTPADDR: '',
+    GP_HTTPADDR: '127.0.0.1:0',
     GP_LOGLEVEL: 'debug',
     GP_LOGFORMAT: 'json',
   }
@@ -170,6 +170,14 @@ export class ClusterNode {
       through,
       onLine: (line) => log.take(this.name, line),
     })
+  }
+
+  /** Runs `gossip-price health` on the node's host. Returns its output if it fails. */
+  async findHealthProblem(): Promise<string | undefined> {
+    const { directory, dataDir, host } = this.#init
+    const { through = [] } = host
+    const health = startCommand(this.#components.t, ['health', '--data-dir', dataDir], { directory, through })
+    return (await health.ended) === 0 ? undefined : health.lines.join('\n')
   }
 
   send(signal: NodeJS.Signals): void {
