@@ -75,7 +75,9 @@ export class EarlyFinalityCheck {
     const longDeadlineMs = computeFinalTimeMs(round, intervalMs, quietPeriodMs)
     const shortDeadlineMs = round * intervalMs + STRAGGLER_MS + MAX_CO_SIGN_AGE_MS + quietPeriodMs + WRITE_MARGIN_MS
     const hasAllPrices = pairs.every((pair) => rows.some(({ statement }) => statement.pair === pair))
-    return hasAllPrices ? Math.min(shortDeadlineMs, longDeadlineMs) : longDeadlineMs
+    if (hasAllPrices) return Math.min(shortDeadlineMs, longDeadlineMs)
+    const hasSoleSigner = this.#world.settings.signers.getSizeAt(round) === 1
+    return hasSoleSigner ? Math.min(shortDeadlineMs + intervalMs, longDeadlineMs) : longDeadlineMs
   }
 
   #check(round: Round): void {

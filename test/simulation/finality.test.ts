@@ -131,3 +131,14 @@ it('a single node passes a round at the short deadline, and waits for its own ro
   await network.runUntil(10, 160)
   assert.deepEqual([network.getCursor(0), network.lateRows], [11, []])
 })
+
+it("a single node's first price is final at its short deadline, also after an outage", async () => {
+  const network = new CursorNetwork({ nodes: 1, quorum: 1 })
+  for (const round of [1, 5]) {
+    await network.runUntil(round)
+    network.start(0)
+    assert.equal(await network.runUntilFinal(round), 156)
+    network.kill(0)
+  }
+  assert.deepEqual(network.lateRows, [])
+})
