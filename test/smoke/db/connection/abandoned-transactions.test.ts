@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { connectDatabase } from '../../../../src/db/connection/connection.ts'
 import { ConnectionPool } from '../../../../src/db/connection/connection-pool.ts'
+import { BEGIN_MIGRATION } from '../../../../src/db/connection/migration-locks.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
@@ -17,4 +19,12 @@ it('a pool lets the server end an abandoned transaction, and then opens a new co
     code: 'unreachable',
   })
   assert.notEqual((await readSession())['pid'], session['pid'])
+})
+
+it('the server ends an abandoned migration too', async (t) => {
+  const { url } = await createTestDatabase(t)
+  await using client = await connectDatabase({ logger: new RecordingLogger() }, url)
+  await client.query(BEGIN_MIGRATION)
+  const { rows } = await client.query('SHOW idle_in_transaction_session_timeout')
+  assert.deepEqual(rows, [{ idle_in_transaction_session_timeout: '10s' }])
 })
