@@ -1,5 +1,6 @@
 import { formatCount } from '../../../../lib/text.ts'
 import { showNetworkInHeader } from '../../site/header.ts'
+import { getFreshness } from '../price/latest-price.ts'
 import {
   getPriceProblems,
   getReadinessProblems,
@@ -8,51 +9,72 @@ import {
   isStarting,
   isWaitingForOtherNodes,
 } from '../signers/signer-status.ts'
-import type { PageState } from '../state/page-state.ts'
+import { type PageState, getSettings } from '../state/page-state.ts'
 import { showText } from '../ui/dom.ts'
 import { isUpToDate } from './node-condition.ts'
 
 interface HeaderStatus {
   readonly text: string
-  readonly isHealthy: boolean
+  /** `bad` means that no prices are arriving, and `warn` stands for any lesser problem. */
+  readonly level: 'good' | 'warn' | 'bad'
 }
 
-const NEEDS_ATTENTION: HeaderStatus = { text: 'This node needs attention', isHealthy: false }
+const PRICES_STOPPED = 'Prices have stopped'
+const NEEDS_ATTENTION: HeaderStatus = { text: 'This node needs attention', level: 'warn' }
 
 /** Updates the site header with the network's badge and a short status, such as `4 of 4 signers online`. */
 export function renderHeader(state: PageState): void {
   if (state.network !== null) showNetworkInHeader(state.network)
-  const { text, isHealthy } = getHeaderStatus(state)
-  showText('summary', text, { 'data-connection': state.connection, class: ['summary', !isHealthy && 'warn'] })
+  const { text, level } = getHeaderStatus(state)
+  showText('summary', text, { 'data-connection': state.connection, class: ['summary', level !== 'good' && level] })
 }
 
-/** Returns the most important problem with the connection, this node or the signers, or else how many signers are online. */
+/** Returns the most important problem with the connection, the prices, this node or the signers, or else how many signers are online. */
 export function getHeaderStatus(state: PageState): HeaderStatus {
   const { network, networkError, connection } = state
-  if (connection === 'lost') return { text: 'No connection', isHealthy: false }
-  if (network === null) return { text: networkError ?? 'Connecting…', isHealthy: networkError === null }
-  if (isWaitingForOtherNodes(state)) return { text: 'No other nodes yet', isHealthy: false }
-  if (getReadinessProblems(state).local.length > 0) return NEEDS_ATTENTION
+  if (connection === 'lost') return { text: 'No connection', level: 'bad' }
+  if (network === null) return { text: networkError ?? 'Connecting…', level: networkError === null ? 'good' : 'warn' }
+  if (isWaitingForOtherNodes(state)) return { text: 'No other nodes yet', level: 'warn' }
 
-  const priceProblems = getPriceProblems(state)
-  const overduePairs = priceProblems.filter(({ code }) => code === 'overdue').flatMap(({ pairs }) => pairs)
-  // "Overdue" is shown only if the node is ready. Otherwise signers are probably offline, and the count below explains more.
-  if (overduePairs.length > 0 && network.health.ready) {
-    const subject = overduePairs.length === 1 ? overduePairs[0] : formatCount(overduePairs.length, 'pair')
-    return { text: `${subject} overdue`, isHealthy: false }
+  const nodesStatus = getNodesStatus(state)
+  const outage = describeOutage(state)
+  if (outage === undefined) return nodesStatus
+  return { text: nodesStatus.level === 'good' ? outage : `${outage} · ${nodesStatus.text}`, level: 'bad' }
+}
+
+/** Says which prices have stopped, if any. */
+function describeOutage(state: PageState): string | undefined {
+  const { pairs, minimumSigners } = getSettings(state)
+  const overdue = getPriceProblems(state).filter(({ code }) => code === 'overdue')
+  const stoppedPairs = new Set(overdue.flatMap((problem) => problem.pairs))
+
+  // The page can tell sooner than the node, which waits for one and a half rounds, and starts over when it restarts.
+  const [latest] = state.rounds
+  if (latest !== undefined && !isStarting(state)) {
+    if (getSignerAvailability(state).onlineCount < minimumSigners) return PRICES_STOPPED
+    if (getFreshness(state) === 'old') stoppedPairs.add(latest.pair)
   }
-  if (priceProblems.some(({ code }) => code !== 'overdue')) return NEEDS_ATTENTION
+
+  const [firstPair] = stoppedPairs
+  if (firstPair === undefined) return undefined
+  if (pairs.every((pair) => stoppedPairs.has(pair))) return PRICES_STOPPED
+  return stoppedPairs.size === 1 ? `${firstPair} has stopped` : `${stoppedPairs.size} pairs have stopped`
+}
+
+function getNodesStatus(state: PageState): HeaderStatus {
+  if (getReadinessProblems(state).local.length > 0) return NEEDS_ATTENTION
+  if (getPriceProblems(state).some(({ code }) => code !== 'overdue')) return NEEDS_ATTENTION
 
   const { signers, offline, onlineCount, conditions } = getSignerAvailability(state)
   const notSigningCount = signers.filter((signer) => !offline.includes(signer) && isNotSigning(state, signer)).length
   if (notSigningCount > 0) {
-    return { text: `${onlineCount - notSigningCount} of ${signers.length} signers signing`, isHealthy: false }
+    return { text: `${onlineCount - notSigningCount} of ${signers.length} signers signing`, level: 'warn' }
   }
 
-  const isReadyOrStarting = network.health.ready || isStarting(state)
+  const isReadyOrStarting = state.network?.health.ready === true || isStarting(state)
   const areAllSignersHealthy = [...conditions.values()].every(isUpToDate)
   return {
     text: `${onlineCount} of ${formatCount(signers.length, 'signer')} online`,
-    isHealthy: isReadyOrStarting && areAllSignersHealthy,
+    level: isReadyOrStarting && areAllSignersHealthy ? 'good' : 'warn',
   }
 }

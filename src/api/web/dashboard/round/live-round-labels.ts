@@ -46,6 +46,16 @@ export function summarizeSigner(signer: SignerInRound, state: PageState): string
   return `proposed ${price}, ${getStatusLabel(signer)}`
 }
 
+/** While too few signers are online, the page shows the round that they are needed for, which may be in the future. */
+export function hasBegun({ number, proposalCount }: LiveRound, state: PageState): boolean {
+  return proposalCount > 0 || state.nowMs >= number * getSettings(state).intervalMs
+}
+
+export function getRoundTitle(round: LiveRound, state: PageState): string {
+  if (round.phase === 'written') return 'Latest round'
+  return hasBegun(round, state) ? 'Live round' : 'Next round'
+}
+
 export interface RoundStep {
   readonly name: string
   readonly value: string

@@ -8,7 +8,14 @@ import { createButton, createParagraph } from '../ui/elements.ts'
 import { formatSigner } from '../ui/format.ts'
 import { formatCountdown, formatDateTime, formatDuration, formatInterval, formatRoundTime } from '../ui/time-format.ts'
 import { loadExplanation } from './explanation.ts'
-import { type RoundStep, describePhase, listSteps, summarizeSigner } from './live-round-labels.ts'
+import {
+  type RoundStep,
+  describePhase,
+  getRoundTitle,
+  hasBegun,
+  listSteps,
+  summarizeSigner,
+} from './live-round-labels.ts'
 import { type LiveRound, getLiveRound } from './live-round.ts'
 import { initMesh, renderMesh } from './mesh-view.ts'
 
@@ -29,13 +36,13 @@ export function renderRoundPanel(page: Page, round: LiveRound): void {
     'data-phase': isLost ? 'unknown' : round.phase,
     'data-stalled': isStalled(round),
   })
-  setText(getElement('round-name'), round.phase === 'written' ? 'Latest round' : 'Live round')
+  setText(getElement('round-name'), getRoundTitle(round, page))
   setText(getElement('round-time'), `at ${formatRoundTime(startMs, intervalMs, page.nowMs)}`)
   if (isLost) {
     setText(getElement('round-next'), 'No connection')
     setText(getElement('round-caption'), CONNECTION_LOST_MESSAGE)
   } else {
-    setText(getElement('round-next'), describeCountdown(round))
+    setText(getElement('round-next'), describeCountdown(round, page))
     setText(getElement('round-caption'), describePhase(round, page))
   }
   renderMesh(page, round)
@@ -50,7 +57,9 @@ function isStalled({ phase, signers }: LiveRound): boolean {
   return phase === 'blocked' || phase === 'rejected'
 }
 
-function describeCountdown({ phase, quietLeftMs, nextRoundInMs }: LiveRound): string {
+function describeCountdown(round: LiveRound, state: PageState): string {
+  const { phase, quietLeftMs, nextRoundInMs } = round
+  if (!hasBegun(round, state)) return `Starts in ${formatCountdown(nextRoundInMs)}`
   if (phase === 'quiet') return `New price in ${formatCountdown(quietLeftMs)}`
   if (nextRoundInMs > 0) return `Next round in ${formatCountdown(nextRoundInMs)}`
   return 'Next round starting'

@@ -9,6 +9,7 @@ import {
   getFreshness,
 } from '../../../../../../src/api/web/dashboard/price/latest-price.ts'
 import { buildSpreadsheetUrl, listTableEntries } from '../../../../../../src/api/web/dashboard/price/price-tables.ts'
+import { getRoundTitle } from '../../../../../../src/api/web/dashboard/round/live-round-labels.ts'
 import { getLiveRound } from '../../../../../../src/api/web/dashboard/round/live-round.ts'
 import {
   computeSignerActivity,
@@ -190,7 +191,7 @@ describe('a node without peers', () => {
     const state = createLoneState(['peers', 'isolated'], 5_000)
     assert.ok(describeBlockedRound(state).endsWith(advice))
     assert.match(describeMissingQuorum(state), /^A price needs 3 signers.* online\.$/)
-    assert.equal(getHeaderStatus(state).isHealthy, false)
+    assert.equal(getHeaderStatus(state).level, 'warn')
   })
 
   it('lists no missing signers if it knows none', () => {
@@ -203,13 +204,13 @@ describe('a node without peers', () => {
     const early = getHeaderStatus(createLoneState(['peers'], 5_000))
     assert.deepEqual(getHeaderStatus(createLoneState(['signers'], 600_000)), early)
     assert.deepEqual(getHeaderStatus(createLoneState(['signers', 'isolated'], 600_000)), early)
-    assert.doesNotMatch(describeMissingQuorum(createLoneState(['signers'], 600_000)), /paused/)
+    assert.doesNotMatch(describeMissingQuorum(createLoneState(['signers'], 600_000)), /stopped/)
   })
 
   it('raises an alarm if it has had prices, or has another problem', () => {
     const withPrice = { ...createLoneState(['signers'], 600_000), rounds: [createPricedRound(3, '3021.4')] }
     assert.match(getHeaderStatus(withPrice).text, /attention/)
-    assert.match(describeMissingQuorum(withPrice), /paused/)
+    assert.match(describeMissingQuorum(withPrice), /stopped/)
     assert.match(getHeaderStatus(createLoneState(['signers', 'disk'], 600_000)).text, /attention/)
   })
 
@@ -228,11 +229,14 @@ describe('a network without enough signers', () => {
 
   it('does not announce a next price, and lists the missing signers', () => {
     mocked.stop([carol, dave], { rounds: 3 })
-    const state = createLoadedState(mocked)
+    const state = { ...createLoadedState(mocked), rounds: [mocked.getRound('ETH-USD', mocked.newest)] }
     const round = getLiveRound(withTime(state, nowMs))
     assert.equal(round?.phase, 'blocked')
     assert.equal(round.signers.filter(({ status }) => status === 'offline').length, 2)
-    assert.deepEqual(getHeaderStatus(withTime(state, nowMs)), { text: '2 of 4 signers online', isHealthy: false })
+    assert.deepEqual(getHeaderStatus(withTime(state, nowMs)), {
+      text: 'Prices have stopped · 2 of 4 signers online',
+      level: 'bad',
+    })
     const text = describeMissingQuorum(withTime(state, nowMs))
     assert.match(text, / 3 signers.* 2 of 4 /)
     assert.deepEqual(getReadinessProblems(state), { local: [], external: health.sentences }, 'this node works')
@@ -276,7 +280,7 @@ describe('a network without enough signers', () => {
     const signed = early.propose(one)
     for (const member of [two, three, four]) early.sign(signed, member)
     const state = { ...createLoadedState(early), statements: early.getPendingStatements() }
-    assert.deepEqual(getHeaderStatus(withTime(state, Date.now())), { text: '4 of 4 signers online', isHealthy: true })
+    assert.deepEqual(getHeaderStatus(withTime(state, Date.now())), { text: '4 of 4 signers online', level: 'good' })
     assert.deepEqual(
       [...getSignerAvailability(withTime(state, Date.now())).conditions.values()],
       ['here', 'here', 'here', 'here'],
@@ -290,7 +294,7 @@ describe('a network without enough signers', () => {
     mocked.states.set(dave.peerId, 'here')
     assert.deepEqual(getHeaderStatus(withTime(createLoadedState(mocked), 0)), {
       text: '3 of 4 signers online',
-      isHealthy: false,
+      level: 'warn',
     })
     mocked.described = { health: { ...createHealth(['The disk is full.']), codes: ['disk'] } }
     assert.equal(getHeaderStatus(withTime(createLoadedState(mocked), 0)).text, 'This node needs attention')
@@ -308,22 +312,48 @@ describe('the header of a node that is ready', () => {
   }
 
   it('shows overdue prices', () => {
-    assert.deepEqual(getSummary(createUnhealthy('overdue', 'ETH-EUR')), { text: 'ETH-EUR overdue', isHealthy: false })
-    assert.equal(getSummary(createUnhealthy('overdue', 'ETH-EUR', 'ETH-USD')).text, '2 pairs overdue')
+    assert.deepEqual(getSummary(createUnhealthy('overdue', 'ETH-EUR')), { text: 'ETH-EUR has stopped', level: 'bad' })
+    assert.equal(getSummary(createUnhealthy('overdue', 'ETH-EUR', 'BTC-USD')).text, '2 pairs have stopped')
+    assert.equal(getSummary(createUnhealthy('overdue', 'ETH-USD')).text, 'Prices have stopped')
   })
 
   it('shows that this node or another node is not signing', () => {
     assert.deepEqual(getSummary(createUnhealthy('not-signing', 'ETH-USD')), {
       text: 'This node needs attention',
-      isHealthy: false,
+      level: 'warn',
     })
     const notSigning = [
       { signer: mocked.members[3]?.address ?? '', pairs: ['ETH-USD'], sentence: 'It is not signing.' },
     ]
     assert.deepEqual(getSummary({ ...createHealth([]), notSigning }), {
       text: '3 of 4 signers signing',
-      isHealthy: false,
+      level: 'warn',
     })
+  })
+})
+
+describe('the page after the first price', () => {
+  function createState(offlineCount: number, elapsedRounds = 0) {
+    const mocked = new SampleNetwork({ rounds: 1, nodes: 4 })
+    for (const { peerId } of mocked.members.slice(4 - offlineCount)) mocked.states.set(peerId, 'gone')
+    const rounds = [mocked.getRound('ETH-USD', mocked.newest)]
+    return withTime({ ...createLoadedState(mocked), rounds }, (mocked.newest + 0.5 + elapsedRounds) * INTERVAL_MS)
+  }
+
+  it('tells a missing signer from a missing quorum', () => {
+    const levels = [0, 1, 2].map((offlineCount) => getHeaderStatus(createState(offlineCount)).level)
+    assert.deepEqual(levels, ['good', 'warn', 'bad'])
+  })
+
+  it('reports an outdated price that the node has not reported, and a node that has stopped', () => {
+    assert.equal(getHeaderStatus(createState(0, 2)).level, 'bad')
+    assert.equal(getHeaderStatus({ ...createState(0), connection: 'lost' }).level, 'bad')
+  })
+
+  it('does not call a round live until it has begun', () => {
+    const states = [createState(0), createState(2), createState(2, 1)]
+    const titles = states.map((state) => getRoundTitle(getLiveRound(state) ?? assert.fail(), state))
+    assert.deepEqual(titles, ['Latest round', 'Next round', 'Live round'])
   })
 })
 
@@ -376,7 +406,7 @@ describe('a replaced signer', () => {
   const nowMs = newest * INTERVAL_MS
 
   it('does not count as missing', () => {
-    assert.deepEqual(getHeaderStatus(withTime(state, nowMs)), { text: '3 of 3 signers online', isHealthy: true })
+    assert.deepEqual(getHeaderStatus(withTime(state, nowMs)), { text: '3 of 3 signers online', level: 'good' })
     assert.equal(getLiveRound(withTime(state, nowMs))?.signers.length, 3)
   })
 
