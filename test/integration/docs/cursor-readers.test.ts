@@ -69,6 +69,33 @@ describe('the examples that follow the cursor', () => {
     }
   })
 
+  it('report that no price has been written for one and a half rounds, but not slow finality or a long quiet period', async (t) => {
+    for (const program of listCursorReaders(t, 0.05, 120)) {
+      const { database, intervalMs, openTable, stopAt, write } = await openDatabase(t)
+      await database.query('ALTER TABLE prices DISABLE TRIGGER USER')
+      const setAge = (rounds: number): Promise<unknown> =>
+        database.query("UPDATE prices SET created_time = now() - $1 * interval '1 ms' WHERE pair = 'ETH-USD'", [
+          rounds * intervalMs,
+        ])
+      await openTable(alice).write([])
+      // This price was observed two and a half rounds ago, but written much later.
+      await write(97)
+      await setAge(1.45)
+
+      const reader = await startProgram(t, program, { databaseUrl: database.url })
+      await waitForPosition(reader, 97)
+      await write(98)
+      await stopAt(99)
+      await waitForPosition(reader, 98)
+      assert.equal(reader.lines.filter((line) => line.startsWith('overdue')).length, 0)
+
+      await write(99, SIGNERS, { pair: 'BTC-USD' })
+      await setAge(1.55)
+      await until(() => reader.isReporting(/^overdue: /), 'the reader reports the outage')
+      await reader.stop()
+    }
+  })
+
   it('report a lock that blocks their query, and resume once it is released', async (t) => {
     for (const program of listCursorReaders(t, NEVER_SECONDS, 120)) {
       const { database, write } = await openDatabase(t)
