@@ -73,6 +73,12 @@ export class Document {
     return getBlock
   }
 
+  /** The first fenced code block inside a list item after `mark`. */
+  getIndentedBlock(mark: string): string {
+    const [, block] = /\n +```\w+\n([\s\S]*?)```\n/.exec(this.#getTextAfter(mark)) ?? []
+    return block ?? assert.fail(`${this.#path} has no indented block after ${mark}`)
+  }
+
   #getTextAfter(mark: string): string {
     const at = this.text.indexOf(mark)
     assert.notEqual(at, -1, `${this.#path} holds ${mark}`)

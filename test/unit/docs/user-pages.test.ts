@@ -9,7 +9,6 @@ const CONTRIBUTOR_PAGES = new Set([
   'docs/contributing/source-folders.md',
 ])
 const USER_PAGES = listDocuments().filter((page) => !CONTRIBUTOR_PAGES.has(page))
-const UPGRADE_PAGES = new Set(['docs/upgrading.md', 'docs/older-releases.md'])
 
 /** Matches a path below `test/`, except for the test vectors, which the package publishes. */
 const TEST_PATH = /\btest\/(?!vectors\/)[\w./-]+/g
@@ -35,8 +34,8 @@ describe('user pages', () => {
     assert.deepEqual(findInPages(USER_PAGES, SINCE_RELEASE), [])
   })
 
-  it('name releases only on the pages about upgrades, or in a section called "Older releases"', () => {
-    const pages = USER_PAGES.filter((page) => !UPGRADE_PAGES.has(page))
+  it('name releases only on the page about older releases, or in a section called "Older releases"', () => {
+    const pages = USER_PAGES.filter((page) => page !== 'docs/older-releases.md')
     assert.deepEqual(findInPages(pages, RELEASE_NUMBER, readWithoutOlderReleases), [])
   })
 })
