@@ -31,8 +31,8 @@ export async function readTables(database: TestDatabase): Promise<Record<string,
   return contents
 }
 
-/** Opens a shell in a directory that has `sql/`, as a checkout does. Its `docker` and `kubectl` write some output, and then fail. */
-export async function openShell(t: TestContext) {
+/** Opens a shell in a directory that has `sql/`, as a checkout does. By default, its `docker` and `kubectl` write some output, and then fail. */
+export async function openShell(t: TestContext, scripts: Readonly<Record<string, string>> = {}) {
   const directory = await temporaryDirectory(t)
   await symlink(join(ROOT, 'sql'), join(directory, 'sql'))
   const bin = join(directory, 'bin')
@@ -41,6 +41,7 @@ export async function openShell(t: TestContext) {
     'gossip-price': `exec '${process.execPath}' '${join(ROOT, 'dist/main.js')}' "$@"`,
     docker: 'echo partial; exit 1',
     kubectl: 'echo partial; exit 1',
+    ...scripts,
   }
   for (const [name, script] of Object.entries(programs)) {
     await writeFile(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 })

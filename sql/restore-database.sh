@@ -1,0 +1,95 @@
+#!/bin/sh
+# Replaces the database `prices` with prices.dump from the current directory, and keeps the old database under another name.
+# Missing roles are restored from roles.sql, the output of `pg_dumpall --roles-only`. It is safe to run this script again.
+#
+# Pass a command that runs programs in the server's container, or the URL of the embedded Postgres:
+#
+#   sh sql/restore-database.sh docker compose exec -T postgres
+#   sh sql/restore-database.sh kubectl exec -i gossip-price-postgres-0 --
+#   sh sql/restore-database.sh postgres://USER:PASSWORD@127.0.0.1:PORT/prices
+set -eu
+
+fail() {
+  echo "Nothing was restored: $1." >&2
+  exit 1
+}
+
+case "${1:-}" in
+  postgres*://*/prices)
+    server=${1%/*}
+    shift
+    ;;
+  '' | *://*) fail 'pass a URL that ends in /prices, or a command such as "docker compose exec -T postgres"' ;;
+  *) server=postgres://postgres@ ;;
+esac
+
+# Each function takes the container's command as its arguments. This one reads SQL from standard input.
+run_sql() {
+  "$@" psql --no-psqlrc --quiet --tuples-only --no-align --set=ON_ERROR_STOP=1 --dbname="$server/postgres"
+}
+
+# Reads statements in the format of pg_dumpall, and skips those about existing roles, whose passwords may be newer than the backup.
+create_missing_roles() {
+  statements=$(cat)
+  existing=$(
+    echo "SELECT format(pattern, rolname) FROM pg_roles, unnest(ARRAY[' ROLE %I;', ' ROLE %I ', ' TO %I ']) AS pattern" | run_sql "$@"
+  )
+  printf 'BEGIN;\n%s\nCOMMIT;\n' "$statements" | grep -vF -e "$existing" | run_sql "$@"
+}
+
+[ -s prices.dump ] || fail "prices.dump in $PWD is missing or empty"
+# cat reads the rest of the dump, so that the container's command doesn't end while input is still being sent to it.
+schema=$("$@" sh -c 'pg_restore --schema-only --file=- && cat > /dev/null' < prices.dump) ||
+  fail 'pg_restore could not read prices.dump'
+case "$schema" in
+  *'CREATE TABLE public.prices '*) ;;
+  *) fail 'prices.dump has no table public.prices, so check that it is of the right database' ;;
+esac
+
+if [ -e roles.sql ]; then create_missing_roles "$@" < roles.sql; fi
+# Even without roles.sql, pg_restore needs every role that owns an object or has a privilege.
+printf '%s\n' "$schema" |
+  sed -nE 's/^(GRANT .*|ALTER .* OWNER|ALTER DEFAULT .*) TO ([a-z0-9_]+|".*")( WITH GRANT OPTION)?;$/CREATE ROLE \2 LOGIN;/p' |
+  sort -u | create_missing_roles "$@"
+
+# This is the only database that the script ever drops. Its name is new, so nobody has used it.
+scratch=restoring_$(date +%s)_$$
+echo "CREATE DATABASE $scratch TEMPLATE template0" | run_sql "$@"
+trap 'echo "DROP DATABASE $scratch WITH (FORCE)" | run_sql "$@"' EXIT
+trap 'exit 1' INT TERM
+"$@" pg_restore --single-transaction --dbname="$server/$scratch" < prices.dump ||
+  fail 'pg_restore failed. Fix the cause or use another dump, and try again'
+
+run_sql "$@" << SQL
+DO \$\$
+DECLARE
+  number integer := 1;
+  attempts integer := 0;
+BEGIN
+  WHILE EXISTS (SELECT FROM pg_database WHERE datname = 'replaced_' || number) LOOP
+    number := number + 1;
+  END LOOP;
+
+  -- A database can't be renamed while it has connections, and an application may reconnect at any time.
+  WHILE EXISTS (SELECT FROM pg_database WHERE datname = 'prices') LOOP
+    attempts := attempts + 1;
+    PERFORM pg_stat_clear_snapshot();
+    PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'prices';
+    BEGIN
+      EXECUTE 'ALTER DATABASE prices RENAME TO replaced_' || number;
+      RAISE INFO 'The previous database is now named replaced_%.', number;
+    EXCEPTION WHEN object_in_use THEN
+      IF attempts = 10 THEN RAISE; END IF;
+    END;
+  END LOOP;
+  ALTER DATABASE $scratch RENAME TO prices;
+END
+\$\$;
+SQL
+trap - EXIT
+echo 'Restored prices.dump.'
+
+run_sql "$@" >&2 << 'SQL'
+SELECT format('The role %1$I has no password. Run its file in sql/, if it has one, and then "\password %1$I" in psql.', rolname)
+FROM pg_authid WHERE rolcanlogin AND rolpassword IS NULL;
+SQL

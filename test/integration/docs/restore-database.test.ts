@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict'
+import { readFile, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, describe, it } from 'node:test'
+import { Client } from 'pg'
+import { openShell, skip } from '../../helpers/db/backup-shell.ts'
+import { query, replaceDatabaseName } from '../../helpers/db/postgres-server.ts'
+import { startOwnPostgres } from '../../helpers/db/postgres.ts'
+import { defer } from '../../helpers/defer.ts'
+import { Document, readRepositoryFile } from '../../helpers/documents.ts'
+
+const COMPOSE = new Document('docs/docker-compose.md')
+const KUBERNETES = new Document('docs/kubernetes.md')
+const RECIPES = {
+  Compose: {
+    backUp: COMPOSE.getBlock('Dump the database'),
+    restore: COMPOSE.getBlock('restore the dump and the roles'),
+  },
+  Helm: {
+    backUp: KUBERNETES.getBlock('### Back up the database'),
+    restore: KUBERNETES.getBlock('### Restore the database'),
+  },
+}
+
+/** These run a container's command on this machine, against a real server, and ignore all other subcommands. */
+const CONTAINER_TOOLS = {
+  docker: '[ "$2" = exec ] || exit 0; shift 4; exec "$@"',
+  kubectl: '[ "$1" = exec ] || exit 0; if [ "$2" = -i ]; then shift; else exec < /dev/null; fi; shift 3; exec "$@"',
+}
+
+async function listDatabases(url: string): Promise<string[]> {
+  const sql = "SELECT datname FROM pg_database WHERE datname ~ '^(prices$|re)' ORDER BY 1"
+  return (await query<{ datname: string }>(url, sql)).map(({ datname }) => datname)
+}
+
+async function assertReaderCanRead(url: string, password: string): Promise<void> {
+  const readerUrl = `postgres://prices_reader:${password}@${new URL(url).host}/prices`
+  assert.deepEqual(await query(readerUrl, 'SELECT network FROM networks'), [{ network: 'backed-up' }])
+}
+
+/** Backs up a server that has the read-only role, and returns the URL of a new server. */
+async function loseServer(t: TestContext, backUp: string) {
+  const shell = await openShell(t, CONTAINER_TOOLS)
+  const lost = await startOwnPostgres(t)
+  await shell.succeed('gossip-price migrate', lost.url)
+  await query(lost.url, readRepositoryFile('sql/prices-reader.sql'))
+  await query(
+    lost.url,
+    `ALTER ROLE prices_reader PASSWORD 'first';
+     CREATE ROLE "BI tool" IN ROLE prices_reader; GRANT SELECT ON prices TO "BI tool" WITH GRANT OPTION;
+     INSERT INTO networks VALUES ('backed-up', 600)`,
+  )
+  await shell.succeed(backUp, lost.url)
+  await lost.stop()
+  return { shell, url: (await startOwnPostgres(t)).url }
+}
+
+describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
+  for (const [name, { backUp, restore }] of Object.entries(RECIPES)) {
+    it(`restores the roles with ${name}, can be repeated, and keeps every database that was in use`, async (t) => {
+      const { shell, url } = await loseServer(t, backUp)
+      await query(url, 'CREATE DATABASE restored')
+      const dump = await readFile(shell.dump)
+      await writeFile(shell.dump, dump.toString('latin1').replace('PRIMARY KEY', 'DAMAGED KEY'), 'latin1')
+      assert.equal((await shell.run(restore, url)).exitCode, 1)
+      assert.deepEqual(await listDatabases(url), ['prices', 'restored'])
+
+      await writeFile(shell.dump, dump)
+      await shell.succeed(restore, url)
+      await assertReaderCanRead(url, 'first')
+
+      const application = new Client({ connectionString: url })
+      application.on('error', () => {}) // The restore ends this connection.
+      await application.connect()
+      defer(t, () => application.end())
+      await query(url, "ALTER ROLE prices_reader PASSWORD 'second'; INSERT INTO networks VALUES ('newer', 600)")
+      await shell.succeed(restore, url)
+      await assertReaderCanRead(url, 'second')
+      assert.deepEqual(await listDatabases(url), ['prices', 'replaced_1', 'replaced_2', 'restored'])
+      assert.equal((await query(replaceDatabaseName(url, 'replaced_2'), 'SELECT FROM networks')).length, 2)
+    })
+  }
+
+  it('restores a dropped database without roles.sql, and names the roles that need a password', async (t) => {
+    const { shell, url } = await loseServer(t, RECIPES.Helm.backUp)
+    await rm(join(shell.directory, 'roles.sql'))
+    await query(replaceDatabaseName(url, 'postgres'), 'DROP DATABASE prices')
+    const { exitCode, stderr } = await shell.run(RECIPES.Helm.restore, url)
+    assert.equal(exitCode, 0, stderr)
+    assert.match(stderr, /\\password prices_reader/)
+    await query(url, "ALTER ROLE prices_reader PASSWORD 'new'")
+    await assertReaderCanRead(url, 'new')
+  })
+
+  it('refuses the dump of a database that no node has used', async (t) => {
+    const shell = await openShell(t, CONTAINER_TOOLS)
+    const { url } = await startOwnPostgres(t)
+    await shell.succeed(RECIPES.Compose.backUp, url)
+    assert.equal((await shell.run(RECIPES.Compose.restore, url)).exitCode, 1)
+    assert.deepEqual(await listDatabases(url), ['prices'])
+  })
+})
