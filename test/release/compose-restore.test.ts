@@ -30,9 +30,10 @@ async function createClone(directory: string): Promise<void> {
   await runOrFail(['sh', '-c', copy, directory], { directory: ROOT })
 }
 
+const duplicate = (text: string): string => text + text.replaceAll('node4', 'node5')
+
 /** Makes the edits that the manual describes in words. */
 async function addFifthService(directory: string): Promise<void> {
-  const duplicate = (text: string): string => text + text.replaceAll('node4', 'node5')
   const service = /^ {2}node4:\n(?: {4}.*\n)*/gm
   const listEntry = /^ +- \/data\/node4\n|, 'node4:[^']+'/gm
   for (const name of ['docker-compose.yaml', 'docker/prometheus.yml']) {
@@ -106,7 +107,9 @@ it('a Compose cluster survives the loss of its volumes and its clone', { skip, t
 
   await waitForNewPrice("pair = 'BTC-USD' AND signer_count = 5")
   assert.equal(await readSetup(), setup)
-  assert.deepEqual(new Set(earlierIds).difference(new Set(await readIds('true'))), new Set())
+  const restoredIds = await readIds('true')
+  const lostIds = earlierIds.filter((id) => !restoredIds.includes(id))
+  assert.deepEqual(lostIds, [])
   await run('docker compose exec -T node1 gossip-price verify')
   // On a busy machine, a short round can be overdue for a moment.
   for (const node of ['node1', 'node2', 'node3', 'node4', 'node5']) {

@@ -332,26 +332,26 @@ describe('the header of a node that is ready', () => {
   })
 })
 
-describe('the page after the first price', () => {
-  function createState(offlineCount: number, elapsedRounds = 0) {
-    const mocked = new SampleNetwork({ rounds: 1, nodes: 4 })
-    for (const { peerId } of mocked.members.slice(4 - offlineCount)) mocked.states.set(peerId, 'gone')
-    const rounds = [mocked.getRound('ETH-USD', mocked.newest)]
-    return withTime({ ...createLoadedState(mocked), rounds }, (mocked.newest + 0.5 + elapsedRounds) * INTERVAL_MS)
-  }
+function createYoungState(offlineCount: number, elapsedRounds = 0) {
+  const mocked = new SampleNetwork({ rounds: 1, nodes: 4 })
+  for (const { peerId } of mocked.members.slice(4 - offlineCount)) mocked.states.set(peerId, 'gone')
+  const rounds = [mocked.getRound('ETH-USD', mocked.newest)]
+  return withTime({ ...createLoadedState(mocked), rounds }, (mocked.newest + 0.5 + elapsedRounds) * INTERVAL_MS)
+}
 
+describe('the page after the first price', () => {
   it('tells a missing signer from a missing quorum', () => {
-    const levels = [0, 1, 2].map((offlineCount) => getHeaderStatus(createState(offlineCount)).level)
+    const levels = [0, 1, 2].map((offlineCount) => getHeaderStatus(createYoungState(offlineCount)).level)
     assert.deepEqual(levels, ['good', 'warn', 'bad'])
   })
 
   it('reports an outdated price that the node has not reported, and a node that has stopped', () => {
-    assert.equal(getHeaderStatus(createState(0, 2)).level, 'bad')
-    assert.equal(getHeaderStatus({ ...createState(0), connection: 'lost' }).level, 'bad')
+    assert.equal(getHeaderStatus(createYoungState(0, 2)).level, 'bad')
+    assert.equal(getHeaderStatus({ ...createYoungState(0), connection: 'lost' }).level, 'bad')
   })
 
   it('does not call a round live until it has begun', () => {
-    const states = [createState(0), createState(2), createState(2, 1)]
+    const states = [createYoungState(0), createYoungState(2), createYoungState(2, 1)]
     const titles = states.map((state) => getRoundTitle(getLiveRound(state) ?? assert.fail(), state))
     assert.deepEqual(titles, ['Latest round', 'Next round', 'Live round'])
   })
