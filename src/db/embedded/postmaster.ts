@@ -12,7 +12,7 @@ const PID_FILE = 'postmaster.pid'
  *
  * @see https://www.postgresql.org/docs/18/storage-file-layout.html
  */
-const PID_FILE_LINES = { pid: 0, port: 3, status: 7 } as const
+const PID_FILE_LINES = { pid: 0, port: 3, sharedMemory: 6, status: 7 } as const
 
 /** The main process of a Postgres server, as described by its `postmaster.pid`. */
 export interface Postmaster {
@@ -75,7 +75,8 @@ export function isProcessRunning(pid: number): boolean {
 /** Whether the process is this directory's Postgres server. If in doubt, returns true, because a second server would corrupt the data. */
 async function isServerForData(dataDirectory: string, pid: number): Promise<boolean> {
   const commandLine = await readCommandLine(pid)
-  if (commandLine === undefined) return true
+  // The systemd unit hides the processes of other users.
+  if (commandLine === undefined) return mayHoldSharedMemory(dataDirectory, pid)
   // This doesn't match a server's child processes, which have titles such as `postgres: checkpointer`.
   const isPostgres = /(?:^|\/)postgres(?: |$)/.test(commandLine)
   if (!isPostgres) return false
@@ -85,8 +86,33 @@ async function isServerForData(dataDirectory: string, pid: number): Promise<bool
     stat(directoryArgument).catch(() => undefined),
     stat(dataDirectory).catch(() => undefined),
   ])
-  if (processDirectory === undefined) return true
+  if (processDirectory === undefined) return mayHoldSharedMemory(dataDirectory, pid)
   return processDirectory.dev === ourDirectory?.dev && processDirectory.ino === ourDirectory.ino
+}
+
+/**
+ * Identifies a server whose process we can't inspect. For as long as it uses its data, a server holds a System V shared memory segment,
+ * which it records in `postmaster.pid`. Linux lists the segments of all users, and none survives a reboot. Without that list, this
+ * returns true.
+ *
+ * That a process belongs to another user proves nothing, because the directory can get a new owner while its server is running.
+ */
+async function mayHoldSharedMemory(dataDirectory: string, pid: number): Promise<boolean> {
+  const segments = await readFile('/proc/sysvipc/shm', 'utf8').catch(() => undefined)
+  if (segments === undefined) return true
+
+  const lines = (await readPidFile(dataDirectory)).split('\n')
+  const [recordedKey, recordedId] = parseIntegers(lines[PID_FILE_LINES.sharedMemory] ?? '')
+  return segments.split('\n').some((segment) => {
+    const [key, id, _permissions, _size, creatorPid] = parseIntegers(segment)
+    // A segment loses its key if it is removed while in use, as systemd's RemoveIPC does when a user logs out.
+    return creatorPid === pid && id === recordedId && (key === recordedKey || key === 0)
+  })
+}
+
+/** Returns signed 32-bit integers, because Postgres prints a negative key as an unsigned number, and Linux doesn't. */
+function parseIntegers(line: string): readonly number[] {
+  return Array.from(line.matchAll(/-?\d+/g), ([digits]) => Number(BigInt.asIntN(32, BigInt(digits))))
 }
 
 async function readCommandLine(pid: number): Promise<string | undefined> {
