@@ -50,13 +50,12 @@ export function describeUnenforcedSettings(settings: ConnectionSettings): readon
 
   const { sslmode = 'prefer', sslrootcert, sslnegotiation } = settings
   const isTlsOptional = (sslmode === 'allow' || sslmode === 'prefer') && sslrootcert !== 'system'
+  const mode = settings['sslmode'] === undefined ? 'the default sslmode' : `sslmode=${sslmode}`
   if (isTlsOptional && sslrootcert !== undefined) {
-    warnings.push(`the Postgres parameter sslrootcert is not enforced with sslmode=${sslmode}: ${VERIFY_ADVICE}`)
+    warnings.push(`the Postgres parameter sslrootcert is not enforced with ${mode}: ${VERIFY_ADVICE}`)
   }
   if (isTlsOptional && sslnegotiation === 'direct') {
-    warnings.push(
-      `the Postgres parameter sslnegotiation does not enforce TLS with sslmode=${sslmode}: ${VERIFY_ADVICE}`,
-    )
+    warnings.push(`the Postgres parameter sslnegotiation does not enforce TLS with ${mode}: ${VERIFY_ADVICE}`)
   }
   return warnings
 }

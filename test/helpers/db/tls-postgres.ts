@@ -9,9 +9,12 @@ import { temporaryDirectory } from '../temporary-directory.ts'
 export interface TlsPostgres {
   /** The URL for a role that may log in, without TLS options. */
   readonly url: string
+  readonly superuserUrl: string
   /** The files of its self-signed certificate for 127.0.0.1, and of the key. */
   readonly certificate: string
   readonly key: string
+  /** Replaces the lines of pg_hba.conf, except for the superuser's. */
+  setRules(rules: readonly string[]): Promise<void>
   /** Sets how the role may connect: the connection type in pg_hba.conf, and its options. */
   letIn(kind: 'host' | 'hostssl', options?: string): Promise<void>
 }
@@ -33,16 +36,15 @@ export async function startTlsPostgres(t: TestContext): Promise<TlsPostgres> {
   await query(url, `ALTER SYSTEM SET ssl = on`)
   await query(url, 'SELECT pg_reload_conf()')
   await query(url, `CREATE ROLE guest LOGIN PASSWORD 'guest'`)
+  async function setRules(rules: readonly string[]): Promise<void> {
+    await put('pg_hba.conf', ['host all postgres 127.0.0.1/32 scram-sha-256', ...rules].join('\n'))
+    await query(url, 'SELECT pg_reload_conf()')
+  }
   return {
     url: Object.assign(new URL(url), { username: 'guest', password: 'guest' }).href,
     ...files,
-    async letIn(kind, options = '') {
-      const rules = [
-        'host all postgres 127.0.0.1/32 scram-sha-256',
-        `${kind} all guest 127.0.0.1/32 scram-sha-256 ${options}`,
-      ]
-      await put('pg_hba.conf', rules.join('\n'))
-      await query(url, 'SELECT pg_reload_conf()')
-    },
+    superuserUrl: url,
+    setRules,
+    letIn: (kind, options = '') => setRules([`${kind} all guest 127.0.0.1/32 scram-sha-256 ${options}`]),
   }
 }

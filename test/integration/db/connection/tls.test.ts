@@ -76,7 +76,7 @@ it('sslmode, sslrootcert, sslcert and sslkey behave as they do in psql', async (
   await check(url, [
     ['', true],
     ['sslmode=allow', true],
-    ['sslmode=disable', /the server requires TLS .*\. Set sslmode=require/],
+    ['sslmode=disable', /no encryption.*set sslmode=require/],
   ])
   await server.letIn('hostssl', 'clientcert=verify-ca')
   await check(url, [

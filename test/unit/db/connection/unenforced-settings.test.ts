@@ -32,6 +32,11 @@ describe('describeUnenforcedSettings', () => {
     }
   })
 
+  it('names an sslmode as set only if it is', () => {
+    assert.doesNotMatch(getWarnings('sslrootcert=root.crt&sslnegotiation=direct').join(), /sslmode=prefer/)
+    assert.match(getWarnings('sslrootcert=root.crt&sslmode=prefer').join(), /sslmode=prefer/)
+  })
+
   it('is silent about what is enforced or asks for nothing', () => {
     for (const parameters of [
       'pgbouncer=true',
