@@ -1,7 +1,7 @@
 import { parseEnv } from 'node:util'
 import { findClosestName } from '../lib/closest-name.ts'
 import { getErrorCode } from '../lib/errors.ts'
-import { readTextFileLeniently } from '../lib/files.ts'
+import { canEnterWorkingDirectory, readTextFileLeniently } from '../lib/files.ts'
 import { stripInvisible } from '../lib/text.ts'
 import { type Warn, expandHome, warnOnce } from './home-path.ts'
 import { parseCertificates } from './parse-keys.ts'
@@ -78,7 +78,7 @@ function readEnvFile(warn: Warn): Environment {
     // Invalid UTF-8 is tolerated here. It only matters in the values of our variables, and `parseEnvFile` checks those.
     text = readTextFileLeniently('.env')
   } catch (error) {
-    if (getErrorCode(error) === 'ENOENT') return {}
+    if (getErrorCode(error) === 'ENOENT' || !canEnterWorkingDirectory()) return {}
     const expected = `a readable file (${describeReadError(error)})`
     throw new ConfigError([{ variable: '.env', place: '.env', expected }])
   }

@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs'
+import { closeSync, existsSync, fstatSync, openSync, readFileSync } from 'node:fs'
 import { access, constants, open, rename, rm, writeFile } from 'node:fs/promises'
 import { devNull } from 'node:os'
 import { dirname } from 'node:path'
@@ -126,4 +126,9 @@ export function readFileBytes(file: string, maxSizeMb?: number): Buffer {
   } finally {
     closeSync(descriptor)
   }
+}
+
+/** After `sudo -u`, the working directory can be the caller's private home, where even a missing file gives EACCES. */
+export function canEnterWorkingDirectory(): boolean {
+  return existsSync('.')
 }

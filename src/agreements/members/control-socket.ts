@@ -2,9 +2,10 @@ import { once } from 'node:events'
 import { mkdtemp, rm, symlink } from 'node:fs/promises'
 import { type Socket, createConnection, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { isAbsolute, join, resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { getErrorCode, getErrorMessage } from '../../lib/errors.ts'
+import { canEnterWorkingDirectory } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { NetworkChange } from '../../protocol/members/network-version.ts'
@@ -156,6 +157,12 @@ async function connect(path: string): Promise<Socket> {
 }
 
 function explainConnectionError(code: string, directory: string): string {
+  if (!isAbsolute(directory) && !canEnterWorkingDirectory()) {
+    return (
+      `no running node was found, and this user cannot enter the working directory to look in ${directory}: start the node, ` +
+      'or pass the absolute path of its data directory with --data-dir'
+    )
+  }
   if (code === 'EACCES' || code === 'EPERM') {
     return `permission denied for the control socket in ${directory}: run the command as the user that runs the node`
   }
