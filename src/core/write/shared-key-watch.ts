@@ -31,19 +31,23 @@ interface OtherProcess {
   readonly hasStartedLater: boolean
   lastRound: Round
   roundCount: number
+  /** The one round that an earlier process may sign after this node's start. */
+  overlapRound?: Round
 }
 
 /**
  * Watches the table for proposals that another process has signed with this node's key. With a quorum of one, two copies of a node
  * needn't be peers, so only their database shows that they cancel each other's prices.
  *
- * The copy that started later stops signing. The earlier one keeps signing, unless the other fails to stop, as release 1.3 does.
+ * The copy that started later sits out a round, because after an overlapping deploy it is the only one left. It stops signing if the
+ * other signs a second round. The earlier copy keeps signing, unless the other fails to stop, as release 1.3 does.
  * The database is not trusted: a node stops only for a verified signature in a round that began after its own start.
  */
 export class SharedKeyWatch {
   readonly #components: SharedKeyWatchComponents
   readonly #enqueue = createSerialQueue()
-  #firstLocalRound: Round | undefined
+  /** The table is polled after each local row before this round. */
+  #pollBeforeRound: number | undefined
   #otherProcess: OtherProcess | undefined
 
   constructor(components: SharedKeyWatchComponents) {
@@ -58,8 +62,8 @@ export class SharedKeyWatch {
 
     if (activity.kind === 'row') {
       const { round } = activity.attestation.statement
-      this.#firstLocalRound ??= round
-      if (activity.outcome.kind === 'slot-taken' || round < this.#firstLocalRound + FIRST_ROUNDS) pollSoon()
+      this.#pollBeforeRound ??= round + FIRST_ROUNDS
+      if (activity.outcome.kind === 'slot-taken' || round < this.#pollBeforeRound) pollSoon()
     } else if (activity.event.kind === 'committed' || activity.event.kind === 'disputed') {
       const unknownIds = activity.event.rows.filter((row) => row.attestation === undefined).map(({ id }) => id)
       if (unknownIds.length > 0) void this.#enqueue(() => this.#checkRows(unknownIds))
@@ -92,22 +96,14 @@ export class SharedKeyWatch {
   }
 
   #checkProposal(proposal: SignedStatement): void {
-    const { signer, counters, logger, saveEvidence } = this.#components
+    const { signer, counters, saveEvidence } = this.#components
     if (signer.isCoveredBySigningHistory(proposal)) return
 
-    const { round } = proposal.statement
-    const { hasStartedLater, roundCount } = this.#recordOtherProcess(proposal)
+    const otherProcess = this.#recordOtherProcess(proposal)
     if (signer.isForeign(proposal)) {
       counters.add('gp_foreign_signatures_total')
-      if (hasStartedLater && roundCount <= this.#countRoundsToStop(round)) {
-        logger.error(
-          `another process has started to sign with this node's key, ${signer.address}, and writes to the same database. ` +
-            'A round that both sign has no price, so stop that process. If you did not start it, the key was stolen',
-          { id: proposal.id, round },
-        )
-      } else {
-        signer.stopSigning()
-      }
+      if (otherProcess.hasStartedLater) this.#handleLaterProcess(otherProcess, proposal)
+      else this.#handleEarlierProcess(otherProcess, proposal)
     }
 
     const localProposal = signer.findSigned(proposal.statement)
@@ -116,11 +112,40 @@ export class SharedKeyWatch {
     saveEvidence(createEquivocation(signer.address, [localProposal, proposal]))
   }
 
-  /** After a long gap, a signature is attributed to a new process. The previous one may have been this node's predecessor. */
+  #handleLaterProcess({ roundCount }: OtherProcess, { id, statement: { round } }: SignedStatement): void {
+    const { signer, logger } = this.#components
+    if (roundCount > this.#countRoundsToStop(round)) {
+      signer.stopSigning()
+      return
+    }
+    logger.error(
+      `another process has started to sign with this node's key, ${signer.address}, and writes to the same database. ` +
+        'A round that both sign has no price, so stop that process. If you did not start it, the key was stolen',
+      { id, round },
+    )
+  }
+
+  #handleEarlierProcess(otherProcess: OtherProcess, { id, statement: { round } }: SignedStatement): void {
+    const { signer, logger } = this.#components
+    if (otherProcess.overlapRound !== undefined) {
+      if (round !== otherProcess.overlapRound) signer.stopSigning()
+      return
+    }
+    otherProcess.overlapRound = round
+    logger.error(
+      `another process has signed with this node's key, ${signer.address}, as happens in an overlapping deploy. ` +
+        'If it signs another round, this node stops signing. If you did not start that process, the key was stolen',
+      { id, round },
+    )
+    signer.pauseAfter(round)
+    const firstRoundAfterPause = round + 2
+    this.#pollBeforeRound = firstRoundAfterPause + FIRST_ROUNDS
+  }
+
   #recordOtherProcess(proposal: SignedStatement): OtherProcess {
     const { round } = proposal.statement
     const known = this.#otherProcess
-    if (known === undefined || round - known.lastRound > this.#countRoundsToStop(round)) {
+    if (known === undefined || this.#hasEndedBefore(known, proposal)) {
       this.#otherProcess = { hasStartedLater: this.#wasSigningBefore(proposal), lastRound: round, roundCount: 1 }
       return this.#otherProcess
     }
@@ -130,6 +155,13 @@ export class SharedKeyWatch {
       known.roundCount += 1
     }
     return known
+  }
+
+  /** After a gap, a signature is attributed to a new process. The previous one may have been this node's predecessor. */
+  #hasEndedBefore({ lastRound, overlapRound }: OtherProcess, proposal: SignedStatement): boolean {
+    const { round } = proposal.statement
+    const hasResumedAlone = overlapRound !== undefined && round > lastRound + 2 && this.#wasSigningBefore(proposal)
+    return hasResumedAlone || round - lastRound > this.#countRoundsToStop(round)
   }
 
   #wasSigningBefore(proposal: SignedStatement): boolean {

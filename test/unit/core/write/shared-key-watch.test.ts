@@ -37,10 +37,11 @@ function startNode({ signedRounds }: { readonly signedRounds: readonly number[] 
   const signer = new Signer({ clock, logger, signingHistory }, { key, intervalMs: INTERVAL_MS })
   const evidence: Equivocation[] = []
   const table = { rows: [] as readonly Attestation[], isDown: false }
+  const counters = new RecordingCounters()
   const watch = new SharedKeyWatch({
     clock,
     logger,
-    counters: new RecordingCounters(),
+    counters,
     settings: createFixedSettings({ ...SETTINGS, minimumSigners: 1 }),
     signer,
     verifier: new SignatureVerifier({ curve: testCurve, yieldToEventLoop: () => Promise.resolve() }),
@@ -59,13 +60,15 @@ function startNode({ signedRounds }: { readonly signedRounds: readonly number[] 
     await clock.settle()
   }
 
-  const next = createProposal(1, '3000')
-  const canSign = (): boolean => signer.findObjection(next.id, next.statement) === undefined
-  return { poll, canSign, evidence, logger, table, localProposals }
+  function canSign(round = 1): boolean {
+    const proposal = createProposal(round, '3000')
+    return signer.findObjection(proposal.id, proposal.statement) === undefined
+  }
+  return { poll, canSign, clock, signer, counters, evidence, logger, table, localProposals }
 }
 
 describe("a row that another process has proposed with this node's key", () => {
-  it('stops the later process, which saves a valid proof', async () => {
+  it('pauses the later process, which saves a valid proof', async () => {
     const { poll, canSign, evidence } = startNode({ signedRounds: [1] })
     await poll(createProposal(1))
     assert.equal(canSign(), false)
@@ -75,7 +78,34 @@ describe("a row that another process has proposed with this node's key", () => {
     )
   })
 
-  it('stops a later process whose complete history let it sign immediately', async () => {
+  it('lets the later process resume if the overlap covered one round, however many rows that has', async () => {
+    const { poll, canSign, clock, signer, counters } = startNode({ signedRounds: [1] })
+    await poll(createProposal(0), createProposal(1), createProposal(1, '3002'))
+    assert.deepEqual([canSign(2), canSign(3), signer.getProblem()], [false, true, undefined])
+    assert.equal(counters.count('gp_foreign_signatures_total'), 2)
+    assert.notEqual(signer.describePause(), undefined)
+    clock.compute(3 * INTERVAL_MS)
+    assert.equal(signer.describePause(), undefined)
+  })
+
+  it('treats a process that has resumed as the earlier one in the next deploy', async () => {
+    const { poll, canSign } = startNode({ signedRounds: [1, 3, 4] })
+    await poll(createProposal(1))
+    await poll(createProposal(4))
+    assert.equal(canSign(5), true)
+  })
+
+  for (const secondRound of [2, 3]) {
+    it(`stops the later process if the other one also signs round ${secondRound}`, async () => {
+      const { poll, canSign, signer } = startNode({ signedRounds: [1] })
+      await poll(createProposal(1))
+      await poll(createProposal(secondRound))
+      assert.deepEqual([canSign(100), signer.describePause()], [false, undefined])
+      assert.notEqual(signer.getProblem(), undefined)
+    })
+  }
+
+  it('pauses a later process whose complete history let it sign immediately', async () => {
     const { poll, canSign } = startNode({ signedRounds: [0, 1] })
     await poll(createProposal(1), createProposal(0))
     assert.equal(canSign(), false)
@@ -86,7 +116,7 @@ describe("a row that another process has proposed with this node's key", () => {
     await poll(createProposal(1))
     assert.deepEqual([canSign(), evidence.length, logger.at('error').length], [true, 1, 1])
     await poll(createProposal(2), createProposal(3), createProposal(4))
-    assert.equal(canSign(), false)
+    assert.equal(canSign(100), false)
   })
 
   it('costs no round if it is from before the start, and does not make this process the later one forever', async () => {
