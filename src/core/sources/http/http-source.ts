@@ -62,7 +62,8 @@ export function createHttpSource(
   const { clock, logger } = components
   const { source, exchange, timeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = options
   const server = formatServer(options)
-  const onServerTime = (timeMs: number): void => components.sourceClock?.recordTime(server, timeMs)
+  const onServerTime = (dateMs: number, ageMs: number | undefined): void =>
+    components.sourceClock?.recordTime(server, dateMs, ageMs)
   const onExpiredCertificate = (): void => components.sourceClock?.recordExpiredCertificate()
   /** The URLs whose last response had an old `Date` header. The warning is only logged for the first of them, so that it isn't repeated. */
   const urlsWithOldDate = new Set<string>()
@@ -91,6 +92,8 @@ export function createHttpSource(
         const message = `the response of ${serverName} was read too late: check whether this machine is overloaded`
         throw new SourceError('timeout', message)
       }
+      const reasonToWait = components.sourceClock?.getReasonToWait()
+      if (reasonToWait !== undefined) throw new SourceError('clock-behind', reasonToWait)
 
       return { body, serverName, times, observedAtMs: clock.now().wallMs }
     } catch (error) {

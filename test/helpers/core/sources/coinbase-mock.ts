@@ -53,6 +53,8 @@ export async function startCoinbaseMock(): Promise<CoinbaseMock> {
   let always = responders.ok()
 
   const server = createServer((request, response) => {
+    // Node's default header would ignore `setWallClockBack`.
+    response.setHeader('Date', new Date(Date.now()).toUTCString())
     const url = new URL(request.url ?? '/', 'http://coinbase')
     const base = url.searchParams.get('currency') ?? 'USD'
     const rates: Record<string, string> = { ...SAMPLE_RATES, [base]: '1.0' }
