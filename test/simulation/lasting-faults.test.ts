@@ -15,8 +15,8 @@ import { round as toRound } from '../helpers/protocol/statements.ts'
 
 const SEEDS = Number(process.env['FINALITY_SEEDS'] ?? 1)
 const [SIGNER, OBSERVER, BOOTSTRAP] = [3, 4, 5]
-/** In seconds after the start of a default round, with some time for the comparison. */
-const LONG_DEADLINE = 1_300
+/** In seconds after the start of a default round, plus a comparison whose request to the sick node times out. */
+const LONG_DEADLINE = 1_290 + 15
 
 type Fault = (network: CursorNetwork, machine: Machine) => unknown
 
@@ -118,7 +118,8 @@ for (const [role, index] of Object.entries({ 'a signer': SIGNER, 'an observer': 
 it('two nodes without peers hold up the cursor until the long deadline', async () => {
   const { network } = await startNetwork()
   network.world.network.faults.isPartitioned = (...link) => link.includes(SIGNER) || link.includes(OBSERVER)
-  assert.ok((await network.runUntilFinal(1)) <= LONG_DEADLINE)
+  const seconds = await network.runUntilFinal(1)
+  assert.ok(seconds <= LONG_DEADLINE, `final after ${seconds} s`)
 })
 
 it('nothing becomes final while no node has peers', async () => {

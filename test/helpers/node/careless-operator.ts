@@ -286,7 +286,12 @@ export class CarelessOperator {
     network.isSourceReachable = this.#random() < 0.5
     for (const key of this.#keys) await network.start(key, this.#env, { clockAheadMs })
     await network.runMinutes()
-    for (const node of network.nodes.values()) assert.ok(node.firstOpenRound < network.round, 'no open round is final')
+    const previousRound = round(network.round - 1)
+    for (const { settings, firstOpenRound } of network.nodes.values()) {
+      // By now, a sole signer's previous round is past its short deadline.
+      const oldestOpenRound = settings.signers.getSizeAt(previousRound) === 1 ? network.round : previousRound
+      assert.ok(firstOpenRound <= oldestOpenRound, 'no open round is final')
+    }
     network.isSourceReachable = true
     await this.#rollOut()
     await network.runRound()
