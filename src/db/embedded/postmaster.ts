@@ -81,9 +81,10 @@ async function isServerForData(dataDirectory: string, pid: number): Promise<bool
   const isPostgres = /(?:^|\/)postgres(?: |$)/.test(commandLine)
   if (!isPostgres) return false
 
-  const directoryArgument = / -D *(?<directory>\/.*?)(?: -|\s*$)/.exec(commandLine)?.groups?.['directory'] ?? ''
+  const directoryArgument = / -D *(?<directory>\/.*?)(?: -|\s*$)/.exec(commandLine)?.groups?.['directory']
   const [processDirectory, ourDirectory] = await Promise.all([
-    stat(directoryArgument).catch(() => undefined),
+    // A server that was started with PGDATA or a relative path is recognized by its working directory.
+    stat(directoryArgument ?? `/proc/${pid}/cwd`).catch(() => undefined),
     stat(dataDirectory).catch(() => undefined),
   ])
   if (processDirectory === undefined) return mayHoldSharedMemory(dataDirectory, pid)
@@ -102,6 +103,10 @@ async function mayHoldSharedMemory(dataDirectory: string, pid: number): Promise<
   if (segments === undefined) return true
 
   const lines = (await readPidFile(dataDirectory)).split('\n')
+  // A server creates the file first, and appends the segment a moment later.
+  const isStarting = lines.slice(PID_FILE_LINES.sharedMemory).every((line) => line === '')
+  if (isStarting) return true
+
   const [recordedKey, recordedId] = parseIntegers(lines[PID_FILE_LINES.sharedMemory] ?? '')
   return segments.split('\n').some((segment) => {
     const [key, id, _permissions, _size, creatorPid] = parseIntegers(segment)

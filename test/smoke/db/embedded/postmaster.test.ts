@@ -32,6 +32,14 @@ describe('the process in postmaster.pid', { skip: process.platform !== 'linux' &
     assert.equal(await findPostmaster(directory), undefined)
   })
 
+  it('is the server if it works in the directory, even if its shared memory is in another namespace', async (t) => {
+    const directory = await temporaryDirectory(t)
+    const server = spawn('sh', [], { argv0: 'postgres', cwd: directory })
+    defer(t, () => server.kill())
+    await writeFile(join(directory, 'postmaster.pid'), `${server.pid}\n${directory}\n0\n1\n\n\n1234 0\nready\n`)
+    assert.equal((await findPostmaster(directory))?.pid, server.pid)
+  })
+
   const skip = !canHideProcesses && 'requires a user that may mount file systems'
   it('is identified by its shared memory if it is hidden', { skip }, async (t) => {
     const [original, copy] = [await createPreparedDirectory(t), await temporaryDirectory(t)]
@@ -46,6 +54,7 @@ describe('the process in postmaster.pid', { skip: process.platform !== 'linux' &
     }
 
     assert.equal(await isServer(lines), true, "a former owner's server")
+    assert.equal(await isServer(lines.slice(0, 5)), true, 'a server that is just starting')
     assert.equal(await isServer(lines.with(0, `${process.pid}`)), false, 'another program, while the port is in use')
     assert.equal(await isServer(lines.with(6, `1234 ${segmentId}`)), false, "another directory's server")
     await run('ipcrm', ['-m', segmentId])
