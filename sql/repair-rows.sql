@@ -6,7 +6,8 @@
 -- If a signer has several statements in one round, the later ones move to equivocations, as they would have with the key. A
 -- statement that is stored twice keeps its first row, and a missing created_time is set to lastsigned_time.
 --
--- No statement is lost. It is one transaction, and nodes can keep running.
+-- No statement is lost, but disputed ones stop counting, so the price of a final round can change unless its day is signed.
+-- It is one transaction, and nodes keep writing.
 
 \set ON_ERROR_STOP on
 \set QUIET on
@@ -14,34 +15,29 @@
 BEGIN;
 SET LOCAL statement_timeout = 0;
 
-DO $$
+-- The append-only triggers allow changes that another trigger makes, so the repair runs as the trigger of a temporary table.
+-- Disabling them instead would block the nodes' inserts until the commit, which can be minutes away.
+CREATE OR REPLACE FUNCTION pg_temp.repair_rows() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
-  surplus_places tid[];
-  undated_places tid[];
+  surplus_ctids tid[];
+  undated_count bigint;
   surplus public.prices[];
 BEGIN
   -- Autovacuum gives way only after deadlock_timeout. Waiting for the lock that it uses delays no insert.
   PERFORM set_config('lock_timeout', (setting::bigint + 1000)::text, true) FROM pg_settings WHERE name = 'deadlock_timeout';
   LOCK TABLE public.prices, public.equivocations IN SHARE UPDATE EXCLUSIVE MODE;
-  -- The nodes' inserts queue up behind a statement that waits for a stronger lock.
-  SET LOCAL lock_timeout = '2s';
 
-  -- These two queries read the whole table, so they run before inserts are blocked.
-  surplus_places := ARRAY(
+  surplus_ctids := ARRAY(
     SELECT unnest((array_agg(ctid ORDER BY created_time, ctid))[2:])
     FROM public.prices
     GROUP BY network, pair, round, first_signer
     HAVING count(*) > 1
   );
-  undated_places := ARRAY(SELECT ctid FROM public.prices WHERE created_time IS NULL);
 
-  -- Other sessions never see the triggers disabled. The nodes' inserts wait until the commit.
-  ALTER TABLE public.prices DISABLE TRIGGER prices_append_only;
-  ALTER TABLE public.equivocations DISABLE TRIGGER equivocations_append_only;
-
-  WITH removed AS (DELETE FROM public.prices AS statement WHERE ctid = ANY (surplus_places) RETURNING statement)
+  WITH removed AS (DELETE FROM public.prices AS statement WHERE ctid = ANY (surplus_ctids) RETURNING statement)
   SELECT array_agg(statement) INTO surplus FROM removed;
-  UPDATE public.prices SET created_time = lastsigned_time WHERE ctid = ANY (undated_places);
+  UPDATE public.prices SET created_time = lastsigned_time WHERE created_time IS NULL;
+  GET DIAGNOSTICS undated_count = ROW_COUNT;
   UPDATE public.equivocations SET created_time = lastsigned_time WHERE created_time IS NULL;
 
   -- A mere copy of a row disputes nothing.
@@ -55,11 +51,9 @@ BEGIN
   FROM unnest(surplus)
   ON CONFLICT DO NOTHING;
 
-  ALTER TABLE public.prices ENABLE TRIGGER prices_append_only;
-  ALTER TABLE public.equivocations ENABLE TRIGGER equivocations_append_only;
-
   RAISE INFO 'Rows moved to equivocations: %. Copies removed: %. Times filled in: %. Now run gossip-price migrate.',
-    cardinality(surplus), cardinality(surplus_places) - cardinality(surplus), cardinality(undated_places);
+    cardinality(surplus), cardinality(surplus_ctids) - cardinality(surplus), undated_count;
+  RETURN NULL;
 EXCEPTION
   WHEN lock_not_available OR deadlock_detected THEN
     RAISE lock_not_available USING MESSAGE = 'Nothing was changed: another connection holds a lock that this file needs.',
@@ -69,4 +63,8 @@ EXCEPTION
       HINT = 'First delete the rows that gossip-price migrate lists for a check or a foreign key.';
 END
 $$;
+
+CREATE TEMPORARY TABLE repair_request () ON COMMIT DROP;
+CREATE TRIGGER repair_rows AFTER INSERT ON repair_request EXECUTE FUNCTION pg_temp.repair_rows();
+INSERT INTO repair_request DEFAULT VALUES;
 COMMIT;

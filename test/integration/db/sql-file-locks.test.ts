@@ -100,6 +100,12 @@ describe('the files in sql/ behind a lock', { skip, concurrency: true }, () => {
     })
   }
 
+  it('repair-rows.sql takes no lock that conflicts with inserts, and can run twice in a session', async (t) => {
+    const database = await createTestDatabase(t)
+    await openTransaction(database, 'LOCK TABLE prices, equivocations IN ROW EXCLUSIVE MODE')
+    await assert.doesNotReject(runScript(database, scripts['repair-rows.sql'].repeat(2)))
+  })
+
   it('delete-old-days.sql finishes a partly deleted day when it runs again', async (t) => {
     const database = await createHistory(t)
     const lateRow = priceRow({ observedAt: (FIRST_DAY + 1) * DAY_MS - 1 })
