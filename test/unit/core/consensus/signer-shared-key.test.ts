@@ -22,13 +22,17 @@ class Machines {
   readonly clock = new ManualClock()
   /** What the peers hold: the signed statements of each round. */
   readonly signed: Attestation[] = []
+  canSignAlone = false
   readonly #running = new Map<string, Signer>()
 
   /** Starts a process. Like a real node, it syncs with its peers before it signs. */
   start(name: string, history = this.createHistory()): { readonly signer: Signer; readonly logger: RecordingLogger } {
     const logger = new RecordingLogger()
     const key = createLocalSigner(createKeyedHashCurve(), alice)
-    const signer = new Signer({ signingHistory: history, clock: this.clock, logger }, { key, intervalMs: INTERVAL_MS })
+    const signer = new Signer(
+      { signingHistory: history, clock: this.clock, logger },
+      { key, intervalMs: INTERVAL_MS, canSignAlone: () => this.canSignAlone },
+    )
     for (const attestation of this.#getPending()) signer.checkSeenSignature(attestation)
     signer.recordFirstSync()
     this.#running.set(name, signer)
@@ -95,6 +99,31 @@ async function startOriginal() {
   assert.deepEqual(await machines.nextRound(), ['original'])
   return { machines, history, original }
 }
+
+describe('a copy of a single node that hears of the original from a peer', () => {
+  async function overlapForOneRound() {
+    const { machines } = await startOriginal()
+    machines.canSignAlone = true
+    const { signer } = machines.start('copy')
+    await machines.clock.advance(20_000)
+    machines.sendStatus('original')
+    assert.deepEqual(await machines.nextRound(), ['original'])
+    machines.sendStatus('original')
+    return { machines, signer }
+  }
+
+  it('resumes if the original stops after one round, as in an overlapping deploy', async () => {
+    const { machines } = await overlapForOneRound()
+    machines.stop('original')
+    assert.deepEqual([await machines.nextRound(), await machines.nextRound()], [[], ['copy']])
+  })
+
+  it('stops if the original signs a second round', async () => {
+    const { machines, signer } = await overlapForOneRound()
+    assert.deepEqual(await machines.nextRound(), ['original'])
+    assert.notEqual(signer.getProblem(), undefined)
+  })
+})
 
 describe('a key on two machines', () => {
   it('signs only on the first machine, and the second logs how to proceed', async () => {
