@@ -139,14 +139,20 @@ describe('gossip-price node', OPTIONS, () => {
       const servers = (await node.descendants()).filter(({ args }) => args.includes('postgres'))
       assert.ok(servers.length > 0, 'a Postgres of its own')
       const goOn = pause(t, [...servers.map(({ pid }) => pid), peer.pid])
+      // Lines from before the pause can still arrive, and their rows may have been written.
+      const pausedAtMs = Date.now()
+      const isClosedSincePause = (line: string) => CLOSED.test(line) && Date.parse(JSON.parse(line).time) > pausedAtMs
       // When the second set is closed, the quiet period of the first is over, and its row is being written.
-      await node.printed(CLOSED, getClosedStatements(node).length + 2)
+      await until(() => node.lines.filter(isClosedSincePause).length >= 2, 'a row is waiting for Postgres')
       coinbase.always(responders.hang())
       await coinbase.waitForRequests(coinbase.requests.length + 1)
       node.send('SIGTERM')
       // Another code when it takes ten seconds.
       assert.equal(await node.ended, 0, node.lines.slice(-20).join('\n'))
-      assert.ok(node.lines.some((line) => line.includes('stopped with unwritten rows')))
+      assert.ok(
+        node.lines.some((line) => line.includes('stopped with unwritten rows')),
+        node.lines.slice(-20).join('\n'),
+      )
       goOn()
       await waitForExit(servers)
     })
