@@ -348,7 +348,8 @@ describe("the machine's clock", () => {
       const node = await network.start(alice, env, { clockAheadMs: 2 * DAY_MS })
       await network.runMinutes()
       assert.equal(await countRecords(), 0)
-      assert.equal(node.firstOpenRound, isSourceReachable ? network.round - 1 : 0)
+      // On the source's clock, the sole signer's previous round is past its short deadline.
+      assert.equal(node.firstOpenRound, isSourceReachable ? network.round : 0)
     })
   }
 
