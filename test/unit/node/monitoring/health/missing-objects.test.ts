@@ -30,3 +30,19 @@ it('the advice for missing objects is `migrate`, unless it would refuse because 
 it('a missing key is reported even if no other object is missing', async () => {
   assert.match(await describeMissing(), /prices_slot.*gossip-price migrate/)
 })
+
+it('a missing index is only a warning', async () => {
+  const { check, getProblem, getIndexWarning, stop } = createMissingObjectsCheck(
+    {
+      clock: new ManualClock(),
+      logger: new RecordingLogger(),
+      findMissingObjects: async () => [],
+      findMissingParts: async () => [{ ...KEY, type: 'INDEX', name: 'prices_newest' }],
+    },
+    'prices',
+  )
+  await check()
+  stop()
+  assert.equal(getProblem(), undefined)
+  assert.match(getIndexWarning() ?? '', /prices_newest/)
+})
