@@ -46,7 +46,12 @@ case "$schema" in
   *) fail 'prices.dump has no table public.prices, so check that it is of the right database' ;;
 esac
 
-if [ -e roles.sql ]; then create_missing_roles "$@" < roles.sql; fi
+if [ -e roles.sql ]; then
+  # A partial file could create a role that can't log in, which the next run would skip.
+  grep -q '^-- PostgreSQL database cluster dump complete' roles.sql ||
+    fail 'roles.sql is cut off, or is not from pg_dumpall. Use another copy, or move it away and set the passwords afterwards'
+  create_missing_roles "$@" < roles.sql
+fi
 # Even without roles.sql, pg_restore needs every role that owns an object or has a privilege.
 printf '%s\n' "$schema" |
   sed -nE 's/^(GRANT .*|ALTER .* OWNER|ALTER DEFAULT .*) TO ([a-z0-9_]+|".*")( WITH GRANT OPTION)?;$/CREATE ROLE \2 LOGIN;/p' |

@@ -92,6 +92,18 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
     await assertReaderCanRead(url, 'new')
   })
 
+  it('creates no role from a roles.sql that is cut off, so that the complete file still restores the password', async (t) => {
+    const { shell, url } = await loseServer(t, RECIPES.Helm.backUp)
+    const path = join(shell.directory, 'roles.sql')
+    const roles = await readFile(path, 'utf8')
+    await writeFile(path, roles.slice(0, roles.indexOf('ALTER ROLE prices_reader')))
+    assert.equal((await shell.run(RECIPES.Helm.restore, url)).exitCode, 1)
+
+    await writeFile(path, roles)
+    await shell.succeed(RECIPES.Helm.restore, url)
+    await assertReaderCanRead(url, 'first')
+  })
+
   it('refuses the dump of a database that no node has used', async (t) => {
     const shell = await openShell(t, CONTAINER_TOOLS)
     const { url } = await startOwnPostgres(t)
