@@ -43,13 +43,13 @@ export function formatHealth(
     ({ code }) => !(isQuorumMissing(network) && EFFECTS_OF_MISSING_QUORUM.has(code)),
   )
   const unhealthyReasons = problems.map(({ sentence }) => sentence)
-  const pause = describePause(network, signersWithoutStatus, nowMs)
+  const shortage = describeShortage(network, signersWithoutStatus, nowMs)
   const notReadyReasons = health.sentences.filter(
-    (_, index) => pause === undefined || health.codes?.[index] !== 'signers',
+    (_, index) => shortage === undefined || health.codes?.[index] !== 'signers',
   )
   const reasonLines = [...notReadyReasons, ...unhealthyReasons].map((reason) => `  - ${reason}`)
-  if (pause !== undefined)
-    return [`● ${latest.length === 0 ? 'No price yet' : 'Prices are paused'}: ${pause}.`, ...reasonLines]
+  if (shortage !== undefined)
+    return [`● ${latest.length === 0 ? 'No price yet' : 'Prices have stopped'}: ${shortage}.`, ...reasonLines]
   if (!health.ready) {
     const uptimeMs = nodes.find(({ signer }) => signer === self)?.uptimeMs ?? Infinity
     return [uptimeMs < STARTUP_GRACE_MS ? '● Starting:' : '● Not ready:', ...reasonLines]
@@ -69,7 +69,7 @@ export function isQuorumMissing({ health }: NetworkResponse): boolean {
  * Says which signers the network is waiting for. Returns undefined unless their absence is all that prevents a quorum. Otherwise the
  * node's own message is better, because it has advice for a node that is cut off, behind NAT, or has the wrong list of signers.
  */
-function describePause(
+function describeShortage(
   network: NetworkResponse,
   signersWithoutStatus: readonly string[],
   nowMs: number,
