@@ -115,6 +115,15 @@ for (const [role, index] of Object.entries({ 'a signer': SIGNER, 'an observer': 
   })
 }
 
+it('a signer that is 2 hours ahead does not hold up a round in which proposals are left out', async () => {
+  const { network } = await startNetwork()
+  network.getMachine(1).sourceState.priceFactor = 1.003
+  network.getMachine(2).sourceState.priceFactor = 1.006
+  network.getMachine(SIGNER).clock.jump(2 * HOUR_MS)
+  await network.runUntil(1, 45)
+  assert.deepEqual([network.countRows(0, 1), network.getCursor(0)], [1, 2])
+})
+
 it('two nodes without peers hold up the cursor until the long deadline', async () => {
   const { network } = await startNetwork()
   network.world.network.faults.isPartitioned = (...link) => link.includes(SIGNER) || link.includes(OBSERVER)

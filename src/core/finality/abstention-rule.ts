@@ -59,7 +59,11 @@ function doListsAllowAnotherRow(
 ): boolean {
   const signatures = getSignatures(round)
   if (signatures === undefined || !hasEnoughLists(round, signatures, settings)) return false
-  return !hasAllPossibleRows(round, rows, signatures, settings)
+
+  // A node whose clock is far ahead gets the lists, but no statements. It then knows less than the others.
+  const writtenIds = new Set(rows.map(({ id }) => id))
+  const hasSeenUnwrittenStatement = signatures.seen.some(({ id }) => !writtenIds.has(id))
+  return hasSeenUnwrittenStatement && !hasAllPossibleRows(round, rows, signatures, settings)
 }
 
 function canLocalSignerAddRow(round: Round, rows: readonly StoredProposal[], knowledge: AbstentionKnowledge): boolean {

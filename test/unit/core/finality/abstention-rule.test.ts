@@ -34,9 +34,10 @@ function setClocks(seconds: number, secondsBehind = 0) {
   return { databaseNowMs: toTime(seconds), localNowMs: toTime(seconds - secondsBehind) }
 }
 
-function listUnwritten(signers: readonly TestSigner[]): Overrides {
+function listUnwritten(signers: readonly TestSigner[], received = [UNWRITTEN]): Overrides {
   const lists = new Map(signers.map(({ address }) => [address, [UNWRITTEN.id]]))
-  return { getSignatures: () => ({ lists, seen: [], lowestQuorum: 3 }) }
+  const seen = received.map(({ id }) => ({ id, signatures: new Map() }))
+  return { getSignatures: () => ({ lists, seen, lowestQuorum: 3 }) }
 }
 
 describe('a node abstains', () => {
@@ -47,6 +48,7 @@ describe('a node abstains', () => {
       contestedRounds: new Set([round(ROUND + 1)]),
     },
     'if it has too few lists to judge the round': listUnwritten([dave]),
+    'if it has enough lists, but has received nothing but rows': listUnwritten([alice, bob, dave], ROWS),
     'before the short deadline, whatever it has signed or may sign': {
       ...setClocks(SHORT_DEADLINE - 1, 180),
       coSigned: [UNWRITTEN],
