@@ -212,7 +212,9 @@ export class ClockMonitor {
       ({ samples }) => wallMs - samples.estimateOffset(wallMs - monoMs).atMostMs + MAX_CLOCK_SKEW_MS,
     )
     const quorumTimesMs = [wallMs, ...otherTimesMs.toSorted((a, b) => b - a)].slice(0, minimumSigners)
-    return quorumTimesMs.length < minimumSigners ? undefined : Math.min(...quorumTimesMs)
+    // Fewer signers than a large quorum can already show that the local clock is wrong.
+    const hasEnoughTimes = otherTimesMs.length >= Math.min(minimumSigners - 1, MIN_COMPARED_SIGNERS)
+    return hasEnoughTimes ? Math.min(...quorumTimesMs) : undefined
   }
 
   /** Returns one offset range for each signer that the clock is compared with, or undefined if there are too few. */

@@ -204,4 +204,11 @@ describe('the time of a quorum', () => {
     await clock.advance(2 * LIFETIME_MS)
     assert.equal(offset.getQuorumNowMs(), clock.now().wallMs - DAY_MS + 10_000)
   })
+
+  it('is earlier if fewer signers than a quorum have shown that the local clock is ahead', () => {
+    const { offset, clock, receive } = createOffset({ signers: 4, minimumSigners: 4 })
+    receive(-DAY_MS, -DAY_MS)
+    assert.equal(offset.getOffset()?.ms, DAY_MS)
+    assert.equal(offset.getQuorumNowMs(), clock.now().wallMs - DAY_MS + 10_000)
+  })
 })
