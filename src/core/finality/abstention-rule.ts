@@ -19,7 +19,7 @@ export interface AbstentionKnowledge extends Knowledge {
   readonly localSigner: Address
   /** Whether a signer has announced other settings since this node's were last confirmed. That signer may be offline by now. */
   readonly hasSeenOtherSettings: boolean
-  /** The pending statements of other proposers that this node has signed. */
+  /** The pending statements of other proposers that this node has signed, or is still signing. */
   readonly coSigned: readonly Pick<StoredProposal, 'id' | 'round'>[]
   /** The time by which this node signs. */
   readonly localNowMs: number
