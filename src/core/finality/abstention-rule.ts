@@ -3,7 +3,7 @@
 // stopped. These pure functions find the rounds in which it must not abstain, because it knows something that the others may not.
 
 import type { Address } from '../../protocol/address.ts'
-import type { Round } from '../../protocol/statement.ts'
+import type { Round, StatementId } from '../../protocol/statement.ts'
 import type { RoundRange } from '../consensus/price-rows.ts'
 import { MAX_CLOCK_SKEW_MS, getCollectWindowEndMs } from '../consensus/timing.ts'
 import { hasAllPossibleRows, hasEnoughLists } from './closing-rule.ts'
@@ -15,12 +15,22 @@ import {
   hasIrregularity,
 } from './finality-rule.ts'
 
+export interface StatementRef {
+  readonly id: StatementId
+  readonly round: Round
+}
+
 export interface AbstentionKnowledge extends Knowledge {
   readonly localSigner: Address
   /** Whether a signer has announced other settings since this node's were last confirmed. That signer may be offline by now. */
   readonly hasSeenOtherSettings: boolean
   /** The pending statements of other proposers that this node has signed, or is still signing. */
-  readonly coSigned: readonly Pick<StoredProposal, 'id' | 'round'>[]
+  readonly coSigned: readonly StatementRef[]
+  /**
+   * The rows that are waiting on disk, if the node hasn't begun to write. A member does so only once it has reached a peer, and until
+   * then `firstUnwrittenRound` is 0.
+   */
+  readonly unrestoredRows: readonly StatementRef[] | undefined
   /** The time by which this node signs. */
   readonly localNowMs: number
   readonly databaseNowMs: number
@@ -44,11 +54,22 @@ export function findFirstVeto(
 }
 
 function mustVeto(round: Round, rows: readonly StoredProposal[], knowledge: AbstentionKnowledge): boolean {
-  const { settings, hasSeenOtherSettings, firstUnwrittenRound, databaseNowMs } = knowledge
+  const { settings, hasSeenOtherSettings, databaseNowMs } = knowledge
   const hasBegun = round * settings.intervalMs <= databaseNowMs
   if (!hasBegun || hasSeenOtherSettings || !canBeFinalEarly(settings, round)) return true
-  if (round >= firstUnwrittenRound || hasIrregularity(round, rows, knowledge)) return true
+  if (holdsUnwrittenRow(round, rows, knowledge) || hasIrregularity(round, rows, knowledge)) return true
   return doListsAllowAnotherRow(round, rows, knowledge) || canLocalSignerAddRow(round, rows, knowledge)
+}
+
+function holdsUnwrittenRow(round: Round, rows: readonly StoredProposal[], knowledge: AbstentionKnowledge): boolean {
+  const { unrestoredRows, firstUnwrittenRound } = knowledge
+  return unrestoredRows === undefined ? round >= firstUnwrittenRound : isAnyMissing(unrestoredRows, round, rows)
+}
+
+/** Whether any of the statements belongs to the round, but isn't among its rows. */
+function isAnyMissing(statements: readonly StatementRef[], round: Round, rows: readonly StoredProposal[]): boolean {
+  const writtenIds = new Set(rows.map(({ id }) => id))
+  return statements.some((statement) => statement.round === round && !writtenIds.has(statement.id))
 }
 
 /** A node with enough lists can judge the round itself. It may have seen a signature that a dishonest signer's list omits. */
@@ -76,10 +97,7 @@ function canLocalSignerAddRow(round: Round, rows: readonly StoredProposal[], kno
   const deadlineMs = getEarliestShortDeadlineMs(round, rows, settings)
   if (databaseNowMs < deadlineMs) return false
 
-  const writtenIds = new Set(rows.map(({ id }) => id))
-  const mayHoldMissingSignature = coSigned.some(
-    (statement) => statement.round === round && !writtenIds.has(statement.id),
-  )
+  const mayHoldMissingSignature = isAnyMissing(coSigned, round, rows)
   // If the local clock is far behind, peers drop the round's statements before this node would accept them.
   const localWindowEndMs = getCollectWindowEndMs(round, settings.intervalMs) - (databaseNowMs - localNowMs)
   const canReceiveStatements = localWindowEndMs + 2 * MAX_CLOCK_SKEW_MS >= round * settings.intervalMs

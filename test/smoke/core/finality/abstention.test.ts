@@ -33,6 +33,17 @@ describe('a node that shares a database, and has no peers,', () => {
     assert.deepEqual([await readFirstOpenRound(), await waitForAbstention()], [98, 99])
   })
 
+  it('abstains before it has begun to write, unless a row on its disk is missing from the table', async (t) => {
+    const { sick, createRow, waitForAbstention } = await start(t)
+    sick.state.firstUnwrittenRound = 0
+    const cursors = []
+    for (const proposer of [testSigner(5), alice]) {
+      sick.state.unrestoredRows = [{ id: createRow(98, proposer).attestation.id, round: round(98) }]
+      cursors.push(await waitForAbstention())
+    }
+    assert.deepEqual(cursors, [98, 99])
+  })
+
   it('holds up the cursor if it has seen other settings, until its own have been confirmed', async (t) => {
     const { healthy, sick, write, waitForAbstention } = await start(t)
     sick.state.hasOtherSettings = true

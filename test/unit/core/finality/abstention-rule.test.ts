@@ -25,6 +25,7 @@ function abstains(overrides: Overrides, rows = ROWS): boolean {
     localSigner: dave.address,
     hasSeenOtherSettings: false,
     coSigned: [],
+    unrestoredRows: undefined,
     ...overrides,
   }
   return findFirstVeto({ from: ROUND, before: round(ROUND + 1) }, rows, knowledge) > ROUND
