@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { CursorNetwork } from '../helpers/core/cursor-network.ts'
-import { round } from '../helpers/protocol/statements.ts'
+import { CursorNetwork } from '../../../helpers/core/cursor-network.ts'
+import { round } from '../../../helpers/protocol/statements.ts'
 
 const MEMBER = 3
 
