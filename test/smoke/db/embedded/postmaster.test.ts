@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { execFile, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
-import { describe, it } from 'node:test'
+import { type TestContext, describe, it } from 'node:test'
 import { promisify } from 'node:util'
 import { findPostmaster } from '../../../../src/db/embedded/postmaster.ts'
 import { createPreparedDirectory, start, temporaryDirectory } from '../../../helpers/db/embedded-servers.ts'
@@ -23,19 +24,26 @@ const FIND_AS_SERVICE = `
   process.setuid(${SERVICE_UID})
   process.stdout.write(String((await findPostmaster(process.argv[1])) !== undefined))`
 
+async function startProcessNamedPostgres(t: TestContext, cwd: string) {
+  const shell = spawn('sh', [], { argv0: 'postgres', cwd })
+  defer(t, () => shell.kill())
+  // Right after `spawn` has returned, the command line in /proc can still be empty.
+  shell.stdin.write('echo\n')
+  await once(shell.stdout, 'data')
+  return shell
+}
+
 describe('the process in postmaster.pid', { skip: process.platform !== 'linux' && 'requires Linux' }, () => {
   it("is not the server merely because it is called postgres, like a container's", async (t) => {
     const directory = await temporaryDirectory(t)
-    const other = spawn('sh', [], { argv0: 'postgres' })
-    defer(t, () => other.kill())
+    const other = await startProcessNamedPostgres(t, '/')
     await writeFile(join(directory, 'postmaster.pid'), `${other.pid}\n${directory}\n0\n1\n\n\n1234 0\nready\n`)
     assert.equal(await findPostmaster(directory), undefined)
   })
 
   it('is the server if it works in the directory, even if its shared memory is in another namespace', async (t) => {
     const directory = await temporaryDirectory(t)
-    const server = spawn('sh', [], { argv0: 'postgres', cwd: directory })
-    defer(t, () => server.kill())
+    const server = await startProcessNamedPostgres(t, directory)
     await writeFile(join(directory, 'postmaster.pid'), `${server.pid}\n${directory}\n0\n1\n\n\n1234 0\nready\n`)
     assert.equal((await findPostmaster(directory))?.pid, server.pid)
   })
