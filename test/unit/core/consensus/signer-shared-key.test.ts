@@ -100,18 +100,18 @@ async function startOriginal() {
   return { machines, history, original }
 }
 
-describe('a copy of a single node that hears of the original from a peer', () => {
-  async function overlapForOneRound() {
-    const { machines } = await startOriginal()
-    machines.canSignAlone = true
-    const { signer } = machines.start('copy')
-    await machines.clock.advance(20_000)
-    machines.sendStatus('original')
-    assert.deepEqual(await machines.nextRound(), ['original'])
-    machines.sendStatus('original')
-    return { machines, signer }
-  }
+async function overlapForOneRound() {
+  const { machines } = await startOriginal()
+  machines.canSignAlone = true
+  const { signer } = machines.start('copy')
+  await machines.clock.advance(20_000)
+  machines.sendStatus('original')
+  assert.deepEqual(await machines.nextRound(), ['original'])
+  machines.sendStatus('original')
+  return { machines, signer }
+}
 
+describe('a copy of a single node that hears of the original from a peer', () => {
   it('resumes if the original stops after one round, as in an overlapping deploy', async () => {
     const { machines } = await overlapForOneRound()
     machines.stop('original')
