@@ -24,7 +24,7 @@ export interface AbstentionKnowledge extends Knowledge {
   readonly localSigner: Address
   /** Whether a signer has announced other settings since this node's were last confirmed. That signer may be offline by now. */
   readonly hasSeenOtherSettings: boolean
-  /** The pending statements of other proposers that this node has signed, or is still signing. */
+  /** The recent statements of other proposers that this node has signed, or is still signing. */
   readonly coSigned: readonly StatementRef[]
   /**
    * The rows that are waiting on disk, if the node hasn't begun to write. A member does so only once it has reached a peer, and until

@@ -27,7 +27,7 @@ async function restartAfterCoSigning(priceFactors: readonly number[]) {
   const firstSync = Promise.withResolvers<void>()
   member.kill()
   member.waitForSettings = async ({ writer }) => {
-    // A real node does this for its signed days, and thereby begins to report.
+    // A real node runs this query for its signed days, which triggers its first finality report.
     await writer.countMissing({ from: round(network.firstRound - 1), before: round(network.firstRound) })
     await firstSync.promise
   }
