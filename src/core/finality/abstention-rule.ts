@@ -31,7 +31,7 @@ export interface AbstentionKnowledge extends Knowledge {
    * then `firstUnwrittenRound` is 0.
    */
   readonly unrestoredRows: readonly StatementRef[] | undefined
-  /** The time by which this node signs. */
+  /** The local wall clock, which decides what this node may still sign. */
   readonly localNowMs: number
   readonly databaseNowMs: number
 }

@@ -30,7 +30,7 @@ const ENTRY_TYPES: ReadonlySet<string> = new Set(['TABLE', 'CONSTRAINT', 'FK CON
 const TABLE_NAME = /(?<=public\.)\w+/
 
 /**
- * Returns those of the parts in $1 that are missing or unfinished. Every role may run this query, and it locks none of our tables.
+ * Returns the parts in $1 that are missing or unfinished. Every role may run this query, and it locks none of our tables.
  *
  * A key is recognized by its columns, because ORMs rename keys. A check is recognized by its name, because the text of its
  * expression depends on the version of Postgres.
