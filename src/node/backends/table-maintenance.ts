@@ -1,5 +1,5 @@
-import { buildIndexes } from '../../db/connection/indexes.ts'
-import { collectMissingStatistics } from '../../db/connection/statistics.ts'
+import { buildIndexes } from '../../db/schema/indexes.ts'
+import { collectMissingStatistics } from '../../db/schema/statistics.ts'
 import { type BackoffOptions, computeBackoffMs } from '../../lib/backoff.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { HOUR_MS, MINUTE_MS } from '../../lib/time.ts'

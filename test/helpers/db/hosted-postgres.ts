@@ -1,5 +1,5 @@
 import type { TestContext } from 'node:test'
-import { migrate } from '../../../src/db/connection/migrations.ts'
+import { migrate } from '../../../src/db/schema/migrations.ts'
 import { readRepositoryFile } from '../documents.ts'
 import { RecordingLogger } from '../recorders.ts'
 import { query, replaceDatabaseName } from './postgres-server.ts'

@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { Client } from 'pg'
 import { startEmbeddedPostgres } from '../../../src/db/embedded/embedded-postgres.ts'
 import { isProcessRunning } from '../../../src/db/embedded/postmaster.ts'
-import { migrate } from '../../../src/db/connection/migrations.ts'
+import { migrate } from '../../../src/db/schema/migrations.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
 import { RecordingLogger } from '../recorders.ts'
 

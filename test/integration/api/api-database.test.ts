@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { Client } from 'pg'
-import { migrate } from '../../../src/db/connection/migrations.ts'
+import { migrate } from '../../../src/db/schema/migrations.ts'
 import { type PostgresPriceReader, createPostgresPriceReader } from '../../../src/db/read/postgres-price-reader.ts'
 import type { PostgresPriceTable } from '../../../src/db/write/price-table.ts'
 import { createMetrics } from '../../../src/node/monitoring/metrics/metrics.ts'

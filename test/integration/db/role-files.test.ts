@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { WRITER_PRIVILEGES } from '../../../src/db/connection/privilege-advice.ts'
-import { readSchema } from '../../../src/db/connection/schema-file.ts'
+import { readSchema } from '../../../src/db/schema/schema-file.ts'
 import { getErrorCode, getErrorMessage } from '../../../src/lib/errors.ts'
 import { NodeNetwork } from '../../helpers/cluster/running-node.ts'
 import { openShell, skip } from '../../helpers/db/backup-shell.ts'

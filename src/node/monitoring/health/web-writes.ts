@@ -1,4 +1,4 @@
-import type { WebGrant } from '../../../db/connection/web-roles.ts'
+import type { WebGrant } from '../../../db/schema/web-roles.ts'
 import type { Components } from '../../../lib/components.ts'
 import { MINUTE_MS } from '../../../lib/time.ts'
 import { type DatabaseCheck, createDatabaseCheck } from './database-check.ts'

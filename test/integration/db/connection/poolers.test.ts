@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { describeReadOnlyCause } from '../../../../src/db/connection/database-errors.ts'
-import { migrate } from '../../../../src/db/connection/migrations.ts'
+import { migrate } from '../../../../src/db/schema/migrations.ts'
 import { getErrorMessage } from '../../../../src/lib/errors.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { connectDatabase } from '../../../../src/db/connection/connection.ts'
 import { ConnectionPool } from '../../../../src/db/connection/connection-pool.ts'
-import { BEGIN_MIGRATION } from '../../../../src/db/connection/migration-locks.ts'
+import { BEGIN_MIGRATION } from '../../../../src/db/schema/migration-locks.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 

@@ -4,9 +4,9 @@
 import { sleepUnlessAborted } from '../../lib/backoff.ts'
 import { systemClock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { connectDatabase } from './connection.ts'
-import { disableLoadBalancing } from './load-balancing.ts'
-import { CONNECTION_DESCRIPTION, selectQueueHeads } from './lock-holder.ts'
+import { connectDatabase } from '../connection/connection.ts'
+import { disableLoadBalancing } from '../connection/load-balancing.ts'
+import { CONNECTION_DESCRIPTION, selectQueueHeads } from '../connection/lock-holder.ts'
 
 const CHECK_INTERVAL_MS = 3_000
 

@@ -1,7 +1,7 @@
 import type { Client } from 'pg'
 import type { Logger } from '../../lib/logger.ts'
-import { describeDatabase } from './database-target.ts'
-import { warnOnce } from './warn-once.ts'
+import { describeDatabase } from '../connection/database-target.ts'
+import { warnOnce } from '../connection/warn-once.ts'
 
 /** Returns a row if the Go program's table exists without the trigger from sql/rate.sql. The column rules out other tables of that name. */
 const FIND_IDLE_GO_TABLE = `

@@ -1,8 +1,8 @@
 import { raceSignal } from '../../lib/async.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { connectDatabase } from './connection.ts'
-import { toUnavailableError } from './database-errors.ts'
-import { describeDatabase } from './database-target.ts'
+import { connectDatabase } from '../connection/connection.ts'
+import { toUnavailableError } from '../connection/database-errors.ts'
+import { describeDatabase } from '../connection/database-target.ts'
 
 /** Every query plan is fast on a smaller table, and autovacuum analyzes a new table long before it is this large. */
 const MIN_TABLE_BYTES = 1_000_000

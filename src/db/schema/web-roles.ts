@@ -2,7 +2,7 @@
 // would set the price. Row-level security doesn't prevent that, because a view such as `undisputed_prices` writes as its owner.
 
 import type { Client } from 'pg'
-import { disableLoadBalancing } from './load-balancing.ts'
+import { disableLoadBalancing } from '../connection/load-balancing.ts'
 import { readSchema } from './schema-file.ts'
 
 /** A role with TRIGGER could change the rows that nodes insert. */

@@ -3,9 +3,9 @@
 
 import type { Client } from 'pg'
 import { TableUnavailableError } from '../../core/consensus/price-rows.ts'
-import { describeDatabase } from './database-target.ts'
-import { ROLE_FILES_ADVICE } from './privilege-advice.ts'
-import { FIND_RESTRICTED_TABLES, type RestrictedTable, describeHiddenRows } from './row-security.ts'
+import { describeDatabase } from '../connection/database-target.ts'
+import { ROLE_FILES_ADVICE } from '../connection/privilege-advice.ts'
+import { FIND_RESTRICTED_TABLES, type RestrictedTable, describeHiddenRows } from '../connection/row-security.ts'
 
 /** The oldest major version that the manual lists, and that we test. */
 const OLDEST_SUPPORTED_VERSION = 15

@@ -3,7 +3,7 @@
 import type { Client } from 'pg'
 import type { Logger } from '../../lib/logger.ts'
 import { runIndexStatements } from './indexes.ts'
-import { disableLoadBalancing } from './load-balancing.ts'
+import { disableLoadBalancing } from '../connection/load-balancing.ts'
 import { BEGIN_MIGRATION, INTERRUPT_AUTOVACUUM } from './migration-locks.ts'
 import type { TablePart } from './table-parts.ts'
 
