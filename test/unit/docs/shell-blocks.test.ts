@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { listDocuments, readRepositoryFile } from '../../helpers/documents.ts'
+
+const SHELL_BLOCK = /^ *```(?:sh|bash|shell)\n[\s\S]*?^ *```/gm
+const QUOTED_STRING = /'[^']*'|"[^"]*"/g
+
+/** Lists the matching lines of all shell blocks, each after the path of its document. */
+function findShellLines(isMatch: (line: string) => boolean): string[] {
+  return listDocuments().flatMap((path) => {
+    const blocks = readRepositoryFile(path).match(SHELL_BLOCK) ?? []
+    const lines = blocks.flatMap((block) => block.split('\n'))
+    return lines.filter(isMatch).map((line) => `${path}: ${line}`)
+  })
+}
+
+describe('a shell block that is pasted into zsh, the default shell of macOS', () => {
+  it('has no comment, which zsh would pass as arguments', () => {
+    const comments = findShellLines((line) => /(^|\s)#/.test(line.replaceAll(QUOTED_STRING, "''")))
+    assert.deepEqual(comments, [])
+  })
+
+  it('has braces around a variable before a colon and a letter, which zsh would read as a modifier', () => {
+    const modifiers = findShellLines((line) => /\$\w+:[a-z]/i.test(line))
+    assert.deepEqual(modifiers, [])
+  })
+})
