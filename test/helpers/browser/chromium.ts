@@ -4,6 +4,7 @@ import process from 'node:process'
 import { after } from 'node:test'
 import { type Browser, chromium } from 'playwright-core'
 import { TIMEOUT_MS } from '../until.ts'
+import { skipUnless } from '../required-tools.ts'
 
 /** The headless shell comes first because it needs only two thirds of the CPU time. */
 const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable']
@@ -11,8 +12,7 @@ const MISSING =
   'there is no Chromium here: apt-get install --no-install-recommends chromium-headless-shell, or name one in CHROMIUM_PATH'
 
 /** The `skip` option for browser tests: the reason why they cannot run, or false if they can run or are required. */
-export const WITHOUT_BROWSER: false | string =
-  findExecutable() === undefined && process.env['CI'] !== 'true' ? MISSING : false
+export const WITHOUT_BROWSER: false | string = skipUnless(findExecutable() !== undefined, MISSING)
 
 let browser: Promise<Browser> | undefined
 

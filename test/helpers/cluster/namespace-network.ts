@@ -1,7 +1,7 @@
 import type { TestContext } from 'node:test'
-import process from 'node:process'
 import { type Namespace, holdNamespace } from './namespace.ts'
 import type { NodeHost } from './process-cluster.ts'
+import { ARE_TOOLS_REQUIRED } from '../required-tools.ts'
 
 /** The address plan for the public network and for the private networks behind routers. */
 interface Plan {
@@ -182,7 +182,7 @@ function withoutDelay(address: string): string[] {
 
 /** The `skip` option for these tests: why namespaces cannot be created, or false if they can or are required. */
 export async function withoutNamespaces(t: TestContext): Promise<false | string> {
-  if (process.env['CI'] === 'true') return false
+  if (ARE_TOOLS_REQUIRED) return false
   try {
     const space = await holdNamespace(t)
     await space.run('ip link show lo && nft list ruleset && test -w /proc/sys/net/ipv4/ip_forward')

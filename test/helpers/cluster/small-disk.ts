@@ -2,11 +2,11 @@ import { execFile } from 'node:child_process'
 import { appendFileSync, rmSync } from 'node:fs'
 import { chmod } from 'node:fs/promises'
 import { join } from 'node:path'
-import process from 'node:process'
 import type { TestContext } from 'node:test'
 import { promisify } from 'node:util'
 import { defer } from '../defer.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
+import { ARE_TOOLS_REQUIRED } from '../required-tools.ts'
 
 const run = promisify(execFile)
 
@@ -29,7 +29,7 @@ export async function openSmallDisk(
   try {
     await run('mount', ['-t', 'tmpfs', '-o', `size=${megabytes}m,mode=755`, 'tmpfs', directory])
   } catch (error) {
-    if (process.env['CI'] === 'true') throw error
+    if (ARE_TOOLS_REQUIRED) throw error
     t.skip('requires Linux, and a user that may mount file systems')
     return undefined
   }

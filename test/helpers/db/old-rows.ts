@@ -14,8 +14,9 @@ import { type CliResult, runProcess } from '../cli/run-cli.ts'
 import { signDay } from '../protocol/signed-days.ts'
 import { INTERVAL_MS, bob, price, round } from '../protocol/statements.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
+import { skipUnless } from '../required-tools.ts'
 
-export const skip = spawnSync('psql', ['--version']).status !== 0 && 'needs psql: install postgresql-client'
+export const skip = skipUnless(spawnSync('psql', ['--version']).status === 0, 'needs psql: install postgresql-client')
 
 export const network = 'test-network'
 const RULES = { network, intervalMs: INTERVAL_MS }

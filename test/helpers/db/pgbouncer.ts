@@ -8,14 +8,14 @@ import { freePorts } from '../ports.ts'
 import { defer } from '../defer.ts'
 import { findExecutable } from '../find-executable.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
+import { skipUnless } from '../required-tools.ts'
 
 /** The user id for pgbouncer if the tests run as root, because it refuses to run as root. */
 const NOBODY_UID = 65_534
 const MISSING = 'there is no pgbouncer here: apt-get install --no-install-recommends pgbouncer'
 
 /** The `skip` option for pooler tests: the reason why they cannot run, or false if they can run or are required. */
-export const WITHOUT_POOLER: false | string =
-  findExecutable('pgbouncer') === undefined && process.env['CI'] !== 'true' ? MISSING : false
+export const WITHOUT_POOLER: false | string = skipUnless(findExecutable('pgbouncer') !== undefined, MISSING)
 
 /**
  * Starts a pgbouncer with default settings in front of a server.

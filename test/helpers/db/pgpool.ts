@@ -2,19 +2,18 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import process from 'node:process'
 import { createInterface } from 'node:readline'
 import type { TestContext } from 'node:test'
 import { defer } from '../defer.ts'
 import { findExecutable } from '../find-executable.ts'
 import { freePorts } from '../ports.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
+import { skipUnless } from '../required-tools.ts'
 
 const MISSING = 'there is no Pgpool-II here: apt-get install --no-install-recommends pgpool2'
 
 /** The `skip` option for tests of Pgpool-II: the reason why they cannot run, or false if they can run or are required. */
-export const WITHOUT_PGPOOL: false | string =
-  findExecutable('pgpool') === undefined && process.env['CI'] !== 'true' ? MISSING : false
+export const WITHOUT_PGPOOL: false | string = skipUnless(findExecutable('pgpool') !== undefined, MISSING)
 
 /**
  * Starts a Pgpool-II that balances reads evenly between a primary and a standby, also inside transactions.

@@ -8,13 +8,13 @@ import { requireConfig } from '../../../src/config/config.ts'
 import { VERSION } from '../../../src/version.ts'
 import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
+import { skipUnless } from '../../helpers/required-tools.ts'
 
 const CHART = `${ROOT}charts/gossip-price`
 const IMAGE = { repository: 'registry.example.com/gossip-price', tag: '1' }
 const MEMBER = { join: { existingSecret: 'invitation' }, database: { existingSecret: 'database' } }
 
-const isHelmOptional = process.env['CI'] !== 'true'
-const skip = isHelmOptional && spawnSync('helm', ['version']).status !== 0 && 'helm is not installed'
+const skip = skipUnless(spawnSync('helm', ['version']).status === 0, 'helm is not installed')
 
 function runHelm(args: string[], values: object) {
   const input = JSON.stringify({ image: IMAGE, ...values })

@@ -8,9 +8,10 @@ import { quoteForShell } from '../../../../../src/lib/text.ts'
 import { ROOT } from '../../../../helpers/documents.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
+import { skipUnless } from '../../../../helpers/required-tools.ts'
 
 function skipWithout(shell: string): { readonly skip: string | false } {
-  return { skip: spawnSync(shell, ['-c', 'true']).status !== 0 && `${shell} is not installed` }
+  return { skip: skipUnless(spawnSync(shell, ['-c', 'true']).status === 0, `${shell} is not installed`) }
 }
 
 /** Runs a script in a directory that has a file `proof.json`, with `gossip-price` on the PATH. Returns the output lines. */
