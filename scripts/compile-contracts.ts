@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, readFile, readdir, rename, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
 import type { Abi } from 'viem'
+import { CONTRACT_FILES } from './build/public-sources.ts'
 import compiler from '../contracts/compiler.json' with { type: 'json' }
 
 const CONTRACTS_DIRECTORY = join(import.meta.dirname, '../contracts')
@@ -72,8 +73,7 @@ async function compileCached(input: object): Promise<CompiledContracts> {
 
 /** Leaves out TestPrices.sol, which is a helper for users' tests and is never deployed. */
 async function readContractSources(): Promise<Sources> {
-  const names = await readdir(CONTRACTS_DIRECTORY)
-  const files = names.filter((name) => name.endsWith('.sol') && name !== 'TestPrices.sol').toSorted()
+  const files = CONTRACT_FILES.filter((name) => name.endsWith('.sol') && name !== 'TestPrices.sol').toSorted()
 
   const sources: Record<string, string> = {}
   for (const file of files) sources[file] = await readFile(join(CONTRACTS_DIRECTORY, file), 'utf8')

@@ -2,6 +2,17 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT, readManifest, writeDistFile } from './files.ts'
 
+/** The files of the package, in `dist/client`. */
+export const CLIENT_FILES: readonly string[] = [
+  'browser.js',
+  'index.cjs',
+  'index.d.cts',
+  'index.d.ts',
+  'index.js',
+  'licenses.txt',
+  'package.json',
+]
+
 /**
  * Adds the files that turn the client's bundles in `dist/client` into the npm package `gossip-price-client`.
  *
@@ -14,6 +25,7 @@ export function writeClientPackage(licenses: string): void {
     version,
     description: 'Reads prices from a gossip-price network, and verifies their signatures',
     license,
+    files: CLIENT_FILES,
     type: 'module',
     exports: {
       require: { types: './index.d.cts', default: './index.cjs' },

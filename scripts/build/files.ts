@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 
 /** The root of the repository. */
@@ -16,12 +16,6 @@ export function writeDistFile(path: string, content: string | Uint8Array): void 
   mkdirSync(dirname(target), { recursive: true })
   writeFileSync(temporary, content)
   renameSync(temporary, target)
-}
-
-/** Lists the files in a directory, without its subdirectories. All paths are relative to the root of the repository. */
-export function listFiles(directory: string): readonly string[] {
-  const entries = readdirSync(join(ROOT, directory), { withFileTypes: true })
-  return entries.filter((entry) => entry.isFile()).map(({ name }) => `${directory}/${name}`)
 }
 
 /** Reads the package.json of this project, or of the package in `directory`. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readFileSync, readdirSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 /** The directory of the repository. */
@@ -10,11 +10,23 @@ export function readRepositoryFile(path: string): string {
   return readFileSync(`${ROOT}${path}`, 'utf8')
 }
 
-/** Lists every Markdown document in the root of the repository and in docs. */
+/** Lists our Markdown documents in the root of the repository and in docs. */
 export function listDocuments(): string[] {
-  const top = readdirSync(ROOT).filter((name) => name.endsWith('.md'))
-  const below = readdirSync(`${ROOT}docs`, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.md'))
-  return [...top, ...below.map((name) => `docs/${name.replaceAll('\\', '/')}`)]
+  return [
+    'CHANGELOG.md',
+    'CONTRIBUTING.md',
+    'README.md',
+    'SECURITY.md',
+    ...listPackagedFiles('docs').filter((path) => path.endsWith('.md')),
+  ]
+}
+
+/** Lists the paths below a directory that `files` in package.json selects, which leaves out a user's own files. */
+export function listPackagedFiles(directory: string): string[] {
+  const { files } = JSON.parse(readRepositoryFile('package.json')) as { files: string[] }
+  const patterns = files.filter((pattern) => pattern.startsWith(`${directory}/`))
+  assert.notDeepEqual(patterns, [], `package.json lists no files in ${directory}`)
+  return globSync(patterns, { cwd: ROOT }).toSorted()
 }
 
 /** Returns the targets of a document's links within this repository. Links in code are ignored. */

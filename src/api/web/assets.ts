@@ -13,6 +13,31 @@ const SWAGGER_UI_DIRECTORY = join(PACKAGE_DIRECTORY, 'dist/swagger-ui')
 /** The package that the example programs in the dashboard's "Use this price" dialog install. */
 const PACKAGE_ARCHIVE = 'gossip-price.tgz'
 
+/** The files in those three directories that a node serves. Any other file there is not ours, and may be private. */
+const PUBLIC_FILES: ReadonlySet<string> = new Set([
+  'docs-style.css',
+  'docs.js',
+  'early.js',
+  'examples.json',
+  'favicon.svg',
+  'index.html',
+  'inter-latin-wght-normal.woff2',
+  'main.js',
+  'peer-style.css',
+  'peer-worker.js',
+  'peer.html',
+  'peer.js.gz',
+  'stream-worker.js',
+  'style.css',
+  'swagger-ui-bundle.js.gz',
+  'swagger-ui.css.gz',
+  'value-style.css',
+  'value.html',
+  'value.js',
+  'verify-worker.js',
+  'waiting-room.js',
+])
+
 const MEDIA_TYPES: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
   '.html': 'text/html; charset=utf-8',
@@ -29,7 +54,7 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
  */
 export async function loadAssets(): Promise<ReadonlyMap<string, StaticFile>> {
   const files = new Map<string, StaticFile>()
-  for (const name of await readdir(DASHBOARD_DIRECTORY)) {
+  for (const name of await listPublicFiles(DASHBOARD_DIRECTORY)) {
     const content = await readFile(join(DASHBOARD_DIRECTORY, name))
     files.set(`/${name}`, createStaticFile(getMediaType(name), content))
   }
@@ -60,7 +85,7 @@ async function listFiles(directory: string, headers: StaticFile['headers'] = {})
   // The package archive includes neither the browser peer page nor Swagger UI, so the directory may be missing.
   if (!existsSync(directory)) return []
 
-  const fileNames = await readdir(directory)
+  const fileNames = await listPublicFiles(directory)
   return fileNames.map((fileName) => {
     const name = fileName.replace('.gz', '')
     const isCompressed = name !== fileName
@@ -69,6 +94,11 @@ async function listFiles(directory: string, headers: StaticFile['headers'] = {})
       createStaticFile(getMediaType(name), await readFile(join(directory, fileName)), fileHeaders)
     return [`/${name.replace('.html', '')}`, read]
   })
+}
+
+async function listPublicFiles(directory: string): Promise<string[]> {
+  const names = await readdir(directory)
+  return names.filter((name) => PUBLIC_FILES.has(name))
 }
 
 function getMediaType(name: string): string {

@@ -1,14 +1,10 @@
 import assert from 'node:assert/strict'
-import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
 import protobuf from 'protobufjs'
-import { ROOT, readRepositoryFile } from '../documents.ts'
-
-const DIRECTORY = 'proto/gossip_price/v1'
+import { readRepositoryFile, listPackagedFiles } from '../documents.ts'
 
 /** Returns the contents of all `.proto` files. */
 export function readSchemas(): readonly string[] {
-  return readdirSync(join(ROOT, DIRECTORY)).map((file) => readRepositoryFile(`${DIRECTORY}/${file}`))
+  return listPackagedFiles('proto').map(readRepositoryFile)
 }
 
 /** Returns the contents of the `.proto` file that defines this message. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { migrate } from '../../../src/db/schema/migrations.ts'
 import { skip } from '../../helpers/db/old-rows.ts'
@@ -9,7 +8,7 @@ import { query } from '../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { getOutcomeKinds, openPriceTable } from '../../helpers/db/price-tables.ts'
-import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
+import { readRepositoryFile, listPackagedFiles } from '../../helpers/documents.ts'
 import { INTERVAL_MS, OBSERVED_AT, price } from '../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
 
@@ -141,7 +140,9 @@ it('the command for every SQL file in sql/ fails after an error', { skip }, asyn
   const database = await createTestDatabase(t, { migrated: false })
   // This role can neither create roles nor find any tables.
   const { url } = await database.createRole()
-  for (const file of readdirSync(join(ROOT, 'sql')).filter((name) => name.endsWith('.sql'))) {
+  for (const file of listPackagedFiles('sql')
+    .map((path) => basename(path))
+    .filter((name) => name.endsWith('.sql'))) {
     assert.equal(runPsql(url, readRepositoryFile(`sql/${file}`)).status, SCRIPT_FAILED, file)
   }
 })

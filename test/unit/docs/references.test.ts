@@ -2,10 +2,11 @@ import assert from 'node:assert/strict'
 import { existsSync, globSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { ROOT, listAnchors, listHeadings, readRepositoryFile } from '../../helpers/documents.ts'
+import { ROOT, listAnchors, listHeadings, readRepositoryFile, listPackagedFiles } from '../../helpers/documents.ts'
 
 const CODE_FILES = [
-  '{src,scripts,docker,charts,systemd,sql,migrations,examples,contracts,simulation,bench,fuzz}/**/*',
+  '{src,scripts,charts,simulation,bench,fuzz}/**/*.{css,html,js,json,md,mts,pml,tpl,ts,txt,yaml}',
+  ...['docker', 'systemd', 'sql', 'migrations', 'examples', 'contracts'].flatMap(listPackagedFiles),
   'clients/python/gossip_price/*.py',
   '{Dockerfile,docker-compose.yaml,.env.example}',
 ]

@@ -1,22 +1,20 @@
 import assert from 'node:assert/strict'
-import { readFileSync, readdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { it } from 'node:test'
 import { withRowReader } from '../../../../src/cli/connect/database.ts'
 import { type DayNumber, getFirstRoundOfDay } from '../../../../src/protocol/days/day-record.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
-import { PACKAGE_DIRECTORY } from '../../../../src/version.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { getOutcomeKinds, openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../../helpers/protocol/statements.ts'
+import { readRepositoryFile, listPackagedFiles } from '../../../helpers/documents.ts'
 
 it('all SQL files are ASCII, which every database encoding can represent', () => {
   for (const folder of ['migrations', 'sql']) {
-    for (const file of readdirSync(join(PACKAGE_DIRECTORY, folder))) {
-      assert.doesNotMatch(readFileSync(join(PACKAGE_DIRECTORY, folder, file), 'utf8'), /\P{ASCII}/u, file)
+    for (const file of listPackagedFiles(folder)) {
+      assert.doesNotMatch(readRepositoryFile(file), /\P{ASCII}/u, file)
     }
   }
 })

@@ -3,12 +3,12 @@ import { type TestContext, describe, it } from 'node:test'
 import { runner } from 'node-pg-migrate'
 import { Client } from 'pg'
 import { buildIndexes } from '../../../../src/db/schema/indexes.ts'
-import { MIGRATIONS_DIRECTORY } from '../../../../src/db/schema/migration-status.ts'
 import { migrate } from '../../../../src/db/schema/migrations.ts'
 import { leaveWaitingBuild } from '../../../helpers/db/locks.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { until } from '../../../helpers/until.ts'
+import { OUR_MIGRATIONS } from '../../../helpers/db/legacy-migrator.ts'
 
 const FIND_AWAITED_LOCKS = `
 SELECT relation::regclass::text AS name FROM pg_locks
@@ -17,7 +17,7 @@ WHERE NOT granted AND mode = 'AccessExclusiveLock' AND database = (SELECT oid FR
 /** Creates a database with only the first `count` migrations. */
 async function createOldDatabase(t: TestContext, count: number): Promise<TestDatabase> {
   const database = await createTestDatabase(t, { migrated: false })
-  const options = { dir: MIGRATIONS_DIRECTORY, migrationsTable: 'pgmigrations', log: () => undefined }
+  const options = { ...OUR_MIGRATIONS, migrationsTable: 'pgmigrations', log: () => undefined }
   await runner({ ...options, databaseUrl: database.url, direction: 'up', count })
   return database
 }
@@ -128,7 +128,7 @@ describe('an upgrade from release 1.5 under readers that never commit', () => {
     await database.query(
       `GRANT CREATE ON SCHEMA public TO ${owner.role}; REVOKE SELECT ON pg_stat_activity FROM PUBLIC`,
     )
-    const options = { dir: MIGRATIONS_DIRECTORY, migrationsTable: 'pgmigrations', log: () => undefined }
+    const options = { ...OUR_MIGRATIONS, migrationsTable: 'pgmigrations', log: () => undefined }
     await runner({ ...options, databaseUrl: owner.url, direction: 'up', count: MIGRATIONS_OF_1_5 })
     const reader = await startReading(database, 'current_price')
 
