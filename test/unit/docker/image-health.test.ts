@@ -7,10 +7,12 @@ import { text } from 'node:stream/consumers'
 import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { defer } from '../../helpers/defer.ts'
+import { skipWithout } from '../../helpers/required-tools.ts'
 
 const SCRIPT = fileURLToPath(new URL('../../../docker/health.sh', import.meta.url))
+const skip = skipWithout('bash')
 
-it("the image's health check prints the node's response, and fails on an error status", async (t) => {
+it("the image's health check prints the node's response, and fails on an error status", { skip }, async (t) => {
   const statuses: Readonly<Record<string, number>> = { '/readyz': 503, '/livez': 200 }
   const server = createServer(({ url = '' }, response) => {
     response.writeHead(statuses[url] ?? 404).end(`${url} of the node\n`)

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'
 import { type TestContext, describe, it } from 'node:test'
+import { spawnSync } from 'node:child_process'
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { encodeUtf8 } from '../../../../src/lib/text.ts'
 import { type Asn1Element, parseElement, readChildren } from '../../../../src/protocol/timestamps/asn1.ts'
 import { isUnsupportedAlgorithmError } from '../../../../src/protocol/timestamps/timestamp-error.ts'
@@ -15,12 +19,23 @@ import {
   encodeDer,
 } from '../../../helpers/protocol/certificates.ts'
 import { WITHOUT_OPENSSL } from '../../../helpers/protocol/timestamp-authority.ts'
+import { skipUnless } from '../../../helpers/required-tools.ts'
 
 const DATA = encodeUtf8('the record of a day')
 const EXPECTED = { timeMs: STAMP_TIME_MS, authority: 'Local Trust GmbH' }
 const RSA = { key: generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey }
 const SIGNER = { subject: '/O=Local Trust GmbH/CN=Stamps', extensions: SIGNER_EXTENSIONS }
 const PSS = ['-keyopt', 'rsa_padding_mode:pss']
+
+const NEEDS_SHA1 = { skip: skipUnless(canSignWithSha1(), "this system's OpenSSL refuses to sign with SHA-1") }
+
+/** The default policy of Fedora and RHEL forbids it. */
+function canSignWithSha1(): boolean {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'gossip-price-sha1-'))
+  const keyFile = join(directory.path, 'key.pem')
+  writeFileSync(keyFile, RSA.key.export({ type: 'pkcs8', format: 'pem' }))
+  return spawnSync('openssl', ['dgst', '-sha1', '-sign', keyFile], { input: DATA }).status === 0
+}
 
 async function createAuthority(
   t: TestContext,
@@ -97,7 +112,7 @@ describe('the supported timestamp formats', { skip: WITHOUT_OPENSSL }, () => {
     await assert.rejects(verify(Buffer.from('3080'.repeat(50_000), 'hex')), /it is corrupt/)
   })
 
-  it('include a root that has signed itself with SHA-1, because that signature is not used', async (t) => {
+  it('include a root that has signed itself with SHA-1, because that signature is not used', NEEDS_SHA1, async (t) => {
     const { stamp, verify, root } = await createAuthority(t, {}, { signingOptions: ['-md', 'sha1'] })
     assert.deepEqual(await verify(stamp({ chain: [root], imprintHash: 'sha512' })), EXPECTED)
   })
@@ -110,7 +125,7 @@ describe('the supported timestamp formats', { skip: WITHOUT_OPENSSL }, () => {
 })
 
 describe('an unsupported algorithm', { skip: WITHOUT_OPENSSL }, () => {
-  it('is identified when the timestamp uses it', async (t) => {
+  it('is identified when the timestamp uses it', NEEDS_SHA1, async (t) => {
     const { stamp, verify } = await createAuthority(t, RSA)
     await assertUnsupported(verify(stamp({ imprintHash: 'sha1' })), 'SHA-1')
     await assertUnsupported(verify(stamp({ signingOptions: ['-md', 'sha1'] })), 'SHA-1')
@@ -119,7 +134,7 @@ describe('an unsupported algorithm', { skip: WITHOUT_OPENSSL }, () => {
     await assertUnsupported(verify(stamp({ signingOptions: mixedHashes })), 'RSA-PSS with SHA-256 and a SHA-512 mask')
   })
 
-  it('is identified when a certificate uses it', async (t) => {
+  it('is identified when a certificate uses it', NEEDS_SHA1, async (t) => {
     const cases = [
       ['RSA with SHA-1', { signingOptions: ['-md', 'sha1'] }, RSA],
       ['Ed25519', {}, { key: generateKeyPairSync('ed25519').privateKey }],
