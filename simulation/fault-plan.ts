@@ -3,7 +3,6 @@ import type { SimulatedDatabase } from './database/database.ts'
 import type { WriteFault } from './machine/disk.ts'
 import { MAX_PAUSE_MS, type Machine } from './machine/machine.ts'
 import { createSourceState } from './machine/price-source.ts'
-import type { GossipNetwork } from './network/gossip-network.ts'
 import { drawInteger, drawOne, drawPlusMinusOne, drawSome } from './runtime/random-streams.ts'
 import type { Fault } from './scenario.ts'
 import type { World } from './world.ts'
@@ -113,21 +112,10 @@ function partitionNetwork({ world: { network, scenario } }: Cluster, random: Ran
     const direction = isolated.has(fromIndex) ? 'outgoing' : 'incoming'
     return blockedDirection === 'both' || blockedDirection === direction
   }
-  if (random() < 0.5) closePartitionedConnections(network)
+  if (random() < 0.5) network.closePartitionedConnections()
 
   return () => {
     network.faults.isPartitioned = () => false
-  }
-}
-
-function closePartitionedConnections(network: GossipNetwork): void {
-  for (const peer of network.getPeers()) {
-    for (const remotePeerId of peer.connectedPeers()) {
-      const remote = network.findPeer(remotePeerId)
-      if (remote !== undefined && network.faults.isPartitioned(peer.index, remote.index)) {
-        network.disconnect(peer, remotePeerId)
-      }
-    }
   }
 }
 

@@ -8,6 +8,8 @@ import { isLiarPeer } from './liar.ts'
 const REQUEST_TREATMENTS = [PASS, DROP, DROP, SHUFFLE, SCATTER, ...STEADY_DELAYS]
 /** The earliest that the liar acts after the start of a round. */
 const MIN_OFFSET_MS = 10
+/** The liar chooses other links to cut after at most this time. */
+const MAX_OUTAGE_US = 100_000_000
 
 /** How the liar delays the honest nodes in one run, in addition to controlling their gossip. */
 export interface DelayPlan {
@@ -17,6 +19,8 @@ export interface DelayPlan {
   readonly pausesPerRound: number
   /** How often in a round the liar closes all connections between one node and the other honest ones. */
   readonly disconnectsPerRound: number
+  /** Whether the liar also keeps honest nodes from reconnecting, so that they hold their proposals. */
+  readonly causesOutages?: boolean
 }
 
 export function drawDelayPlan(random: Random): DelayPlan {
@@ -56,12 +60,30 @@ export function takeControlOfDelays(
     }
   }
 
+  /** Cuts off some honest nodes from the others, and some of those from the liar too. It repeats until the end. */
+  function changeOutage(): void {
+    if (scheduler.nowUs >= endUs) {
+      network.faults.isPartitioned = () => false
+      return
+    }
+    const honest = machines.map(({ index }) => index)
+    const separated = drawSome(random, honest, drawInteger(random, 0, honest.length))
+    const isolated = separated.filter(() => random() < 0.5)
+    network.faults.isPartitioned = (...ends) => {
+      const cutOff = ends.every((index) => honest.includes(index)) ? separated : isolated
+      return ends.some((index) => cutOff.includes(index))
+    }
+    network.closePartitionedConnections()
+    scheduler.after(Math.min(random() * MAX_OUTAGE_US, endUs - scheduler.nowUs), changeOutage)
+  }
+
   /** Most happens just after a round's start, so the times are spread evenly on a logarithmic scale. */
   function scheduleInRound(roundStartUs: number, action: () => void): void {
     const atUs = roundStartUs + 1_000 * MIN_OFFSET_MS * (settings.intervalMs / MIN_OFFSET_MS) ** random()
     if (atUs >= scheduler.nowUs && atUs < endUs) scheduler.after(atUs - scheduler.nowUs, action)
   }
 
+  if (plan.causesOutages === true) changeOutage()
   const roundUs = settings.intervalMs * 1_000
   for (let startUs = scheduler.nowUs - (scheduler.nowUs % roundUs); startUs < endUs; startUs += roundUs) {
     for (let count = 0; count < plan.pausesPerRound; count++) scheduleInRound(startUs, pauseNodes)

@@ -5,6 +5,7 @@ import type { Attestation, Round, StatementId } from '../protocol/statement.ts'
 import type { SignedStatus } from '../protocol/status.ts'
 import type { EngineEffect, EngineEvent } from './consensus/engine.ts'
 import type { PriceRow, WriteOutcome } from './consensus/price-rows.ts'
+import type { HoldReason } from './consensus/proposal-hold.ts'
 
 /** An event that a node emits. Views, metrics and logs subscribe to these events, and the core never depends on them. */
 export type NodeActivity =
@@ -14,6 +15,8 @@ export type NodeActivity =
   | { readonly kind: 'engine'; readonly event: EngineEvent; readonly effects: readonly EngineEffect[] }
   /** This node could not propose a price for a pair. It may still succeed later in the round. */
   | { readonly kind: 'not-proposed'; readonly pair: string; readonly round: Round; readonly reason: string }
+  /** This node is holding a proposal of the round. A `not-proposed` event follows. */
+  | { readonly kind: 'proposal-held'; readonly round: Round; readonly reason: HoldReason }
   /** The database reported the outcome for a row that this node was waiting to write. This can happen during shutdown. */
   | { readonly kind: 'row'; readonly attestation: Attestation; readonly outcome: WriteOutcome }
   /** A signature arrived after its statement had closed. Emitted once per statement and signer. */

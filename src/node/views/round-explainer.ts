@@ -1,6 +1,7 @@
 import type { IncompleteRoundsMonitor } from '../../agreements/days/incomplete-rounds.ts'
 import { formatApiTime } from '../../api/formats/price-json.ts'
 import type { ApiJson } from '../../api/schemas/api-schemas.ts'
+import { HOLD_PURPOSES, type HoldReason } from '../../core/consensus/proposal-hold.ts'
 import { getSourceDelayMs } from '../../core/consensus/timing.ts'
 import type { PricePage } from '../../db/read/price-reader.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
@@ -20,6 +21,8 @@ interface RoundRecord {
   statementCount: number
   /** For each pair, why this node didn't propose a price. */
   readonly proposalFailures: Map<string, string>
+  /** This outlasts the hold, because it explains why a price is from later in the round. */
+  holdReason?: HoldReason
   /** The largest number of peers that were connected at once, or undefined if that was never checked. */
   maxPeerCount?: number
   /** Why too few signers were reachable for a quorum, if that was the case during the whole round. */
@@ -56,6 +59,10 @@ export class RoundExplainer {
   /** Records why this node didn't propose a price for a pair. */
   recordNotProposed(round: Round, pair: string, reason: string): void {
     this.#getOrCreateRecord(round).proposalFailures.set(pair, reason)
+  }
+
+  recordHold(round: Round, reason: HoldReason): void {
+    this.#getOrCreateRecord(round).holdReason = reason
   }
 
   /** Records a sample of this node's connections. Call it periodically. */
@@ -146,7 +153,7 @@ export class RoundExplainer {
     mayHaveMissedProposals: boolean,
   ): readonly string[] {
     const { clock, settings, localSigner } = this.#options
-    const { statementCount, proposalFailures, maxPeerCount, reachabilityProblem } = record
+    const { statementCount, proposalFailures, holdReason, maxPeerCount, reachabilityProblem } = record
     const { pairs, source } = settings.at(round)
     const sentences: string[] = []
 
@@ -166,6 +173,10 @@ export class RoundExplainer {
       for (const pair of pairs) {
         const reason = proposalFailures.get(pair)
         if (reason !== undefined) sentences.push(`This node did not propose a price for ${pair}: ${reason}.`)
+      }
+      // While a hold lasts, the sentences above mention it.
+      if (holdReason !== undefined && proposalFailures.size < pairs.length) {
+        sentences.push(`This node's proposal was held ${HOLD_PURPOSES[holdReason]}.`)
       }
     } else {
       sentences.push('This node is an observer, so it does not propose prices.')

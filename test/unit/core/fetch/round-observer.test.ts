@@ -28,9 +28,11 @@ describe('RoundObserver', () => {
   let counters: RecordingCounters
   let proposed: { readonly observation: Observation; readonly round: Round }[]
 
+  let isHeld: boolean
   let failure: (() => never) | undefined
 
   beforeEach(() => {
+    isHeld = false
     failure = undefined
     clock = new ManualClock({ wallMs: START_MS, monoMs: 0 })
     feed = new ScriptedFeed(clock)
@@ -53,8 +55,9 @@ describe('RoundObserver', () => {
         clock,
         logger,
         counters,
-        onObservation: (observation, round) => {
-          proposed.push({ observation, round })
+        checkHold: () => (isHeld ? 'peers' : undefined),
+        onObservation: (observation, round, holdReason) => {
+          if (holdReason === undefined) proposed.push({ observation, round })
           failure?.()
         },
       },
@@ -110,6 +113,67 @@ describe('RoundObserver', () => {
       await clock.advance(1)
       assert.deepEqual(getRequestTimes(), [0, 1])
       assert.deepEqual(getProposedRounds(), [0, 1])
+      await observer.stop()
+    })
+  })
+
+  describe('with a hold', () => {
+    async function startHolding(pairs = ['ETH-USD']): Promise<RoundObserver> {
+      isHeld = true
+      return startObserver({ pairs })
+    }
+
+    /** The observer notices the release a second later. */
+    async function releaseAfter(ms: number): Promise<void> {
+      await clock.advance(ms)
+      assert.deepEqual(proposed, [])
+      isHeld = false
+      await clock.advance(1_000)
+    }
+
+    const getProposedTimes = () => proposed.map(({ observation }) => observation.observedAtMs - START_MS)
+
+    it('proposes the held price if it is 45 s old', async () => {
+      const observer = await startHolding()
+      await releaseAfter(44_000)
+      assert.deepEqual([getRequestTimes(), getProposedTimes()], [[0], [0]])
+      await observer.stop()
+    })
+
+    it('replaces an older price, but only after the hold', async () => {
+      const observer = await startHolding()
+      await releaseAfter(45_000)
+      assert.deepEqual([getRequestTimes(), getProposedTimes()], [[0, 46_000], [46_000]])
+      await observer.stop()
+    })
+
+    it('replaces a price from before the clock was set back', async () => {
+      const observer = await startHolding()
+      clock.jump(-50_000)
+      await releaseAfter(0)
+      assert.deepEqual(getProposedTimes(), [-49_000])
+      await observer.stop()
+    })
+
+    it('retries a failed pair only after the hold', async () => {
+      feed.script(returnPrices({ 'ETH-USD': '1' }))
+      const observer = await startHolding(['ETH-EUR', 'ETH-USD'])
+      await releaseAfter(20_000)
+      assert.deepEqual(
+        [getRequestTimes(), getProposedTimes()],
+        [
+          [0, 21_000],
+          [0, 21_000],
+        ],
+      )
+      await observer.stop()
+    })
+
+    it("drops the held price at the round's end, and doesn't blame the source", async () => {
+      const observer = await startHolding()
+      await releaseAfter(500_000)
+      assert.deepEqual([getRequestTimes(), getProposedRounds()], [[0, 500_000], [1]])
+      assert.equal(counters.get('gp_rounds_missed_total', { pair: 'ETH-USD' }), 0)
       await observer.stop()
     })
   })

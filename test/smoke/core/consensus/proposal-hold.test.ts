@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { CursorNetwork } from '../../../helpers/core/cursor-network.ts'
+
+async function startWithOutage(isCut: (from: number, to: number) => boolean) {
+  const network = new CursorNetwork({ settings: { pairs: ['ETH-USD'] } })
+  network.start(0, 1, 2, 3)
+  await network.runUntil(0, -30)
+  return { network, endOutage: network.world.network.startOutage(isCut) }
+}
+
+it('signers that are split at the start of a round hold their proposals, and sign a price when they reconnect', async () => {
+  const { network, endOutage } = await startWithOutage((from, to) => from % 2 !== to % 2)
+  await network.runUntil(0, 100)
+  assert.equal(network.trace.filter((line) => line.includes('is held')).length, 4)
+  endOutage()
+  assert.ok((await network.runUntilPriced(0)) <= 140)
+})
+
+it('signers that reach each other only through one of them hold nothing', async () => {
+  const { network } = await startWithOutage((from, to) => from !== 0 && to !== 0)
+  await network.runUntil(1, 31)
+  assert.equal(network.countRows(0, 1), 4)
+})
