@@ -44,6 +44,13 @@ const neverAgree: Fault = (network, machine) => {
   network.world.scheduler.after(60_000_000, () => neverAgree(network, machine))
 }
 
+/** Its reports are then passive. */
+const restartWithoutSource: Fault = (_, machine) => {
+  machine.sourceState.isDown = true
+  machine.kill()
+  machine.start()
+}
+
 const isolate = cutLinks((from, to, sick) => from === sick || to === sick)
 
 /** Each fault, with the seconds within which the round in which it begins is final, and then each later round. */
@@ -65,6 +72,7 @@ const FAULTS: Record<string, readonly [Fault, first: number, later: number]> = {
   'is 2 hours ahead': [shiftClock(2 * HOUR_MS), 100, 45],
   'has no database': [(_, { database, index }) => database.cutOffWriters.add(index), 100, 40],
   'has no source': [(_, { sourceState }) => (sourceState.isDown = true), 100, 40],
+  'has restarted without a source': [restartWithoutSource, 100, 40],
   'has a wrong price': [(_, { sourceState }) => (sourceState.priceFactor = 1.1), 40, 40],
   'has a full disk': [(_, machine) => (machine.isDiskFull = true), 100, 40],
   'has a failing key': [(_, machine) => (machine.isRemoteKeyDown = true), 100, 40],
