@@ -90,6 +90,25 @@ describe('a signer', { timeout: 480_000, concurrency: true }, () => {
     await network.until(() => wrong.readiness().length === 0, 'the node is ready')
   })
 
+  it("holds its proposal until the bootstrap node has started, and still gets the round's price", async (t) => {
+    const { url: databaseUrl } = await createTestDatabase(t)
+    const env = { GP_FETCHPRICEINTERVAL: `${chooseLongRoundLength()}` }
+    const network = await NodeNetwork.open(t, { databaseUrl, signers: 3, env })
+    const bootstrap = await network.startBootstrap()
+    await bootstrap.stop()
+
+    const node = await network.startNode('node1', { GP_HTTPADDR: '127.0.0.1:0' })
+    const nodes = [node, ...(await network.startNodes('node2', 'node3'))]
+    await network.until(() => nodes.every((signer) => signer.line('info', /is held/)), 'all hold their proposals')
+    assert.deepEqual(nodes.flatMap(getProposedIds), [])
+
+    await network.startBootstrap({ GP_CONNECTIONADDR: bootstrap.address.replace(/\/p2p\/.*/, '') })
+    await network.waitForCommits(nodes, 1)
+    const [row] = await readTableRows(databaseUrl)
+    const explanation = await requestWithRetry(node.httpUrl ?? assert.fail(), `/v1/rounds/${row?.round}/why`)
+    assert.match(explanation.body, /was held/)
+  })
+
   it('that can only connect to the bootstrap node is reported as known but not connected', async (t) => {
     const { url: databaseUrl } = await createTestDatabase(t)
     const intervalMs = 3_000

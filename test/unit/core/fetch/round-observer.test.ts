@@ -149,14 +149,14 @@ describe('RoundObserver', () => {
 
     it('replaces a price from before the clock was set back', async () => {
       const observer = await startHolding()
-      clock.jump(-50_000)
+      clock.jumpWall(-50_000)
       await releaseAfter(0)
       assert.deepEqual(getProposedTimes(), [-49_000])
       await observer.stop()
     })
 
     it('retries a failed pair only after the hold', async () => {
-      feed.script(returnPrices({ 'ETH-USD': '1' }))
+      feed.next(returnPrices({ without: ['ETH-EUR'] }))
       const observer = await startHolding(['ETH-EUR', 'ETH-USD'])
       await releaseAfter(20_000)
       assert.deepEqual(
@@ -173,7 +173,7 @@ describe('RoundObserver', () => {
       const observer = await startHolding()
       await releaseAfter(500_000)
       assert.deepEqual([getRequestTimes(), getProposedRounds()], [[0, 500_000], [1]])
-      assert.equal(counters.get('gp_rounds_missed_total', { pair: 'ETH-USD' }), 0)
+      assert.equal(counters.count('gp_rounds_missed_total', { pair: 'ETH-USD' }), 0)
       await observer.stop()
     })
   })

@@ -154,6 +154,13 @@ describe('RoundExplainer', () => {
     assert.deepEqual([before, before - 1].map(isKnown), [true, false])
   })
 
+  it('still mentions a hold after the price is proposed', () => {
+    const { rounds, receive, now, getExplanation } = createRounds()
+    rounds.recordHold(now(), 'clock')
+    receive(now(), alice)
+    assert.match(getExplanation(), /held .* clock/)
+  })
+
   it('removes a proposal failure once the price is proposed', () => {
     const { rounds, receive, now, getExplanation } = createRounds()
     rounds.recordNotProposed(now(), 'ETH-USD', 'connection refused')
