@@ -3,6 +3,8 @@ import process from 'node:process'
 import { describe, it } from 'node:test'
 import { scheduleFaults } from '../../simulation/fault-plan.ts'
 import { Liar } from '../../simulation/liar/liar.ts'
+import { getSimulatedKey } from '../../simulation/scenario.ts'
+import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { CursorNetwork } from '../helpers/core/cursor-network.ts'
 
 const SEEDS = Number(process.env['FINALITY_SEEDS'] ?? 6)
@@ -141,4 +143,25 @@ it("a single node's first price is final at its short deadline, also after an ou
     network.kill(0)
   }
   assert.deepEqual(network.lateRows, [])
+})
+
+it('an observer that has missed a round waits for its price, after the sole signer has lost its data directory', async () => {
+  const [signer, observer] = [0, 1]
+  const signers = createSignerSet([
+    { address: getSimulatedKey(signer).address, fromRound: undefined, toRound: undefined },
+  ])
+  const network = new CursorNetwork({ nodes: 2, quorum: 1, tables: 'own', settings: { pairs: ['ETH-USD'], signers } })
+  network.start(signer, observer)
+  await network.runUntil(1, -10)
+  network.kill(observer)
+  await network.runUntil(1, 300)
+  network.kill(signer)
+  const { disk } = network.getMachine(signer)
+  disk.eraseSigningHistory()
+  disk.image.written.clear()
+
+  await network.runUntil(2, 10)
+  network.start(signer, observer)
+  await network.runUntil(3, 300)
+  assert.deepEqual([network.countRows(observer, 1), network.getCursor(observer), network.lateRows], [1, 4, []])
 })

@@ -28,6 +28,8 @@ export interface SigningHistory {
   record(attestations: readonly Attestation[]): void
   /** Loads everything that was signed in this round or later, so that it can be republished after a restart. */
   loadSince(network: string, round: Round): Attestation[]
+  /** Loads everything that was signed in one round, without reading the others. */
+  loadRound(network: string, round: Round): Attestation[]
   /**
    * Records the promise to sign nothing more in a round. It is on disk when this returns.
    *

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { HOUR_MS } from '../../../../src/lib/time.ts'
 import { CursorNetwork } from '../../../helpers/core/cursor-network.ts'
 import { round } from '../../../helpers/protocol/statements.ts'
 
 const MEMBER = 3
 
 /** The member co-signs in round 1 but can't deliver its signatures, and then restarts without peers. */
-async function restartAfterCoSigning(priceFactors: readonly number[]) {
+async function restartAfterCoSigning(priceFactors: readonly number[], aheadMs = 0) {
   const network = new CursorNetwork({ tables: 'shared', settings: { pairs: ['ETH-USD'] } })
   network.start(0, 1, 2, MEMBER)
   await network.runUntil(1, -5)
@@ -26,6 +27,7 @@ async function restartAfterCoSigning(priceFactors: readonly number[]) {
 
   const firstSync = Promise.withResolvers<void>()
   member.kill()
+  member.clock.jump(aheadMs)
   member.waitForSettings = async ({ writer }) => {
     // A real node runs this query for its signed days, which triggers its first finality report.
     await writer.countMissing({ from: round(network.firstRound - 1), before: round(network.firstRound) })
@@ -34,6 +36,7 @@ async function restartAfterCoSigning(priceFactors: readonly number[]) {
   member.start()
 
   function reconnect(): void {
+    member.clock.jump(-aheadMs)
     faults.isPartitioned = () => false
     firstSync.resolve()
   }
@@ -46,13 +49,15 @@ it('a member that restarts without peers abstains if its signatures are not need
   assert.equal(network.getCursor(0), 3)
 })
 
-it('a member that restarts without peers keeps a round open while a signature on its disk can complete a row', async () => {
-  // The third signer's price is within the allowed deviation of only one other proposal.
-  const { network, reconnect } = await restartAfterCoSigning([1.0008, 1, 1.0105])
-  await network.runUntil(1, 300)
-  assert.deepEqual([network.countRows(0, 1), network.getCursor(0)], [1, 1])
+for (const [condition, aheadMs] of Object.entries({ 'without peers': 0, 'two hours ahead': 2 * HOUR_MS })) {
+  it(`a member that restarts ${condition} keeps a round open while a signature on its disk can complete a row`, async () => {
+    // The third signer's price is within the allowed deviation of only one other proposal.
+    const { network, reconnect } = await restartAfterCoSigning([1.0008, 1, 1.0105], aheadMs)
+    await network.runUntil(1, 300)
+    assert.deepEqual([network.countRows(0, 1), network.getCursor(0)], [1, 1])
 
-  reconnect()
-  await network.runUntil(1, 450)
-  assert.deepEqual([network.countRows(0, 1), network.getCursor(0), network.lateRows], [2, 2, []])
-})
+    reconnect()
+    await network.runUntil(1, 450)
+    assert.deepEqual([network.countRows(0, 1), network.getCursor(0), network.lateRows], [2, 2, []])
+  })
+}

@@ -84,6 +84,15 @@ describe('a signer after a restart', () => {
     assert.ok('objection' in result)
     assert.deepEqual([result.objection.code, history.writes.length], ['disk', 1])
     assert.equal(signer.hasProposedBeforeStartup(proposal), false)
+    assert.equal(signer.listSigned(proposal.network, proposal.round), undefined)
+  })
+
+  it("lists a signature that isn't on disk yet, but not a reserved slot without one", () => {
+    const { signer } = restart(attest(proposal, alice))
+    const listIds = () => signer.listSigned(proposal.network, proposal.round)?.map(({ id }) => id)
+    assert.deepEqual(listIds(), [])
+    void signer.sign({ id: digest(proposal), statement: proposal, held: new Map() })
+    assert.deepEqual(listIds(), [digest(proposal)])
   })
 
   it('objects to every statement once another process has used its key', () => {

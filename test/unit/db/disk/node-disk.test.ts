@@ -146,6 +146,7 @@ describe('signing history', () => {
     const next = attest(statement({ observedAt: OBSERVED_AT + INTERVAL_MS }), alice, bob)
     history.record([attested, next])
     assert.deepEqual(history.loadSince(proposed.network, next.statement.round), [next])
+    assert.deepEqual(history.loadRound(proposed.network, proposed.round), [attested])
   })
 
   it('accepts a known statement with more signatures', () => {
