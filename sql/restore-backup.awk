@@ -26,6 +26,8 @@ BEGIN {
   require_migrated_database()
   for (i = 1; i <= table_count; i++) create_dump_table(tables[i])
   create_dump_table("signer_quiet_periods")
+  accept_missing_times("prices")
+  accept_missing_times("equivocations")
 }
 
 # The file may have been saved on Windows.
@@ -103,6 +105,8 @@ END {
   if (!has_prices) fail("the dump has no data for the table public.prices, so check that it is of the right database")
 
   require_same_round_lengths()
+  fill_missing_times("prices")
+  fill_missing_times("equivocations")
   for (i = 1; i <= table_count; i++) insert_missing_rows(tables[i])
   restore_cursor()
   print "COMMIT;"
@@ -142,6 +146,16 @@ function create_dump_table(table_name) {
   is_ours[table_name] = 1
   print "CREATE TEMPORARY TABLE dump_" table_name
   print "  (LIKE public." table_name " INCLUDING DEFAULTS INCLUDING GENERATED INCLUDING IDENTITY) ON COMMIT DROP;"
+}
+
+# An ORM may have emptied these columns before the backup. They aren't signed, so their rows are still genuine.
+function accept_missing_times(table_name) {
+  print "ALTER TABLE pg_temp.dump_" table_name " ALTER lastsigned_time DROP NOT NULL, ALTER created_time DROP NOT NULL;"
+}
+
+function fill_missing_times(table_name) {
+  print "UPDATE pg_temp.dump_" table_name " SET lastsigned_time = observed_time WHERE lastsigned_time IS NULL;"
+  print "UPDATE pg_temp.dump_" table_name " SET created_time = lastsigned_time WHERE created_time IS NULL;"
 }
 
 # Adds the columns that only the dump has to the temporary table. They are listed in the current line, unless it is a bare INSERT.

@@ -5,16 +5,15 @@ import { type TestContext, describe, it } from 'node:test'
 import type { PriceRow } from '../../../src/core/consensus/price-rows.ts'
 import { DAY_MS } from '../../../src/lib/time.ts'
 import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
-import { runCli } from '../../helpers/cli/run-cli.ts'
 import { createForgedRow, createUnlistedRow, stranger } from '../../helpers/db/foreign-rows.ts'
 import { skip } from '../../helpers/db/old-rows.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
+import { verifyDatabase } from '../../helpers/db/sql-files.ts'
 import { ROOT } from '../../helpers/documents.ts'
 import { signDay } from '../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price, round } from '../../helpers/protocol/statements.ts'
-import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 const DAY = (OBSERVED_AT / DAY_MS) as DayNumber
 const SIGNERS = [alice, bob, carol]
@@ -25,12 +24,10 @@ const DISPUTED = [THIRD, priceRow({ ...THIRD.attestation.statement, price: price
 
 async function openDatabase(t: TestContext, rows: readonly PriceRow[]) {
   const database = await createTestDatabase(t)
-  const directory = await temporaryDirectory(t)
   const table = openPriceTable(database)
   for (const row of rows) await table.write([row])
-  const trust = ['--signers', SIGNERS.map(({ address }) => address).join(), '--threshold', '3']
   return {
-    verify: () => runCli(['verify', '--database', database.url, ...trust, '--json'], { directory }),
+    verify: () => verifyDatabase(t, database.url),
     runScript: (input: string, ...variables: readonly string[]) => {
       const options = ['network=test-network', ...variables].flatMap((variable) => ['-v', variable])
       const args = ['--no-psqlrc', database.url, ...options, '-f', join(ROOT, 'sql/delete-invalid-rows.sql')]

@@ -303,3 +303,18 @@ it('accepting the loss of void days deletes only the records that no recent one 
   assert.deepEqual(await listDays(), [TODAY + 8])
   assert.equal((await openPriceTable(database).listRecordIds()).length, 1)
 })
+
+it('a backup can be merged after an ORM has emptied the unsigned times', { skip }, async (t) => {
+  const { succeed } = await openShell(t)
+  const [original, restored] = [await createHistory(t), await createTestDatabase(t)]
+  for (const table of ['prices', 'equivocations']) {
+    await original.query(`
+      ALTER TABLE ${table} ALTER created_time DROP NOT NULL, ALTER lastsigned_time DROP NOT NULL;
+      SET session_replication_role = replica;
+      UPDATE ${table} SET created_time = NULL, lastsigned_time = CASE WHEN id < '0x8' THEN lastsigned_time END`)
+  }
+  await succeed(BACK_UP, original.url)
+  await succeed(MERGE_CUSTOM, restored.url)
+  const readIds = 'SELECT id FROM prices UNION ALL SELECT id FROM equivocations ORDER BY id'
+  assert.deepEqual(await restored.query(readIds), await original.query(readIds))
+})
