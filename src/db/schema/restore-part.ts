@@ -1,11 +1,13 @@
-// Restores one default, constraint or index while nodes keep writing. A step either blocks inserts or reads the table, but never both.
+// Restores one default, constraint, index or trigger while nodes keep writing. Except for a trigger that has to catch up, a step either
+// blocks inserts or reads the table, but never both.
 
-import type { Client } from 'pg'
+import { type Client, escapeIdentifier } from 'pg'
 import type { Logger } from '../../lib/logger.ts'
 import { runIndexStatements } from './indexes.ts'
 import { disableLoadBalancing } from '../connection/load-balancing.ts'
 import { BEGIN_MIGRATION, INTERRUPT_AUTOVACUUM } from './migration-locks.ts'
-import type { TablePart } from './table-parts.ts'
+import { UPDATE_EXCLUDED_STATEMENTS, isExclusionTrigger } from './schema-repair.ts'
+import { type TablePart, readMissingParts } from './table-parts.ts'
 
 export interface RepairSession {
   readonly logger: Logger
@@ -35,7 +37,19 @@ export async function restorePart(session: RepairSession, part: TablePart): Prom
     case 'FOREIGN KEY':
     case 'CHECK':
       return addAndValidate(client, part)
+    case 'TRIGGER':
+      return enableTrigger(client, part)
   }
+}
+
+/** The last exclusion trigger catches up for all of them. It does so in the same transaction, so that an interruption gets noticed. */
+async function enableTrigger(client: Client, trigger: TablePart): Promise<void> {
+  const statements = [`ALTER TABLE public.${trigger.table} ENABLE TRIGGER ${escapeIdentifier(trigger.name)}`]
+  if (isExclusionTrigger(trigger)) {
+    const disabled = (await readMissingParts(client)).filter(isExclusionTrigger)
+    if (disabled.length === 1) statements.push(UPDATE_EXCLUDED_STATEMENTS)
+  }
+  await runTransaction(client, statements)
 }
 
 /** SET NOT NULL reads the table under its lock, unless a check has already proved that there are no nulls. */
@@ -64,8 +78,12 @@ async function buildIndex({ logger, client, url }: RepairSession, name: string, 
   await runIndexStatements(logger, [statement.replace('INDEX', 'INDEX CONCURRENTLY')], { url })
 }
 
-/** Sends the whole transaction together, so that the table doesn't stay locked if this process hangs. */
 async function alterTable(client: Client, table: string, ...actions: readonly string[]): Promise<void> {
   const statements = actions.map((action) => `ALTER TABLE public.${table} ${action}`)
+  await runTransaction(client, statements)
+}
+
+/** Sends the whole transaction together, so that the table doesn't stay locked if this process hangs. */
+async function runTransaction(client: Client, statements: readonly string[]): Promise<void> {
   await client.query([BEGIN_MIGRATION, INTERRUPT_AUTOVACUUM, ...statements, 'COMMIT'].join(';\n'))
 }

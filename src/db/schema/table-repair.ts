@@ -1,4 +1,4 @@
-// Restores all defaults, constraints and indexes that our tables have lost, and explains what is in the way of any others.
+// Restores all defaults, constraints and indexes that our tables have lost, enables their triggers, and explains what is in the way.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, DatabaseError } from 'pg'
@@ -7,12 +7,11 @@ import type { Logger } from '../../lib/logger.ts'
 import { watchBuilds } from './blocked-index.ts'
 import { connectDatabase } from '../connection/connection.ts'
 import { beginWithBuildLock } from './indexes.ts'
-import { disableLoadBalancing } from '../connection/load-balancing.ts'
 import { findLockHolder } from '../connection/lock-holder.ts'
 import { type RepairSession, restorePart } from './restore-part.ts'
 import { findRepairRequirement } from './schema-repair.ts'
 import { isConnectionFailure, isConstraintViolation, isLockFailure } from '../connection/sql-state.ts'
-import { type TablePart, findMissingParts, formatPart } from './table-parts.ts'
+import { type TablePart, formatPart, readMissingParts } from './table-parts.ts'
 import { describeViolatingRows } from './violating-rows.ts'
 
 const MAX_BUSY_ATTEMPTS = 5
@@ -25,7 +24,7 @@ export interface TableRepair {
 }
 
 /**
- * Repairs the tables of a migrated database, without changing any row. Any number of processes may call this concurrently.
+ * Repairs the tables of a migrated database, without losing any row. Any number of processes may call this concurrently.
  *
  * A part that can't be restored is not an error, because Compose and the local cluster start their nodes only after this has succeeded.
  */
@@ -43,13 +42,9 @@ export async function repairTables(logger: Logger, url: string): Promise<TableRe
   return { restored: dropped.filter((part) => !missingLabels.has(formatPart(part))), missing }
 }
 
-function readMissingParts(client: Client): Promise<readonly TablePart[]> {
-  return findMissingParts(async (text, values) => (await client.query(disableLoadBalancing(text), values)).rows)
-}
-
 async function restoreUnlessBlocked(session: RepairSession): Promise<void> {
   const { logger, client, url } = session
-  logger.warn('restoring dropped constraints, indexes or defaults, which can take minutes on a large table')
+  logger.warn('restoring constraints, indexes, defaults or triggers, which can take minutes on a large table')
   await using watch = watchBuilds(logger, url)
   if ((await restoreAll(session, () => watch.getBlocker() !== undefined)) === 'finished') return
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import type { TablePart } from '../../../../../src/db/schema/table-parts.ts'
 import { createMissingObjectsCheck } from '../../../../../src/node/monitoring/health/missing-objects.ts'
 import { ManualClock } from '../../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../../helpers/recorders.ts'
@@ -31,18 +32,28 @@ it('a missing key is reported even if no other object is missing', async () => {
   assert.match(await describeMissing(), /prices_slot.*gossip-price migrate/)
 })
 
-it('a missing index is only a warning', async () => {
+async function checkPart(type: TablePart['type'], name: string) {
   const { check, getProblem, getIndexWarning, stop } = createMissingObjectsCheck(
     {
       clock: new ManualClock(),
       logger: new RecordingLogger(),
       findMissingObjects: async () => [],
-      findMissingParts: async () => [{ ...KEY, type: 'INDEX', name: 'prices_newest' }],
+      findMissingParts: async () => [{ ...KEY, type, name }],
     },
     'prices',
   )
   await check()
   stop()
-  assert.equal(getProblem(), undefined)
-  assert.match(getIndexWarning() ?? '', /prices_newest/)
+  return { problem: getProblem(), warning: getIndexWarning() }
+}
+
+it('a missing index is only a warning', async () => {
+  const { problem, warning } = await checkPart('INDEX', 'prices_newest')
+  assert.equal(problem, undefined)
+  assert.match(warning ?? '', /prices_newest/)
+})
+
+it('a disabled trigger is a problem', async () => {
+  const { problem } = await checkPart('TRIGGER', 'prices_committed')
+  assert.match(problem ?? '', /prices_committed.*gossip-price migrate/)
 })
