@@ -81,9 +81,10 @@ describe('deleting invalid rows and then repairing the others', { skip }, () => 
   })
 })
 
+const advise = (...codes: string[]) =>
+  getFirstAdvice({ faults: codes.map((code) => ({ code })) } as unknown as InvalidRow)
+
 it('a node advises the repair only for faults that it corrects', () => {
-  const advise = (...codes: string[]) =>
-    getFirstAdvice({ faults: codes.map((code) => ({ code })) } as unknown as InvalidRow)
   assert.match(advise('writing-time', 'slot-taken'), /repair-rows\.sql/)
   assert.doesNotMatch(advise('writing-time', 'wrong-id'), /repair-rows\.sql/)
 })

@@ -117,22 +117,22 @@ describe('RoundObserver', () => {
     })
   })
 
+  async function startHolding(pairs = ['ETH-USD']): Promise<RoundObserver> {
+    isHeld = true
+    return startObserver({ pairs })
+  }
+
+  /** The observer notices the release a second later. */
+  async function releaseAfter(ms: number): Promise<void> {
+    await clock.advance(ms)
+    assert.deepEqual(proposed, [])
+    isHeld = false
+    await clock.advance(1_000)
+  }
+
+  const getProposedTimes = () => proposed.map(({ observation }) => observation.observedAtMs - START_MS)
+
   describe('with a hold', () => {
-    async function startHolding(pairs = ['ETH-USD']): Promise<RoundObserver> {
-      isHeld = true
-      return startObserver({ pairs })
-    }
-
-    /** The observer notices the release a second later. */
-    async function releaseAfter(ms: number): Promise<void> {
-      await clock.advance(ms)
-      assert.deepEqual(proposed, [])
-      isHeld = false
-      await clock.advance(1_000)
-    }
-
-    const getProposedTimes = () => proposed.map(({ observation }) => observation.observedAtMs - START_MS)
-
     it('proposes the held price if it is 45 s old', async () => {
       const observer = await startHolding()
       await releaseAfter(44_000)
