@@ -13,6 +13,9 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
+// Without a listener, this signal opens the debugger of Node.js to all local users.
+process.on('SIGUSR1', () => {})
+
 /** The decoded contents of the Secret. */
 type Entries = Map<string, string>
 
