@@ -1,4 +1,5 @@
 import { ConfigError, formatProblems } from '../config/problem.ts'
+import { redact, redactMessage } from '../config/redact.ts'
 import { FATAL_TABLE_ERROR_CODES, TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { KeyError } from '../core/keys/key-error.ts'
 import { EmbeddedPostgresError } from '../db/embedded/binaries.ts'
@@ -41,6 +42,15 @@ export function formatError(error: unknown, { stack }: { readonly stack: boolean
   if (/ENOSPC|No space left on device/.test(message)) lines.push(FULL_DISK_HINT)
   if (stack && error instanceof Error && error.stack !== undefined) lines.push(redactUrls(error.stack))
   return `${lines.join('\n')}\n`
+}
+
+/** Removes secrets from an error of the argument parser. An argument that we don't expect could be a bare password. */
+export function redactUsageError(message: string): string {
+  const withoutValues = message
+    .replace(/(?<=too many arguments.* but got \d+):.*/s, '.\n')
+    .replace(/(?<=unknown option '[^=']*=).*(?=')/s, '…')
+    .replace(/(?<=unknown command ').*(?=')/s, (command) => redact(command))
+  return redactMessage(withoutValues)
 }
 
 /** Returns the exit code for an error. Service managers use it to decide whether restarting the process can help. */

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { getErrorCode } from '../lib/errors.ts'
 import { quoteForShell } from '../lib/text.ts'
 
 /** The ways in which people write their home directory. A shell expands them, but nothing does in a `.env` file. */
@@ -52,7 +53,13 @@ function replaceHomePrefix(path: string): string {
 
 /** Whether the path is an existing file, or one of our data directories. */
 function containsData(path: string): boolean {
-  const stats = statSync(path, { throwIfNoEntry: false })
+  let stats
+  try {
+    stats = statSync(path, { throwIfNoEntry: false })
+  } catch (error) {
+    // Such a "path" is probably the content of a key file, which the error would quote.
+    if (getErrorCode(error) !== 'ENAMETOOLONG') throw error
+  }
   if (stats === undefined) return false
   return !stats.isDirectory() || readdirSync(path).some((name) => DATA_DIR_ENTRIES.has(name))
 }

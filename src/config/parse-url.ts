@@ -3,6 +3,7 @@ import { RpcUrlFromFile } from '../core/sources/chain/rpc-url-file.ts'
 import { findClosestName } from '../lib/closest-name.ts'
 import { ConnectionStringError, parseConnectionString } from '../lib/connection-string.ts'
 import { isErr } from '../lib/result.ts'
+import { EXPECTED_ONE_VARIABLE, hasSecondVariable } from '../lib/second-variable.ts'
 import { SecretValue } from '../lib/secret-value.ts'
 import { type Parser, allowFromFile, createIntegerParser, createListParser, rejectValue } from './parse.ts'
 
@@ -56,6 +57,8 @@ export function isHostname(text: string): boolean {
 }
 
 export const parseHttpUrl: Parser<URL> = (text) => {
+  // The other variable, which may be a key, would be sent to the server.
+  if (hasSecondVariable(text)) return rejectValue(EXPECTED_ONE_VARIABLE)
   const scheme = /^(?<scheme>[a-z][a-z0-9+.-]*):\/\//i.exec(text)?.groups?.['scheme']?.toLowerCase()
   if (scheme === undefined) return rejectValue(EXPECTED_HTTP_URL)
   if (scheme !== 'http' && scheme !== 'https') {

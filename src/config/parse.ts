@@ -4,6 +4,7 @@ import { TextFileError } from '../lib/decode-text.ts'
 import { getErrorCode } from '../lib/errors.ts'
 import { readTextFile } from '../lib/files.ts'
 import { type Err, type Result, isErr } from '../lib/result.ts'
+import { hasSecondVariable } from '../lib/second-variable.ts'
 import { stripInvisible } from '../lib/text.ts'
 import { DAY_MS } from '../lib/time.ts'
 import { DEVIATION_SCALE, MAX_PAIRS } from '../protocol/network.ts'
@@ -23,6 +24,8 @@ export interface ParseProblem {
   readonly expected: string
   /** What the user may have meant. It is only shown if it is valid itself. */
   readonly suggestion?: string | undefined
+  /** Whether the value is an `@FILE` that can't be read. The message may then show the path, even for a secret variable. */
+  readonly isUnreadableFile?: boolean
 }
 
 interface UnreadableFile {
@@ -125,7 +128,7 @@ export function allowFromFile<T>(
       const content = cleanFileContent(file.partialText)
       if (!content.includes(REPLACEMENT_CHARACTER)) return parse(content, `@${path}`, file.partialText)
     }
-    return rejectValue(`a readable file after the @ (${file.reason})`)
+    return { error: [{ expected: `a readable file after the @ (${file.reason})`, isUnreadableFile: true }] }
   }
 
   return (text, files = systemFileReader) => {
@@ -230,7 +233,7 @@ export const parsePairs: Parser<readonly string[]> = (text) => {
  * because we would create a directory with that literal name. The exception is when such a directory already exists.
  */
 export const parseDirectoryPath: Parser<string> = (text, files = systemFileReader) => {
-  const suspiciousPrefix = UNEXPANDED_SHELL_SYNTAX.exec(text)?.[0]
+  const suspiciousPrefix = hasSecondVariable(text) ? text : UNEXPANDED_SHELL_SYNTAX.exec(text)?.[0]
   if (suspiciousPrefix === undefined) return { value: text }
 
   const file = files.read(suspiciousPrefix)

@@ -41,6 +41,27 @@ export class CodedError<Code extends string> extends Error {
   }
 }
 
+export interface UpstreamErrorOptions extends ErrorOptions {
+  /** Set this if the message quotes a server or its settings, either of which may contain a secret. */
+  readonly publicMessage?: string | undefined
+}
+
+/** A server that the operator has configured has failed. Only the log and the operator's terminal may show `message`. */
+export class UpstreamError<Code extends string> extends CodedError<Code> {
+  /** The message for the HTTP API and for peers. */
+  readonly publicMessage: string
+
+  constructor(code: Code, message: string, options?: UpstreamErrorOptions) {
+    super(code, message, options)
+    this.publicMessage = options?.publicMessage ?? message
+  }
+}
+
+/** Like {@link getErrorMessage}, for a message that leaves this machine. */
+export function getPublicMessage(error: unknown): string {
+  return error instanceof UpstreamError ? error.publicMessage : getErrorMessage(error)
+}
+
 /**
  * Signed data, or a file that contains it, is malformed or fails verification. Deeply nested parsers and verifiers throw
  * this error instead of passing a `Result` up through every level. The message starts in lower case, to follow a colon.

@@ -57,6 +57,7 @@ export async function openRemoteSigner(
   const requestAccounts = (): Promise<unknown> => withRetries(() => callRpc('eth_accounts'), retryForMs)
   const address = configuredAddress ?? (await discoverAddress(host, requestAccounts))
   let failureReason: string | undefined
+  const loggedCodes = new Set<string>()
 
   /** Retries after a {@link SigningError} with growing delays, as long as the next attempt can start within `durationMs`. */
   async function withRetries<T>(attempt: () => Promise<T>, durationMs: number): Promise<T> {
@@ -75,7 +76,7 @@ export async function openRemoteSigner(
     }
   }
 
-  /** Sends one request. Only the first failure of an outage and the recovery are logged. */
+  /** Sends one request. Each kind of failure is logged once per outage, and so is the recovery. */
   async function requestSignature({ digest, typedData }: DataToSign): Promise<Signature> {
     const data = typedData()
     const startMs = clock.now().monoMs
@@ -84,12 +85,14 @@ export async function openRemoteSigner(
       const signature = verifySignature(digest, await callRpc('eth_signTypedData', address, data))
       if (failureReason !== undefined) logger.info(`signing has resumed: the remote signer ${host} has recovered`)
       failureReason = undefined
+      loggedCodes.clear()
       return signature
     } catch (error) {
       outcome = error instanceof SigningError ? error.code : 'internal-error'
       if (error instanceof SigningError && !signal.aborted) {
-        if (failureReason === undefined) logger.warn(`cannot sign: the remote signer ${error.message}`)
-        failureReason = error.message
+        if (!loggedCodes.has(error.code)) logger.warn(`cannot sign: the remote signer ${error.message}`)
+        loggedCodes.add(error.code)
+        failureReason = error.publicMessage
       }
       throw error
     } finally {

@@ -1,4 +1,4 @@
-import { CodedError } from '../../lib/errors.ts'
+import { UpstreamError } from '../../lib/errors.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { DataToSign } from '../../protocol/eip712.ts'
 import { fromHex } from '../../protocol/hex.ts'
@@ -20,7 +20,7 @@ export interface TypedDataSigner {
    * @throws {SigningError} if a remote signer fails
    */
   sign(data: DataToSign, options?: { readonly retryForMs?: number }): Promise<Signature>
-  /** Returns why the last request failed, or undefined if it succeeded or there hasn't been one. */
+  /** Returns why the last request failed, or undefined if it succeeded or there hasn't been one. The HTTP API publishes it. */
   getFailureReason(): string | undefined
   /** Aborts all pending requests. */
   stop(): void
@@ -36,7 +36,7 @@ export type SigningErrorCode =
   | 'wrong-signature'
 
 /** A remote signer didn't return a valid signature. The message is meant for operators, and never contains a secret. */
-export class SigningError extends CodedError<SigningErrorCode> {
+export class SigningError extends UpstreamError<SigningErrorCode> {
   override readonly name = 'SigningError'
 }
 

@@ -1,14 +1,13 @@
 import { computeRetryDelayMs } from '../../lib/backoff.ts'
 import type { Components } from '../../lib/components.ts'
-import { getErrorMessage } from '../../lib/errors.ts'
+import { getErrorMessage, getPublicMessage } from '../../lib/errors.ts'
 import { TableUnavailableError } from '../consensus/price-rows.ts'
 
 type TableOutageComponents = Pick<Components, 'clock' | 'random' | 'counters' | 'logger'>
 
 /** The failures since the last successful write. Times are on the monotonic clock. */
 interface Outage {
-  /** The message of the latest failure. */
-  readonly reason: string
+  readonly lastError: unknown
   readonly startedAtMs: number
   readonly loggedAtMs: number
   readonly failureCount: number
@@ -29,9 +28,9 @@ export class TableOutage {
     this.#components = components
   }
 
-  /** Why the last attempt failed, or undefined if there is no outage. */
+  /** Why the last attempt failed, or undefined if there is no outage. The HTTP API publishes this message. */
   get reason(): string | undefined {
-    return this.#current?.reason
+    return this.#current && getPublicMessage(this.#current.lastError)
   }
 
   /** How long the outage has lasted, or undefined if there is none. */
@@ -48,19 +47,25 @@ export class TableOutage {
     const { clock, random, counters } = this.#components
     const nowMs = clock.now().monoMs
     counters.add('gp_table_failures_total', { code: error instanceof TableUnavailableError ? error.code : 'other' })
-    const reason = getErrorMessage(error)
     const { failureCount = 0, startedAtMs = nowMs, loggedAtMs = nowMs } = this.#current ?? {}
-    const shouldLog = reason !== this.reason || nowMs - loggedAtMs >= REMINDER_MS
-    this.#current = { reason, startedAtMs, loggedAtMs: shouldLog ? nowMs : loggedAtMs, failureCount: failureCount + 1 }
+    const isRepeated =
+      this.#current !== undefined && getErrorMessage(this.#current.lastError) === getErrorMessage(error)
+    const shouldLog = !isRepeated || nowMs - loggedAtMs >= REMINDER_MS
+    this.#current = {
+      lastError: error,
+      startedAtMs,
+      loggedAtMs: shouldLog ? nowMs : loggedAtMs,
+      failureCount: failureCount + 1,
+    }
     if (shouldLog) this.#logFailure(error, waiting)
 
     return computeRetryDelayMs(random, { ...RETRY_BACKOFF, failures: failureCount })
   }
 
   /** Records an error after which there will be no further attempts. The process logs it when it exits. */
-  recordFatalError({ message }: Error): void {
+  recordFatalError(error: Error): void {
     const nowMs = this.#components.clock.now().monoMs
-    this.#current = { reason: message, startedAtMs: nowMs, loggedAtMs: nowMs, failureCount: 1 }
+    this.#current = { lastError: error, startedAtMs: nowMs, loggedAtMs: nowMs, failureCount: 1 }
   }
 
   recordSuccess(waiting: number): void {

@@ -33,6 +33,11 @@ export class ServerTracker {
     return server
   }
 
+  /** Whether a query has succeeded, which proves that the host, user and database are real names and not parts of a secret. */
+  get hasResponded(): boolean {
+    return this.#currentServer !== undefined
+  }
+
   isCurrent(server: string | undefined): boolean {
     return server === this.#currentServer
   }

@@ -6,11 +6,12 @@ import { expandHome } from '../../../config/home-path.ts'
 import { parseSignerAddress } from '../../../config/parse-keys.ts'
 import { parseHttpUrl } from '../../../config/parse-url.ts'
 import { type Parser, parsePercent, rejectValue } from '../../../config/parse.ts'
-import { readKeyFiles } from '../../../core/keys/key-files.ts'
+import { describeMissingKeystore, readKeyFiles } from '../../../core/keys/key-files.ts'
 import { RpcUrlFromFile } from '../../../core/sources/chain/rpc-url-file.ts'
 import { readTextFile } from '../../../lib/files.ts'
 import type { Logger } from '../../../lib/logger.ts'
 import { isErr } from '../../../lib/result.ts'
+import { isLikelyPath } from '../../../lib/secret-files.ts'
 import { SecretValue } from '../../../lib/secret-value.ts'
 import { DURATION_HINT, parseDurationMs } from '../../../lib/time.ts'
 import type { VersionId } from '../../../protocol/members/network-version.ts'
@@ -161,10 +162,10 @@ export class FeedOptionReader {
     const file = this.getRequired('key-file')
     const passwordFile = this.getRequired('password-file')
 
-    const key = await readKeyFiles({ file, passwordFile }, logger)
+    const files = { file, passwordFile, options: { file: '--key-file', passwordFile: '--password-file' } }
+    const key = await readKeyFiles(files, logger)
     if (key !== undefined) return { key, rpc, chainId }
-    const command = `gossip-price keys new --out ${file} --password-file ${passwordFile}`
-    throw new CommandError(`${file} does not exist: create it with ${command}`)
+    throw new CommandError(describeMissingKeystore(files))
   }
 }
 
@@ -242,6 +243,8 @@ function readRpcUrlFile(path: string): readonly SecretValue<string>[] {
 
 /** Returns the URLs in a file as plain strings. The file may itself contain `@FILE` entries, which are expanded too. */
 function readPlainUrls(path: string): readonly string[] {
+  if (!isLikelyPath(path))
+    throw new CommandError('the file named by --rpc does not exist: write either @FILE, or a URL without @')
   const urls = expandRpcValues(readTextFile(path).trim())
   return urls.map((url) => url.reveal())
 }

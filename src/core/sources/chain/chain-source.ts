@@ -61,7 +61,8 @@ export function createChainSource(
     } catch (cause) {
       if (!(cause instanceof ChainError)) throw cause
       if (cause.code === 'expired-certificate') components.sourceClock?.recordExpiredCertificate()
-      throw new SourceError('error-answer', `${source}: ${cause.message}`, { cause })
+      const explanation = { reason: `${source}: ${cause.publicMessage}`, privateReason: `${source}: ${cause.message}` }
+      throw new SourceError('error-answer', explanation, { cause })
     }
   }
 

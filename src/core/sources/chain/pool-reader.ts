@@ -278,5 +278,8 @@ function computePrice(startCumulative: bigint, endCumulative: bigint): Price | u
 function explainMissingState(error: unknown, isNewestBlock: boolean): unknown {
   if (!(error instanceof ChainError) || error.code !== 'missing-state') return error
   const likelyCause = isNewestBlock ? NOT_SYNCED : NOT_AN_ARCHIVE_NODE
-  return new ChainError(`${error.message}: ${likelyCause}`, { code: error.code })
+  return new ChainError(`${error.message}: ${likelyCause}`, {
+    code: error.code,
+    publicMessage: `${error.publicMessage}: ${likelyCause}`,
+  })
 }

@@ -1,10 +1,10 @@
 // Puts the text of a response into our own messages. All such text must pass through `explain`.
 
+import { redactSecrets } from '../../../lib/http/request-secrets.ts'
 import { escapeInvisibleInJson, escapeUnprintable, tryParseJson } from '../../../lib/text.ts'
 import { type Explanation, SourceError } from '../../fetch/price-source.ts'
-import type { Exchange } from '../exchanges.ts'
+import { type Exchange, isVendor } from '../exchanges.ts'
 import { getValueAt } from './response-paths.ts'
-import { redactSecrets } from './source-secrets.ts'
 
 /** How many characters of a response are quoted in a message. */
 const MAX_QUOTED_LENGTH = 200
@@ -13,7 +13,7 @@ const MAX_HTML_LENGTH = 20_000
 const HTML_MARKUP = /<(?<element>style|script)\b.*?(?:<\/\k<element>>|$)|<[^<>]*>?/gis
 
 /** Replaces a quote in a message that may leave this machine. */
-const WITHHELD = '[to see the text, run "gossip-price sources"]'
+const WITHHELD = '[to see the text, read the log or run "gossip-price sources"]'
 
 /** The paths at which the various exchanges and vendors put their error messages. */
 const ERROR_MESSAGE_PATHS = [
@@ -41,14 +41,12 @@ const RATE_LIMIT_MESSAGE = /too many requests|rate.?limit|throttled/i
 export type Quote = (value: unknown) => string
 
 /**
- * Builds a message that quotes a response. For a source in GP_SOURCEFILE, only the private reason contains the quotes, because a vendor
- * may repeat a key that we can't recognize, or details of the account.
+ * Builds a message that quotes a response. For a source in GP_SOURCEFILE or GP_PRICEURL, only the private reason contains the quotes,
+ * because a vendor may repeat a key that we can't recognize, or details of the account.
  */
 export function explain(exchange: Exchange, describe: (quote: Quote) => string): Explanation {
   const message = describe((value) => quoteValue(value, exchange))
-  return exchange.isFromFile === true
-    ? { reason: describe(() => WITHHELD), privateReason: message }
-    : { reason: message }
+  return isVendor(exchange) ? { reason: describe(() => WITHHELD), privateReason: message } : { reason: message }
 }
 
 function quoteValue(value: unknown, exchange: Exchange): string {

@@ -1,7 +1,7 @@
 import { getSourceDelayMs } from '../../../core/consensus/timing.ts'
 import type { PriceReader } from '../../../db/read/price-reader.ts'
 import type { Clock } from '../../../lib/clock.ts'
-import { getErrorMessage } from '../../../lib/errors.ts'
+import { getPublicMessage } from '../../../lib/errors.ts'
 import { type SettingsByRound, type NetworkSettings, getSettingsAtTime } from '../../../protocol/network.ts'
 import { getMaxPriceAgeMs } from '../../../protocol/price-rules.ts'
 import type { PriceStatement } from '../../../protocol/statement.ts'
@@ -129,7 +129,7 @@ export class OverduePrices {
       }
       this.#readError = undefined
     } catch (error) {
-      this.#readError = getErrorMessage(error)
+      this.#readError = getPublicMessage(error)
     }
   }
 

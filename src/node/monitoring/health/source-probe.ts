@@ -1,5 +1,5 @@
 import { getSourceDelayMs } from '../../../core/consensus/timing.ts'
-import { type PriceSource, fetchPrices } from '../../../core/fetch/price-source.ts'
+import { type PriceSource, fetchPrices, getPrivateReason } from '../../../core/fetch/price-source.ts'
 import { sleepUnlessAborted } from '../../../lib/backoff.ts'
 import type { Components } from '../../../lib/components.ts'
 import { type SettingsByRound, getSettingsAtTime } from '../../../protocol/network.ts'
@@ -43,7 +43,7 @@ export function startSourceProbe(options: SourceProbeOptions): SourceProbe {
 }
 
 async function probe(options: SourceProbeOptions, signal: AbortSignal): Promise<boolean> {
-  const { clock, settings, isObserving } = options
+  const { clock, logger, settings, isObserving } = options
   if (!(await sleepUnlessAborted(clock, PROBE_DELAY_MS, signal))) return false
 
   const { wallMs } = clock.now()
@@ -53,6 +53,10 @@ async function probe(options: SourceProbeOptions, signal: AbortSignal): Promise<
   if (isCurrentPriceAvailable && isObserving()) return false
 
   const round = isCurrentPriceAvailable ? undefined : newestAvailableRound
-  const { observations } = await fetchPrices(options, pairs.slice(0, 1), signal, round)
+  const { observations, failures } = await fetchPrices(options, pairs.slice(0, 1), signal, round)
+  const [failure] = failures
+  // Readiness refers to the log for the server's own message.
+  if (failure !== undefined && !signal.aborted)
+    logger.warn(`the test of the price source failed: ${getPrivateReason(failure)}`)
   return observations.length > 0
 }

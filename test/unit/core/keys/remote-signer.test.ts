@@ -146,7 +146,7 @@ describe('a remote signer', () => {
       await assert.rejects(signer.sign(DATA), expected)
       const error: unknown = await signer.sign(DATA).catch((reason: unknown) => reason)
       assert.ok(error instanceof SigningError)
-      assert.equal(signer.getFailureReason(), error.message)
+      assert.equal(signer.getFailureReason(), error.message.replace(/".*"/, "(see the node's log)"))
       assert.equal(logger.at('warn').length, 1)
       assert.deepEqual(await signer.sign(DATA), EXPECTED)
       assert.equal(signer.getFailureReason(), undefined)

@@ -1,30 +1,37 @@
 // Removes API keys from the text of a response, because servers like to repeat the key that they reject.
 
 import { unescape } from 'node:querystring'
-import { REDACTED } from '../../../lib/secret-value.ts'
-import type { Exchange } from '../exchanges.ts'
+import { REDACTED } from '../secret-value.ts'
+import { KEY_NAME, listUrlKeys } from './url-keys.ts'
 
-/** Matches the names of headers and parameters that usually hold a key. */
-const KEY_NAME = /key|token|secret|pass|pwd|auth|credential|sig|cookie|session|jwt|(?:app|api|client)[_-]?id/i
+interface SentRequest {
+  readonly url: string
+  readonly headers?: Readonly<Record<string, string>>
+  /** Values that are known to be secret, wherever they are in the request. */
+  readonly secrets?: readonly string[]
+}
+
 const AUTHORIZATION = /^(?<scheme>[\w-]+) +(?<token>\S+)$/
 /** A shorter secret is only redacted as a whole word, because it could be part of any other word by chance. */
 const MIN_UNIQUE_LENGTH = 6
 
 /** Use this only for messages. A parameter such as `token=ethereum` looks like a key, but the path to the price may need its value. */
-export function redactSecrets(text: string, exchange: Exchange): string {
-  const secrets = listSecrets(exchange).filter((secret) => secret !== '')
+export function redactSecrets(text: string, request: SentRequest): string {
+  const secrets = listSecrets(request).filter((secret) => secret !== '')
   if (secrets.length === 0) return text
   // One secret may start with another.
   const patterns = secrets.toSorted((a, b) => b.length - a.length).map(toPattern)
   return text.replace(new RegExp(patterns.join('|'), 'gi'), REDACTED)
 }
 
-function listSecrets({ url, headers = {}, secrets = [] }: Exchange): readonly string[] {
-  const { searchParams, username, password } = new URL(url)
+function listSecrets({ url, headers = {}, secrets = [] }: SentRequest): readonly string[] {
+  const parsedUrl = new URL(url)
+  const { searchParams, username, password } = parsedUrl
   const namedValues = [...searchParams, ...Object.entries(headers)].filter(([name]) => KEY_NAME.test(name))
   const hasUserInfo = username !== '' || password !== ''
   return [
     ...secrets,
+    ...listUrlKeys(parsedUrl),
     ...namedValues.flatMap(([, value]) => splitCredentials(value)),
     ...(hasUserInfo ? listBasicSecrets(unescape(`${username}:${password}`)) : []),
   ]

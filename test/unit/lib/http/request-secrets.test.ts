@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Exchange } from '../../../../../src/core/sources/exchanges.ts'
-import { redactSecrets } from '../../../../../src/core/sources/http/source-secrets.ts'
-import { REDACTED } from '../../../../../src/lib/secret-value.ts'
+import type { Exchange } from '../../../../src/core/sources/exchanges.ts'
+import { redactSecrets } from '../../../../src/lib/http/request-secrets.ts'
+import { REDACTED } from '../../../../src/lib/secret-value.ts'
 
 const VENDOR = { url: 'https://example.com/', pricePath: 'price' }
 
