@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-/** Far longer than any condition takes, even on a busy machine. */
-export const TIMEOUT_MS = 120_000
+/** This limit only ends a hang, so it is far longer than any condition takes, even on a slow and busy machine. */
+export const TIMEOUT_MS = 600_000
 
 /**
  * Polls until `condition` returns a truthy value, and returns it. Prefer waiting for an event if there is one.

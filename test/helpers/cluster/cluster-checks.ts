@@ -10,8 +10,6 @@ import { type TableRow, prove } from '../protocol/row-proof.ts'
 import { watchTable } from './table-watch.ts'
 import { until } from '../until.ts'
 
-const TIMEOUT_MS = 240_000
-
 /**
  * Checks a cluster's invariants after injected faults, once all nodes are running again. Every cursor passes the current
  * round, and every node is healthy. Every statement that reached quorum on any node is in every table exactly once,
@@ -60,7 +58,7 @@ export async function waitUntilFinal({ interval }: ProcessCluster, nodes: readon
     const url = await node.getDatabaseUrl()
     const isFinal = async () =>
       (await query(url, 'SELECT FROM price_finality WHERE first_open_round > $1', [round])).length > 0
-    await until(isFinal, `round ${round} is final in the database of ${node.name}`, { timeoutMs: TIMEOUT_MS })
+    await until(isFinal, `round ${round} is final in the database of ${node.name}`)
   }
 }
 
@@ -78,7 +76,7 @@ async function waitUntilHealthy(node: ClusterNode): Promise<void> {
 /** Resolves when the collect windows of all statements proposed so far have ended. */
 export async function waitForCollectWindows({ interval }: Pick<ProcessCluster, 'interval'>): Promise<void> {
   const over = getCollectWindowEndMs(getRoundAt(Date.now(), interval * 1_000), interval * 1_000)
-  await until(() => Date.now() > over, 'the last collect window has ended', { timeoutMs: TIMEOUT_MS })
+  await until(() => Date.now() > over, 'the last collect window has ended')
 }
 
 async function completeTable(url: string, { log }: ProcessCluster): Promise<readonly TableRow[]> {

@@ -1,6 +1,6 @@
 import { type LogRecord, parseRecord } from '../../../src/node/monitoring/logging/log-format.ts'
+import { TIMEOUT_MS } from '../until.ts'
 
-const TIMEOUT_MS = 240_000
 const LINES_SHOWN = 30
 
 /** A line of one node's log. */

@@ -1,7 +1,6 @@
 import { Client } from 'pg'
 import { type TableRow, readTableRows } from '../protocol/row-proof.ts'
-
-const TIMEOUT_MS = 240_000
+import { TIMEOUT_MS } from '../until.ts'
 
 /** Reads a table of prices after each notification about new rows. */
 export interface TableWatch {

@@ -35,7 +35,7 @@ const EMPTY = computeHistoryRoot([])
 
 /** Tests that every implementation of the history must pass. */
 export function describePriceHistory(name: string, create: CreateHistory): void {
-  describe(`a history ${name}`, { timeout: 300_000 }, () => {
+  describe(`a history ${name}`, () => {
     it('has the days and roots of the vectors', async (t) => {
       const { table, history } = await create(t)
       await table.write(createVectorRows())

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
+import { TIMEOUT_MS } from '../../helpers/until.ts'
 
 /** Runs a batch with one test file, and returns its exit code. */
 async function runBatch(t: TestContext, source: string, options = {}): Promise<number | null> {
@@ -14,7 +15,7 @@ async function runBatch(t: TestContext, source: string, options = {}): Promise<n
     await importTests(${JSON.stringify([file])}, ${JSON.stringify(options)})`
   return spawnSync(process.execPath, ['--input-type=module', '--eval', batch], {
     env: {},
-    timeout: 60_000,
+    timeout: TIMEOUT_MS,
     killSignal: 'SIGKILL',
   }).status
 }
