@@ -11,6 +11,7 @@ interface Component {
   readonly name: string
   readonly version: string
   readonly purl: string
+  readonly licenses: readonly { readonly expression: string }[]
 }
 
 describe('the list of bundled packages', () => {
@@ -38,6 +39,11 @@ describe('the list of bundled packages', () => {
     const { version } = JSON.parse(readRepositoryFile('node_modules/@chainsafe/libp2p-noise/package.json'))
     assert.ok(urls.includes(`pkg:npm/%40libp2p/noise@${version}`))
     assert.ok(!names.has('@chainsafe/libp2p-noise'))
+  })
+
+  it('names the license of every package', () => {
+    for (const { name, licenses } of components) assert.equal(licenses.length, 1, name)
+    assert.deepEqual(components.find(({ name }) => name === 'libp2p')?.licenses, [{ expression: 'Apache-2.0 OR MIT' }])
   })
 
   it('is sorted and has no duplicates', () => {
