@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { globSync } from 'node:fs'
 import protobuf from 'protobufjs'
 import { PriceMessage } from '../../../src/core/gossip/price-message.ts'
 import type { ProtoType } from '../../../src/lib/protobuf.ts'
 import { RefusalMessage } from '../../../src/p2p/notices/refusal-message.ts'
 import { StatusMessage } from '../../../src/p2p/notices/status-message.ts'
 import { SyncRequestCodec, SyncResponseCodec } from '../../../src/p2p/sync/sync-messages.ts'
-import { readRepositoryFile } from '../../helpers/documents.ts'
+import { ROOT, listPackagedFiles } from '../../helpers/documents.ts'
 import { loadReferenceType, readSchemas } from '../../helpers/p2p/message-schemas.ts'
 
 const CODECS = {
@@ -62,7 +63,8 @@ describe('the .proto files', () => {
   })
 
   it('are in the npm package', () => {
-    const { files } = JSON.parse(readRepositoryFile('package.json')) as { files: string[] }
-    assert.ok(files.includes('proto'))
+    const files = globSync('proto/**/*.proto', { cwd: ROOT }).toSorted()
+    assert.notDeepEqual(files, [])
+    assert.deepEqual(listPackagedFiles('proto'), files)
   })
 })
