@@ -143,6 +143,8 @@ describe('the Helm chart', { skip }, () => {
     const version = '1.0.0+0123abc'
     await mkdir(copy, { recursive: true })
     await cp(CHART, copy, { recursive: true })
+    // Helm reads this file only in the parent chart.
+    await cp(`${CHART}/.helmignore`, `${copy}/../../.helmignore`)
     await writeFile(join(copy, 'Chart.yaml'), stringify({ apiVersion: 'v2', name: 'gossip-price', version }))
     const dependencies = [{ name: 'gossip-price', version, condition: 'gossip-price.enabled' }]
     await writeFile(
