@@ -1,66 +1,60 @@
-// Follows the manual's recipes for Docker Compose one after another, loses the machine, and restores the cluster.
+// The restore drill: follows the manual's recipes for Docker Compose, and then loses and restores the cluster in several ways.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { appendFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { runOrFail } from '../helpers/cli/npm.ts'
 import { query } from '../helpers/db/postgres-server.ts'
 import { defer } from '../helpers/defer.ts'
-import { Document, ROOT, stripBackticks } from '../helpers/documents.ts'
+import { ComposeClone, PROJECT } from '../helpers/docker/compose-clone.ts'
+import { RELEASE_1_8 } from '../helpers/docker/released-commands.ts'
+import { Document, stripBackticks } from '../helpers/documents.ts'
 import { freePorts } from '../helpers/ports.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
 
 const GUIDE = new Document('docs/docker-compose.md')
-const START = GUIDE.getBlock('## Start the cluster')
+/** The profile is not in `.env`, so a restore has to find out that the prices are simulated. */
+const SIMULATE = 'export COMPOSE_PROFILES=simulate\n'
+const START = SIMULATE + GUIDE.getBlock('## Start the cluster')
+const BACK_UP = GUIDE.getBlock('## Back up the cluster').trim()
+const CRON_BACKUP = GUIDE.getBlock('Add this line to your crontab').replace('0 3 * * *', '').replace('/path/to/', '')
+const RESTORE = GUIDE.getBlock('## Restore the cluster').replace('backups/FOLDER\n', '')
 const CREATE_READER = new Document('docs/compose-recipes.md').getBlock('## Connect an application')
 const CRON_CHECK = new Document('docs/operations.md').getBlock('With Docker Compose').replace('*/10 * * * *', '')
-const BACKUP_FILES = 'keys.tar settings.tar prices.dump roles.sql'
-const PROJECT = `gossip-price-drill-${process.pid}`
+const DELETE_CLUSTER = "docker compose --profile '*' down --volumes --remove-orphans"
+const READ_SETUP = 'grep ^GP_ .env; cat docker/prometheus.yml; docker compose exec -T node1 cat /signers/signers.txt'
+const LIST_DATABASES =
+  "docker compose exec -T postgres psql -U postgres -Atc 'SELECT datname FROM pg_database ORDER BY 1'"
 const PATIENCE = { timeoutMs: 300_000 }
 
 const skip = spawnSync('docker', ['compose', 'ls']).status !== 0 && 'needs a Docker engine with Compose'
 
-/** Copies the working tree instead of cloning it, so that uncommitted changes are tested too. */
-async function createClone(directory: string): Promise<void> {
-  await mkdir(directory)
-  const copy = 'git ls-files -z --cached --others --exclude-standard | tar --null -T - -cf - | tar -C "$0" -xf -'
-  await runOrFail(['sh', '-c', copy, directory], { directory: ROOT })
-}
-
-const duplicate = (text: string): string => text + text.replaceAll('node4', 'node5')
-
-/** Makes the edits that the manual describes in words. */
-async function addFifthService(directory: string): Promise<void> {
-  const service = /^ {2}node4:\n(?: {4}.*\n)*/gm
-  const listEntry = /^ +- \/data\/node4\n|, 'node4:[^']+'/gm
-  for (const name of ['docker-compose.yaml', 'docker/prometheus.yml']) {
-    const path = join(directory, name)
-    const mention = new RegExp(`${service.source}|${listEntry.source}`, 'gm')
-    await writeFile(path, (await readFile(path, 'utf8')).replaceAll(mention, duplicate))
-  }
-}
-
-it('a Compose cluster survives the loss of its volumes and its clone', { skip, timeout: 3_000_000 }, async (t) => {
-  const directory = join(await temporaryDirectory(t), 'clone')
-  // Even if .env isn't restored, the drill must touch neither a developer's own cluster nor a real exchange.
-  const env = { COMPOSE_PROJECT_NAME: PROJECT, COMPOSE_PROFILES: 'simulate' }
-  const toCommand = (block: string): string[] => [
-    'sh',
-    '-ec',
-    block.replaceAll(/gossip-price(?=:local|-node\d-1)/g, PROJECT),
-  ]
-  const run = (block: string): Promise<string> => runOrFail(toCommand(block), { directory, env })
-  const addSetting = (lines: string): Promise<void> => appendFile(join(directory, '.env'), `${lines}\n`)
-
+it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
+  const parent = await temporaryDirectory(t)
+  const clone = new ComposeClone(join(parent, 'clone'))
   const port = await freePorts(1)
+  const nameAndPorts = [`COMPOSE_PROJECT_NAME=${PROJECT}`, 'DASHBOARD_PORT=0', `POSTGRES_PORT=${port}`]
   const readerUrl = `postgres://prices_reader:secret@127.0.0.1:${port}/prices`
-  const readIds = async (condition: string): Promise<string[]> =>
-    (await query<{ id: string }>(readerUrl, `SELECT id FROM undisputed_prices WHERE ${condition}`)).map(({ id }) => id)
+  let backedUp = { ids: [] as string[], setup: '' }
+  let hasFailed = false
+
+  /** Each step builds on the previous ones. */
+  async function step(name: string, run: () => Promise<void>): Promise<void> {
+    await t.test(name, { skip: hasFailed && 'an earlier step has failed' }, async () => {
+      hasFailed = true
+      await run()
+      hasFailed = false
+    })
+  }
+
+  async function readIds(condition: string): Promise<string[]> {
+    const rows = await query<{ id: string }>(readerUrl, `SELECT id FROM undisputed_prices WHERE ${condition}`)
+    return rows.map(({ id }) => id)
+  }
+
   async function waitForNewPrice(condition: string): Promise<void> {
-    const isNew = `observed_time > '${new Date().toISOString()}'`
+    const isNew = `observed_time > '${new Date().toISOString()}' AND source = 'simulated'`
     await until(
       async () => (await readIds(`${isNew} AND ${condition}`)).length > 0,
       `a price has ${condition}`,
@@ -68,51 +62,113 @@ it('a Compose cluster survives the loss of its volumes and its clone', { skip, t
     )
   }
 
-  await createClone(directory)
-  defer(t, () => run("docker compose --profile '*' down --volumes --remove-orphans; docker rmi gossip-price:local"))
-  await addSetting(`DASHBOARD_PORT=0\nPOSTGRES_PORT=${port}\n${GUIDE.getBlock('## Use short rounds')}`)
-  await run(START)
-  await run(`printf 'secret\\nsecret\\n' | { ${CREATE_READER} }`)
-  await waitForNewPrice("pair = 'ETH-USD'")
-
-  await addSetting(stripBackticks(GUIDE.getTable('## Change a setting')[0]?.[1]))
-  await run(START)
-  await waitForNewPrice("pair = 'BTC-USD'")
-  await run(GUIDE.getBlock('## Save a receipt'))
-
-  // Such a price is below the later quorum.
-  await run('docker compose stop node4')
-  await waitForNewPrice('signer_count = 3')
-
-  await addFifthService(directory)
-  await run(GUIDE.getIndentedBlock('## Add a fifth signer'))
-  await waitForNewPrice('signer_count = 5')
-
-  const readSetup = (): Promise<string> =>
-    run('cat .env docker/prometheus.yml; docker compose exec -T node1 cat /signers/signers.txt')
-  const [earlierIds, setup] = [await readIds('true'), await readSetup()]
-  await run(GUIDE.getBlock('## Back up the cluster'))
-  await run(GUIDE.getBlock('Dump the database'))
-  await run(`mv ${BACKUP_FILES} ..`)
-
-  await run("docker compose --profile '*' down --volumes")
-  assert.notEqual(await run(CRON_CHECK), '')
-  await rm(directory, { recursive: true })
-  await createClone(directory)
-  await run(`cd .. && cp ${BACKUP_FILES} clone`)
-
-  await run(GUIDE.getBlock('## Restore the cluster'))
-  await run(GUIDE.getBlock('restore the dump and the roles'))
-  await run(GUIDE.getBlock('If you raised the quorum'))
-
-  await waitForNewPrice("pair = 'BTC-USD' AND signer_count = 5")
-  assert.equal(await readSetup(), setup)
-  const restoredIds = await readIds('true')
-  const lostIds = earlierIds.filter((id) => !restoredIds.includes(id))
-  assert.deepEqual(lostIds, [])
-  await run('docker compose exec -T node1 gossip-price verify')
-  // On a busy machine, a short round can be overdue for a moment.
-  for (const node of ['node1', 'node2', 'node3', 'node4', 'node5']) {
-    await until(async () => (await run(CRON_CHECK.replace('node1', node))) === '', `${node} is healthy`, PATIENCE)
+  async function assertRestored(): Promise<void> {
+    await waitForNewPrice("pair = 'BTC-USD' AND signer_count = 5")
+    assert.equal(await clone.run(READ_SETUP), backedUp.setup)
+    const restoredIds = await readIds('true')
+    const lostIds = backedUp.ids.filter((id) => !restoredIds.includes(id))
+    assert.deepEqual(lostIds, [])
+    await clone.run('docker compose exec -T node1 gossip-price verify')
+    // On a busy machine, a short round can be overdue for a moment.
+    for (const node of ['node1', 'node2', 'node3', 'node4', 'node5']) {
+      await until(
+        async () => (await clone.run(CRON_CHECK.replace('node1', node))) === '',
+        `${node} is healthy`,
+        PATIENCE,
+      )
+    }
   }
+
+  await clone.create()
+  defer(t, () => clone.run(`COMPOSE_PROJECT_NAME=${PROJECT} ${DELETE_CLUSTER}; docker rmi gossip-price:local`))
+
+  await step('follows the recipes, and is backed up', async () => {
+    await clone.addSettings(...nameAndPorts, "POSTGRES_PASSWORD='fir$t one'", GUIDE.getBlock('## Use short rounds'))
+    await clone.run(START)
+    await clone.run(`printf 'secret\\nsecret\\n' | { ${CREATE_READER} }`)
+    await waitForNewPrice("pair = 'ETH-USD'")
+
+    await clone.addSettings(stripBackticks(GUIDE.getTable('## Change a setting')[0]?.[1]))
+    await clone.run(START)
+    await waitForNewPrice("pair = 'BTC-USD'")
+    await clone.run(GUIDE.getBlock('## Save a receipt'))
+    await clone.run(`${BACK_UP}; mv backups/* ../four-signers`)
+
+    // Such a price is below the later quorum.
+    await clone.run('docker compose stop node4')
+    await waitForNewPrice('signer_count = 3')
+
+    await clone.addFifthService()
+    await clone.run(SIMULATE + GUIDE.getIndentedBlock('## Add a fifth signer'))
+    await waitForNewPrice('signer_count = 5')
+
+    backedUp = { ids: await readIds('true'), setup: await clone.run(READ_SETUP) }
+    assert.equal(await clone.run(`exec 2>&1; cd ..; ${CRON_BACKUP} mv clone/backups/* backup`), '')
+    await clone.run(`${RELEASE_1_8.saveKeysAndSettings} && ${RELEASE_1_8.dumpDatabase}`)
+    await clone.run('mkdir ../1.8; mv keys.tar settings.tar prices.dump roles.sql ../1.8')
+  })
+
+  await step('refuses a backup from before its fifth signer', async () => {
+    await clone.assertRefuses(`${RESTORE} --yes ../four-signers`, /missing from the backup/)
+  })
+
+  await step('is safe from a second clone', async () => {
+    const second = new ComposeClone(join(parent, 'second'))
+    await second.create()
+    await second.assertRefuses(`${RESTORE} --yes ../backup`, /belongs to .*clone/)
+    await second.addSettings(`COMPOSE_PROJECT_NAME=${PROJECT}-second`)
+    await second.assertRefuses(`${RESTORE} --yes ../backup`, /is running with these keys/)
+  })
+
+  await step('is untouched by the test of a backup', async () => {
+    const readState = `docker ps --all --quiet | sort; docker volume ls --quiet; ls -A backups; ${LIST_DATABASES}`
+    const before = await clone.run(readState)
+    const output = await clone.run(`
+      trap 'rm docker-compose.override.yaml' EXIT
+      echo invalid > docker-compose.override.yaml
+      GP_DATABASEURL=invalid ${RESTORE} --test ../backup`)
+    assert.match(output, /newest price[\s\S]*-USD/)
+    assert.equal(await clone.run(readState), before)
+  })
+
+  await step('survives the loss of its volumes and its clone', async () => {
+    await clone.run(DELETE_CLUSTER)
+    assert.notEqual(await clone.run(CRON_CHECK), '')
+    await clone.create()
+    assert.match(await clone.run(`${RESTORE} --old-quorum 3 ../backup`), /role prices_reader/)
+    await assertRestored()
+  })
+
+  await step(
+    'is restored from a backup of release 1.8, after "up" has made new keys and another password',
+    async () => {
+      await clone.run(DELETE_CLUSTER)
+      await clone.create()
+      await clone.addSettings(...nameAndPorts, 'POSTGRES_PASSWORD=second', GUIDE.getBlock('## Use short rounds'))
+      await clone.run(START)
+      const listPrices = 'docker compose exec -T node1 gossip-price prices'
+      await until(async () => (await clone.run(listPrices)).includes('ETH-USD'), 'the new keys have signed', PATIENCE)
+
+      await clone.assertRefuses(`${RESTORE} ../1.8`, /key for node5/)
+      await clone.addFifthService()
+      await clone.run('cmp docker-compose.yaml docker-compose.yaml.from-backup')
+      await clone.assertRefuses(`${RESTORE} ../1.8`, /--yes/)
+      await clone.run(`echo yes | ${RESTORE} --old-quorum 3 ../1.8`)
+      await assertRestored()
+      await clone.run('grep -x POSTGRES_PASSWORD=second .env; ls backups/replaced-*/.env')
+      await clone.run(
+        "docker compose exec -T node1 sh -c 'cd /data/node1/replaced-* && ls signing-key.json node.sqlite'",
+      )
+    },
+  )
+
+  await step('gets one lost key back from a backup of release 1.7, and keeps its database and histories', async () => {
+    const readState = `${LIST_DATABASES}; docker compose exec -T node1 ls -i /data/node1/node.sqlite`
+    const before = await clone.run(readState)
+    await clone.run(`docker compose rm --stop --force keys node2; docker volume rm ${PROJECT}_node2`)
+    await clone.run('mkdir ../1.7; cp ../1.8/keys.tar ../1.8/prices.dump ../1.7')
+    await clone.run(`${RESTORE} --keep-database --old-quorum 3 ../1.7`)
+    await assertRestored()
+    assert.equal(await clone.run(readState), before)
+  })
 })

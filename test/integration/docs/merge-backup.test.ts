@@ -17,7 +17,6 @@ import { alice, bob, carol, round } from '../../helpers/protocol/statements.ts'
 import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
 
 const MANUAL = new Document('docs/database-backups.md')
-const COMPOSE = new Document('docs/docker-compose.md')
 const KUBERNETES = new Document('docs/kubernetes.md')
 const DETAILS = new Document('docs/backup-details.md')
 const REPAIRS = new Document('docs/repairs.md')
@@ -35,10 +34,8 @@ describe('making a backup with the commands from the manual', { skip, timeout: 4
     const { url } = await createTestDatabase(t)
     const recipes = [
       ['prices.dump', BACK_UP],
-      ['prices.dump', COMPOSE.getBlock('Dump the database')],
       ['prices.dump', KUBERNETES.getBlock("With the Helm chart's Postgres:")],
       ['keys.yaml', KUBERNETES.getBlock('Back up the Secret after')],
-      ['keys.tar', COMPOSE.getBlock('## Back up the cluster')],
     ] as const
     for (const [file, commands] of recipes) {
       await writeFile(join(directory, file), 'previous')

@@ -7,14 +7,14 @@ import { openShell, skip } from '../../helpers/db/backup-shell.ts'
 import { query, replaceDatabaseName } from '../../helpers/db/postgres-server.ts'
 import { startOwnPostgres } from '../../helpers/db/postgres.ts'
 import { defer } from '../../helpers/defer.ts'
+import { RELEASE_1_8 } from '../../helpers/docker/released-commands.ts'
 import { Document, readRepositoryFile } from '../../helpers/documents.ts'
 
-const COMPOSE = new Document('docs/docker-compose.md')
 const KUBERNETES = new Document('docs/kubernetes.md')
 const RECIPES = {
   Compose: {
-    backUp: COMPOSE.getBlock('Dump the database'),
-    restore: COMPOSE.getBlock('restore the dump and the roles'),
+    backUp: RELEASE_1_8.dumpDatabase,
+    restore: new Document('docs/backup-details.md').getBlock('### Restore only the database'),
   },
   Helm: {
     backUp: KUBERNETES.getBlock('### Back up the database'),
@@ -102,6 +102,26 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
     await writeFile(path, roles)
     await shell.succeed(RECIPES.Helm.restore, url)
     await assertReaderCanRead(url, 'first')
+  })
+
+  it('names the roles that it creates, and says which are superusers', async (t) => {
+    const { shell, url } = await loseServer(t, `psql -c 'CREATE ROLE former SUPERUSER' && ${RECIPES.Helm.backUp}`)
+    const { stdout } = await shell.run(RECIPES.Helm.restore, url)
+    assert.deepEqual(stdout.match(/(?<=Created the role ).*(?=\.)/g), ['"BI tool"', 'former', 'prices_reader'])
+    assert.deepEqual(stdout.match(/\w+(?= is a superuser)/g), ['former'])
+    assert.doesNotMatch(stdout, /SCRAM/)
+    assert.doesNotMatch((await shell.run(RECIPES.Helm.restore, url)).stdout, /role/)
+  })
+
+  it('changes nothing with --check, and notices a dump whose data is cut off', async (t) => {
+    // Through a pipe, as from a container, the data comes last. Otherwise pg_dump may append its table of contents again.
+    const { shell, url } = await loseServer(t, RECIPES.Helm.backUp.replace('> prices.dump', '| cat > prices.dump'))
+    const check = 'sh sql/restore-database.sh --check env'
+    await shell.succeed(check, url)
+    assert.deepEqual(await listDatabases(url), ['prices'])
+    assert.deepEqual(await query(url, "SELECT FROM pg_roles WHERE rolname = 'prices_reader'"), [])
+    await writeFile(shell.dump, (await readFile(shell.dump)).subarray(0, -20))
+    assert.equal((await shell.run(check, url)).exitCode, 1)
   })
 
   it('refuses the dump of a database that no node has used', async (t) => {

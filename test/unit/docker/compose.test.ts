@@ -14,6 +14,9 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 
 interface Service {
   readonly image: string
+  readonly entrypoint?: string | readonly string[]
+  readonly ports?: readonly string[]
+  readonly network_mode?: string
   readonly build?: string
   readonly pull_policy?: string
   readonly environment?: Readonly<Record<string, string | null>>
@@ -128,6 +131,32 @@ describe('docker-compose.yaml', () => {
     assert.equal(spawnSync('/bin/sh', ['-c', check]).status, 0)
     await writeFile(`${volume}/simulated`, '')
     assert.equal(spawnSync('/bin/sh', ['-c', check]).status, 1)
+  })
+
+  it("sends alerts to an unpublished Alertmanager, which prefers the user's file to the default", async (t) => {
+    assert.match(readRepositoryFile('docker/prometheus.yml'), /alertmanagers:\n.*\n.*'alertmanager:9093'/)
+    const { entrypoint, ports, volumes } = getService('alertmanager')
+    assert.equal(ports, undefined)
+    assert.ok(volumes?.includes('./docker/alertmanager:/etc/alertmanager:ro'))
+
+    const cwd = await temporaryDirectory(t)
+    const script = String(entrypoint?.at(-1)).replaceAll('$$', '$').replaceAll('/etc/alertmanager/', '')
+    const printCommand = (): string =>
+      String(spawnSync('/bin/sh', ['-c', script.replace('exec', 'echo')], { cwd }).stdout)
+    assert.match(printCommand(), /--config.file=default.yml/)
+    await writeFile(`${cwd}/alertmanager.yml`, '')
+    assert.match(printCommand(), /--config.file=alertmanager.yml/)
+  })
+
+  it('has the same Postgres as the project that tests a backup, which is cut off from everything else', () => {
+    const text = readRepositoryFile('docker/lib/test-backup.yaml')
+    const { services: temporary } = parse(text) as typeof compose
+    assert.equal(temporary['postgres']?.image, getService('postgres').image)
+    assert.deepEqual(
+      Object.values(temporary).map((service) => service.network_mode),
+      ['none', 'service:postgres'],
+    )
+    assert.doesNotMatch(text, /\$|ports:|volumes:/)
   })
 
   const hasCompose = spawnSync('docker', ['compose', 'version']).status === 0

@@ -1,0 +1,20 @@
+# The temporary project of `restore.sh --test`. It uses no variables and has no network, so it can't reach a real cluster.
+services:
+  postgres:
+    image: postgres:17
+    network_mode: none
+    environment:
+      POSTGRES_PASSWORD: test
+    healthcheck:
+      test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres]
+      interval: 1s
+      start_period: 2m
+
+  cli:
+    build: ../..
+    command: --help
+    network_mode: service:postgres
+    environment:
+      GP_DATABASEURL: postgres://postgres:test@127.0.0.1:5432/prices
+      GP_LOGFORMAT: text
+    healthcheck: { disable: true }
