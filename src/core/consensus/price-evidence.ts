@@ -1,7 +1,7 @@
 // The evidence rule: a signer co-signs a price only if it knows that honest signers saw prices on both sides of it. Nothing in this
 // file depends on how long the signer has waited, so no delay can get a false price signed.
 //
-// "The honest range" in docs/protocol.md specifies the rule and explains why it works.
+// "The honest range" in docs/protocol.md specifies the rule, and docs/contributing/decisions-protocol.md explains why it works.
 
 import type { NetworkSettings } from '../../protocol/network.ts'
 import type { Price } from '../../protocol/price.ts'
