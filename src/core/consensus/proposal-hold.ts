@@ -6,6 +6,7 @@ import type { Address } from '../../protocol/address.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import type { PriceStatement, Round } from '../../protocol/statement.ts'
 import type { ClockMonitor } from './clock-monitor.ts'
+import { FIRST_CLOCK_CHECK_TIMEOUT_MS } from './first-clock-check.ts'
 import { MAX_CO_SIGN_AGE_MS } from './timing.ts'
 
 /** Whoever controls the connections can choose when a hold for peers ends. This limits that choice in long rounds. */
@@ -44,6 +45,8 @@ interface RoundState {
 export class ProposalHold {
   readonly #components: ProposalHoldComponents
   #state: RoundState | undefined
+  /** When a proposal was last held for the signer's first sync, on the monotonic clock. */
+  #unsyncedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(components: ProposalHoldComponents) {
     this.#components = components
@@ -86,17 +89,28 @@ export class ProposalHold {
   }
 
   #mustWaitForPeers({ round, firstPriceAtMs }: RoundState): boolean {
-    const { clock, settings, listProposals, needsFirstSync } = this.#components
+    const { clock, settings, listProposals } = this.#components
     const { wallMs, monoMs } = clock.now()
     const isLastMinute = wallMs >= (round + 1) * settings.intervalMs - MAX_CO_SIGN_AGE_MS
     if (isLastMinute || monoMs - firstPriceAtMs >= MAX_PEER_HOLD_MS) return false
 
-    // Peers connect a moment before they sync, and the signer would drop a proposal in between.
-    if (needsFirstSync()) return true
+    if (this.#isMeetingFirstPeers()) return true
     if (this.#mayReachQuorum(round)) return false
 
     // Follow any recent proposal. A dishonest signer could otherwise release the others one by one, and pick among their prices.
     return !listProposals(round).some(({ observedAt }) => observedAt >= wallMs - MAX_CO_SIGN_AGE_MS)
+  }
+
+  #isMeetingFirstPeers(): boolean {
+    const { clock, needsFirstSync } = this.#components
+    const { monoMs } = clock.now()
+    // Peers connect a moment before they sync, and the signer would drop a proposal in between.
+    if (needsFirstSync()) {
+      this.#unsyncedAtMs = monoMs
+      return true
+    }
+    // The clock check at startup had no peer to ask, so allow time for the first statuses.
+    return monoMs - this.#unsyncedAtMs < FIRST_CLOCK_CHECK_TIMEOUT_MS && !this.#isClockConfirmed()
   }
 
   #mayReachQuorum(round: Round): boolean {

@@ -75,6 +75,23 @@ describe('a hold for peers', () => {
     assert.equal(check(), 'peers')
   })
 
+  it('lasts up to 10 s after that sync, so that a wrong clock is noticed first', async () => {
+    const { state, check, checkAfter } = createHold()
+    Object.assign(state, { peers: 3, needsFirstSync: true })
+    check()
+    state.needsFirstSync = false
+    assert.deepEqual([await checkAfter(9_999), await checkAfter(1)], ['peers', undefined])
+  })
+
+  it('ends with that sync if the clock is confirmed', () => {
+    const { state, check, compareClocks } = createHold()
+    Object.assign(state, { peers: 3, needsFirstSync: true })
+    compareClocks(0)
+    assert.equal(check(), 'peers')
+    state.needsFirstSync = false
+    assert.equal(check(), undefined)
+  })
+
   it('ends with a proposal from the last 60 s', () => {
     const { clock, state, check } = createHold()
     state.proposals = [statement({ observedAt: clock.now().wallMs - 60_001 })]
