@@ -89,3 +89,20 @@ for (const [quorum, nodes] of [
     assert.deepEqual(network.lateRows, [])
   })
 }
+
+it('one dishonest signer of five adds no row to a final round with two signers that return', async () => {
+  const network = await startNetwork({ nodes: 5, quorum: 3, tables: 'own' })
+  // Only the proposal of signer 2 gets a quorum, so it co-signs nothing.
+  network.getMachine(0).sourceState.priceFactor = 0.996
+  network.getMachine(1).sourceState.priceFactor = 1.004
+  await runOutage(network, (from, to) => from > 2 || to > 2, [-100, 300])
+  assert.deepEqual([network.getCursor(0), network.countRows(0, 1)], [2, 1])
+
+  // It breaks its promise to sign nothing more, and is the first to meet the other two.
+  network.kill(2)
+  network.getMachine(2).disk.image.closedRounds.clear()
+  network.start(2)
+  await runOutage(network, (from, to) => from < 2 || to < 2, [300, 400])
+  await network.runUntil(1, 500)
+  assert.deepEqual(network.lateRows, [])
+})

@@ -7,6 +7,7 @@ import type { SettingsByRound } from '../../protocol/network.ts'
 import type { PriceStatement, Round } from '../../protocol/statement.ts'
 import type { ClockMonitor } from './clock-monitor.ts'
 import { FIRST_CLOCK_CHECK_TIMEOUT_MS } from './first-clock-check.ts'
+import { countToleratedLiars } from './price-evidence.ts'
 import { MAX_CO_SIGN_AGE_MS } from './timing.ts'
 
 /** Whoever controls the connections can choose when a hold for peers ends. This limits that choice in long rounds. */
@@ -75,9 +76,11 @@ export class ProposalHold {
   #isHoldAllowed(round: Round): boolean {
     const { settings, localSigner } = this.#components
     const { signers, intervalMs } = settings
-    // Signers that return together could be a second quorum, and add a row before they learn that the round is final.
+    const { minimumSigners } = settings.at(round)
+    const spareSigners = signers.getSizeAt(round) - minimumSigners
+    // Signers that return together could be a second quorum, alone or with dishonest ones, and add a row to a final round.
     // An open network is exempt, because its rounds are final only once nothing more can be signed.
-    const allowsTwoQuorums = !signers.open && 2 * settings.at(round).minimumSigners <= signers.getSizeAt(round)
+    const allowsTwoQuorums = !signers.open && spareSigners + countToleratedLiars({ minimumSigners }) >= minimumSigners
     return intervalMs > MAX_CO_SIGN_AGE_MS && !allowsTwoQuorums && signers.allows(localSigner, round)
   }
 

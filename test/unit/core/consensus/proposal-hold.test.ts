@@ -7,7 +7,7 @@ import { type NetworkSettings, createFixedSettings } from '../../../../src/proto
 import { type PriceStatement, getRoundAt } from '../../../../src/protocol/statement.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { alice, bob, carol, dave, statement } from '../../../helpers/protocol/statements.ts'
+import { alice, bob, carol, dave, statement, testSigner } from '../../../helpers/protocol/statements.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 
 const SAMPLE_LIFETIME_MS = 45_000
@@ -147,6 +147,8 @@ describe('a hold for the clock', () => {
 describe('nothing is held', () => {
   const cases = {
     'if the quorum is half of the signers': () => createHold({ minimumSigners: 2 }),
+    'if a dishonest signer could complete a second quorum': () =>
+      createHold({}, [alice, bob, carol, dave, testSigner(5)]),
     'in rounds of 60 s': () => createHold({ intervalMs: 60_000 }),
     'by an observer': () => createHold({}, [bob, carol, dave]),
   }
