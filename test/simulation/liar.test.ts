@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { runLiarCommand } from '../../simulation/cli/liar-command.ts'
 import { simulateLiar } from '../../simulation/liar/liar-simulation.ts'
+import { HOLD_PURPOSES } from '../../src/core/consensus/proposal-hold.ts'
 import { createProgressBar } from '../../src/cli/output/progress-bar.ts'
 
 async function runCommand(args: string) {
@@ -47,10 +48,15 @@ describe('one dishonest signer of four', () => {
   })
 
   it('gets no price outside the honest range signed when it also pauses nodes, and delays their requests', async () => {
+    let holdCount = 0
+    function trace(line: string): void {
+      if (line.includes(HOLD_PURPOSES.peers)) holdCount += 1
+    }
     for (let seed = 1; seed <= 12; seed++) {
-      const { violation } = await simulateLiar(seed, { controlsDelays: true })
+      const { violation } = await simulateLiar(seed, { controlsDelays: true, trace })
       assert.equal(violation, undefined, `npm run simulate -- liar --delays --seed ${seed} --trace`)
     }
+    assert.ok(holdCount > 0, 'no run has made a signer hold its proposal')
   })
 
   it('behaves the same for the same seed', async () => {
