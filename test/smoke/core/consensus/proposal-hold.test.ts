@@ -22,3 +22,16 @@ it('signers that reach each other only through one of them hold nothing', async 
   await network.runUntil(1, 31)
   assert.equal(network.countRows(0, 1), 4)
 })
+
+it('a signer follows the recent proposal of its only peer', async () => {
+  const { network, endOutage } = await startWithOutage((from, to) => from === 0 || to === 0)
+  const hasProposed = () => network.trace.some((line) => / n0 .*: proposed /.test(line))
+  network.trace.length = 0
+  await network.runUntil(0, 5)
+  network.kill(2, 3)
+  await network.runUntil(0, 30)
+  assert.equal(hasProposed(), false)
+  endOutage()
+  await network.runUntil(0, 55)
+  assert.equal(hasProposed(), true)
+})

@@ -69,6 +69,10 @@ describe('a hold for peers', () => {
     assert.equal(check(), 'peers')
   })
 
+  it('also applies in an open network', () => {
+    assert.equal(createHold({}, []).check(), 'peers')
+  })
+
   it('lasts until a signer with a new history has synced', () => {
     const { state, check } = createHold()
     Object.assign(state, { peers: 3, needsFirstSync: true })
