@@ -57,9 +57,15 @@ describe('deleting invalid rows and then repairing the others', { skip }, () => 
     await followAdviceAndExpect([GENUINE, SECOND_IN_SLOT])
   })
 
-  it('leaves no row behind that has lost both of its times', async (t) => {
-    const { database, followAdviceAndExpect } = await openDamagedDatabase(t, [GENUINE])
+  it('keeps genuine rows that have lost both of their unsigned times', async (t) => {
+    const { database, followAdviceAndExpect } = await openDamagedDatabase(t, [GENUINE, SECOND_IN_SLOT])
     await database.query('SET session_replication_role = replica; UPDATE prices SET lastsigned_time = NULL')
+    await followAdviceAndExpect([GENUINE, SECOND_IN_SLOT])
+  })
+
+  it('leaves no row behind that has an infinite time', async (t) => {
+    const { database, followAdviceAndExpect } = await openDamagedDatabase(t, [GENUINE])
+    await database.query(`SET session_replication_role = replica; UPDATE prices SET created_time = 'infinity'`)
     await followAdviceAndExpect([])
   })
 

@@ -25,3 +25,10 @@ describe('a shell block that is pasted into zsh, the default shell of macOS', ()
     assert.deepEqual(modifiers, [])
   })
 })
+
+it("each command that deletes or repairs rows protects an application's rows", () => {
+  const commands = findShellLines((line) => /sql\/(delete|repair)-/.test(line))
+  const unprotected = commands.filter((line) => !line.includes('-v protect_app_rows=on'))
+  assert.notEqual(commands.length, 0)
+  assert.deepEqual(unprotected, [])
+})
