@@ -18,16 +18,17 @@ const DATA_FILES = [
   'connection.json',
   'postgres/password',
 ]
+const BACKUP_FILES = ['keys.tar', 'settings.tar', 'prices.dump', 'roles.sql']
 
 const skip = skipUnless(findExecutable('git') !== undefined, 'git is not installed')
 
-it('Git ignores the secrets of our recipes, and those of a data directory with any name', { skip }, async (t) => {
+it('Git ignores the secrets of our recipes, and of a data or backup folder with any name', { skip }, async (t) => {
   const directory = await temporaryDirectory(t)
   await copyFile(join(ROOT, '.gitignore'), join(directory, '.gitignore'))
   const options = { cwd: directory, env: { PATH: process.env['PATH'] }, encoding: 'utf8', stdio: 'pipe' } as const
   execFileSync('git', ['init'], options)
 
-  const secrets = [...RECIPE_FILES, ...DATA_FILES.map((file) => `oslo/${file}`)]
+  const secrets = [...RECIPE_FILES, ...[...DATA_FILES, ...BACKUP_FILES].map((file) => `oslo/${file}`)]
   const ignored = execFileSync('git', ['check-ignore', '.env.example', ...secrets], options)
   assert.deepEqual(ignored.trim().split('\n'), secrets)
 })
