@@ -10,7 +10,7 @@ import { beginWithBuildLock } from './indexes.ts'
 import { findLockHolder } from '../connection/lock-holder.ts'
 import { type RepairSession, restorePart } from './restore-part.ts'
 import { findRepairRequirement } from './schema-repair.ts'
-import { isConnectionFailure, isConstraintViolation, isLockFailure } from '../connection/sql-state.ts'
+import { SQL_STATE, isConnectionFailure, isConstraintViolation, isLockFailure } from '../connection/sql-state.ts'
 import { type TablePart, formatPart, readMissingParts } from './table-parts.ts'
 import { describeViolatingRows } from './violating-rows.ts'
 
@@ -99,6 +99,10 @@ async function explainFailure(client: Client, part: TablePart, error: DatabaseEr
     if (rows !== undefined) {
       return `it is violated by ${rows}. Nothing was deleted: see "If rows are in the way" in docs/database-administration.md`
     }
+  }
+  // Even the owner of a table may not enable the internal triggers of its foreign keys.
+  if (part.type === 'TRIGGER' && error.code === SQL_STATE.insufficientPrivilege) {
+    return `${error.message}. Run gossip-price migrate again as a superuser`
   }
   return `${error.message}. Correct that, and run gossip-price migrate again. schema.sql has the original definition of ${part.table}`
 }
