@@ -43,6 +43,8 @@ const PLANTED_NAMES = [
   '.env',
   '.env.local',
   'project/.env',
+  'sources.env',
+  'wallet.password',
   'key.json',
   'key.password',
   'signing-key.json',

@@ -16,6 +16,7 @@ const DATA_FILES = [
   'peer-key',
   'network.json',
   'connection.json',
+  'external-database',
   'postgres/password',
 ]
 const BACKUP_FILES = ['keys.tar', 'settings.tar', 'prices.dump', 'roles.sql']
