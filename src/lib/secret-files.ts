@@ -7,9 +7,14 @@ const SECRET_CONTENT = /[\da-f]{64}|["=\n]|-----|:\/\//i
 
 /** A slash or a dot alone proves nothing, because generated passwords contain them too. */
 const PATH_FORMS = [
+  // `./a`, `~/a` or `C:\a`
   /^(?:\.{1,2}|~|[A-Za-z]:)[\\/]/,
-  /^\/[A-Za-z][a-z\d._-]+(?:\/|$)/,
-  /^[a-z._-]{3,}\d*(?:\/[a-z._-]+\d*)+$/,
+  // `/run/…` or `/Users/…`
+  /^\/[A-Za-z.][a-z\d._-]+(?:\/|$)/,
+  // `k8s/password` or `secrets/Wallet2`
+  /^[a-z\d._-]{3,}(?:\/[A-Z]?[a-z._-]+\d*)+$/,
+  // The name that geth gives a keystore
+  /\bUTC--\d{4}-/,
   /\.(?:json|password|pass|pwd?|secret|txt|key|keystore|pem|crt|cer|url|pgpass)$/i,
   // A name such as `key` or `pw` is too short for a secret.
   /^[a-z]{1,4}$/,

@@ -29,7 +29,10 @@ const ROUTES = [
   '/metrics',
 ]
 
-/** In any field, {db} is the address of Postgres, {echo} that of a server which repeats each request, and {closed} a closed port. */
+/**
+ * In any field, {database} is a working connection string, {db} the address of Postgres, {echo} that of a server which repeats
+ * each request, and {closed} a closed port.
+ */
 interface Row {
   /** The content of `.env`. */
   readonly env?: string
@@ -52,9 +55,18 @@ const MERGED_CONNECTION_STRINGS = [
   `postgres://{db}/prices&password=${MARKER}`,
   `postgres://{db}/prices;password=a&${MARKER}`,
   `postgres://{db}/prices?user=ada?password=P@${MARKER}`,
+  `postgres://{db}/pricesVENDOR_KEY=${MARKER}`,
+  `postgres://{db}/prices gp_privatekey=0x${KEY}`,
   `host=127.0.0.1 user= password=${MARKER}`,
   `host=127.0.0.1;dbname=prices;password=${MARKER}`,
   `user=ada host=127.0.0.1;password=${MARKER}`,
+]
+
+const SECOND_VARIABLES = [
+  `GP_PRIVATEKEY=0x${KEY}`,
+  `GP_PRIVATEKEY = 0x${KEY}`,
+  `VENDOR_KEY=${MARKER}`,
+  `APIKEY=${MARKER}`,
 ]
 
 const ROWS: readonly Row[] = [
@@ -73,15 +85,20 @@ const ROWS: readonly Row[] = [
   },
   ...MERGED_CONNECTION_STRINGS.map((url) => ({ env: `GP_DATABASEURL=${url}`, output: /contains no other setting/ })),
   { env: `GP_DATABASEURL=postgres://{db}/prices GP_PRIVATEKEY=0x${KEY}`, output: /one variable per line/ },
-  {
-    env: `GP_DATABASEURL=postgres://{closed}/prices?schema=a GP_PRIVATEKEY=0x${KEY}`,
+  ...SECOND_VARIABLES.map((variable) => ({
+    env: `GP_DATABASEURL=postgres://{closed}/prices?schema=a ${variable}`,
     command: 'migrate',
     output: /ignoring the schema/,
-  },
+  })),
   {
     env: `GP_DATABASEURL=postgres://ada@{closed}/other?database=prices&password=${MARKER}`,
     command: 'migrate',
     output: /ignoring database=.*using ada@.*\/other/,
+  },
+  {
+    env: `GP_DATABASEURL={database}?options=-cjit=off VENDOR_KEY=${MARKER}`,
+    command: 'migrate',
+    output: /invalid command-line argument/,
   },
   { env: `GP_DATABASEURL=postgres://{db}/prices?passfile=${MARKER}`, output: /passfile=/ },
   {
@@ -154,7 +171,12 @@ const ROWS: readonly Row[] = [
     output: /--rpc does not exist/,
   },
 
-  { env: `GP_PRICEURL=http://{echo}/rates VENDOR_KEY=${MARKER}`, output: /one variable per line/ },
+  { env: `GP_PRICEURL=http://ada:GP_X=${MARKER}@{echo}/rates?PGP_ID=1`, output: /ada:\[redacted]@.*\/rates\?PGP_ID=1/ },
+  { env: `GP_DATABASEURL=postgres://ada:GP_X=${MARKER}@{db}/prices`, output: /ada:\[redacted]@.*\/prices/ },
+  ...SECOND_VARIABLES.map((variable) => ({
+    env: `GP_PRICEURL=http://{echo}/rates ${variable}`,
+    output: /one variable per line/,
+  })),
   ...VARIABLE_NAMES.map((name) => ({ env: `${name}=a PGPASSWORD=b,${MARKER}`, output: /one variable per line/ })),
 ]
 
@@ -202,7 +224,11 @@ describe('a secret', () => {
     const echo = await startEchoServer(suite)
     const closed = `127.0.0.1:${await freePorts(1)}`
     const fill = (text: string): string =>
-      text.replaceAll('{db}', new URL(databaseUrl).host).replaceAll('{echo}', echo).replaceAll('{closed}', closed)
+      text
+        .replaceAll('{database}', databaseUrl)
+        .replaceAll('{db}', new URL(databaseUrl).host)
+        .replaceAll('{echo}', echo)
+        .replaceAll('{closed}', closed)
 
     for (const { env = '', command = 'config print', output, problem, logOnly } of ROWS) {
       await suite.test(`${env} ${command}`.replaceAll(new RegExp(`(?:${MARKER})+`, 'g'), 'SECRET'), async (t) => {

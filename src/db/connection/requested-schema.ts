@@ -21,10 +21,12 @@ export function warnAboutRequestedSchema(logger: Logger, settings: ConnectionSet
     const schema = findFirstSchema(getSearchPath(parameter, value))
     if (schema === undefined || schema === 'public') continue
 
+    // After a typo, the name continues with another setting, whose value may be a secret.
+    const shownSchema = schema.replace(/=.*/s, '=…')
     const origin = parameter === 'options' ? 'the parameter options (or PGOPTIONS)' : `the parameter ${parameter}`
     warnOnce(
       logger,
-      `ignoring the schema ${schema} in ${origin} of the database URL: gossip-price only supports the schema public. Remove ` +
+      `ignoring the schema ${shownSchema} in ${origin} of the database URL: gossip-price only supports the schema public. Remove ` +
         'that setting. To keep the tables apart from others, use a separate database',
     )
   }

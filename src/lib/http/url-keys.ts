@@ -10,8 +10,8 @@ const MIN_KEY_LENGTH = 8
 /** A value with more parts could be a passphrase, or a key that is written in groups. */
 const MAX_WORDS = 3
 const WORD_FORMS = [
-  // `rates`, `Ticker` or `latestPrice`
-  /^[A-Za-z][a-z]{1,14}(?:[A-Z][a-z]{2,14}){0,2}$/,
+  // `rates`, `Ticker`, `latestPrice` or `web3signer`
+  /^(?:web3)?[A-Za-z][a-z]{1,14}(?:[A-Z][a-z]{2,14}){0,2}$/,
   // `ETHUSDT`
   /^[A-Z]{1,8}$/,
   // `v2`, `rfc3161` or `2026`

@@ -130,6 +130,19 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     assert.deepEqual([stamped(), stamper.getProblem()], [[0, 1, 2, 3, 4], undefined])
   })
 
+  it('names a server with credentials only in the log, because its host could be part of the password', async (t) => {
+    const trusted = await createAuthority(t, CURVE)
+    const { host } = new URL(await serveStamps(t, (_, response) => void response.writeHead(401).end()))
+    const { stamper, clock, logger } = createStamper(t, { servers: [`http://ada:P@${host}`], trusted })
+    await stamper.check()
+    clock.compute(4 * DAY_MS)
+
+    const problem = stamper.getProblem() ?? ''
+    assert.match(problem, /HTTP 401/)
+    assert.ok(!problem.includes(host), problem)
+    assert.ok(JSON.stringify(logger.at('warn')).includes(host))
+  })
+
   it('tries the next server after a pause when one is slow', async (t) => {
     const trusted = await createAuthority(t, CURVE)
     const slow = await serveStamps(t, (_, response) => {

@@ -17,6 +17,7 @@ describe('a connection string', () => {
       'host=db password=a;database=b',
       'postgres://ada:a;password=b@db/prices',
       'user=CN=node,OU=prices dbname=report=1 host=/run/port=1',
+      "user='uid=node, OU=prices' host=db",
       'postgres://db/prices?database=prices',
     ]) {
       assert.equal(findWarning(text), undefined, text)

@@ -6,7 +6,11 @@ import { redactUrlKeys } from '../../../../src/lib/http/url-keys.ts'
 describe('redactUrlKeys', () => {
   it('keeps the ordinary words of real URLs', () => {
     const urls = Object.values(EXCHANGES).map(({ url }) => url.replace(/\{\w+}/g, 'ETH'))
-    for (const url of [...urls, 'https://h/cryptocurrency/latestPrice/?ids=bitcoin,ethereum&pair=ETH/USD&empty=']) {
+    for (const url of [
+      ...urls,
+      'https://h/web3signer/',
+      'https://h/cryptocurrency/latestPrice/?ids=bitcoin,ethereum&pair=ETH/USD&empty=',
+    ]) {
       assert.equal(redactUrlKeys(url), url)
     }
   })
