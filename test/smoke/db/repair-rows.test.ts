@@ -80,6 +80,11 @@ describe('deleting invalid rows and then repairing the others', { skip }, () => 
     })
   }
 
+  it('keeps the genuine row if an earlier copy has no quorum', async (t) => {
+    const { followAdviceAndExpect } = await openDamagedDatabase(t, [priceRow({}, [alice, bob]), GENUINE])
+    await followAdviceAndExpect([GENUINE])
+  })
+
   it('removes a copy that only has more signers', async (t) => {
     const { database, readIds } = await openDamagedDatabase(t, [GENUINE, priceRow({}, [alice, bob, carol, dave])])
     await runSqlFile(database.url, 'repair-rows.sql')
