@@ -7,7 +7,8 @@ import { VENDOR_KEYS, startVendorMock } from '../../helpers/core/sources/file/ve
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
-const INTERVAL_MS = 5_000
+/** The mock shares this process with the nodes. In shorter rounds on a busy machine, they connect faster than it can accept. */
+const INTERVAL_MS = 15_000
 const MANTLE = { source: 'coinbase', symbols: { MNT: 'MANTLE' } }
 const VENDORS_BY_NODE = { node1: 'coingecko', node2: 'coinmarketcap', node3: 'coinbase', node4: 'coinbase' }
 
