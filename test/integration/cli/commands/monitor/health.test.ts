@@ -71,9 +71,7 @@ describe('the health of real nodes', { timeout: 480_000 }, () => {
     const warning = `Signer ${network.getSigner(last.name)} is online but not signing ETH-USD`
     const health = await cli(first, 'health')
     assert.deepEqual([health.exitCode, health.stdout, health.stderr.includes(warning)], [0, 'ready\n', true])
-    // On a busy machine, the price of a short round can be too old for a moment.
-    const summary = '● Ready: 3 of 4 signers signing, 1 online but not signing;'
-    await network.until(async () => (await cli(first, 'status')).stdout.includes(summary), `status prints "${summary}"`)
+    assert.match((await cli(first, 'status')).stdout, /● Ready: 3 of 4 signers signing, 1 online but not signing;/)
     await network.until(() => first.line('warn', new RegExp(warning)) ?? false, 'the warning is logged')
 
     lastSource.always(responders.ok())
