@@ -96,14 +96,14 @@ describe('a node', { timeout: 300_000 }, () => {
         return accept
       },
     })
-    for (let count = 0; count < 200; count++) {
+    // On a busy machine, an earlier peer can time out, so another one takes its slot.
+    while (node.host.getConnections().length < 200) {
       const peer = await startKeylessPeer()
       defer(t, async () => peer.stop())
       // Stay within the rates for new connections.
       clock.compute(100)
       await until(() => peer.dial(multiaddr(node.address)).catch(() => undefined), 'the idle peer is connected')
     }
-    await until(() => node.host.getConnections().length === 200, 'all slots are taken')
 
     const signer = await network.startNode({ idle: true })
     await signer.dial(node)
