@@ -1,7 +1,7 @@
 import { type ConfigProblem, formatProblem } from '../../src/config/problem.ts'
 import { formatConfig } from '../../src/cli/commands/maintain/config.ts'
 import { type Environment, VARIABLE_NAMES } from '../../src/config/variables.ts'
-import { REDACTED } from '../../src/lib/secret-value.ts'
+import { REDACTED } from '../../src/lib/secrets/secret-value.ts'
 import { createFileReader, loadConfig } from '../../test/helpers/cli/config-files.ts'
 import { ADDRESS, PEER_ID } from './addresses.ts'
 import { type Target, encodeUtf8, assertRule, decodeUtf8 } from '../target.ts'

@@ -1,6 +1,6 @@
 import { KeyError } from '../../src/core/keys/key-error.ts'
 import { decryptKeystore } from '../../src/core/keys/keystore.ts'
-import { SecretValue } from '../../src/lib/secret-value.ts'
+import { SecretValue } from '../../src/lib/secrets/secret-value.ts'
 import { nobleSecp256k1 } from '../../src/protocol/noble-secp256k1.ts'
 import { type Target, encodeUtf8, assertRule, decodeUtf8 } from '../target.ts'
 

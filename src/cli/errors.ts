@@ -1,11 +1,11 @@
 import { ConfigError, formatProblems } from '../config/problem.ts'
-import { redact, redactMessage } from '../config/redact.ts'
+import { redact, redactMessage } from '../lib/secrets/redact-settings.ts'
 import { FATAL_TABLE_ERROR_CODES, TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { KeyError } from '../core/keys/key-error.ts'
 import { EmbeddedPostgresError } from '../db/embedded/binaries.ts'
 import { TextFileError } from '../lib/decode-text.ts'
 import { CodedError, getErrorMessage } from '../lib/errors.ts'
-import { redactUrls } from '../lib/secret-value.ts'
+import { redactUrls } from '../lib/secrets/redact-urls.ts'
 import { EXIT_CODES } from '../node/runtime/stop-signals.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { deriveAddress } from '../core/keys/keystore.ts'
 import { type Result, isErr } from '../lib/result.ts'
-import { SecretValue } from '../lib/secret-value.ts'
+import { SecretValue } from '../lib/secrets/secret-value.ts'
 import { type Address, parseAddress } from '../protocol/address.ts'
 import { fromHex, toHex } from '../protocol/hex.ts'
 import { type Invitation, parseInvitation } from '../protocol/members/invitation.ts'

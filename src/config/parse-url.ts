@@ -3,8 +3,8 @@ import { RpcUrlFromFile } from '../core/sources/chain/rpc-url-file.ts'
 import { findClosestName } from '../lib/closest-name.ts'
 import { ConnectionStringError, parseConnectionString } from '../lib/connection-string.ts'
 import { isErr } from '../lib/result.ts'
-import { EXPECTED_ONE_VARIABLE, hasSecondVariable } from '../lib/second-variable.ts'
-import { SecretValue } from '../lib/secret-value.ts'
+import { EXPECTED_ONE_VARIABLE, hasSecondVariable } from '../lib/secrets/second-variable.ts'
+import { SecretValue } from '../lib/secrets/secret-value.ts'
 import { type Parser, allowFromFile, createIntegerParser, createListParser, rejectValue } from './parse.ts'
 
 // This file contains the parsers for variables that hold URLs, host names and the address of the HTTP API.

@@ -1,7 +1,7 @@
 import { type Config, requireConfig } from '../../config/config.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { SecretValue } from '../../lib/secret-value.ts'
+import { SecretValue } from '../../lib/secrets/secret-value.ts'
 import { getVersionSettings } from '../../protocol/members/network-version.ts'
 import { type VersionChain, createSettingsByRound } from '../../protocol/members/version-chain.ts'
 import {

@@ -2,7 +2,7 @@ import { ChainClient, ChainError } from '../../core/sources/chain/chain-client.t
 import { ComputedPriceCache } from '../../core/sources/chain/computed-price-cache.ts'
 import { type ComputedPrice, PoolReader } from '../../core/sources/chain/pool-reader.ts'
 import { systemClock } from '../../lib/clock.ts'
-import type { SecretValue } from '../../lib/secret-value.ts'
+import type { SecretValue } from '../../lib/secrets/secret-value.ts'
 import { formatUtcTime } from '../../lib/text.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { createProgressBar } from '../output/progress-bar.ts'

@@ -3,7 +3,7 @@
 import { Option } from 'commander'
 import { parseOption } from '../../config/config.ts'
 import { VARIABLES } from '../../config/variables.ts'
-import type { SecretValue } from '../../lib/secret-value.ts'
+import type { SecretValue } from '../../lib/secrets/secret-value.ts'
 import { CommandError } from '../errors.ts'
 import { printNote } from '../output/terminal.ts'
 import { readVariables } from '../runtime.ts'

@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv, pbkdf2, randomBytes, randomUUID, scry
 import * as v from 'valibot'
 import { InvalidDataError, getErrorMessage } from '../../lib/errors.ts'
 import { type JsonObject, isObject } from '../../lib/json.ts'
-import { SecretValue } from '../../lib/secret-value.ts'
+import { SecretValue } from '../../lib/secrets/secret-value.ts'
 import { tryParseJson } from '../../lib/text.ts'
 import { type Address, parseAddress } from '../../protocol/address.ts'
 import { keccak256 } from '../../protocol/keccak.ts'

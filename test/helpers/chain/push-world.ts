@@ -6,7 +6,7 @@ import type { PriceOptions, VerifiedPrice } from '../../../src/client/client.d.t
 import { PriceError } from '../../../src/client/price-error.ts'
 import type { Logger } from '../../../src/lib/logger.ts'
 import { getOrInsert } from '../../../src/lib/memoize.ts'
-import { SecretValue } from '../../../src/lib/secret-value.ts'
+import { SecretValue } from '../../../src/lib/secrets/secret-value.ts'
 import { formatUtcTime } from '../../../src/lib/text.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import type { SignedVersion } from '../../../src/protocol/members/version-chain.ts'

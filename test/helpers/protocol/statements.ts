@@ -1,6 +1,6 @@
 import { keccak_256 } from '@noble/hashes/sha3.js'
 import { getSecp256k1 } from '../../../src/core/keys/load-secp256k1.ts'
-import { SecretValue } from '../../../src/lib/secret-value.ts'
+import { SecretValue } from '../../../src/lib/secrets/secret-value.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import { fromHex } from '../../../src/protocol/hex.ts'
 import { type Price, isPriceParseError, parsePrice } from '../../../src/protocol/price.ts'

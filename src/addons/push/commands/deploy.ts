@@ -11,7 +11,7 @@ import type { Parser } from '../../../config/parse.ts'
 import { VARIABLES } from '../../../config/variables.ts'
 import { toSignedSource } from '../../../core/sources/exchanges.ts'
 import { quoteForShell } from '../../../lib/text.ts'
-import { redactUrls } from '../../../lib/secret-value.ts'
+import { redactUrls } from '../../../lib/secrets/redact-urls.ts'
 import { FeedOptionReader, addFeedOptions, loadPushBundle, parseDuration } from './feed-options.ts'
 
 export const HELP = `

@@ -7,7 +7,7 @@ import type { MultiNetworkReader } from '../../../db/read/multi-network-reader.t
 import type { PriceReader } from '../../../db/read/price-reader.ts'
 import { systemClock } from '../../../lib/clock.ts'
 import type { JsonObject } from '../../../lib/json.ts'
-import type { SecretValue } from '../../../lib/secret-value.ts'
+import type { SecretValue } from '../../../lib/secrets/secret-value.ts'
 import { formatCount, formatList, formatUtcTime } from '../../../lib/text.ts'
 import { DAY_MS, formatLocalDay, getTimeOnDay } from '../../../lib/time.ts'
 import { formatPrice } from '../../../protocol/price.ts'

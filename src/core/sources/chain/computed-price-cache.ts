@@ -3,7 +3,7 @@ import { appendFile, mkdir, readFile, rm } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { getErrorCode } from '../../../lib/errors.ts'
-import type { SecretValue } from '../../../lib/secret-value.ts'
+import type { SecretValue } from '../../../lib/secrets/secret-value.ts'
 import type { Price } from '../../../protocol/price.ts'
 import type { ComputedPrice } from './pool-reader.ts'
 

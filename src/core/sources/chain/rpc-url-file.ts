@@ -1,6 +1,6 @@
 import { followFile } from '../../../lib/follow-file.ts'
 import type { Logger } from '../../../lib/logger.ts'
-import { SecretValue } from '../../../lib/secret-value.ts'
+import { SecretValue } from '../../../lib/secrets/secret-value.ts'
 
 /** Whether the URL came from a file. `instanceof` wouldn't work, because the `push` command is bundled with its own copy of the class. */
 export function isFromFile(url: SecretValue<string>): url is RpcUrlFromFile {

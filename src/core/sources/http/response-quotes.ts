@@ -1,6 +1,6 @@
 // Puts the text of a response into our own messages. All such text must pass through `explain`.
 
-import { redactSecrets } from '../../../lib/http/request-secrets.ts'
+import { redactSecrets } from '../../../lib/secrets/request-secrets.ts'
 import { escapeInvisibleInJson, escapeUnprintable, tryParseJson } from '../../../lib/text.ts'
 import { type Explanation, SourceError } from '../../fetch/price-source.ts'
 import { type Exchange, isVendor } from '../exchanges.ts'

@@ -4,7 +4,7 @@ import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.t
 import { toPrivateKey } from '../../../../src/core/keys/keystore.ts'
 import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { isErr } from '../../../../src/lib/result.ts'
-import { SecretValue } from '../../../../src/lib/secret-value.ts'
+import { SecretValue } from '../../../../src/lib/secrets/secret-value.ts'
 import { JoinRequests, getJoinRequestData } from '../../../../src/agreements/members/join-requests.ts'
 import { type MembersMessage, encodeMembersMessage } from '../../../../src/agreements/members/members-message.ts'
 import { DEAD_ADDRESS_AFTER_MS, selectInvitationAddresses } from '../../../../src/agreements/members/known-addresses.ts'

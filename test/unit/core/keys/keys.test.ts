@@ -11,7 +11,7 @@ import { KeyError, type KeyErrorCode } from '../../../../src/core/keys/key-error
 import { type KeyFiles, getKeyFiles, readKeyFiles, writeKeyFiles } from '../../../../src/core/keys/key-files.ts'
 import { generatePrivateKey, decryptKeystore, encryptKeystore } from '../../../../src/core/keys/keystore.ts'
 import { findSigningKey, loadSigningKey } from '../../../../src/core/keys/signing-key.ts'
-import { SecretValue } from '../../../../src/lib/secret-value.ts'
+import { SecretValue } from '../../../../src/lib/secrets/secret-value.ts'
 import { toChecksumAddress } from '../../../../src/protocol/address.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'

@@ -5,7 +5,7 @@ import { parseSourceFile } from '../../../../../src/config/source-file-parser.ts
 import { getPairResult } from '../../../../../src/core/fetch/price-source.ts'
 import { createNetworkSource } from '../../../../../src/core/sources/source-prices.ts'
 import { isErr } from '../../../../../src/lib/result.ts'
-import { SecretValue } from '../../../../../src/lib/secret-value.ts'
+import { SecretValue } from '../../../../../src/lib/secrets/secret-value.ts'
 import { HOUR_MS } from '../../../../../src/lib/time.ts'
 import { createFixedSettings } from '../../../../../src/protocol/network.ts'
 import { formatPrice } from '../../../../../src/protocol/price.ts'

@@ -10,7 +10,7 @@ import { ChainClient } from '../../../../../src/core/sources/chain/chain-client.
 import { PoolReader } from '../../../../../src/core/sources/chain/pool-reader.ts'
 import { createNetworkSource } from '../../../../../src/core/sources/source-prices.ts'
 import { systemClock } from '../../../../../src/lib/clock.ts'
-import { SecretValue } from '../../../../../src/lib/secret-value.ts'
+import { SecretValue } from '../../../../../src/lib/secrets/secret-value.ts'
 import { HOUR_MS } from '../../../../../src/lib/time.ts'
 import { createFixedSettings } from '../../../../../src/protocol/network.ts'
 import { UNISWAP } from '../../../../../src/protocol/uniswap-v3.ts'

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { ChainClient, ChainError } from '../../../../../src/core/sources/chain/chain-client.ts'
 import { type RpcErrorKind, classifyRpcError } from '../../../../../src/core/sources/chain/rpc-errors.ts'
 import { systemClock } from '../../../../../src/lib/clock.ts'
-import { SecretValue } from '../../../../../src/lib/secret-value.ts'
+import { SecretValue } from '../../../../../src/lib/secrets/secret-value.ts'
 
 const HASH = '0x59030c2a3d552c0af0eae6635117d919c9a3c36bc98c2180207f8535c9b67163'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { isLikelyPath } from '../../../src/lib/secret-files.ts'
+import { isLikelyPath } from '../../../../src/lib/secrets/secret-files.ts'
 
 describe('isLikelyPath', () => {
   const paths = [

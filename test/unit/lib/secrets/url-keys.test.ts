@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EXCHANGES } from '../../../../src/core/sources/exchanges.ts'
-import { redactUrlKeys } from '../../../../src/lib/http/url-keys.ts'
+import { redactUrlKeys } from '../../../../src/lib/secrets/url-keys.ts'
 
 describe('redactUrlKeys', () => {
   it('keeps the ordinary words of real URLs', () => {

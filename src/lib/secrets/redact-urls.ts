@@ -1,36 +1,11 @@
-import { inspect } from 'node:util'
+// The filter that every log line and every command's error passes through.
 
-export const REDACTED = '[redacted]'
-
-/** Wraps a value that must not appear in logs or errors. However it is printed or serialized, it shows as {@link REDACTED}. */
-export class SecretValue<T> {
-  readonly #value: T
-
-  constructor(value: T) {
-    this.#value = value
-  }
-
-  /** Returns the secret. Call this only where the value is actually used. */
-  reveal(): T {
-    return this.#value
-  }
-
-  toString(): string {
-    return REDACTED
-  }
-
-  toJSON(): string {
-    return REDACTED
-  }
-
-  [inspect.custom](): string {
-    return REDACTED
-  }
-}
+import { SECRET_PARAMETER_PATTERN } from './secret-names.ts'
+import { REDACTED } from './secret-value.ts'
 
 /** Captures a URL's scheme, its user name, and the colon that precedes any password. The match extends to the last `@`. */
 const USER_INFO = /\b([a-z][a-z0-9+.-]*:\/\/)([^\s@/:]*)(:?)\S*@/gi
-const SECRET_PARAMETER = /(?<prefix>[?&;][a-z_-]*(?:password|secret|token|key)=)[^&\s]*/gi
+const SECRET_PARAMETER = new RegExp(String.raw`(?<prefix>[?&;#]${SECRET_PARAMETER_PATTERN}=)[^&\s]*`, 'gi')
 /** Matches a secret variable that has become part of a URL, because the two share a line of `.env`. */
 const SECRET_VARIABLE =
   /(?<prefix>(?:GP_(?:PRIVATEKEY|NETWORKKEY|JOIN|RPC)|PGPASSWORD| \w+_(?:KEY|TOKEN|SECRET|PASSWORD))=)(?!@FILE|VALUE)\S+/g

@@ -1,7 +1,11 @@
-import { couldBeKey, redactUrlKeys } from '../lib/http/url-keys.ts'
-import { hasSecondVariable, removeSecondVariable } from '../lib/second-variable.ts'
-import { isLikelyPath } from '../lib/secret-files.ts'
-import { REDACTED, redactUrls, redactUserInfo } from '../lib/secret-value.ts'
+// Hides the secrets in what an operator has typed, which may be malformed or in the wrong variable.
+
+import { couldBeKey, redactUrlKeys } from './url-keys.ts'
+import { hasSecondVariable, removeSecondVariable } from './second-variable.ts'
+import { isLikelyPath } from './secret-files.ts'
+import { redactUrls, redactUserInfo } from './redact-urls.ts'
+import { SECRET_NAME, SECRET_PARAMETER_PATTERN } from './secret-names.ts'
+import { REDACTED } from './secret-value.ts'
 
 /**
  * How much of a variable's value is secret:
@@ -16,7 +20,8 @@ export type Secrecy = 'whole' | 'url-password' | 'url-list' | 'file-name'
 /** Matches anything that could be a private key, a network key or an invitation. */
 const KEY = /[\da-f]{64,}|\bgp1[a-z\d]{50,}/gi
 /** The value extends to the next parameter, because a password may contain any separator. */
-const SECRET_SETTING = /(?<prefix>(?:pass(?:word|wd)?|pwd|key|token|secret)\s*=).*?(?=&[\w-]+=|$)/gis
+const SECRET_SETTING = new RegExp(String.raw`(?<prefix>${SECRET_PARAMETER_PATTERN}\s*=).*?(?=&[\w-]+=|$)`, 'gis')
+const SECRET_AFTER_HOST = new RegExp(String.raw`[/?].*(?:${SECRET_NAME.source})\w*=`, 'is')
 const PASSFILE_SETTING = /(?<=passfile=)[^&]+/g
 const HTTP_URL = /\bhttps?:\/\/[^\s'"]*[^\s'",.;)]/gi
 
@@ -55,8 +60,7 @@ function redactPassword(url: string, scheme: string): string {
 
   const userInfo = url.slice(scheme.length, atIndex)
   // In `/prices?password=P@ssword`, the secret continues after the `@`.
-  const mayEndInParameter = /[/?].*(?:pass\w*|pwd|key|token|secret)=/is.test(userInfo)
-  if (mayEndInParameter) return scheme + REDACTED
+  if (SECRET_AFTER_HOST.test(userInfo)) return scheme + REDACTED
 
   const { user = '', colon = '' } = /^(?<user>[^@/?#:]*)(?<colon>:?)/.exec(userInfo)?.groups ?? {}
   return redactUserInfo(scheme, user, colon) + url.slice(atIndex + 1)

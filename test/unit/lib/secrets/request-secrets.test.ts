@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Exchange } from '../../../../src/core/sources/exchanges.ts'
-import { redactSecrets } from '../../../../src/lib/http/request-secrets.ts'
-import { REDACTED } from '../../../../src/lib/secret-value.ts'
+import { redactSecrets } from '../../../../src/lib/secrets/request-secrets.ts'
+import { REDACTED } from '../../../../src/lib/secrets/secret-value.ts'
 
 const VENDOR = { url: 'https://example.com/', pricePath: 'price' }
 
@@ -23,6 +23,10 @@ describe('redactSecrets', () => {
       }
     })
   }
+
+  it('removes all of two secrets that overlap', () => {
+    assert.equal(redactSecrets('(mainnet-1234)', { ...VENDOR, secrets: ['mainnet', 'net-1234'] }), `(${REDACTED})`)
+  })
 
   it('keeps other values, and words that contain a short key', () => {
     const exchange = { ...VENDOR, url: 'https://example.com/?ids=ethereum&key=no&token=' }

@@ -1,10 +1,8 @@
 // Providers put API keys anywhere in a URL. This file tells those parts from ordinary words.
 
-import { REDACTED } from '../secret-value.ts'
-import { decodeUrlComponent } from './url-credentials.ts'
-
-/** Matches the names of headers and parameters that usually hold a key. */
-export const KEY_NAME = /key|token|secret|pass|pwd|auth|credential|sig|cookie|session|jwt|(?:app|api|client)[_-]?id/i
+import { SECRET_NAME } from './secret-names.ts'
+import { REDACTED } from './secret-value.ts'
+import { decodeUrlComponent } from '../http/url-credentials.ts'
 
 const MIN_KEY_LENGTH = 8
 /** A value with more parts could be a passphrase, or a key that is written in groups. */
@@ -61,7 +59,7 @@ interface UrlPart {
 function splitParts(pathAndQuery: string): readonly UrlPart[] {
   return Array.from(pathAndQuery.matchAll(URL_PART), ({ groups }) => {
     const { prefix = '', name = '', value = '' } = groups ?? {}
-    return { prefix, value, isKey: KEY_NAME.test(name) || couldBeKey(value) }
+    return { prefix, value, isKey: SECRET_NAME.test(name) || couldBeKey(value) }
   })
 }
 

@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { redact } from '../../../../src/lib/secrets/redact-settings.ts'
+import { redactUrls } from '../../../../src/lib/secrets/redact-urls.ts'
+import { REDACTED } from '../../../../src/lib/secrets/secret-value.ts'
+
+describe('the log and the printed settings', () => {
+  it('hide the same URL parameters', () => {
+    for (const base of ['https://example.com/', 'postgres://db/prices']) {
+      for (const name of ['pwd', 'passwd', 'sslpassword', 'api_key2', 'X-Amz-Signature', 'auth', 'appId']) {
+        const url = `${base}?a=1&${name}=abc&b=2`
+        assert.equal(redactUrls(url), url.replace('abc', REDACTED))
+        assert.equal(redact(url, 'url-password'), url.replace('abc', REDACTED))
+      }
+    }
+  })
+
+  it('show the parameters of Postgres that only sound secret', () => {
+    const url = 'postgres://db/prices?require_auth=md5&target_session_attrs=primary&passfile=/run/pgpass'
+    assert.equal(redactUrls(url), url)
+    assert.equal(redact(url, 'url-password'), url)
+  })
+})
