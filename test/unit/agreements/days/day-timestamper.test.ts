@@ -7,6 +7,7 @@ import type { SignedDay } from '../../../../src/protocol/days/day-record.ts'
 import { toBase64, toHex } from '../../../../src/protocol/hex.ts'
 import { encodeTimestampRequest } from '../../../../src/protocol/timestamps/timestamp.ts'
 import { defer } from '../../../helpers/defer.ts'
+import { startLoginProxy } from '../../../helpers/lib/http/login-proxy.ts'
 import { AUTHORIZATION, CREDENTIALS, serve } from '../../../helpers/lib/http/password-server.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -88,6 +89,16 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     const trusted = await createAuthority(t, CURVE)
     await createStamper(t, { servers: [`http://${CREDENTIALS}@${first.host}`], trusted }).stamper.check()
     assert.deepEqual([first.authorizations, other.authorizations], [[AUTHORIZATION], []])
+  })
+
+  it("decodes a proxy's login, and names the variable if it is refused", async (t) => {
+    const trusted = await createAuthority(t, CURVE)
+    const proxy = await startLoginProxy(t, 'nobody')
+    t.mock.property(process, 'env', { HTTPS_PROXY: `http://jo:P%40ss@${proxy.host}` })
+    const { stamper, logger } = createStamper(t, { servers: ['https://timestamps.invalid'], trusted })
+    await stamper.check()
+    assert.deepEqual(proxy.logins, ['jo:P%40ss', 'jo:P@ss'])
+    assert.match(JSON.stringify(logger.lines), /HTTPS_PROXY/)
   })
 
   it('timestamps only the last eight days when it starts late, once each and 15 seconds apart', async (t) => {
