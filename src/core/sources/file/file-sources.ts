@@ -16,7 +16,12 @@ import {
 } from '../http/http-source.ts'
 import type { RequestPacer } from '../http/request-pacer.ts'
 import { SharedRequests } from '../http/shared-requests.ts'
-import { warnAboutAmbiguousCode, warnAboutRateLimit, warnAboutSameNumbers } from '../source-warnings.ts'
+import {
+  warnAboutAmbiguousCode,
+  warnAboutRateLimit,
+  warnAboutSameNumbers,
+  warnAboutTwoSources,
+} from '../source-warnings.ts'
 
 /** Creates a source whose price for each pair is the median of the sources that the file lists for it. */
 export function createFileSources(
@@ -36,6 +41,7 @@ export function createFileSources(
     warnAboutRateLimit(logger, { ...timing, source, exchange }, usage)
   }
   warnAboutSameNumbers(logger, listings)
+  warnAboutTwoSources(logger, findPairsWithTwoSources(listings), 'GP_SOURCEFILE')
 
   const markets = createMarkets(components, listings, timing)
   const prices = new FilePrices(components, listings, settings)
@@ -49,6 +55,11 @@ export function createFileSources(
       return retries.fetch(pairs, signal)
     },
   }
+}
+
+function findPairsWithTwoSources(listings: readonly Listing[]): readonly string[] {
+  const listingsByPair = Map.groupBy(listings, ({ pair }) => pair)
+  return [...listingsByPair].filter(([, group]) => group.length === 2).map(([pair]) => pair)
 }
 
 function createMarkets(

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
+import { requireConfig } from '../../../../src/config/config.ts'
 import { combineSources } from '../../../../src/core/sources/combined-source.ts'
+import { createExchangeSources } from '../../../../src/core/sources/source-prices.ts'
 import { formatPrice } from '../../../../src/protocol/price.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -52,6 +54,14 @@ describe('the prices of several exchanges', () => {
       const price = await fetchPrice(createSources(...prices))
       if (typeof expected === 'string') assert.equal(price, expected)
       else assert.match(price ?? '', expected)
+    })
+  }
+
+  for (const count of [1, 2, 3]) {
+    it(`cause ${count === 2 ? 'one' : 'no'} warning at startup if there are ${count}`, () => {
+      const { settings } = requireConfig({ GP_PAIRS: 'ETH-USD,BTC-USD' })
+      createExchangeSources({ clock, logger }, { ...settings, sources: NAMES.slice(0, count), priceUrl: undefined })
+      assert.equal(logger.at('warn').length, count === 2 ? 1 : 0)
     })
   }
 

@@ -58,6 +58,15 @@ describe('the sources in GP_SOURCEFILE', () => {
     assert.deepEqual(await fetchAll(), [undefined, undefined])
   })
 
+  it('cause one warning that lists the pairs with exactly two sources', async (t) => {
+    const filePairs = { 'SOL-USD': THROUGH_USDT, 'USDT-USD': ['kraken', 'coinbase'] }
+    const { logger } = await openSource(t, ['SOL-USD'], filePairs)
+    assert.deepEqual(
+      logger.at('warn').map((message) => message.match(/\w+-USD/g)),
+      [['USDT-USD']],
+    )
+  })
+
   it('refuse a time in the future', async (t) => {
     const { mock, fetchAll } = await openSource(t, ['MNT-USD'], { 'MNT-USD': ['coinmarketcap'] })
     mock.agesMs.set('coinmarketcap', -HOUR_MS)

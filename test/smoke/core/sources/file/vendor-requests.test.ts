@@ -378,7 +378,8 @@ describe("a vendor's response", () => {
       const checked = feed.check('ETH-USD')
       await feed.run(61)
 
-      const warnings = feed.logger.at('warn')
+      const [twoSourcesWarning = '', ...warnings] = feed.logger.at('warn')
+      assert.match(twoSourcesWarning, /ETH-USD.*GP_SOURCEFILE/)
       assert.equal(warnings.length, 4)
       for (const warning of warnings) {
         assert.match(warning, /VENDOR-TEXT for \[redacted]/)
