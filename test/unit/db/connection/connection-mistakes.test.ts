@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import process from 'node:process'
 import { describe, it } from 'node:test'
+import { DatabaseError } from 'pg'
 import { ConnectError } from '../../../../src/db/connection/connect-error.ts'
 import { toUnavailableError } from '../../../../src/db/connection/database-errors.ts'
 import { describeIgnoredTarget } from '../../../../src/db/connection/ignored-target.ts'
@@ -29,6 +30,9 @@ describe('a connection string', () => {
       'host=db database=prices',
       'Host=db;Database=prices;Password=hunter2',
       'Password=hunter2;Server=db',
+      'DATABASE_URL=postgres://ada:hunter2@db/prices',
+      'DATABASE_URL="postgresql://ada:hunter2@db/prices?sslmode=require"',
+      "database_url = 'postgres://ada:hunter2@db/prices'",
     ]) {
       const warning = findWarning(text) ?? ''
       assert.match(warning, /using ada@db:5432\/ada/)
@@ -38,6 +42,13 @@ describe('a connection string', () => {
 })
 
 describe('a failed login', () => {
+  it("is recognized in the errors of Supabase's pooler", () => {
+    for (const reason of ['Tenant or user not found', '(ENOTFOUND) tenant/user postgres.abc not found']) {
+      const error = Object.assign(new DatabaseError(reason, 0, 'error'), { code: 'XX000', severity: 'FATAL' })
+      assert.equal(toUnavailableError(error, 'postgres://ada@db/prices').code, 'wrong-password')
+    }
+  })
+
   const noPassword = new ConnectError('missing-password', 'no password supplied')
   const cases = [
     ['a missing file', 'hunter2', noPassword, /PGPASSFILE does not exist/],
