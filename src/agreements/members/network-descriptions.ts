@@ -1,3 +1,4 @@
+import { MAX_CO_SIGN_AGE_MS } from '../../core/consensus/timing.ts'
 import { formatSource } from '../../core/sources/exchanges.ts'
 import { escapeUnprintable, shortenId } from '../../lib/text.ts'
 import { isLoopback, isPublic } from '../../p2p/peers/addresses.ts'
@@ -190,6 +191,20 @@ function getSourceWarnings({ source, deviation }: NetworkChange, before: Network
     )
   }
   return warnings
+}
+
+/** Warns if a larger quorum would let the signers hold their proposals during an outage. `ProposalHold` has the rules. */
+export function getOutageWarnings(
+  { interval }: Pick<Membership, 'interval'>,
+  { members, minimum }: NetworkChange,
+): readonly string[] {
+  const holdingQuorum = Math.ceil((2 * members.length) / 3)
+  const areRoundsTooShort = interval !== undefined && interval <= MAX_CO_SIGN_AGE_MS
+  if (minimum >= holdingQuorum || areRoundsTooShort) return []
+  return [
+    `Short outages can cost rounds, because a quorum of ${minimum} is under two thirds of the ${members.length} members. ` +
+      `A quorum of ${holdingQuorum} avoids that (--minimum ${holdingQuorum}).`,
+  ]
 }
 
 /** Warns if the record of a day would be too large with these members and pairs. */

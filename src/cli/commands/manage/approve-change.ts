@@ -14,6 +14,7 @@ import {
   describeSettingChanges,
   formatMemberWithStatus,
   getChangeWarnings,
+  getOutageWarnings,
   getRecordSizeWarnings,
 } from '../../../agreements/members/network-descriptions.ts'
 import { formatCount, shortenId } from '../../../lib/text.ts'
@@ -71,6 +72,7 @@ export async function approveChange(
   const description = describeProposal(membership, change)
   const warnings = [
     ...getChangeWarnings(change, isCreating ? undefined : membership.current),
+    ...getOutageWarnings(membership, change),
     ...getRecordSizeWarnings(membership, change),
   ]
   const preview = [

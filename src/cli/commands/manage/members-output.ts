@@ -22,6 +22,7 @@ import {
   describeSettingChanges,
   formatAddCommand,
   getChangeWarnings,
+  getOutageWarnings,
   getRecordSizeWarnings,
 } from '../../../agreements/members/network-descriptions.ts'
 import { formatCount, formatUtcTime, shortenId } from '../../../lib/text.ts'
@@ -124,7 +125,11 @@ function describeCurrentFaultTolerance(membership: MembershipView): readonly str
 function listNetworkWarnings(membership: MembershipView): readonly string[] {
   const { state, current } = membership
   if (current === undefined || state === 'founding') return []
-  return [...getChangeWarnings(current), ...getRecordSizeWarnings(membership, current)]
+  return [
+    ...getChangeWarnings(current),
+    ...getOutageWarnings(membership, current),
+    ...getRecordSizeWarnings(membership, current),
+  ]
 }
 
 function formatMemberTable(context: MembersContext): readonly string[] {
@@ -265,7 +270,11 @@ function describeUpcomingVersion(membership: MembershipView, nowMs: number): rea
 }
 
 function describeFirstVersion(membership: MembershipView, { change }: PendingChange): readonly string[] {
-  const settings = [...describeSettingChanges(undefined, change), ...describeFaultTolerance(undefined, change)]
+  const settings = [
+    ...describeSettingChanges(undefined, change),
+    ...describeFaultTolerance(undefined, change),
+    ...getOutageWarnings(membership, change),
+  ]
   const lines = [
     '',
     'The network starts once the nodes of all these members have signed its first version:',
@@ -310,6 +319,7 @@ function describePendingChange(membership: MembershipView, pendingChange: Pendin
   const details = [
     ...(current === undefined ? [] : describeChange(current, change)),
     ...describeFaultTolerance(current, change),
+    ...getOutageWarnings(membership, change),
     ...getRecordSizeWarnings(membership, change),
     ...describeSignatureClaims(membership, pendingChange),
     ...waitingReasonLines,

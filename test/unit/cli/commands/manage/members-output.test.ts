@@ -27,7 +27,19 @@ function listClaim(claim: Pick<PendingChange, 'comesFirst' | 'claimedBy'>): { te
   return { text: formatListing({ pending }), signedId: getChangeId(signed).slice(0, 10) }
 }
 
+/** Returns the quorum that the listing recommends against outages. */
+function findAdvice(minimum: number, length: number, interval = INTERVAL_MS) {
+  const change = { ...current, minimum, members: Array.from({ length }, () => current.members[0] ?? assert.fail()) }
+  return /outages.*--minimum (\d+)/.exec(formatListing({ current: change, interval }))?.[1]
+}
+
 describe('the member list', () => {
+  it('names the quorum with which short outages cost no rounds', () => {
+    assert.deepEqual([findAdvice(5, 8), findAdvice(6, 10), findAdvice(7, 12)], ['6', '7', '8'])
+    assert.deepEqual([findAdvice(3, 4), findAdvice(6, 8), findAdvice(6, 9)], [undefined, undefined, undefined])
+    assert.equal(findAdvice(5, 8, 60_000), undefined, 'no quorum holds proposals in such short rounds')
+  })
+
   it('shows which signed change blocks another one, who claims to have signed it, and what to run', () => {
     const { text, signedId } = listClaim({ comesFirst: true, claimedBy: [oslo] })
     assert.match(text, /approved, but waiting/)
