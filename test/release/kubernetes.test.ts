@@ -1,4 +1,4 @@
-/** Installs the Helm chart in the cluster that `kubectl` points to. CONTRIBUTING.md explains how to run this test. */
+/** Installs the Helm chart in the cluster that `kubectl` points to. docs/contributing/testing.md explains how to run this test. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'

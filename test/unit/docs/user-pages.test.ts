@@ -5,8 +5,11 @@ import { listDocuments, readRepositoryFile } from '../../helpers/documents.ts'
 const CONTRIBUTOR_PAGES = new Set([
   'CONTRIBUTING.md',
   'docs/contributing/architecture.md',
+  'docs/contributing/common-changes.md',
+  'docs/contributing/releases.md',
   'docs/contributing/simulator.md',
   'docs/contributing/source-folders.md',
+  'docs/contributing/testing.md',
 ])
 const USER_PAGES = listDocuments().filter((page) => !CONTRIBUTOR_PAGES.has(page))
 
