@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { TimeWindow } from '../../../../../../src/api/web/dashboard/chart/chart-data.ts'
+import {
+  MAX_LOADED_ROUNDS,
+  ROUNDS_PER_PAGE,
+  type TimeWindow,
+} from '../../../../../../src/api/web/dashboard/chart/chart-data.ts'
 import { getHeaderStatus } from '../../../../../../src/api/web/dashboard/network/header-status.ts'
 import {
   describePriceChange,
@@ -79,6 +83,30 @@ describe('the page state after an event', () => {
       { ...round, price: '<b>' },
     ])
       assert.deepEqual(withEvent(createLoadedState(mocked), { kind: 'round', data }).rounds, [])
+  })
+
+  it('drops the oldest rounds of a page that stays open, and loads them again for a zoom', () => {
+    const mocked = new SampleNetwork({ rounds: 1 })
+    const template = mocked.getRound('ETH-USD', mocked.newest)
+    const createRound = (round: number): RoundJson => ({
+      ...template,
+      round,
+      startTime: new Date(round * INTERVAL_MS).toISOString(),
+    })
+    const limit = MAX_LOADED_ROUNDS + ROUNDS_PER_PAGE
+    const rounds = Array.from({ length: limit }, (_, age) => createRound(limit - age))
+    const endlessWindow = { fromMs: 0, toMs: Infinity }
+    const full = withZoom({ ...createLoadedState(mocked), isLoaded: true, rounds }, endlessWindow)
+
+    const state = withEvent(full, { kind: 'round', data: createRound(limit + 1) })
+    for (const kept of [state.rounds, state.zoom?.rounds ?? []]) {
+      assert.deepEqual([kept[0]?.round, kept.at(-1)?.round], [limit + 1, 2])
+    }
+    assert.equal(findUnloadedBeforeMs(state), undefined)
+
+    const zoomed = withZoom(state, { fromMs: 0, toMs: 2 * INTERVAL_MS })
+    assert.equal(findUnloadedBeforeMs(zoomed), 2 * INTERVAL_MS)
+    assert.deepEqual(withOlderRounds(zoomed, { rounds: [createRound(1)], next: null }).zoom?.rounds, [createRound(1)])
   })
 
   it('replaces the list of rounds when more than a page of rounds was missed', () => {
