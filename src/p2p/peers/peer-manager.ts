@@ -382,12 +382,14 @@ export class PeerManager {
     return signerPeers
   }
 
-  #onPeerDialFailed({ peerId, dials }: KnownPeer, reason: string): void {
+  #onPeerDialFailed({ peerId, addresses, dials }: KnownPeer, reason: string): void {
     dials.recordFailure(this.#nowMs)
     this.#components.logger.debug('failed to connect to a peer', { peer: peerId, reason })
 
     // If no peer is connected, this node may be the one that is offline. Cap the count, so that it doesn't forget all its peers.
-    if (this.#connectedSinceMs.size === 0) {
+    // A visitor without a saved address, such as a browser, can't bring it back into the network.
+    const isWorthKeeping = addresses.length > 0 || this.#isSignerPeer(peerId)
+    if (this.#connectedSinceMs.size === 0 && isWorthKeeping) {
       dials.consecutiveFailures = Math.min(dials.consecutiveFailures, MAX_DIAL_FAILURES / 2)
       return
     }

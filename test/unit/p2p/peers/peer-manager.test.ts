@@ -328,6 +328,20 @@ describe('PeerManager: other peers', () => {
     assert.equal(host.dials.length, length)
   })
 
+  it('forgets a visitor without a saved address even while no peer is connected, unless it is a signer', async (t) => {
+    const { host, clock } = startManager(t, { bootstrapAddresses: [], isSignerPeer: (peerId) => peerId === B })
+    for (const peerId of [A, B]) {
+      host.connect(peerId)
+      host.discover(peerId)
+      host.identify(peerId)
+      host.disconnect(peerId)
+    }
+    await clock.advance(MAX_DIAL_FAILURES * 60_000)
+    const { length } = host.dials
+    await clock.advance(120_000)
+    assert.deepEqual(new Set(host.dials.slice(length)), new Set([getAddress(B)]))
+  })
+
   it('dials a forgotten peer again when a search reports it, but never the node itself', async (t) => {
     const { host, clock } = startManager(t, { bootstrapAddresses: [] })
     host.connect(B)
