@@ -28,6 +28,32 @@ export async function waitAtMost<T>(clock: Clock, ms: number, task: Promise<T> |
   }
 }
 
+interface CombinedSignal {
+  readonly signal: AbortSignal
+  /** Stops following the sources. Call it when the signal is no longer needed. */
+  readonly release: () => void
+}
+
+/**
+ * Returns a signal that aborts when any of the sources does. If a source is long-lived, use this instead of
+ * `AbortSignal.any`, which leaks: Node.js 24.11 keeps an entry for each call, and later releases still keep a signal that
+ * a socket goes on listening to.
+ */
+export function combineSignals(sources: readonly (AbortSignal | undefined)[]): CombinedSignal {
+  const controller = new AbortController()
+  function forwardAbort(): void {
+    const abortedSource = sources.find((source) => source?.aborted === true)
+    if (abortedSource !== undefined) controller.abort(abortedSource.reason)
+  }
+  function release(): void {
+    for (const source of sources) source?.removeEventListener('abort', forwardAbort)
+  }
+
+  forwardAbort()
+  for (const source of sources) source?.addEventListener('abort', forwardAbort)
+  return { signal: controller.signal, release }
+}
+
 interface TimeoutOptions {
   readonly clock: Clock
   readonly ms: number
@@ -40,18 +66,14 @@ interface TimeoutOptions {
 /** Runs a task with a signal that aborts after `ms` milliseconds. It is up to the task to react to that signal. */
 export async function withTimeout<T>(options: TimeoutOptions, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const { clock, ms, signal, reason } = options
-  // `AbortSignal.any` would leak: sockets keep listening to the signal after the task ends, so Node.js would never free it.
-  const controller = new AbortController()
-  const forwardAbort = (): void => controller.abort(signal?.reason)
-  if (signal?.aborted === true) forwardAbort()
-  signal?.addEventListener('abort', forwardAbort)
-
-  const cancelTimer = clock.after(ms, () => controller.abort(reason?.()))
+  const timeout = new AbortController()
+  const combined = combineSignals([signal, timeout.signal])
+  const cancelTimer = clock.after(ms, () => timeout.abort(reason?.()))
   try {
-    return await task(controller.signal)
+    return await task(combined.signal)
   } finally {
     cancelTimer()
-    signal?.removeEventListener('abort', forwardAbort)
+    combined.release()
   }
 }
 

@@ -1,3 +1,4 @@
+import { combineSignals } from '../../lib/async.ts'
 import { type BackoffOptions, computeRetryDelayMs } from '../../lib/backoff.ts'
 import type { Components } from '../../lib/components.ts'
 import type { Observation } from '../../protocol/price.ts'
@@ -142,10 +143,15 @@ export class PriceQueue {
     const failedPairs = options.pairs().filter((pair) => failures.some((failure) => failure.pair === pair))
     if (failedPairs.length === 0) return
 
-    for await (const response of retries.watch(failedPairs, AbortSignal.any([options.signal, this.#stopping.signal]))) {
-      this.#record(response)
-      for (const listener of this.#listeners) listener()
-      yield { ...response, retryInMs: retries.estimateDelayMs(options.pairs()) }
+    const { signal, release } = combineSignals([options.signal, this.#stopping.signal])
+    try {
+      for await (const response of retries.watch(failedPairs, signal)) {
+        this.#record(response)
+        for (const listener of this.#listeners) listener()
+        yield { ...response, retryInMs: retries.estimateDelayMs(options.pairs()) }
+      }
+    } finally {
+      release()
     }
   }
 

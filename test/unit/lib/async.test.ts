@@ -1,10 +1,48 @@
 import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { createSerialQueue, mapInParallel, raceSignal, waitAtMost, withTimeout } from '../../../src/lib/async.ts'
+import {
+  combineSignals,
+  createSerialQueue,
+  mapInParallel,
+  raceSignal,
+  waitAtMost,
+  withTimeout,
+} from '../../../src/lib/async.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 
 const never = new Promise<never>(() => undefined)
+
+describe('combineSignals', () => {
+  it('aborts with the reason of a source, even of one that is already aborted', () => {
+    const source = new AbortController()
+    const sources = [new AbortController().signal, undefined, source.signal]
+    const { signal } = combineSignals(sources)
+    assert.equal(signal.aborted, false)
+    source.abort('stopped')
+    assert.equal(signal.reason, 'stopped')
+    assert.equal(combineSignals(sources).signal.reason, 'stopped')
+  })
+
+  it('leaves no listener once it is released', () => {
+    const { signal } = new AbortController()
+    combineSignals([signal]).release()
+    assert.deepEqual(getEventListeners(signal, 'abort'), [])
+  })
+
+  it('replaces AbortSignal.any wherever that would leak', () => {
+    const harmlessUses = new Set([
+      'db/embedded/embedded-postgres.ts', // It is called once.
+      'p2p/peers/dialer.ts', // Both sources end with the dial.
+    ])
+    const cwd = join(import.meta.dirname, '../../../src')
+    const files = globSync('**/*.ts', { cwd }).filter((file) => !harmlessUses.has(file))
+    const leakingFiles = files.filter((file) => readFileSync(join(cwd, file), 'utf8').includes('AbortSignal.any('))
+    assert.deepEqual(leakingFiles, [])
+  })
+})
 
 describe('raceSignal', () => {
   it('returns the result or error of the task and leaves no listener', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { InvalidDataLengthError } from '@libp2p/utils'
+import { raceSignal } from '../../../../src/lib/async.ts'
 import { SLICE_MS } from '../../../../src/lib/time-slices.ts'
 import { MAX_RETRIES, PeerExchange } from '../../../../src/p2p/sync/peer-exchange.ts'
 import {
@@ -85,6 +86,25 @@ describe('PeerExchange', () => {
       await clock.advance(1_000)
       assert.deepEqual(oversized, expected)
     }
+  })
+
+  it('aborts an unanswered request after a timeout, and when it stops', async (t) => {
+    const signals: AbortSignal[] = []
+    const { clock, exchange } = startExchange(t, 0, {
+      request(_peerId, _request, signal) {
+        signals.push(signal)
+        return raceSignal(new Promise<never>(() => undefined), signal)
+      },
+    })
+    exchange.scheduleBroadcast()
+    await clock.advance(11_000)
+    assert.equal(signals[0]?.aborted, true)
+
+    exchange.scheduleBroadcast()
+    await clock.advance(5_000)
+    assert.equal(signals.at(-1)?.aborted, false)
+    exchange.stop()
+    assert.equal(signals.at(-1)?.aborted, true)
   })
 
   it('reads only a request that its peer can afford', async (t) => {
