@@ -10,7 +10,7 @@ restore_dump() {
 check_dump() {
   [ -e "$BACKUP/prices.dump" ] ||
     fail 'the backup has no prices.dump. Set GP_DATABASEURL if you use your own Postgres, or pass --keep-database'
-  restore_dump --check docker run --rm -i --network none "$POSTGRES_IMAGE"
+  restore_dump --check docker run --rm -i --network none --log-driver none "$POSTGRES_IMAGE"
 }
 
 # Connects from a second container, because the server doesn't ask local connections for a password.
