@@ -13,10 +13,25 @@ print_time() { date -u +%Y-%m-%dT%H%M%SZ; }
 
 print_release() { sed -n 's/^  "version": "\(.*\)",.*/\1/p' package.json; }
 
+# Takes a path that the script has created. If it is in the clone, it must stay usable without sudo.
+give_to_clone_owner() {
+  [ "$(id -u)" -eq 0 ] || return 0
+  case $(cd "$(dirname "$1")" && pwd -P)/ in "$(pwd -P)"/*) ;; *) return 0 ;; esac
+  # shellcheck disable=SC2012 # The options of `stat` differ between Linux and macOS.
+  owner=$(ls -nd . | awk '{ print $3 ":" $4 }')
+  chown -hRP "$owner" "$1" || echo "Warning: cannot give $1 to the clone's owner, who may need sudo to use it." >&2
+}
+
 # The folder ignores itself, so that it also stays out of Git after going back to release 1.8.
 create_backups_folder() {
-  mkdir -p backups
-  [ -e backups/.gitignore ] || echo '*' > backups/.gitignore
+  if [ ! -d backups ]; then
+    mkdir -p backups
+    give_to_clone_owner backups
+  fi
+  if [ ! -e backups/.gitignore ] && [ ! -L backups/.gitignore ]; then
+    echo '*' > backups/.gitignore || fail "cannot write to $PWD/backups. Check its owner and free space"
+    give_to_clone_owner backups/.gitignore
+  fi
 }
 
 # Takes the output of `docker compose config`.
