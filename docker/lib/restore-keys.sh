@@ -23,8 +23,7 @@ read_volume() {
 
 unpack_keys() {
   [ -f "$BACKUP/keys.tar" ] || fail "$BACKUP has no keys.tar. Pass the folder of one backup"
-  mkdir "$WORK/keys"
-  tar -xf "$BACKUP/keys.tar" -C "$WORK/keys" || fail 'keys.tar is corrupt. Use another copy'
+  unpack keys
   for directory in "$WORK"/keys/data/node*; do
     for file in "$WORK/keys/signers/signers.txt" "$directory/signing-key.json" "$directory/signing-key.password"; do
       [ -s "$file" ] || fail "keys.tar has no ${file#"$WORK/keys/"}. Use another copy"
