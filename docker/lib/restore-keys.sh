@@ -32,6 +32,15 @@ unpack_keys() {
   done
 }
 
+# Takes the name of our image. Decrypts every key of the backup, and prints its address.
+open_keys() {
+  docker run --rm -i --pull never --network none --log-driver none --tmpfs /tmp --entrypoint sh "$1" -ec '
+    cd /tmp
+    tar -xf -
+    for key in data/node*/signing-key.json; do gossip-price keys show --address-only --key-file "$key"; done
+  ' < "$BACKUP/keys.tar" || fail 'cannot open every key in keys.tar. If the error above is about a key, use another backup'
+}
+
 # Lists the nodes whose volumes the `keys` service mounts.
 list_nodes() { print_service keys | sed -n 's|^ *target: /data/||p'; }
 

@@ -43,12 +43,13 @@ compose_test() {
   docker compose --progress quiet --project-name "$test_project" --file docker/lib/test-backup.yaml --env-file /dev/null "$@" < /dev/null
 }
 
-test_dump() {
-  [ -e "$BACKUP/prices.dump" ] || fail 'the keys and settings are readable, but the backup has no prices.dump to test'
+test_backup() {
   test_project=gossip-price-test-$(date +%s)-$$
   trap 'rm -rf "$WORK"; compose_test down --volumes --remove-orphans --rmi local' EXIT
-  echo "Restoring the dump in the temporary project $test_project..."
+  echo "Testing the backup in the temporary project $test_project..."
   compose_test build
+  addresses=$(open_keys "$(compose_test config --images | grep -F "$test_project")")
+  [ -e "$BACKUP/prices.dump" ] || fail 'the keys and settings are readable, but the backup has no prices.dump to test'
   compose_test up --wait postgres
   restore_dump docker exec -i "$(compose_test ps --quiet postgres)"
   # The dump may be from an earlier release.
@@ -56,5 +57,11 @@ test_dump() {
   compose_test run --rm -T cli verify || fail 'the prices in the backup did not pass verification'
   newest=$(compose_test run --rm -T cli prices --limit 1)
   [ -n "$newest" ] || fail 'the backup contains no prices'
-  printf '\nThe backup works. Its newest price is:\n%s\n' "$newest"
+  signed_price=$(compose_test exec -T postgres psql -U postgres -d prices -Atc "
+    SELECT id FROM prices, jsonb_array_elements(sign_data) AS entry WHERE strpos(lower('$addresses'), entry ->> 'signer') > 0 LIMIT 1")
+  if [ -n "$signed_price" ]; then
+    printf '\nThe backup works. Its newest price is:\n%s\n' "$newest"
+  else
+    echo 'Warning: none of the keys in keys.tar has signed a price in prices.dump. Check that both are from the same cluster.' >&2
+  fi
 }
