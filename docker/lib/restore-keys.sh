@@ -100,12 +100,7 @@ confirm_replacing_keys() {
   [ -n "$NODES_WITH_OTHER_KEY" ] || return 0
   echo "These nodes of the cluster $COMPOSE_PROJECT_NAME have other keys than the backup:$NODES_WITH_OTHER_KEY."
   echo 'That is expected if you started it after losing its volumes. The keys will be set aside, and their prices will no longer count.'
-  printf 'Replace the keys? [y/N] '
-  read -r answer || echo
-  case $answer in
-    [yY] | [yY][eE][sS]) ;;
-    *) fail 'replacing the keys was not confirmed. Answer yes, or pass --yes' ;;
-  esac
+  confirm_replacing 'the keys'
 }
 
 # Unlike `docker compose stop`, this also finds nodes that are no longer in the Compose file.

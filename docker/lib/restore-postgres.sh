@@ -13,6 +13,17 @@ check_dump() {
   restore_dump --check docker run --rm -i --network none --log-driver none "$POSTGRES_IMAGE"
 }
 
+# A cluster that is down has no containers, so it may be another clone's.
+confirm_replacing_database() {
+  [ -t 0 ] && has_volume postgres || return 0
+  list_project_directories "$COMPOSE_PROJECT_NAME" > "$WORK/directories"
+  while read -r directory; do
+    if is_this_clone "$directory"; then return; fi
+  done < "$WORK/directories"
+  echo "The cluster $COMPOSE_PROJECT_NAME already has a database, which may belong to another clone. To only try the backup, pass --test."
+  confirm_replacing 'the database'
+}
+
 # Connects from a second container, because the server doesn't ask local connections for a password.
 accepts_new_password() {
   docker compose --progress quiet --env-file "$NEW_ENV" run --rm --no-deps -T postgres \
