@@ -1,7 +1,7 @@
 # The temporary project of `restore.sh --test`. It uses no variables and has no network, so it can't reach a real cluster.
 services:
   postgres:
-    image: postgres:17
+    image: postgres:17-trixie
     network_mode: none
     environment:
       POSTGRES_PASSWORD: test
