@@ -17,6 +17,7 @@ export function listDocuments(): string[] {
     'CONTRIBUTING.md',
     'README.md',
     'SECURITY.md',
+    'docker/README.md',
     ...listPackagedFiles('docs').filter((path) => path.endsWith('.md')),
   ]
 }
