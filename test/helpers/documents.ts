@@ -17,7 +17,6 @@ export function listDocuments(): string[] {
     'CONTRIBUTING.md',
     'README.md',
     'SECURITY.md',
-    'docker/README.md',
     ...listPackagedFiles('docs').filter((path) => path.endsWith('.md')),
   ]
 }

@@ -112,6 +112,16 @@ it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
     await clone.assertRefuses(`${RESTORE} --yes ../four-signers`, /missing from the backup/)
   })
 
+  await step('refuses a backup whose last key cannot be opened', async () => {
+    await clone.run(`
+      cp -R ../backup ../locked; cd ../locked; tar -xf keys.tar
+      echo wrong > data/node5/signing-key.password
+      tar -cf keys.tar signers data`)
+    for (const option of ['--yes', '--test']) {
+      await clone.assertRefuses(`${RESTORE} ${option} ../locked`, /node5[\s\S]*cannot open every key/)
+    }
+  })
+
   await step('is safe from a second clone', async () => {
     const second = new ComposeClone(join(parent, 'second'))
     await second.create()
@@ -148,6 +158,9 @@ it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
       await clone.run(START)
       const listPrices = 'docker compose exec -T node1 gossip-price prices'
       await until(async () => (await clone.run(listPrices)).includes('ETH-USD'), 'the new keys have signed', PATIENCE)
+
+      await clone.run(`${BACK_UP}; mv backups/* ../other-keys; cp ../backup/prices.dump ../other-keys`)
+      assert.match(await clone.run(`${RESTORE} --test ../other-keys 2>&1`), /none of the keys/)
 
       await clone.assertRefuses(`${RESTORE} ../1.8`, /key for node5/)
       await clone.addFifthService()

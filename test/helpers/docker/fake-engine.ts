@@ -34,6 +34,12 @@ export async function createFakeEngine(t: TestContext, initialFiles: Readonly<Re
     }
   }
 
+  /** Puts a shell script first on the PATH. */
+  function addProgram(name: string, script: string): void {
+    write({ [`bin/${name}`]: `#!/bin/sh\n${script}` })
+    chmodSync(find(`bin/${name}`), 0o755)
+  }
+
   function run(command: string, failing = ''): Promise<CliResult> {
     write({ 'engine/calls': '' })
     const env = { PATH: `${root}/bin:${process.env['PATH']}`, ENGINE: `${root}/engine`, TMPDIR: root, FAILING: failing }
@@ -52,14 +58,13 @@ export async function createFakeEngine(t: TestContext, initialFiles: Readonly<Re
   }
 
   write({
-    'bin/docker': readRepositoryFile('test/helpers/docker/fake-docker.sh'),
     'clone/package.json': readRepositoryFile('package.json'),
     'clone/docker-compose.yaml': 'backed up',
     'clone/.env': 'GP_NETWORK=backed-up\n',
     ...createVolumes('a', 'b'),
     ...initialFiles,
   })
-  chmodSync(find('bin/docker'), 0o755)
+  addProgram('docker', readRepositoryFile('test/helpers/docker/fake-docker.sh'))
   for (const path of SCRIPTS) cpSync(join(ROOT, path), join(root, 'clone', path), { recursive: true })
 
   return {
@@ -67,6 +72,7 @@ export async function createFakeEngine(t: TestContext, initialFiles: Readonly<Re
     write,
     run,
     succeed,
+    addProgram,
     read: (pattern: string) => readFileSync(find(pattern), 'utf8'),
     readMode: (pattern: string) => statSync(find(pattern)).mode & 0o777,
     remove: (pattern: string) => rmSync(find(pattern), { recursive: true }),
