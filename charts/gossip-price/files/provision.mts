@@ -55,7 +55,12 @@ function writeToVolume(name: string, content: string): void {
 }
 
 function getAddress(keystore: string): string {
-  return `0x${JSON.parse(keystore).address}`
+  try {
+    return `0x${JSON.parse(keystore).address}`
+  } catch {
+    // Node.js would print the parser's input to the pod's log, so its error is not passed on.
+    throw new Error('a signing key in the Secret or the volume is not a JSON keystore. Restore it from your backup')
+  }
 }
 
 /** Restores or generates this signer's key, and adds it to the entries. An existing key is never replaced. */

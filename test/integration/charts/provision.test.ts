@@ -82,5 +82,10 @@ describe("the init container of the chart's signers", () => {
       await assert.rejects(startPod(0), new RegExp(addresses.join('.*')))
       assert.equal(await readKeystore(0), keystores[0])
     })
+
+    await t.test("and doesn't log a key that it cannot parse", async () => {
+      secret.data['signer-0.json'] = btoa('raw-private-key')
+      await assert.rejects(startPod(0), (error: Error) => !error.message.includes('raw-private-key'))
+    })
   })
 })

@@ -52,7 +52,8 @@ async function loseServer(t: TestContext, backUp: string) {
   )
   await shell.succeed(backUp, lost.url)
   await lost.stop()
-  return { shell, url: (await startOwnPostgres(t)).url }
+  const { url, directory } = await startOwnPostgres(t)
+  return { shell, url, logFile: join(directory, 'postgres.log') }
 }
 
 describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
@@ -102,6 +103,17 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
     await writeFile(path, roles)
     await shell.succeed(RECIPES.Helm.restore, url)
     await assertReaderCanRead(url, 'first')
+  })
+
+  it("keeps a password's hash out of the server's log if a role cannot be restored", async (t) => {
+    const { shell, url, logFile } = await loseServer(t, RECIPES.Helm.backUp)
+    const path = join(shell.directory, 'roles.sql')
+    const roles = await readFile(path, 'utf8')
+    await writeFile(path, roles.replace('ALTER ROLE prices_reader WITH', 'ALTER ROLE missing_role WITH'))
+    assert.notEqual((await shell.run(RECIPES.Helm.restore, url)).exitCode, 0)
+    const log = await readFile(logFile, 'utf8')
+    assert.match(log, /missing_role/)
+    assert.doesNotMatch(log, /SCRAM/)
   })
 
   it('names the roles that it creates, and says which are superusers', async (t) => {
