@@ -1,13 +1,25 @@
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { chmodSync, cpSync, globSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { TestContext } from 'node:test'
 import type { CliResult } from '../cli/run-cli.ts'
 import { ROOT, readRepositoryFile } from '../documents.ts'
+import { skipUnless } from '../required-tools.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
 const SCRIPTS = ['docker/backup.sh', 'docker/restore.sh', 'docker/lib', 'sql/restore-database.sh']
+
+export const SURVIVING_DATABASE = {
+  'clone/.env': 'POSTGRES_PASSWORD=first',
+  'engine/postgres': 'POSTGRES_PASSWORD=first',
+}
+
+export const NEEDS_TERMINAL = {
+  skip: skipUnless(spawnSync('script', ['--version']).status === 0, 'needs script from util-linux'),
+}
+
+export const onTerminal = (command: string): string => `script -qec '${command}' /dev/null`
 
 export const toAddress = (digit: string): string => `0x${digit.repeat(40)}`
 
