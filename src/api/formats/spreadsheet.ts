@@ -14,7 +14,8 @@ interface ColumnFormat {
 
 const TIME_FORMAT: ColumnFormat = { width: 20, numFmt: 'yyyy-mm-dd hh:mm:ss', parse: (text) => new Date(text) }
 const DAY_FORMAT: ColumnFormat = { width: 12, numFmt: 'yyyy-mm-dd', parse: (text) => new Date(text) }
-const PRICE_FORMAT: ColumnFormat = { width: 14, numFmt: '0.0###############', parse: Number }
+/** A day's mean has all 15 digits that a spreadsheet keeps. In a narrower column, it would appear as `###`. */
+const PRICE_FORMAT: ColumnFormat = { width: 20, numFmt: '0.0###############', parse: Number }
 
 /** The formats by column name. A column that is not listed keeps the type that it has in JSON. */
 const COLUMN_FORMATS: Readonly<Record<string, ColumnFormat>> = {

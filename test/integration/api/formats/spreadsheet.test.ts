@@ -78,6 +78,12 @@ describe('a spreadsheet', () => {
     ])
   })
 
+  it("has room for all digits of a day's mean", async () => {
+    const mean = '2972.97123456789'
+    const { sheets } = await readXlsx(await buffer(createSpreadsheet({ columns: ['mean'], rows: [{ mean }] })))
+    assert.ok((sheets[0]?.columns?.[0]?.width ?? 0) > mean.length)
+  })
+
   it('contains the whole range instead of one page when requested over HTTP', async (t) => {
     const { url } = await serve(t, 3)
     const { status, file } = await download(url)
