@@ -11,6 +11,7 @@ import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { DAY_MS, SIGNERS, createUpload, openPhone, serve } from '../helpers/browser/value-page.ts'
 import * as fc from '../helpers/fast-check.ts'
 import { LAYOUTS, arbitraryLedger, chooseAnswers, getRightTotal } from '../helpers/addons/payments/generated-ledgers.ts'
+import { SHEET_PATH, createFormulaLedger, unpackParts } from '../helpers/addons/payments/workbooks.ts'
 
 /** Returns the questions that the page has added since the last call, or an empty list once it shows the review. */
 async function waitForQuestions(page: Page) {
@@ -27,6 +28,24 @@ async function waitForQuestions(page: Page) {
       }
     }),
   )
+}
+
+/** Downloads one of the result's files, and returns its path. */
+async function saveResult(page: Page, index: number, directory: string): Promise<string> {
+  const [download] = await Promise.all([page.waitForEvent('download'), page.locator('#result a').nth(index).click()])
+  const file = join(directory, download.suggestedFilename())
+  await download.saveAs(file)
+  return file
+}
+
+async function openCheckPage(page: Page, directory: string): Promise<void> {
+  const { text } = await createCheckPage({
+    network: 'test-network',
+    client: { network: 'test-network', signers: SIGNERS, minimum: 3 },
+    versions: [],
+  })
+  await writeFile(join(directory, 'check.html'), text)
+  await page.goto(pathToFileURL(join(directory, 'check.html')).href)
 }
 
 describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
@@ -54,14 +73,8 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page), sent], [[], 0, []])
 
     const directory = await temporaryDirectory(t)
-    const save = async (index: number): Promise<string> => {
-      const [download] = await Promise.all([page.waitForEvent('download'), links.nth(index).click()])
-      const file = join(directory, download.suggestedFilename())
-      await download.saveAs(file)
-      return file
-    }
-    const valued = await save(0)
-    const proof = await save(1)
+    const valued = await saveResult(page, 0, directory)
+    const proof = await saveResult(page, 1, directory)
     assert.match(
       await readFile(valued, 'utf8'),
       new RegExp(`^Datum;Betrag;Preis;Proof code;Price.*\\n${day} 10:05;10;1,234;1-\\w+;2,9\\d+;29,\\d\\d;`),
@@ -71,13 +84,7 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page)], [[], 0])
 
     // The person who checks the proof also drops the table on the check page.
-    const { text: check } = await createCheckPage({
-      network: 'test-network',
-      client: { network: 'test-network', signers: SIGNERS, minimum: 3 },
-      versions: [],
-    })
-    await writeFile(join(directory, 'check.html'), check)
-    await page.goto(pathToFileURL(join(directory, 'check.html')).href)
+    await openCheckPage(page, directory)
     // The page finds a table's proof by content, whatever the files are called.
     const table = await readFile(valued, 'utf8')
     await page.setInputFiles('#files', [
@@ -93,6 +100,26 @@ describe('the payments page', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await page.locator('article.good').count(), 0)
     assert.match((await page.locator('#summary').textContent()) ?? '', /^✕ .*table/)
     assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page)], [[], 0])
+  })
+
+  it('only adds to a workbook, and the check page accepts the copy', async (t) => {
+    const { url } = await serve(t)
+    const page = await openPhone(t, url)
+    const day = new Date(Date.now() - 3 * DAY_MS).toISOString().slice(0, 10)
+    const buffer = await createFormulaLedger(day, { 'xl/media/image9.emf': 'a logo' })
+    await page.setInputFiles('#file', { name: 'april.xlsx', mimeType: '', buffer })
+    await page.click('#confirm')
+
+    const directory = await temporaryDirectory(t)
+    const valued = await saveResult(page, 0, directory)
+    const proof = await saveResult(page, 1, directory)
+    const parts = await unpackParts(await readFile(valued))
+    assert.equal(parts['xl/media/image9.emf'], 'a logo')
+    assert.ok(parts[SHEET_PATH]?.includes('<f t="shared" si="1"/><v>2</v>'))
+
+    await openCheckPage(page, directory)
+    await page.setInputFiles('#files', [proof, valued])
+    await page.locator('article.good .tables').waitFor()
   })
 
   it("offers no proof while it can't load the network's versions, and does once it can", async (t) => {

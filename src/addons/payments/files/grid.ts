@@ -55,6 +55,7 @@ export interface Spreadsheet {
    * Returns the content of the file with columns appended to its grids.
    *
    * @param decimalMark - for the numbers that are added to a CSV file. The default depends on the file's separator.
+   * @throws {SpreadsheetError} if a workbook is corrupt, or has no room for the columns
    */
   write(added: ReadonlyMap<Grid, AddedCells>, decimalMark?: '.' | ','): Promise<Uint8Array>
 }
@@ -92,6 +93,12 @@ const formatDateCell = memoize((date: Date): string => {
   const isoTime = date.toJSON() ?? 'no date'
   return isoTime.slice(0, 19).replace('T00:00:00', '').replace('T', ' ')
 })
+
+export function formatAddedCell(cell: AddedCell): string {
+  if (cell === undefined) return ''
+  if ('decimal' in cell) return cell.decimal
+  return 'time' in cell ? cell.time : cell.text
+}
 
 export function isFilled(cell: Cell | undefined): boolean {
   return (cell ?? '') !== ''

@@ -1,6 +1,6 @@
 import { readCsv } from './csv.ts'
 import { SpreadsheetError, type Spreadsheet } from './grid.ts'
-import { MAX_FILE_BYTES, createLimitError } from './limits.ts'
+import { MAX_FILE_BYTES, VALUED_SIZE_FACTOR, createLimitError } from './limits.ts'
 
 /** A file that the user has supplied. */
 export interface NamedBytes {
@@ -23,16 +23,25 @@ const MAGIC_BYTES = {
  * @throws {SpreadsheetError} if the file has another format or is too large. The message starts with the file's name.
  */
 export async function openSpreadsheet({ name, bytes }: NamedBytes, { isValued = false } = {}): Promise<Spreadsheet> {
-  requireFileSizeLimit(name, isValued ? bytes.length / 2 : bytes.length)
+  const sizeFactor = isValued ? VALUED_SIZE_FACTOR : 1
+  requireFileSizeLimit(name, bytes.length / sizeFactor)
+  const file = await addNameToErrors(name, readSpreadsheet(bytes, sizeFactor))
+  return {
+    grids: file.grids,
+    write: async (added, decimalMark) => addNameToErrors(name, file.write(added, decimalMark)),
+  }
+}
+
+async function addNameToErrors<Result>(name: string, result: Promise<Result>): Promise<Result> {
   try {
-    return await readSpreadsheet(bytes)
+    return await result
   } catch (cause) {
     if (!(cause instanceof SpreadsheetError)) throw cause
     throw new SpreadsheetError(`${name}: ${cause.message}`, { cause })
   }
 }
 
-async function readSpreadsheet(bytes: Uint8Array): Promise<Spreadsheet> {
+async function readSpreadsheet(bytes: Uint8Array, sizeFactor: number): Promise<Spreadsheet> {
   const magic = String.fromCharCode(...bytes.subarray(0, 4))
   if (magic === MAGIC_BYTES.compoundFile) {
     throw new SpreadsheetError(
@@ -43,8 +52,8 @@ async function readSpreadsheet(bytes: Uint8Array): Promise<Spreadsheet> {
   if (magic !== MAGIC_BYTES.zip) return readCsv(bytes)
 
   // The workbook library is large, so it is only loaded when it is needed.
-  const { readWorkbook } = await import('./workbook.ts')
-  return readWorkbook(bytes)
+  const { readWorkbook } = await import('./xlsx/workbook.ts')
+  return readWorkbook(bytes, sizeFactor)
 }
 
 /** @throws {SpreadsheetError} if a file of this size is too large to read */

@@ -1,77 +1,45 @@
-import { InvalidDataError } from '../../../lib/errors.ts'
+import { Uint8ArrayReader, Uint8ArrayWriter, ZipReader, ZipWriter } from '@zip.js/zip.js/lib/zip-core-custom.js'
+import { createLimitError } from './limits.ts'
 
-/** A file in a ZIP archive. */
-export interface ZipEntry {
-  readonly name: string
-  /** The size after decompression, according to the archive. */
-  readonly size: number
-  read(): Promise<Uint8Array>
-}
+// This entry point of zip.js contains neither workers nor WebAssembly. It uses the compression of Node.js or the browser.
 
-// The byte offsets of the fields that are needed, in the three kinds of ZIP record. `length` is the size of a record's fixed part.
-
-/** The "end of central directory" record, which is the last record of an archive. */
-const END_RECORD = { entryCount: 10, directoryOffset: 16, length: 22 }
-const END_RECORD_SIGNATURE = 0x06_05_4b_50
-/** An entry of the central directory. It is followed by the file's name, an extra field and a comment. */
-const DIRECTORY_ENTRY = {
-  compressedSize: 20,
-  size: 24,
-  nameLength: 28,
-  extraLength: 30,
-  commentLength: 32,
-  localHeaderOffset: 42,
-  length: 46,
-}
-/** The header before a file's data. It is followed by the file's name and an extra field. */
-const LOCAL_HEADER = { method: 8, nameLength: 26, extraLength: 28, length: 30 }
-const METHOD_UNCOMPRESSED = 0
+/** The content of each file in a ZIP archive by its path, in the order of the archive. */
+export type ZipFiles = ReadonlyMap<string, Uint8Array>
 
 /**
- * Lists the files in a ZIP archive. They are read with the decompressor that is built into Node.js and browsers.
+ * Unpacks all files of an archive into memory, and checks their sizes and checksums.
  *
- * @throws {InvalidDataError | RangeError} if the archive is truncated or empty
+ * @throws {SpreadsheetError} if the files together are larger than `maxBytes`
+ * @throws {Error} if the archive is corrupt
  */
-export function listZipEntries(bytes: Uint8Array): readonly ZipEntry[] {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  const readUint16 = (offset: number): number => view.getUint16(offset, true)
-  const readUint32 = (offset: number): number => view.getUint32(offset, true)
+export async function unpackZip(bytes: Uint8Array, maxBytes: number): Promise<ZipFiles> {
+  // The stricter modes reject unusual names and headers, which are harmless as long as nothing is extracted to a disk.
+  const reader = new ZipReader(new Uint8ArrayReader(bytes), {
+    strictness: 'tolerant',
+    checkCrc32: true,
+    useWebWorkers: false,
+  })
+  const entries = await reader.getEntries()
+  // zip.js stops as soon as a file exceeds its declared size, so an archive can't evade the limit by understating it.
+  const totalBytes = entries.reduce((sum, { uncompressedSize }) => sum + uncompressedSize, 0)
+  if (totalBytes > maxBytes) throw createLimitError(maxBytes / 1e6, 'MB when unpacked')
 
-  async function readFile(headerOffset: number, compressedSize: number): Promise<Uint8Array> {
-    const nameLength = readUint16(headerOffset + LOCAL_HEADER.nameLength)
-    const extraLength = readUint16(headerOffset + LOCAL_HEADER.extraLength)
-    const dataStart = headerOffset + LOCAL_HEADER.length + nameLength + extraLength
-    const data = new Uint8Array(bytes.subarray(dataStart, dataStart + compressedSize))
-    if (readUint16(headerOffset + LOCAL_HEADER.method) === METHOD_UNCOMPRESSED) return data
-
-    const stream = new Blob([data]).stream().pipeThrough(new DecompressionStream('deflate-raw'))
-    return new Uint8Array(await new Response(stream).arrayBuffer())
+  const files = new Map<string, Uint8Array>()
+  for (const entry of entries) {
+    if (!entry.directory) files.set(entry.filename, await entry.getData(new Uint8ArrayWriter()))
   }
+  return files
+}
 
-  const endRecord = bytes.findLastIndex(
-    (_, offset) => offset <= bytes.length - END_RECORD.length && readUint32(offset) === END_RECORD_SIGNATURE,
-  )
-  if (endRecord === -1) throw new InvalidDataError('the ZIP archive has no central directory')
-
-  // Sizes are read from the central directory, because an archive that was written as a stream has none in its local headers.
-  const entries: ZipEntry[] = []
-  // Reading at least one entry makes an empty archive throw, just like a truncated archive.
-  const entryCount = Math.max(1, readUint16(endRecord + END_RECORD.entryCount))
-  let entryOffset = readUint32(endRecord + END_RECORD.directoryOffset)
-  while (entries.length < entryCount) {
-    const nameStart = entryOffset + DIRECTORY_ENTRY.length
-    const nameEnd = nameStart + readUint16(entryOffset + DIRECTORY_ENTRY.nameLength)
-    const compressedSize = readUint32(entryOffset + DIRECTORY_ENTRY.compressedSize)
-    const headerOffset = readUint32(entryOffset + DIRECTORY_ENTRY.localHeaderOffset)
-    entries.push({
-      name: new TextDecoder().decode(bytes.subarray(nameStart, nameEnd)),
-      size: readUint32(entryOffset + DIRECTORY_ENTRY.size),
-      read: () => readFile(headerOffset, compressedSize),
-    })
-
-    const extraLength = readUint16(entryOffset + DIRECTORY_ENTRY.extraLength)
-    const commentLength = readUint16(entryOffset + DIRECTORY_ENTRY.commentLength)
-    entryOffset = nameEnd + extraLength + commentLength
+/** Creates an archive without optional features of the ZIP format, which not every reader supports. */
+export async function packZip(files: ZipFiles, { compress = true } = {}): Promise<Uint8Array> {
+  const writer = new ZipWriter(new Uint8ArrayWriter(), {
+    dataDescriptor: false,
+    extendedTimestamp: false,
+    useWebWorkers: false,
+  })
+  for (const [path, content] of files) {
+    await writer.add(path, new Uint8ArrayReader(content), compress ? {} : { level: 0 })
   }
-  return entries
+  return writer.close()
 }

@@ -4,7 +4,15 @@ import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
 import { isDate } from '../cells/dates.ts'
 import { formatLocalDateTime } from '../cells/time-zones.ts'
 import { type Column, requireColumn } from '../files/columns.ts'
-import { type AddedCell, type AddedCells, type Cell, type Grid, formatCell, isFilled } from '../files/grid.ts'
+import {
+  type AddedCell,
+  type AddedCells,
+  type Cell,
+  type Grid,
+  formatAddedCell,
+  formatCell,
+  isFilled,
+} from '../files/grid.ts'
 import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import type { PaymentPrice } from '../valuation/day-prices.ts'
 import type { OfficialRates } from '../valuation/official-rates.ts'
@@ -110,12 +118,6 @@ function getPriceTimeMs({ computed, verifiedPrice }: PaymentPrice): number {
 function formatPriceId({ computed, verifiedPrice }: PaymentPrice): string {
   if (computed !== undefined) return `${UNISWAP.computedLabel}: block ${computed.block}`
   return verifiedPrice === undefined ? MEAN_PRICE_ID : shortenId(verifiedPrice.id)
-}
-
-function formatAddedCell(cell: AddedCell): string {
-  if (cell === undefined) return ''
-  if ('decimal' in cell) return cell.decimal
-  return 'time' in cell ? cell.time : cell.text
 }
 
 /** Returns the added cells for a sheet's header row and for its rows without a value, which only show why they have none. */

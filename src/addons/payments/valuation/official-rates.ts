@@ -5,7 +5,7 @@ import { parseCellTime } from '../cells/dates.ts'
 import { readCsv } from '../files/csv.ts'
 import { SpreadsheetError, formatCell } from '../files/grid.ts'
 import type { NamedBytes } from '../files/open-spreadsheet.ts'
-import { type ZipEntry, listZipEntries } from '../files/zip.ts'
+import { MAX_UNPACKED_BYTES } from '../files/limits.ts'
 
 /** The search for the most recent rate covers this many days. Banks are never closed for a whole week. */
 const RATE_SEARCH_DAYS = 7
@@ -147,9 +147,14 @@ function divideAndRound(dividend: bigint, divisor: bigint): bigint {
 }
 
 async function unzipFirstFile({ name, bytes }: NamedBytes): Promise<Uint8Array> {
+  // The ZIP library is large, so it is only loaded when it is needed.
+  const { unpackZip } = await import('../files/zip.ts')
   try {
-    return await (listZipEntries(bytes)[0] as ZipEntry).read()
+    const [content = new Uint8Array()] = (await unpackZip(bytes, MAX_UNPACKED_BYTES)).values()
+    return content
   } catch (cause) {
+    if (cause instanceof SpreadsheetError)
+      throw new SpreadsheetError(`${name} is too large. ${DOWNLOAD_ADVICE}`, { cause })
     throw new SpreadsheetError(`${name} is corrupt or incomplete. Download it again`, { cause })
   }
 }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { crc32 } from 'node:zlib'
 import { writeXlsx } from 'hucre/xlsx'
 import { formatMappingFile } from '../../../../../src/addons/payments/mapping/mapping-file.ts'
 import { TREATMENTS } from '../../../../../src/addons/payments/mapping/mapping.ts'
@@ -9,7 +8,7 @@ import type { Answers, QuestionError } from '../../../../../src/addons/payments/
 import { createMappingFile } from '../../../../../src/addons/payments/read-files.ts'
 import { changeTreatment, groupRows } from '../../../../../src/addons/payments/mapping/review.ts'
 import { describeFile } from '../../../../../src/addons/payments/summary.ts'
-import { listZipEntries } from '../../../../../src/addons/payments/files/zip.ts'
+import { createParts, createSheetXml, createTextRow, packParts } from '../../../../helpers/addons/payments/workbooks.ts'
 import { parsePaymentTimeZone } from '../../../../../src/addons/payments/cells/time-zones.ts'
 import {
   readOutcomes,
@@ -348,50 +347,8 @@ describe('limits', () => {
 
 /** Creates a workbook with one payment, and adds raw XML to its sheet. */
 async function createWorkbook(rowsXml: string): Promise<Uint8Array> {
-  const workbook = await writeXlsx({
-    sheets: [
-      {
-        name: 'Sales',
-        rows: [
-          ['Time', 'ETH'],
-          ['2026-11-01T10:00Z', 2],
-        ],
-      },
-    ],
-  })
-  const files: Record<string, Uint8Array> = {}
-  for (const entry of listZipEntries(workbook)) {
-    files[entry.name] = Buffer.from(
-      Buffer.from(await entry.read())
-        .toString()
-        .replace('</sheetData>', `${rowsXml}</sheetData>`),
-    )
-  }
-  return createZip(files)
-}
-
-function createZip(files: Readonly<Record<string, Uint8Array>>): Uint8Array {
-  let contents = Buffer.alloc(0)
-  let directory = Buffer.alloc(0)
-  for (const [name, content] of Object.entries(files)) {
-    // The local header and the directory entry share these fields: version, flags, method, time, checksum, sizes and name length.
-    const fields = Buffer.alloc(26)
-    fields.writeUInt32LE(crc32(content), 10)
-    fields.writeUInt32LE(content.length, 14)
-    fields.writeUInt32LE(content.length, 18)
-    fields.writeUInt16LE(name.length, 22)
-    const location = Buffer.alloc(14)
-    location.writeUInt32LE(contents.length, 10)
-    directory = Buffer.concat([directory, Buffer.from('PK\x01\x02\0\0'), fields, location, Buffer.from(name)])
-    contents = Buffer.concat([contents, Buffer.from('PK\x03\x04'), fields, Buffer.from(name), content])
-  }
-  const end = Buffer.alloc(22)
-  end.write('PK\x05\x06')
-  end.writeUInt16LE(Object.keys(files).length, 8)
-  end.writeUInt16LE(Object.keys(files).length, 10)
-  end.writeUInt32LE(directory.length, 12)
-  end.writeUInt32LE(contents.length, 16)
-  return Buffer.concat([contents, directory, end])
+  const table = createTextRow('Time', 'ETH') + createTextRow('2026-11-01T10:00Z', '2')
+  return packParts(createParts(createSheetXml(table + rowsXml)))
 }
 
 describe('fixed offsets', () => {

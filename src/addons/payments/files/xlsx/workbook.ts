@@ -1,43 +1,55 @@
-import { type Cell as StyledCell, type RoundtripWorkbook, openXlsx, saveXlsx } from 'hucre/xlsx'
-import { isDate } from '../cells/dates.ts'
-import { parseAnyDecimal } from '../cells/decimals.ts'
-import { parseColumnLetters } from './columns.ts'
-import {
-  type AddedCell,
-  type AddedCells,
-  type Cell,
-  Quantity,
-  type Grid,
-  SpreadsheetError,
-  type Spreadsheet,
-  cleanText,
-} from './grid.ts'
+import { type Cell as StyledCell, type Workbook, readXlsx } from 'hucre/xlsx'
+import { isDate } from '../../cells/dates.ts'
+import { parseAnyDecimal } from '../../cells/decimals.ts'
+import { parseColumnLetters } from '../columns.ts'
+import { type Cell, Quantity, type Grid, SpreadsheetError, type Spreadsheet, cleanText } from '../grid.ts'
+import { MAX_CELLS, MAX_UNPACKED_BYTES } from '../limits.ts'
+import { packZip, unpackZip } from '../zip.ts'
+import { type WorkbookParts, locateParts } from './parts.ts'
 import { findRangeToRead } from './sheet-extent.ts'
+import { writeWorkbook } from './write-workbook.ts'
 
-type Worksheet = RoundtripWorkbook['sheets'][number]
+type Worksheet = Workbook['sheets'][number]
 type CellValue = Worksheet['rows'][number][number]
 
+/** The time from which each of the two date systems counts its days. */
+const EPOCHS_MS = { 1900: Date.parse('1899-12-30'), 1904: Date.parse('1904-01-01') }
+
 /**
- * Reads an Excel workbook. When it is written again, it keeps its other sheets, formulas, formats and charts.
+ * Reads an Excel workbook. When it is written again, only the added columns change.
  *
+ * @param sizeFactor - multiplies the limits for bytes and cells
  * @throws {SpreadsheetError} if the workbook is corrupt or too large
  */
-export async function readWorkbook(bytes: Uint8Array): Promise<Spreadsheet> {
-  const workbook = await openWorkbook(bytes)
-  const worksheetsByGrid = new Map<Grid, Worksheet>(workbook.sheets.map((sheet) => [convertSheet(sheet), sheet]))
+export async function readWorkbook(bytes: Uint8Array, sizeFactor: number): Promise<Spreadsheet> {
+  const parts = await explainCorruption(async () =>
+    locateParts(await unpackZip(bytes, sizeFactor * MAX_UNPACKED_BYTES)),
+  )
+  const { sheets, dateSystem = '1900' } = await explainCorruption(async () => parseCells(parts, sizeFactor * MAX_CELLS))
+  const grids = sheets.map(convertSheet)
   return {
-    grids: [...worksheetsByGrid.keys()],
+    grids,
     async write(addedByGrid) {
-      for (const [grid, sheet] of worksheetsByGrid) appendColumns(sheet, addedByGrid.get(grid) ?? new Map())
-      return saveXlsx(workbook)
+      const additions = [...parts.sheetPaths.values()].flatMap((path, index) => {
+        const grid = grids[index] as Grid
+        const added = addedByGrid.get(grid)
+        return added === undefined || added.size === 0 ? [] : { name: grid.sheet ?? '', path, added }
+      })
+      return explainCorruption(async () => writeWorkbook(parts, additions, EPOCHS_MS[dateSystem]))
     },
   }
 }
 
-async function openWorkbook(bytes: Uint8Array): Promise<RoundtripWorkbook> {
+/** hucre only gets the parts with cells, so that a chart or an image can neither slow it down nor make it fail. */
+async function parseCells(parts: WorkbookParts, maxCells: number): Promise<Workbook> {
+  const range = findRangeToRead(parts, maxCells)
+  const archive = await packZip(parts.cellFiles, { compress: false })
+  return readXlsx(archive, { readStyles: true, range, sheets: ({ index }) => parts.sheetPaths.has(index) })
+}
+
+async function explainCorruption<Result>(step: () => Promise<Result>): Promise<Result> {
   try {
-    const range = await findRangeToRead(bytes)
-    return await openXlsx(bytes, range === undefined ? { readStyles: true } : { readStyles: true, range })
+    return await step()
   } catch (cause) {
     if (cause instanceof SpreadsheetError) throw cause
     throw new SpreadsheetError('it is not a readable .xlsx workbook. Download it again, or export it as CSV', { cause })
@@ -133,42 +145,4 @@ function evaluateOperand(operand: string, { rows }: Worksheet): number {
   if (row === undefined) return Number(text)
   const value = rows[Number(row) - 1]?.[parseColumnLetters(letters)]
   return typeof value === 'number' ? value : Number.NaN
-}
-
-function appendColumns(sheet: Worksheet, added: AddedCells): void {
-  let width = 0
-  for (const row of sheet.rows) width = Math.max(width, row.findLastIndex((value) => value !== null) + 1)
-
-  for (const [rowIndex, cells] of added) {
-    const row = sheet.rows[rowIndex] ?? []
-    for (const [offset, cell] of cells.entries()) {
-      if (cell === undefined) continue
-      const column = width + offset
-      const styled = toStyledCell(cell)
-      while (row.length < column) row.push(null)
-      row[column] = styled.value
-
-      // Text cells get no style. They don't need one, and a styled cell takes several times as long to write.
-      if ('text' in cell) {
-        sheet.cells?.delete(getCellKey(rowIndex, column))
-      } else {
-        sheet.cells ??= new Map()
-        sheet.cells.set(getCellKey(rowIndex, column), styled)
-      }
-    }
-  }
-}
-
-function toStyledCell(cell: NonNullable<AddedCell>): StyledCell {
-  if ('text' in cell) return { value: cell.text, type: 'string' }
-  if ('time' in cell) {
-    const isDateOnly = !cell.time.includes(' ')
-    if (isDateOnly) return { value: new Date(cell.time), type: 'date', style: { numFmt: 'yyyy-mm-dd' } }
-    const value = new Date(`${cell.time.replace(' ', 'T')}Z`)
-    return { value, type: 'date', style: { numFmt: 'yyyy-mm-dd hh:mm:ss' } }
-  }
-
-  // The format shows as many decimals as the number has. For example, `-12.345` gets `0.000`.
-  const numFmt = cell.decimal.replace(/^-?\d+/, '0').replace(/\d/g, '0')
-  return { value: Number(cell.decimal), type: 'number', style: { numFmt } }
 }

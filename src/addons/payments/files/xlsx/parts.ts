@@ -1,0 +1,97 @@
+import { InvalidDataError } from '../../../../lib/errors.ts'
+import { codeUnitsToString } from '../encoding.ts'
+import type { ZipFiles } from '../zip.ts'
+import { findChildren } from './xml.ts'
+
+// A workbook is a ZIP archive of files that are called parts. They can have any path, and refer to each other by relationships.
+
+export interface WorkbookParts {
+  readonly files: ZipFiles
+  /** The paths of the worksheets by the index of their tab. Other tabs, such as charts, are left out. */
+  readonly sheetPaths: ReadonlyMap<number, string>
+  readonly stylesPath: string | undefined
+  /** Only the parts that are needed to read the cells. */
+  readonly cellFiles: ZipFiles
+}
+
+interface Relationship {
+  readonly id: string | undefined
+  /** The last segment of the type's URL, such as `worksheet`. */
+  readonly type: string | undefined
+  readonly path: string
+}
+
+/** @throws {InvalidDataError} if the archive is not a workbook */
+export function locateParts(files: ZipFiles): WorkbookParts {
+  const workbookPath = findPath(readRelationships(files, ''), 'officeDocument')
+  if (workbookPath === undefined) throw new InvalidDataError('the archive contains no workbook')
+
+  const relationships = readRelationships(files, workbookPath)
+  const sheetPaths = locateSheets(new TextDecoder().decode(files.get(workbookPath)), relationships)
+  const stylesPath = findPath(relationships, 'styles')
+  const cellPaths = new Set([
+    '[Content_Types].xml',
+    getRelationshipsPath(''),
+    workbookPath,
+    getRelationshipsPath(workbookPath),
+    findPath(relationships, 'sharedStrings'),
+    stylesPath,
+    ...sheetPaths.values(),
+  ])
+  return { files, sheetPaths, stylesPath, cellFiles: new Map([...files].filter(([path]) => cellPaths.has(path))) }
+}
+
+/**
+ * Returns a part with one character per byte, or an empty string if it is missing. The markup is ASCII, and the user's text
+ * survives an edit even if it is not valid UTF-8.
+ */
+export function readRawXml({ files }: WorkbookParts, path: string | undefined): string {
+  const bytes = path === undefined ? undefined : files.get(path)
+  return bytes === undefined ? '' : codeUnitsToString(bytes)
+}
+
+function locateSheets(workbookXml: string, relationships: readonly Relationship[]): WorkbookParts['sheetPaths'] {
+  // A tab without a name or a relationship is a leftover of old macros. hucre doesn't count it either.
+  const tabIds = findChildren(workbookXml, 'sheets').flatMap(({ attributes }) => {
+    const [, id = ''] = Object.entries(attributes).find(([name]) => name.endsWith(':id')) ?? []
+    return id === '' || (attributes['name'] ?? '') === '' ? [] : id
+  })
+
+  const relationshipsById = new Map(relationships.map((relationship) => [relationship.id, relationship]))
+  const paths = new Map<number, string>()
+  for (const [index, id] of tabIds.entries()) {
+    const relationship = relationshipsById.get(id)
+    if (relationship === undefined) throw new InvalidDataError(`the part of tab ${index + 1} is missing`)
+    if (relationship.type === 'worksheet') paths.set(index, relationship.path)
+  }
+  if (new Set(paths.values()).size < paths.size) throw new InvalidDataError('two tabs share one worksheet')
+  return paths
+}
+
+/** @param sourcePath - the part that refers to others, or an empty string for the archive itself */
+function readRelationships(files: ZipFiles, sourcePath: string): readonly Relationship[] {
+  const xml = new TextDecoder().decode(files.get(getRelationshipsPath(sourcePath)))
+  return findChildren(xml, 'Relationships').map(({ attributes }) => ({
+    id: attributes['Id'],
+    type: attributes['Type']?.split('/').at(-1),
+    path: resolvePath(sourcePath, attributes['Target'] ?? ''),
+  }))
+}
+
+function findPath(relationships: readonly Relationship[], type: string): string | undefined {
+  return relationships.find((relationship) => relationship.type === type)?.path
+}
+
+function getRelationshipsPath(path: string): string {
+  const nameStart = path.lastIndexOf('/') + 1
+  return `${path.slice(0, nameStart)}_rels/${path.slice(nameStart)}.rels`
+}
+
+function resolvePath(sourcePath: string, target: string): string {
+  const segments = target.startsWith('/') ? [] : sourcePath.split('/').slice(0, -1)
+  for (const segment of target.split('/')) {
+    if (segment === '..') segments.pop()
+    else if (segment !== '.' && segment !== '') segments.push(segment)
+  }
+  return segments.join('/')
+}

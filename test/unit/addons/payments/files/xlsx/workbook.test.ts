@@ -1,0 +1,197 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { type AddedCell, type Spreadsheet, formatCell } from '../../../../../../src/addons/payments/files/grid.ts'
+import { openSpreadsheet } from '../../../../../../src/addons/payments/files/open-spreadsheet.ts'
+import {
+  NAMESPACE,
+  type Parts,
+  SHEET_PATH,
+  STYLES_PATH,
+  createParts,
+  createRelationships,
+  createSheetXml,
+  createTextRow,
+  createWorkbookXml,
+  packParts,
+  unpackParts,
+} from '../../../../../helpers/addons/payments/workbooks.ts'
+
+const ROW = '<row r="1"><c r="A1"><v>1</v></c></row>'
+const TIME = '2026-11-05 14:05:06'
+const CELLS = [{ decimal: '2.50' }, { time: TIME }]
+const UNREADABLE = { code: 'unusable-input', message: /^a\.xlsx: .*not a readable/ }
+
+interface Copy {
+  readonly parts: Parts
+  readonly sheet: string
+  /** The cells of each row, separated by `|`. */
+  readonly rows: readonly string[]
+}
+
+async function open(bytes: Uint8Array, isValued = false): Promise<Spreadsheet> {
+  return openSpreadsheet({ name: 'a.xlsx', bytes }, { isValued })
+}
+
+/** Adds cells to the first rows of the first sheet, and reads the result. */
+async function writeCopy(original: Parts, added: readonly (readonly AddedCell[])[] = [CELLS]): Promise<Copy> {
+  const file = await open(await packParts(original))
+  const bytes = await file.write(new Map([[file.grids[0] ?? assert.fail(), new Map(added.entries())]]))
+  const parts = await unpackParts(bytes)
+  const rows = (await open(bytes)).grids[0]?.rows.map((cells) => cells.map(formatCell).join('|')) ?? []
+  return { parts, sheet: parts[SHEET_PATH] ?? '', rows }
+}
+
+function createMergedParts(rows: string, range: string): Parts {
+  return createParts(createSheetXml(rows, { after: `<mergeCells><mergeCell ref="${range}"/></mergeCells>` }))
+}
+
+describe('the copy of a workbook', () => {
+  it('keeps all other parts, and the rest of the sheet, byte for byte', async () => {
+    const cell = `<c r='A1' s="1"><f>TODAY()</f><v>46331</v></c >`
+    const after = `<!-- <row r="1"/> --><sheetProtection password="CC1A" sheet="1"/><autoFilter ref="A1:A9"/>
+      <conditionalFormatting sqref="A1"><cfRule type="top10" rank="1" text="a>b"/></conditionalFormatting>
+      <headerFooter><oddHeader>\xc3\xa9 \xe9<![CDATA[</sheetData>]]></oddHeader></headerFooter>`
+    const original = createParts(`\xef\xbb\xbf${createSheetXml(`<row r="1">${cell}</row>`, { after })}`, {
+      'xl/pivotTables/pivotTable7.xml': '<pivotTableDefinition cacheId="9"/>',
+      'xl/queryTables/queryTable1.xml': '<queryTable/>',
+      'xl/ctrlProps/ctrlProp1.xml': '<formControlPr objectType="CheckBox"/>',
+      'xl/media/größe.emf': '\0\xff\x80',
+      'xl/empty.bin': '',
+    })
+    const { parts, sheet, rows } = await writeCopy(original)
+    assert.deepEqual(rows, [`2026-11-05|2.5|${TIME}`])
+    assert.deepEqual(parts, { ...original, [SHEET_PATH]: sheet, [STYLES_PATH]: parts[STYLES_PATH] })
+    assert.ok(sheet.startsWith('\xef\xbb\xbf<?xml version="1.0"?><worksheet'))
+    assert.ok(sheet.includes(`${cell}<c r="B1"`))
+    assert.ok(sheet.endsWith(`</sheetData>${after}</worksheet>`))
+  })
+
+  it('keeps regional date formats, and gives new formats unused ids', async () => {
+    const styles = '<xf numFmtId="0"/><xf numFmtId="14"/>'
+    const conditional = '<dxfs><dxf><numFmt numFmtId="164" formatCode="0%"/></dxf></dxfs>'
+    const stylesheet = `<styleSheet><numFmts count="0"/><cellXfs count="2">${styles}</cellXfs>${conditional}</styleSheet>`
+    const original = createParts(createSheetXml(ROW), { [STYLES_PATH]: stylesheet })
+    const { parts } = await writeCopy(original, [[{ decimal: '2.50' }, { decimal: '-13.75' }]])
+    assert.equal(
+      parts[STYLES_PATH],
+      '<styleSheet><numFmts count="1"><numFmt numFmtId="165" formatCode="0.00"/></numFmts>' +
+        `<cellXfs count="3">${styles}<xf numFmtId="165" applyNumberFormat="1"/></cellXfs>${conditional}</styleSheet>`,
+    )
+  })
+
+  it('keeps a chart on its own tab, and the 1904 date system', async () => {
+    const { parts, rows } = await writeCopy(
+      createParts(createSheetXml(ROW), {
+        'xl/workbook.xml': createWorkbookXml(['Chart', 'Sales'], '<workbookPr date1904="1"/>'),
+        'xl/_rels/workbook.xml.rels': createRelationships(
+          ['chartsheet', 'chart.xml'],
+          ['worksheet', `/${SHEET_PATH}`],
+          ['styles', `../${STYLES_PATH}`],
+        ),
+        'xl/chart.xml': '<chartsheet/>',
+      }),
+    )
+    assert.deepEqual([rows, parts['xl/chart.xml']], [[`1|2.5|${TIME}`], '<chartsheet/>'])
+  })
+
+  it('has its new columns after formulas without a result', async () => {
+    const row = '<row r="1"><c r="A1"><v>1</v></c><c r="B1"><f t="array" ref="B1:C1">RAND()</f></c></row>'
+    assert.deepEqual((await writeCopy(createParts(createSheetXml(row)))).rows, [`1|=RAND()||2.5|${TIME}`])
+  })
+
+  it('has its new columns after merged cells, but only if those would cover them', async () => {
+    assert.deepEqual((await writeCopy(createMergedParts(ROW, 'A1:B1'))).rows, [`1||2.5|${TIME}`])
+    assert.deepEqual((await writeCopy(createMergedParts(ROW, 'D1:E1'))).rows, [`1|2.5|${TIME}`])
+    const withBanner = createMergedParts(ROW + createTextRow('May'), 'A2:XFD2')
+    const { rows } = await writeCopy(withBanner, [CELLS, [undefined, { text: 'no amount' }]])
+    assert.equal(rows[0], `1|2.5|${TIME}`)
+  })
+
+  it('is refused if there is no room for the new columns', async () => {
+    const noRoom = { code: 'unusable-input', message: /^a\.xlsx: .*"Sales".*no room/ }
+    await assert.rejects(writeCopy(createMergedParts(ROW, 'A1:XFD1')), noRoom)
+    await assert.rejects(writeCopy(createMergedParts(`${ROW}<row r="999"><c><v>1</v></c></row>`, 'A1:XAA1')), noRoom)
+  })
+
+  it('has its rows and cells in order, and a dimension that includes them', async () => {
+    const rows = '<row r="1" spans="1:5"><c r="A1"><v>1</v></c><c r="C1" s="1"/><c r="E1" s="1"/></row><row r="3"/>'
+    const original = createParts(createSheetXml(rows, { before: '<dimension ref="A1:E1"/>' }))
+    const { sheet } = await writeCopy(original, [CELLS, CELLS, CELLS])
+    assert.equal(sheet.match(/(?<= (?:r|ref|spans)=")[^"]+/g)?.join(' '), 'A1:E3 1 A1 B1 C1 E1 2 B2 C2 3 B3 C3')
+  })
+
+  it('has new columns that are visible and wide enough, even if all columns had a format', async () => {
+    const before = '<cols><col min="1" max="16384" width="9" hidden="1"/></cols>'
+    const { sheet } = await writeCopy(createParts(createSheetXml(ROW, { before })))
+    assert.deepEqual(sheet.match(/<col [^>]*>/g), [
+      '<col min="1" max="1" width="9" hidden="1"/>',
+      '<col min="2" max="2" width="9" customWidth="1"/>',
+      '<col min="3" max="3" width="26" customWidth="1"/>',
+      '<col min="4" max="16384" width="9" hidden="1"/>',
+    ])
+  })
+
+  it("uses the sheet's namespace prefix, and needs neither addresses nor styles", async () => {
+    const xml = `<x:worksheet xmlns:x="${NAMESPACE}"><x:sheetData><x:row><x:c><x:v>1</x:v></x:c><x:c/></x:row></x:sheetData></x:worksheet>`
+    for (const styles of ['', '<cellXfs><xf/><mc:AlternateContent/></cellXfs>']) {
+      const { sheet, rows } = await writeCopy(createParts(xml, { [STYLES_PATH]: `<styleSheet>${styles}</styleSheet>` }))
+      assert.deepEqual(rows, [`1|2.5|${TIME}`])
+      assert.doesNotMatch(sheet, /<(?!\/?x:)/)
+    }
+  })
+
+  it('contains added text as text', async () => {
+    const texts = ['=1+1', '</t></is><f>A1</f>&amp;', '_x0041_', 'é😀\x01', '007']
+    const { sheet, rows } = await writeCopy(createParts(createSheetXml(ROW)), [texts.map((text) => ({ text }))])
+    assert.deepEqual(rows, [`1|${texts.join('|')}`])
+    assert.doesNotMatch(sheet, /<f>|&#1;/)
+  })
+})
+
+describe('a workbook is refused', () => {
+  it('if any part is too large, or differs from its size or checksum', async () => {
+    const original = await packParts(createParts(createSheetXml(ROW), { 'xl/image.png': 'x'.repeat(999) }), {
+      compress: true,
+    })
+    /** Changes a field of the last part in the archive's directory. */
+    function change(field: 'checksum' | 'size', value: number): Buffer {
+      const bytes = Buffer.from(original)
+      bytes.writeUInt32LE(value, bytes.lastIndexOf('PK\x01\x02') + { checksum: 16, size: 24 }[field])
+      return bytes
+    }
+    await assert.rejects(open(change('size', 250_000_000)), { message: /250 MB/ })
+    await assert.rejects(open(change('size', 500_000_000), true), { message: /500 MB/ })
+    await assert.rejects(open(change('size', 0)), UNREADABLE)
+    await assert.rejects(open(change('size', 10)), UNREADABLE)
+    await assert.rejects(open(change('checksum', 1)), UNREADABLE)
+  })
+
+  it('if a sheet is too large, whatever its path is and however its cells are addressed', async () => {
+    for (const [row, message] of [
+      ['<row r="200001"><c><v>1</v></c></row>', /200,000 rows/],
+      ["<row><c r='XFD306'><v>1</v></c></row>", /5,000,000 cells/],
+    ] as const) {
+      const parts = createParts('', {
+        'xl/_rels/workbook.xml.rels': createRelationships(['worksheet', 'data']),
+        'xl/data': createSheetXml(row),
+      })
+      await assert.rejects(open(await packParts(parts)), { message })
+    }
+  })
+
+  it('if a sheet is cut short, nested too deeply, missing or used twice', async () => {
+    const xml = createSheetXml(ROW)
+    const sheet = ['worksheet', `/${SHEET_PATH}`] as const
+    for (const parts of [
+      createParts(xml.slice(0, xml.indexOf('</sheetData>'))),
+      createParts(createSheetXml(ROW, { after: '<a>'.repeat(100) + '</a>'.repeat(100) })),
+      createParts(xml, { 'xl/_rels/workbook.xml.rels': createRelationships() }),
+      createParts(xml, {
+        'xl/workbook.xml': createWorkbookXml(['A', 'B']),
+        'xl/_rels/workbook.xml.rels': createRelationships(sheet, sheet),
+      }),
+    ]) {
+      await assert.rejects(open(await packParts(parts)), UNREADABLE)
+    }
+  })
+})
