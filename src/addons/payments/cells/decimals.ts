@@ -3,7 +3,8 @@ import { shiftDecimal } from './money.ts'
 
 // Parses numbers in the many formats that people and programs use in sheets of payments.
 
-export type DecimalMark = '.' | ','
+export const DECIMAL_MARKS = ['.', ','] as const
+export type DecimalMark = (typeof DECIMAL_MARKS)[number]
 
 /** A number that was parsed from a cell. */
 export interface Decimal {
@@ -17,10 +18,10 @@ export interface Decimal {
 const CANONICAL_NUMBER = /^(?:-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/
 /** Separates a number from the text before and after it, as in `-$1,234.50` and `0.5 ETH`. */
 const NUMBER_WITH_UNIT =
-  /^(?<before>[+-]?[^\d.,+-]*)(?<number>[+-]?[\d.,][\d.,' ]*(?:E[+-]?\d{1,2})?[+-]?)(?! *\d)(?<after>[^\d]*)$/i
-/** Splits a number into its parts. Some accounting programs put the sign at the end. */
+  /^(?<before>[+-]?[^\d.,+-]*)(?<number>[+-]?[\d.,][\d.,' ]*(?:E[+-]?0?\d{1,2})?[+-]?)(?! *\d)(?<after>[^\d]*)$/i
+/** Splits a number into its parts. Some accounting programs put the sign at the end, and LibreOffice writes `1.5E+018`. */
 const SIGNED_NUMBER =
-  /^(?<sign>[+-]?)(?<digits>\d[\d.,' ]*|[.,]\d+)(?:E(?<exponent>[+-]?\d{1,2}))?(?<trailingSign>[+-]?)$/i
+  /^(?<sign>[+-]?)(?<digits>\d[\d.,' ]*|[.,]\d+)(?:E(?<exponent>[+-]?0?\d{1,2}))?(?<trailingSign>[+-]?)$/i
 /** For each decimal mark, matches an integer with thousands separators, such as `1,234,567`. The separators must all be the same. */
 const GROUPED_INTEGER: Readonly<Record<DecimalMark, RegExp>> = {
   '.': /^[1-9]\d{0,2}(?<separator>[,' ])\d{3}(?:\k<separator>\d{3})*$/,

@@ -3,6 +3,7 @@ import { formatCount, formatList } from '../../../lib/text.ts'
 import { type Price, parsePrice } from '../../../protocol/price.ts'
 import type { PriceList } from '../../../protocol/proofs/price-list.ts'
 import { isDate } from '../cells/dates.ts'
+import { parseCellDecimal } from '../cells/decimals.ts'
 import { computeValue, formatGrouped, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
 import { type Cell, type Grid, SpreadsheetError, formatCell, isFilled } from '../files/grid.ts'
 import { type NamedBytes, openSpreadsheet } from '../files/open-spreadsheet.ts'
@@ -15,6 +16,7 @@ import {
   parseProofCode,
   unseal,
 } from './binding.ts'
+import { type OriginalCell, toComputedCell, toInputCells } from './original-cells.ts'
 import { isSameCell } from './same-cell.ts'
 import { matchUnvaluedRows } from './unvalued-rows.ts'
 
@@ -42,7 +44,7 @@ export interface SheetComparison {
 interface ProvenPayment {
   readonly boundSheet: BoundSheet
   /** The cells that were read from the original sheet, followed by the cells that were added to it. */
-  readonly expectedCells: readonly string[]
+  readonly expectedCells: readonly OriginalCell[]
   /** The payment's time, as it was written in the original sheet. */
   readonly time: string
   readonly value: string | undefined
@@ -114,7 +116,9 @@ export async function compareSheets(files: readonly NamedBytes[], proof: PriceLi
 
   const boundSheets = unseal('payments', proof.payments, key) ?? []
   const unvaluedLists = unseal('ledger', proof.ledger, key)
-  const payments = boundSheets.flatMap((boundSheet) => listProvenPayments(boundSheet, proof))
+  const payments = boundSheets.flatMap((boundSheet, index) =>
+    listProvenPayments(boundSheet, unvaluedLists?.[index], proof),
+  )
   const comparison = {
     key,
     boundSheets,
@@ -172,7 +176,11 @@ function listKeys(sheets: readonly ValuedSheet[]): readonly string[] {
 }
 
 /** Reconstructs a sheet's valued rows. If a payment's price is proven, its value is recomputed from that price. */
-function listProvenPayments(boundSheet: BoundSheet, { pair, prices }: PriceList): readonly ProvenPayment[] {
+function listProvenPayments(
+  boundSheet: BoundSheet,
+  unvaluedList: BoundUnvaluedRows | undefined,
+  { pair, prices }: PriceList,
+): readonly ProvenPayment[] {
   const [base = '', currency = ''] = pair.split('-')
   const places = getDecimalPlaces(currency)
 
@@ -194,7 +202,7 @@ function listProvenPayments(boundSheet: BoundSheet, { pair, prices }: PriceList)
     if (!isProven) description += ', whose price is not proven'
     return {
       boundSheet,
-      expectedCells: [...inputCells, ...addedCells],
+      expectedCells: [...toInputCells(inputCells, unvaluedList, amount), ...addedCells.map(toComputedCell)],
       time: writtenTime,
       value,
       isProven,
@@ -224,8 +232,8 @@ function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly Comp
   const inputColumnCount = boundSheet.read.length
   const amountPositions = unvaluedLists?.[boundSheets.indexOf(boundSheet)]?.amountColumns ?? []
   // Users often add a row with the totals, which is not reported as long as it is correct.
-  const totalValue = sumDecimals(paymentsByRow.flatMap((payment) => payment?.value ?? []))
-  const totalAmount = sumDecimals(boundSheet.rows.map(([, amount]) => amount))
+  const totalValue = toComputedCell(sumDecimals(paymentsByRow.flatMap((payment) => payment?.value ?? [])))
+  const totalAmount = toComputedCell(sumDecimals(boundSheet.rows.map(([, amount]) => amount)))
 
   const results: ComparedRow[] = []
   for (const [index, rowCells] of rows.entries()) {
@@ -294,18 +302,23 @@ function describeAddedRow(copiedPayment: ProvenPayment | undefined, value: Cell 
 /** Returns an empty string if all cells are as expected. */
 function describeDifferences(
   cells: readonly Cell[],
-  expectedCells: readonly string[],
+  expectedCells: readonly OriginalCell[],
   columns: BoundSheet['read'],
 ): string {
   const differences: string[] = []
   for (const [index, expected] of expectedCells.entries()) {
     if (isSameCell(cells[index], expected)) continue
     const actualText = formatCell(cells[index]) || 'empty'
-    const isDecimal = /^-?\d+\.\d+$/.test(expected)
-    const expectedText = isDecimal ? formatGrouped(expected) : expected || 'empty'
-    differences.push(`"${columns[index]?.name}" is ${actualText}, but should be ${expectedText}`)
+    differences.push(`"${columns[index]?.name}" is ${actualText}, but should be ${formatExpectedCell(expected)}`)
   }
   return differences.join('; ')
+}
+
+function formatExpectedCell({ text, mark }: OriginalCell): string {
+  const looksLikeFraction = /^-?\d+\.\d+$/.test(text)
+  if (!looksLikeFraction) return text || 'empty'
+  // A point that separates thousands is removed, because the message could otherwise read "is 1.125, but should be 1.125".
+  return mark === ',' ? (parseCellDecimal(text, mark)?.text ?? text) : formatGrouped(text)
 }
 
 /** Compares the rows that have an amount but no value with the list of such rows in the proof's `ledger` field. */
@@ -325,7 +338,10 @@ function compareUnvaluedRows({ boundSheets, unvaluedLists, unvaluedRowsByLayout 
     const [firstIndex = 0] = sheetIndexes
     const columns = boundSheets[firstIndex]?.read ?? []
     const amountPositions = unvaluedLists[firstIndex]?.amountColumns ?? []
-    const boundRows = sheetIndexes.flatMap((index) => unvaluedLists[index]?.rows ?? [])
+    const boundRows = sheetIndexes.flatMap((index) => {
+      const list = unvaluedLists[index]
+      return list?.rows.map(([cells, reason]) => [toInputCells(cells, list), reason] as const) ?? []
+    })
     const { changed, added, missing } = matchUnvaluedRows(
       unvaluedRowsByLayout.get(layout) ?? [],
       boundRows,
@@ -338,7 +354,8 @@ function compareUnvaluedRows({ boundSheets, unvaluedLists, unvaluedRowsByLayout 
     for (const { place, cells, isTotal } of added) {
       if (!isTotal) results.push({ state: 'added', place, text: `it is not in the proof (${formatCells(cells)})` })
     }
-    for (const [[time, ...cells], reason] of missing) {
+    for (const [originalCells, reason] of missing) {
+      const [time, ...cells] = originalCells.map((cell) => cell.text)
       const text = `a row without a value (${formatCells(cells)}): ${reason}`
       results.push({ state: 'missing', place: time || 'no time', text })
     }

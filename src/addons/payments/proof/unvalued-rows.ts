@@ -1,9 +1,9 @@
 import { type Cell, formatCell } from '../files/grid.ts'
-import type { BoundUnvaluedRows } from './binding.ts'
+import type { OriginalCell } from './original-cells.ts'
 import { isSameCell } from './same-cell.ts'
 
 /** A row as the proof recorded it: its cells, and the reason why it has no value. */
-type BoundRow = BoundUnvaluedRows['rows'][number]
+type BoundRow = readonly [cells: readonly OriginalCell[], reason: string]
 
 /** A row as it is in the user's sheet now. */
 interface SheetRow {
@@ -72,7 +72,7 @@ function removeMatches<Row extends SheetRow>(
   missing: Set<BoundRow>,
   getKey: (cells: readonly Cell[]) => string,
 ): readonly Row[] {
-  const groups = Map.groupBy(missing, ([cells]) => getKey(cells))
+  const groups = Map.groupBy(missing, ([cells]) => getKey(cells.map(({ text }) => text)))
   const candidatesByKey = new Map(Array.from(groups, ([key, group]) => [key, new Set(group)]))
 
   const unmatched: Row[] = []

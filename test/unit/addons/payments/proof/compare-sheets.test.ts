@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { deflateRawSync } from 'node:zlib'
-import { writeXlsx } from 'hucre/xlsx'
+import { type CellValue, readXlsx, writeXlsx } from 'hucre/xlsx'
 import type { PriceOptions } from '../../../../../src/client/client.d.ts'
 import { compareSheets } from '../../../../../src/addons/payments/proof/compare-sheets.ts'
 import { readOfficialRates } from '../../../../../src/addons/payments/valuation/official-rates.ts'
@@ -9,6 +8,7 @@ import { readPaymentFiles } from '../../../../../src/addons/payments/read-files.
 import { valuePayments } from '../../../../../src/addons/payments/valuation/value-payments.ts'
 import type { PriceList } from '../../../../../src/protocol/proofs/price-list.ts'
 import { verifyMomentsProof } from '../../../../../src/protocol/proofs/verify-moments.ts'
+import { createFormulaLedger, packParts } from '../../../../helpers/addons/payments/workbooks.ts'
 import { createArchiveFiles, createSampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
 import { simulateNodes } from '../../../../helpers/client/simulated-nodes.ts'
 import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
@@ -30,11 +30,12 @@ const RATES =
   'Date,USD,JPY,\n2025-04-07,1.0950,160,\n2025-04-04,1.1057,161,\n2025-04-02,1.0803,N/A,\n2025-04-01,1.0788,160,\n'
 
 interface Valued {
+  readonly bytes: Uint8Array
   readonly text: string
   readonly list: PriceList
 }
 
-async function runValuation(t: TestContext, table = TABLE, rates?: string): Promise<Valued> {
+async function runValuation(t: TestContext, table: string | Uint8Array = TABLE, rates?: string): Promise<Valued> {
   const run = simulateNodes(t, { node: { files } }, NOW)
   const read = await readPaymentFiles([{ name: 'a.csv', bytes: Buffer.from(table) }], { base: 'ETH', nowMs: NOW })
   const official =
@@ -42,8 +43,8 @@ async function runValuation(t: TestContext, table = TABLE, rates?: string): Prom
       ? undefined
       : await readOfficialRates({ name: 'rates.csv', bytes: Buffer.from(rates) }, { from: 'USD', to: 'EUR' })
   const { added, proof } = await run(valuePayments(read, { pair: 'ETH-USD', client, rates: official }))
-  const text = Buffer.from((await read[0]?.file.write(added)) ?? []).toString()
-  return { text, list: verifyMomentsProof(JSON.parse(JSON.stringify(proof))) }
+  const bytes = Buffer.from((await read[0]?.file.write(added)) ?? [])
+  return { bytes, text: bytes.toString(), list: verifyMomentsProof(JSON.parse(JSON.stringify(proof))) }
 }
 
 /** What is wrong with a table, by state. */
@@ -74,6 +75,11 @@ describe('comparing a table with its proof', () => {
       line.split(',').map((cell) => (/^-?\d+(?:\.\d+)?$/.test(cell) ? Number(cell) : cell)),
     )
     assert.deepEqual(await listProblems(await writeXlsx({ sheets: [{ name: 'Sheet', rows }] }), list), [])
+  })
+
+  it('succeeds for a workbook whose times and amounts come from formulas', async (t) => {
+    const { bytes, list } = await runValuation(t, await createFormulaLedger('2025-04-01'))
+    assert.deepEqual(await listProblems(bytes, list), [])
   })
 
   it('reports changed, removed and added rows', async (t) => {
@@ -107,6 +113,76 @@ describe('comparing a table with its proof', () => {
     const { list } = await runValuation(t)
     const plain = Buffer.from(list.payments ?? assert.fail(), 'base64').toString('latin1')
     assert.doesNotMatch(plain, /1000|50\.5|Ada|rows/)
+  })
+})
+
+describe('a copy that was opened and saved', () => {
+  async function createWorkbook(rows: CellValue[][]): Promise<Uint8Array> {
+    return writeXlsx({ sheets: [{ name: 'Sheet', rows }] })
+  }
+
+  /** Converts a CSV file with semicolons to a workbook, and replaces some of its cells. */
+  async function saveAsWorkbook(text: string, replacements: Readonly<Record<string, CellValue>>): Promise<Uint8Array> {
+    return createWorkbook(text.split('\n').map((line) => line.split(';').map((cell) => replacements[cell] ?? cell)))
+  }
+
+  async function listStates(bytes: string | Uint8Array, list: PriceList): Promise<string> {
+    return (await listProblems(bytes, list)).map((problem) => problem.split(':')[0]).join()
+  }
+
+  function createTable(otherAmount: string): string {
+    return `Time (UTC);ETH;Status
+2025-04-01 10:05;1.125;completed
+2025-04-02 10:05;1.125;failed
+2025-04-03 10:05;${otherAmount};completed`
+  }
+
+  it('is invalid if a decimal point was taken for a thousands separator', async (t) => {
+    const { text, list } = await runValuation(t, createTable('0.5'))
+    assert.equal(await listStates(text.replaceAll('.', ','), list), '')
+    const changed = text.replaceAll(';1.125;', ';1125;')
+    assert.equal(await listStates(changed, list), 'changed,changed')
+    // Proofs from before release 1.0 have no mapping.
+    assert.match(await listStates(changed, { ...list, ledger: undefined }), /^changed/)
+  })
+
+  it('is invalid if a thousands separator was taken for a decimal point', async (t) => {
+    const { text, list } = await runValuation(t, createTable('0,5'))
+    assert.equal(await listStates(await saveAsWorkbook(text, { '1.125': 1_125 }), list), '')
+    assert.equal(await listStates(await saveAsWorkbook(text, { '1.125': 1.125 }), list), 'changed,changed')
+  })
+
+  it('is invalid if an added number has lost its decimal point', async (t) => {
+    const { text, list } = await runValuation(t, TABLE, RATES.replace('1.0788', '1.079'))
+    assert.equal(await listStates(text.replace(',1.079,', ',1079,'), list), 'changed')
+  })
+
+  it("is compared with a workbook's numbers, although its text has decimal commas", async (t) => {
+    const { bytes, list } = await runValuation(t, await saveAsWorkbook(createTable('0,5'), { '1.125': 1.125 }))
+    assert.equal(await listStates(bytes, list), '')
+    const rows = (await readXlsx(bytes)).sheets[0]?.rows ?? []
+    const replaceAmounts = async (amount: CellValue): Promise<Uint8Array> =>
+      createWorkbook(rows.map((cells) => cells.map((cell) => (cell === 1.125 ? amount : cell))))
+    assert.equal(await listStates(await replaceAmounts('1,1250'), list), '')
+    assert.match(await listStates(await replaceAmounts(1_125), list), /^changed/)
+  })
+
+  it('stays valid if milliseconds are rounded, but not if the second changes', async (t) => {
+    const times = ['2025-04-01 14:05:12.789', '2025-04-02 23:59:59.500', '2025-04-03 14:05:12.200']
+    const { text, list } = await runValuation(t, `Time (UTC);ETH\n${times.map((time) => `${time};2\n`).join('')}`)
+    const dates = Object.fromEntries(times.map((time) => [time, new Date(`${time.replace(' ', 'T')}Z`)]))
+    assert.equal(await listStates(await saveAsWorkbook(text, dates), list), '')
+    assert.equal(
+      await listStates(text.replace(':12.789', ':13.789').replace(':12.200', ':13'), list),
+      'changed,changed',
+    )
+  })
+
+  it('stays valid if an exponent has three digits', async (t) => {
+    const wei = '1500000000000000000'
+    const { text, list } = await runValuation(t, `Time (UTC),Amount (wei)\n2025-04-01 10:05,${wei}\n`)
+    assert.equal(await listStates(text.replace(wei, '1.5E+018'), list), '')
+    assert.equal(await listStates(text.replace(wei, '1.5E+019'), list), 'changed')
   })
 })
 
@@ -191,14 +267,7 @@ describe('values in another currency', () => {
   })
 
   it('are computed from the ZIP archive as it is downloaded', async () => {
-    const content = deflateRawSync(RATES)
-    const [head, directory, end] = [Buffer.alloc(30), Buffer.alloc(46), Buffer.alloc(22)]
-    head.write('PK\x03\x04')
-    head.writeUInt16LE(8, 8)
-    directory.writeUInt32LE(content.length, 20)
-    end.write('PK\x05\x06')
-    end.writeUInt32LE(head.length + content.length, 16)
-    const bytes = Buffer.concat([head, content, directory, end])
+    const bytes = await packParts({ 'rates.csv': RATES }, { compress: true })
     const currencies = { from: 'USD', to: 'EUR' }
     const rates = await readOfficialRates({ name: 'downloads/rates.zip', bytes }, currencies)
     assert.deepEqual([rates.source, Reflect.get(rates.findRate('2025-04-06'), 'rate')], ['rates.zip', '1.1057'])
