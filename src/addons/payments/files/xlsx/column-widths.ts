@@ -1,6 +1,6 @@
 import { type AddedCells, formatAddedCell } from '../grid.ts'
 import type { SheetLayout } from './sheet-layout.ts'
-import { type Attributes, type XmlEdit, type XmlElement, formatElement, insertAt, replaceElement } from './xml.ts'
+import { type Attributes, type XmlEdit, type XmlElement, formatElement, insertAt } from './xml.ts'
 
 // A spreadsheet shows a number or a time as `###` if its column is too narrow. Widths are measured in digits.
 
@@ -23,12 +23,7 @@ export function widenColumns(layout: SheetLayout, sheetData: XmlElement, added: 
 
   const before = oldFormats.map((format) => ({ ...format, max: Math.min(format.max, min - 1) }))
   const after = oldFormats.map((format) => ({ ...format, min: Math.max(format.min, max + 1) }))
-  const widened = measureWidths(added).map((neededWidth, offset) => {
-    const column = min + offset
-    const old = oldFormats.find((format) => format.min <= column && column <= format.max)
-    const width = Math.max(neededWidth, Number(old?.['width']) || 0)
-    return { ...old, min: column, max: column, width, customWidth: 1, hidden: undefined }
-  })
+  const widened = measureWidths(added).map((width, offset) => createWideFormat(min + offset, width, oldFormats))
 
   const { prefix } = sheetData
   const formats = [...before, ...widened, ...after].filter((format) => format.min <= format.max)
@@ -39,7 +34,13 @@ export function widenColumns(layout: SheetLayout, sheetData: XmlElement, added: 
   if (lastList === undefined) return insertAt(sheetData.start, list)
   // A sheet may have several lists in a row, which are all replaced.
   const firstList = layout.columnFormats[0]?.parent ?? lastList
-  return { ...replaceElement(lastList, list), start: firstList.start }
+  return { start: firstList.start, end: lastList.end, text: list }
+}
+
+function createWideFormat(column: number, neededWidth: number, oldFormats: readonly ColumnFormat[]): ColumnFormat {
+  const old = oldFormats.find(({ min, max }) => min <= column && column <= max)
+  const width = Math.max(neededWidth, Number(old?.['width']) || 0)
+  return { ...old, min: column, max: column, width, customWidth: 1, hidden: undefined }
 }
 
 function readColumnFormat({ attributes }: XmlElement): ColumnFormat {

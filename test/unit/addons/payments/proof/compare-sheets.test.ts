@@ -116,29 +116,30 @@ describe('comparing a table with its proof', () => {
   })
 })
 
-describe('a copy that was opened and saved', () => {
-  async function createWorkbook(rows: CellValue[][]): Promise<Uint8Array> {
-    return writeXlsx({ sheets: [{ name: 'Sheet', rows }] })
-  }
+async function createWorkbook(rows: CellValue[][]): Promise<Uint8Array> {
+  return writeXlsx({ sheets: [{ name: 'Sheet', rows }] })
+}
 
-  /** Converts a CSV file with semicolons to a workbook, and replaces some of its cells. */
-  async function saveAsWorkbook(text: string, replacements: Readonly<Record<string, CellValue>>): Promise<Uint8Array> {
-    return createWorkbook(text.split('\n').map((line) => line.split(';').map((cell) => replacements[cell] ?? cell)))
-  }
+/** Converts a CSV file with semicolons to a workbook, and replaces some of its cells. */
+async function saveAsWorkbook(text: string, replacements: Readonly<Record<string, CellValue>>): Promise<Uint8Array> {
+  return createWorkbook(text.split('\n').map((line) => line.split(';').map((cell) => replacements[cell] ?? cell)))
+}
 
-  async function listStates(bytes: string | Uint8Array, list: PriceList): Promise<string> {
-    return (await listProblems(bytes, list)).map((problem) => problem.split(':')[0]).join()
-  }
+async function listStates(bytes: string | Uint8Array, list: PriceList): Promise<string> {
+  return (await listProblems(bytes, list)).map((problem) => problem.split(':')[0]).join()
+}
 
-  function createTable(otherAmount: string): string {
-    return `Time (UTC);ETH;Status
+/** `otherAmount` determines the decimal mark, and thus what `1.125` means. */
+function createAmbiguousTable(otherAmount: string): string {
+  return `Time (UTC);ETH;Status
 2025-04-01 10:05;1.125;completed
 2025-04-02 10:05;1.125;failed
 2025-04-03 10:05;${otherAmount};completed`
-  }
+}
 
+describe('a copy that was opened and saved', () => {
   it('is invalid if a decimal point was taken for a thousands separator', async (t) => {
-    const { text, list } = await runValuation(t, createTable('0.5'))
+    const { text, list } = await runValuation(t, createAmbiguousTable('0.5'))
     assert.equal(await listStates(text.replaceAll('.', ','), list), '')
     const changed = text.replaceAll(';1.125;', ';1125;')
     assert.equal(await listStates(changed, list), 'changed,changed')
@@ -147,7 +148,7 @@ describe('a copy that was opened and saved', () => {
   })
 
   it('is invalid if a thousands separator was taken for a decimal point', async (t) => {
-    const { text, list } = await runValuation(t, createTable('0,5'))
+    const { text, list } = await runValuation(t, createAmbiguousTable('0,5'))
     assert.equal(await listStates(await saveAsWorkbook(text, { '1.125': 1_125 }), list), '')
     assert.equal(await listStates(await saveAsWorkbook(text, { '1.125': 1.125 }), list), 'changed,changed')
   })
@@ -158,7 +159,7 @@ describe('a copy that was opened and saved', () => {
   })
 
   it("is compared with a workbook's numbers, although its text has decimal commas", async (t) => {
-    const { bytes, list } = await runValuation(t, await saveAsWorkbook(createTable('0,5'), { '1.125': 1.125 }))
+    const { bytes, list } = await runValuation(t, await saveAsWorkbook(createAmbiguousTable('0,5'), { '1.125': 1.125 }))
     assert.equal(await listStates(bytes, list), '')
     const rows = (await readXlsx(bytes)).sheets[0]?.rows ?? []
     const replaceAmounts = async (amount: CellValue): Promise<Uint8Array> =>
