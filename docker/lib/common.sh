@@ -29,7 +29,10 @@ create_backups_folder() {
     give_to_clone_owner backups
   fi
   if [ ! -e backups/.gitignore ] && [ ! -L backups/.gitignore ]; then
-    echo '*' > backups/.gitignore || fail "cannot write to $PWD/backups. Check its owner and free space"
+    if ! echo '*' > backups/.gitignore; then
+      rm -f backups/.gitignore || true
+      fail "cannot write to $PWD/backups. Check its owner and free space"
+    fi
     give_to_clone_owner backups/.gitignore
   fi
 }

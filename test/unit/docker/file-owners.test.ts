@@ -29,6 +29,15 @@ describe('the owner of files that the backup scripts create', () => {
     assert.deepEqual(listGiven(), ['docker-compose.yaml.from-backup', '.env', 'replaced-TIME'])
   })
 
+  it("is the clone's owner although root's first attempt could not write anything", async (t) => {
+    const { run, succeed, read, listGiven } = await runAs(t, 0)
+    const { stderr } = await run(`trap '' XFSZ; ulimit -f 0; sh clone/docker/restore.sh .`)
+    assert.match(stderr, /free space/)
+    await succeed(BACK_UP)
+    assert.equal(read('clone/backups/.gitignore'), '*\n')
+    assert.ok(listGiven().includes('.gitignore'))
+  })
+
   it('stays root outside the clone, even behind a link', async (t) => {
     const { succeed, listGiven } = await runAs(t, 0)
     await succeed(`mkdir clone-2 disk && ln -s ../disk clone/backups && ${BACK_UP} clone-2 && ${BACK_UP}`)
