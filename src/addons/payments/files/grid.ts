@@ -22,6 +22,16 @@ export class Quantity {
   }
 }
 
+/** A time in a workbook that has been rounded to the nearest second. */
+export class RoundedDate extends Date {
+  readonly exact: Date
+
+  constructor(exact: Date) {
+    super(Math.round(exact.getTime() / 1_000) * 1_000)
+    this.exact = exact
+  }
+}
+
 export interface CellWithRow {
   /** The index of the row in its sheet. */
   readonly row: number

@@ -16,7 +16,6 @@ export async function unpackZip(bytes: Uint8Array, maxBytes: number): Promise<Zi
   // The stricter modes reject unusual names and headers, which are harmless as long as nothing is extracted to a disk.
   const reader = new ZipReader(new Uint8ArrayReader(bytes), {
     strictness: 'tolerant',
-    checkCrc32: true,
     useWebWorkers: false,
   })
   const entries = await reader.getEntries()
@@ -26,7 +25,9 @@ export async function unpackZip(bytes: Uint8Array, maxBytes: number): Promise<Zi
 
   const files = new Map<string, Uint8Array>()
   for (const entry of entries) {
-    if (!entry.directory) files.set(entry.filename, await entry.getData(new Uint8ArrayWriter()))
+    if (entry.directory) continue
+    // A checksum of zero is taken to mean that the archive's writer didn't compute one.
+    files.set(entry.filename, await entry.getData(new Uint8ArrayWriter(), { checkCrc32: entry.crc32 !== 0 }))
   }
   return files
 }

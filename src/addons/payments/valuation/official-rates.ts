@@ -153,8 +153,9 @@ async function unzipFirstFile({ name, bytes }: NamedBytes): Promise<Uint8Array> 
     const [content = new Uint8Array()] = (await unpackZip(bytes, MAX_UNPACKED_BYTES)).values()
     return content
   } catch (cause) {
-    if (cause instanceof SpreadsheetError)
+    if (cause instanceof SpreadsheetError) {
       throw new SpreadsheetError(`${name} is too large. ${DOWNLOAD_ADVICE}`, { cause })
+    }
     throw new SpreadsheetError(`${name} is corrupt or incomplete. Download it again`, { cause })
   }
 }

@@ -34,6 +34,7 @@ interface SheetVisitor {
 export function scanSheet(xml: string, { onCell, onRow, onOtherElement }: SheetVisitor): void {
   let nextRow = 0
   let nextColumn = 0
+  let rowOfCells: number | undefined
   let hasContent = false
 
   function getRowIndex({ attributes }: XmlElement): number {
@@ -47,11 +48,14 @@ export function scanSheet(xml: string, { onCell, onRow, onOtherElement }: SheetV
       const address = attributes['r'] ?? ''
       const { row, column } = address === '' ? { row: getRowIndex(parent), column: nextColumn } : parseAddress(address)
       onCell({ row, column, element, hasContent })
+      rowOfCells = row
       nextColumn = column + 1
       hasContent = false
     } else if (name === 'row' && parent?.name === 'sheetData') {
       const row = getRowIndex(element)
-      onRow?.(row, element)
+      // A row without an address may have cells with addresses, which can skip rows.
+      onRow?.(rowOfCells ?? row, element)
+      rowOfCells = undefined
       nextRow = row + 1
       nextColumn = 0
     } else {

@@ -2,7 +2,7 @@ import { type Cell as StyledCell, type Workbook, readXlsx } from 'hucre/xlsx'
 import { isDate } from '../../cells/dates.ts'
 import { parseAnyDecimal } from '../../cells/decimals.ts'
 import { parseColumnLetters } from '../columns.ts'
-import { type Cell, Quantity, type Grid, SpreadsheetError, type Spreadsheet, cleanText } from '../grid.ts'
+import { type Cell, Quantity, RoundedDate, type Grid, SpreadsheetError, type Spreadsheet, cleanText } from '../grid.ts'
 import { MAX_CELLS, MAX_UNPACKED_BYTES } from '../limits.ts'
 import { packZip, unpackZip } from '../zip.ts'
 import { type WorkbookParts, locateParts } from './parts.ts'
@@ -66,14 +66,7 @@ function convertSheet(sheet: Worksheet): Grid {
   const rows = sheet.rows.map((values, row) =>
     values.map((value, column) => convertCell(value, sheet.cells?.get(getCellKey(row, column)), sheet)),
   )
-
-  // A merged date or name applies to all of its rows. A merged amount is not repeated, because it was only paid once.
-  for (const { startRow, startCol, endRow } of merges) {
-    const cell = rows[startRow]?.[startCol] ?? null
-    const isAmount = parseAnyDecimal(cell) !== undefined && !isDate(cell)
-    if (isAmount) continue
-    for (const row of rows.slice(startRow + 1, endRow + 1)) row[startCol] = cell
-  }
+  repeatMergedCells(rows, merges)
 
   return {
     sheet: sheet.name,
@@ -84,6 +77,20 @@ function convertSheet(sheet: Worksheet): Grid {
       const font = sheet.cells?.get(getCellKey(row, column))?.style?.font
       return font?.strikethrough === true ? 'struck out' : undefined
     },
+  }
+}
+
+/** A merged date or name applies to all of its rows. A merged amount is not repeated, because it was only paid once. */
+function repeatMergedCells(rows: readonly Cell[][], merges: NonNullable<Worksheet['merges']>): void {
+  // Each cell is filled only once, because overlapping ranges would otherwise take quadratic time.
+  const lastFilledRows = new Map<number, number>()
+  for (const { startRow, startCol, endRow } of merges.toSorted((a, b) => a.startRow - b.startRow)) {
+    const cell = rows[startRow]?.[startCol]
+    const isAmount = parseAnyDecimal(cell) !== undefined && !isDate(cell)
+    if (cell === undefined || isAmount) continue
+    const lastFilledRow = Math.max(startRow, lastFilledRows.get(startCol) ?? 0)
+    for (const row of rows.slice(lastFilledRow + 1, endRow + 1)) row[startCol] = cell
+    lastFilledRows.set(startCol, Math.max(lastFilledRow, endRow))
   }
 }
 
@@ -98,7 +105,7 @@ function convertCell(value: CellValue, styled: StyledCell | undefined, sheet: Wo
     return unit === '' ? value : new Quantity(value, unit)
   }
   // Workbooks store times as fractions of a day, which can be slightly less than the whole second that a spreadsheet shows.
-  if (value instanceof Date) return new Date(Math.round(value.getTime() / 1_000) * 1_000)
+  if (value instanceof Date) return value.getUTCMilliseconds() > 0 ? new RoundedDate(value) : value
   return cleanText(String(value))
 }
 

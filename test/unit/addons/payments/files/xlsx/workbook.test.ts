@@ -140,11 +140,33 @@ describe('the copy of a workbook', () => {
     }
   })
 
+  it('has its new cells in the existing row if only the cells have addresses', async () => {
+    const original = createParts(createSheetXml('<row><c r="A2"><v>1</v></c></row>'))
+    const { sheet } = await writeCopy(original, [CELLS, CELLS])
+    assert.equal(sheet.match(/<row|(?<=<c r=")\w+/g)?.join(' '), '<row B1 C1 <row A2 B2 C2')
+  })
+
   it('contains added text as text', async () => {
     const texts = ['=1+1', '</t></is><f>A1</f>&amp;', '_x0041_', 'é😀\x01', '007']
     const { sheet, rows } = await writeCopy(createParts(createSheetXml(ROW)), [texts.map((text) => ({ text }))])
     assert.deepEqual(rows, [`1|${texts.join('|')}`])
     assert.doesNotMatch(sheet, /<f>|&#1;/)
+  })
+})
+
+describe('reading a workbook', () => {
+  it('accepts a part without a checksum', async () => {
+    const bytes = await packParts(createParts(createSheetXml(ROW)), { compress: true })
+    const checksumOffset = bytes.lastIndexOf('PK\x01\x02') + 16
+    bytes.writeUInt32LE(0, checksumOffset)
+    assert.deepEqual((await open(bytes)).grids[0]?.rows, [[1]])
+  })
+
+  it('repeats merged text, also if ranges overlap, but creates no cells outside of the table', async () => {
+    const merges = ['A1:A2', 'A1:A3', 'Z1:Z3'].map((range) => `<mergeCell ref="${range}"/>`).join('')
+    const rows = ['a', 'b', 'c', 'd'].map((text) => createTextRow(text)).join('')
+    const bytes = await packParts(createParts(createSheetXml(rows, { after: `<mergeCells>${merges}</mergeCells>` })))
+    assert.deepEqual((await open(bytes)).grids[0]?.rows, [['a'], ['a'], ['a'], ['d']])
   })
 })
 
