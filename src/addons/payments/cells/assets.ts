@@ -9,7 +9,7 @@ const ASSET_NAMES: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** The smaller units of each asset, with their size as a power of ten. */
-const UNIT_EXPONENTS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+export const UNIT_EXPONENTS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   ETH: { GWEI: -9, WEI: -18 },
   BTC: { MBTC: -3, SAT: -8, SATS: -8, SATOSHI: -8, SATOSHIS: -8 },
 }

@@ -2,6 +2,7 @@ import { shortenId } from '../../../lib/text.ts'
 import type { MomentsProof } from '../../../protocol/proofs/verify-moments.ts'
 import { UNISWAP } from '../../../protocol/uniswap-v3.ts'
 import { isDate } from '../cells/dates.ts'
+import { parseCellDecimal } from '../cells/decimals.ts'
 import { formatLocalDateTime } from '../cells/time-zones.ts'
 import { type Column, requireColumn } from '../files/columns.ts'
 import {
@@ -9,6 +10,7 @@ import {
   type AddedCells,
   type Cell,
   type Grid,
+  RoundedDate,
   formatAddedCell,
   formatCell,
   isFilled,
@@ -23,10 +25,12 @@ import {
   type BoundPayment,
   type BoundSheet,
   CODE_HEADER,
+  type ExactValues,
   MEAN_PRICE_ID,
   PROVEN_COLUMN_COUNT,
   type Sealer,
 } from './binding.ts'
+import { hasAmbiguousPoint } from './original-cells.ts'
 
 /** The header of the column that contains a price's id, or the reason why a row has no price. */
 const PRICE_ID_HEADER = 'Price id'
@@ -74,8 +78,10 @@ export function annotateSheets(
       // price, so they are not stored.
       const priceIndex = priceIndexes.get(getPriceRequestKey(priceRequest)) ?? -1
       const storedCells = priceIndex === -1 ? cells : cells.slice(PROVEN_COLUMN_COUNT)
-      const inputCells = formatBoundCells(sheet.grid.rows[payment.row] ?? [], columns)
-      boundRows.push([priceIndex, payment.amount, inputCells, storedCells.map(formatAddedCell)])
+      const rowCells = sheet.grid.rows[payment.row] ?? []
+      const inputCells = formatBoundCells(rowCells, columns)
+      const exactValues = recordExactValues(sheet, rowCells, columns)
+      boundRows.push([priceIndex, payment.amount, inputCells, storedCells.map(formatAddedCell), ...exactValues])
     }
 
     added.set(sheet.grid, addedCells)
@@ -150,6 +156,26 @@ function formatBoundCells(cells: readonly Cell[], columns: readonly Column[]): r
   return columns.map(({ index }) => formatCell(cells[index]))
 }
 
+/** Returns the optional last element of a row in the proof. A CSV file never needs it, because all of its cells are text. */
+function recordExactValues(
+  { grid, mapping, amounts }: PaymentSheet,
+  cells: readonly Cell[],
+  columns: readonly Column[],
+): readonly [] | readonly [ExactValues] {
+  if (grid.sheet === undefined) return []
+  const values: Record<number, ExactValues[number]> = {}
+  for (const [position, column] of columns.entries()) {
+    const cell = cells[column.index]
+    if (cell instanceof RoundedDate && cell.exact < cell) values[position] = { time: formatCell(cell.exact) }
+
+    const isAmount = amounts.some((amount) => amount.column === column)
+    const isAmbiguous = isAmount && hasAmbiguousPoint(formatCell(cell), mapping)
+    const number = isAmbiguous ? parseCellDecimal(cell, ',') : undefined
+    if (number !== undefined) values[position] = { number: number.text }
+  }
+  return Object.keys(values).length === 0 ? [] : [values]
+}
+
 /**
  * Creates a sheet's entry in the proof's `ledger` field, which lists only the rows that have an amount but got no value. The
  * selection of rows must match that of `compareSheet` in `compare-sheets.ts`.
@@ -168,7 +194,9 @@ function listUnvaluedRows(
     const isData = row > headerRow || isDate(cells[time.index])
     if (!isData || valuedRows.has(row)) continue
     const hasAmount = amounts.some(({ column }) => isFilled(cells[column.index]))
-    if (hasAmount) rows.push([formatBoundCells(cells, columns), reasonsByRow.get(row) ?? 'no amount'])
+    if (!hasAmount) continue
+    const reason = reasonsByRow.get(row) ?? 'no amount'
+    rows.push([formatBoundCells(cells, columns), reason, ...recordExactValues(sheet, cells, columns)])
   }
 
   // An override's `content` is a copy of its whole row. It is left out of the proof, because it can include people's names, which

@@ -36,7 +36,14 @@ export type BoundPayment = readonly [
   amount: string,
   inputCells: readonly string[],
   addedCells: readonly string[],
+  exactValues?: ExactValues,
 ]
+
+/**
+ * What the text of a workbook's input cells doesn't reveal, by their position: the number that an ambiguous amount such as `1.125`
+ * stands for, or the second that a time had before it was rounded up. Recorded since release 1.10, for the rows that need it.
+ */
+export type ExactValues = Readonly<Record<number, { readonly number?: string; readonly time?: string }>>
 
 /**
  * One sheet in the field `ledger`, which records the rows that got no value. The sheets are in the same order as in `payments`.
@@ -47,7 +54,7 @@ export interface BoundUnvaluedRows {
   /** The positions of the amount columns among the sheet's input columns. */
   readonly amountColumns: readonly number[]
   /** Every row that has an amount but no value, with its cells in the input columns. */
-  readonly rows: readonly (readonly [inputCells: readonly string[], reason: string])[]
+  readonly rows: readonly (readonly [inputCells: readonly string[], reason: string, exactValues?: ExactValues])[]
 }
 
 export interface Binding {

@@ -184,7 +184,7 @@ function listProvenPayments(
   const [base = '', currency = ''] = pair.split('-')
   const places = getDecimalPlaces(currency)
 
-  return boundSheet.rows.map(([priceIndex, amount, inputCells, storedCells]) => {
+  return boundSheet.rows.map(([priceIndex, amount, inputCells, storedCells, exactValues]) => {
     const [writtenTime = ''] = inputCells
     const listedPrice = prices[priceIndex]
     const [time = writtenTime, price, ...priceTimeAndId] = listedPrice?.texts ?? []
@@ -202,7 +202,10 @@ function listProvenPayments(
     if (!isProven) description += ', whose price is not proven'
     return {
       boundSheet,
-      expectedCells: [...toInputCells(inputCells, unvaluedList, amount), ...addedCells.map(toComputedCell)],
+      expectedCells: [
+        ...toInputCells({ texts: inputCells, amount, exactValues }, unvaluedList),
+        ...addedCells.map(toComputedCell),
+      ],
       time: writtenTime,
       value,
       isProven,
@@ -340,7 +343,11 @@ function compareUnvaluedRows({ boundSheets, unvaluedLists, unvaluedRowsByLayout 
     const amountPositions = unvaluedLists[firstIndex]?.amountColumns ?? []
     const boundRows = sheetIndexes.flatMap((index) => {
       const list = unvaluedLists[index]
-      return list?.rows.map(([cells, reason]) => [toInputCells(cells, list), reason] as const) ?? []
+      return (
+        list?.rows.map(
+          ([texts, reason, exactValues]) => [toInputCells({ texts, exactValues }, list), reason] as const,
+        ) ?? []
+      )
     })
     const { changed, added, missing } = matchUnvaluedRows(
       unvaluedRowsByLayout.get(layout) ?? [],

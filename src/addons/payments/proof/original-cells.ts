@@ -1,6 +1,8 @@
+import { UNIT_EXPONENTS } from '../cells/assets.ts'
 import { DECIMAL_MARKS, type DecimalMark, parseCellDecimal } from '../cells/decimals.ts'
-import { getDecimalMark } from '../mapping/mapping.ts'
-import type { BoundUnvaluedRows } from './binding.ts'
+import { shiftDecimal } from '../cells/money.ts'
+import { type Mapping, getDecimalMark } from '../mapping/mapping.ts'
+import type { BoundUnvaluedRows, ExactValues } from './binding.ts'
 
 // A proof stores cells as text, in which `1.125` can be a fraction or a thousand times as much. This module recovers which of the
 // two `gossip-price value` has read.
@@ -12,6 +14,15 @@ export interface OriginalCell {
   readonly mark?: DecimalMark | undefined
   /** Set if the cell is known to have been text, and not a workbook's number. */
   readonly wasText?: boolean
+  /** The second that a workbook's time had before it was rounded up. A spreadsheet may show and export either. */
+  readonly unroundedTime?: string | undefined
+}
+
+interface RecordedRow {
+  readonly texts: readonly string[]
+  /** The payment's amount, if the row got a value. */
+  readonly amount?: string
+  readonly exactValues?: ExactValues | undefined
 }
 
 /** Describes a cell that the program has computed. The proof has it with a decimal point, whatever the sheet uses. */
@@ -23,27 +34,43 @@ export function toComputedCell(text: string): OriginalCell {
  * Describes a row's cells in the input columns.
  *
  * @param sheet - the sheet's entry in the proof's `ledger` field. Proofs from before release 1.0 have none.
- * @param amount - the payment's amount, if the row got a value
  */
 export function toInputCells(
-  texts: readonly string[],
+  { texts, amount, exactValues }: RecordedRow,
   sheet: BoundUnvaluedRows | undefined,
-  amount?: string,
 ): readonly OriginalCell[] {
   if (sheet === undefined) return texts.map((text) => ({ text, mark: findMarkByAmount(text, amount) }))
 
-  const mark = getDecimalMark(sheet.mapping) ?? '.'
-  const isCsv = sheet.mapping.sheet === undefined
+  const { mapping, amountColumns } = sheet
   return texts.map((text, position) => {
-    if (!sheet.amountColumns.includes(position)) return { text }
-    // The mapping's mark only applies to text. A workbook's numbers are always recorded with a point.
-    const mayHaveOtherMark = !isCsv && mark === ',' && !text.includes(',')
-    return { text, mark: mayHaveOtherMark ? findMarkByAmount(text, amount) : mark, wasText: isCsv }
+    const { number, time } = exactValues?.[position] ?? {}
+    if (!amountColumns.includes(position)) return { text, unroundedTime: time }
+    if (!hasAmbiguousPoint(text, mapping))
+      return { text, mark: getDecimalMark(mapping) ?? '.', wasText: mapping.sheet === undefined }
+
+    // Proofs from before release 1.10 have no exact number, so the payment's amount is the only evidence.
+    const mark = findMarkByAmount(text, number ?? amount)
+    return { text, mark, wasText: number !== undefined && mark === ',' }
   })
 }
 
-/** Returns the decimal mark with which a cell yields a payment's amount, apart from its sign. */
+/** In a workbook with decimal commas, the number 1.125 and the text `1.125`, which means 1125, are recorded alike. */
+export function hasAmbiguousPoint(text: string, mapping: Mapping): boolean {
+  return mapping.sheet !== undefined && mapping.decimal === 'comma' && text.includes('.') && !text.includes(',')
+}
+
+/** The powers of ten that convert a cell's number to a payment's amount, such as -9 for gwei. Whole units take precedence. */
+const AMOUNT_EXPONENTS = new Set([0, ...Object.values(UNIT_EXPONENTS).flatMap((units) => Object.values(units))])
+
+/** Returns the decimal mark with which a cell yields an amount, apart from its sign and unit. */
 function findMarkByAmount(text: string, amount: string | undefined): DecimalMark | undefined {
   if (amount === undefined) return undefined
-  return DECIMAL_MARKS.find((mark) => parseCellDecimal(text, mark)?.text.replace('-', '') === amount.replace('-', ''))
+  const marksByNumber = new Map(
+    DECIMAL_MARKS.map((mark) => [parseCellDecimal(text, mark)?.text.replace('-', ''), mark]),
+  )
+  for (const exponent of AMOUNT_EXPONENTS) {
+    const mark = marksByNumber.get(shiftDecimal(amount.replace('-', ''), -exponent))
+    if (mark !== undefined) return mark
+  }
+  return undefined
 }

@@ -13,7 +13,7 @@ const PLAIN_TOLERANCE = 5e-10
  * and saved may have fewer digits, other number and date formats, and no seconds.
  */
 export function isSameCell(cell: Cell | undefined, original: OriginalCell): boolean {
-  return isSameText(cell, original) || isSameNumber(cell, original) || isSameTime(cell, original.text)
+  return isSameText(cell, original) || isSameNumber(cell, original) || isSameTime(cell, original)
 }
 
 function isSameText(cell: Cell | undefined, original: OriginalCell): boolean {
@@ -51,9 +51,18 @@ interface TimeReading {
   readonly timeMs: number
 }
 
-function isSameTime(cell: Cell | undefined, original: string): boolean {
+function isSameTime(cell: Cell | undefined, { text, unroundedTime }: OriginalCell): boolean {
   const actualReadings = listTimeReadings(cell)
-  return listTimeReadings(original).some((expected) => actualReadings.some((actual) => isSavedTime(actual, expected)))
+  const expectedReadings = [text, unroundedTime].map(removePlaceholderDate).flatMap(listTimeReadings)
+  return expectedReadings.some((expected) => actualReadings.some((actual) => isSavedTime(actual, expected)))
+}
+
+/** A workbook's time of day is recorded with the date from which the workbook counts its days, and midnight as only that date. */
+const TIME_ON_PLACEHOLDER_DATE = /^(?:1899-12|1900-01|1904-01)-\d\d(?: (?<time>[\d:]+))?$/
+
+function removePlaceholderDate(text = ''): string {
+  const groups = TIME_ON_PLACEHOLDER_DATE.exec(text)?.groups
+  return groups === undefined ? text : (groups['time'] ?? '00:00:00')
 }
 
 /** A spreadsheet may drop the fraction of a second, or the seconds too. A workbook's times are rounded when they are read. */

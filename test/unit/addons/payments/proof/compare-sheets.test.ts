@@ -3,6 +3,9 @@ import { type TestContext, describe, it } from 'node:test'
 import { type CellValue, readXlsx, writeXlsx } from 'hucre/xlsx'
 import type { PriceOptions } from '../../../../../src/client/client.d.ts'
 import { compareSheets } from '../../../../../src/addons/payments/proof/compare-sheets.ts'
+import { formatCell } from '../../../../../src/addons/payments/files/grid.ts'
+import { toInputCells } from '../../../../../src/addons/payments/proof/original-cells.ts'
+import { isSameCell } from '../../../../../src/addons/payments/proof/same-cell.ts'
 import { readOfficialRates } from '../../../../../src/addons/payments/valuation/official-rates.ts'
 import { readPaymentFiles } from '../../../../../src/addons/payments/read-files.ts'
 import { valuePayments } from '../../../../../src/addons/payments/valuation/value-payments.ts'
@@ -125,6 +128,12 @@ async function saveAsWorkbook(text: string, replacements: Readonly<Record<string
   return createWorkbook(text.split('\n').map((line) => line.split(';').map((cell) => replacements[cell] ?? cell)))
 }
 
+/** Converts a workbook to a CSV file with semicolons. Like LibreOffice, it drops fractions of a second. */
+async function saveAsCsv(bytes: Uint8Array): Promise<string> {
+  const rows = (await readXlsx(bytes)).sheets[0]?.rows ?? []
+  return rows.map((cells) => cells.map((cell) => (cell instanceof Date ? formatCell(cell) : cell)).join(';')).join('\n')
+}
+
 async function listStates(bytes: string | Uint8Array, list: PriceList): Promise<string> {
   return (await listProblems(bytes, list)).map((problem) => problem.split(':')[0]).join()
 }
@@ -165,7 +174,37 @@ describe('a copy that was opened and saved', () => {
     const replaceAmounts = async (amount: CellValue): Promise<Uint8Array> =>
       createWorkbook(rows.map((cells) => cells.map((cell) => (cell === 1.125 ? amount : cell))))
     assert.equal(await listStates(await replaceAmounts('1,1250'), list), '')
-    assert.match(await listStates(await replaceAmounts(1_125), list), /^changed/)
+    assert.equal(await listStates(await replaceAmounts(1_125), list), 'changed,changed')
+  })
+
+  it("is invalid if a workbook's text with a thousands separator became a fraction", async (t) => {
+    const { bytes, list } = await runValuation(t, await saveAsWorkbook(createAmbiguousTable('0,5'), {}))
+    const text = await saveAsCsv(bytes)
+    assert.equal(await listStates(bytes, list), '')
+    assert.equal(await listStates(await saveAsWorkbook(text, { '1.125': 1_125 }), list), '')
+    assert.equal(await listStates(await saveAsWorkbook(text, { '1.125': 1.125 }), list), 'changed,changed')
+  })
+
+  it('is invalid if an amount in gwei has lost its decimal point, even with a proof from before release 1.0', () => {
+    const [original = assert.fail()] = toInputCells({ texts: ['1.125'], amount: '-0.000000001125' }, undefined)
+    assert.deepEqual([isSameCell('1,125', original), isSameCell('1125', original)], [true, false])
+  })
+
+  it("stays valid if a workbook's milliseconds are dropped, but not if the second changes", async (t) => {
+    const original = await createWorkbook([
+      ['Time (UTC)', 'ETH', 'Status'],
+      [new Date('2025-04-01T14:05:12.789Z'), 1, 'completed'],
+      [new Date('2025-04-02T23:59:59.600Z'), 2, 'failed'],
+      [new Date('2025-04-03T14:05:44Z'), 3, 'completed'],
+    ])
+    const { bytes, list } = await runValuation(t, original)
+    const text = await saveAsCsv(bytes)
+    assert.equal(await listStates(bytes, list), '')
+    assert.equal(await listStates(text, list), '')
+    assert.equal(
+      await listStates(text.replace(':05:12', ':05:11').replace(':05:44', ':05:43'), list),
+      'changed,changed',
+    )
   })
 
   it('stays valid if milliseconds are rounded, but not if the second changes', async (t) => {
@@ -177,6 +216,13 @@ describe('a copy that was opened and saved', () => {
       await listStates(text.replace(':12.789', ':13.789').replace(':12.200', ':13'), list),
       'changed,changed',
     )
+  })
+
+  it("stays valid if a workbook's time of day is exported without its placeholder date", () => {
+    const original = { text: '1899-12-31 14:05:13', unroundedTime: '1899-12-31 14:05:12' }
+    const results = ['14:05:11', '14:05:12', '2:05:13 PM'].map((time) => isSameCell(time, original))
+    assert.deepEqual(results, [false, true, true])
+    assert.ok(isSameCell('00:00:00', { text: '1904-01-01' }))
   })
 
   it('stays valid if an exponent has three digits', async (t) => {
