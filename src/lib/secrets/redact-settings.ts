@@ -4,7 +4,7 @@ import { couldBeKey, redactUrlKeys } from './url-keys.ts'
 import { hasSecondVariable, removeSecondVariable } from './second-variable.ts'
 import { isLikelyPath } from './secret-files.ts'
 import { redactUrls, redactUserInfo } from './redact-urls.ts'
-import { SECRET_NAME, SECRET_PARAMETER_PATTERN } from './secret-names.ts'
+import { SECRET_PARAMETER_PATTERN } from './secret-names.ts'
 import { REDACTED } from './secret-value.ts'
 
 /**
@@ -21,7 +21,7 @@ export type Secrecy = 'whole' | 'url-password' | 'url-list' | 'file-name'
 const KEY = /[\da-f]{64,}|\bgp1[a-z\d]{50,}/gi
 /** The value extends to the next parameter, because a password may contain any separator. */
 const SECRET_SETTING = new RegExp(String.raw`(?<prefix>${SECRET_PARAMETER_PATTERN}\s*=).*?(?=&[\w-]+=|$)`, 'gis')
-const SECRET_AFTER_HOST = new RegExp(String.raw`[/?].*(?:${SECRET_NAME.source})\w*=`, 'is')
+const SECRET_AFTER_HOST = new RegExp(String.raw`^[^/?]*[/?].*(?:passfile|${SECRET_PARAMETER_PATTERN})=`, 'is')
 const PASSFILE_SETTING = /(?<=passfile=)[^&]+/g
 const HTTP_URL = /\bhttps?:\/\/[^\s'"]*[^\s'",.;)]/gi
 

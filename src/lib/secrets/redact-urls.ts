@@ -5,7 +5,12 @@ import { REDACTED } from './secret-value.ts'
 
 /** Captures a URL's scheme, its user name, and the colon that precedes any password. The match extends to the last `@`. */
 const USER_INFO = /\b([a-z][a-z0-9+.-]*:\/\/)([^\s@/:]*)(:?)\S*@/gi
-const SECRET_PARAMETER = new RegExp(String.raw`(?<prefix>[?&;#]${SECRET_PARAMETER_PATTERN}=)[^&\s]*`, 'gi')
+/** In `?aB3sigX9==`, what looks like a name is the key. Giving it a value would stop `redactUrlKeys` from hiding it. */
+const BASE64_PADDING = String.raw`==?['"]?[.,;)]?(?:[&\s]|$)`
+const SECRET_PARAMETER = new RegExp(
+  String.raw`(?<prefix>[?&;#]${SECRET_PARAMETER_PATTERN}(?!${BASE64_PADDING})=)[^&\s]*`,
+  'gi',
+)
 /** Matches a secret variable that has become part of a URL, because the two share a line of `.env`. */
 const SECRET_VARIABLE =
   /(?<prefix>(?:GP_(?:PRIVATEKEY|NETWORKKEY|JOIN|RPC)|PGPASSWORD| \w+_(?:KEY|TOKEN|SECRET|PASSWORD))=)(?!@FILE|VALUE)\S+/g
@@ -14,8 +19,8 @@ const SECRET_VARIABLE =
 export function redactUrls(text: string): string {
   return text
     .replace(USER_INFO, (_, scheme: string, user: string, colon: string) => redactUserInfo(scheme, user, colon))
-    .replace(SECRET_PARAMETER, `$<prefix>${REDACTED}`)
     .replace(SECRET_VARIABLE, `$<prefix>${REDACTED}`)
+    .replace(SECRET_PARAMETER, `$<prefix>${REDACTED}`)
 }
 
 /**

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { redact } from '../../../../src/lib/secrets/redact-settings.ts'
+import { redact, redactMessage } from '../../../../src/lib/secrets/redact-settings.ts'
 import { redactUrls } from '../../../../src/lib/secrets/redact-urls.ts'
 import { REDACTED } from '../../../../src/lib/secrets/secret-value.ts'
 
@@ -15,8 +15,21 @@ describe('the log and the printed settings', () => {
     }
   })
 
+  it('do not mistake a key that ends in base64 padding for the name of a parameter', () => {
+    for (const key of ['Zq0SigXw9zz=', 'Zq0SigXw9z==']) {
+      assert.equal(redact(`https://example.com/?${key}`), `https://example.com/?${REDACTED}`)
+      assert.equal(redactMessage(`'https://example.com/?${key}'`), `'https://example.com/?${REDACTED}'`)
+    }
+  })
+
+  it('hide all of a variable that was appended to a secret parameter', () => {
+    const line = 'https://example.com/?auth=abcPGPASSWORD=one&two'
+    assert.equal(redactUrls(line), `https://example.com/?auth=${REDACTED}`)
+  })
+
   it('show the parameters of Postgres that only sound secret', () => {
-    const url = 'postgres://db/prices?require_auth=md5&target_session_attrs=primary&passfile=/run/pgpass'
+    const url =
+      'postgres://db/prices?require_auth=md5&target_session_attrs=primary&passfile=/run/pgpass&options=-c%20idle_session_timeout=0'
     assert.equal(redactUrls(url), url)
     assert.equal(redact(url, 'url-password'), url)
   })
