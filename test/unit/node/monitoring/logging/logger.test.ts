@@ -201,6 +201,15 @@ describe('a logger with a troubled output stream', () => {
     await logger.flush()
   })
 
+  it('continues on a new line after its file was full, and reports the gap once', () => {
+    const { logger, stream, readText } = createTestLogger()
+    // Standard output stays writable after an error.
+    stream.emit('error', Object.assign(new Error('no space left'), { code: 'ENOSPC' }))
+    logger.info('one')
+    logger.info('two')
+    assert.match(readText(), /^\n.*"warn".*ENOSPC.*\n.*"one".*\n.*"two".*\n$/)
+  })
+
   it('waits at most two seconds in flush if the stream is blocked', async () => {
     const { stream } = createStalledStream()
     const clock = new ManualClock()
