@@ -35,9 +35,19 @@ describe('the store of a page that stays open', () => {
   it('leaves no listener on the worker, which would keep the proof', async (t) => {
     const { store, worker } = openStore(t)
     const network = new SampleNetwork({ rounds: 1 })
+    const listListeners = () => ['message', 'error'].flatMap((type) => getEventListeners(worker, type))
+    const initialListeners = listListeners()
     const check = await store.checker.checkNow(roundToRow(network.getRound('ETH-USD', network.newest)))
     assert.equal(check.kind, 'checked')
-    for (const type of ['message', 'error']) assert.deepEqual(getEventListeners(worker, type), [])
+    assert.deepEqual(listListeners(), initialListeners)
+  })
+
+  it('does not wait for a worker that failed to load', async (t) => {
+    const { store, worker } = openStore(t)
+    worker.dispatchEvent(new Event('error'))
+    const network = new SampleNetwork({ rounds: 1 })
+    const check = await store.checker.checkNow(roundToRow(network.getRound('ETH-USD', network.newest)))
+    assert.equal(check.kind, 'unverifiable')
   })
 
   it('forgets why the oldest rounds had no price', async (t) => {
