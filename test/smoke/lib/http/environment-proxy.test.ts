@@ -6,7 +6,7 @@ import { describe, it } from 'node:test'
 import axios from 'axios'
 import { sendWithEnvironmentProxy } from '../../../../src/lib/http/environment-proxy.ts'
 import { createCoinbaseFeed } from '../../../helpers/core/sources/coinbase-feed.ts'
-import { listenAsRemote } from '../../../helpers/lib/http/forging-proxy.ts'
+import { listenAsRemote, startForgingProxy } from '../../../helpers/lib/http/forging-proxy.ts'
 import { PRICE_BODY, startLoginProxy } from '../../../helpers/lib/http/login-proxy.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { createSelfSignedCertificate } from '../../../helpers/self-signed.ts'
@@ -46,6 +46,13 @@ describe("a proxy's login", () => {
     proxy.validLogin = 'jo:pa%41x'
     await fetchPrice(url)
     assert.deepEqual(proxy.logins, ['jo:pa%41x', 'jo:paAx', 'jo:pa%41x'])
+  })
+
+  it("is reported if only the start of the proxy's error page arrives", async (t) => {
+    const proxy = await startForgingProxy(t, 'HTTP/1.1 407 No\r\nContent-Length: 5000\r\n\r\n<html>')
+    t.mock.property(process, 'env', { HTTPS_PROXY: proxy.proxyUrl.replace('//', '//jo:P%40ss@') })
+    await assert.rejects(fetchPrice(proxy.targetUrl), { code: 'unreachable', message: /HTTP 407/ })
+    assert.equal(proxy.countRequests(), 2)
   })
 
   it('is never used for a server in NO_PROXY, even after a 407', async (t) => {
