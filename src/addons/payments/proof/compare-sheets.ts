@@ -5,8 +5,8 @@ import type { PriceList } from '../../../protocol/proofs/price-list.ts'
 import { isDate } from '../cells/dates.ts'
 import { parseCellDecimal } from '../cells/decimals.ts'
 import { computeValue, formatGrouped, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
-import { type Cell, type Grid, SpreadsheetError, formatCell, isFilled } from '../files/grid.ts'
-import { type NamedBytes, openSpreadsheet } from '../files/open-spreadsheet.ts'
+import { type Cell, SpreadsheetError, formatCell, isFilled } from '../files/grid.ts'
+import type { NamedBytes } from '../files/open-spreadsheet.ts'
 import type { Mapping } from '../mapping/mapping.ts'
 import {
   type BoundSheet,
@@ -19,6 +19,7 @@ import {
 import { type OriginalCell, toComputedCell, toInputCells } from './original-cells.ts'
 import { isSameCell } from './same-cell.ts'
 import { matchUnvaluedRows } from './unvalued-rows.ts'
+import { type ValuedSheet, findValuedSheets, listKeys, locateCodes } from './valued-sheets.ts'
 
 /** The result for one row. The field names and states of this type and the next appear in the JSON output of `verify`. */
 export interface ComparedRow {
@@ -50,17 +51,6 @@ interface ProvenPayment {
   readonly value: string | undefined
   readonly isProven: boolean
   readonly description: string
-}
-
-/** A sheet that `gossip-price value` has written, which is recognized by its column of proof codes. */
-interface ValuedSheet {
-  readonly fileName: string
-  /** Identifies the sheet in messages. */
-  readonly name: string
-  readonly rows: Grid['rows']
-  readonly codeColumn: number
-  /** The index of the header row, or -1 if there is none. */
-  readonly headerRow: number
 }
 
 /** A row of the user's sheet that has an amount but no value. */
@@ -145,36 +135,6 @@ function createUnrelatedResult(message: string): SheetComparison {
   return { rows: [], isRight: false, sentence: message }
 }
 
-async function findValuedSheets(file: NamedBytes): Promise<readonly ValuedSheet[]> {
-  const { grids } = await openSpreadsheet(file, { isValued: true })
-  const sheets: ValuedSheet[] = []
-  for (const { sheet, rows } of grids) {
-    const codeColumn = rows.find((cells) => cells.some(isCodeOrItsHeader))?.findIndex(isCodeOrItsHeader)
-    if (codeColumn === undefined) continue
-
-    const headerRow = rows.findIndex((cells) => cells[codeColumn] === CODE_HEADER)
-    const name = sheet === undefined ? file.name : `${file.name}, ${sheet}`
-    sheets.push({ fileName: file.name, name, rows, codeColumn, headerRow })
-  }
-  return sheets
-}
-
-function isCodeOrItsHeader(cell: Cell): boolean {
-  return cell === CODE_HEADER || parseProofCode(cell) !== undefined
-}
-
-/** Returns the distinct encryption keys in the sheets' proof codes. There are several if a user has merged the output of several runs. */
-function listKeys(sheets: readonly ValuedSheet[]): readonly string[] {
-  const keys = new Set<string>()
-  for (const { rows, codeColumn } of sheets) {
-    for (const cells of rows) {
-      const code = parseProofCode(cells[codeColumn])
-      if (code !== undefined) keys.add(code.key)
-    }
-  }
-  return [...keys]
-}
-
 /** Reconstructs a sheet's valued rows. If a payment's price is proven, its value is recomputed from that price. */
 function listProvenPayments(
   boundSheet: BoundSheet,
@@ -221,7 +181,8 @@ function getLayoutKey({ read }: BoundSheet): string {
 /** Compares a sheet's valued rows with the proof. It updates `missing`, and collects the other rows in `unvaluedRowsByLayout`. */
 function compareSheet(sheet: ValuedSheet, comparison: Comparison): readonly ComparedRow[] {
   const { key, boundSheets, unvaluedLists, payments, missing, unvaluedRowsByLayout } = comparison
-  const { rows, codeColumn, headerRow } = sheet
+  const { rows } = sheet
+  const { codeColumn, headerRow } = locateCodes(sheet, key)
   const header = rows[headerRow]?.map(formatCell) ?? []
   const paymentsByRow = rows.map((cells) => {
     const code = parseProofCode(cells[codeColumn])

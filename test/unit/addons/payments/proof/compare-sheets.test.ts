@@ -233,6 +233,15 @@ describe('a copy that was opened and saved', () => {
   })
 })
 
+describe('a copy that was valued again', () => {
+  it('is compared in the columns that belong to the proof', async (t) => {
+    const earlierCode = `1-${'A'.repeat(26)}`
+    const { text, list } = await runValuation(t, `Time (UTC),ETH,Proof code\n2025-04-01 10:05,7,${earlierCode}\n`)
+    assert.equal(await listStates(text.replace(',7,', ',8,'), list), 'changed')
+    assert.ok((await compareSheets([{ name: 'a.csv', bytes: Buffer.from(text) }], list)).isRight)
+  })
+})
+
 describe('rows without a value', () => {
   const table = `Time (UTC),Name,Amount,Coin,Status
 2025-04-01 10:05:12,Ada,1.5,ETH,completed
