@@ -53,16 +53,17 @@ interface TimeReading {
 
 function isSameTime(cell: Cell | undefined, { text, unroundedTime }: OriginalCell): boolean {
   const actualReadings = listTimeReadings(cell)
-  const expectedReadings = [text, unroundedTime].map(removePlaceholderDate).flatMap(listTimeReadings)
+  const expectedReadings = [text, unroundedTime].flatMap(listTimeSpellings).flatMap(listTimeReadings)
   return expectedReadings.some((expected) => actualReadings.some((actual) => isSavedTime(actual, expected)))
 }
 
 /** A workbook's time of day is recorded with the date from which the workbook counts its days, and midnight as only that date. */
 const TIME_ON_PLACEHOLDER_DATE = /^(?:1899-12|1900-01|1904-01)-\d\d(?: (?<time>[\d:]+))?$/
 
-function removePlaceholderDate(text = ''): string {
+/** Such a date can also be real text, because some databases export a missing date as 1900-01-01. */
+function listTimeSpellings(text = ''): readonly string[] {
   const groups = TIME_ON_PLACEHOLDER_DATE.exec(text)?.groups
-  return groups === undefined ? text : (groups['time'] ?? '00:00:00')
+  return groups === undefined ? [text] : [text, groups['time'] ?? '00:00:00']
 }
 
 /** A spreadsheet may drop the fraction of a second, or the seconds too. A workbook's times are rounded when they are read. */

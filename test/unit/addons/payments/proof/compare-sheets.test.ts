@@ -225,6 +225,13 @@ describe('a copy that was opened and saved', () => {
     assert.ok(isSameCell('00:00:00', { text: '1904-01-01' }))
   })
 
+  it('stays valid if the date 1900-01-01 of an unpaid row gets another format', async (t) => {
+    const table = 'Time (UTC),ETH,Status\n2025-04-01 10:05,1,completed\n1900-01-01 00:00:00,2,failed\n'
+    const { text, list } = await runValuation(t, table)
+    assert.equal(await listStates(text.replace('1900-01-01 00:00:00', '01.01.1900 00:00'), list), '')
+    assert.equal(await listStates(text.replace('1900-01-01', '2025-04-01'), list), 'changed')
+  })
+
   it('stays valid if an exponent has three digits', async (t) => {
     const wei = '1500000000000000000'
     const { text, list } = await runValuation(t, `Time (UTC),Amount (wei)\n2025-04-01 10:05,${wei}\n`)
