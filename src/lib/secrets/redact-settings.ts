@@ -33,7 +33,7 @@ export function redact(text: string, secrecy?: Secrecy): string {
   if (secrecy === 'file-name') return isLikelyPath(text.replace(/^@/, '')) ? text : REDACTED
   if (secrecy === 'url-list') return text.replace(/[^,\s][^,]*/g, (url) => redact(url, 'url-password'))
 
-  return (secrecy === 'url-password' ? redactSingleUrl(text) : redactMessage(text))
+  return (secrecy === 'url-password' ? redactSingleUrl(text) : redactOtherValue(text))
     .replace(KEY, REDACTED)
     .replace(SECRET_SETTING, `$<prefix>${REDACTED}`)
     .replace(PASSFILE_SETTING, (path) => redact(path, 'file-name'))
@@ -42,6 +42,16 @@ export function redact(text: string, secrecy?: Secrecy): string {
 /** Removes keys and the secrets of URLs from a sentence. Unlike {@link redact}, it keeps advice such as `NAME=VALUE`. */
 export function redactMessage(text: string): string {
   return redactUrls(text).replace(HTTP_URL, redactHttpUrl).replace(KEY, REDACTED)
+}
+
+function redactOtherValue(text: string): string {
+  const redacted = redactMessage(text)
+  // Once the name of a secret setting has been hidden as part of a key, we can no longer find the rest of its value.
+  return countSecretSettings(redacted) < countSecretSettings(text) ? REDACTED : redacted
+}
+
+function countSecretSettings(text: string): number {
+  return text.match(SECRET_SETTING)?.length ?? 0
 }
 
 /** Removes the secrets from a value that is supposed to be a single URL, but may be malformed. */

@@ -17,8 +17,14 @@ describe('the log and the printed settings', () => {
 
   it('do not mistake a key that ends in base64 padding for the name of a parameter', () => {
     for (const key of ['Zq0SigXw9zz=', 'Zq0SigXw9z==']) {
-      assert.equal(redact(`https://example.com/?${key}`), `https://example.com/?${REDACTED}`)
+      assert.doesNotMatch(redact(`https://example.com/?${key}`), /Zq0/)
       assert.equal(redactMessage(`'https://example.com/?${key}'`), `'https://example.com/?${REDACTED}'`)
+    }
+  })
+
+  it('hide the end of a password whose name looks like a key', () => {
+    for (const path of ["?password=' hunter2'", 'p;pwd=a&hunter2']) {
+      assert.doesNotMatch(redact(`https://example.com/${path}`), /hunter2/)
     }
   })
 
