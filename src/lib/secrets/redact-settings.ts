@@ -19,8 +19,9 @@ export type Secrecy = 'whole' | 'url-password' | 'url-list' | 'file-name'
 
 /** Matches anything that could be a private key, a network key or an invitation. */
 const KEY = /[\da-f]{64,}|\bgp1[a-z\d]{50,}/gi
+const SECRET_SETTING_NAME = new RegExp(String.raw`${SECRET_PARAMETER_PATTERN}\s*=`, 'gi')
 /** The value extends to the next parameter, because a password may contain any separator. */
-const SECRET_SETTING = new RegExp(String.raw`(?<prefix>${SECRET_PARAMETER_PATTERN}\s*=).*?(?=&[\w-]+=|$)`, 'gis')
+const SECRET_SETTING = new RegExp(String.raw`(?<prefix>${SECRET_SETTING_NAME.source}).*?(?=&[\w-]+=|$)`, 'gis')
 const SECRET_AFTER_HOST = new RegExp(String.raw`^[^/?]*[/?].*(?:passfile|${SECRET_PARAMETER_PATTERN})=`, 'is')
 const PASSFILE_SETTING = /(?<=passfile=)[^&]+/g
 const HTTP_URL = /\bhttps?:\/\/[^\s'"]*[^\s'",.;)]/gi
@@ -51,7 +52,7 @@ function redactOtherValue(text: string): string {
 }
 
 function countSecretSettings(text: string): number {
-  return text.match(SECRET_SETTING)?.length ?? 0
+  return text.match(SECRET_SETTING_NAME)?.length ?? 0
 }
 
 /** Removes the secrets from a value that is supposed to be a single URL, but may be malformed. */

@@ -23,7 +23,7 @@ describe('the log and the printed settings', () => {
   })
 
   it('hide the end of a password whose name looks like a key', () => {
-    for (const path of ["?password=' hunter2'", 'p;pwd=a&hunter2']) {
+    for (const path of ["?password=' hunter2'", 'p;pwd=a&hunter2', '?password= hunter2 pwd=a']) {
       assert.doesNotMatch(redact(`https://example.com/${path}`), /hunter2/)
     }
   })
