@@ -60,7 +60,7 @@ function isSameTime(cell: Cell | undefined, { text, unroundedTime }: OriginalCel
 /** A workbook's time of day is recorded with the date from which the workbook counts its days, and midnight as only that date. */
 const TIME_ON_PLACEHOLDER_DATE = /^(?:1899-12|1900-01|1904-01)-\d\d(?: (?<time>[\d:]+))?$/
 
-/** Such a date can also be real text, because some databases export a missing date as 1900-01-01. */
+/** A placeholder date may also be meant as a date: some databases export a missing one as 1900-01-01. */
 function listTimeSpellings(text = ''): readonly string[] {
   const groups = TIME_ON_PLACEHOLDER_DATE.exec(text)?.groups
   return groups === undefined ? [text] : [text, groups['time'] ?? '00:00:00']
