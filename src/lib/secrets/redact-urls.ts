@@ -20,7 +20,15 @@ export function redactUrls(text: string): string {
   return text
     .replace(USER_INFO, (_, scheme: string, user: string, colon: string) => redactUserInfo(scheme, user, colon))
     .replace(SECRET_VARIABLE, `$<prefix>${REDACTED}`)
-    .replace(SECRET_PARAMETER, `$<prefix>${REDACTED}`)
+    .replace(SECRET_PARAMETER, redactParameter)
+}
+
+/** @param prefix - the separator, the name and the first `=` */
+function redactParameter(parameter: string, prefix: string): string {
+  // In `?aB3sigX9==#top`, the secret could be on either side of the padding.
+  const mayBePaddedKey = parameter.startsWith(`${prefix}=`)
+  const separator = prefix.charAt(0)
+  return (mayBePaddedKey ? separator : prefix) + REDACTED
 }
 
 /**

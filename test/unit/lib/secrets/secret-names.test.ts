@@ -22,6 +22,12 @@ describe('the log and the printed settings', () => {
     }
   })
 
+  it('hide such a key if more text follows its padding', () => {
+    for (const rest of ['#top', ',https://example.org/']) {
+      assert.equal(redactMessage(`https://example.com/?Zq0SigXw9z==${rest}`), `https://example.com/?${REDACTED}`)
+    }
+  })
+
   it('hide the end of a password whose name looks like a key', () => {
     for (const path of ["?password=' hunter2'", 'p;pwd=a&hunter2', '?password= hunter2 pwd=a']) {
       assert.doesNotMatch(redact(`https://example.com/${path}`), /hunter2/)
