@@ -9,8 +9,8 @@ import { type RowLayout, type SheetLayout, readSheetLayout } from './sheet-layou
 import { createStyleAppender } from './styles.ts'
 import { type XmlEdit, applyEdits, editElement, formatElement, insertAt, replaceElement } from './xml.ts'
 
-// Saving a workbook from a parsed model would lose whatever the model lacks. This module only inserts cells and appends their
-// styles, and copies all other parts byte for byte.
+// Saving a workbook from a parsed model would lose every feature that the model doesn't support. This module only
+// inserts cells and appends their styles, and copies all other parts byte for byte.
 
 export interface SheetAddition {
   readonly name: string
