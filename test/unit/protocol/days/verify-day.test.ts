@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { InvalidDataError } from '../../../../src/lib/errors.ts'
 import { type DayFile, getDayFilePath } from '../../../../src/protocol/days/day-files.ts'
 import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
-import { verifyDay } from '../../../../src/protocol/days/verify-day.ts'
+import { type PairRounds, matchesPricesRoot, verifyDay } from '../../../../src/protocol/days/verify-day.ts'
 import { createArchiveFiles, createSampleDays } from '../../../helpers/db/verify/sample-archive.ts'
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
 
@@ -32,5 +32,22 @@ it('rejects ids that are not strings', async () => {
   for (const id of [null, 1, {}, ['0x00']]) {
     const rounds = [{ round: 1, ids: [id], price: null }] as unknown as DayFile['rounds']
     await assert.rejects(verifyDay(record, { pairPath: [], rounds }, { pair: PAIR }), InvalidDataError)
+  }
+})
+
+it('does not accept a pair as empty if its rounds are listed in another entry', () => {
+  const files = createArchiveFiles(createSampleDays({ first: DAY, count: 1, proposers: [alice] }))
+  const { record, rounds } = JSON.parse(files.get(getDayFilePath(PAIR, DAY, 'test-network')) ?? '') as DayFile
+  const emptyPair = { pair: PAIR, rounds: [] }
+
+  assert.equal(
+    matchesPricesRoot(record.prices, [
+      { pair: 'BTC-USD', rounds: [] },
+      { pair: PAIR, rounds },
+    ]),
+    true,
+  )
+  for (const pair of [PAIR, [PAIR]]) {
+    assert.equal(matchesPricesRoot(record.prices, [emptyPair, { pair, rounds } as PairRounds]), false)
   }
 })
