@@ -25,7 +25,11 @@ export function comparePage(actualHtml: string, expectedHtml: string): PageDiffe
   const actual = tokenizePage(replaceBlockContents(actualHtml, placeholder))
   const expected = tokenizePage(replaceBlockContents(expectedHtml, placeholder))
   const firstDifference = findFirstDifference(actual.tokens, expected.tokens)
-  if (firstDifference === undefined) return undefined
+  if (firstDifference === undefined) {
+    return actual.ambiguousMarkup === undefined
+      ? undefined
+      : { kind: 'ambiguous-markup', markup: actual.ambiguousMarkup }
+  }
 
   const added = subtractTokens(actual.tokens, expected.tokens)
   const removed = subtractTokens(expected.tokens, actual.tokens)

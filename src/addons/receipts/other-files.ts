@@ -102,18 +102,29 @@ export function describeOtherFile(text: string): string {
  * Decodes a file into the documents to check. That is usually just the file's text. A file with one JSON object per line, like
  * the output of `gossip-price prices --json`, has one document per line.
  *
- * @throws {ProofFileError} if it is a binary file
+ * @throws {ProofFileError} if it is a binary file, or conceals one
  */
 export function readDocuments(bytes: Uint8Array): readonly string[] {
   const binaryType = findFileType(BINARY_FILE_TYPES, readMagicBytes(bytes))
   if (binaryType !== undefined) throw new ProofFileError('not-a-proof', binaryType.explanation)
 
   const text = decodeDocument(bytes)
+  if (concealsOtherFile(bytes)) {
+    throw new ProofFileError('not-a-proof', `it conceals a web archive or a PDF. ${ASK_FOR_ORIGINAL}`)
+  }
   if (isHtmlDocument(text)) return [decodeLikeBrowser(bytes)]
 
   const lines = text.split('\n').filter((line) => line.trim() !== '')
   const isJsonLines = lines.length > 1 && lines.every((line) => /^\s*\{.*\}\s*$/.test(line))
   return isJsonLines ? lines : [text]
+}
+
+/**
+ * In UTF-16, any bytes can pass for the characters of a comment, and a browser reads those bytes once the file is renamed. Real
+ * text never matches, because each of its letters has a zero byte.
+ */
+function concealsOtherFile(bytes: Uint8Array): boolean {
+  return detectEncoding(bytes) !== 'utf-8' && /content-type|%PDF/i.test(new TextDecoder('latin1').decode(bytes))
 }
 
 /** Returns the first 64 bytes of a file as Latin-1 characters, with a dot for each control character. */

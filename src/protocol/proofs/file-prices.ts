@@ -15,12 +15,14 @@ export interface SeveralPrices {
   readonly list: PriceList
 }
 
-/** How the page of an HTML file differs from the page that its signed data should produce. */
+/** How the page of an HTML file, or the readable fields of JSON, differ from what the signed data should produce. */
 export type PageDifference =
   /** The page displays a different value than the signed one. Either value is empty if there is none. */
   | { readonly kind: 'changed-fact'; readonly fact: string; readonly displayed: string; readonly signed: string }
   /** Other content was added or removed. Each string is a quotation of text or markup. */
   | { readonly kind: 'other-content'; readonly added: readonly string[]; readonly removed: readonly string[] }
+  /** The page looks correct to our parser, but a browser may read the quoted markup differently. */
+  | { readonly kind: 'ambiguous-markup'; readonly markup: string }
   /** The page can't be compared, because a later release wrote it. */
   | { readonly kind: 'newer-format'; readonly format: number }
   /** The page would be correct if its long lines had not been wrapped, as mail servers do. */
