@@ -39,7 +39,7 @@ export const VERSION = firstVersion([
   [dave, 'Acme Pte. Ltd.'],
 ])
 
-function toPriceText({ statement: signed }: Attestation): PriceFields {
+export function toPriceFields({ statement: signed }: Attestation): PriceFields {
   const { price: value, round, observedAt, source, proposer } = signed
   return { price: formatPrice(value), round, observedAt, source, proposer }
 }
@@ -76,7 +76,7 @@ export function proveCloses(
     return { record, historyPath: [], signedBy: signed.findIndex((item) => item.record === record) }
   }
   const days = allDays.slice(0, pattern.length).map(({ type, day, close, record }): CloseProof => {
-    const text = toPriceText(close)
+    const text = toPriceFields(close)
     if (record === undefined) {
       const unsigned = findSurroundingRecords(day, records).around.map(listRecord)
       if (type === '-') return { day, close: null, unsigned }
@@ -125,7 +125,7 @@ export function createPaymentsProof(timeZone = 'Europe/Berlin'): MomentsProof {
       { at: start + 12 * HOUR_MS + 5_000 },
       {
         at: start + 5 * DAY_MS + 1_000,
-        signedPrice: { ...toPriceText(single), signatures: listSignatures(single.signatures) },
+        signedPrice: { ...toPriceFields(single), signatures: listSignatures(single.signatures) },
       },
     ],
   }
