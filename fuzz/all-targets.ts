@@ -5,6 +5,7 @@ import { keystore } from './targets/keystore.ts'
 import { noticeValidators } from './targets/notice-validators.ts'
 import { priceMessage } from './targets/price-message.ts'
 import { priceText } from './targets/price-text.ts'
+import { rearrangedProofs } from './targets/proofs/rearranged-proofs.ts'
 import { refusal } from './targets/refusal.ts'
 import { signature } from './targets/signature.ts'
 import { signers } from './targets/signers.ts'
@@ -32,4 +33,5 @@ export const TARGETS: readonly Target[] = [
   swarmKey,
   keystore,
   timestamp,
+  rearrangedProofs,
 ]

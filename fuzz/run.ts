@@ -23,7 +23,8 @@ export async function fuzz(target: Target, options: FuzzOptions): Promise<FuzzRe
   const outcomes = new Map<Outcome, number>()
   const decode = target.createDecoder()
 
-  const property = fc.asyncProperty(generateInputs(target), async (input) => {
+  const inputs = target.generateInputs?.() ?? generateInputs(target)
+  const property = fc.asyncProperty(inputs, async (input) => {
     const startedAtMs = performance.now()
     const outcome = await decode(input)
     const elapsedMs = performance.now() - startedAtMs

@@ -1,3 +1,5 @@
+import type { Arbitrary } from 'fast-check'
+
 /** A short label for what the decoder did with an input, such as an error code. The summary counts the inputs by outcome. */
 export type Outcome = string
 
@@ -13,6 +15,8 @@ export interface Target {
   readonly format: 'protobuf' | 'bytes' | 'text' | 'json'
   /** Valid inputs to mutate. The more diverse they are, the more code the fuzzer reaches. */
   readonly seeds: () => readonly Uint8Array[]
+  /** Replaces the usual mutations, for inputs whose hashes and signatures would never survive them. */
+  readonly generateInputs?: () => Arbitrary<Uint8Array>
   /** A dictionary of tokens that the decoder recognizes. Mutations of text and JSON insert them. */
   readonly words?: readonly string[]
   /**
