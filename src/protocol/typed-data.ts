@@ -1,4 +1,5 @@
 /** The EIP-712 definitions of price statements, refusals and statuses, and the conversions to and from them. */
+import { isInvalidData } from '../lib/errors.ts'
 import { type DOMAIN_STRUCT, type DataToSign, Struct, type TypedData } from './eip712.ts'
 import { type Hex, ZERO_HASH, toHex } from './hex.ts'
 import type { UnvalidatedStatement } from './price-rules.ts'
@@ -35,6 +36,16 @@ export const STATUS_STRUCT = /* @__PURE__ */ new Struct('Status', {
 /** Computes a statement's id, which is the EIP-712 digest that its signers sign. */
 export function computeStatementId(statement: PriceStatement): StatementId {
   return PRICE_STRUCT.computeDigest(statement.network, statement) as StatementId
+}
+
+/** Returns whether `id` belongs to a statement that hasn't been validated, such as a stored row. Invalid fields match no id. */
+export function hasStatementId(statement: PriceStatement, id: StatementId): boolean {
+  try {
+    return computeStatementId(statement) === id
+  } catch (error) {
+    if (isInvalidData(error)) return false
+    throw error
+  }
 }
 
 export function getRefusalDataToSign(refusal: Refusal): DataToSign {

@@ -8,7 +8,7 @@ import {
   type StatementId,
   getSlotKey,
 } from '../../protocol/statement.ts'
-import { computeStatementId } from '../../protocol/typed-data.ts'
+import { hasStatementId } from '../../protocol/typed-data.ts'
 
 /** A statement with one signature over it. */
 export interface SignedStatement {
@@ -54,7 +54,7 @@ export function validateEquivocation(
 ): Err<InvalidEquivocationCode> | undefined {
   for (const { id, statement, signature } of statements) {
     if (getSlotKey(statement) !== getSlotKey(slot)) return { error: 'other-slot' }
-    if (computeStatementId(statement) !== id) return { error: 'wrong-id' }
+    if (!hasStatementId(statement, id)) return { error: 'wrong-id' }
     const recovered = recoverSigner(curve, { id, signature })
     if (isErr(recovered)) return { error: 'bad-signature' }
     if (recovered.signer !== signer) return { error: 'other-signer' }
