@@ -11,6 +11,7 @@ import { runProcess } from '../../../helpers/cli/run-cli.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, testSigner } from '../../../helpers/protocol/statements.ts'
 import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { prepareCommand } from '../../../helpers/addons/push/push-setup.ts'
+import { serveFiles } from '../../../helpers/db/verify/sample-archive.ts'
 import { defer } from '../../../helpers/defer.ts'
 
 describe('the command gossip-price deploy', { concurrency: true }, () => {
@@ -31,6 +32,17 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     })
     // Nothing is sent that the feed would refuse.
     await command.printed(/sent ETH-USD 3021\.455/)
+  })
+
+  it('sends no transaction if the nodes would lead to different feeds', async (t) => {
+    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const network = await (await fetch(`${node.server.url}/v1/network`)).json()
+    const lie = { ...network, constants: { ...network.constants, quietPeriodMs: 86_400_000 } }
+    const liar = await serveFiles(t, new Map([['v1/network', JSON.stringify(lie)]]))
+    const args = ['deploy', '--rpc', chain.url, '--node', liar.url, '--node', node.server.url, ...key]
+    const { stderr, exitCode } = await runProcess([...args, '--signers', SIGNERS.join()], { directory })
+    assert.deepEqual([exitCode, await chain.call('eth_getTransactionCount', address, 'pending')], [1, '0x0'])
+    assert.ok(stderr.includes(liar.url) && stderr.includes(node.server.url), stderr)
   })
 
   it('offers the feed to --owner, and uses --submission-window', async (t) => {
