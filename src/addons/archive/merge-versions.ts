@@ -1,0 +1,60 @@
+/** Combines the network versions of a source with those of the archive, so that `publish` never loses any. */
+import { isInvalidData } from '../../lib/errors.ts'
+import { VERSIONS_PATH } from '../../protocol/days/day-files.ts'
+import { type SignedVersion, type VersionChain, selectPreferredChain } from '../../protocol/members/version-chain.ts'
+import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
+import type { ArchiveDirectory } from './archive-directory.ts'
+import { type VerifiedVersions, parseVersions } from './archive-versions.ts'
+
+/**
+ * Returns the versions that the archive should store. Nothing proves that a source's list is complete, and the archive's users need
+ * every version, with its signatures, to get from their fingerprint to the current signers.
+ *
+ * @param source - undefined if the source has no such file
+ * @param verify - verifies a file of versions against the trusted signers
+ * @throws {Error} with a message for the user if the two lists can't be combined
+ */
+export async function mergeVersions(
+  archive: ArchiveDirectory,
+  source: VerifiedVersions | undefined,
+  verify: (text: string) => VerifiedVersions,
+): Promise<VerifiedVersions | undefined> {
+  const localText = (await archive.read(VERSIONS_PATH))?.toString() ?? '[]'
+  // If the archive's file is corrupt, nothing is lost by replacing it.
+  const localChain = ignoreInvalidData(() => parseVersions(localText)) ?? []
+  if (localChain.length === 0) return source
+
+  const path = archive.resolvePath(VERSIONS_PATH)
+  const preferredChain = selectPreferredChain(source?.chain ?? [], localChain)
+  if (preferredChain === undefined) {
+    const isLocalConfirmed = ignoreInvalidData(() => verify(localText))?.isConfirmed === true
+    if (source?.isConfirmed === true && !isLocalConfirmed) return source
+    const advice = source?.isConfirmed === true ? 'try another node' : 'use --pin, or try another node'
+    throw new Error(`the node's member list doesn't continue the one in ${path}: ${advice}`)
+  }
+
+  const mergedChain = preferredChain.map((signed) => addMemberSignatures(signed, localChain))
+  const merged = ignoreInvalidData(() => verify(JSON.stringify(mergedChain.map(toSignedVersionJson))))
+  if (merged !== undefined) return merged
+  throw new Error(
+    `the node's member list is older than the one in ${path}, which your signers don't confirm: try another node, and check ` +
+      '--signers or --pin. If that file is wrong, move it away',
+  )
+}
+
+function addMemberSignatures(signed: SignedVersion, localChain: VersionChain): SignedVersion {
+  const localSignatures = localChain.find(({ id }) => id === signed.id)?.signatures ?? []
+  // A version also lists the former members, who may have signed it.
+  const members = new Set(signed.version.members.map(({ signer }) => signer))
+  const memberSignatures = [...localSignatures].filter(([signer]) => members.has(signer))
+  return { ...signed, signatures: new Map([...memberSignatures, ...signed.signatures]) }
+}
+
+function ignoreInvalidData<Value>(compute: () => Value): Value | undefined {
+  try {
+    return compute()
+  } catch (error) {
+    if (isInvalidData(error)) return undefined
+    throw error
+  }
+}
