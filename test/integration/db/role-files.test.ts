@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { Client } from 'pg'
 import { WRITER_PRIVILEGES } from '../../../src/db/connection/privilege-advice.ts'
 import { readSchema } from '../../../src/db/schema/schema-file.ts'
 import { getErrorCode, getErrorMessage } from '../../../src/lib/errors.ts'
@@ -11,7 +12,7 @@ import { query } from '../../helpers/db/postgres-server.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { getOutcomeKinds, openPriceTable } from '../../helpers/db/price-tables.ts'
 import { defer } from '../../helpers/defer.ts'
-import { Document } from '../../helpers/documents.ts'
+import { Document, readRepositoryFile } from '../../helpers/documents.ts'
 
 const MANUAL = new Document('docs/database-backups.md')
 const BACK_UP = MANUAL.getBlock('The URL of the embedded Postgres is in')
@@ -44,6 +45,21 @@ async function readDenial(t: TestContext, url: string): Promise<string> {
   assert.doesNotMatch(message, /gossip-price migrate/)
   return message
 }
+
+it("the writer's file warns if that role can create objects in the schema public", async (t) => {
+  const { adminUrl, setUpRoles } = await startHostedPostgres(t, 'rds')
+  await setUpRoles()
+  const client = new Client(adminUrl)
+  await client.connect()
+  defer(t, () => client.end())
+  let warningCount = 0
+  client.on('notice', ({ severity }) => (warningCount += Number(severity === 'WARNING')))
+
+  await client.query(readRepositoryFile('sql/prices-writer.sql'))
+  assert.equal(warningCount, 0)
+  await client.query(`GRANT CREATE ON SCHEMA public TO PUBLIC; ${readRepositoryFile('sql/prices-writer.sql')}`)
+  assert.equal(warningCount, 1)
+})
 
 describe('the role files, with nothing granted to PUBLIC', () => {
   it('let a node write final prices and serve them', async (t) => {
