@@ -27,7 +27,7 @@ describe('hashing typed data', () => {
     ]
     for (const change of changes) {
       const data = { ...VALID, ...change }
-      assert.equal(toHex(SAMPLE.hash(data)), hashStruct({ data, primaryType: 'Sample', types: SAMPLE.types } as never))
+      assert.equal(toHex(SAMPLE.hash(data)), hashStruct({ data, primaryType: 'Sample', types: SAMPLE.types }))
     }
   })
 
