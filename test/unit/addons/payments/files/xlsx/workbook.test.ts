@@ -154,7 +154,27 @@ describe('the copy of a workbook', () => {
   })
 })
 
+/** Returns the parts of a workbook whose first cell refers to a shared string. Only the string at index 0 exists. */
+function createPartsWithString(index: string): Parts {
+  return createParts(createSheetXml(`<row><c t="s"><v>${index}</v></c><c s="1"><v>46000</v></c></row>`), {
+    'xl/_rels/workbook.xml.rels': createRelationships(
+      ['worksheet', 'worksheets/sheet1.xml'],
+      ['styles', 'styles.xml'],
+      ['sharedStrings', 'sharedStrings.xml'],
+    ),
+    'xl/sharedStrings.xml': '<sst><si><t>failed</t></si></sst>',
+  })
+}
+
 describe('reading a workbook', () => {
+  it('finds its parts regardless of case, and the copy keeps their paths', async () => {
+    const entries = Object.entries(createPartsWithString('0'))
+    const original = Object.fromEntries(entries.map(([path, content]) => [path.toUpperCase(), content]))
+    const { parts, rows } = await writeCopy(original)
+    assert.deepEqual(rows, [`failed|2025-12-09|2.5|${TIME}`])
+    assert.deepEqual(Object.keys(parts), Object.keys(original))
+  })
+
   it('accepts a part without a checksum', async () => {
     const bytes = await packParts(createParts(createSheetXml(ROW)), { compress: true })
     const checksumOffset = bytes.lastIndexOf('PK\x01\x02') + 16
@@ -171,6 +191,15 @@ describe('reading a workbook', () => {
 })
 
 describe('a workbook is refused', () => {
+  it('if the text of a cell is missing, or two parts could contain it', async () => {
+    const { 'xl/sharedStrings.xml': strings = '', ...withoutStrings } = createPartsWithString('0')
+    for (const parts of [withoutStrings, ...['1', '-1', 'x'].map(createPartsWithString)]) {
+      await assert.rejects(open(await packParts(parts)), { code: 'unusable-input', message: /text .* is missing/ })
+    }
+    const twice = { ...withoutStrings, 'xl/SharedStrings.xml': strings, 'XL/sharedStrings.xml': strings }
+    await assert.rejects(open(await packParts(twice)), UNREADABLE)
+  })
+
   it('if any part is too large, or differs from its size or checksum', async () => {
     const original = await packParts(createParts(createSheetXml(ROW), { 'xl/image.png': 'x'.repeat(999) }), {
       compress: true,
