@@ -77,6 +77,8 @@ export async function createFakeEngine(t: TestContext, initialFiles: Readonly<Re
     ...initialFiles,
   })
   addProgram('docker', readRepositoryFile('test/helpers/docker/fake-docker.sh'))
+  // The real program would wait for everything else that is being written to this disk.
+  addProgram('sync', '')
   for (const path of SCRIPTS) cpSync(join(ROOT, path), join(root, 'clone', path), { recursive: true })
 
   return {
