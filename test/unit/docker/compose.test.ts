@@ -186,6 +186,38 @@ describe('the instructions for Docker Compose', () => {
     for (const paragraph of deleting) assert.match(paragraph, /COMPOSE_PROJECT_NAME/)
   })
 
+  const recipes = new Document('docs/compose-recipes.md')
+
+  it("keep an application's own postgres, which has the same name as ours", () => {
+    const { app } = (parse(recipes.getBlock('**In another Compose project**')) as { services: { app: object } })
+      .services
+    assert.deepEqual(Reflect.get(app, 'links'), ['postgres'])
+  })
+
+  it('prepare for reboots wherever they publish a port on a particular address', () => {
+    assert.match(recipes.getBlock('**If that address appears'), /ip_nonlocal_bind=1 .*\/etc\/sysctl\.d\//)
+    assert.match(
+      readRepositoryFile('docs/docker-compose.md'),
+      /reboots\]\(compose-recipes\.md#connect-an-application\)/,
+    )
+  })
+
+  it('find misspelled names in .env, and print no values', async (t) => {
+    const cwd = await temporaryDirectory(t)
+    const settings =
+      '# A comment\nGP_PAIRS=ETH-USD\nGP_PAIR=ETH-USD\nCOMPOSE_PROFILES=simulate\nPOSTGRES_PASWORD=secret\n'
+    await writeFile(`${cwd}/.env`, settings)
+    await writeFile(`${cwd}/.env.example`, readRepositoryFile('.env.example'))
+    const { stdout } = spawnSync('/bin/sh', ['-c', recipes.getBlock('Compose ignores a misspelled name')], { cwd })
+    assert.equal(String(stdout), 'GP_PAIR=\nPOSTGRES_PASWORD=\n')
+  })
+
+  it("give a node behind Traefik the image's health check for a running process", () => {
+    const [override = ''] = /(?<=`)healthcheck: [^`]+/.exec(readRepositoryFile('docs/monitoring.md')) ?? []
+    assert.deepEqual(parse(override), { healthcheck: { test: ['CMD', '/app/health.sh', '/livez'] } })
+    assert.match(readRepositoryFile('Dockerfile'), /^HEALTHCHECK .* \["\/app\/health\.sh"\]$/m)
+  })
+
   it('give short rounds a separate network, and a quiet period that fits into a round', () => {
     const block = new Document('docs/docker-compose.md').getBlock('## Use short rounds')
     const env = Object.fromEntries(Array.from(block.matchAll(/(GP_\w+)=(\S+)/g), ([, name, value]) => [name, value]))
