@@ -1,13 +1,14 @@
 import type * as Api from './client.d.ts'
+import type { NodeResult } from './node-result.ts'
 import { PriceError, toPriceError } from './price-error.ts'
 import { queryNodes } from './query-nodes.ts'
-import { type RoundPrices, computeRoundPrices } from './round-prices.ts'
+import { computeRoundPrices } from './round-prices.ts'
 import { type Settings, parseSettings } from './settings.ts'
 
 /** Returns the newest verified price of a pair. client.d.ts has the documentation for users. */
 export const latestPrice: typeof Api.latestPrice = async (pair, options) => {
   const settings = parseSettings(pair, options)
-  const { prices, problems } = await fetchNewestRounds(settings)
+  const { prices, problems } = computeRoundPrices(await queryNewestRounds(settings), settings)
   settings.signal?.throwIfAborted()
   for (const problem of problems) settings.onProblem?.(problem)
 
@@ -23,16 +24,15 @@ export const latestPrice: typeof Api.latestPrice = async (pair, options) => {
 }
 
 /** Fetches the newest settled round, which is the newest round that half of the nodes have reached. */
-async function fetchNewestRounds(settings: Settings): Promise<RoundPrices> {
-  const newestRounds = computeRoundPrices(await queryNodes(settings), settings)
-  const { prices, settledRound, unsettledRound } = newestRounds
-  if (settledRound === Infinity) return newestRounds
+export async function queryNewestRounds(settings: Settings): Promise<readonly NodeResult[]> {
+  const results = await queryNodes(settings)
+  const { prices, settledRound, unsettledRound } = computeRoundPrices(results, settings)
+  if (settledRound === Infinity) return results
 
   const hasSettledPrice = prices.at(-1)?.round === settledRound
-  if (hasSettledPrice && unsettledRound === undefined) return newestRounds
+  if (hasSettledPrice && unsettledRound === undefined) return results
 
   // Either some nodes are ahead and only returned a later round, or all statements of the settled round are disputed.
   // Fetching from the round before it solves both cases.
-  const widerResults = await queryNodes(settings, { firstRound: settledRound - 1 })
-  return computeRoundPrices(widerResults, settings)
+  return queryNodes(settings, { firstRound: settledRound - 1 })
 }

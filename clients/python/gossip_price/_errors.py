@@ -17,16 +17,32 @@ _CODES_BY_PRIORITY = ("too-old", "too-few-signers", "invalid", "no-price", "unre
 class NodeError(Exception):
     """Raised when a request to one node fails, or when its response can't be used."""
 
-    def __init__(self, code: str, message: str, *, status: int | None = None, round_: int | None = None) -> None:
+    def __init__(self, code: str, message: str, *, status: int | None = None) -> None:
         super().__init__(message)
         self.code = code
         # The HTTP status, if the node responded with an error.
         self.status = status
-        # The statement's round, if the code is too-few-signers.
-        self.round = round_
 
     def to_problem(self, node: str) -> NodeProblem:
         return NodeProblem(node, self.code, str(self))
+
+
+class TooFewSignersError(NodeError):
+    """Raised for a statement that too few trusted signers have signed. The node's other statements remain usable."""
+
+    def __init__(self, message: str, round_: int, observed_ms: int) -> None:
+        super().__init__("too-few-signers", message)
+        self.round = round_
+        self.observed_ms = observed_ms
+
+
+class RoundLengthError(PriceError):
+    """Raised if an archive's index has another round length than the signers used. Another archive may be usable."""
+
+
+def create_round_length_problem(node: str, index_interval_ms: int) -> NodeProblem:
+    message = f"the index of signed days has the wrong round length, {index_interval_ms / 1000:g} s: try another node"
+    return NodeProblem(node, "invalid", message)
 
 
 def to_price_error(problems: Sequence[NodeProblem]) -> PriceError:

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from ._errors import to_price_error
 from ._pinned_trust import refresh_trust
 from ._price_pages import PriceQuery
-from ._query_nodes import query_nodes
-from ._round_prices import RoundPrices, compute_round_prices
+from ._query_nodes import NodeResult, query_nodes
+from ._round_prices import compute_round_prices
 from ._settings import Options, Settings, parse_settings
 from ._types import Price, PriceError
 
@@ -27,7 +27,7 @@ def latest_price(pair: str, **options: Unpack[Options]) -> Price:
     :raises PriceError: if no node has a price that satisfies the options
     """
     settings = refresh_trust(parse_settings(pair, options))
-    newest_rounds = _fetch_newest_rounds(settings)
+    newest_rounds = compute_round_prices(query_newest_rounds(settings), settings)
     for problem in newest_rounds.problems:
         settings.on_problem(problem)
     if not newest_rounds.prices:
@@ -44,18 +44,18 @@ def latest_price(pair: str, **options: Unpack[Options]) -> Price:
     return newest
 
 
-def _fetch_newest_rounds(settings: Settings) -> RoundPrices:
+def query_newest_rounds(settings: Settings) -> list[NodeResult]:
     """Fetches the newest settled round, which is the newest round that half of the nodes have reached."""
-    newest_rounds = compute_round_prices(query_nodes(settings), settings)
+    results = query_nodes(settings)
+    newest_rounds = compute_round_prices(results, settings)
     settled_round = newest_rounds.settled_round
     if settled_round == math.inf:
-        return newest_rounds
+        return results
 
     has_settled_price = bool(newest_rounds.prices) and newest_rounds.prices[-1].round == settled_round
     if has_settled_price and not newest_rounds.unsettled_round:
-        return newest_rounds
+        return results
 
     # Either some nodes are ahead and only returned a later round, or all statements of the settled round are disputed.
     # Fetching from the round before it solves both cases.
-    wider_query = PriceQuery(first_round=int(settled_round) - 1)
-    return compute_round_prices(query_nodes(settings, wider_query), settings)
+    return query_nodes(settings, PriceQuery(first_round=int(settled_round) - 1))
