@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { DailyPrice, NodeProblem, PriceOptions } from '../../../src/client/client.d.ts'
+import { PriceError, dailyPrices, latestPrice, priceAt, prices, watchPrices } from '../../../src/client/index.ts'
+import { type CallCase, type CallOutcome, readCallVectors, respond } from '../../helpers/client/call-vectors.ts'
+
+const PAIR = 'ETH-USD'
+const vectors = readCallVectors()
+
+function formatDay({ open, high, low, close, missing, signed }: DailyPrice): string {
+  return `${open} ${high} ${low} ${close}, ${missing} missing, ${signed ? 'signed' : 'not signed'}`
+}
+
+async function callClient({ call, times = [] }: CallCase, options: PriceOptions): Promise<CallOutcome> {
+  const [start = '', end] = times
+  if (call === 'dailyPrices') return { days: (await dailyPrices(PAIR, start, end, options)).map(formatDay) }
+  if (call === 'prices') return { prices: (await prices(PAIR, start, end, options)).map(({ price }) => price) }
+  if (call === 'priceAt') return { prices: [(await priceAt(PAIR, start, options)).price] }
+  if (call === 'latestPrice') return { prices: [(await latestPrice(PAIR, options)).price] }
+
+  const watcher = watchPrices(PAIR, options)
+  const { value: first } = await watcher.next()
+  await watcher.return()
+  return { prices: first === undefined ? [] : [first.price] }
+}
+
+async function runCase(callCase: CallCase): Promise<CallOutcome> {
+  const urls = callCase.nodes.map((_, index) => `http://node${index}/`)
+  const problems: NodeProblem[] = []
+  const options: PriceOptions = {
+    ...vectors.options,
+    ...callCase.options,
+    nodes: urls,
+    onProblem: (problem) => problems.push(problem),
+    async fetch(url) {
+      const node = callCase.nodes[urls.findIndex((nodeUrl) => url.startsWith(nodeUrl))] ?? assert.fail(url)
+      return respond(vectors, node, new URL(url))
+    },
+  }
+
+  try {
+    const outcome = await callClient(callCase, options)
+    const invalidUrls = new Set(problems.filter(({ code }) => code === 'invalid').map(({ node }) => node))
+    const invalidNodes = urls.flatMap((url, index) => (invalidUrls.has(url) ? [index] : []))
+    return invalidNodes.length === 0 ? outcome : { ...outcome, invalidNodes }
+  } catch (error) {
+    if (!(error instanceof PriceError)) throw error
+    return { code: error.code }
+  }
+}
+
+describe('the calls that all clients must answer alike', () => {
+  for (const callCase of vectors.cases) {
+    it(`${callCase.call}: ${callCase.name}`, async (t) => {
+      t.mock.timers.enable({ apis: ['Date'], now: Date.parse(vectors.now) })
+      assert.deepEqual(await runCase(callCase), callCase.expected)
+    })
+  }
+})

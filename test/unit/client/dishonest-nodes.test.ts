@@ -1,0 +1,141 @@
+// What a dishonest node can try with timing, events and unsigned fields. call-vectors.test.ts has the other attacks.
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { PriceOptions, VerifiedPrice } from '../../../src/client/client.d.ts'
+import { latestPrice, pricesWithProof, watchPrices } from '../../../src/client/index.ts'
+import type { Attestation } from '../../../src/protocol/statement.ts'
+import { readCallVectors, respond } from '../../helpers/client/call-vectors.ts'
+import { type SimulatedNode, simulateNodes } from '../../helpers/client/simulated-nodes.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  attest,
+  bob,
+  carol,
+  price,
+  statement,
+} from '../../helpers/protocol/statements.ts'
+
+const SIGNERS = [alice, bob, carol]
+const NOW = OBSERVED_AT + INTERVAL_MS + 60_000
+
+/** Returns three proposals, with the prices `median + 1`, `median` and `median - 1`. */
+function createRound(observedAt: number, median: number): readonly Attestation[] {
+  return SIGNERS.map((signer, index) =>
+    attest(statement({ observedAt, price: price(`${median + 1 - index}`), proposer: signer.address }), signer),
+  )
+}
+
+const olderRound = createRound(OBSERVED_AT, 10)
+const newestRound = createRound(OBSERVED_AT + INTERVAL_MS, 20)
+
+function createOptions(nodes: Readonly<Record<string, SimulatedNode>>): PriceOptions {
+  const urls = Object.keys(nodes).map((name) => `http://${name}`)
+  return { nodes: urls, network: 'test-network', signers: SIGNERS.map(({ address }) => address), minimum: 1 }
+}
+
+async function takePrice(watcher: AsyncGenerator<VerifiedPrice, void>): Promise<string | undefined> {
+  const { value } = await watcher.next()
+  return value?.price
+}
+
+/** Creates a `fetch` whose first event stream stays open, and a function that sends an event on that stream. */
+function createEventStream(): {
+  fetch: NonNullable<PriceOptions['fetch']>
+  send: (name: string, data: object) => void
+} {
+  const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>()
+  const writer = writable.getWriter()
+  let isConnected = false
+  return {
+    async fetch(url, init) {
+      if (isConnected || !url.includes('v1/stream')) return fetch(url, init)
+      isConnected = true
+      return new Response(readable)
+    },
+    send(name, data) {
+      void writer.write(Buffer.from(`event: ${name}\ndata: ${JSON.stringify(data)}\n\n`))
+    },
+  }
+}
+
+describe('a node that responds long before the other two', () => {
+  const slow: SimulatedNode = { rows: [...newestRound, ...olderRound], delayMs: 1_500 }
+
+  it("can't choose the latest price", async (t) => {
+    const nodes = { fast: { rows: newestRound.slice(0, 1) }, slow, other: slow }
+    const settle = simulateNodes(t, nodes, NOW)
+    assert.equal((await settle(latestPrice('ETH-USD', createOptions(nodes)))).price, '20')
+  })
+
+  it("can't choose the prices that a watcher yields", async (t) => {
+    const before = { ...slow, rows: olderRound }
+    const nodes = { fast: { rows: olderRound.slice(0, 1) }, slow: before, other: before }
+    const settle = simulateNodes(t, nodes, NOW)
+    const { fetch, send } = createEventStream()
+    const watcher = watchPrices('ETH-USD', { ...createOptions(nodes), fetch })
+    assert.equal(await settle(takePrice(watcher)), '10')
+    // This waits for the poll that follows a new connection, which reads all nodes to the end.
+    const next = takePrice(watcher)
+    await settle(new Promise((resolve) => void setTimeout(resolve, 5_000)))
+
+    before.rows = [...newestRound, ...olderRound]
+    nodes.fast.rows = [...newestRound.slice(0, 1), ...olderRound.slice(0, 1)]
+    send('round', { round: newestRound[0]?.statement.round })
+    assert.equal(await settle(next), '20')
+    await watcher.return()
+  })
+})
+
+describe('a node that never responds', () => {
+  for (const honestNames of [['a'], ['a', 'b']]) {
+    it(`is not awaited until the timeout beside ${honestNames.length} other nodes`, async (t) => {
+      const honest = Object.fromEntries(honestNames.map((name) => [name, { rows: newestRound }]))
+      const nodes = { ...honest, hanging: { rows: [], delayMs: 60_000 } }
+      const settle = simulateNodes(t, nodes, NOW)
+      await settle(latestPrice('ETH-USD', createOptions(nodes)))
+      assert.ok(Date.now() < NOW + 5_000, 'on the simulated clock')
+    })
+  }
+})
+
+describe('an event without a round number', () => {
+  it("doesn't stop a watcher", async (t) => {
+    const node = { rows: olderRound }
+    const settle = simulateNodes(t, { node }, NOW)
+    const { fetch, send } = createEventStream()
+    const signal = new AbortController()
+    const watcher = watchPrices('ETH-USD', { ...createOptions({ node }), fetch, signal: signal.signal })
+    assert.equal(await settle(takePrice(watcher)), '10')
+
+    setTimeout(() => signal.abort(), 20_000)
+    node.rows = [...newestRound, ...olderRound]
+    send('reset', {})
+    send('round', {})
+    await settle(new Promise((resolve) => void setTimeout(resolve, 100)))
+    assert.equal(await settle(takePrice(watcher)), '20')
+    await watcher.return()
+  })
+})
+
+describe('the proof of a day', () => {
+  it("doesn't include fields that were not verified", async (t) => {
+    const vectors = readCallVectors()
+    t.mock.timers.enable({ apis: ['Date'], now: Date.parse(vectors.now) })
+    const files = vectors.files['archive'] ?? {}
+    const { signed } = files['v1/days/index.json'] as { readonly signed: readonly object[] }
+    const day = { ...(files['v1/days/ETH-USD/2025-06-11.json'] as object), historyPath: [], signedBy: 0 }
+    const forgedDay = { ...day, others: [{ pair: 'BTC-USD', rounds: [] }], stamp: 'forged' }
+
+    const [found] = await pricesWithProof('ETH-USD', ['2025-06-11'], {
+      ...vectors.options,
+      nodes: ['http://node'],
+      async fetch(url) {
+        if (url.includes('v1/rounds/signed')) return Response.json({ days: [forgedDay], signed: signed.slice(0, 1) })
+        return respond(vectors, { rows: ['44 median'] }, new URL(url))
+      },
+    })
+    assert.deepEqual(JSON.parse(found?.proof ?? ''), { ...day, signed: signed[0] })
+  })
+})
