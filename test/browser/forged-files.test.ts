@@ -23,6 +23,7 @@ const STATES: Readonly<Record<ExpectedVerdict, string>> = {
   'valid-old-layout': 'warn',
   'valid-other-offsets': 'warn',
   'valid-invented-names': 'warn',
+  'valid-invented-record': 'warn',
 }
 
 const CLIENT = { network: 'test-network', signers: TRUSTED_SIGNERS, minimum: 3 }

@@ -25,9 +25,14 @@ interface ParseResult {
 
 /** Returns a quotation of ambiguous markup, or undefined if the page has none. */
 export function findAmbiguousMarkup(html: string, { nodes, errors }: ParseResult): string | undefined {
-  const firstError = errors.find(({ code }) => !HARMLESS_ERROR.test(code))
-  const offset = MIME_HEADER.exec(html)?.index ?? findDroppedMarkup(html, nodes) ?? firstError?.startOffset
+  const offset = MIME_HEADER.exec(html)?.index ?? findDroppedMarkup(html, nodes) ?? findMalformedMarkup(html, errors)
   return offset === undefined ? undefined : html.slice(offset, offset + QUOTATION_LENGTH)
+}
+
+/** Returns the offset of the tag in which, or after which, the parser found the first error. */
+function findMalformedMarkup(html: string, errors: readonly ParserError[]): number | undefined {
+  const error = errors.find(({ code }) => !HARMLESS_ERROR.test(code))
+  return error && Math.max(0, html.lastIndexOf('<', error.startOffset))
 }
 
 /** Returns the offset of the first markup that did not become a node, such as a stray tag or a tag inside an attribute. */

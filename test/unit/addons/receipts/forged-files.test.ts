@@ -17,6 +17,7 @@ const RESULTS: Readonly<Record<Exclude<ExpectedVerdict, 'not-a-proof'>, object>>
   'valid-old-layout': { status: 'valid', isPageChecked: false, isJson: false },
   'valid-other-offsets': { status: 'valid', list: { hasOtherOffsets: true } },
   'valid-invented-names': { status: 'valid', nameStatus: 'signed-by-strangers' },
+  'valid-invented-record': { status: 'valid', verdict: { role: undefined } },
 }
 
 describe('a forged file', () => {
