@@ -11,6 +11,7 @@ import {
 } from '../helpers/addons/receipts/forged-files.ts'
 import { assertLooksRight, checkFiles, openPage } from '../helpers/browser/check-page.ts'
 import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
+import { runCli } from '../helpers/cli/run-cli.ts'
 import { defer } from '../helpers/defer.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
@@ -31,17 +32,19 @@ const CLIENT = { network: 'test-network', signers: TRUSTED_SIGNERS, minimum: 3 }
 describe('forged files', { skip: WITHOUT_BROWSER }, () => {
   it('get their expected verdicts on the check page', async (t) => {
     const { page, url } = await openPage(t, { client: CLIENT })
-    const seenVerdicts = new Set<ExpectedVerdict>()
-    await page.context().setOffline(false)
+    const directory = await temporaryDirectory(t)
+    await runCli(['check-page', '--url', url], { directory })
+    const seenTitles = new Set<string>()
     for (const { name, reason, verdict, create } of FORGED_FILES) {
       // The page remembers the records that it has seen, and the files have different ones for the same day.
-      await page.goto(`${url}/check`)
+      await page.goto(pathToFileURL(join(directory, 'check.html')).href)
       const [card = ''] = await checkFiles(page, { [name]: create() })
       assert.equal(await page.locator('article').getAttribute('class'), STATES[verdict], `${name}, ${reason}: ${card}`)
       if (verdict === 'valid-json' || verdict === 'valid-old-layout') assert.match(card, /3,021\.455|3,000\.25/, name)
 
-      if (!seenVerdicts.has(verdict)) await assertLooksRight(page, `check-forged-${verdict}`)
-      seenVerdicts.add(verdict)
+      const title = await page.locator('article h2').innerText()
+      if (!seenTitles.has(title)) await assertLooksRight(page, `check-${name}`)
+      seenTitles.add(title)
     }
   })
 
