@@ -33,7 +33,7 @@ export interface CallCase {
   readonly call: 'latestPrice' | 'watchPrices' | 'priceAt' | 'prices' | 'dailyPrices'
   /** The arguments between the pair and the options. */
   readonly times?: readonly string[]
-  readonly options?: Pick<PriceOptions, 'provisional' | 'maxAgeMs' | 'intervalMs'>
+  readonly options?: Pick<PriceOptions, 'provisional' | 'maxAgeMs' | 'intervalMs' | 'network'>
   readonly nodes: readonly VectorNode[]
   readonly expected: CallOutcome
 }

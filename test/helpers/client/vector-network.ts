@@ -8,7 +8,12 @@ import {
   getDayFilePath,
 } from '../../../src/protocol/days/day-files.ts'
 import type { StoredDay } from '../../../src/protocol/days/day-json.ts'
-import { ANCESTOR_DELAY_DAYS, type DayNumber, type RoundContent } from '../../../src/protocol/days/day-record.ts'
+import {
+  ANCESTOR_DELAY_DAYS,
+  type DayNumber,
+  type RoundContent,
+  getDayOfRound,
+} from '../../../src/protocol/days/day-record.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
 import { type Attestation, type PriceStatement, type Round, listSignatures } from '../../../src/protocol/statement.ts'
 import { toPriceTypedData } from '../../../src/protocol/typed-data.ts'
@@ -88,6 +93,32 @@ export function createArchive(): VectorArchive {
   const dayFiles = days.map(toDayFile)
   const filesByPath = Object.fromEntries(dayFiles.map((file, day) => [getFilePath(day), file]))
   return { days, index, dayFiles, files: { [DAY_INDEX_PATH]: index, ...filesByPath } }
+}
+
+/**
+ * Creates the files of an archive with a single day, which has a single round. Its index has the wrong round length.
+ *
+ * @param hasPrice - if false, the round is empty
+ */
+export function createArchiveWithWrongRoundLength(
+  network: string,
+  round: number,
+  hasPrice: boolean,
+): VectorArchive['files'] {
+  const { id, statement: signed } = createProposal(round, 1, { network })
+  const content = { pair: 'ETH-USD', round: signed.round, ids: hasPrice ? [id] : [] }
+  const day = getDayOfRound(signed.round, { network, intervalMs: INTERVAL_MS })
+  const signedDay = signDay(day, [content], { network })
+
+  const listedRound = {
+    round: signed.round,
+    ids: content.ids,
+    price: hasPrice ? toPriceTypedData(signed).message : null,
+  }
+  return {
+    [DAY_INDEX_PATH]: createDayIndex([signedDay], { network, intervalMs: INTERVAL_MS / 2, pairs: ['ETH-USD'] }),
+    [getDayFilePath('ETH-USD', day, network)]: { record: signedDay.record, pairPath: [], rounds: [listedRound] },
+  }
 }
 
 function toRoundContent(round: number): RoundContent {

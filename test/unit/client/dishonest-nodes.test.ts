@@ -98,6 +98,13 @@ describe('a node that never responds', () => {
       assert.ok(Date.now() < NOW + 5_000, 'on the simulated clock')
     })
   }
+
+  it("doesn't prevent a result if only one of three nodes responds", async (t) => {
+    const hanging = { rows: [], delayMs: 60_000 }
+    const nodes = { hanging, honest: { rows: newestRound }, other: hanging }
+    const settle = simulateNodes(t, nodes, NOW)
+    assert.equal((await settle(latestPrice('ETH-USD', createOptions(nodes)))).price, '20')
+  })
 })
 
 describe('an event without a round number', () => {
@@ -116,6 +123,29 @@ describe('an event without a round number', () => {
     await settle(new Promise((resolve) => void setTimeout(resolve, 100)))
     assert.equal(await settle(takePrice(watcher)), '20')
     await watcher.return()
+  })
+})
+
+describe('what a node learns from requests', () => {
+  it('includes neither the times that are passed to pricesWithProof, nor the credentials in its URL', async (t) => {
+    const vectors = readCallVectors()
+    t.mock.timers.enable({ apis: ['Date'], now: Date.parse(vectors.now) })
+    const listRequests = async (time: string): Promise<readonly string[]> => {
+      const urls: string[] = []
+      await pricesWithProof('ETH-USD', [time], {
+        ...vectors.options,
+        nodes: ['http://joe:secret@node'],
+        async fetch(url) {
+          urls.push(url)
+          return respond(vectors, { rows: ['44 median', '43 median'] }, new URL(url))
+        },
+      })
+      return urls.toSorted()
+    }
+
+    const urls = await listRequests('2025-06-11T12:34:56Z')
+    assert.deepEqual(await listRequests('2025-06-11T23:01:02Z'), urls)
+    assert.ok(urls.every((url) => url.startsWith('http://node/')))
   })
 })
 

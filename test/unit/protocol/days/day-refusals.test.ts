@@ -21,6 +21,8 @@ const TIMING = { network: 'test-network', intervalMs: DAY_MS / 3 }
 const toRounds = (...numbers: readonly number[]) =>
   numbers.map((number) => ({ pair: 'ETH-USD', round: round(number), ids: [] }))
 
+const record = (day: number, history: Hex) => ({ day: day as DayNumber, history })
+
 describe('the rounds of a day', () => {
   it('are only complete if each is listed once, in order', () => {
     assert.equal(hasAllRoundsOfDay(10, toRounds(30, 31, 32), TIMING), true)
@@ -66,7 +68,6 @@ describe("a day's record", () => {
   })
 
   it('is only inferred from records on both sides of the day on which it enters the history', () => {
-    const record = (day: number, history: Hex) => ({ day: day as DayNumber, history })
     const [a, b] = [`0x${'aa'.repeat(32)}`, `0x${'bb'.repeat(32)}`] as const
     const cases = [
       [record(17, a), record(18, b), true],

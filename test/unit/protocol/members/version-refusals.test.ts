@@ -40,31 +40,40 @@ function createFirst(members: readonly TestSigner[], change: Partial<NetworkVers
 const first = createFirst(MEMBERS, { firstRound: round(10) })
 const second = nextVersion(first, { minimum: 4, firstRound: 20 }, MEMBERS)
 
-describe('a successor', () => {
-  const isValid = (parent: SignedVersion, signers: readonly TestSigner[], at: object = {}): boolean => {
-    const next = nextVersion(parent, { quietPeriod: 1_000, firstRound: 30, ...at }, signers)
-    return validateSuccessor(parent.version, next) === undefined
-  }
+function canFollow(parent: SignedVersion, signers: readonly TestSigner[], at: object = {}): boolean {
+  const next = nextVersion(parent, { quietPeriod: 1_000, firstRound: 30, ...at }, signers)
+  return validateSuccessor(parent.version, next) === undefined
+}
 
+function isFounded(version: SignedVersion, founder = alice): boolean {
+  return validateChain([version], { kind: 'founder', founder: founder.address }) === undefined
+}
+
+function isFirstWellSigned(...signers: readonly TestSigner[]): boolean {
+  return validateSignedVersion(signVersion(first.version, signers), undefined) === undefined
+}
+
+function isTrusted(pinned: SignedVersion, ...chain: readonly SignedVersion[]): boolean {
+  return validateChain(chain, { kind: 'version', id: pinned.id }) === undefined
+}
+
+describe('a successor', () => {
   it('must have a higher number and a later first round than its parent', () => {
-    assert.equal(isValid(first, MEMBERS), true)
+    assert.equal(canFollow(first, MEMBERS), true)
     for (const at of [{ number: 1 }, { firstRound: 10 }, { firstRound: 9 }]) {
-      assert.equal(isValid(first, MEMBERS, at), false, JSON.stringify(at))
+      assert.equal(canFollow(first, MEMBERS, at), false, JSON.stringify(at))
     }
   })
 
   it("needs both a majority and the quorum of its parent's members", () => {
     const lowQuorum = createFirst(MEMBERS, { minimum: 1 })
-    assert.equal(isValid(lowQuorum, [alice, bob, carol]), true)
-    assert.equal(isValid(lowQuorum, [alice, bob, stranger]), false)
-    assert.equal(isValid(second, [alice, bob, carol]), false)
+    assert.equal(canFollow(lowQuorum, [alice, bob, carol]), true)
+    assert.equal(canFollow(lowQuorum, [alice, bob, stranger]), false)
+    assert.equal(canFollow(second, [alice, bob, carol]), false)
   })
 })
 
 describe('a first version', () => {
-  const isFounded = (version: SignedVersion, { address } = alice): boolean =>
-    validateChain([version], { kind: 'founder', founder: address }) === undefined
-
   it('needs its founder, as many members as its quorum, and the signatures of all members', () => {
     assert.equal(isFounded(createFirst([alice, bob, carol])), true)
     assert.equal(isFounded(createFirst([alice, bob])), false)
@@ -73,22 +82,17 @@ describe('a first version', () => {
   })
 
   it('is only well signed by a majority of its own members', () => {
-    const isWellSigned = (...signers: readonly TestSigner[]): boolean =>
-      validateSignedVersion(signVersion(first.version, signers), undefined) === undefined
-    assert.deepEqual([isWellSigned(alice, bob, carol), isWellSigned(alice, bob, stranger)], [true, false])
+    assert.deepEqual([isFirstWellSigned(alice, bob, carol), isFirstWellSigned(alice, bob, stranger)], [true, false])
   })
 })
 
 describe('a pinned chain', () => {
-  const isValid = (pinned: SignedVersion, ...chain: readonly SignedVersion[]): boolean =>
-    validateChain(chain, { kind: 'version', id: pinned.id }) === undefined
-
   it('must contain the pinned version, all of its ancestors, and only signed successors', () => {
-    assert.equal(isValid(second, first, second), true)
-    assert.equal(isValid(second, first), false)
-    assert.equal(isValid(second, second), false)
-    assert.equal(isValid(second, createFirst([stranger]), second), false)
-    assert.equal(isValid(first, first, signVersion(second.version, [alice])), false)
+    assert.equal(isTrusted(second, first, second), true)
+    assert.equal(isTrusted(second, first), false)
+    assert.equal(isTrusted(second, second), false)
+    assert.equal(isTrusted(second, createFirst([stranger]), second), false)
+    assert.equal(isTrusted(first, first, signVersion(second.version, [alice])), false)
   })
 
   it('applies a version from its first round on', () => {

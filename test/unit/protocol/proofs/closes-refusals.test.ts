@@ -106,12 +106,12 @@ describe('a proof of daily closes', () => {
   })
 })
 
-describe('a single signed price', () => {
-  function verify(signed: PriceStatement, change: object = {}): unknown {
-    const { id, signatures } = attest(signed, alice)
-    return verifySignedPrice({ id, statement: signed, signatures: listSignatures(signatures), ...change })
-  }
+function verify(signed: PriceStatement, change: object = {}): unknown {
+  const { id, signatures } = attest(signed, alice)
+  return verifySignedPrice({ id, statement: signed, signatures: listSignatures(signatures), ...change })
+}
 
+describe('a single signed price', () => {
   it('is refused with another id, without a valid signature, or if its round contradicts its time', () => {
     verify(statement())
     assert.throws(() => verify(statement(), { id: digest(createClose(0)) }), InvalidDataError)

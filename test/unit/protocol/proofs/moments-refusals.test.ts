@@ -69,7 +69,7 @@ function createProof(moment: MomentProof, ...days: readonly SignedRounds[]): Mom
     pair: 'ETH-USD',
     timeZone: 'UTC',
     signed: days.map(({ signed }) => signed),
-    days: days.map(({ day }, signedBy) => ({ ...day, signedBy })),
+    days: days.map(({ day }, signedBy) => Object.assign({}, day, { signedBy })),
     moments: [moment],
   }
 }
@@ -94,7 +94,7 @@ function selectRounds(...indexes: readonly number[]): SignedRounds {
   const { pairPath: _, rounds, ...day } = genuine.day
   const withPaths = rounds.map((round, index) => {
     const path = computeRoundPath(genuine.contents, genuine.contents[index] as RoundContent).map(toHex)
-    return { ...round, path }
+    return Object.assign({ path }, round)
   })
   return { ...genuine, day: { ...day, rounds: withPaths.filter((_round, index) => indexes.includes(index)) } }
 }
@@ -120,7 +120,7 @@ describe('a proof of payments with signed days', () => {
     const forgedDays: readonly ProvenRounds[] = [
       { ...unlinked, rounds, pairPath: [] },
       { ...unlinked, rounds, others: [] },
-      { ...unlinked, rounds: rounds.map((round) => ({ ...round, path: [] })) },
+      { ...unlinked, rounds: rounds.map((round) => Object.assign({ path: [] }, round)) },
     ]
     for (const day of forgedDays) assertRefused(createProof(CLOSE, { ...genuine, day }))
   })
