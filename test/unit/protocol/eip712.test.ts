@@ -27,7 +27,8 @@ describe('hashing typed data', () => {
     ]
     for (const change of changes) {
       const data = { ...VALID, ...change }
-      assert.equal(toHex(SAMPLE.hash(data)), hashStruct({ data, primaryType: 'Sample', types: SAMPLE.types }))
+      const types: Record<string, readonly { name: string; type: string }[]> = SAMPLE.types
+      assert.equal(toHex(SAMPLE.hash(data)), hashStruct({ data, primaryType: 'Sample', types }))
     }
   })
 
