@@ -150,6 +150,21 @@ describe('what a node learns from requests', () => {
 })
 
 describe('the proof of a day', () => {
+  it('comes with all prices of the day, even if a node presents an earlier price as its newest', async (t) => {
+    const vectors = readCallVectors()
+    t.mock.timers.enable({ apis: ['Date'], now: Date.parse(vectors.now) })
+    const [found] = await pricesWithProof('ETH-USD', ['2025-06-11'], {
+      ...vectors.options,
+      nodes: ['http://node'],
+      maxAgeMs: Infinity,
+      fetch: async (url) => respond(vectors, { rows: ['41 median'], files: ['archive'] }, new URL(url)),
+    })
+    assert.deepEqual(
+      found?.prices.map((verified) => verified.price),
+      ['600', '590', '580', '570'],
+    )
+  })
+
   it("doesn't include fields that were not verified", async (t) => {
     const vectors = readCallVectors()
     t.mock.timers.enable({ apis: ['Date'], now: Date.parse(vectors.now) })
