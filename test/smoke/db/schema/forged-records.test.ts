@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { getDayOfRound } from '../../../../src/protocol/days/day-record.ts'
+import { query } from '../../../helpers/db/postgres-server.ts'
+import { createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { signDay } from '../../../helpers/protocol/signed-days.ts'
+import { INTERVAL_MS, OBSERVED_AT, bob, round } from '../../../helpers/protocol/statements.ts'
+
+const FIRST_ROUND = round(OBSERVED_AT / INTERVAL_MS)
+const END_ROUND = round(FIRST_ROUND + 144)
+const GENUINE = priceRow()
+const FORGED_ID = `0x${'1'.repeat(64)}`
+
+const CREATE_FORGED_ROW = `
+CREATE TEMPORARY TABLE forged AS TABLE prices;
+UPDATE forged SET id = '${FORGED_ID}', price = 1`
+
+/** Inserts a record of day 1, which claims the given rounds and lists the forged row. */
+function buildForgedRecordSql(firstRound: number, endRound: number, listedRound: number): string {
+  const rounds = JSON.stringify([{ pair: 'ETH-USD', round: listedRound, ids: [FORGED_ID] }])
+  return `
+    INSERT INTO signed_days
+    SELECT network, 1, id, ${firstRound}, ${endRound}, document, history_days, signatures, '${rounds}' FROM signed_days`
+}
+
+/** Signs a day with one price, runs SQL with the privileges of a node, and returns the ids that the views show afterward. */
+async function listShownIdsAfter(t: TestContext, sql: string): Promise<readonly string[]> {
+  const database = await createTestDatabase(t)
+  const table = openPriceTable(database)
+  await table.write([GENUINE])
+  const day = getDayOfRound(FIRST_ROUND, { network: 'test-network', intervalMs: INTERVAL_MS })
+  const signedDay = signDay(day, [{ pair: 'ETH-USD', round: FIRST_ROUND, ids: [GENUINE.attestation.id] }])
+  await table.saveDay(signedDay, { from: FIRST_ROUND, before: END_ROUND })
+
+  const { role, url } = await database.createRole()
+  await database.query(`GRANT SELECT, INSERT ON prices, equivocations, signed_days TO ${role}`)
+  await query(url, sql)
+  const rows = await database.query<{ id: string }>('SELECT id FROM undisputed_prices')
+  return rows.map(({ id }) => id)
+}
+
+describe("a writer's forged record of another day", () => {
+  it('cannot replace a price of a signed day', async (t) => {
+    const sql = `${CREATE_FORGED_ROW};
+      INSERT INTO equivocations TABLE forged;
+      ${buildForgedRecordSql(FIRST_ROUND - 1, END_ROUND, FIRST_ROUND)}`
+    assert.deepEqual(await listShownIdsAfter(t, sql), [GENUINE.attestation.id])
+  })
+
+  it('cannot add a price to a signed day', async (t) => {
+    const sql = `${CREATE_FORGED_ROW}, first_signer = '${bob.address}';
+      INSERT INTO prices TABLE forged;
+      ${buildForgedRecordSql(144, 288, 144)}`
+    assert.deepEqual(await listShownIdsAfter(t, sql), [GENUINE.attestation.id])
+  })
+})
