@@ -1,7 +1,12 @@
 /** Combines the network versions of a source with those of the archive, so that `publish` never loses any. */
 import { isInvalidData } from '../../lib/errors.ts'
 import { VERSIONS_PATH } from '../../protocol/days/day-files.ts'
-import { type SignedVersion, type VersionChain, selectPreferredChain } from '../../protocol/members/version-chain.ts'
+import {
+  type SignedVersion,
+  type VersionChain,
+  selectPreferredChain,
+  validateChain,
+} from '../../protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import type { ArchiveDirectory } from './archive-directory.ts'
 import { type VerifiedVersions, parseVersions } from './archive-versions.ts'
@@ -34,12 +39,26 @@ export async function mergeVersions(
   }
 
   const mergedChain = preferredChain.map((signed) => addMemberSignatures(signed, localChain))
+  assertApprovedChanges(mergedChain, localChain, path)
   const merged = ignoreInvalidData(() => verify(JSON.stringify(mergedChain.map(toSignedVersionJson))))
   if (merged !== undefined) return merged
   throw new Error(
     `the node's member list is older than the one in ${path}, which your signers don't confirm: try another node, and check ` +
       '--signers or --pin. If that file is wrong, move it away',
   )
+}
+
+/**
+ * With `--signers`, only the signatures of the newest version are verified. But the archive's users need those of every version that
+ * follows their fingerprint.
+ */
+function assertApprovedChanges(chain: VersionChain, localChain: VersionChain, path: string): void {
+  const lastKnown = chain.findLast(({ id }, index) => localChain[index]?.id === id)
+  if (lastKnown === undefined || lastKnown === chain.at(-1)) return
+
+  const invalid = validateChain(chain, { kind: 'version', id: lastKnown.id })
+  if (invalid === undefined) return
+  throw new Error(`the node's member list doesn't continue the one in ${path} (${invalid.error}): try another node`)
 }
 
 function addMemberSignatures(signed: SignedVersion, localChain: VersionChain): SignedVersion {

@@ -81,6 +81,18 @@ describe('publishing to an existing archive', () => {
     assert.deepEqual(await publish(t, withVersions([FIRST_VERSION, rival]), PIN), [1, []])
   })
 
+  it("changes nothing if the source omits the signatures that lead from the archive's member list to its own", async (t) => {
+    const third = nextVersion(SECOND_VERSION, { quietPeriod: 20_000, firstRound: 20 }, MEMBERS)
+    const source = withVersions([FIRST_VERSION, { ...SECOND_VERSION, signatures: new Map() }, third])
+    assert.deepEqual(await publish(t, source, SIGNERS, withVersions([FIRST_VERSION])), [1, []])
+  })
+
+  it('repairs an index in which the day of a record is corrupt', async (t) => {
+    const { signed } = JSON.parse(ARCHIVE.get(DAY_INDEX_PATH) ?? '')
+    signed[1].record.day += 100
+    assert.deepEqual(await publish(t, ARCHIVE, PIN, withIndex(ARCHIVE, { signed }), ARCHIVE), [0, []])
+  })
+
   it('changes nothing if the source hides that the signers of its newest day have left', async (t) => {
     const successors = [11, 12, 13].map(testSigner)
     const members = successors.map(({ address }) => ({ signer: address, name: '' }))
