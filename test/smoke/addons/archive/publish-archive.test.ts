@@ -93,6 +93,18 @@ describe('publishing to an existing archive', () => {
     assert.deepEqual(await publish(t, ARCHIVE, PIN, withIndex(ARCHIVE, { signed }), ARCHIVE), [0, []])
   })
 
+  it("blames the directory, and not its member list, if it contains another network's days", async (t) => {
+    const directory = await temporaryDirectory(t)
+    const files = Array.from(ARCHIVE, ([path, text]) => {
+      return [path, path === DAY_INDEX_PATH ? text.replaceAll('test-network', 'other') : text] as const
+    })
+    await writeFiles(directory, new Map(files))
+    const rival = nextVersion(FIRST_VERSION, { minimum: 4, firstRound: 10 }, MEMBERS)
+    const { url } = await serveFiles(t, withVersions([FIRST_VERSION, rival]))
+    const { stderr } = await runCli(['publish', directory, '--url', url, ...PIN], { directory })
+    assert.match(stderr, /choose another directory/)
+  })
+
   it('changes nothing if the source hides that the signers of its newest day have left', async (t) => {
     const successors = [11, 12, 13].map(testSigner)
     const members = successors.map(({ address }) => ({ signer: address, name: '' }))
