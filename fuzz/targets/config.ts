@@ -85,7 +85,9 @@ function checkProblem(problem: ConfigProblem, env: Environment, secretKeys: read
   assertRule(VARIABLE_NAMES.includes(variable) || isMisspelledVariable, 'every problem identifies its variable')
 
   if (variable === 'GP_PRIVATEKEY' || variable === 'GP_NETWORKKEY') {
-    assertRule(value === undefined || value === '' || value === REDACTED, 'secret values are redacted')
+    // The name of a file that can't be read is shown.
+    const isSafe = value === undefined || value === '' || value === REDACTED || value.startsWith('@')
+    assertRule(isSafe, 'secret values are redacted')
   }
   const isUrl = variable === 'GP_DATABASEURL' || variable === 'GP_PRICEURL'
   if (isUrl && hasPassword(env[variable])) {
