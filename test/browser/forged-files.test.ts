@@ -22,6 +22,7 @@ const STATES: Readonly<Record<ExpectedVerdict, string>> = {
   'not-a-proof': 'unknown',
   'valid-json': 'neutral',
   'valid-old-layout': 'warn',
+  'valid-other-extension': 'warn',
   'valid-other-offsets': 'warn',
   'valid-invented-names': 'warn',
   'valid-invented-record': 'warn',

@@ -69,7 +69,7 @@ export class CheckSession {
     try {
       bytes = new Uint8Array(await file.arrayBuffer())
       const documents = readDocuments(bytes)
-      const options = { resolveTrust: this.trust.resolveTrust, timestampTrust: this.#timestampTrust }
+      const options = { resolveTrust: this.trust.resolveTrust, timestampTrust: this.#timestampTrust, fileName: name }
       const results = await Promise.all(documents.map((text) => checkFile(text, options)))
       return results.map((result, index) => {
         if (documents.length === 1) return { name, file, result }

@@ -28,11 +28,12 @@ const OUTCOMES: Readonly<Record<ExpectedVerdict, Outcome>> = {
   'not-a-proof': { exitCode: 2, text: '' },
   'valid-json': UNCONFIRMED_TEXT,
   'valid-old-layout': UNCONFIRMED_TEXT,
-  'valid-invented-record': { exitCode: 0, json: { valid: true }, text: 'was not accepted' },
-  'valid-other-offsets': { exitCode: 0, json: { offsetsMatch: false }, text: 'differs from' },
+  'valid-other-extension': UNCONFIRMED_TEXT,
+  'valid-invented-record': { exitCode: 0, json: { valid: true, pageChecked: false }, text: 'was not accepted' },
+  'valid-other-offsets': { exitCode: 0, json: { offsetsMatch: false, pageChecked: false }, text: 'differs from' },
   'valid-invented-names': {
     exitCode: 0,
-    json: { namesConfirmed: false },
+    json: { namesConfirmed: false, pageChecked: false },
     text: `${describeNames('signed-by-strangers')}`,
   },
 }
