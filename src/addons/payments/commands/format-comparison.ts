@@ -1,21 +1,30 @@
 import { formatCount } from '../../../lib/text.ts'
 import type { ComparedRow, SheetComparison } from '../proof/compare-sheets.ts'
+import type { ListedPayment } from '../proof/listed-payments.ts'
 
 /** More rows would push the verdict, which comes first, off the screen. */
 const MAX_PRINTED_ROWS = 10
+
+const PRINT_ORDER: readonly ListedPayment['status'][] = ['unproven', 'provisional', 'proven']
 
 /** Returns the lines that `gossip-price verify --table` prints below a proof's verdict. */
 export function formatSheetComparison(comparison: SheetComparison | undefined): readonly string[] {
   if (comparison === undefined) return []
   const { sentence, rows, isRight, scope = [] } = comparison
-  const relevantRows = isRight ? rows : rows.filter(({ state }) => state !== 'right')
+  const relevantRows = isRight ? listUnprovenFirst(rows) : rows.filter(({ state }) => state !== 'right')
 
   const lines = [sentence, ...relevantRows.slice(0, MAX_PRINTED_ROWS).map(formatRow)]
   const omittedCount = relevantRows.length - MAX_PRINTED_ROWS
   if (omittedCount > 0) {
-    lines.push(`  and ${formatCount(omittedCount, 'more row')}: --json and the /check page list them all`)
+    const omittedRows = formatCount(omittedCount, isRight ? 'more row' : 'more wrong row')
+    lines.push(`  and ${omittedRows}: --json and the /check page list them all`)
   }
   return isRight ? [...lines, ...scope] : lines
+}
+
+/** The table's author chooses the order of its rows, and could otherwise hide an unproven value behind proven ones. */
+function listUnprovenFirst(rows: readonly ComparedRow[]): readonly ComparedRow[] {
+  return PRINT_ORDER.flatMap((status) => rows.filter(({ payment }) => (payment?.status ?? 'proven') === status))
 }
 
 function formatRow({ state, place, text }: ComparedRow): string {
