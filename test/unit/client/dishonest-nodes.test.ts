@@ -104,6 +104,30 @@ describe('a node that never responds', () => {
     const nodes = { hanging, honest: { rows: newestRound }, other: hanging }
     const settle = simulateNodes(t, nodes, NOW)
     assert.equal((await settle(latestPrice('ETH-USD', createOptions(nodes)))).price, '20')
+    assert.ok(Date.now() < NOW + 5_000, 'on the simulated clock')
+  })
+})
+
+describe('a false event for an old round', () => {
+  it("doesn't let a node choose the prices of rounds that take another node long to list", async (t) => {
+    const laterRound = createRound(OBSERVED_AT + 20 * INTERVAL_MS, 30)
+    const lastRound = createRound(OBSERVED_AT + 21 * INTERVAL_MS, 40)
+    const slow = { rows: [...laterRound, ...olderRound], delayMs: 800 }
+    const nodes = { fast: { rows: slow.rows }, slow }
+    const settle = simulateNodes(t, nodes, NOW + 20 * INTERVAL_MS)
+    const { fetch, send } = createEventStream()
+    const oldRound = olderRound[0]?.statement.round ?? assert.fail()
+    const watcher = watchPrices('ETH-USD', { ...createOptions(nodes), afterRound: oldRound - 1, fetch })
+    assert.deepEqual([await settle(takePrice(watcher)), await settle(takePrice(watcher))], ['10', '30'])
+    // This waits for the poll that follows a new connection.
+    const next = takePrice(watcher)
+    await settle(new Promise((resolve) => void setTimeout(resolve, 5_000)))
+
+    slow.rows = [...lastRound, ...slow.rows]
+    nodes.fast.rows = [...lastRound, ...laterRound, ...olderRound.slice(0, 1)]
+    send('round', { round: oldRound })
+    assert.equal(await settle(next), '40')
+    await watcher.return()
   })
 })
 
