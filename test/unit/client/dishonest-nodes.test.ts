@@ -99,7 +99,7 @@ describe('a node that never responds', () => {
     })
   }
 
-  it("doesn't prevent a result if only one of three nodes responds", async (t) => {
+  it('is not awaited until the timeout if only one of three nodes responds', async (t) => {
     const hanging = { rows: [], delayMs: 60_000 }
     const nodes = { hanging, honest: { rows: newestRound }, other: hanging }
     const settle = simulateNodes(t, nodes, NOW)
