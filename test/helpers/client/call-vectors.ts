@@ -15,6 +15,8 @@ export interface VectorNode {
   readonly pageSize?: number
   /** The names of the sets of files that the node serves. Later sets replace files of earlier ones, and null removes one. */
   readonly files?: readonly string[]
+  /** The path of a file for which the node's first response is HTTP 503. */
+  readonly failsOnce?: string
 }
 
 export interface CallOutcome {

@@ -27,12 +27,16 @@ async function callClient({ call, times = [] }: CallCase, options: PriceOptions)
 async function runCase(callCase: CallCase): Promise<CallOutcome> {
   const urls = callCase.nodes.map((_, index) => `http://node${index}/`)
   const problems: NodeProblem[] = []
+  const failingUrls = new Set(
+    callCase.nodes.flatMap(({ failsOnce }, index) => (failsOnce ? `${urls[index]}${failsOnce}` : [])),
+  )
   const options: PriceOptions = {
     ...vectors.options,
     ...callCase.options,
     nodes: urls,
     onProblem: (problem) => problems.push(problem),
     async fetch(url) {
+      if (failingUrls.delete(url)) return new Response(null, { status: 503 })
       const node = callCase.nodes[urls.findIndex((nodeUrl) => url.startsWith(nodeUrl))] ?? assert.fail(url)
       return respond(vectors, node, new URL(url))
     },

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { PriceOptions, VerifiedPrice } from '../../../src/client/client.d.ts'
-import { latestPrice, pricesWithProof, watchPrices } from '../../../src/client/index.ts'
+import { dailyPrices, latestPrice, pricesWithProof, watchPrices } from '../../../src/client/index.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
 import { readCallVectors, respond } from '../../helpers/client/call-vectors.ts'
 import { type SimulatedNode, simulateNodes } from '../../helpers/client/simulated-nodes.ts'
@@ -173,6 +173,32 @@ describe('what a node learns from requests', () => {
   })
 })
 
+describe('a signed day that arrives while its prices are verified by their signatures', () => {
+  it('provides the close', async (t) => {
+    const vectors = readCallVectors()
+    t.mock.timers.enable({ apis: ['Date'], now: Date.parse(vectors.now) })
+    const pricesRequested = Promise.withResolvers<void>()
+    const dayVerified = Promise.withResolvers<void>()
+
+    const days = await dailyPrices('ETH-USD', '2025-06-10', '2025-06-12', {
+      ...vectors.options,
+      nodes: ['http://node'],
+      onProgress: () => dayVerified.resolve(),
+      async fetch(url) {
+        // After this failure, the client no longer waits for the other day.
+        if (url.endsWith('2025-06-10.json')) return new Response(null, { status: 503 })
+        if (url.endsWith('2025-06-11.json')) await pricesRequested.promise
+        if (url.includes('to=2025-06-12')) {
+          pricesRequested.resolve()
+          await dayVerified.promise
+        }
+        return respond(vectors, { rows: ['44 median', '43 high'], files: ['archive'] }, new URL(url))
+      },
+    })
+    assert.deepEqual([days[1]?.close, days[1]?.signed], ['570', true])
+  })
+})
+
 describe('the proof of a day', () => {
   it('comes with all prices of the day, even if a node presents an earlier price as its newest', async (t) => {
     const vectors = readCallVectors()
@@ -183,6 +209,26 @@ describe('the proof of a day', () => {
       maxAgeMs: Infinity,
       fetch: async (url) => respond(vectors, { rows: ['41 median'], files: ['archive'] }, new URL(url)),
     })
+    assert.deepEqual(
+      found?.prices.map((verified) => verified.price),
+      ['600', '590', '580', '570'],
+    )
+  })
+
+  it('comes with the prices that it proves, even if a node only returns it after other prices', async (t) => {
+    const vectors = readCallVectors()
+    t.mock.timers.enable({ apis: ['Date'], now: Date.parse(vectors.now) })
+    let hasReturnedPrices = false
+    const [found] = await pricesWithProof('ETH-USD', ['2025-06-11'], {
+      ...vectors.options,
+      nodes: ['http://node'],
+      async fetch(url) {
+        hasReturnedPrices ||= url.includes('to=2025-06-11')
+        if (url.endsWith('2025-06-11.json') && !hasReturnedPrices) return new Response(null, { status: 404 })
+        return respond(vectors, { rows: ['41 low'], files: ['archive'] }, new URL(url))
+      },
+    })
+    assert.notEqual(found?.proof, undefined)
     assert.deepEqual(
       found?.prices.map((verified) => verified.price),
       ['600', '590', '580', '570'],
