@@ -284,11 +284,11 @@ it('accepting the loss of void days deletes only the records that no recent one 
   const listDays = async () =>
     (await database.query<{ day: number }>('SELECT day FROM signed_days ORDER BY day')).map(({ day }) => day)
   const deleteVoidDays = () => database.query(REPAIRS.getBlock('To accept the loss, run this'))
-  const signWithoutHistory = (day: number) =>
-    openPriceTable(database).saveDay(signDay(day as DayNumber, [{ pair: 'ETH-USD', round: round(1), ids: [] }]), {
-      from: round(1),
-      before: round(2),
-    })
+  function signWithoutHistory(day: number) {
+    const [from, before] = [round(day * 144), round((day + 1) * 144)]
+    const signedDay = signDay(day as DayNumber, [{ pair: 'ETH-USD', round: from, ids: [] }])
+    return openPriceTable(database).saveDay(signedDay, { from, before })
+  }
 
   await signWithoutHistory(TODAY)
   const before = await listDays()
