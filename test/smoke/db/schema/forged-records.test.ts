@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { Client } from 'pg'
 import { getDayOfRound } from '../../../../src/protocol/days/day-record.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
@@ -12,6 +13,7 @@ const FIRST_ROUND = round(OBSERVED_AT / INTERVAL_MS)
 const END_ROUND = round(FIRST_ROUND + 144)
 const GENUINE = priceRow()
 const FORGED_ID = `0x${'1'.repeat(64)}`
+const SERIALIZATION_FAILURE = '40001'
 
 const CREATE_FORGED_ROW = `
 CREATE TEMPORARY TABLE forged AS TABLE prices;
@@ -25,20 +27,33 @@ function buildForgedRecordSql(firstRound: number, endRound: number, listedRound:
     SELECT network, 1, id, ${firstRound}, ${endRound}, document, history_days, signatures, '${rounds}' FROM signed_days`
 }
 
-/** Signs a day with one price, runs SQL with the privileges of a node, and returns the ids that the views show afterward. */
-async function listShownIdsAfter(t: TestContext, sql: string): Promise<readonly string[]> {
+/** Creates a database with one price, and a role with the privileges of a node. */
+async function openDatabase(t: TestContext) {
   const database = await createTestDatabase(t)
   const table = openPriceTable(database)
   await table.write([GENUINE])
-  const day = getDayOfRound(FIRST_ROUND, { network: 'test-network', intervalMs: INTERVAL_MS })
-  const signedDay = signDay(day, [{ pair: 'ETH-USD', round: FIRST_ROUND, ids: [GENUINE.attestation.id] }])
-  await table.saveDay(signedDay, { from: FIRST_ROUND, before: END_ROUND })
-
   const { role, url } = await database.createRole()
   await database.query(`GRANT SELECT, INSERT ON prices, equivocations, signed_days TO ${role}`)
-  await query(url, sql)
-  const rows = await database.query<{ id: string }>('SELECT id FROM undisputed_prices')
-  return rows.map(({ id }) => id)
+
+  async function storeGenuineRecord(): Promise<void> {
+    const day = getDayOfRound(FIRST_ROUND, { network: 'test-network', intervalMs: INTERVAL_MS })
+    const signedDay = signDay(day, [{ pair: 'ETH-USD', round: FIRST_ROUND, ids: [GENUINE.attestation.id] }])
+    await table.saveDay(signedDay, { from: FIRST_ROUND, before: END_ROUND })
+  }
+
+  async function listShownIds(): Promise<readonly string[]> {
+    const rows = await database.query<{ id: string }>('SELECT id FROM undisputed_prices')
+    return rows.map(({ id }) => id)
+  }
+  return { database, writerUrl: url, storeGenuineRecord, listShownIds }
+}
+
+/** Signs a day with one price, runs SQL with the privileges of a node, and returns the ids that the views show afterward. */
+async function listShownIdsAfter(t: TestContext, sql: string): Promise<readonly string[]> {
+  const { writerUrl, storeGenuineRecord, listShownIds } = await openDatabase(t)
+  await storeGenuineRecord()
+  await query(writerUrl, sql)
+  return listShownIds()
 }
 
 describe("a writer's forged record of another day", () => {
@@ -55,4 +70,27 @@ describe("a writer's forged record of another day", () => {
       ${buildForgedRecordSql(144, 288, 144)}`
     assert.deepEqual(await listShownIdsAfter(t, sql), [GENUINE.attestation.id])
   })
+})
+
+it('a writer cannot change a signed day from a snapshot that is older than its record', async (t) => {
+  const { database, writerUrl, storeGenuineRecord, listShownIds } = await openDatabase(t)
+  const writer = new Client({ connectionString: writerUrl })
+  await writer.connect()
+  database.defer(() => writer.end())
+  await writer.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; ${CREATE_FORGED_ROW}, first_signer = '${bob.address}'`)
+  await storeGenuineRecord()
+
+  const forgeries = [
+    'INSERT INTO prices TABLE forged',
+    'INSERT INTO equivocations TABLE forged',
+    `INSERT INTO signed_days
+      SELECT network, 1, id, ${FIRST_ROUND}, ${END_ROUND}, '{}', '[]', sign_data, '[]' FROM forged`,
+  ]
+  await writer.query('SAVEPOINT before_forgery')
+  for (const sql of forgeries) {
+    await assert.rejects(writer.query(sql), { code: SERIALIZATION_FAILURE }, sql)
+    await writer.query('ROLLBACK TO before_forgery')
+  }
+  await writer.query('COMMIT')
+  assert.deepEqual(await listShownIds(), [GENUINE.attestation.id])
 })
