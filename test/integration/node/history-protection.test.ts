@@ -7,12 +7,14 @@ import type { Environment } from '../../../src/config/variables.ts'
 import { NodeDisk } from '../../../src/db/disk/node-disk.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
 import { DAY_MS, HOUR_MS } from '../../../src/lib/time.ts'
+import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
 import { NodeNetwork, type ObservedNode } from '../../helpers/cluster/running-node.ts'
-import { createForgedRow, createUnlistedRow } from '../../helpers/db/foreign-rows.ts'
+import { createForgedRow, createUnlistedRow, stranger } from '../../helpers/db/foreign-rows.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { createFastClock } from '../../helpers/fast-clock.ts'
+import { signDay } from '../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, round } from '../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
@@ -20,6 +22,13 @@ import { toHex } from '../../../src/protocol/hex.ts'
 
 const YESTERDAY = priceRow({}, [alice])
 const NOW_MS = OBSERVED_AT + DAY_MS + HOUR_MS
+
+/** A trigger for each statement also fires when no row is stored. */
+const COUNT_RECORD_INSERTS = `
+CREATE TABLE record_inserts ();
+CREATE FUNCTION count_insert() RETURNS trigger LANGUAGE plpgsql
+  AS 'BEGIN INSERT INTO public.record_inserts DEFAULT VALUES; RETURN NULL; END';
+CREATE TRIGGER count_insert AFTER INSERT ON signed_days FOR EACH STATEMENT EXECUTE FUNCTION count_insert()`
 
 /** A single node with alice's key, shortly after midnight. Its database has a row from the day that it is about to sign. */
 async function openSingleNode(t: TestContext) {
@@ -91,6 +100,30 @@ describe("a real node's history", { timeout: 300_000, concurrency: 3 }, () => {
     await table.write([createForgedRow(YESTERDAY.attestation)])
     network.expectErrors(await start())
     await assertYesterdayIsSignedAndServed()
+  })
+
+  it("writes a day's record once a forged one that claimed its rounds has been deleted", async (t) => {
+    const { database, table, network, start, assertYesterdayIsSignedAndServed } = await openSingleNode(t)
+    const day = OBSERVED_AT / DAY_MS
+    const rounds = { from: round(OBSERVED_AT / INTERVAL_MS), before: round((OBSERVED_AT + DAY_MS) / INTERVAL_MS) }
+    const { id } = createForgedRow(YESTERDAY.attestation).attestation
+    const forgery = { signers: [{ ...stranger, address: alice.address }] }
+    const forged = signDay((day - 1) as DayNumber, [{ pair: 'ETH-USD', round: rounds.from, ids: [id] }], forgery)
+    await table.saveDay(forged, rounds)
+    await database.query(COUNT_RECORD_INSERTS)
+    const node = await start()
+    network.expectErrors(node)
+
+    const hasTriedToWrite = async () => (await database.query('TABLE record_inserts')).length > 0
+    await network.until(hasTriedToWrite, 'the node tries to write its record')
+    assert.deepEqual(await database.query('SELECT day FROM signed_days'), [{ day: day - 1 }])
+    await network.until(() => hasProblem(node, 'ignored-records'), 'the forged record is reported')
+
+    await database.query(`SET session_replication_role = replica;
+      DELETE FROM signed_days;
+      DELETE FROM excluded_statements`)
+    await assertYesterdayIsSignedAndServed()
+    await network.until(async () => !(await hasProblem(node, 'ignored-records')), 'the report ends')
   })
 
   it('refuses a second signer without a first round, and accepts the value that it suggests', async (t) => {
