@@ -205,11 +205,11 @@ describe('the instructions for Docker Compose', () => {
   it('find misspelled names in .env, and print no values', async (t) => {
     const cwd = await temporaryDirectory(t)
     const settings =
-      '# A comment\nGP_PAIRS=ETH-USD\nGP_PAIR=ETH-USD\nCOMPOSE_PROFILES=simulate\nPOSTGRES_PASWORD=secret\n'
+      '# A comment\nGP_PAIRS=ETH-USD\nGP_PAIR=ETH-USD\nGP-PA1RS=x\nCOMPOSE_PROFILES=simulate\nPOSTGRES_PASWORD=secret\n'
     await writeFile(`${cwd}/.env`, settings)
     await writeFile(`${cwd}/.env.example`, readRepositoryFile('.env.example'))
     const { stdout } = spawnSync('/bin/sh', ['-c', recipes.getBlock('Compose ignores a misspelled name')], { cwd })
-    assert.equal(String(stdout), 'GP_PAIR=\nPOSTGRES_PASWORD=\n')
+    assert.equal(String(stdout), 'GP_PAIR=\nGP-PA1RS=\nPOSTGRES_PASWORD=\n')
   })
 
   it("give a node behind Traefik the image's health check for a running process", () => {
