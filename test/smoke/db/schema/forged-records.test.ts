@@ -70,27 +70,57 @@ describe("a writer's forged record of another day", () => {
       ${buildForgedRecordSql(144, 288, 144)}`
     assert.deepEqual(await listShownIdsAfter(t, sql), [GENUINE.attestation.id])
   })
+
+  it('is not stored if it ends before it starts, which would make daily_prices fail', async (t) => {
+    const { database, writerUrl, storeGenuineRecord } = await openDatabase(t)
+    await storeGenuineRecord()
+    await query(writerUrl, buildForgedRecordSql(10, 5, 10))
+    assert.deepEqual(await database.query('SELECT day FROM signed_days WHERE day = 1'), [])
+  })
 })
 
-it('a writer cannot change a signed day from a snapshot that is older than its record', async (t) => {
-  const { database, writerUrl, storeGenuineRecord, listShownIds } = await openDatabase(t)
-  const writer = new Client({ connectionString: writerUrl })
-  await writer.connect()
-  database.defer(() => writer.end())
-  await writer.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; ${CREATE_FORGED_ROW}, first_signer = '${bob.address}'`)
-  await storeGenuineRecord()
+describe("a writer whose snapshot is older than a day's record", () => {
+  /** Takes the snapshot, lets `storeRecord` run, and expects every forgery to fail. */
+  async function assertForgeriesFail(
+    { database, writerUrl, listShownIds }: Awaited<ReturnType<typeof openDatabase>>,
+    storeRecord: () => Promise<unknown>,
+  ): Promise<void> {
+    const writer = new Client({ connectionString: writerUrl })
+    await writer.connect()
+    database.defer(() => writer.end())
+    await writer.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; ${CREATE_FORGED_ROW}, first_signer = '${bob.address}'`)
+    await storeRecord()
 
-  const forgeries = [
-    'INSERT INTO prices TABLE forged',
-    'INSERT INTO equivocations TABLE forged',
-    `INSERT INTO signed_days
-      SELECT network, 1, id, ${FIRST_ROUND}, ${END_ROUND}, '{}', '[]', sign_data, '[]' FROM forged`,
-  ]
-  await writer.query('SAVEPOINT before_forgery')
-  for (const sql of forgeries) {
-    await assert.rejects(writer.query(sql), { code: SERIALIZATION_FAILURE }, sql)
-    await writer.query('ROLLBACK TO before_forgery')
+    const forgeries = [
+      'INSERT INTO prices TABLE forged',
+      'INSERT INTO equivocations TABLE forged',
+      `INSERT INTO signed_days
+        SELECT network, 1, id, ${FIRST_ROUND}, ${END_ROUND}, '{}', '[]', sign_data, '[]' FROM forged`,
+    ]
+    await writer.query('SAVEPOINT before_forgery')
+    for (const sql of forgeries) {
+      await assert.rejects(writer.query(sql), { code: SERIALIZATION_FAILURE }, sql)
+      await writer.query('ROLLBACK TO before_forgery')
+    }
+    await writer.query('COMMIT')
+    assert.deepEqual(await listShownIds(), [GENUINE.attestation.id])
   }
-  await writer.query('COMMIT')
-  assert.deepEqual(await listShownIds(), [GENUINE.attestation.id])
+
+  it('cannot change a day that a node has stored', async (t) => {
+    const opened = await openDatabase(t)
+    await assertForgeriesFail(opened, opened.storeGenuineRecord)
+  })
+
+  it('cannot change a day that a longer transaction has stored, such as the merge of a backup', async (t) => {
+    const opened = await openDatabase(t)
+    const rounds = JSON.stringify([{ pair: 'ETH-USD', round: FIRST_ROUND, ids: [GENUINE.attestation.id] }])
+    await assertForgeriesFail(opened, async () => {
+      // After these steps, Postgres records the trigger's update of the network as one that foreign keys ignore.
+      await opened.database.query('UPDATE networks SET interval_seconds = interval_seconds')
+      await opened.database.query(`BEGIN; SELECT FROM networks FOR KEY SHARE; SAVEPOINT before_record;
+        INSERT INTO signed_days
+        SELECT network, 2, id, ${FIRST_ROUND}, ${END_ROUND}, '{}', '[]', sign_data, '${rounds}' FROM prices;
+        COMMIT`)
+    })
+  })
 })
