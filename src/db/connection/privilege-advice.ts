@@ -3,7 +3,8 @@
 /** What sql/prices-writer.sql grants on each table, view and function. A test compares the two. */
 export const WRITER_PRIVILEGES: Readonly<Record<string, readonly string[]>> = {
   'SELECT, INSERT': ['prices', 'equivocations', 'network_versions', 'signed_days', 'day_stamps'],
-  'SELECT, INSERT, UPDATE': ['networks', 'signer_quiet_periods'],
+  'SELECT, INSERT, UPDATE': ['signer_quiet_periods'],
+  'SELECT, INSERT, UPDATE (interval_seconds)': ['networks'],
   SELECT: ['undisputed_prices', 'excluded_statements', 'price_finality', 'gossip_price_migrations'],
   EXECUTE: [
     'first_open_rounds',

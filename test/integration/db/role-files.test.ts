@@ -16,6 +16,7 @@ import { Document, readRepositoryFile } from '../../helpers/documents.ts'
 
 const MANUAL = new Document('docs/database-backups.md')
 const BACK_UP = MANUAL.getBlock('The URL of the embedded Postgres is in')
+const INSUFFICIENT_PRIVILEGE = '42501'
 
 async function startWithoutPublicGrants(t: TestContext): Promise<HostedPostgres> {
   const server = await startHostedPostgres(t, 'rds')
@@ -61,6 +62,19 @@ it("the writer's file warns if that role can create objects in the schema public
   assert.equal(warningCount, 1)
 })
 
+it("the writer can't swap a network's row for one with another round length, even if an earlier file allowed it", async (t) => {
+  const { adminUrl, getUrl, setUpRoles, runRoleFile } = await startHostedPostgres(t, 'rds')
+  await setUpRoles()
+  await query(adminUrl, 'GRANT UPDATE ON networks TO prices_writer')
+  await runRoleFile('writer')
+  await writePrice(t, getUrl('writer'))
+
+  const swap = `
+    WITH renamed AS (UPDATE networks SET network = 'old' RETURNING network)
+    INSERT INTO networks SELECT 'test-network', 300 FROM renamed`
+  await assert.rejects(query(getUrl('writer'), swap), { code: INSUFFICIENT_PRIVILEGE })
+})
+
 describe('the role files, with nothing granted to PUBLIC', () => {
   it('let a node write final prices and serve them', async (t) => {
     const { getUrl } = await startWithoutPublicGrants(t)
@@ -94,7 +108,11 @@ describe('the role files, with nothing granted to PUBLIC', () => {
     const granted = await query<{ entry: string }>(
       getUrl('writer'),
       `SELECT DISTINCT privilege_type || ' ' || name AS entry
-       FROM (SELECT relname AS name, relacl AS acl FROM pg_class UNION ALL SELECT proname, proacl FROM pg_proc) AS objects, aclexplode(acl)
+       FROM (
+         SELECT relname::text AS name, relacl AS acl FROM pg_class
+         UNION ALL SELECT proname, proacl FROM pg_proc
+         UNION ALL SELECT format('(%s) %s', attname, attrelid::regclass), attacl FROM pg_attribute
+       ) AS objects, aclexplode(acl)
        WHERE grantee = 'prices_writer'::regrole`,
     )
     const listed = Object.entries(WRITER_PRIVILEGES).flatMap(([privileges, objects]) =>
