@@ -68,6 +68,20 @@ describe('making a backup with the commands from the manual', { skip, timeout: 4
 })
 
 describe('merging a backup with the commands from the manual', { skip, timeout: 480_000 }, () => {
+  it("sees the rows that others commit meanwhile, whatever the database's default isolation level is", async (t) => {
+    const { succeed } = await openShell(t)
+    const [original, restored] = [await createHistory(t), await createTestDatabase(t)]
+    await succeed(BACK_UP, original.url)
+    await restored.query(`
+      ALTER DATABASE ${new URL(restored.url).pathname.slice(1)} SET default_transaction_isolation = 'repeatable read';
+      CREATE TABLE levels (level text DEFAULT current_setting('transaction_isolation'));
+      CREATE FUNCTION record_level() RETURNS trigger LANGUAGE plpgsql
+        AS 'BEGIN INSERT INTO public.levels DEFAULT VALUES; RETURN NULL; END';
+      CREATE TRIGGER record_level AFTER INSERT ON signed_days FOR EACH STATEMENT EXECUTE FUNCTION record_level()`)
+    await succeed(MERGE_CUSTOM, restored.url)
+    assert.deepEqual(await restored.query('SELECT DISTINCT level FROM levels'), [{ level: 'read committed' }])
+  })
+
   it('makes the signed days or the final rounds of the dump final, and no later ones', async (t) => {
     const { succeed } = await openShell(t)
     const [original, used, unused] = [await createHistory(t), await createTestDatabase(t), await createTestDatabase(t)]
