@@ -18,7 +18,7 @@ BEGIN {
 
   print "\\set ON_ERROR_STOP on"
   print "\\set QUIET on"
-  # With an older snapshot, the trigger of a merged record would miss the rows that were inserted meanwhile, and not hide them.
+  # Above READ COMMITTED, the trigger of a merged record wouldn't see or hide rows that were inserted during the merge.
   print "BEGIN ISOLATION LEVEL READ COMMITTED;"
   print "SET LOCAL statement_timeout = 0;"
   # While this transaction waits for a lock, nodes may be waiting for the rows that it has written.

@@ -79,33 +79,33 @@ describe("a writer's forged record of another day", () => {
   })
 })
 
-describe("a writer whose snapshot is older than a day's record", () => {
-  /** Takes the snapshot, lets `storeRecord` run, and expects every forgery to fail. */
-  async function assertForgeriesFail(
-    { database, writerUrl, listShownIds }: Awaited<ReturnType<typeof openDatabase>>,
-    storeRecord: () => Promise<unknown>,
-  ): Promise<void> {
-    const writer = new Client({ connectionString: writerUrl })
-    await writer.connect()
-    database.defer(() => writer.end())
-    await writer.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; ${CREATE_FORGED_ROW}, first_signer = '${bob.address}'`)
-    await storeRecord()
+/** Takes the snapshot, lets `storeRecord` run, and expects every forgery to fail. */
+async function assertForgeriesFail(
+  { database, writerUrl, listShownIds }: Awaited<ReturnType<typeof openDatabase>>,
+  storeRecord: () => Promise<unknown>,
+): Promise<void> {
+  const writer = new Client({ connectionString: writerUrl })
+  await writer.connect()
+  database.defer(() => writer.end())
+  await writer.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; ${CREATE_FORGED_ROW}, first_signer = '${bob.address}'`)
+  await storeRecord()
 
-    const forgeries = [
-      'INSERT INTO prices TABLE forged',
-      'INSERT INTO equivocations TABLE forged',
-      `INSERT INTO signed_days
-        SELECT network, 1, id, ${FIRST_ROUND}, ${END_ROUND}, '{}', '[]', sign_data, '[]' FROM forged`,
-    ]
-    await writer.query('SAVEPOINT before_forgery')
-    for (const sql of forgeries) {
-      await assert.rejects(writer.query(sql), { code: SERIALIZATION_FAILURE }, sql)
-      await writer.query('ROLLBACK TO before_forgery')
-    }
-    await writer.query('COMMIT')
-    assert.deepEqual(await listShownIds(), [GENUINE.attestation.id])
+  const forgeries = [
+    'INSERT INTO prices TABLE forged',
+    'INSERT INTO equivocations TABLE forged',
+    `INSERT INTO signed_days
+      SELECT network, 1, id, ${FIRST_ROUND}, ${END_ROUND}, '{}', '[]', sign_data, '[]' FROM forged`,
+  ]
+  await writer.query('SAVEPOINT before_forgery')
+  for (const sql of forgeries) {
+    await assert.rejects(writer.query(sql), { code: SERIALIZATION_FAILURE }, sql)
+    await writer.query('ROLLBACK TO before_forgery')
   }
+  await writer.query('COMMIT')
+  assert.deepEqual(await listShownIds(), [GENUINE.attestation.id])
+}
 
+describe("a writer whose snapshot is older than a day's record", () => {
   it('cannot change a day that a node has stored', async (t) => {
     const opened = await openDatabase(t)
     await assertForgeriesFail(opened, opened.storeGenuineRecord)
