@@ -4,6 +4,7 @@ import type { Browser } from 'playwright-core'
 import { createHealth } from '../helpers/api/test-api.ts'
 import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
 import { DESKTOP, findAccessibilityProblems, openDashboard } from '../helpers/browser/dashboard-browser.ts'
+import { moveClockEarlyIntoRound } from '../helpers/browser/round-clock.ts'
 import { type Member, SampleNetwork } from '../helpers/browser/sample-network.ts'
 
 describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
@@ -36,12 +37,13 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
   })
 
   it('shows live updates, and marks invalid rows', async (t) => {
+    const script = moveClockEarlyIntoRound(t)
     const world = new SampleNetwork({ network: 'test-simulated', nodes: 4, rounds: 3 })
     const [first, second, third, fourth] = world.members as [Member, Member, Member, Member]
     // The last round has no price yet.
     world.stop([third, fourth], { rounds: 0 })
     const context = { reducedMotion: 'reduce' } as const
-    const { page, problems, breakStream } = await openDashboard(t, { browser, world, context })
+    const { page, problems, breakStream } = await openDashboard(t, { browser, world, context, script })
     await page.evaluate('window.loadedOnce = true')
     const round = page.locator('#round')
     const findSigner = ({ address }: Member, status: string) =>
