@@ -3,8 +3,8 @@ import { MINUTE_MS } from '../../../src/lib/time.ts'
 import { INTERVAL_MS } from '../protocol/statements.ts'
 
 /**
- * Moves `Date.now()` to one minute into the current round for one test, so that no round begins while it runs. Call this before
- * creating a `SampleNetwork`.
+ * Moves `Date.now()` to one minute into the current round until the test ends, which leaves nine minutes before the next round.
+ * Call this before creating a `SampleNetwork`.
  *
  * @returns a script that moves the page's clock by the same amount
  */

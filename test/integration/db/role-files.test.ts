@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { Client } from 'pg'
 import { WRITER_PRIVILEGES } from '../../../src/db/connection/privilege-advice.ts'
+import { SQL_STATE } from '../../../src/db/connection/sql-state.ts'
 import { readSchema } from '../../../src/db/schema/schema-file.ts'
 import { getErrorCode, getErrorMessage } from '../../../src/lib/errors.ts'
 import { NodeNetwork } from '../../helpers/cluster/running-node.ts'
@@ -16,7 +17,6 @@ import { Document, readRepositoryFile } from '../../helpers/documents.ts'
 
 const MANUAL = new Document('docs/database-backups.md')
 const BACK_UP = MANUAL.getBlock('The URL of the embedded Postgres is in')
-const INSUFFICIENT_PRIVILEGE = '42501'
 
 async function startWithoutPublicGrants(t: TestContext): Promise<HostedPostgres> {
   const server = await startHostedPostgres(t, 'rds')
@@ -72,7 +72,7 @@ it("the writer can't swap a network's row for one with another round length, eve
   const swap = `
     WITH renamed AS (UPDATE networks SET network = 'old' RETURNING network)
     INSERT INTO networks SELECT 'test-network', 300 FROM renamed`
-  await assert.rejects(query(getUrl('writer'), swap), { code: INSUFFICIENT_PRIVILEGE })
+  await assert.rejects(query(getUrl('writer'), swap), { code: SQL_STATE.insufficientPrivilege })
 })
 
 describe('the role files, with nothing granted to PUBLIC', () => {
