@@ -89,9 +89,8 @@ describe('docs/protocol.md', () => {
 
   it('contains the first test vector as an example', () => {
     const [example] = vectors.messages
-    const page = new Document('docs/contributing/worked-example.md')
-    assert.equal(stripBackticks(page.getTable('The hashes of the first statement').at(-1)?.[1]), example?.digest)
-    const lines = page.getBlock('Its message with three signatures').split('\n')
+    assert.equal(stripBackticks(protocol.getTable('The hashes of the first statement').at(-1)?.[1]), example?.digest)
+    const lines = protocol.getBlock('Its message with three signatures').split('\n')
     assert.equal(`0x${lines.map((line) => line.replace(/ {2}.*$/, '').replaceAll(' ', '')).join('')}`, example?.bytes)
   })
 })
