@@ -30,6 +30,10 @@ export interface RowSelection extends RowRange {
   readonly rounds?: readonly NetworkRounds[] | undefined
 }
 
+export function hasPeriod({ fromMs, toMs }: RowRange): boolean {
+  return fromMs !== undefined || toMs !== undefined
+}
+
 /**
  * Finds the {@link NetworkRounds}, using the same round lengths as the views. `daily_prices` shows the rounds that start in the
  * period. `price_rounds` can also show the round before them, if one of its rows was observed in the period.

@@ -1,14 +1,13 @@
 import type { DayNumber } from '../../protocol/days/day-record.ts'
 
 /**
- * Stores the `historyDays` of a network's records exactly as they are, in memory that grows only linearly. Each list normally continues
- * the previous record's list, and is then stored as a length in the same array.
+ * Stores the `historyDays` of a network's records exactly as they are, in memory that grows only linearly. Each list is normally
+ * a prefix of the later ones, and is then stored as a length in the same array.
  */
 export class SharedDayLists {
   readonly #lists = new Map<DayNumber, { readonly days: readonly DayNumber[]; readonly length: number }>()
   #latest: DayNumber[] = []
 
-  /** Add the oldest record first. */
   add(day: DayNumber, list: readonly DayNumber[]): void {
     const isContinuation = this.#latest.every((earlier, index) => index >= list.length || earlier === list[index])
     if (!isContinuation) this.#latest = []
