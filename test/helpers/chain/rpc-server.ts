@@ -1,5 +1,6 @@
 import { Transaction } from 'micro-eth-signer'
 import type { Clock } from '../../../src/lib/clock.ts'
+import type { Address } from '../../../src/protocol/address.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
 import { RpcError } from './dev-chain.ts'
 import { type VirtualChain, createRpcError } from './virtual-chain.ts'
@@ -26,9 +27,14 @@ export interface ServerBehaviour {
   logBlocks: number
   /** Decides whether to lose a request, or only its response. */
   lose: () => 'request' | 'answer' | undefined
-  /** Changes a result. */
+  /** Returns the HTTP status with which a method fails, if it does. */
+  getFailureStatus: (method: string) => number | undefined
+  /** Changes a result, or throws an {@link RpcError}. */
   forge: (method: string, result: unknown) => unknown
 }
+
+/** The methods for which Infura charges more than 80 credits. */
+const CREDITS_BY_METHOD: Readonly<Record<string, number>> = { eth_estimateGas: 300, eth_getLogs: 255 }
 
 const TAG_AT: Readonly<Record<string, number>> = {
   eth_getBlockByNumber: 0,
@@ -80,6 +86,8 @@ export class RpcServer {
   readonly requests = new Map<string, number>()
   /** The number of requests that exceeded the rate limit. */
   refusals = 0
+  /** What all accepted requests have cost, in Infura's credits. */
+  credits = 0
   readonly #chain: VirtualChain
   readonly #clock: Clock
   #spent: { readonly atMs: number; readonly credits: number }[] = []
@@ -104,6 +112,7 @@ export class RpcServer {
       suggestedTip: 10n ** 9n,
       logBlocks: Infinity,
       lose: () => undefined,
+      getFailureStatus: () => undefined,
       forge: (_, result) => result,
       ...behaviour,
     }
@@ -117,6 +126,8 @@ export class RpcServer {
       throw new TypeError('fetch failed', { cause: { code: 'UND_ERR_SOCKET' } })
     }
     if (this.behaviour.isDown || lost === 'request') return respond(503, '<h1>Service Unavailable</h1>')
+    const failureStatus = this.behaviour.getFailureStatus(method)
+    if (failureStatus !== undefined) return respond(failureStatus, '')
     try {
       this.#charge(method)
       const result = this.behaviour.forge(method, await this.#handleCall(method, params))
@@ -133,7 +144,7 @@ export class RpcServer {
   #charge(method: string): void {
     this.requests.set(method, (this.requests.get(method) ?? 0) + 1)
     const atMs = this.#clock.now().monoMs
-    const credits = method === 'eth_estimateGas' ? 300 : 80
+    const credits = CREDITS_BY_METHOD[method] ?? 80
     this.#spent = this.#spent.filter((charge) => charge.atMs > atMs - 1_000)
     const sum = this.#spent.reduce((total, charge) => total + charge.credits, credits)
     if (sum > this.behaviour.creditsPerSecond || atMs < this.#closedUntilMs) {
@@ -141,6 +152,7 @@ export class RpcServer {
       if (atMs >= this.#closedUntilMs) this.#closedUntilMs = atMs + this.behaviour.retryAfter * 1_000
       throw createRpcError('project ID request rate exceeded', -32_005)
     }
+    this.credits += credits
     this.#spent.push({ atMs, credits })
   }
 
@@ -179,7 +191,9 @@ export class RpcServer {
     const tagIndex = TAG_AT[method]
     if (tagIndex === undefined) return dev.call(method, ...params)
     const tag = params[tagIndex]
-    if (tag === 'pending') return dev.call(method, ...params)
+    if (method === 'eth_getTransactionCount' && tag === 'pending') {
+      return toQuantity(await this.#chain.getPendingNonce(params[0] as Address))
+    }
     const number = tag === 'latest' ? head : Number(tag)
     if (number > head) throw createRpcError('header not found')
     return dev.call(method, ...params.toSpliced(tagIndex, 1, toQuantity(number)))

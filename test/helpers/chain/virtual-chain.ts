@@ -127,6 +127,13 @@ export class VirtualChain {
     return result
   }
 
+  /** Returns the nonce after an account's pending transactions. Like geth, and unlike anvil, it includes underpriced ones. */
+  async getPendingNonce(address: Address): Promise<bigint> {
+    let nonce = await this.dev.callForNumber('eth_getTransactionCount', address, 'pending')
+    while (this.#pool.has(`${address} ${nonce}`)) nonce++
+    return nonce
+  }
+
   /** Drops all transactions that haven't been mined. */
   async emptyPool(): Promise<void> {
     await this.dev.call('anvil_dropAllTransactions')

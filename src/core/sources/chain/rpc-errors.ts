@@ -33,6 +33,9 @@ interface Rule {
   readonly advice?: string
 }
 
+/** This code is from EIP-1474, which doesn't specify the kind of limit. */
+const LIMIT_EXCEEDED_CODE = -32_005
+
 /**
  * The first rule that applies wins. Most servers use the code -32000 for every error, so we also have to match their messages.
  * Match whole phrases, because single words also occur in unrelated messages. test/unit/core/sources/chain/rpc-errors.test.ts has real examples.
@@ -48,8 +51,8 @@ const RULES: readonly Rule[] = [
   {
     kind: 'rate-limited',
     isTemporary: true,
-    // The first code is from EIP-1474. The others are used by the providers Alchemy, QuickNode (two codes), Base and TheRPC.
-    codes: [-32_005, 429, -32_007, -32_012, -32_016, -32_029],
+    // The other codes are used by the providers Alchemy, QuickNode (two codes), Base and TheRPC.
+    codes: [LIMIT_EXCEEDED_CODE, 429, -32_007, -32_012, -32_016, -32_029],
     matchesStatus: (status) => status === 429,
     patterns: [
       /\brate[ -]?(?:limit|exceeded)/i,
@@ -112,11 +115,13 @@ const WrappedDataSchema = v.object({ data: v.nonNullish(v.unknown()) })
  *
  * @param error - the `error` field of the response, which is undefined or null if only the HTTP status indicates the failure
  */
-export function classifyRpcError(status: number, error: unknown): RpcError {
+export function classifyRpcError(status: number, error: unknown, method?: string): RpcError {
   const { code, message, data } = parseErrorField(error)
+  // Besu and others also use this code to refuse a search of too many blocks, so the status and the message have to decide.
+  const isCodeAmbiguous = method === 'eth_getLogs' && code === LIMIT_EXCEEDED_CODE
   const messageStart = message?.slice(0, MAX_MATCHED_LENGTH) ?? ''
   const rule = RULES.find(({ codes = [], matchesStatus, patterns = [] }) => {
-    if (typeof code === 'number' && codes.includes(code)) return true
+    if (typeof code === 'number' && codes.includes(code) && !isCodeAmbiguous) return true
     if (matchesStatus?.(status) === true) return true
     return patterns.some((pattern) => pattern.test(messageStart))
   })
