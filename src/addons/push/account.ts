@@ -1,14 +1,22 @@
 import { Transaction } from 'micro-eth-signer'
 import type { PrivateKey } from '../../core/keys/keystore.ts'
-import { isQuantity } from '../../core/sources/chain/chain-client.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import type { SecretValue } from '../../lib/secrets/secret-value.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import type { Block, Chain } from './chain.ts'
-import { type Fees, canReplace, computeReplacementFees, maxBigInt, minBigInt } from './fees.ts'
+import {
+  type Fees,
+  areSimilarFees,
+  canReplace,
+  computeReplacementFees,
+  maxBigInt,
+  minBigInt,
+  roundUpFee,
+} from './fees.ts'
 import { SignedTransactions } from './signed-transactions.ts'
+import { type Receipt, findExecutedAttempt, getQuantity } from './transaction-receipts.ts'
 
 /** A transaction that is still pending after this time is replaced. On Ethereum, that is two or three blocks. */
 const REPLACE_AFTER_MS = 30_000
@@ -21,8 +29,10 @@ const MAX_FEE_MULTIPLE = 10n
 
 /** Matches the errors with which RPC endpoints reject a transaction whose fees are too low. */
 const UNDERPRICED_ERROR = /underpriced|below|base fee|fee ?too ?low/i
-/** Matches the errors which report that a transaction with this nonce is already pending or in a block. They are not failures. */
-const ALREADY_KNOWN_ERROR = /already|\bknown|replace|nonce/i
+/** Matches the errors which report that the endpoint already has this transaction. They are not failures. */
+const ALREADY_KNOWN_ERROR = /already|\bknown/i
+/** Matches the errors which report that a transaction with this nonce is pending or in a block. Usually, it is one of ours. */
+const NONCE_CONFLICT_ERROR = /replace|nonce/i
 
 /** The key that pays for transactions, and the chain on which it pays. */
 export interface Payer {
@@ -62,6 +72,8 @@ export interface TransactionRequest {
    * back. The reserve never exceeds half of `maxFeePerDay`.
    */
   readonly reservedTransactions: bigint
+  /** Set for a call whose fee says nothing about the running costs, such as a change of signers. */
+  readonly isOneOff?: boolean
 }
 
 /** The account's most recently signed transaction, while the chain has not used its nonce yet. */
@@ -69,8 +81,15 @@ interface PendingTransaction<Request> extends Fees {
   readonly request: Request
   readonly nonce: bigint
   readonly gas: bigint
-  /** On the monotonic clock. */
-  readonly sentAtMs: number
+  /**
+   * The fees that a replacement has to exceed: those of the last attempt that an endpoint accepted, or rejected as too low. Attempts
+   * that failed for another reason, such as an outage, don't count, because higher fees would not have helped.
+   */
+  feesToBeat: Fees | undefined
+  /** When the chain was first seen to have used the nonce, on the monotonic clock. */
+  nonceUsedAtMs?: number
+  /** When the transaction was signed or, after failed broadcasts, delivered. It is on the monotonic clock. */
+  sentAtMs: number
   /** The number of the newest block when the transaction was sent. */
   readonly sentAfterBlock: number
   /** The signed transaction, in hexadecimal. */
@@ -99,8 +118,6 @@ export type SendResult =
   | 'day-limit'
   | 'no-balance'
 
-export type Receipt = Readonly<Record<string, unknown>>
-
 /** A transaction that is no longer pending. */
 export interface SettledTransaction<Request> {
   readonly request: Request
@@ -108,11 +125,13 @@ export interface SettledTransaction<Request> {
    * - `taken`: the transaction succeeded.
    * - `reverted`: the transaction cost a fee, but had no effect.
    * - `displaced`: the chain executed another process's transaction with the same nonce.
+   * - `unknown`: the chain has used the nonce, but the request for the receipt failed with {@link error}.
    *
-   * These names are label values of a metric.
+   * The first three names are label values of a metric.
    */
-  readonly outcome: 'taken' | 'reverted' | 'displaced'
+  readonly outcome: 'taken' | 'reverted' | 'displaced' | 'unknown'
   readonly receipt?: Receipt
+  readonly error?: string
 }
 
 /**
@@ -134,6 +153,10 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
   lastFee: bigint | undefined
   /** Why the RPC endpoints rejected the last broadcast, or undefined if they accepted it. */
   rejectionReason: string | undefined
+  /** The endpoints' response to the last broadcast, if they objected to its nonce. That only matters if the wait doesn't end. */
+  nonceConflict: string | undefined
+  /** A round value for `maxFee` that is enough for the last request, with room for the base fee to double. In wei. */
+  sufficientMaxFee = 0n
 
   readonly #clock: Clock
   readonly #chain: Chain
@@ -141,8 +164,11 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
   readonly #signedByFeed = new Map<Hex, SignedTransactions>()
   #pending: PendingTransaction<Request> | undefined
   #lastBroadcastMs = -Infinity
-  /** When the account started to wait for a missing receipt, or for a pending transaction of another process. */
-  #waitingSinceMs: number | undefined
+  /** The pending transaction of another program that was last seen. `sinceMs` is on the monotonic clock. */
+  #foreignTransaction: { readonly nonce: bigint; readonly sinceMs: number } | undefined
+  #warning: string | undefined
+  /** Like {@link lastFee}, but it ignores one-off calls. */
+  #regularFee = 0n
   /** On a rollup, the fee that the last transaction paid for publishing its data on the main chain (L1), in wei. */
   #rollupFee = 0n
 
@@ -160,9 +186,15 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
 
   /** How many days the balance will last at the current fees, counting only heartbeat updates. */
   get balanceDays(): number | undefined {
-    const { balance, lastFee = 0n } = this
-    if (balance === undefined || lastFee === 0n) return undefined
-    return Number(balance / lastFee) / this.pushesPerDay
+    if (this.balance === undefined || this.#regularFee === 0n) return undefined
+    return Number(this.balance / this.#regularFee) / this.pushesPerDay
+  }
+
+  /** Returns a warning for the user, once, after {@link send} has started to replace another program's transaction. */
+  takeWarning(): string | undefined {
+    const warning = this.#warning
+    this.#warning = undefined
+    return warning
   }
 
   /** Returns the request that was sent with the account's next nonce, if there is one. */
@@ -187,22 +219,32 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
   /**
    * Determines the outcome of the pending transaction, once the chain has used its nonce.
    *
+   * @param retryErrorsForMs - how long a failed request for the receipt is thrown, so that the caller can try another endpoint. After
+   * that, the outcome is `unknown`. The default allows one more poll, because other transactions may be waiting.
    * @returns undefined if nothing was pending, or if the outcome is not known yet
    * @throws {ChainError}
    */
-  async settle(state: AccountState): Promise<SettledTransaction<Request> | undefined> {
+  async settle(
+    state: AccountState,
+    { retryErrorsForMs = PENDING_POLL_INTERVAL_MS } = {},
+  ): Promise<SettledTransaction<Request> | undefined> {
     const pending = this.#pending
     if (pending === undefined || pending.nonce >= state.nonce) return undefined
 
+    const nowMs = this.#clock.now().monoMs
+    pending.nonceUsedAtMs ??= nowMs
+    const waitedMs = nowMs - pending.nonceUsedAtMs
     const { attempts } = pending
-    const receipts = await Promise.all(attempts.map(({ hash }) => this.#chain.call('eth_getTransactionReceipt', hash)))
-    const executedIndex = receipts.findLastIndex((receipt) => receipt !== null)
-    const executed = attempts[executedIndex]
+    const { executed, error } = await findExecutedAttempt(this.#chain, attempts)
+    if (error !== undefined) {
+      if (waitedMs < retryErrorsForMs) throw error
+      this.#pending = undefined
+      return { request: pending.request, outcome: 'unknown', error: error.message }
+    }
     // Behind a load balancer, the request may have reached a server that doesn't have the block yet.
-    if (executed === undefined && this.#keepWaiting(RECEIPT_TIMEOUT_MS)) return undefined
+    if (executed === undefined && waitedMs < RECEIPT_TIMEOUT_MS) return undefined
 
     this.#pending = undefined
-    this.#waitingSinceMs = undefined
     if (executed === undefined) return { request: pending.request, outcome: 'displaced' }
 
     // The other attempts can no longer be executed, so their requests may be signed again with a new nonce.
@@ -211,9 +253,9 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
       this.getSignedTransactions(request.to).release(request.sequence, pending.nonce)
     }
 
-    const receipt = receipts[executedIndex] as Receipt
+    const { receipt } = executed
     this.#rollupFee = getQuantity(receipt, 'l1Fee')
-    this.lastFee = getQuantity(receipt, 'gasUsed') * getQuantity(receipt, 'effectiveGasPrice') + this.#rollupFee
+    this.#recordFee(executed.request, getQuantity(receipt, 'gasUsed') * getQuantity(receipt, 'effectiveGasPrice'))
     return { request: executed.request, receipt, outcome: receipt['status'] === '0x1' ? 'taken' : 'reverted' }
   }
 
@@ -243,11 +285,14 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     const gas = isSameRequest ? pending.gas : addGasMargin(await request.estimateGas())
     const tip = maxBigInt(await this.#fetchSuggestedTip(block), this.#chain.traits.minTip)
     const currentGasPrice = block.baseFee + tip
-    this.lastFee = gas * currentGasPrice + this.#rollupFee
+    this.#recordFee(request, gas * currentGasPrice)
 
     // `limit` is the maximum price per unit of gas. It leaves room for the base fee to double before the transaction is included.
     const currentFees = { limit: 2n * block.baseFee + tip, tip }
-    const desiredFees = pending === undefined ? currentFees : computeReplacementFees(currentFees, pending, isStuck)
+    const feesToBeat = pending?.feesToBeat
+    const desiredFees =
+      feesToBeat === undefined ? currentFees : computeReplacementFees(currentFees, feesToBeat, isStuck)
+    this.sufficientMaxFee = roundUpFee(gas * desiredFees.limit)
     // If the fees would have to rise this far above the market's, the transaction is stuck for some other reason.
     if (pending !== undefined && desiredFees.limit > MAX_FEE_MULTIPLE * currentFees.limit) {
       return this.#rebroadcast(pending)
@@ -264,10 +309,12 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
       // Even if the transaction can't be included at the current fees, it is better for the feed's newer price to be the one that
       // is waiting.
       const isNewerForSameFeed = pending.request.to === request.to && !isSameRequest
-      const shouldReplace = (coversCurrentPrice || isNewerForSameFeed) && canReplace(fees, pending)
+      const isUnchanged = isSameRequest && areSimilarFees(fees, pending)
+      const paysEnough = feesToBeat === undefined || canReplace(fees, feesToBeat)
+      const shouldReplace = (coversCurrentPrice || isNewerForSameFeed) && paysEnough && !isUnchanged
       if (!shouldReplace) {
-        await this.#rebroadcast(pending)
-        return pending.limit >= currentGasPrice ? 'pending' : resultIfUnaffordable
+        const result = await this.#rebroadcast(pending)
+        return pending.limit >= currentGasPrice ? result : resultIfUnaffordable
       }
     }
 
@@ -277,18 +324,44 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     if (otherDailyFees + maxCost + reserve > request.maxFeePerDay) return 'day-limit'
 
     signedTransactions.add(request.sequence, { nonce, atMs: nowMs, fee: maxCost })
-    this.#waitingSinceMs = undefined
     const { raw, hash } = this.#sign(request, { nonce, gas, fees })
     const attempts = [...(pending?.attempts ?? []), { hash, request }]
-    this.#pending = { ...fees, request, nonce, gas, sentAtMs: nowMs, sentAfterBlock: block.number, raw, attempts }
-    return this.#broadcast(this.#pending, pending === undefined ? 'sent' : 'replaced')
+    this.#pending = {
+      ...fees,
+      request,
+      nonce,
+      gas,
+      sentAtMs: nowMs,
+      sentAfterBlock: block.number,
+      raw,
+      attempts,
+      feesToBeat,
+    }
+    const result = await this.#broadcast(this.#pending, feesToBeat === undefined ? 'sent' : 'replaced')
+    if (pending === undefined) this.#warnOfForeignTransaction(nonce)
+    return result
+  }
+
+  /** Call it after the first broadcast with a nonce, when any other transaction with that nonce must be another program's. */
+  #warnOfForeignTransaction(nonce: bigint): void {
+    // Some endpoints don't count all pending transactions, and only reveal one by refusing to replace it.
+    const isReplacing = this.#foreignTransaction?.nonce === nonce || /replace/i.test(this.nonceConflict ?? '')
+    if (!isReplacing) return
+    this.#warning =
+      `trying to replace a pending transaction of ${this.address} (nonce ${nonce}) that this process did not send. ` +
+      'If you sent it, check whether it was executed. If it was not, send it again while no other program uses this key'
+  }
+
+  #recordFee({ isOneOff = false }: Request, gasFee: bigint): void {
+    this.lastFee = gasFee + this.#rollupFee
+    if (!isOneOff) this.#regularFee = this.lastFee
   }
 
   #findPending(nonce: bigint): PendingTransaction<Request> | undefined {
     return this.#pending?.nonce === nonce ? this.#pending : undefined
   }
 
-  /** Whether the last transaction needs higher fees to be included in a block. */
+  /** Whether the last transaction is making no progress, so that its fees have to be chosen again. */
   #isStuck(pending: PendingTransaction<Request> | undefined, block: Block, nowMs: number): boolean {
     if (UNDERPRICED_ERROR.test(this.rejectionReason ?? '')) return true
     // Higher fees don't help while the chain produces no blocks.
@@ -314,11 +387,17 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     return this.#broadcast(pending, resultIfAccepted)
   }
 
-  async #broadcast({ raw }: PendingTransaction<Request>, resultIfAccepted: SendResult): Promise<SendResult> {
+  async #broadcast(pending: PendingTransaction<Request>, resultIfAccepted: SendResult): Promise<SendResult> {
     this.#lastBroadcastMs = this.#clock.now().monoMs
-    const rejection = await this.#chain.broadcast(raw)
-    const isAccepted = rejection === undefined || ALREADY_KNOWN_ERROR.test(rejection.error)
-    this.rejectionReason = isAccepted ? undefined : rejection.error
+    const { error } = (await this.#chain.broadcast(pending.raw)) ?? {}
+    const isKnown = error === undefined || ALREADY_KNOWN_ERROR.test(error)
+    const isAccepted = isKnown || NONCE_CONFLICT_ERROR.test(error)
+
+    if (isAccepted || UNDERPRICED_ERROR.test(error)) pending.feesToBeat = { limit: pending.limit, tip: pending.tip }
+    // The wait for a block only begins when an endpoint has the transaction.
+    if (isAccepted && this.rejectionReason !== undefined) pending.sentAtMs = this.#lastBroadcastMs
+    this.rejectionReason = isAccepted ? undefined : error
+    this.nonceConflict = isAccepted && !isKnown ? error : undefined
     return isAccepted ? resultIfAccepted : 'refused'
   }
 
@@ -328,16 +407,13 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
    */
   async #isWaitingForForeignTransaction(nonce: bigint): Promise<boolean> {
     const nonceAfterPending = await this.#chain.callForNumber('eth_getTransactionCount', this.address, 'pending')
-    if (nonceAfterPending > nonce) return this.#keepWaiting(REPLACE_AFTER_MS)
-    this.#waitingSinceMs = undefined
-    return false
-  }
-
-  /** Starts the timer for a wait unless it is already running, and returns true until the timeout has passed. */
-  #keepWaiting(timeoutMs: number): boolean {
+    if (nonceAfterPending <= nonce) {
+      this.#foreignTransaction = undefined
+      return false
+    }
     const nowMs = this.#clock.now().monoMs
-    this.#waitingSinceMs ??= nowMs
-    return nowMs < this.#waitingSinceMs + timeoutMs
+    if (this.#foreignTransaction?.nonce !== nonce) this.#foreignTransaction = { nonce, sinceMs: nowMs }
+    return nowMs < this.#foreignTransaction.sinceMs + REPLACE_AFTER_MS
   }
 
   async #fetchSuggestedTip({ baseFee }: Block): Promise<bigint> {
@@ -354,10 +430,4 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
 /** Adds 25% to a gas estimate, because the feed's signers and stored price can change before the transaction is included. */
 function addGasMargin(estimate: bigint): bigint {
   return (estimate * 5n) / 4n
-}
-
-/** Returns a numeric field of a receipt, or 0 if the field is missing or malformed. */
-function getQuantity(receipt: Receipt, field: string): bigint {
-  const value = receipt[field]
-  return isQuantity(value) ? BigInt(value) : 0n
 }

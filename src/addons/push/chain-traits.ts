@@ -1,3 +1,5 @@
+import { minBigInt } from './fees.ts'
+
 /** The differences between EVM chains that matter for sending transactions. */
 export interface ChainTraits {
   /** The default for `--max-fee`, in wei. */
@@ -10,6 +12,11 @@ export interface ChainTraits {
 
 const GWEI = 10n ** 9n
 const ETHER = 10n ** 18n
+
+/** By default, geth and the clients derived from it reject a transaction that offers a higher total fee than this, in wei. */
+export const ENDPOINT_FEE_CAP = ETHER
+/** A deployment needs much more gas than a price update, so its default fee limit is this multiple of an update's. */
+const DEPLOYMENT_FEE_MULTIPLE = 10n
 
 const DEFAULT_TRAITS: ChainTraits = { maxFee: ETHER / 100n, minTip: 0n, hasRegularBlocks: false }
 const ROLLUP_TRAITS: ChainTraits = { maxFee: ETHER / 1_000n, minTip: 0n, hasRegularBlocks: true }
@@ -27,4 +34,9 @@ const TRAITS_BY_CHAIN_ID = new Map<bigint, ChainTraits>([
 
 export function getChainTraits(chainId: bigint): ChainTraits {
   return TRAITS_BY_CHAIN_ID.get(chainId) ?? DEFAULT_TRAITS
+}
+
+/** Returns the default for `deploy --max-fee`, in wei. */
+export function getDeploymentFeeLimit({ maxFee }: ChainTraits): bigint {
+  return minBigInt(DEPLOYMENT_FEE_MULTIPLE * maxFee, ENDPOINT_FEE_CAP)
 }

@@ -114,12 +114,14 @@ export class Chain {
   /**
    * Sends a signed transaction to all endpoints.
    *
-   * @returns the first endpoint's error if none of them accepted the transaction
+   * @returns the errors of all endpoints if none of them accepted the transaction. One that is down must not hide the reason
+   * that another one gives.
    */
   async broadcast(raw: string): Promise<Err | undefined> {
     const requests = this.#endpointsOnChain.map(({ client }) => client.call('eth_sendRawTransaction', raw))
-    const [firstError] = await this.#waitForResponses(requests)
-    return firstError && { error: firstError.message }
+    const errors = await this.#waitForResponses(requests)
+    if (errors.length === 0) return undefined
+    return { error: errors.map(({ message }) => message).join('; ') }
   }
 
   get #activeClient(): ChainClient {

@@ -16,7 +16,7 @@ type Method = NonNullable<(typeof FUNCTIONS)[string]>
 /** The selector of `verify`, which has the same arguments as `submit` but accepts a price with any timestamp. */
 const VERIFY_SELECTOR = toHex(hashString('verify(uint256,uint256,address,(bytes32,bytes32)[])').subarray(0, 4))
 /** An upper bound for the gas that storing a price costs, which is what `submit` needs in addition to `verify`. */
-const STORE_GAS = 25_000n
+export const STORE_GAS = 25_000n
 
 /** The settings that are fixed when a feed is deployed. */
 export interface FeedConstants {

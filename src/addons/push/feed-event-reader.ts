@@ -118,7 +118,7 @@ export class FeedEventReader {
       if (first === range.first) this.#unread = this.#unread.filter((other) => other !== range)
       return events
     } catch (error) {
-      // Some providers use the same error code for a range that is too large as for their rate limit.
+      // Some providers report a range that is too large in the same way as their rate limit.
       const mayBeTooLarge = error instanceof ChainError && (!error.isTemporary || error.code === 'rate-limited')
       if (mayBeTooLarge) {
         // Retry with a quarter of the blocks.

@@ -236,6 +236,7 @@ export class FeedPusher {
       reason: 'signer change',
       sequence: nextPriceRound - 0.5,
       reservedTransactions: 0n,
+      isOneOff: true,
       // A signer change goes before all prices.
       dueSinceMs: -Infinity,
       isUseful: () => this.state.signerUpdate?.version.number === version.number,

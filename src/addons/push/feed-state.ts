@@ -38,7 +38,7 @@ const SIGNERS_ADVICE =
   "If the network's signers differ from the feed's, call setSigners. If any other setting differs, deploy a new feed"
 
 /**
- * What failed: reading the feed (`chain`), fetching the newest price (`nodes`), fetching the network's signed membership documents
+ * What failed: polling the chain (`chain`), fetching the newest price (`nodes`), fetching the network's signed membership documents
  * (`versions`), or updating the feed's signers (`signers`).
  */
 type ProblemSource = 'chain' | 'nodes' | 'versions' | 'signers'
@@ -227,7 +227,6 @@ export class FeedState {
       }
       this.storedPrice = current
       this.blockTimeMs = block.timeMs
-      this.problems.delete('chain')
       return true
     } catch (error) {
       if (!(error instanceof ChainError)) throw error

@@ -1,10 +1,13 @@
 import type { Instant } from '../../lib/clock.ts'
+import { RecentMap } from '../../lib/recent-map.ts'
 import { formatUtcTime } from '../../lib/text.ts'
 import { type Price, formatPrice } from '../../protocol/price.ts'
 import type { Account, SendResult, SettledTransaction } from './account.ts'
+import { ENDPOINT_FEE_CAP } from './chain-traits.ts'
 import type { FeedAudit } from './feed-audit.ts'
 import { encodeSetSigners } from './feed-contract.ts'
 import type { FeedComponents, FeedState } from './feed-state.ts'
+import { maxBigInt } from './fees.ts'
 
 /** A failure, or an update that is due, is only reported as a problem once it has lasted this long. */
 export const REPORT_DELAY_MS = 60_000
@@ -33,6 +36,9 @@ type AttemptResult = SendResult | 'would-revert' | 'rpc-error'
 /** The results that prevent an update, and are therefore reported without delay. */
 const BLOCKING_RESULTS: ReadonlySet<AttemptResult> = new Set(['fee-limit', 'day-limit', 'no-balance', 'would-revert'])
 
+/** The results after which a transaction is waiting to be included in a block. */
+const PENDING_RESULTS: ReadonlySet<AttemptResult> = new Set(['sent', 'replaced', 'pending'])
+
 /** The fields of `FeedPusher` that the status depends on. */
 interface FeedProgress {
   readonly due: { readonly since: Instant } | undefined
@@ -56,6 +62,8 @@ export class FeedStatus {
   readonly #audit: FeedAudit
   /** The last attempt to send the push that is currently due. */
   #lastAttempt: { readonly result: AttemptResult; readonly message: string } | undefined
+  /** The `--max-fee` that was suggested for the current price and signer change, by the name of the push. */
+  readonly #suggestedMaxFees = new RecentMap<string, bigint>({ limit: 2 })
   /** Whether the nodes have supplied a valid price since startup. */
   #hasSeenPrice = false
   /** Whether a problem has been logged whose resolution has not been logged yet. */
@@ -86,8 +94,7 @@ export class FeedStatus {
 
   /** Whether a transaction is waiting to be included in a block. */
   get isPending(): boolean {
-    const result = this.#lastAttempt?.result
-    return result === 'sent' || result === 'replaced' || result === 'pending'
+    return this.#lastAttempt !== undefined && PENDING_RESULTS.has(this.#lastAttempt.result)
   }
 
   /** Records that no price is due, so whatever blocked the last attempt no longer matters. */
@@ -103,9 +110,12 @@ export class FeedStatus {
   recordAttempt(result: AttemptResult, push: PushDescription, cause = ''): void {
     const { logger, account } = this.#components
     const { round, name, content, reason } = push
-    const message = describeAttempt(result, push, { account, cause })
+    const suggestedMaxFee = result === 'fee-limit' ? this.#suggestMaxFee(push) : undefined
+    const message = describeAttempt(result, push, { account, cause, suggestedMaxFee })
     const isNewTransaction = result === 'sent' || result === 'replaced'
 
+    const warning = account.takeWarning()
+    if (warning !== undefined) logger.warn(warning, { round })
     if (result === 'sent') logger.info(`sent ${content}: ${reason}`, { round })
     if (result === 'replaced') logger.info(`sent ${content}, replacing the pending transaction`, { round })
     if (result === 'refused' && message !== this.#lastAttempt?.message) logger.warn(message, { round })
@@ -121,6 +131,13 @@ export class FeedStatus {
     }
   }
 
+  /** The suggestion for a push never falls. Otherwise, the message could change in every block, and be logged each time. */
+  #suggestMaxFee({ name }: PushDescription): bigint {
+    const fee = maxBigInt(this.#suggestedMaxFees.get(name) ?? 0n, this.#components.account.sufficientMaxFee)
+    this.#suggestedMaxFees.set(name, fee)
+    return fee
+  }
+
   #warnOfRestoredSigners(): void {
     const { signersToRestore } = this.#state
     if (signersToRestore.length === 0) return
@@ -132,12 +149,16 @@ export class FeedStatus {
   }
 
   /** Logs and counts the outcome of a transaction that is no longer pending. */
-  recordOutcome({ outcome, request }: SettledTransaction<PushDescription>): void {
+  recordOutcome({ outcome, request, error }: SettledTransaction<PushDescription>): void {
     const { logger, account } = this.#components
     const { round, name, content, reason } = request
     this.#lastAttempt = undefined
-    this.transactions[outcome]++
+    if (outcome === 'unknown') {
+      logger.warn(`cannot get the receipt for ${name}, and continuing without it: ${error}`, { round })
+      return
+    }
 
+    this.transactions[outcome]++
     if (outcome === 'reverted') {
       logger.warn(`the transaction with ${name} reverted, and still cost a fee`, { round })
       return
@@ -207,7 +228,9 @@ export class FeedStatus {
 
     const isOverdue = monoMs >= dueSince.monoMs + options.delayMs + REPORT_DELAY_MS
     if (!isOverdue) return failures
-    const cause = attempt?.message ?? 'it is waiting for other feeds that use the same account'
+    // While polls fail, the last attempt's result is out of date. For example, its transaction may be in a block by now.
+    const pollError = this.#state.problems.get('chain')?.message
+    const cause = pollError ?? attempt?.message ?? 'it is waiting for other feeds that use the same account'
     return [...failures, `an update of the feed has been due since ${formatUtcTime(dueSince.wallMs)}: ${cause}`]
   }
 
@@ -260,12 +283,25 @@ export class FeedStatus {
   }
 }
 
-/** Explains the result of an attempt to send a transaction. `cause` is the error behind `would-revert` and `rpc-error`. */
+interface AttemptDetails {
+  readonly account: Account
+  /** The error behind `would-revert` and `rpc-error`. */
+  readonly cause?: string
+  /** What to recommend after `fee-limit`, in wei. */
+  readonly suggestedMaxFee?: bigint | undefined
+}
+
+/** Explains the result of an attempt to send a transaction. */
 export function describeAttempt(
   result: AttemptResult,
   { name, reason }: Pick<PushDescription, 'name'> & Partial<PushDescription>,
-  { account, cause }: { readonly account: Account; readonly cause?: string },
+  { account, cause, suggestedMaxFee = account.sufficientMaxFee }: AttemptDetails,
 ): string {
+  const isWaiting = account.isPending && PENDING_RESULTS.has(result)
+  if (isWaiting && account.nonceConflict !== undefined) {
+    return `${name} is waiting for another transaction of the account: ${account.nonceConflict}`
+  }
+
   switch (result) {
     case 'sent':
       return `${name} was sent, and is waiting to be included in a block`
@@ -279,7 +315,7 @@ export function describeAttempt(
     case 'already-signed':
       return `${name} was already sent once without effect, so only a newer one will be sent`
     case 'fee-limit':
-      return "the chain's fees are higher than --max-fee allows"
+      return describeFeeLimit(suggestedMaxFee)
     case 'day-limit':
       if (reason !== 'deviation') return 'the fees of the last 24 hours have reached --max-fee-per-day'
       return 'the fees of the last 24 hours are close to --max-fee-per-day, and the rest is reserved for heartbeat updates'
@@ -290,6 +326,12 @@ export function describeAttempt(
     case 'rpc-error':
       return `failed to send ${name}: ${cause}`
   }
+}
+
+function describeFeeLimit(suggestedMaxFee: bigint): string {
+  const message = `the chain's fees are higher than --max-fee allows: pass --max-fee ${formatEther(suggestedMaxFee)} or wait for lower fees`
+  if (suggestedMaxFee <= ENDPOINT_FEE_CAP) return message
+  return `${message}. Most RPC endpoints reject fees above ${formatEther(ENDPOINT_FEE_CAP)}, so you may also need one with a higher cap`
 }
 
 /** Formats an amount of wei as ether. Ether has 18 decimals, like a price. */

@@ -33,6 +33,21 @@ export function computeReplacementFees(current: Fees, pending: Fees, isStuck: bo
   return { limit, tip }
 }
 
+/** Whether two offers differ by at most 10%, which isn't worth signing another transaction. */
+export function areSimilarFees(first: Fees, second: Fees): boolean {
+  return isWithinTenPercent(first.limit, second.limit) && isWithinTenPercent(first.tip, second.tip)
+}
+
+function isWithinTenPercent(a: bigint, b: bigint): boolean {
+  return maxBigInt(a, b) * 10n <= minBigInt(a, b) * 11n
+}
+
+/** Rounds an amount up to one significant digit, so that it is easy to type. */
+export function roundUpFee(wei: bigint): bigint {
+  const unit = 10n ** BigInt(wei.toString().length - 1)
+  return ((wei + unit - 1n) / unit) * unit
+}
+
 function addOneEighth(fee: bigint): bigint {
   return fee + fee / 8n
 }

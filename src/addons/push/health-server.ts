@@ -15,8 +15,8 @@ export async function startHealthServer(
   const registry = createPushRegistry(pushers)
   const server = createServer((request, response) => {
     const path = request.url?.split('?')[0]
-    if (request.method !== 'GET') {
-      respond(response, 405, 'only GET is supported')
+    if (request.method !== 'GET' && request.method !== 'HEAD') {
+      respond(response, 405, 'only GET and HEAD are supported')
     } else if (path === '/livez') {
       respond(response, 200, 'live')
     } else if (path === '/readyz') {

@@ -1,12 +1,10 @@
 import { latestPrice } from '../../client/index.ts'
-import { ChainClient, ChainError } from '../../core/sources/chain/chain-client.ts'
+import { ChainError } from '../../core/sources/chain/chain-client.ts'
 import { sleepUnlessAborted } from '../../lib/backoff.ts'
 import { systemClock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { getOrInsert } from '../../lib/memoize.ts'
-import type { SecretValue } from '../../lib/secrets/secret-value.ts'
+import { groupByAccount } from './account-groups.ts'
 import { Account, PENDING_POLL_INTERVAL_MS, type Payer } from './account.ts'
-import { Chain } from './chain.ts'
 import type { FeedOptions } from './feed-options.ts'
 import { type FeedPush, FeedPusher, type PusherComponents } from './feed-pusher.ts'
 import { startHealthServer } from './health-server.ts'
@@ -35,14 +33,14 @@ interface FeedGroup {
 /**
  * Keeps feeds up to date until it is stopped. A feed is a smart contract that stores the network's newest price.
  *
- * Feeds that share a key and RPC endpoints take turns, because an account has only one pending transaction at a time. All other
+ * Feeds that share a key and a chain take turns, because an account has only one pending transaction at a time. All other
  * feeds are independent of each other. `onFatal` is called after an unexpected error, or if the options of every feed are unusable.
  */
 export async function startPush(
   { logger, onFatal }: { readonly logger: Logger; readonly onFatal: (error: Error) => void },
   { feeds, address }: PushOptions,
 ): Promise<{ readonly url: string | undefined; stop(): Promise<void> }> {
-  const groups = createFeedGroups(feeds, logger)
+  const groups = await createFeedGroups(feeds, logger)
   const allPushers = groups.flatMap(({ pushers }) => pushers)
   const server = address && (await startHealthServer(allPushers, address))
 
@@ -64,18 +62,11 @@ export async function startPush(
   }
 }
 
-/** Creates one account for each combination of key, chain and RPC endpoints, and one pusher for each feed. */
-function createFeedGroups(feeds: PushOptions['feeds'], logger: Logger): readonly FeedGroup[] {
+/** Creates one account for each combination of key and chain, and one pusher for each feed. */
+async function createFeedGroups(feeds: PushOptions['feeds'], logger: Logger): Promise<readonly FeedGroup[]> {
   const clock = systemClock
-  // Accounts that use the same RPC endpoint share its client, and thereby its rate limit.
-  const clientsByUrl = new Map<string, ChainClient>()
-  const getClient = (url: SecretValue<string>): ChainClient =>
-    getOrInsert(clientsByUrl, url.reveal(), () => new ChainClient(url, clock, { logger }))
-
   const groups: FeedGroup[] = []
-  for (const accountFeeds of Map.groupBy(feeds, getAccountKey).values()) {
-    const { rpc, chainId, key } = accountFeeds[0] as Payer
-    const chain = new Chain(clock, rpc.map(getClient), chainId)
+  for (const { key, chain, feeds: accountFeeds } of await groupByAccount({ clock, logger }, feeds)) {
     const account = new Account<FeedPush>({ clock, chain }, key)
     const components = { clock, chain, account, latestPrice, fetchVersions, requestNode }
     const pushers = accountFeeds.map(
@@ -84,10 +75,6 @@ function createFeedGroups(feeds: PushOptions['feeds'], logger: Logger): readonly
     groups.push({ components, pushers })
   }
   return groups
-}
-
-function getAccountKey({ rpc, chainId, key }: Payer): string {
-  return [key.address, chainId, ...rpc.map((url) => url.reveal())].join(' ')
 }
 
 /** The main loop for the feeds of one account. It ends when the signal is aborted, or when every feed has a fatal error. */
@@ -154,6 +141,9 @@ async function pollChainAndSend(
 
   const settled = await account.settle(accountState)
   settled?.request.pusher.status.recordOutcome(settled)
+  // This comes after the last step that can throw. Otherwise, an error that recurs in every poll would never last long enough to be
+  // reported.
+  for (const { state } of readableFeeds) state.problems.delete('chain')
 
   // If the newest block is old, the feeds may have changed since then, so no new transaction is started. Replacing a pending
   // one is still safe, because the chain executes only one of the two.

@@ -1,4 +1,5 @@
 import { DAY_MS } from '../../lib/time.ts'
+import { maxBigInt } from './fees.ts'
 
 /** The most that one nonce can cost. Several transactions may share a nonce, but the chain executes only one of them. */
 interface SignedFee {
@@ -26,12 +27,13 @@ export class SignedTransactions {
     return sequence > this.#lastSequence || this.#isLastSigned(sequence, nonce)
   }
 
-  /** Records a transaction that is about to be signed. It replaces any earlier transaction with the same nonce. */
+  /** Records a transaction that is about to be signed. Of the transactions with the same nonce, the most expensive one counts. */
   add(sequence: number, { nonce, atMs, fee }: SignedFee): void {
     if (!this.canSign(sequence, nonce)) throw new Error(`request ${sequence} was already signed with another nonce`)
     this.#lastSequence = sequence
     this.#lastNonce = nonce
-    this.#feesByNonce.set(nonce, { nonce, atMs, fee })
+    const earlierFee = this.#feesByNonce.get(nonce)?.fee ?? 0n
+    this.#feesByNonce.set(nonce, { nonce, atMs, fee: maxBigInt(fee, earlierFee) })
   }
 
   /** Allows the last request to be signed with a new nonce, after the chain has used its nonce for a different transaction. */

@@ -16,7 +16,7 @@ import { FeedOptionReader, addFeedOptions, loadPushBundle, parseDuration } from 
 
 export const HELP = `
 Deploys a GossipPriceFeed contract with the signers and settings of a network, and prints the push command that keeps it up to
-date. The account in --key-file pays about 1,500,000 gas and becomes the owner of the feed. See docs/contracts.md.
+date. The account in --key-file pays for the deployment, and becomes the owner of the feed. See docs/contracts.md.
 
 The owner can replace the signers, and can therefore store any price. Use --owner to offer the feed to a multisig. The account
 in --key-file remains the owner until the multisig calls acceptOwnership(). After that, the multisig has to update the feed's
@@ -73,7 +73,10 @@ export function register(command: Command): void {
       '--submission-window <time>',
       'maximum age of a price when it is submitted (default: a round plus the quiet period plus 1m)',
     )
-    .option('--max-fee <ether>', 'maximum fee for the deployment (default: 10 times the maximum for a push)')
+    .option(
+      '--max-fee <ether>',
+      'maximum fee for the deployment (default: 10 times the maximum for a push, but at most 1)',
+    )
     .option(
       '--json',
       'print a JSON object with the feed address, the chain, the owner, the submission window, the push command and the maximum age to pass to latestPrice',

@@ -127,7 +127,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     for (const [more, expected] of [
       [['--signers', strangers.join()], /would get no price/],
       [['--signers', SIGNERS.join(), '--pair', 'BTC-USD'], /--pair must be ETH-USD/],
-      [['--signers', SIGNERS.join(), '--max-fee', '0.00001'], /higher than --max-fee/],
+      [['--signers', SIGNERS.join(), '--max-fee', '0.00001'], /higher than --max-fee.* --max-fee 0\.0\d+ /],
       [['--signers', SIGNERS.join(), '--submission-window', '630'], /longer than a round plus the quiet period, 630 s/],
       [['--signers', SIGNERS.join(), '--owner', ''], /--owner: expected an address/],
       [['--signers', SIGNERS.join(), '--owner', `0x${'0'.repeat(40)}`], /zero address/],

@@ -5,12 +5,15 @@ import type { Err } from '../../../../src/lib/result.ts'
 import type { Hex } from '../../../../src/protocol/hex.ts'
 import { Account, type AccountState, type TransactionRequest } from '../../../../src/addons/push/account.ts'
 import { Chain } from '../../../../src/addons/push/chain.ts'
+import { describeAttempt } from '../../../../src/addons/push/feed-status.ts'
+import { ChainError } from '../../../../src/core/sources/chain/chain-client.ts'
 import { SignedTransactions } from '../../../../src/addons/push/signed-transactions.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
 
 interface SentTransaction {
+  readonly hash: string
   readonly raw: {
     readonly nonce: bigint
     readonly data: Hex
@@ -72,6 +75,110 @@ describe('Account', () => {
     assert.equal(await other.account.send(push, createState(GWEI)), 'sent')
   })
 
+  it('does not raise the fees while sends fail, even for newer prices', async () => {
+    const { clock, chain, account } = start()
+    chain.tip = GWEI
+    chain.getRejection = () => 'HTTP 503'
+    const [older, newer] = [createRequest(1), createRequest(2)]
+    for (const push of [older, older, newer, newer]) {
+      assert.equal(await account.send(push, createState(GWEI)), 'refused')
+      clock.compute(REPLACE_AFTER_MS)
+    }
+    chain.getRejection = () => undefined
+    assert.equal(await account.send(newer, createState(GWEI)), 'sent')
+    clock.compute(REPLACE_AFTER_MS - 1)
+    assert.equal(await account.send(newer, createState(GWEI)), 'pending')
+    assert.deepEqual(new Set(chain.sent.map(({ raw }) => raw.maxPriorityFeePerGas)), new Set([GWEI]))
+
+    clock.compute(1)
+    assert.equal(await account.send(newer, createState(GWEI)), 'replaced')
+  })
+
+  it('follows the market in both directions while sends fail', async () => {
+    const { clock, chain, account } = start()
+    chain.getRejection = () => 'HTTP 503'
+    const push = createRequest(1)
+    for (const fee of [GWEI, 10n * GWEI, 2n * GWEI]) {
+      chain.tip = fee
+      await account.send(push, createState(fee))
+      const { raw } = chain.sent.at(-1) ?? assert.fail()
+      assert.deepEqual([raw.maxFeePerGas, raw.maxPriorityFeePerGas], [3n * fee, fee])
+      clock.compute(REPLACE_AFTER_MS)
+    }
+  })
+
+  it("reports an endpoint's objection to the nonce", async () => {
+    const { chain, account } = start()
+    chain.getRejection = () => 'nonce too high'
+    const result = await account.send(createRequest(1), createState(GWEI))
+    assert.match(describeAttempt(result, { name: 'the price' }, { account }), /nonce too high/)
+  })
+
+  it('finds the executed attempt although the request for another receipt fails', async () => {
+    const { chain, account } = start()
+    for (const round of [1, 2]) await account.send(createRequest(round), createState(GWEI))
+    chain.getReceipt = (hash) =>
+      hash.endsWith(chain.sent[0]?.hash ?? assert.fail()) ? { status: '0x1' } : failWhileIndexing()
+    const settled = await account.settle(createState(GWEI, 1n))
+    assert.deepEqual([settled?.outcome, settled?.request.sequence], ['taken', 1])
+  })
+
+  it('gives up on a receipt that keeps failing, but never signs that price again', async () => {
+    const { clock, chain, account } = start()
+    await account.send(createRequest(1), createState(GWEI))
+    chain.getReceipt = failWhileIndexing
+    const state = createState(GWEI, 1n)
+    await assert.rejects(account.settle(state), ChainError)
+    clock.compute(REPLACE_AFTER_MS)
+    await assert.rejects(account.settle(state, { retryErrorsForMs: Infinity }), ChainError)
+    assert.equal((await account.settle(state))?.outcome, 'unknown')
+    assert.equal(await account.send(createRequest(1), state), 'already-signed')
+    assert.equal(await account.send(createRequest(2), state), 'sent')
+  })
+
+  it("waits for each of another program's transactions, and warns once when it replaces one", async () => {
+    const { clock, chain, account } = start()
+    const push = createRequest(1)
+    for (const nonce of [0n, 1n]) {
+      chain.nonceAfterPending = nonce + 1n
+      assert.deepEqual(
+        [await account.send(push, createState(GWEI, nonce)), account.takeWarning()],
+        ['pending', undefined],
+      )
+      clock.compute(REPLACE_AFTER_MS)
+    }
+    assert.equal(await account.send(push, createState(GWEI, 1n)), 'sent')
+    assert.match(account.takeWarning() ?? '', /nonce 1/)
+    assert.equal(account.takeWarning(), undefined)
+  })
+
+  it("warns of another program's transaction that only a rejection reveals", async () => {
+    const { chain, account } = start()
+    chain.getRejection = () => 'replacement transaction underpriced'
+    await account.send(createRequest(1), createState(GWEI))
+    assert.match(account.takeWarning() ?? '', /nonce 0/)
+  })
+
+  it('names a fee limit that is enough for a refused request', async () => {
+    const { account } = start()
+    const deployment = { ...createRequest(0), estimateGas: async () => 9_900_000n, maxFee: 10n ** 17n }
+    const result = await account.send(deployment, createState(10n * GWEI))
+    assert.match(describeAttempt(result, { name: 'the deployment' }, { account }), /--max-fee 0\.3 /)
+    assert.equal(await account.send({ ...deployment, maxFee: 3n * 10n ** 17n }, createState(20n * GWEI)), 'sent')
+  })
+
+  it('does not forecast the balance from the fee of a signer change', async () => {
+    const { account } = start()
+    account.pushesPerDay = 1
+    account.balance = 1_000_000n * GWEI
+    await account.send(createRequest(1), createState(GWEI))
+    await account.send(
+      { ...createRequest(2), isOneOff: true, estimateGas: async () => 529_000n },
+      createState(GWEI, 1n),
+    )
+    assert.equal(account.balanceDays, 10)
+  })
+
   it('reserves fees for the heartbeat when the daily fees approach their limit', async () => {
     const { account } = start()
     // A transaction can cost 200,000 gwei.
@@ -121,6 +228,7 @@ describe('SignedTransactions', () => {
     const signed = new SignedTransactions()
     signed.add(1, { nonce: 1n, atMs: 0, fee: 10n })
     signed.add(1, { nonce: 1n, atMs: 1_000, fee: 15n })
+    signed.add(1, { nonce: 1n, atMs: 1_000, fee: 12n })
     signed.add(2, { nonce: 2n, atMs: 2_000, fee: 20n })
     assert.deepEqual([signed.getDailyFees(2_000), signed.getDailyFees(2_000, 2n)], [35n, 15n])
     assert.deepEqual([signed.getDailyFees(86_401_000), signed.getDailyFees(86_402_000)], [20n, 0n])
@@ -145,6 +253,10 @@ function createRequest(round: number): TransactionRequest {
   }
 }
 
+function failWhileIndexing(): never {
+  throw new ChainError('transaction indexing is in progress')
+}
+
 let blocks = 0
 
 /** What the account has in a new block. */
@@ -164,6 +276,8 @@ function assertReplaceable(sent: readonly SentTransaction[]): void {
 /** Keeps all transactions pending. */
 class PricedChain extends Chain {
   tip = 0n
+  nonceAfterPending = 0n
+  getReceipt: (hash: string) => unknown = () => null
   getRejection: (tip: bigint) => string | undefined = () => undefined
   readonly sent: SentTransaction[] = []
 
@@ -172,11 +286,11 @@ class PricedChain extends Chain {
   }
 
   override async callForNumber(method: string): Promise<bigint> {
-    return method === 'eth_maxPriorityFeePerGas' ? this.tip : 0n
+    return method === 'eth_maxPriorityFeePerGas' ? this.tip : this.nonceAfterPending
   }
 
-  override async call(): Promise<unknown> {
-    return null
+  override async call(_method: string, hash: unknown): Promise<unknown> {
+    return this.getReceipt(String(hash))
   }
 
   override async broadcast(raw: string): Promise<Err | undefined> {
