@@ -7,7 +7,8 @@ import { type Hex, decodeErrorResult, decodeFunctionResult, encodeDeployData, en
 import type { CompiledContract } from '../../../scripts/compile-contracts.ts'
 import type { TestSigner } from '../protocol/statements.ts'
 
-const common = new Common({ chain: Mainnet, hardfork: Hardfork.Osaka })
+/** The hard forks for which the manual lists gas costs, in the order of its columns. */
+export const HARDFORKS = [Hardfork.Osaka, Hardfork.Amsterdam] as const
 
 /** An in-process Ethereum chain with mainnet rules and free gas. */
 export class TestChain {
@@ -23,7 +24,8 @@ export class TestChain {
   }
 
   /** @param time - seconds since the Unix epoch */
-  static async start(time: number): Promise<TestChain> {
+  static async start(time: number, hardfork: Hardfork = Hardfork.Osaka): Promise<TestChain> {
+    const common = new Common({ chain: Mainnet, hardfork })
     return new TestChain(await createVM({ common }), time)
   }
 
@@ -56,8 +58,9 @@ export class TestChain {
     return result
   }
 
-  async #run(contract: CompiledContract, { from, to, data }: Call) {
-    const transaction = createFeeMarket1559Tx({ ...(to && { to }), data, gasLimit: 10_000_000 }, { common })
+  async #run(contract: CompiledContract, { from, to, data, gasLimit = 16_000_000n }: Call) {
+    const { common } = this.#vm
+    const transaction = createFeeMarket1559Tx({ ...(to && { to }), data, gasLimit }, { common })
     const signed = transaction.sign(from.privateKey.reveal())
     const result = await runTx(this.#vm, { tx: signed, block: this.#block(), skipNonce: true, skipBalance: true })
     const { exceptionError, returnValue } = result.execResult
@@ -70,6 +73,7 @@ export class TestChain {
   }
 
   #block() {
+    const { common } = this.#vm
     return createBlock({ header: { timestamp: this.time, gasLimit: 30_000_000, baseFeePerGas: 0 } }, { common })
   }
 }
@@ -79,6 +83,7 @@ interface Call {
   /** Undefined to create a contract. */
   readonly to?: Hex
   readonly data: Hex
+  readonly gasLimit?: bigint
 }
 
 /** A contract on a {@link TestChain}. */

@@ -17,7 +17,6 @@ import { nobleSecp256k1 } from '../../../src/protocol/noble-secp256k1.ts'
 import { type PriceStatement, listSignatures } from '../../../src/protocol/statement.ts'
 import { encodeSubmitCalldata } from '../../../src/protocol/proofs/price-calldata.ts'
 import { readCompiledContract, computeMetadataHash } from '../../helpers/chain/compiled-contract.ts'
-import { Document } from '../../helpers/documents.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
@@ -269,17 +268,5 @@ describe('GossipPriceFeed', () => {
     await feed.send(bob, 'acceptOwnership')
     await assert.rejects(feed.send(alice, 'setSigners', sortAddresses(SIGNERS), 3), /NotOwner/)
     await feed.send(bob, 'setSigners', sortAddresses(SIGNERS), 3)
-  })
-
-  it('uses the documented amount of gas', async () => {
-    for (const [signatures = '', signers = '', documented = ''] of new Document('docs/contracts.md').getTable(
-      '## Gas',
-    )) {
-      const all = testSigners(Number(signers))
-      const { submit } = await deploy({ signers: sortAddresses(all), minimum: Number(signatures) })
-      const gas = Number(await submit(statement(), ...all.slice(0, Number(signatures))))
-      const expected = Number(documented.replaceAll(',', ''))
-      assert.ok(Math.abs(gas / expected - 1) < 0.02, `${signatures} of ${signers} signers: ${gas}`)
-    }
   })
 })

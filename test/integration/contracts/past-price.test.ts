@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Hardfork } from '@ethereumjs/common'
 import { compileSources } from '../../../scripts/compile-contracts.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import type { PriceDayProof } from '../../../src/protocol/days/day-proof.ts'
@@ -18,7 +19,8 @@ import { encodePastPrice } from '../../../src/protocol/proofs/price-calldata.ts'
 import { readRepositoryFile } from '../../helpers/documents.ts'
 import { signDay } from '../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, alice, attest, price, round, statement, testSigners } from '../../helpers/protocol/statements.ts'
-import { TestChain, type TestContract } from '../../helpers/chain/test-chain.ts'
+import { assertDocumentedGas } from '../../helpers/chain/documented-gas.ts'
+import { HARDFORKS, TestChain, type TestContract } from '../../helpers/chain/test-chain.ts'
 
 interface Vectors {
   readonly minimum: number
@@ -56,6 +58,7 @@ async function deploySettlement(
   observedAt: number | string,
   present: readonly Address[],
   minimum = usualMinimum,
+  hardfork?: Hardfork,
 ): Promise<TestContract> {
   // With arguments instead of constants it is compiled once, which takes seconds.
   const example = readRepositoryFile('examples/Settlement.sol')
@@ -67,7 +70,7 @@ async function deploySettlement(
     'Settlement.sol': example,
     'gossip-price/contracts/GossipPrice.sol': readRepositoryFile('contracts/GossipPrice.sol'),
   })
-  const chain = await TestChain.start(Date.UTC(2026, 0, 1) / 1000)
+  const chain = await TestChain.start(Date.UTC(2026, 0, 1) / 1000, hardfork)
   const settled = Math.floor(Number(observedAt) / INTERVAL_MS)
   return chain.deploy(Settlement, alice, [settled, present.toSorted(), minimum, network])
 }
@@ -132,14 +135,11 @@ describe('GossipPrice.pastPrice', () => {
       provePrice({ id: attest(middle).id, statement: middle }, proveRounds(rounds, computePairRoots(rounds), proven)) ??
         assert.fail('it is in the record'),
     )
-    const settlement = await deploySettlement(
-      rules.network,
-      middle.observedAt,
-      all.map(({ address }) => address),
-    )
-    await settlement.send(alice, 'settle', data)
-    const gas = Number(await settlement.send(alice, 'settle', data))
-    const [, documented = ''] = /year-old price costs ([\d,]+) gas/.exec(readRepositoryFile('docs/contracts.md')) ?? []
-    assert.ok(Math.abs(gas / Number(documented.replaceAll(',', '')) - 1) < 0.02, `${gas}`)
+    const addresses = all.map(({ address }) => address)
+    for (const hardfork of HARDFORKS) {
+      const settlement = await deploySettlement(rules.network, middle.observedAt, addresses, usualMinimum, hardfork)
+      await settlement.send(alice, 'settle', data)
+      assertDocumentedGas('year-old price', hardfork, await settlement.send(alice, 'settle', data))
+    }
   })
 })
