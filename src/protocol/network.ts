@@ -27,7 +27,12 @@ export interface SettingsByRound extends Pick<NetworkSettings, 'network' | 'inte
   at(round: Round): NetworkSettings
   /** Returns a signer's display name, if it has one. Other people choose these names, so treat them as untrusted. */
   getSignerName(signer: Address): string | undefined
+  /** Whether members have signed a network version. Variables such as GP_SIGNERS then have no effect, so no advice may suggest them. */
+  hasVersions(): boolean
 }
+
+/** For anything that a *repeat* can cause, which is a second version of a change with another start. */
+export const REPEAT_ADVICE = 'see docs/repeated-changes.md'
 
 /** The unit of `maxDeviation` is parts per billion, so 1% is 10^7. */
 export const DEVIATION_SCALE = 10n ** 9n
@@ -50,7 +55,15 @@ export const OPEN_SIGNERS_HASH: Hex = ZERO_HASH
 /** Creates the lookup for a statically configured network, whose settings are the same in every round. */
 export function createFixedSettings(settings: NetworkSettings): SettingsByRound {
   const { network, intervalMs, maximumSigners, signers } = settings
-  return { network, intervalMs, maximumSigners, signers, at: () => settings, getSignerName: () => undefined }
+  return {
+    network,
+    intervalMs,
+    maximumSigners,
+    signers,
+    at: () => settings,
+    getSignerName: () => undefined,
+    hasVersions: () => false,
+  }
 }
 
 /** Returns the settings that apply at a wall-clock time, given in milliseconds since the Unix epoch. */
@@ -123,6 +136,17 @@ export function describeSettingDifferences(local: StatusSettings, remote: Status
   }
   if (local.signersHash !== remote.signersHash) differences.push(describeSignerDifference(local, remote))
   return differences
+}
+
+/** Like {@link describeSettingDifferences}, but for a network with versions, whose settings don't come from variables. */
+export function describeVersionDifference(local: StatusSettings, remote: StatusSettings): string {
+  const differences = [...describeSettingDifferences(local, { ...remote, signersHash: local.signersHash })]
+  if (local.signersHash !== remote.signersHash)
+    differences.push('the members, or the rounds in which they joined or left, differ')
+  return (
+    `${differences.join('; ')}. If this lasts, one of the nodes has missed a change of the network, or they disagree on when a ` +
+    `change began: ${REPEAT_ADVICE}`
+  )
 }
 
 /** A status message contains only the number of signers and their hash, so this can't say which signers differ. */

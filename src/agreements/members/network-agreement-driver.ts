@@ -46,6 +46,7 @@ import {
   getOpenDecisions,
   logNewVersion,
 } from './open-decisions.ts'
+import { RefusedRepeats, differsOnlyInRepeat } from './refused-repeats.ts'
 import { type SavedNetwork, isInvitedElsewhere } from './saved-network.ts'
 import { getVersionToReport, validateSignatures } from './version-signatures.ts'
 
@@ -93,6 +94,7 @@ export class NetworkAgreementDriver implements MembershipControl {
   readonly #joinRequests: JoinRequests
   readonly #exchange: PeerExchange<MembersMessage>
   readonly #logDecisions: DecisionLogger
+  readonly #refusedRepeats: RefusedRepeats
   /** For warnings that every message from every peer could trigger again. */
   readonly #throttledLogger: Logger
   /** The signer that each peer claims to be. The claims are not verified. */
@@ -121,6 +123,7 @@ export class NetworkAgreementDriver implements MembershipControl {
     this.#saved = saved
     this.#isJoining = components.isJoining ?? false
     this.#logDecisions = createDecisionLogger(components.logger)
+    this.#refusedRepeats = new RefusedRepeats(components.logger, saved.root)
     this.#throttledLogger = throttleWarnings(components)
     this.#joinRequests = new JoinRequests(saved.dismissed)
     this.#agreement = new NetworkAgreement({ ...saved, localSigner: components.key?.address ?? NO_SIGNER })
@@ -412,15 +415,16 @@ export class NetworkAgreementDriver implements MembershipControl {
 
     const { invitation, onOtherNetwork } = this.#components
     const isForOtherNetwork = invitation !== undefined && isInvitedElsewhere(invitation, this.#saved, versions)
-    if (!isForOtherNetwork) {
+    if (isForOtherNetwork) {
+      // The invitation's addresses were added to network.json at startup, but they belong to the other network.
+      const addresses = this.#saved.addresses.filter((address) => !invitation.addresses.includes(address))
+      await this.#updateSaved({ addresses })
+      onOtherNetwork?.()
+    } else if (differsOnlyInRepeat(this.chain, offeredChain)) {
+      this.#refusedRepeats.report(this.chain, offeredChain, peerId)
+    } else {
       this.#throttledLogger.warn(`a peer sent invalid network versions: ${invalid.error}`, { peer: peerId })
-      return
     }
-
-    // The invitation's addresses were added to network.json at startup, but they belong to the other network.
-    const addresses = this.#saved.addresses.filter((address) => !invitation.addresses.includes(address))
-    await this.#updateSaved({ addresses })
-    onOtherNetwork?.()
   }
 
   /** @returns whether any request was new */

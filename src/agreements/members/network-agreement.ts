@@ -207,7 +207,7 @@ export class NetworkAgreement {
     const changeId = this.#getApprovedChangeId()
     const mayLead = this.#turns.mayFollow(this.localSigner, this.next, nowMs)
     const maySwitchChain = mayLead || changeId === undefined
-    if (this.#deferredChain !== undefined && maySwitchChain) this.#replaceChain(this.#deferredChain)
+    if (this.#deferredChain !== undefined && maySwitchChain) this.#replaceChain(this.#deferredChain, nowMs)
     if (changeId === undefined || !mayLead || this.#shouldWaitForProposedVersion(nowMs)) return
 
     // A new attempt helps only if enough members approve the change, or if this node's lock has changed since its last approval.
@@ -271,17 +271,20 @@ export class NetworkAgreement {
     const isChangeInProgress = this.#getApprovedChangeId() !== undefined
 
     if (!isChangeInProgress || hasLeaderSwitched) {
-      this.#replaceChain(chain)
+      this.#replaceChain(chain, nowMs)
     } else if (getLastVersionNumber(chain) > getLastVersionNumber(this.#deferredChain)) {
       this.#deferredChain = chain
     }
   }
 
   /** Switches to an equally long chain. The position stays the same, so promises and locks remain in force. */
-  #replaceChain(chain: VersionChain): void {
+  #replaceChain(chain: VersionChain, nowMs: number): void {
     this.#chain = chain
     this.#pool = this.#pool.rebase(chain, new NextVersion(this.#origin, chain))
-    if (getLastVersionNumber(this.#deferredChain) <= getLastVersionNumber(chain)) this.#deferredChain = undefined
+    // The deferred chain was only compared with the previous one.
+    const deferred = this.#deferredChain ?? chain
+    const isStillBetter = deferred !== chain && chooseChain(chain, deferred, this.getRoundAt(nowMs)) === deferred
+    if (!isStillBetter) this.#deferredChain = undefined
     this.#copyCertificatesToDecisions()
   }
 

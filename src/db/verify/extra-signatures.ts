@@ -33,7 +33,7 @@ export function createExtraSignatureWarning(logger: Logger, getRules: PriceRules
     hasWarned = true
     logger.warn(
       `a row is also signed by ${formatList(unlistedKeys)}, which the network does not list. Its price is valid and needs no ` +
-        "repair. If a node without GP_SIGNERS writes to this database, give it the network's list. Further such rows are not logged",
+        "repair. If a node that accepts any signer writes to this database, give it the network's list. Further such rows are not logged",
       { id: row.id },
     )
   }

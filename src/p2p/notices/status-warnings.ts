@@ -5,6 +5,7 @@ import {
   toStatusSettings,
   getSettingsAtTime,
   describeSettingDifferences,
+  describeVersionDifference,
   formatSignerLabel,
 } from '../../protocol/network.ts'
 import type { NodeStatus, SignedStatus } from '../../protocol/status.ts'
@@ -80,7 +81,9 @@ export function createStatusWarnings(
     if (!shouldLog) return
     // An alert depends on this metric, and anybody can run an unlisted node.
     if (listed) counters.add('gp_other_constants_total')
-    const differences = describeSettingDifferences(localSettings, status.constants).join('; ')
+    const differences = settings.hasVersions()
+      ? describeVersionDifference(localSettings, status.constants)
+      : describeSettingDifferences(localSettings, status.constants).join('; ')
     const label = formatSignerLabel(settings, signer)
     const message = listed
       ? `${label} uses different network settings, which must be the same on all nodes: ${differences}`

@@ -3,7 +3,8 @@ import type { Components } from '../../lib/components.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Hex } from '../../protocol/hex.ts'
-import { type HistorySync, type HistorySyncResult, SKIPPED_ROWS_ADVICE } from './history-sync.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
+import { type HistorySync, type HistorySyncResult, getSkippedRowsAdvice } from './history-sync.ts'
 import { type PendingSyncComponents, computePendingDigest, getPendingEntries, syncPending } from './pending-sync.ts'
 import type { RequestStreams } from './request-streams.ts'
 import { INCOMPATIBLE_PEER, SyncError, createTimeoutError } from './sync-error.ts'
@@ -30,6 +31,7 @@ export const MAX_SKIP_MS = 600_000
 
 export interface PeerSyncComponents
   extends PendingSyncComponents, SyncPeerComponents, Pick<Components, 'random' | 'logger'> {
+  readonly settings: Pick<SettingsByRound, 'network' | 'hasVersions'>
   readonly streams: Omit<RequestStreams, 'serve'>
   /** Undefined if history sync is disabled on this node. */
   readonly history: HistorySync | undefined
@@ -284,13 +286,14 @@ export class PeerSync {
 
   /** Anybody can sign rows with keys of their own, so only rows from a signer's node suggest that former signers are not listed. */
   #warnAboutSkippedRows(peerId: string): void {
-    const { logger, isSignerPeer, formatPeer } = this.#components
+    const { logger, settings, isSignerPeer, formatPeer } = this.#components
     const statements = this.#skippedRows.get(peerId)
     if (statements === undefined || this.#hasWarnedAboutQuorum || !isSignerPeer(peerId)) return
 
     this.#hasWarnedAboutQuorum = true
+    const advice = getSkippedRowsAdvice(settings.hasVersions())
     logger.warn(
-      `skipping rows from ${formatPeer(peerId)} that have no quorum of the signers that this node lists: ${SKIPPED_ROWS_ADVICE}`,
+      `skipping rows from ${formatPeer(peerId)} that have no quorum of the signers that this node lists: ${advice}`,
       { statements, peer: peerId },
     )
   }

@@ -16,7 +16,7 @@ import {
   encodeSyncResponse,
 } from '../../../src/p2p/sync/sync-messages.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
-import { type NetworkSettings, createFixedSettings } from '../../../src/protocol/network.ts'
+import { type NetworkSettings, type SettingsByRound, createFixedSettings } from '../../../src/protocol/network.ts'
 import { createRowRules } from '../../../src/protocol/row-validity.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
@@ -106,7 +106,7 @@ export interface TestSync extends TestInbox {
   readonly streams: FakeStreams
   readonly table: HistoryInMemory
   /** The components that are needed to synchronise pending statements. */
-  readonly pending: PendingSyncComponents & SyncPeerComponents
+  readonly pending: PendingSyncComponents & SyncPeerComponents & { readonly settings: SettingsByRound }
   /** Begins a session with a peer. */
   peer(peerId: string, signal?: AbortSignal): SyncPeer
   readonly history: HistorySync

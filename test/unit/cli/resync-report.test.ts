@@ -16,6 +16,7 @@ function report(peers: Readonly<Record<string, Partial<PeerResult>>>): ResyncRep
   return {
     peers: new Map(Object.entries(peers).map(([peerId, peer]) => [peerId, { ...none, ...peer }])),
     history: { rows: 5_678, days: 12 },
+    hasVersions: false,
   }
 }
 

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { AuditFindings, REVIEW_INTERVAL_MS } from '../../../../src/db/verify/audit-findings.ts'
 import { findInvalidRows } from '../../../../src/db/verify/validate-row.ts'
 import type { RawRow } from '../../../../src/db/write/raw-row.ts'
+import { REPEAT_ADVICE } from '../../../../src/protocol/network.ts'
 import { createForgedRow } from '../../../helpers/db/foreign-rows.ts'
 import { rawRow } from '../../../helpers/db/verify/raw-rows.ts'
 import { RowsInMemory } from '../../../helpers/db/verify/rows-in-memory.ts'
@@ -17,7 +18,7 @@ const UNDERSIGNED = rawRow(attest(statement(), alice))
 
 type DayState = 'is unsigned' | 'includes it' | 'leaves it out' | 'is in an open network'
 
-async function find(row: RawRow, day: DayState, hasCopy = false) {
+async function find(row: RawRow, day: DayState, hasCopy = false, hasVersions = false) {
   const clock = new ManualClock()
   const source = new RowsInMemory()
   const options = { network: GENUINE.statement.network, curve: testCurve, expected: () => ({ minimumSigners: 2 }) }
@@ -25,7 +26,14 @@ async function find(row: RawRow, day: DayState, hasCopy = false) {
   const readIds = async () => (day === 'is unsigned' ? undefined : signedIds)
   const readSignedIds = day === 'is in an open network' ? undefined : readIds
   const findings = new AuditFindings(
-    { clock, logger: new RecordingLogger(), source, readSignedIds, hasCopy: () => hasCopy },
+    {
+      clock,
+      logger: new RecordingLogger(),
+      source,
+      readSignedIds,
+      hasCopy: () => hasCopy,
+      hasVersions: () => hasVersions,
+    },
     options,
   )
   for (const invalidRow of findInvalidRows(source.add(row), options)) findings.add(invalidRow)
@@ -51,6 +59,14 @@ describe("the audit's findings", () => {
       assert.deepEqual([findings.getProblem() !== undefined, findings.getWarning() !== undefined], [fails, !fails])
     })
   }
+
+  it('point to repeats if a network with versions has a genuine row without a quorum', async () => {
+    const pointsToRepeats = async (row: RawRow, hasVersions: boolean) =>
+      (await find(row, 'is unsigned', false, hasVersions)).findings.getProblem()?.includes(REPEAT_ADVICE)
+    assert.equal(await pointsToRepeats(UNDERSIGNED, true), true)
+    assert.equal(await pointsToRepeats(UNDERSIGNED, false), false)
+    assert.equal(await pointsToRepeats(FORGED, true), false)
+  })
 
   it('accept a row with too few signers that its day lists', async () => {
     const { findings } = await find(UNDERSIGNED, 'includes it')
