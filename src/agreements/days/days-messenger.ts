@@ -52,9 +52,14 @@ export class DaysMessenger {
     const daysToSend = daysForPeer.filter((day) => !this.#oversizedDays.has(day)).slice(0, MAX_RECORDS_PER_MESSAGE)
     const complete = await this.#readRecordsForMessage(daysToSend)
 
-    // Complete records whose rounds are unknown or too large are sent without their rounds, in the wire field `incomplete`.
+    // Complete records whose rounds are unknown or too large are sent without their rounds, in the wire field `incomplete`. So are
+    // those that still collect signatures.
     const oversized = daysForPeer.filter((day) => this.#oversizedDays.has(day)).toSorted((a, b) => b - a)
-    const signaturesOnly = [...this.#store.getDaysWithoutRounds(MAX_LOST_DAYS), ...oversized.slice(0, MAX_LOST_DAYS)]
+    const signaturesOnly = [
+      ...this.#store.getDaysWithoutRounds(MAX_LOST_DAYS),
+      ...oversized.slice(0, MAX_LOST_DAYS),
+      ...this.#store.getDaysOpenToSignatures(),
+    ]
     const pending = this.#agreement.getPending(today)
     return {
       network: this.#components.settings.network,
@@ -80,7 +85,11 @@ export class DaysMessenger {
       curve,
       yieldIfDue,
       settings,
-      acceptedDays: new Set([...this.#agreement.getWantedDays(getToday()), ...this.#agreement.getUnknownDays()]),
+      acceptedDays: new Set([
+        ...this.#agreement.getWantedDays(getToday()),
+        ...this.#agreement.getUnknownDays(),
+        ...this.#store.getDaysOpenToSignatures(),
+      ]),
       isMissing: (day) => !this.#store.hasRecordWithRounds(day),
       isCurrentSigner,
     })

@@ -1,6 +1,7 @@
 /** What follows from a record in `signed_days` that this node can't accept. */
 import { escapeUnprintable, formatCount } from '../../lib/text.ts'
 import { ANCESTOR_DELAY_DAYS, type DayNumber, type DayRecordId, formatDay } from '../../protocol/days/day-record.ts'
+import { REPEAT_ADVICE, type SettingsByRound } from '../../protocol/network.ts'
 import type { DayAgreement } from './day-agreement.ts'
 
 export type IgnoredRecord =
@@ -44,18 +45,28 @@ export function blocksSigning(record: IgnoredRecord, day: DayNumber, agreement: 
 }
 
 /** Explains the first of the records, and what to do about it. Returns undefined if there are none. */
-export function describeIgnoredRecords(records: readonly IgnoredRecord[], network: string): string | undefined {
+export function describeIgnoredRecords(
+  records: readonly IgnoredRecord[],
+  settings: SettingsByRound,
+): string | undefined {
   const [first] = records
   if (first === undefined) return undefined
-  return `this node ignores ${formatCount(records.length, 'record')} in signed_days. ${explain(first, network)}`
+  return `this node ignores ${formatCount(records.length, 'record')} in signed_days. ${explain(first, settings)}`
 }
 
-function explain(record: IgnoredRecord, network: string): string {
+function explain(record: IgnoredRecord, settings: SettingsByRound): string {
   if (record.cause === 'malformed') {
     return `A record is invalid: ${escapeUnprintable(record.reason)}. Run gossip-price verify to find it, and ${DELETE_ADVICE}`
   }
 
-  const subject = `The record of ${formatDay(record.day, network)} (day ${record.day})`
+  const subject = `The record of ${formatDay(record.day, settings.network)} (day ${record.day})`
+  if (settings.hasVersions() && record.cause !== 'replaced') {
+    return (
+      `${subject} has too few signatures of that day's members. Delete nothing yet, because this node may be wrong about when the ` +
+      `members changed: ${REPEAT_ADVICE}. If it is right, check GP_DATABASEURL, and ${DELETE_ADVICE}`
+    )
+  }
+
   switch (record.cause) {
     case 'unlisted':
       return (

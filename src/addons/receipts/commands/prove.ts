@@ -42,6 +42,10 @@ price and its signers in any browser. The recipient can check it on a /check pag
 --calldata and --past produce the input for GossipPriceFeed.submit and GossipPrice.pastPrice. See docs/feed-updates.md
 and docs/feed-consumers.md.
 
+pastPrice needs signatures from more than two thirds of the signers that the contract lists, which this command cannot check.
+After a change of signers, it can reject the proof for one of the last eight days. Create a new proof once that day is nine
+days old.
+
 Examples:
   gossip-price prove latest --html
   gossip-price prove 0x882c3bf8 > proof.json

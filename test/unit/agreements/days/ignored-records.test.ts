@@ -4,10 +4,12 @@ import { DayAgreement } from '../../../../src/agreements/days/day-agreement.ts'
 import {
   type IgnoredRecord,
   blocksSigning,
+  describeIgnoredRecords,
   isBeyondRepair,
   markIfReplaced,
 } from '../../../../src/agreements/days/ignored-records.ts'
 import type { DayNumber, DayRecordId } from '../../../../src/protocol/days/day-record.ts'
+import { LOCAL_SETTINGS } from '../../../helpers/p2p/test-notices.ts'
 import { signDayChain } from '../../../helpers/protocol/signed-days.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
 
@@ -59,6 +61,16 @@ describe('an ignored record', () => {
       causes.filter((cause) => isBeyondRepair(ignore(cause), agreement))
     assert.deepEqual(listBeyondRepair(createAgreement(107)), ['revoked'])
     assert.deepEqual(listBeyondRepair(createAgreement(108)), ['undersigned', 'revoked'])
+  })
+
+  it('leads to advice about GP_SIGNERS only if the network has no versions', () => {
+    for (const hasVersions of [false, true]) {
+      const advice = describeIgnoredRecords([ignore('undersigned')], {
+        ...LOCAL_SETTINGS,
+        hasVersions: () => hasVersions,
+      })
+      assert.equal(advice?.includes('GP_SIGNERS'), !hasVersions)
+    }
   })
 
   it('counts as replaced if it is revoked and its day has another record', () => {

@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { SimulatedDayTable } from '../../../../simulation/days/day-table.ts'
+import { DayAgreementDriver } from '../../../../src/agreements/days/day-agreement-driver.ts'
+import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
+import { DAY_MS, MINUTE_MS } from '../../../../src/lib/time.ts'
+import type { RequestHandler } from '../../../../src/p2p/sync/request-streams.ts'
+import { type StoredDay, toSignedDayJson, toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
+import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
+import { createSettingsByRound } from '../../../../src/protocol/members/version-chain.ts'
+import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { signDay } from '../../../helpers/protocol/signed-days.ts'
+import { alice, bob, carol, dave, round, testCurve } from '../../../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+
+const TODAY = 20_000
+const chain = [
+  firstVersion(
+    [alice, bob, carol, dave].map((signer) => [signer, '']),
+    { interval: DAY_MS / 4 },
+  ),
+]
+
+function createRecord(
+  daysAgo: number,
+  { pair = 'ETH-USD', signers = [alice, bob, carol], history = [] as StoredDay[] } = {},
+) {
+  const day = (TODAY - daysAgo) as DayNumber
+  return signDay(day, [{ pair, round: round(4 * day), ids: [] }], { signers, history })
+}
+
+/** Starts alice's node at noon. Its first update is half a minute later. */
+async function start({ stored = [] as StoredDay[], signed = [] as StoredDay[] } = {}) {
+  const clock = new ManualClock({ wallMs: (TODAY + 0.5) * DAY_MS })
+  const table = new SimulatedDayTable('ETH-USD')
+  for (const day of stored) await table.saveDay(day)
+  const driver = new DayAgreementDriver({
+    clock,
+    random: () => 0.5,
+    logger: new RecordingLogger(),
+    curve: testCurve,
+    key: createLocalSigner(testCurve, alice),
+    table,
+    signingHistory: { load: () => new Map(signed.map((day) => [day.record.day, day])), save: () => assert.fail() },
+    getSigningHistoryStartMs: () => Infinity,
+    settings: createSettingsByRound({ chain: () => chain }),
+  })
+  let handle: RequestHandler
+  driver.start({
+    peers: () => [],
+    onPeer: () => () => {},
+    serve: (handler) => void (handle = handler),
+    request: () => assert.fail(),
+  })
+
+  async function send(content: object) {
+    const empty = { network: 'test-network', has: [], needs: [], complete: [], announcements: [], incomplete: [] }
+    const response = await handle(Buffer.from(JSON.stringify({ ...empty, ...content })), 'peer')
+    return JSON.parse(new TextDecoder().decode(response))
+  }
+  return { clock, table, driver, send }
+}
+
+describe('a node that has just started', () => {
+  for (const daysAgo of [3, 20]) {
+    for (const isDown of [false, true]) {
+      it(`keeps its record of ${daysAgo} days ago if a rival arrives first${isDown ? ', with its database down' : ''}`, async () => {
+        const genuine = createRecord(daysAgo)
+        const { clock, table, driver, send } = await start({
+          stored: [genuine, createRecord(1, { history: daysAgo > 8 ? [genuine] : [] })],
+        })
+        table.isDown = isDown
+        await send({ complete: [toStoredDayJson(createRecord(daysAgo, { pair: 'BTC-USD' }))] })
+        table.isDown = false
+        await clock.advance(MINUTE_MS)
+
+        assert.ok(driver.getSignedDays().some(({ id }) => id === genuine.id))
+        const { complete } = await send({ has: [TODAY - 1], needs: [genuine.record.day] })
+        assert.deepEqual(complete, [toStoredDayJson(genuine)])
+      })
+    }
+  }
+})
+
+describe('a complete record', () => {
+  for (const [name, daysAgo, signed] of [
+    ['of yesterday', 1, []],
+    ['that this node has signed days late', 3, [createRecord(3)]],
+  ] as const) {
+    it(`${name} waits for the last signature, even if another record is saved meanwhile`, async () => {
+      const { clock, table, send } = await start({ signed: [...signed] })
+      await send({ complete: [createRecord(daysAgo), createRecord(5)].map(toStoredDayJson) })
+      await clock.advance(2_000)
+      const { incomplete } = await send({ incomplete: [toSignedDayJson(createRecord(daysAgo, { signers: [dave] }))] })
+      await clock.advance(1_000)
+
+      const signedByAll = createRecord(daysAgo, { signers: [alice, bob, carol, dave] })
+      assert.deepEqual(incomplete, [toSignedDayJson(signedByAll)])
+      assert.deepEqual(await table.readStoredDays([signedByAll.record.day]), [toStoredDayJson(signedByAll)])
+    })
+  }
+
+  it('does not wait if the node is catching up', async () => {
+    const { clock, table, send } = await start()
+    await send({ complete: [createRecord(1), createRecord(2)].map(toStoredDayJson) })
+    await clock.advance(1_000)
+    assert.deepEqual(table.getRecordedDays(), [TODAY - 2])
+  })
+})
