@@ -26,7 +26,7 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
   const isOpenNetwork = settings.signers.open
   // In an open network one peer can sign with any number of keys, so nodes are remembered by peer id instead of by signer.
   const getKey = isOpenNetwork ? ({ status }: SignedStatus) => status.peerId : undefined
-  const seenNodes = new SeenNodes({ directory, peerList, clock, getKey })
+  const seenNodes = new SeenNodes({ directory, peerList, clock, settings, getKey })
 
   /** Returns a peer's signer. Unlike the directory's `findSigner`, this also finds keys that aren't in the network's list of signers. */
   function findAnySigner(peerId: string): Address | undefined {

@@ -6,6 +6,8 @@ import { RecentMap } from '../../lib/recent-map.ts'
 import type { KnownNode, NodeDirectory } from '../../p2p/notices/node-directory.ts'
 import type { PeerList } from '../../p2p/peers/connected-peers.ts'
 import type { Address } from '../../protocol/address.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
+import { isFormerSigner } from '../../protocol/signer-set.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import type { StatusSettings, NodeStatus, SignedStatus } from '../../protocol/status.ts'
 import { findReachablePeers } from '../monitoring/reachability.ts'
@@ -33,6 +35,8 @@ export interface SeenNodesOptions {
   readonly getKey?: ((signed: SignedStatus) => string) | undefined
   /** Returns the network's round length and quiet period. If this is omitted, we use the values that each node reports. */
   readonly getTiming?: () => Pick<StatusSettings, 'intervalMs' | 'quietPeriodMs'>
+  /** The network's signers, with the rounds in which they may sign. */
+  readonly settings: Pick<SettingsByRound, 'signers' | 'intervalMs'>
   /** Undefined on a bootstrap node. */
   readonly localSigner?: Address
   /** Returns the local node. A bootstrap node leaves this out, because it sends no status messages. */
@@ -83,9 +87,12 @@ export class SeenNodes {
     else this.#disconnectedAtMs.set(peerId, this.#options.clock.now().monoMs)
   }
 
-  /** Like {@link listAll}, but without the nodes that have been offline for more than a day. */
+  /** Like {@link listAll}, but without the nodes that have been offline for more than a day, or are offline and have been removed. */
   listRecent(): readonly SeenNode[] {
-    return this.listAll().filter(({ heardAgoMs }) => heardAgoMs <= MAX_OFFLINE_MS)
+    return this.listAll().filter(({ signer, state, heardAgoMs }) => {
+      const hasLeft = state === 'gone' && this.#isRemoved(signer as Address)
+      return heardAgoMs <= MAX_OFFLINE_MS && !hasLeft
+    })
   }
 
   /** Returns the local node first, followed by all other known nodes in order of their signers. */
@@ -101,6 +108,12 @@ export class SeenNodes {
     const nodes: NodeWithStatus[] = [...nodesBySigner.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
     if (localNode !== undefined) nodes.unshift(localNode)
     return this.#toSeenNodes(nodes, localNode)
+  }
+
+  /** A node's `listed` dates from its last status, and the members may have removed it since. */
+  #isRemoved(signer: Address): boolean {
+    const { clock, settings } = this.#options
+    return isFormerSigner(settings.signers, signer, getRoundAt(clock.now().wallMs, settings.intervalMs))
   }
 
   #listOtherOnlineNodes(localNode: NodeWithStatus | undefined): readonly KnownNode[] {
@@ -158,7 +171,7 @@ export class SeenNodes {
         signer: node.signer,
         peerId,
         agent,
-        listed: node.listed,
+        listed: node.listed && !this.#isRemoved(node.signer),
         connection: node === localNode ? null : getConnection(peerId),
         heardAgoMs: Math.round(heardAgoMs),
         lostTime: isDisconnected ? formatApiTime(wallMs - (monoMs - disconnectedAtMs)) : null,

@@ -4,9 +4,11 @@ import { formatApiTime } from '../../../../src/api/formats/price-json.ts'
 import type { ApiJson } from '../../../../src/api/schemas/api-schemas.ts'
 import { SeenNodes } from '../../../../src/node/views/seen-nodes.ts'
 import { NodeDirectory } from '../../../../src/p2p/notices/node-directory.ts'
+import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { type NodeReport, STATUS_INTERVAL_MS } from '../../../../src/protocol/status.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { SETTINGS, signStatus } from '../../../helpers/p2p/test-notices.ts'
+import { LOCAL_SETTINGS, SETTINGS, signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { FIRST_REPORT, report } from '../../../helpers/p2p/signed-notices.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, testSigners } from '../../../helpers/protocol/statements.ts'
 import { createTestView } from '../../../helpers/api/test-view.ts'
@@ -17,7 +19,9 @@ function createSeen(timing = SETTINGS) {
   const directory = new NodeDirectory({ clock }, { open: false })
   const own = { report: FIRST_REPORT }
   const connections = new Map<string, 'direct' | 'relayed'>()
+  const settings = { ...LOCAL_SETTINGS }
   const nodes = new SeenNodes({
+    settings,
     directory,
     peerList: { connections: () => connections },
     clock,
@@ -41,13 +45,27 @@ function createSeen(timing = SETTINGS) {
   const findNode = ({ address } = bob): ApiJson<'Node'> | undefined =>
     nodes.listRecent().find(({ signer }) => signer === address)
   const getState = (signer = bob): string | undefined => findNode(signer)?.state
-  return { clock, directory, connections, nodes, view, receive, findNode, getState, own }
+  return { clock, directory, connections, nodes, view, receive, findNode, getState, own, settings }
 }
 
 /** How often the view checks what changes without an event. */
 const CHECK_MS = 5_000
 
 describe('SeenNodes', () => {
+  it('shows a removed member as an observer while it is online, and never as offline', async () => {
+    const { clock, settings, receive, findNode, getState } = createSeen()
+    const toRound = getRoundAt(clock.now().wallMs, INTERVAL_MS)
+    settings.signers = createSignerSet([
+      { address: bob.address, fromRound: undefined, toRound },
+      { address: carol.address, fromRound: undefined, toRound: undefined },
+    ])
+    receive(carol)
+    assert.equal(receive(bob)?.listed, true)
+    await clock.advance(INTERVAL_MS)
+    assert.deepEqual([getState(bob), getState(carol)], [undefined, 'gone'])
+    assert.deepEqual([receive(bob)?.listed, findNode(bob)?.listed, getState(bob)], [false, false, 'here'])
+  })
+
   it('marks a node as behind after a missed status, then as offline, and deletes it after a day', async () => {
     const { clock, nodes, receive, findNode, getState } = createSeen()
     assert.equal(findNode(), undefined)
@@ -242,7 +260,12 @@ describe('SeenNodes of a node that publishes no status', () => {
   it('lists only the other nodes and detects which one is behind, without a signer set', () => {
     const clock = new ManualClock()
     const directory = new NodeDirectory({ clock }, { open: false })
-    const nodes = new SeenNodes({ directory, peerList: { connections: () => new Map() }, clock })
+    const nodes = new SeenNodes({
+      directory,
+      peerList: { connections: () => new Map() },
+      clock,
+      settings: LOCAL_SETTINGS,
+    })
     const rounds = [0, 0, 3]
     for (const [index, signer] of [bob, carol, dave].entries()) {
       const signed = signStatus(signer, { report: createReport(rounds[index] ?? 0), peerId: signer.address })
