@@ -6,6 +6,7 @@ import {
   getMaxRemovalRounds,
   simulateRemoval,
 } from '../members/removal-simulation.ts'
+import { type RepeatOutcome, simulateRepeats } from '../members/repeat-simulation.ts'
 import { createRandomStreams } from '../runtime/random-streams.ts'
 import type { CommandComponents } from './command.ts'
 import { MAX_SEED, getNthSeed, parseFlags, parseIntegerOption } from './options.ts'
@@ -21,8 +22,10 @@ const MAX_LISTED_SEEDS = 10
 const HELP = `Usage: npm run simulate -- members [options]
 
 Simulates honest members that remove dishonest ones, after a period of lost messages, crashes and competing changes. Checks
-that the network never splits, and that the removal takes effect within the bound in docs/protocol.md. If any seeds fail, it
-lists them and exits with status 1.
+that the network never splits, and that the removal takes effect within the bound in docs/protocol.md.
+
+Each seed also picks a network whose members have changed, and lets dishonest members try to undo that change with retired keys
+and repeats. Only --seed and --seeds apply to that part. If any seeds fail, the command lists them and exits with status 1.
 
 Options:
   --seed S            the first seed, from 0 to ${MAX_SEED} (default: random)
@@ -73,16 +76,20 @@ async function runSeeds({ write, createProgressBar, generateSeed }: Components, 
   write(`seeds from ${firstSeed}\n`)
   const progressBar = createProgressBar()
   const outcomesBySeed = new Map<number, RemovalOutcome>()
+  const repeatOutcomesBySeed = new Map<number, RepeatOutcome>()
   for (let index = 0; index < seedCount; index++) {
     const seed = getNthSeed(firstSeed, index)
     outcomesBySeed.set(seed, simulateRemoval(createRandomStreams(seed)('removal'), scenario))
+    repeatOutcomesBySeed.set(seed, simulateRepeats(createRandomStreams(seed)('repeats')))
     progressBar.update(outcomesBySeed.size / seedCount, () => `${outcomesBySeed.size} seeds`)
   }
   progressBar.clear()
 
   write(formatOutcomes(outcomesBySeed, scenario))
-  const haveAllPassed = [...outcomesBySeed.values()].every(({ kind }) => kind === 'removed')
-  return haveAllPassed ? 0 : 1
+  write(formatRepeatOutcomes(repeatOutcomesBySeed))
+  const areAllRemoved = [...outcomesBySeed.values()].every(({ kind }) => kind === 'removed')
+  const areAllKept = [...repeatOutcomesBySeed.values()].every((outcome) => outcome === 'kept')
+  return areAllRemoved && areAllKept ? 0 : 1
 }
 
 async function loadScenario(values: FlagValues): Promise<RemovalScenario> {
@@ -124,8 +131,22 @@ function formatOutcomes(outcomesBySeed: ReadonlyMap<number, RemovalOutcome>, sce
   const lines = [summary]
   for (const kind of ['split', 'blocked', 'postponed'] as const) {
     const seeds = [...outcomesBySeed].filter(([, outcome]) => outcome.kind === kind).map(([seed]) => seed)
-    const examples = seeds.length === 0 ? '' : ` (seeds ${seeds.slice(0, MAX_LISTED_SEEDS).join(', ')})`
-    lines.push(`${kind}: ${seeds.length}${examples}`)
+    lines.push(formatFailures(kind, seeds))
   }
   return `${lines.join('\n')}\n`
+}
+
+function formatRepeatOutcomes(outcomesBySeed: ReadonlyMap<number, RepeatOutcome>): string {
+  const seedsByOutcome = Map.groupBy(outcomesBySeed.keys(), (seed) => outcomesBySeed.get(seed))
+  const lines = [
+    `changes kept despite repeats: ${seedsByOutcome.get('kept')?.length ?? 0} of ${outcomesBySeed.size} seeds`,
+    formatFailures('undone', seedsByOutcome.get('undone') ?? []),
+    formatFailures('diverged', seedsByOutcome.get('diverged') ?? []),
+  ]
+  return `${lines.join('\n')}\n`
+}
+
+function formatFailures(kind: string, seeds: readonly number[]): string {
+  const examples = seeds.length === 0 ? '' : ` (seeds ${seeds.slice(0, MAX_LISTED_SEEDS).join(', ')})`
+  return `${kind}: ${seeds.length}${examples}`
 }

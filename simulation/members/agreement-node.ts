@@ -17,6 +17,7 @@ import {
 } from '../../src/protocol/members/network-version.ts'
 import type { Round } from '../../src/protocol/statement.ts'
 import type { VersionChain } from '../../src/protocol/members/version-chain.ts'
+import { isAllowedDisagreement } from './repeat-checks.ts'
 
 /** `NetworkAgreement` doesn't verify signatures, so the simulations use this value for every signature. */
 export const PLACEHOLDER_SIGNATURE = new Uint8Array(65)
@@ -158,10 +159,11 @@ export function deliverMessage(
   return { isNew: hasNewPending || agreement.chain !== previousChain, chainError }
 }
 
-/** @throws if the node rejects the chain in the message */
+/** @throws if the node rejects the chain in the message, unless that is a repeat which it has to refuse */
 export function deliverOrThrow(node: AgreementNode, message: AgreementMessage, nowMs: number): void {
   const { chainError } = deliverMessage(node, message, nowMs)
-  if (chainError !== undefined) throw new Error(`a node rejected a peer's chain: ${chainError}`)
+  if (chainError === undefined || isAllowedDisagreement(node.agreement.chain, message.chain, nowMs)) return
+  throw new Error(`a node rejected a peer's chain: ${chainError}`)
 }
 
 /** Delivers each node's state to every other node, and lets the recipient sign after each delivery. */

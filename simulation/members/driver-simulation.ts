@@ -27,6 +27,7 @@ import { DRAFT_VERSION, createRootVersion } from './agreement-node.ts'
 import { DriverNode } from './driver-node.ts'
 import { decodeMembersAsNewcomer, describeMembersProtocol } from './members-protocol.ts'
 import { getMaxRemovalRounds } from './removal-simulation.ts'
+import { agreeAsRequired } from './repeat-checks.ts'
 
 const SCENARIO = { members: 4, quorum: 3, dishonest: 1, offline: 0 }
 const STEP_MS = 1_000
@@ -179,12 +180,14 @@ class DriverSimulation {
   }
 
   #isInEffect(change: NetworkChange): boolean {
-    const newestVersions = this.#honestNodes.map(({ disk }) => disk.chain.at(-1))
-    const [newest] = newestVersions
-    if (newest === undefined || newestVersions.some((other) => other?.id !== newest.id)) return false
-
-    const round = getRoundAt(SIMULATION_START_MS + this.#scheduler.nowUs / 1_000, DRAFT_VERSION.interval)
-    return getVersionChangeId(newest.version) === getChangeId(change) && newest.version.firstRound <= round
+    const chains = this.#honestNodes.map(({ disk }) => disk.chain)
+    const nowMs = SIMULATION_START_MS + this.#scheduler.nowUs / 1_000
+    const round = getRoundAt(nowMs, DRAFT_VERSION.interval)
+    const hasBegunOnAll = chains.every((chain) => {
+      const newest = chain.at(-1)?.version
+      return newest !== undefined && getVersionChangeId(newest) === getChangeId(change) && newest.firstRound <= round
+    })
+    return hasBegunOnAll && agreeAsRequired(chains, nowMs)
   }
 
   async #step(): Promise<void> {

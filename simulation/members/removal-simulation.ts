@@ -1,5 +1,4 @@
 import type { Random } from '../../src/lib/clock.ts'
-import { DAY_MS } from '../../src/lib/time.ts'
 import { RETRY_MS } from '../../src/agreements/members/leader-turns.ts'
 import {
   type NetworkChange,
@@ -25,6 +24,7 @@ import { DishonestMembers } from './dishonest-members.ts'
 import { AttackerKnowledge } from './attacker-knowledge.ts'
 import { drawInteger, drawOne, drawSome, drawWeighted } from '../runtime/random-streams.ts'
 import { approveIfNew, selectUpToDate } from './operators.ts'
+import { LONG_PAUSE_MS, agreeAsRequired, isAllowedDisagreement } from './repeat-checks.ts'
 
 const MAX_CHAOS_STEPS = 800
 const CRASH_PROBABILITY = 0.02
@@ -38,8 +38,6 @@ const CHAOS_WEIGHTS = {
   changePlan: 2,
   approve: 11,
 }
-/** A pause that exceeds the one week within which members may sign the same change again. */
-const LONG_PAUSE_MS = 8 * DAY_MS
 
 /** The latency of a message after the chaos phase. */
 const HOP_MS = 100
@@ -303,10 +301,13 @@ class RemovalSimulation {
 
   #isRemovalInEffect(): boolean {
     const nodes = this.#remainingNodes
-    const haveSameChain = new Set(nodes.map(({ agreement }) => agreement.next.parentId)).size === 1
+    const chains = nodes.map(({ agreement }) => agreement.chain)
     const hasNewestVersionStarted = ({ agreement }: AgreementNode): boolean =>
       (agreement.next.parent?.firstRound ?? Infinity) * DRAFT_VERSION.interval <= this.#nowMs
-    return haveSameChain && nodes.every((node) => this.#hasRemoval(node) && hasNewestVersionStarted(node))
+    return (
+      agreeAsRequired(chains, this.#nowMs) &&
+      nodes.every((node) => this.#hasRemoval(node) && hasNewestVersionStarted(node))
+    )
   }
 
   /** Lets all nodes exchange their chains one last time, to find out why the removal has not taken effect. */
@@ -315,7 +316,8 @@ class RemovalSimulation {
     for (const sender of nodes) {
       for (const recipient of nodes) {
         const { chainError } = deliverMessage(recipient, createMessage(sender), this.#nowMs)
-        if (chainError !== undefined) return { kind: 'split' }
+        const mayRefuse = isAllowedDisagreement(recipient.agreement.chain, sender.disk.chain, this.#nowMs)
+        if (chainError !== undefined && !mayRefuse) return { kind: 'split' }
       }
     }
     return { kind: nodes.every((node) => this.#hasRemoval(node)) ? 'postponed' : 'blocked' }
