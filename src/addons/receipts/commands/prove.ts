@@ -43,8 +43,8 @@ price and its signers in any browser. The recipient can check it on a /check pag
 and docs/feed-consumers.md.
 
 pastPrice needs signatures from more than two thirds of the signers that the contract lists, which this command cannot check.
-After a change of signers, it can reject the proof for one of the last eight days. Create a new proof once that day is nine
-days old.
+After a change of signers, it can reject the proof for one of the last eight days. Create a new proof once the record of
+eight days later is signed.
 
 Examples:
   gossip-price prove latest --html
