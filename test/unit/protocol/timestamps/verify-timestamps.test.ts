@@ -7,6 +7,7 @@ import {
   verifyRecordTimestamps,
 } from '../../../../src/protocol/timestamps/verify-timestamps.ts'
 import { type Round, listSignatures } from '../../../../src/protocol/statement.ts'
+import { signEmptyDay, toSignedRecord } from '../../../helpers/protocol/forged-records.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import {
   INTERVAL_MS,
@@ -48,5 +49,21 @@ describe('verifying timestamps', { skip: WITHOUT_OPENSSL }, () => {
     assert.equal(await countValidStamps(createDayRules(alice, bob, dave)), 0)
     assert.deepEqual([recover.mock.callCount(), takeTurn.mock.callCount()], [6, 4])
     assert.equal(await countValidStamps({ ...createDayRules(alice, bob, carol), network: 'another' }), 0)
+  })
+
+  it("accepts the timestamp of a record whose history contains the day's record only if it is from a later day", async (t) => {
+    const authority = await createAuthority(t, { curve: 'P-256' })
+    const signers = [alice, bob, carol]
+    const covered = signEmptyDay(20_000, signers, [])
+    const isDatedBy = async (stampedDay: number): Promise<boolean> => {
+      const stamp = authority.stampText(JSON.stringify(toSignedRecord(signEmptyDay(stampedDay, signers, [covered]))))
+      const record = { day: covered.record.day, id: covered.id, stamp: { ...stamp, historyPath: [] } }
+      const [dated] = await verifyRecordTimestamps([record], createDayRules(...signers), {
+        subtle: crypto.subtle,
+        roots: [authority.root],
+      })
+      return dated?.stamp !== undefined
+    }
+    assert.deepEqual(await Promise.all([19_990, 20_000, 20_008].map(isDatedBy)), [false, false, true])
   })
 })
