@@ -38,9 +38,14 @@ export async function mergeVersions(
     throw new Error(`the node's member list doesn't continue the one in ${path}: ${advice}`)
   }
 
-  const mergedChain = preferredChain.map((signed) => addMemberSignatures(signed, localChain))
-  assertApprovedChanges(mergedChain, localChain, path)
-  const merged = ignoreInvalidData(() => verify(JSON.stringify(mergedChain.map(toSignedVersionJson))))
+  const merge = (chain: VersionChain): VerifiedVersions | undefined => {
+    const mergedChain = chain.map((signed) => addMemberSignatures(signed, localChain))
+    assertApprovedChanges(mergedChain, localChain, path)
+    return ignoreInvalidData(() => verify(JSON.stringify(mergedChain.map(toSignedVersionJson))))
+  }
+  let merged = merge(preferredChain)
+  // If the last change was signed twice, the user's fingerprint may select the version that is not preferred.
+  if (source?.isConfirmed === true && source.chain.length === localChain.length) merged ??= merge(source.chain)
   if (merged !== undefined) return merged
   throw new Error(
     `the node's member list is older than the one in ${path}, which your signers don't confirm: try another node, and check ` +

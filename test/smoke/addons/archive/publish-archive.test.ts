@@ -65,6 +65,16 @@ describe('publishing to an existing archive', () => {
     assert.deepEqual(await publish(t, withVersions([unsignedFirst, SECOND_VERSION]), SIGNERS), [0, []])
   })
 
+  it('keeps the start of a change if too few current members signed a repeat, unless the repeat is pinned', async (t) => {
+    const signers = [alice, bob, carol]
+    const original = nextVersion(FIRST_VERSION, { minimum: 4, firstRound: 10 }, signers)
+    const repeat = nextVersion(FIRST_VERSION, { minimum: 4, firstRound: 20, number: 3 }, signers)
+    const archive = withVersions([FIRST_VERSION, original])
+    const source = withVersions([FIRST_VERSION, repeat])
+    assert.deepEqual(await publish(t, source, PIN, archive), [0, []])
+    assert.deepEqual(await publish(t, source, ['--pin', repeat.id], archive, source), [0, []])
+  })
+
   it('keeps the recent days, signatures and pairs that the source omits', async (t) => {
     assert.deepEqual(await publish(t, createFiles({ unsigned: [FIRST + 1] }), PIN), [0, []])
     assert.deepEqual(await publish(t, createFiles({ signers: [alice, bob, carol] }), PIN), [0, []])
