@@ -35,7 +35,8 @@ export interface CallCase {
   readonly call: 'latestPrice' | 'watchPrices' | 'priceAt' | 'prices' | 'dailyPrices'
   /** The arguments between the pair and the options. */
   readonly times?: readonly string[]
-  readonly options?: Pick<PriceOptions, 'provisional' | 'maxAgeMs' | 'intervalMs' | 'network'>
+  /** These are added to the options of all cases, except that `pin` replaces those. */
+  readonly options?: Pick<PriceOptions, 'provisional' | 'maxAgeMs' | 'intervalMs' | 'network' | 'pin'>
   readonly nodes: readonly VectorNode[]
   readonly expected: CallOutcome
 }

@@ -8,7 +8,8 @@ const PAIR = 'ETH-USD'
 const vectors = readCallVectors()
 
 function formatDay({ open, high, low, close, missing, signed }: DailyPrice): string {
-  return `${open} ${high} ${low} ${close}, ${missing} missing, ${signed ? 'signed' : 'not signed'}`
+  const ohlc = open === undefined ? 'no price' : `${open} ${high} ${low} ${close}`
+  return `${ohlc}, ${missing} missing, ${signed ? 'signed' : 'not signed'}`
 }
 
 async function callClient({ call, times = [] }: CallCase, options: PriceOptions): Promise<CallOutcome> {
@@ -30,9 +31,10 @@ async function runCase(callCase: CallCase): Promise<CallOutcome> {
   const failingUrls = new Set(
     callCase.nodes.flatMap(({ failsOnce }, index) => (failsOnce ? `${urls[index]}${failsOnce}` : [])),
   )
+  const { pin, network = vectors.options.network, intervalMs, ...otherOptions } = callCase.options ?? {}
   const options: PriceOptions = {
-    ...vectors.options,
-    ...callCase.options,
+    ...(pin === undefined ? { ...vectors.options, network, intervalMs } : { pin }),
+    ...otherOptions,
     nodes: urls,
     onProblem: (problem) => problems.push(problem),
     async fetch(url) {

@@ -6,6 +6,7 @@ import { dailyPrices, latestPrice, pricesWithProof, watchPrices } from '../../..
 import type { Attestation } from '../../../src/protocol/statement.ts'
 import { readCallVectors, respond } from '../../helpers/client/call-vectors.ts'
 import { type SimulatedNode, simulateNodes } from '../../helpers/client/simulated-nodes.ts'
+import { toRow } from '../../helpers/client/vector-network.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -13,6 +14,7 @@ import {
   attest,
   bob,
   carol,
+  dave,
   price,
   statement,
 } from '../../helpers/protocol/statements.ts'
@@ -106,6 +108,72 @@ describe('a node that never responds', () => {
     assert.equal((await settle(latestPrice('ETH-USD', createOptions(nodes)))).price, '20')
     assert.ok(Date.now() < NOW + 5_000, 'on the simulated clock')
   })
+})
+
+describe('a node whose database hangs', () => {
+  it("doesn't delay a provisional price until the timeout while another node is off", async (t) => {
+    const nodes = {
+      honest: { rows: newestRound },
+      hanging: { rows: [], delayMs: 60_000 },
+      off: { rows: [], fails: () => true },
+    }
+    const settle = simulateNodes(t, nodes, NOW)
+    const options: PriceOptions = {
+      ...createOptions(nodes),
+      provisional: true,
+      async fetch(url, init) {
+        const isFromMemory = url.startsWith('http://hanging/v1/prices/provisional')
+        if (!isFromMemory) return fetch(url, init)
+        return Response.json({ prices: newestRound.map((row) => Object.assign({ provisional: true }, toRow(row))) })
+      },
+    }
+    assert.equal((await settle(latestPrice('ETH-USD', options))).price, '20')
+    assert.ok(Date.now() < NOW + 5_000, 'on the simulated clock')
+  })
+})
+
+describe('an event for an old round that a node has copied late', () => {
+  const lateRoundNumber = newestRound[0]?.statement.round ?? assert.fail()
+  const laterRound = createRound(OBSERVED_AT + 20 * INTERVAL_MS, 30)
+  const lastRound = createRound(OBSERVED_AT + 21 * INTERVAL_MS, 40)
+  const withoutQuorum = attest(statement({ observedAt: OBSERVED_AT + INTERVAL_MS, proposer: dave.address }), dave)
+  const withNewRound = [...lastRound, ...laterRound, withoutQuorum]
+
+  const cases = [
+    { name: "doesn't stop a watcher if the round has no quorum", rows: withNewRound, expected: '40' },
+    { name: "doesn't stop it after a failed request", rows: withNewRound, failures: 1, expected: '40' },
+    { name: "doesn't stop it together with a reset", rows: withNewRound, isReset: true, expected: '40' },
+    {
+      name: 'yields the round even if a request fails',
+      rows: [...laterRound, ...newestRound],
+      failures: 1,
+      expected: '20',
+    },
+  ]
+  for (const { name, rows, failures = 0, isReset = false, expected } of cases) {
+    it(name, async (t) => {
+      let remainingFailures = 0
+      const node = { rows: laterRound, fails: () => remainingFailures-- > 0 }
+      const settle = simulateNodes(t, { node }, NOW + 20 * INTERVAL_MS)
+      const { fetch, send } = createEventStream()
+      const stop = new AbortController()
+      setTimeout(() => stop.abort(), 20_000)
+      const options = { afterRound: lateRoundNumber - 1, fetch, signal: stop.signal, onProblem() {} }
+      const watcher = watchPrices('ETH-USD', { ...createOptions({ node }), ...options })
+      assert.equal(await settle(takePrice(watcher)), '30')
+      // This waits for the poll that follows a new connection.
+      const next = takePrice(watcher)
+      await settle(new Promise((resolve) => void setTimeout(resolve, 2_000)))
+
+      node.rows = rows
+      // The failure makes the watcher handle both events in one poll.
+      remainingFailures = isReset ? 1 : failures
+      send('round', { round: lateRoundNumber })
+      if (isReset) send('reset', {})
+      assert.equal(await settle(next), expected)
+      await watcher.return()
+    })
+  }
 })
 
 describe('a false event for an old round', () => {
