@@ -1,4 +1,5 @@
 import { createCipheriv, createDecipheriv, pbkdf2, randomBytes, randomUUID, scrypt, timingSafeEqual } from 'node:crypto'
+import { scryptAsync } from '@noble/hashes/scrypt.js'
 import * as v from 'valibot'
 import { InvalidDataError, getErrorMessage } from '../../lib/errors.ts'
 import { type JsonObject, isObject } from '../../lib/json.ts'
@@ -163,7 +164,11 @@ async function deriveKey(password: SecretValue<string>, kdf: unknown, params: un
   if (kdf === 'scrypt') {
     const { n, r, p } = parseFields(ScryptParamsSchema, params)
     if (n * r * p > MAX_SCRYPT_WORK) throw new InvalidDataError('deriving its key would take too long')
-    scrypt(password.reveal(), salt, dklen, { N: n, r, p, maxmem: MAX_SCRYPT_MEMORY_BYTES }, onDone)
+    const options = { N: n, r, p, maxmem: MAX_SCRYPT_MEMORY_BYTES }
+    // OpenSSL enforces this bound of RFC 7914, but Python's wallets wrote r=1 and n=262144 until December 2023.
+    const isRefusedByOpenSsl = n >= 2 ** (16 * r)
+    if (isRefusedByOpenSsl) return Buffer.from(await scryptAsync(password.reveal(), salt, { ...options, dkLen: dklen }))
+    scrypt(password.reveal(), salt, dklen, options, onDone)
   } else if (kdf === 'pbkdf2' && prf === 'hmac-sha256') {
     const { c: iterations } = parseFields(Pbkdf2ParamsSchema, params)
     pbkdf2(password.reveal(), salt, iterations, dklen, 'sha256', onDone)

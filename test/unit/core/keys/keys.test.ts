@@ -40,6 +40,21 @@ const TEST_VECTOR = {
   },
 }
 
+/** Written by Python's eth-keyfile 0.6.1, with p=1 and the lowest n that OpenSSL refuses for r=1. */
+const PYTHON_KEYSTORE = {
+  address: '1a642f0e3c3af545e7acbd38b07251b3990914f1',
+  crypto: {
+    cipher: 'aes-128-ctr',
+    cipherparams: { iv: '7fefbb7383b7e95ec69a4f9438815695' },
+    ciphertext: 'd5e1058a7154711af1e248aa3fe12c1658225a18910c9cd02956a745d33257bf',
+    kdf: 'scrypt',
+    kdfparams: { dklen: 32, n: 65536, r: 1, p: 1, salt: 'a4d056a31c6ef831f3672557397680c2' },
+    mac: 'e94fb2bbb29de19221545d0d37f0f5b483d3d0bedee7473247048d3d3f99b669',
+  },
+  id: 'a203d4eb-1dc7-4357-939c-fd0b1e0afeb9',
+  version: 3,
+}
+
 const logger = new RecordingLogger()
 
 function isKeyError(code: KeyErrorCode, message?: RegExp) {
@@ -123,6 +138,19 @@ describe('a keystore', () => {
     const { password, pbkdf2, privateKey } = TEST_VECTOR
     const opened = await decryptKeystore(JSON.stringify(pbkdf2), password, 'x')
     assert.equal(toHex(opened.privateKey.reveal()), privateKey)
+  })
+
+  it('can be opened if its scrypt has r=1', async () => {
+    const { privateKey } = await open(PYTHON_KEYSTORE, 'pässwörd')
+    assert.deepEqual(privateKey.reveal(), new Uint8Array(32).fill(1))
+  })
+
+  it('with r=1 is refused if it needs too much work or memory', async () => {
+    const { crypto } = PYTHON_KEYSTORE
+    for (const cost of [{ n: 2 ** 20, p: 17 }, { n: 2 ** 23 }]) {
+      const keystore = { ...PYTHON_KEYSTORE, crypto: { ...crypto, kdfparams: { ...crypto.kdfparams, ...cost } } }
+      await assert.rejects(open(keystore, 'pässwörd'), { code: 'damaged' })
+    }
   })
 
   it('can be opened when its names and bytes are written in upper case', async () => {
