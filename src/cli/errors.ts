@@ -3,6 +3,7 @@ import { redact, redactMessage } from '../lib/secrets/redact-settings.ts'
 import { FATAL_TABLE_ERROR_CODES, TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { KeyError } from '../core/keys/key-error.ts'
 import { EmbeddedPostgresError } from '../db/embedded/binaries.ts'
+import { InstallationError } from '../db/schema/installation.ts'
 import { TextFileError } from '../lib/decode-text.ts'
 import { CodedError, getErrorMessage } from '../lib/errors.ts'
 import { redactUrls } from '../lib/secrets/redact-urls.ts'
@@ -59,6 +60,7 @@ export function getExitCode(error: unknown): number {
 }
 
 function needsConfigurationChange(error: unknown): boolean {
+  if (error instanceof InstallationError) return true
   if (error instanceof EmbeddedPostgresError) return PERMANENT_POSTGRES_ERRORS.has(error.code)
   if (error instanceof TableUnavailableError) return FATAL_TABLE_ERROR_CODES.has(error.code)
   return error instanceof ConfigError || error instanceof KeyError || error instanceof TextFileError

@@ -58,7 +58,7 @@ async function unpackArchive(t: TestContext): Promise<string> {
   return join(directory, 'package/dist')
 }
 
-/** Starts an isolated node, and returns the log entry about its secp256k1 implementation. */
+/** Starts an isolated bootstrap node, and returns the log entry about its secp256k1 implementation. */
 async function readLogEntry(
   t: TestContext,
   dist: string,
@@ -66,6 +66,7 @@ async function readLogEntry(
 ): Promise<{ level: string; msg: string }> {
   const closedPort = await freePorts(1)
   const env = {
+    GP_BOOTSTRAP: 'true',
     GP_LOGFORMAT: 'json',
     GP_PRICEURL: `http://127.0.0.1:${closedPort}`,
     GP_DATABASEURL: `postgres://127.0.0.1:${closedPort}/none`,
