@@ -17,7 +17,10 @@ interface Finding {
   readonly message: string
 }
 
-/** @param reasons - why each advisory is accepted, by its GHSA id */
+/**
+ * @param reasons - why each advisory is accepted, by its GHSA id. npm's report has no CVE numbers, so an advisory whose
+ *   id we don't know is listed by its package's name. That entry applies only while the package has no second advisory.
+ */
 export function judgeAuditReport(output: string, reasons: Readonly<Record<string, string>>): readonly Finding[] {
   const report = v.safeParse(ReportSchema, tryParseJson(output))
   if (!report.success) {
@@ -32,9 +35,12 @@ export function judgeAuditReport(output: string, reasons: Readonly<Record<string
   for (const { name, title, url } of advisories) {
     const id = /GHSA[\w-]+$/.exec(url)?.[0] ?? url
     unusedIds.delete(id)
-    const reason = reasons[id]?.trim()
+    unusedIds.delete(name)
+    const isOnlyAdvisoryOfPackage = advisories.every((other) => other.name !== name || other.url === url)
+    const packageReason = isOnlyAdvisoryOfPackage ? reasons[name] : undefined
+    const reason = (reasons[id] ?? packageReason)?.trim()
     if (reason) {
-      findings.push({ status: 'accepted', message: `${id}: ${reason}` })
+      findings.push({ status: 'accepted', message: `${name}: ${title} (${url}): ${reason}` })
     } else {
       const advice = 'update the package, or accept the advisory with a reason in .ci/accepted-advisories.json'
       findings.push({ status: 'failed', message: `${name}: ${title} (${url}): ${advice}` })

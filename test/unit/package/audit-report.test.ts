@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { describe, it } from 'node:test'
+import acceptedAdvisories from '../../../.ci/accepted-advisories.json' with { type: 'json' }
+import manifest from '../../../package.json' with { type: 'json' }
 import { judgeAuditReport } from '../../../scripts/audit-report.ts'
 import { ROOT } from '../../helpers/documents.ts'
 
@@ -16,8 +18,8 @@ function createReport(...ids: string[]): string {
   })
 }
 
-function judge(output: string, reason = 'never loaded'): string[] {
-  return judgeAuditReport(output, { [KNOWN]: reason }).map(({ status }) => status)
+function judge(output: string, reason = 'never loaded', key = KNOWN): string[] {
+  return judgeAuditReport(output, { [key]: reason }).map(({ status }) => status)
 }
 
 describe('the audit of the dependencies', () => {
@@ -34,6 +36,17 @@ describe('the audit of the dependencies', () => {
     })
     assert.equal(status, 1)
     assert.match(stdout, new RegExp(`^failed: .*${UNKNOWN}`, 'm'))
+  })
+
+  it("accepts an advisory by its package's name only while the package has no other", () => {
+    assert.deepEqual(judge(createReport(KNOWN), 'never loaded', 'elliptic'), ['accepted'])
+    assert.deepEqual(judge(createReport(KNOWN, UNKNOWN), 'never loaded', 'elliptic'), ['failed', 'failed'])
+    assert.deepEqual(judge(createReport(KNOWN), 'never loaded', 'secp256k1'), ['failed', 'obsolete'])
+  })
+
+  it('has no entry for kad-dht once it is updated, which would accept an advisory of the new version', () => {
+    const name = '@libp2p/kad-dht'
+    assert.ok(manifest.dependencies[name] === '16.4.5' || !(name in acceptedAdvisories))
   })
 
   it('fails without a report', () => {
