@@ -36,6 +36,10 @@ function forgeRecord(day: number, { history = [] as StoredDay[], dayOfRound = da
   return signDay(day as DayNumber, rounds, { history })
 }
 
+function padList(day: number): readonly StoredDay[] {
+  return CHAIN.with(day, { ...getRecord(day), historyDays: [...getRecord(day).historyDays, 25 as DayNumber] })
+}
+
 async function load(table: readonly StoredDay[], range: RowRange = {}) {
   const readDays: number[] = []
   const source: RowReader['days'] = {
@@ -120,9 +124,6 @@ describe('an old record that a retired key has helped to sign', () => {
 
 describe('the stored columns of a genuine record', () => {
   it('may list a later day only in an old record, as release 0.3 could store it', async () => {
-    const padList = (day: number) => {
-      return CHAIN.with(day, { ...getRecord(day), historyDays: [...getRecord(day).historyDays, 25 as DayNumber] })
-    }
     assert.deepEqual((await load(padList(2))).problems, [])
     assert.deepEqual((await load(padList(19))).problems, ['false-record 19'])
   })
