@@ -35,9 +35,27 @@ jobs:
     needs: check-tag
     uses: ./.github/workflows/ci.yml
 
+  # Operators upgrade one node at a time, so this release must work in one network with the previous one.
+  mixed-versions:
+    needs: check-tag
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+          # The test builds the previous release from its commit, which test/helpers/cluster/release.ts lists.
+          fetch-depth: 0
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - run: npm ci
+      - run: npm run test:files -- test/release/mixed-versions.test.ts
+
   # The Dockerfile runs a node for a few seconds, so each image is built on its own architecture instead of an emulator.
   image:
-    needs: [check-tag, test]
+    needs: [check-tag, test, mixed-versions]
     strategy:
       matrix:
         include:
