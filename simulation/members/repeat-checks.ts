@@ -1,9 +1,9 @@
 // The guarantees about repeats from docs/dishonest-members.md. They are written out here, and don't use the node's own rule, so that a
 // mistake in that rule can't hide itself.
 
+import { haveSameChanges } from '../../src/agreements/members/chain-choice.ts'
 import { DAY_MS } from '../../src/lib/time.ts'
 import type { Address } from '../../src/protocol/address.ts'
-import { getVersionChangeId } from '../../src/protocol/members/network-version.ts'
 import {
   type SignedVersion,
   type VersionChain,
@@ -19,9 +19,7 @@ export const LONG_PAUSE_MS = 8 * DAY_MS
 
 /** Whether two honest nodes may keep these different chains, because one ends in a repeat that too few current members have signed. */
 export function isAllowedDisagreement(chain: VersionChain, otherChain: VersionChain, nowMs: number): boolean {
-  const listChanges = (versions: VersionChain): string =>
-    versions.map(({ version }) => getVersionChangeId(version)).join()
-  if (listChanges(chain) !== listChanges(otherChain)) return false
+  if (chain.length !== otherChain.length || !haveSameChanges(chain, otherChain)) return false
   if (getLastVersionNumber(chain) === getLastVersionNumber(otherChain)) return false
 
   const tips = [chain.at(-1), otherChain.at(-1)] as SignedVersion[]

@@ -205,7 +205,7 @@ class RepeatSimulation {
       number: version.number + 1,
       firstRound: (version.firstRound + drawInteger(this.#random, 0, LEAD_ROUNDS)) as Round,
     })
-    return chain.with(-1, repeat)
+    return [...chain.slice(0, -1), repeat]
   }
 
   #runStep(node: AgreementNode): void {

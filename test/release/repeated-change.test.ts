@@ -51,7 +51,8 @@ async function startSource(t: TestContext) {
 async function replaceLastVersion({ dataDir }: MemberMachine, replace: (versions: SignedVersionJson[]) => unknown) {
   const file = `${dataDir}/network.json`
   const network = JSON.parse(await readFile(file, 'utf8'))
-  await writeFile(file, JSON.stringify({ ...network, versions: network.versions.with(-1, replace(network.versions)) }))
+  const versions = [...network.versions.slice(0, -1), replace(network.versions)]
+  await writeFile(file, JSON.stringify({ ...network, versions }))
 }
 
 async function countFalseRows(machine: MemberMachine) {

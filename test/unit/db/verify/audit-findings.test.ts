@@ -41,6 +41,9 @@ async function find(row: RawRow, day: DayState, hasCopy = false, hasVersions = f
   return { clock, source, findings }
 }
 
+const pointsToRepeats = async (row: RawRow, hasVersions: boolean) =>
+  (await find(row, 'is unsigned', false, hasVersions)).findings.getProblem()?.includes(REPEAT_ADVICE)
+
 describe("the audit's findings", () => {
   const cases: [string, RawRow, DayState, hasCopy: boolean, fails: boolean][] = [
     ['a forged row', FORGED, 'is unsigned', false, true],
@@ -61,8 +64,6 @@ describe("the audit's findings", () => {
   }
 
   it('point to repeats if a network with versions has a genuine row without a quorum', async () => {
-    const pointsToRepeats = async (row: RawRow, hasVersions: boolean) =>
-      (await find(row, 'is unsigned', false, hasVersions)).findings.getProblem()?.includes(REPEAT_ADVICE)
     assert.equal(await pointsToRepeats(UNDERSIGNED, true), true)
     assert.equal(await pointsToRepeats(UNDERSIGNED, false), false)
     assert.equal(await pointsToRepeats(FORGED, true), false)
