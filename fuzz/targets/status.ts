@@ -3,7 +3,7 @@ import { isErr } from '../../src/lib/result.ts'
 import { StatusMessage, encodeStatusMessage, parseStatus } from '../../src/p2p/notices/status-message.ts'
 import type { Hex } from '../../src/protocol/hex.ts'
 import { type NetworkSettings, toStatusSettings } from '../../src/protocol/network.ts'
-import { createSignerSet } from '../../src/protocol/signer-set.ts'
+import { ANYONE, createSignerSet } from '../../src/protocol/signer-set.ts'
 import type { NodeStatus, SignedStatus } from '../../src/protocol/status.ts'
 import { getStatusDataToSign } from '../../src/protocol/typed-data.ts'
 import { report } from '../../test/helpers/p2p/signed-notices.ts'
@@ -25,7 +25,7 @@ const OPEN_NETWORK: NetworkSettings = {
   minimumSigners: 3,
   maximumSigners: 16,
   maxDeviation: 10_000_000n,
-  signers: createSignerSet([]),
+  signers: ANYONE,
 }
 
 /** A node's diagnostic report, with lists of the maximum length and without the optional fields. */

@@ -12,16 +12,14 @@ import {
   parseTime,
 } from '../lib/time.ts'
 import type { VersionId } from '../protocol/members/network-version.ts'
-import type { VersionChain } from '../protocol/members/version-chain.ts'
-import type { SettingsByRound, NetworkSettings } from '../protocol/network.ts'
-import { type PriceRules, getMaxPriceAgeMs } from '../protocol/price-rules.ts'
-import { type SignerEntry, createSignerSet, parseSignerEntry } from '../protocol/signer-set.ts'
-import { type Round, isNonNegativeInteger, isPair, isValidName } from '../protocol/statement.ts'
+import { getMaxPriceAgeMs } from '../protocol/price-rules.ts'
+import { DEFAULT_QUORUM, type Trust, type TrustSettings, createTrust } from '../protocol/proofs/trust.ts'
+import { type SignerEntry, parseSignerEntry } from '../protocol/signer-set.ts'
+import { isNonNegativeInteger, isPair, isValidName } from '../protocol/statement.ts'
 import type { Moment, NodeOptions, PriceOptions } from './client.d.ts'
 import { PriceError } from './price-error.ts'
 
 const DEFAULT_NETWORK = 'gossip-price'
-const DEFAULT_MINIMUM = 3
 const DEFAULT_TIMEOUT_MS = 10_000
 
 /** Every function accepts all options, so that users can pass one object to several functions. */
@@ -57,15 +55,16 @@ export interface Settings extends Pick<NodeOptions, 'signal' | 'onProblem' | 'on
   readonly hours: DailyHours | undefined
   /** If set, `refreshTrust` derives `trust` from this fingerprint. */
   readonly pin: VersionId | undefined
-  trust: Trust
+  trust: ClientTrust
 }
 
-/** Defines which signers are trusted, and how many of them make a quorum. */
-interface Trust extends Pick<SettingsByRound, 'network' | 'signers'> {
-  /** The network versions that have been verified from the pin so far. */
-  readonly versions?: VersionChain
-  /** Returns the rules that apply to a round. */
-  at(round: Round): PriceRules & Pick<NetworkSettings, 'minimumSigners'>
+/** Unlike other verifiers, the client always knows the name of its network. */
+interface ClientTrust extends Trust {
+  readonly network: string
+}
+
+export function createClientTrust(settings: TrustSettings & { readonly network: string }): ClientTrust {
+  return { ...createTrust(settings), network: settings.network }
 }
 
 /** A period in milliseconds since the Unix epoch. `fromMs` is inclusive, and `toMs` is exclusive. */
@@ -185,12 +184,12 @@ function parsePin(options: Partial<PriceOptions>): VersionId | undefined {
 }
 
 /** Returns the initial trust for a pin. It accepts no price until `refreshTrust` has fetched the network's versions. */
-function createEmptyTrust(network = DEFAULT_NETWORK): Trust {
-  return { network, signers: createSignerSet([]), at: () => ({ minimumSigners: Infinity }) }
+function createEmptyTrust(network = DEFAULT_NETWORK): ClientTrust {
+  return createClientTrust({ network, signers: [], minimumSigners: Infinity })
 }
 
-function parseSignerTrust(options: Partial<PriceOptions>): Trust {
-  const { signers, minimum = DEFAULT_MINIMUM, network = DEFAULT_NETWORK, intervalMs } = options
+function parseSignerTrust(options: Partial<PriceOptions>): ClientTrust {
+  const { signers, minimum = DEFAULT_QUORUM, network = DEFAULT_NETWORK, intervalMs } = options
   if (signers === undefined || signers === null) {
     const message = "pin or signers is required: pass the network's fingerprint, or its signers' addresses"
     throw new PriceError('options', message)
@@ -205,7 +204,7 @@ function parseSignerTrust(options: Partial<PriceOptions>): Trust {
   if (intervalMs !== undefined && (!isPositive(intervalMs) || intervalMs % 1_000 !== 0)) {
     rejectOption('intervalMs', intervalMs, 'the round length as a multiple of 1,000, such as 600_000')
   }
-  return { network, signers: createSignerSet(entries), at: () => ({ minimumSigners: minimum, intervalMs }) }
+  return createClientTrust({ network, signers: entries, minimumSigners: minimum, intervalMs })
 }
 
 function parseSigner(text: string): SignerEntry {

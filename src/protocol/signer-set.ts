@@ -14,7 +14,7 @@ export interface SignerEntry {
 
 /** The addresses that may sign in each round of a network. An address can have several entries if it left and rejoined. */
 export interface SignerSet {
-  /** True if the set has no entries, which means that anyone may sign. */
+  /** True if anyone may sign. See {@link ANYONE}. */
   readonly open: boolean
   readonly entries: readonly SignerEntry[]
   allows(address: Address, round: Round): boolean
@@ -24,14 +24,22 @@ export interface SignerSet {
   getSignersAt(round: Round): readonly Address[]
 }
 
+/** The signers of an open network, and of a verifier that doesn't check who has signed. */
+export const ANYONE: SignerSet = {
+  open: true,
+  entries: [],
+  allows: () => true,
+  getSizeAt: () => Infinity,
+  getSignersAt: () => [],
+}
+
+/** Creates a set that allows only the given signers. An empty list allows nobody. */
 export function createSignerSet(entries: readonly SignerEntry[]): SignerSet {
-  const open = entries.length === 0
   const entriesByAddress = groupBy(entries, ({ address }) => address)
   // Callers usually look up the same round many times in a row.
   let cached: { readonly round: Round; readonly signers: readonly Address[] } | undefined
 
   function allows(address: Address, round: Round): boolean {
-    if (open) return true
     return entriesByAddress.get(address)?.some((entry) => coversRound(entry, round)) ?? false
   }
 
@@ -43,20 +51,30 @@ export function createSignerSet(entries: readonly SignerEntry[]): SignerSet {
   }
 
   function getSizeAt(round: Round): number {
-    return open ? Infinity : getSignersAt(round).length
+    return getSignersAt(round).length
   }
 
-  return { open, entries, allows, getSizeAt, getSignersAt }
+  return { open: false, entries, allows, getSizeAt, getSignersAt }
+}
+
+/** Creates the set that a node's `GP_SIGNERS` stands for, where an empty list means an open network. Never use it in a verifier. */
+export function createConfiguredSigners(entries: readonly SignerEntry[]): SignerSet {
+  return entries.length === 0 ? ANYONE : createSignerSet(entries)
 }
 
 /**
- * Parses the list of signers that a node's API reports. The entries are sorted by address, and invalid ones are ignored.
+ * Parses the list of signers that a node's API reports.
  *
  * @param signers - null for an open network
  */
 export function parseReportedSigners(signers: readonly string[] | null): SignerSet {
-  const results = (signers ?? []).toSorted().map(parseSignerEntry)
-  return createSignerSet(results.filter((result): result is SignerEntry => !isErr(result)))
+  return signers === null ? ANYONE : createSignerSet(parseSignerEntries(signers))
+}
+
+/** Parses a list of entries, sorts them by address, and ignores the invalid ones. */
+export function parseSignerEntries(texts: readonly string[]): readonly SignerEntry[] {
+  const results = texts.toSorted().map(parseSignerEntry)
+  return results.filter((result): result is SignerEntry => !isErr(result))
 }
 
 /** Whether an address may not sign in a round because it is listed with an earlier last round, as opposed to not being listed. */
@@ -94,9 +112,9 @@ export interface ShortSignerList {
   readonly minimumSigners: number
 }
 
-/** Returns undefined if the signers can reach `minimumSigners` in some round, or if there is no list. */
-export function findShortSignerList(signers: SignerSet | undefined, minimumSigners = 1): ShortSignerList | undefined {
-  const signerCount = signers === undefined ? Infinity : getMaxSignerCount(signers)
+/** Returns undefined if the signers can reach `minimumSigners` in some round, or if anyone may sign. */
+export function findShortSignerList(signers: SignerSet, minimumSigners: number): ShortSignerList | undefined {
+  const signerCount = getMaxSignerCount(signers)
   return signerCount < minimumSigners ? { signerCount, minimumSigners } : undefined
 }
 

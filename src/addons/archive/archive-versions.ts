@@ -1,11 +1,11 @@
 /** Verifies an archive's list of network versions, which records who the network's members were at each time. */
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
-import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
 import { tryParseJson } from '../../lib/text.ts'
 import { type VersionChain, getElectors, validateChain } from '../../protocol/members/version-chain.ts'
 import { parseVersionChain, toSignedVersionJson } from '../../protocol/members/version-json.ts'
+import type { TrustSettings } from '../../protocol/proofs/trust.ts'
 
 export interface VerifiedVersions {
   /** Empty for a statically configured network. */
@@ -52,11 +52,11 @@ export function verifyVersions(text: string, trusted: TrustSettings): VerifiedVe
   }
 
   // Without one, the best we can do is to compare the newest version with the trusted network name and signers.
-  const { network, signers, minimumSigners = 1 } = trusted
+  const { network, signers, minimumSigners } = trusted
   if (network !== undefined && newest.version.network !== network) {
     throw new InvalidDataError(`the versions belong to the network ${newest.version.network}`)
   }
-  if (signers === undefined) return verified
+  if (signers === 'anyone') return verified
 
   const trustedSigners = new Set(signers.map(({ address }) => address))
   const trustedSignatures = [...newest.signatures.keys()].filter((signer) => trustedSigners.has(signer))

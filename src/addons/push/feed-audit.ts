@@ -1,7 +1,7 @@
 import { ChainError } from '../../core/sources/chain/chain-client.ts'
 import { formatCount, formatUtcTime } from '../../lib/text.ts'
 import { formatPrice } from '../../protocol/price.ts'
-import { createSignerSet } from '../../protocol/signer-set.ts'
+import { createTrust } from '../../protocol/proofs/trust.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import { type Block, formatBlockTag } from './chain.ts'
 import type { FeedConstants, FeedPrice } from './feed-contract.ts'
@@ -162,8 +162,8 @@ export class FeedAudit {
     if (lastVerifiedSigners === undefined) return undefined
 
     const { signers: addresses, minimum } = lastVerifiedSigners
-    const signers = createSignerSet(addresses.map((address) => ({ address, fromRound: undefined, toRound: undefined })))
-    return () => ({ signers, minimumSigners: minimum, intervalMs: constants?.intervalMs })
+    const signers = addresses.map((address) => ({ address, fromRound: undefined, toRound: undefined }))
+    return createTrust({ signers, minimumSigners: minimum, intervalMs: constants?.intervalMs }).at
   }
 
   async #readEvents(): Promise<void> {

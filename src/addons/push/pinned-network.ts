@@ -3,8 +3,10 @@ import { type Err, isErr } from '../../lib/result.ts'
 import { formatUtcTime } from '../../lib/text.ts'
 import { type NetworkVersion, type VersionId, getVersionSettings } from '../../protocol/members/network-version.ts'
 import { buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
-import { type VersionChain, createRulesByRound } from '../../protocol/members/version-chain.ts'
+import type { VersionChain } from '../../protocol/members/version-chain.ts'
 import type { NetworkSettings } from '../../protocol/network.ts'
+import type { RulesByRound } from '../../protocol/price-rules.ts'
+import { createTrust, trustVersions } from '../../protocol/proofs/trust.ts'
 import { verificationCurve } from '../../protocol/recover-address.ts'
 import type { Round } from '../../protocol/statement.ts'
 import type { FeedConstants, FeedSigners } from './feed-contract.ts'
@@ -79,8 +81,8 @@ export class PinnedNetwork {
   }
 
   /** A function that returns the rules for a round's prices. It is undefined until the versions have been read. */
-  get rules(): ReturnType<typeof createRulesByRound> | undefined {
-    return this.#versionChain.length === 0 ? undefined : createRulesByRound(this.#versionChain)
+  get rules(): RulesByRound | undefined {
+    return this.#versionChain.length === 0 ? undefined : createTrust(trustVersions(this.#versionChain)).at
   }
 
   /** The longest quiet period among the current version and those that are planned. */

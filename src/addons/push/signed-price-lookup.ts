@@ -120,7 +120,7 @@ function includesValidRow(rows: readonly ListedRow[], { getRules }: PriceLookup)
   return rows.slice(0, MAX_VERIFIED_ROWS).some(({ statement, signatures }) => {
     const rules = getRules(statement.round)
     const isQuorum = (signers: Iterable<Address>): boolean => {
-      const trusted = Array.from(signers).filter((signer) => rules.signers?.allows(signer, statement.round))
+      const trusted = Array.from(signers).filter((signer) => rules.signers.allows(signer, statement.round))
       return findPriceProblems(statement, trusted, rules).length === 0
     }
     const validSignatures = collectValidSignatures(

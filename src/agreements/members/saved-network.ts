@@ -19,7 +19,7 @@ import {
 import { parseVersionChain, toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import type { NetworkSettings } from '../../protocol/network.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
-import { createSignerSet } from '../../protocol/signer-set.ts'
+import { ANYONE } from '../../protocol/signer-set.ts'
 import { toCertificateJson, parseCertificates } from './approval-json.ts'
 import type { DismissedRequests } from './join-requests.ts'
 import { addAddresses } from './known-addresses.ts'
@@ -243,7 +243,7 @@ export function createFounderNetwork(
   settings: NetworkSettings,
   { founder, name, networkKey }: Pick<SavedNetwork, 'name' | 'networkKey'> & { readonly founder: Address },
 ): SavedNetwork {
-  const draft = createConfiguredVersion({ ...settings, signers: createSignerSet([]) })
+  const draft = createConfiguredVersion({ ...settings, signers: ANYONE })
   const root = { kind: 'founder', founder } as const
   return { ...INITIAL_STATE, network: settings.network, root, name, networkKey, draft }
 }

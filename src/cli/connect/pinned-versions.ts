@@ -4,13 +4,12 @@
  */
 
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
-import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
 import { tryParseJson } from '../../lib/text.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
 import { type ChainError, buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
-import type { SignedVersion } from '../../protocol/members/version-chain.ts'
+import { type TrustSettings, type TrustedSigners, trustVersions } from '../../protocol/proofs/trust.ts'
 import { CommandError } from '../errors.ts'
 import type { DatabaseFlags } from '../options/flags.ts'
 import { requireReachableThreshold } from '../options/trust-flags.ts'
@@ -86,11 +85,11 @@ export function createPinResolver(
  */
 export function resolveArchiveTrust(
   versionsText: string | undefined,
-  flagSettings: TrustSettings,
+  flagSettings: TrustedSigners,
   pin?: VersionId,
 ): TrustSettings {
   if (pin === undefined) {
-    if (flagSettings.signers !== undefined) return requireReachableThreshold(flagSettings)
+    if (flagSettings.signers !== 'anyone') return requireReachableThreshold(flagSettings)
     throw new CommandError(
       "specify the trusted signers with --signers (same format as GP_SIGNERS), or the network's fingerprint with --pin",
     )
@@ -123,11 +122,12 @@ function verifyAgainstPin(
   const versions = buildPinnedChain(getSecp256k1().curve, Array.isArray(json) ? json : [], pin)
   if (isErr(versions)) return versions
 
-  const { network, interval: intervalMs } = (versions[0] as SignedVersion).version
+  const trusted = trustVersions(versions)
+  const { network } = trusted
   if (expectedNetwork !== undefined && expectedNetwork !== network) {
     throw new CommandError(
       `${pin} is a fingerprint of the network ${network}, not of ${expectedNetwork}: correct --network or --pin`,
     )
   }
-  return { network, intervalMs, versions }
+  return trusted
 }

@@ -1,17 +1,14 @@
 import { type Command, Option } from 'commander'
 import { VARIABLES } from '../../config/variables.ts'
-import type { TrustSettings } from '../../db/verify/trust-settings.ts'
 import type { Err } from '../../lib/result.ts'
 import { formatCount } from '../../lib/text.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
+import { DEFAULT_QUORUM, TRUST_ANYONE, type TrustSettings, type TrustedSigners } from '../../protocol/proofs/trust.ts'
 import { type ShortSignerList, createSignerSet, findShortSignerList } from '../../protocol/signer-set.ts'
 import { CommandError } from '../errors.ts'
 import { parseOptionIfSet } from './config-values.ts'
 import { createIntegerParser, parseIntervalSeconds, parseVersionId } from './parsers.ts'
 import { createListOption } from './repeated-options.ts'
-
-/** How many trusted signers must have signed a price if `--threshold` is omitted. It equals a network's default quorum. */
-const DEFAULT_THRESHOLD = 3
 
 /**
  * The options that specify whose signatures to trust when verifying prices. The user either lists the signers, or pins the
@@ -47,21 +44,21 @@ export function addTrustFlags(command: Command): Command {
  * Converts the flags into the settings that prices are validated against. It ignores `--pin`, because resolving a pin requires
  * reading the network's versions (see `readPinnedVersions`).
  *
+ * @param defaultThreshold - applies to `--signers` without `--threshold`. Without either option, any signature is enough
  * @throws {ConfigError} if `--signers` is invalid
  */
-export function parseTrustFlags({ network, signers, threshold, interval }: TrustFlags): TrustSettings {
+export function parseTrustFlags(
+  { network, signers, threshold, interval }: TrustFlags,
+  defaultThreshold = DEFAULT_QUORUM,
+): TrustedSigners {
+  const entries = parseOptionIfSet('--signers', signers, VARIABLES.signers)?.entries
+  const trusted = entries === undefined ? TRUST_ANYONE : { signers: entries, minimumSigners: defaultThreshold }
   return {
     network,
-    signers: parseOptionIfSet('--signers', signers, VARIABLES.signers)?.entries,
-    minimumSigners: threshold,
+    signers: trusted.signers,
+    minimumSigners: threshold ?? trusted.minimumSigners,
     intervalMs: interval && 1_000 * interval,
   }
-}
-
-/** Fills in the threshold if the user didn't pass `--threshold`. Without a list of signers, one signature is enough. */
-export function withDefaultThreshold(trusted: TrustSettings): TrustSettings & { readonly minimumSigners: number } {
-  const defaultThreshold = trusted.signers === undefined ? 1 : DEFAULT_THRESHOLD
-  return { ...trusted, minimumSigners: trusted.minimumSigners ?? defaultThreshold }
 }
 
 /** Explains that `--signers` has fewer addresses than `--threshold` requires. */
@@ -73,19 +70,19 @@ export function describeShortList({ signerCount, minimumSigners }: ShortSignerLi
 }
 
 /** Returns an error if no price could pass with these settings, because they list too few signers. */
-export function validateListLength({ signers, minimumSigners }: TrustSettings): Err | undefined {
-  const shortList = findShortSignerList(signers && createSignerSet(signers), minimumSigners)
+export function validateListLength(trusted: TrustSettings): Err | undefined {
+  if (trusted.versions !== undefined || trusted.signers === 'anyone') return undefined
+  const shortList = findShortSignerList(createSignerSet(trusted.signers), trusted.minimumSigners)
   return shortList && { error: describeShortList(shortList) }
 }
 
 /**
- * Like {@link withDefaultThreshold}, for commands that can do nothing useful unless prices pass.
+ * Returns the settings unchanged. It is for commands that can do nothing useful unless prices pass.
  *
  * @throws {CommandError} if the list of signers is shorter than the threshold
  */
-export function requireReachableThreshold(trusted: TrustSettings): ReturnType<typeof withDefaultThreshold> {
-  const settings = withDefaultThreshold(trusted)
-  const invalid = validateListLength(settings)
+export function requireReachableThreshold(trusted: TrustedSigners): TrustedSigners {
+  const invalid = validateListLength(trusted)
   if (invalid !== undefined) throw new CommandError(invalid.error)
-  return settings
+  return trusted
 }

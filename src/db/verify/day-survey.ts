@@ -39,9 +39,11 @@ function judgeRow(
   { statement, signatures }: Attestation,
   { hasPrice, firstPricedRound }: RowContext,
 ): RowStatus {
-  const { feed, signers, minimumSigners = 1 } = rowRules(statement) ?? {}
+  const rules = rowRules(statement)
+  if (rules === undefined) return 'invalid'
+  const { feed, signers, minimumSigners } = rules
   const haveMembersSignedRules = feed !== undefined
-  if (haveMembersSignedRules || signers === undefined) return 'invalid'
+  if (haveMembersSignedRules) return 'invalid'
 
   const listedKeys = [...signatures.keys()].filter((key) => signers.entries.some(({ address }) => address === key))
   if (listedKeys.length >= minimumSigners) return 'holds'

@@ -17,7 +17,7 @@ interface CopyPolicy {
 /** Whether a price's proposer and a quorum are listed, whoever else has signed it. Its signatures must have been verified. */
 export function hasListedQuorum({ statement, signatures }: Attestation, getRules: PriceRulesLookup): boolean {
   const rules = getRules(statement)
-  if (rules?.signers === undefined || rules.minimumSigners === undefined) return false
+  if (rules === undefined) return false
   return findBrokenRules(statement, [...signatures.keys()], rules, { extraSignatures: 'any' }).length === 0
 }
 

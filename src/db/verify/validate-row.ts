@@ -7,6 +7,7 @@ import { escapeUnprintable, tryParseJson } from '../../lib/text.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { type Hex, fromHex } from '../../protocol/hex.ts'
 import {
+  ANY_SIGNER_RULES,
   type PriceProblem,
   type PriceRules,
   type PriceRulesLookup,
@@ -50,8 +51,8 @@ export interface InvalidRow {
 
 export interface RowOptions {
   readonly curve: Secp256k1
-  /** Without this, a row only has to be consistent and correctly signed, and any signers are accepted. */
-  readonly expected?: PriceRulesLookup | undefined
+  /** A table can hold several networks. A row of one that has no rules only has to be consistent and correctly signed. */
+  readonly expected: PriceRulesLookup
   /** Defaults to `none`. */
   readonly extraSignatures?: RowPolicy['extraSignatures']
   /** Looks up {@link RowPolicy.acceptedSigners}. It is only called for a row that would otherwise be invalid. */
@@ -112,7 +113,7 @@ export function findRowProblems(row: RawRow, options: RowOptions): readonly RowP
   }
   if (statement === undefined) return problems
 
-  const rules = applyTableInterval(row, expected?.(statement) ?? {}, report)
+  const rules = applyTableInterval(row, expected(statement) ?? ANY_SIGNER_RULES, report)
   const signers = entries?.map(({ signer }) => signer).filter(isAddress)
   let brokenRules = findBrokenRules(statement, signers, rules, { extraSignatures })
   if (brokenRules.length > 0 && findAcceptedSigners !== undefined) {

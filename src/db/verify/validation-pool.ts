@@ -1,9 +1,9 @@
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import type { TrustSettings } from '../../protocol/proofs/trust.ts'
 import { PACKAGE_DIRECTORY } from '../../version.ts'
 import type { RawRow, RowTable } from '../write/raw-row.ts'
-import type { TrustSettings } from './trust-settings.ts'
 import type { InvalidRow } from './validate-row.ts'
 
 /** The build bundles `validation-worker.ts` into this file. */
@@ -22,8 +22,8 @@ export function chooseThreadCount({ prices, equivocations }: Readonly<Record<Row
 interface ValidationPoolOptions {
   /** At least 1. */
   readonly threads: number
-  /** The network and the signers that rows must come from. By default, any are accepted. */
-  readonly trusted?: TrustSettings
+  /** The network and the signers that rows must come from. */
+  readonly trusted: TrustSettings
 }
 
 interface Thread {
@@ -37,7 +37,7 @@ export class ValidationPool {
   readonly #threads: readonly Thread[]
   #failure: Error | undefined
 
-  constructor({ threads, trusted = {} }: ValidationPoolOptions) {
+  constructor({ threads, trusted }: ValidationPoolOptions) {
     this.#threads = Array.from({ length: threads }, () => this.#startThread(trusted))
   }
 

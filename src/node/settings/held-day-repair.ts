@@ -15,7 +15,7 @@ import {
 } from '../../protocol/days/day-record.ts'
 import type { PriceRulesLookup } from '../../protocol/price-rules.ts'
 import { findBrokenRules } from '../../protocol/row-validity.ts'
-import { type SignerSet, createSignerSet, isFormerSigner } from '../../protocol/signer-set.ts'
+import { type SignerSet, createConfiguredSigners, isFormerSigner } from '../../protocol/signer-set.ts'
 import { type Round, getRoundAt } from '../../protocol/statement.ts'
 import { type PastSettings, loadPastSettings } from './past-settings.ts'
 import { type GuardContext, findDamage, withSettings } from './settings-guard.ts'
@@ -74,7 +74,7 @@ function repairLocalEntry(context: GuardContext, disk: NodeDisk, history: HeldHi
     const hasNoRounds = entry.fromRound === undefined && entry.toRound === undefined
     return entry.address === localSigner && hasNoRounds ? { ...entry, fromRound } : entry
   })
-  const signers = createSignerSet(entries)
+  const signers = createConfiguredSigners(entries)
   const candidate = withSettings(context, { signers })
   const records = predictRecords(context, loadPastSettings(candidate, disk), history)
   const restoresHeldDays = history.days.every(({ day }) => records.restoredDays.includes(day))
@@ -194,7 +194,7 @@ function postponeLateKeys(
     const hasStartedLate = fromRound >= knownFrom && startRound > Math.max(fromRound, firstRound)
     return hasStartedLate ? { address, fromRound: startRound, toRound: entry.toRound } : entry
   })
-  return createSignerSet(entries)
+  return createConfiguredSigners(entries)
 }
 
 /** Returns the lowest and the highest round of the rows that hold the days. */
@@ -213,10 +213,10 @@ function listLowerQuorums(groups: readonly RowGroup[], quorum: number): readonly
 }
 
 function isValid({ signers, first, last }: RowGroup, getRules: PriceRulesLookup): boolean {
-  return [first, last].every(
-    (statement) =>
-      findBrokenRules(statement, signers, getRules(statement) ?? {}, { extraSignatures: 'any' }).length === 0,
-  )
+  return [first, last].every((statement) => {
+    const rules = getRules(statement)
+    return rules !== undefined && findBrokenRules(statement, signers, rules, { extraSignatures: 'any' }).length === 0
+  })
 }
 
 /** Tells which of the held days get a record under the given settings. Only today's signers can be expected to still have their keys. */

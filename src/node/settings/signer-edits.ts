@@ -1,7 +1,13 @@
 // Edits to a list of signers, from which a node builds the values of GP_SIGNERS that it suggests.
 
 import type { Address } from '../../protocol/address.ts'
-import { type SignerEntry, type SignerSet, createSignerSet, formatSignerEntry } from '../../protocol/signer-set.ts'
+import {
+  type SignerEntry,
+  type SignerSet,
+  createConfiguredSigners,
+  createSignerSet,
+  formatSignerEntry,
+} from '../../protocol/signer-set.ts'
 import type { Round } from '../../protocol/statement.ts'
 
 export function formatSignersVariable({ entries }: SignerSet): string {
@@ -42,5 +48,5 @@ export function postponeChange(previous: SignerSet, wanted: SignerSet, changeRou
     if (adjacent === undefined) entries.push({ address, fromRound: firstRound, toRound })
     else entries[entries.indexOf(adjacent)] = { ...adjacent, toRound }
   }
-  return createSignerSet(entries)
+  return createConfiguredSigners(entries)
 }

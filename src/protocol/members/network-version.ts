@@ -6,7 +6,7 @@ import type { Address } from '../address.ts'
 import { Struct } from '../eip712.ts'
 import { type Hex, ZERO_HASH, toHex } from '../hex.ts'
 import type { NetworkSettings } from '../network.ts'
-import { type SignerEntry, createSignerSet } from '../signer-set.ts'
+import { type SignerEntry, createConfiguredSigners, createSignerSet } from '../signer-set.ts'
 import type { Round } from '../statement.ts'
 
 /** The EIP-712 digest of a {@link NetworkVersion}. Members sign it, and users pin it as the network's fingerprint. */
@@ -186,6 +186,7 @@ export function createConfiguredVersion(settings: NetworkSettings): NetworkVersi
 
 /** Returns the network settings for the rounds in which a version applies. */
 export const getVersionSettings: (version: NetworkVersion) => NetworkSettings = memoize((version) => {
+  const entries = toSignerEntries(version)
   return {
     network: version.network,
     pairs: version.pairs,
@@ -195,7 +196,8 @@ export const getVersionSettings: (version: NetworkVersion) => NetworkSettings = 
     minimumSigners: version.minimum,
     maximumSigners: version.maximum,
     maxDeviation: BigInt(version.deviation),
-    signers: createSignerSet(toSignerEntries(version)),
+    // Version 0 is not signed, and stands for a node's configuration.
+    signers: version.number === 0 ? createConfiguredSigners(entries) : createSignerSet(entries),
   }
 })
 

@@ -18,7 +18,7 @@ import { type NetworkSettings, createFixedSettings } from '../../../src/protocol
 import type { Observation } from '../../../src/protocol/price.ts'
 import type { SignedRefusal } from '../../../src/protocol/refusal.ts'
 import { createRowRules } from '../../../src/protocol/row-validity.ts'
-import { createSignerSet } from '../../../src/protocol/signer-set.ts'
+import { createConfiguredSigners } from '../../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
 import { silentTopic } from './silent-topic.ts'
 import { ENGINE_SETTINGS } from './test-engine.ts'
@@ -36,7 +36,7 @@ export const attest = attestBy(curve)
 export function createSettings(signers: readonly TestSigner[]): NetworkSettings {
   const entries = signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
   const { network, pair, source } = statement()
-  return { ...ENGINE_SETTINGS, network, pairs: [pair], source, signers: createSignerSet(entries) }
+  return { ...ENGINE_SETTINGS, network, pairs: [pair], source, signers: createConfiguredSigners(entries) }
 }
 
 /** A node's local prices, which consist of nothing but the result of `getNearest`. */

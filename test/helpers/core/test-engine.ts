@@ -4,7 +4,7 @@ import type { PriceRow, WriteOutcome } from '../../../src/core/consensus/price-r
 import type { EngineSettings, StatementSettings } from '../../../src/core/consensus/statement-state.ts'
 import type { Price } from '../../../src/protocol/price.ts'
 import type { RefusalReason, SignedRefusal } from '../../../src/protocol/refusal.ts'
-import { createSignerSet } from '../../../src/protocol/signer-set.ts'
+import { ANYONE } from '../../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from './keys/keyed-hash-curve.ts'
 import { ManualClock } from '../manual-clock.ts'
@@ -20,7 +20,7 @@ export const ENGINE_SETTINGS: FixedSettings = {
   minimumSigners: 3,
   maximumSigners: 16,
   maxDeviation: 10_000_000n,
-  signers: createSignerSet([]),
+  signers: ANYONE,
   signersPerRound: Number.POSITIVE_INFINITY,
 }
 

@@ -13,7 +13,7 @@ import {
   type WireMessage,
   toWireAttestation,
 } from '../../../src/core/gossip/price-message.ts'
-import { type SignerSet, createSignerSet } from '../../../src/protocol/signer-set.ts'
+import { ANYONE, type SignerSet, createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { Attestation } from '../../../src/protocol/statement.ts'
 import { type FixedSettings, ENGINE_SETTINGS, createEngineSettings } from './test-engine.ts'
 import { type KeyedHashCurve, createKeyedHashCurve } from './keys/keyed-hash-curve.ts'
@@ -92,7 +92,7 @@ export function createTestInbox(
       intervalMs: ENGINE_SETTINGS.intervalMs,
       maximumSigners: settings.maximumSigners ?? ENGINE_SETTINGS.maximumSigners,
       at: () => ({ pairs: ['ETH-USD', 'BTC-USD'], source: statement().source }),
-      signers: signers ?? createSignerSet(open ? [] : allowed),
+      signers: signers ?? (open ? ANYONE : createSignerSet(allowed)),
     },
   )
   const openInbox = (topic: Topic): Inbox =>

@@ -9,6 +9,7 @@ import type {
 import type { TableEvent } from '../../../src/core/events.ts'
 import { PendingRows } from '../../../src/core/consensus/pending-rows.ts'
 import { TableWriter, type TableWriterOptions } from '../../../src/core/write/table-writer.ts'
+import { ANY_SIGNER_RULES } from '../../../src/protocol/price-rules.ts'
 import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
 import { ManualClock } from '../manual-clock.ts'
@@ -99,7 +100,7 @@ export function createTestWriter(options: TestWriterOptions = {}): TestWriter {
     counters: new RecordingCounters(),
   }
   const store = new PendingRowsInMemory()
-  const pendingRows = new PendingRows({ ...parts, store, rowRules: () => ({}) })
+  const pendingRows = new PendingRows({ ...parts, store, rowRules: () => ANY_SIGNER_RULES })
   const writer = new TableWriter({
     ...parts,
     settings: { network: 'test-network', intervalMs: INTERVAL_MS },

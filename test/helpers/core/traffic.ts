@@ -1,5 +1,5 @@
 import type { NetworkSettings } from '../../../src/protocol/network.ts'
-import { createSignerSet } from '../../../src/protocol/signer-set.ts'
+import { createConfiguredSigners } from '../../../src/protocol/signer-set.ts'
 import { INTERVAL_MS, testSigners } from '../protocol/statements.ts'
 
 /** Creates the settings of a network with these signers and pairs. 0 signers means an open network. */
@@ -21,6 +21,6 @@ export function createNetworkSettings(
     maxDeviation: 10n ** 7n,
     ...others,
     pairs: typeof pairs === 'number' ? Array.from({ length: pairs }, (_, index) => `C${index}-USD`) : pairs,
-    signers: createSignerSet(entries),
+    signers: createConfiguredSigners(entries),
   }
 }

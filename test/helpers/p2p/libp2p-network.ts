@@ -23,7 +23,7 @@ import type { BudgetSize } from '../../../src/p2p/limits/unknown-peer-budget.ts'
 import type { Topic, ValidateMessage } from '../../../src/core/gossip/topics.ts'
 import { type ValidationResult, accept } from '../../../src/core/gossip/validation-result.ts'
 import type { NetworkSettings } from '../../../src/protocol/network.ts'
-import { createSignerSet } from '../../../src/protocol/signer-set.ts'
+import { ANYONE } from '../../../src/protocol/signer-set.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { until } from '../until.ts'
 
@@ -37,7 +37,7 @@ const SETTINGS: NetworkSettings = {
   minimumSigners: 3,
   maximumSigners: 16,
   maxDeviation: 10_000_000n,
-  signers: createSignerSet([]),
+  signers: ANYONE,
 }
 const ANY_PORT = '/ip4/127.0.0.1/tcp/0'
 const AGENT = 'gossip-price/0.0.0'

@@ -11,6 +11,7 @@ import { createRulesByRound } from '../../../src/protocol/members/version-chain.
 import { toSignedVersionJson } from '../../../src/protocol/members/version-json.ts'
 import type { RulesByRound } from '../../../src/protocol/price-rules.ts'
 import { type ListedResult, type PriceList, evaluatePriceList } from '../../../src/protocol/proofs/price-list.ts'
+import { trustVersions } from '../../../src/protocol/proofs/trust.ts'
 import { verifyClosesProof } from '../../../src/protocol/proofs/verify-daily-closes.ts'
 import { verifyMomentsProof } from '../../../src/protocol/proofs/verify-moments.ts'
 import { type PriceVerdict, evaluatePrice, verifySignedPrice } from '../../../src/protocol/proofs/verify-price.ts'
@@ -35,7 +36,7 @@ import {
   OLD_DAY,
   ROUNDS_PER_DAY,
 } from './member-histories.ts'
-import { INTERVAL_MS, testCurve } from './statements.ts'
+import { testCurve } from './statements.ts'
 
 /** Whether each verifier has accepted a forgery. */
 export type Verdicts = Readonly<Record<string, boolean>>
@@ -118,7 +119,7 @@ export class Coalition {
   }
 
   async #verifyArchive({ index, dayFile }: RecordProofs): Promise<boolean> {
-    const verifier = new ArchiveVerifier(FEED.network, { versions: this.#history.versions, intervalMs: INTERVAL_MS })
+    const verifier = new ArchiveVerifier(FEED.network, trustVersions(this.#history.versions))
     await verifier.verifyDayFile(FEED.pair, dayFile.record.day, JSON.stringify(dayFile))
     return verifier.verifyIndex(index).unprovenDays.length === 0
   }

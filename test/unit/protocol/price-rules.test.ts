@@ -2,10 +2,11 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { InvalidDataError } from '../../../src/lib/errors.ts'
 import {
+  ANY_SIGNER_RULES,
   type PriceRules,
-  getMaxPriceAgeMs,
   findInvalidFields,
   findPriceProblems,
+  getMaxPriceAgeMs,
   parseStatement,
 } from '../../../src/protocol/price-rules.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
@@ -32,7 +33,7 @@ function findProblemCodes(changes: Partial<typeof valid>, signers = [alice, bob]
 describe('findPriceProblems', () => {
   it('returns no problems for a valid price, and checks only the given rules', () => {
     assert.deepEqual(findProblemCodes({}), [])
-    assert.deepEqual(findProblemCodes({ round: round(1), source: 'kraken' }, [alice], {}), [])
+    assert.deepEqual(findProblemCodes({ round: round(1), source: 'kraken' }, [alice], ANY_SIGNER_RULES), [])
   })
 
   it('returns a problem for each broken rule', () => {
@@ -72,10 +73,10 @@ describe('matching a round to its time, with the same vectors as the clients and
     it(name, () => {
       const changes = { observedAt, round: round(number) }
       assert.deepEqual(
-        findProblemCodes(changes, [alice], { intervalMs: 1_000 * interval }),
+        findProblemCodes(changes, [alice], { ...ANY_SIGNER_RULES, intervalMs: 1_000 * interval }),
         isValid ? [] : ['wrong-round'],
       )
-      assert.deepEqual(findProblemCodes(changes, [alice], {}), fitsWholeSeconds ? [] : ['wrong-round'])
+      assert.deepEqual(findProblemCodes(changes, [alice], ANY_SIGNER_RULES), fitsWholeSeconds ? [] : ['wrong-round'])
     })
   }
 })

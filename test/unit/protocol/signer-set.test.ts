@@ -2,11 +2,12 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Address, parseAddress } from '../../../src/protocol/address.ts'
 import {
+  ANYONE,
   type SignerEntry,
   createSignerSet,
-  isDisputePossible,
   formatSignerEntry,
   getMaxSignerCount,
+  isDisputePossible,
   parseSignerEntry,
 } from '../../../src/protocol/signer-set.ts'
 import type { Round } from '../../../src/protocol/statement.ts'
@@ -31,8 +32,8 @@ function createEntry(address: Address, from?: number, to?: number): SignerEntry 
 const round = (number: number): Round => number as Round
 
 describe('SignerSet', () => {
-  it('allows every signer in every round if it is empty', () => {
-    const open = createSignerSet([])
+  it('allows every signer in every round if it is open', () => {
+    const open = ANYONE
     assert.deepEqual(
       [
         open.open,

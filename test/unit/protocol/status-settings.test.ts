@@ -9,7 +9,7 @@ import {
   describeSettingDifferences,
   hashSignerSet,
 } from '../../../src/protocol/network.ts'
-import { type SignerEntry, createSignerSet } from '../../../src/protocol/signer-set.ts'
+import { ANYONE, type SignerEntry, createSignerSet } from '../../../src/protocol/signer-set.ts'
 import type { StatusSettings } from '../../../src/protocol/status.ts'
 import { computeSettingsDigest } from '../../../src/protocol/typed-data.ts'
 import * as fc from '../../helpers/fast-check.ts'
@@ -39,7 +39,7 @@ describe('signerSetHash', () => {
   })
 
   it('is zero for an open network', () => {
-    assert.equal(hashSignerSet(createSignerSet([])), `0x${'0'.repeat(64)}`)
+    assert.equal(hashSignerSet(ANYONE), `0x${'0'.repeat(64)}`)
   })
 })
 

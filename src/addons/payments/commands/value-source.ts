@@ -105,9 +105,10 @@ function reportUnreachableNode({ node, code, message }: NodeProblem): void {
 function toClientTrustOptions(flags: TrustFlags): Omit<PriceOptions, 'nodes'> {
   if (flags.pin !== undefined) return { pin: flags.pin }
 
-  const { network, signers = [], minimumSigners, intervalMs } = requireReachableThreshold(parseTrustFlags(flags))
+  const { network, signers, minimumSigners, intervalMs } = requireReachableThreshold(parseTrustFlags(flags))
   return {
-    signers: signers.map(formatSignerEntry),
+    // The client never trusts just anyone, and rejects an empty list.
+    signers: signers === 'anyone' ? [] : signers.map(formatSignerEntry),
     minimum: minimumSigners,
     ...(network && { network }),
     ...(intervalMs && { intervalMs }),

@@ -24,6 +24,7 @@ import type { RowTable } from '../../../db/write/raw-row.ts'
 import { getErrorCode } from '../../../lib/errors.ts'
 import { isErr } from '../../../lib/result.ts'
 import { shortenId } from '../../../lib/text.ts'
+import { ANY_SIGNER_RULES } from '../../../protocol/price-rules.ts'
 import { createPastPriceProof, encodeSubmitCalldata } from '../../../protocol/proofs/price-calldata.ts'
 import { type Attestation, type StatementId, isStatementId } from '../../../protocol/statement.ts'
 import { createPriceProof } from '../create-price-proof.ts'
@@ -119,7 +120,9 @@ async function readSignedPrice(databaseUrl: string, id: StatementId): Promise<Si
   const [row] = await withRowReader(databaseUrl, (reader) => reader.findById(id))
   if (row === undefined) throw new CommandError(`no row has the id ${id}: gossip-price prices --json lists ids`)
 
-  const problems = findRowProblems(row, getSecp256k1()).map(({ message }) => message)
+  const problems = findRowProblems(row, { ...getSecp256k1(), expected: () => ANY_SIGNER_RULES }).map(
+    ({ message }) => message,
+  )
   if (problems.length > 0) throw new CommandError(`the row ${id} of ${row.table} is invalid: ${problems.join('; ')}`)
   return { attestation: rowToAttestation(row), table: row.table }
 }

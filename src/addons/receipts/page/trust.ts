@@ -9,11 +9,11 @@ import { CodedError, InvalidDataError } from '../../../lib/errors.ts'
 import { type Result, isErr } from '../../../lib/result.ts'
 import type { VersionId } from '../../../protocol/members/network-version.ts'
 import { buildPinnedChain } from '../../../protocol/members/pinned-chain.ts'
-import { type SignedVersion, type VersionChain, createRulesByRound } from '../../../protocol/members/version-chain.ts'
-import type { PriceRules } from '../../../protocol/price-rules.ts'
+import type { VersionChain } from '../../../protocol/members/version-chain.ts'
+import { DEFAULT_QUORUM, TRUST_ANYONE, type Trust, createTrust, trustVersions } from '../../../protocol/proofs/trust.ts'
 import { verificationCurve } from '../../../protocol/recover-address.ts'
-import { type SignerEntry, createSignerSet, parseSignerEntry } from '../../../protocol/signer-set.ts'
-import type { CheckOptions, Trust } from '../check-file.ts'
+import { type SignerEntry, parseSignerEntries, parseSignerEntry } from '../../../protocol/signer-set.ts'
+import type { CheckOptions } from '../check-file.ts'
 import type { CheckPageNetwork } from '../check-page.ts'
 
 export interface PageTrust {
@@ -32,13 +32,13 @@ export function isMissingVersionsError(error: unknown): error is CodedError<'mis
 
 /** Trusts the network that the node embedded in the page, which is identified by a fingerprint or by a list of signers. */
 export function createBuiltInTrust({ network, client: trustOptions, versions }: CheckPageNetwork): PageTrust {
-  if (trustOptions === null) return { source: 'none', resolveTrust: () => trustSigners({}, network) }
-
-  const { pin, signers = [], minimum = 1, intervalMs } = trustOptions
+  const { pin, signers = [], minimum = DEFAULT_QUORUM, intervalMs } = trustOptions ?? {}
   if (pin === undefined) {
-    const entries = signers.map(parseSignerEntry).filter((entry): entry is SignerEntry => !isErr(entry))
-    const trust = trustSigners({ signers: createSignerSet(entries), minimumSigners: minimum, intervalMs }, network)
-    return { source: entries.length === 0 ? 'none' : 'page', resolveTrust: () => trust }
+    if (signers.length === 0) {
+      return { source: 'none', resolveTrust: () => createTrust({ ...TRUST_ANYONE, network }) }
+    }
+    const trust = createTrust({ network, signers: parseSignerEntries(signers), minimumSigners: minimum, intervalMs })
+    return { source: 'page', resolveTrust: () => trust }
   }
 
   return {
@@ -47,7 +47,7 @@ export function createBuiltInTrust({ network, client: trustOptions, versions }: 
       // A saved copy of this page may be older than the file, so the file's versions are used too, unless they conflict with the page's.
       const chain = findChain([...versions, ...fileVersions], pin) ?? findChain(versions, pin)
       if (chain === undefined) throw new Error("the page doesn't include the versions of its network")
-      return trustChain(chain)
+      return createTrust(trustVersions(chain))
     },
   }
 }
@@ -78,13 +78,13 @@ export function parsePastedTrust(text: string, minimumSigners: number, page: Che
     return { error: 'The number of required signatures must be 1 or more.' }
   }
 
-  const trust = trustSigners({ signers: createSignerSet(entries), minimumSigners }, undefined)
+  const trust = createTrust({ signers: entries, minimumSigners })
   return { source: 'pasted', resolveTrust: () => trust }
 }
 
 function trustFingerprint(fingerprint: string, fileVersions: readonly unknown[], page: CheckPageNetwork): Trust {
   const chain = findChain([...page.versions, ...fileVersions], fingerprint) ?? findChain(page.versions, fingerprint)
-  if (chain !== undefined) return trustChain(chain)
+  if (chain !== undefined) return createTrust(trustVersions(chain))
 
   if (fileVersions.length === 0) {
     throw new CodedError(
@@ -101,28 +101,4 @@ function trustFingerprint(fingerprint: string, fileVersions: readonly unknown[],
 function findChain(versions: readonly unknown[], fingerprint: string): VersionChain | undefined {
   const chain = buildPinnedChain(verificationCurve, versions, fingerprint as VersionId)
   return isErr(chain) ? undefined : chain
-}
-
-function trustChain(versions: VersionChain): Trust {
-  const { network } = (versions[0] as SignedVersion).version
-  const getRules = createRulesByRound(versions)
-  return {
-    network,
-    versions,
-    getRules(price) {
-      if (price.network !== network) return undefined
-      return getRules(price.round)
-    },
-  }
-}
-
-/** Applies the same rules to all rounds. If `network` is undefined, prices from any network are accepted. */
-function trustSigners(rules: PriceRules, network: string | undefined): Trust {
-  return {
-    network,
-    getRules(price) {
-      const isAcceptedNetwork = network === undefined || price.network === network
-      return isAcceptedNetwork ? rules : undefined
-    },
-  }
 }

@@ -1,6 +1,7 @@
 /** A worker that verifies rows off the main thread. Each signature takes milliseconds, or tens of them on a phone. */
 
 import { type Result, isErr } from '../../../lib/result.ts'
+import { ANY_SIGNER_RULES } from '../../../protocol/price-rules.ts'
 import {
   type PinnedRules,
   type PinnedVersions,
@@ -36,6 +37,6 @@ self.addEventListener('message', ({ data: request }: MessageEvent<WorkerRequest>
 function verifyWithTrustedRules(row: RowToVerify, constants: ReportedSettings | null): RowResult {
   if (isErr(pinnedRules)) return createInvalidResult(pinnedRules.error)
   if (pinnedRules !== undefined) return verifyRow(row, pinnedRules.getRules)
-  const reportedRules = constants === null ? {} : toReportedRules(constants)
+  const reportedRules = constants === null ? ANY_SIGNER_RULES : toReportedRules(constants)
   return verifyRow(row, () => reportedRules)
 }

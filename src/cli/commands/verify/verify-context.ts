@@ -1,4 +1,4 @@
-import type { TrustSettings } from '../../../db/verify/trust-settings.ts'
+import type { TrustedSigners } from '../../../protocol/proofs/trust.ts'
 import type { DatabaseFlags, TimeRangeFlags } from '../../options/flags.ts'
 import type { RpcFlags } from '../../options/rpc-flags.ts'
 import type { TrustFlags } from '../../options/trust-flags.ts'
@@ -13,7 +13,7 @@ export interface VerifyFlags extends DatabaseFlags, TimeRangeFlags, TrustFlags, 
 /** The options and state that the three modes of `verify` (database, files and archive) share. */
 export interface VerifyContext extends VerifyFlags {
   /** The settings from `--signers` and related options. Each mode resolves `--pin` for itself. */
-  readonly trusted: TrustSettings
+  readonly trusted: TrustedSigners
   /** Collects the signed day records from everything that is verified, to detect conflicts between them. */
   readonly recordComparison: DayRecordComparison
 }

@@ -1,7 +1,7 @@
 import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import type { RawRow } from '../../../../src/db/write/raw-row.ts'
 import { toHex } from '../../../../src/protocol/hex.ts'
-import type { PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
+import { ANY_SIGNER_RULES, type PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
 import type { Attestation } from '../../../../src/protocol/statement.ts'
 import { type RowProblemCode, findRowProblems } from '../../../../src/db/verify/validate-row.ts'
 import { INTERVAL_MS, alice, attestBy, bob, carol, statement } from '../../protocol/statements.ts'
@@ -40,7 +40,7 @@ export function rawRow(
 }
 
 /** Returns the distinct problem codes of a row. */
-export function findProblemCodes(row: RawRow, expected?: PriceRulesLookup): RowProblemCode[] {
+export function findProblemCodes(row: RawRow, expected: PriceRulesLookup = () => ANY_SIGNER_RULES): RowProblemCode[] {
   return [...new Set(findRowProblems(row, { curve, expected }).map(({ code }) => code))]
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { fromBase64 } from '../../../../src/protocol/hex.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
+import { TRUST_ANYONE } from '../../../../src/protocol/proofs/trust.ts'
 import { check, edit, getVerdict, listVectors, readVector } from '../../../helpers/addons/receipts/check-files.ts'
 import { alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
@@ -130,7 +131,8 @@ describe('a file without a format number', () => {
     const html = readFile('3a9813aa-price-stamped')
     // A comment in this file has the certificate of its test authority.
     const stampRoots = [fromBase64(/<!-- root ([^ ]*) -->/.exec(html)?.[1] ?? '')]
-    const verify = async (note: string) => (await check(edit(html, 'id="stamps">', `$&${note}`), {}, stampRoots)).status
+    const verify = async (note: string) =>
+      (await check(edit(html, 'id="stamps">', `$&${note}`), TRUST_ANYONE, stampRoots)).status
     const note = 'The prices of the day existed on 26 December 2026 at 10:26 UTC, by a time-stamp of Local Trust GmbH.'
     assert.equal(await verify(note), 'valid')
     assert.equal(await verify(note.replace(/\d{4}/, '2020')), 'not-proven')

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createEquivocation } from '../../../../src/core/consensus/equivocation.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { ANYONE, createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import type { SignedStatus } from '../../../../src/protocol/status.ts'
 import { NodeNetwork } from '../../../helpers/cluster/running-node.ts'
@@ -116,8 +116,7 @@ describe('a complete round', () => {
     },
     'another node expects another source': async ({ startNode }) =>
       (await startNode(bob, { source: 'kraken' })).report(),
-    'another node has an open list': async ({ startNode }) =>
-      (await startNode(bob, { signers: createSignerSet([]) })).report(),
+    'another node has an open list': async ({ startNode }) => (await startNode(bob, { signers: ANYONE })).report(),
     'another node has a quorum that allows disputes': async ({ startNode }) =>
       (await startNode(bob, { minimumSigners: 2 })).report(),
     'another node sees a signer with other settings': async ({ startNode }) => {

@@ -12,6 +12,7 @@ import {
   getDayOfRound,
   getFirstRoundOfDay,
 } from '../../../../src/protocol/days/day-record.ts'
+import { trustVersions } from '../../../../src/protocol/proofs/trust.ts'
 import type { Round } from '../../../../src/protocol/statement.ts'
 import type { SignedVersion } from '../../../../src/protocol/members/version-chain.ts'
 import { type DayProblem, type RecordOptions, loadSignedRecords } from '../../../../src/db/verify/signed-records.ts'
@@ -148,9 +149,9 @@ describe('verifying signed days', () => {
     await openPriceTable(database).write([late])
     const { networks, problems } = await verify(database)
     assert.deepEqual(problems, [])
-    assert.deepEqual((await verify(database, { expected: { versions: TEST_CHAIN } })).found, [])
+    assert.deepEqual((await verify(database, { expected: trustVersions(TEST_CHAIN) })).found, [])
     const fourSigners = nextVersion(TEST_CHAIN[0] as SignedVersion, FOURTH_SIGNER, SIGNERS)
-    const later = await verify(database, { expected: { versions: [...TEST_CHAIN, fourSigners] } })
+    const later = await verify(database, { expected: trustVersions([...TEST_CHAIN, fourSigners]) })
     assert.deepEqual(later.found, [['false-record', 11]])
     const signed = DAYS.filter((day) => day !== getDay(5))
     const { pair, round } = late.attestation.statement

@@ -4,11 +4,11 @@ import { type RowReader, createRowReader } from '../../../../src/db/verify/row-r
 import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import type { RowRange } from '../../../../src/db/verify/row-range.ts'
 import { type InvalidRow, findInvalidRows } from '../../../../src/db/verify/validate-row.ts'
-import { type TrustSettings, createPriceRulesLookup } from '../../../../src/db/verify/trust-settings.ts'
 import { ValidationPool } from '../../../../src/db/verify/validation-pool.ts'
 import { verifyTables } from '../../../../src/db/verify/verify-tables.ts'
 import type { RawRow } from '../../../../src/db/write/raw-row.ts'
-import type { PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
+import { ANY_SIGNER_RULES, type PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
+import { TRUST_ANYONE, type TrustSettings, createTrust } from '../../../../src/protocol/proofs/trust.ts'
 import {
   APART_MS,
   INVALID_ROW_CASES,
@@ -28,7 +28,7 @@ const DATA: TrustSettings = {
   signers: [alice, bob, carol].map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })),
   minimumSigners: 3,
 }
-const EXPECTED = createPriceRulesLookup(DATA)
+const EXPECTED = createTrust(DATA).getRules
 /** Why a view or a table with others below it cannot be verified. */
 const HIDDEN = /prices in .* not a plain table/
 
@@ -40,7 +40,8 @@ function openRowReader(database: TestDatabase, { url = database.url }: { readonl
 
 async function verify(source: RowReader, { expected, range }: { expected?: PriceRulesLookup; range?: RowRange } = {}) {
   const found: InvalidRow[] = []
-  const findInvalid = (rows: readonly RawRow[]) => findInvalidRows(rows, { ...getSecp256k1(), expected })
+  const findInvalid = (rows: readonly RawRow[]) =>
+    findInvalidRows(rows, { ...getSecp256k1(), expected: expected ?? (() => ANY_SIGNER_RULES) })
   const result = await verifyTables({
     source,
     validate: async (rows) => findInvalid(rows),
@@ -297,7 +298,7 @@ describe('verifying the tables', () => {
 
 describe('the validation thread pool', () => {
   it('rejects rows after it is closed, instead of reporting them as valid', async () => {
-    const pool = new ValidationPool({ threads: 1 })
+    const pool = new ValidationPool({ threads: 1, trusted: TRUST_ANYONE })
     assert.deepEqual(await pool.validate([]), [])
     const pending = pool.validate([])
     pending.catch(() => undefined)
@@ -307,7 +308,7 @@ describe('the validation thread pool', () => {
   })
 
   it('rejects pending requests when a thread fails', async (t) => {
-    const pool = new ValidationPool({ threads: 1 })
+    const pool = new ValidationPool({ threads: 1, trusted: TRUST_ANYONE })
     t.after(() => pool.close())
     // An undefined row makes the thread throw.
     await assert.rejects(pool.validate([undefined as never]), /row validation thread failed/)

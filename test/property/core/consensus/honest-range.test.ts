@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type RangeSettings, countToleratedFaults, judgeRange } from '../../../../src/core/consensus/honest-range.ts'
 import type { Price } from '../../../../src/protocol/price.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { ANYONE } from '../../../../src/protocol/signer-set.ts'
 import type { PriceStatement } from '../../../../src/protocol/statement.ts'
 import * as fc from '../../../helpers/fast-check.ts'
 import { OBSERVED_AT, statement, testSigners } from '../../../helpers/protocol/statements.ts'
@@ -147,6 +147,6 @@ describe('the range check', () => {
     assert.deepEqual([countTolerated(1, 1), countTolerated(2, 3), countTolerated(3, 3)], [0, 0, 0])
     assert.deepEqual([countTolerated(3, 4), countTolerated(3, 6), countTolerated(4, 5)], [1, 1, 1])
     assert.deepEqual([countTolerated(5, 7), countTolerated(9, 13)], [2, 4])
-    assert.equal(countToleratedFaults({ minimumSigners: 3, signers: createSignerSet([]) }, round), 1)
+    assert.equal(countToleratedFaults({ minimumSigners: 3, signers: ANYONE }, round), 1)
   })
 })

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { ArchiveVerifier } from '../../../../src/addons/archive/archive.ts'
 import { isInvalidData } from '../../../../src/lib/errors.ts'
 import type { ListedRound } from '../../../../src/protocol/days/verify-day.ts'
+import { trustVersions } from '../../../../src/protocol/proofs/trust.ts'
 import type { PriceStatement, Round } from '../../../../src/protocol/statement.ts'
 import { toPriceTypedData } from '../../../../src/protocol/typed-data.ts'
 import { FEED, createClose } from '../../../helpers/protocol/forged-records.ts'
@@ -27,7 +28,7 @@ function verifyWithSecondRound(second: ListedRound): Promise<unknown> {
     rounds.map(({ round, ids }) => ({ pair: FEED.pair, round, ids })),
     { signers: [] },
   )
-  const verifier = new ArchiveVerifier(FEED.network, { versions, intervalMs: INTERVAL_MS })
+  const verifier = new ArchiveVerifier(FEED.network, trustVersions(versions))
   return verifier.verifyDayFile(FEED.pair, OLD_DAY, JSON.stringify({ record, pairPath: [], rounds }))
 }
 

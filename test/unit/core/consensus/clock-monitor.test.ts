@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ClockMonitor } from '../../../../src/core/consensus/clock-monitor.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { ANYONE, createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { STATUS_INTERVAL_MS } from '../../../../src/protocol/status.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
@@ -31,7 +31,7 @@ function createOffset({ signers = 5, minimumSigners = 3, open = false }: Options
     { clock, counters: new RecordingCounters(), logger: new RecordingLogger() },
     {
       localSigner: localSigner.address,
-      settings: createFixedSettings({ ...SETTINGS, minimumSigners, signers: createSignerSet(open ? [] : entries) }),
+      settings: createFixedSettings({ ...SETTINGS, minimumSigners, signers: open ? ANYONE : createSignerSet(entries) }),
       lifetimeMs: () => LIFETIME_MS,
     },
   )

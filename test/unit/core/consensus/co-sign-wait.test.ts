@@ -6,7 +6,7 @@ import { ProposalChanges } from '../../../../src/core/consensus/proposal-changes
 import { Signer } from '../../../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import { MAX_CO_SIGN_DELAY_MS, CO_SIGN_WAIT_MS, computeCoSignDelayMs } from '../../../../src/core/consensus/timing.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { ANYONE, createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { type Attestation, type PriceStatement, getRoundAt } from '../../../../src/protocol/statement.ts'
 import { TestEngine, ENGINE_SETTINGS, attestFake as attest } from '../../../helpers/core/test-engine.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
@@ -346,7 +346,7 @@ describe('a signer without a local price', () => {
 })
 
 describe('in an open network', () => {
-  const settings = { ...ENGINE_SETTINGS, maxDeviation: 10n ** 7n, signers: createSignerSet([]) }
+  const settings = { ...ENGINE_SETTINGS, maxDeviation: 10n ** 7n, signers: ANYONE }
 
   it('all signers sign immediately if all known signers fit in the set', async () => {
     const node = consider(last, { settings })

@@ -12,7 +12,7 @@ import { ProposalChanges } from '../../../../src/core/consensus/proposal-changes
 import { Signer } from '../../../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import type { Observation, Price } from '../../../../src/protocol/price.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { ANYONE, createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { Attestation, PriceStatement, SignatureSet } from '../../../../src/protocol/statement.ts'
 import { createObservations } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -65,7 +65,7 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
     maxDeviation: ONE_PERCENT,
     minimumSigners: 3,
     maximumSigners: 3,
-    signers: createSignerSet([]),
+    signers: ANYONE,
   }
   const observations = createObservations((pair, options) => {
     requests.push({ pair, ...options })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MAX_OPEN_NETWORK_SIGNERS, createEngineSettings } from '../../../../src/core/consensus/statement-state.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { ANYONE, createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import { TestEngine, ENGINE_SETTINGS, attestFake as attest } from '../../../helpers/core/test-engine.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, statement, testSigner } from '../../../helpers/protocol/statements.ts'
 
@@ -17,7 +17,7 @@ describe('statement rules', () => {
 
   it('limit signers to 64 per round in an open network, and set no limit in a closed network', () => {
     assert.equal(MAX_OPEN_NETWORK_SIGNERS, 64)
-    const open = createEngineSettings(createFixedSettings({ ...settings, signers: createSignerSet([]) }))
+    const open = createEngineSettings(createFixedSettings({ ...settings, signers: ANYONE }))
     const entry = { address: alice.address, fromRound: undefined, toRound: undefined }
     const closed = createEngineSettings(createFixedSettings({ ...settings, signers: createSignerSet([entry]) }))
     assert.deepEqual([open.signersPerRound, closed.signersPerRound], [64, Number.POSITIVE_INFINITY])

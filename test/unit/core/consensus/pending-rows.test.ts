@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { PendingRows, RELEASE_DELAY_MS, RETRY_MS, STORE_DELAY_MS } from '../../../../src/core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
+import { ANY_SIGNER_RULES } from '../../../../src/protocol/price-rules.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { PendingRowsInMemory } from '../../../helpers/core/pending-rows-in-memory.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
@@ -17,7 +18,7 @@ const MINUTE_MS = 60_000
 function createKeeper() {
   const parts = {
     store: new PendingRowsInMemory(),
-    rowRules: () => ({}),
+    rowRules: () => ANY_SIGNER_RULES,
     clock: new ManualClock(),
     logger: new RecordingLogger(),
     counters: new RecordingCounters(),

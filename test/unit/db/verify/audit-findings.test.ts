@@ -4,6 +4,7 @@ import { AuditFindings, REVIEW_INTERVAL_MS } from '../../../../src/db/verify/aud
 import { findInvalidRows } from '../../../../src/db/verify/validate-row.ts'
 import type { RawRow } from '../../../../src/db/write/raw-row.ts'
 import { REPEAT_ADVICE } from '../../../../src/protocol/network.ts'
+import { ANYONE } from '../../../../src/protocol/signer-set.ts'
 import { createForgedRow } from '../../../helpers/db/foreign-rows.ts'
 import { rawRow } from '../../../helpers/db/verify/raw-rows.ts'
 import { RowsInMemory } from '../../../helpers/db/verify/rows-in-memory.ts'
@@ -21,7 +22,11 @@ type DayState = 'is unsigned' | 'includes it' | 'leaves it out' | 'is in an open
 async function find(row: RawRow, day: DayState, hasCopy = false, hasVersions = false) {
   const clock = new ManualClock()
   const source = new RowsInMemory()
-  const options = { network: GENUINE.statement.network, curve: testCurve, expected: () => ({ minimumSigners: 2 }) }
+  const options = {
+    network: GENUINE.statement.network,
+    curve: testCurve,
+    expected: () => ({ signers: ANYONE, minimumSigners: 2 }),
+  }
   const signedIds = new Set(day === 'includes it' ? [row.id ?? ''] : [])
   const readIds = async () => (day === 'is unsigned' ? undefined : signedIds)
   const readSignedIds = day === 'is in an open network' ? undefined : readIds

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { TableUnavailableError } from '../../../../src/core/consensus/price-rows.ts'
 import type { RawRow } from '../../../../src/db/write/raw-row.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { ANY_SIGNER_RULES } from '../../../../src/protocol/price-rules.ts'
+import { ANYONE, createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { InvalidRow } from '../../../../src/db/verify/validate-row.ts'
 import { TableAudit, type TableAuditOptions } from '../../../../src/db/verify/table-audit.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
@@ -36,7 +37,12 @@ function createInvalidRow(changes: Partial<RawRow> = {}): RawRow {
   return createValidRow({ price: '1.000000000000000000', ...changes })
 }
 
-function createAudit(t: TestContext, source: RowsInMemory, options: TableAuditOptions = {}, isBusy = () => false) {
+function createAudit(
+  t: TestContext,
+  source: RowsInMemory,
+  options: Partial<TableAuditOptions> = {},
+  isBusy = () => false,
+) {
   const clock = new ManualClock()
   const found: InvalidRow[] = []
   const logger = new RecordingLogger()
@@ -50,7 +56,7 @@ function createAudit(t: TestContext, source: RowsInMemory, options: TableAuditOp
       onInvalidRow: (invalidRow) => found.push(invalidRow),
       isBusy,
     },
-    options,
+    { expected: () => ANY_SIGNER_RULES, ...options },
   )
   t.after(async () => {
     await audit.stop()
@@ -236,7 +242,7 @@ describe('TableAudit', () => {
   it('verifies rows against the configured network and quorum', async (t) => {
     const source = new RowsInMemory()
     source.add(createValidRow())
-    const { audit, clock, codes } = createAudit(t, source, { expected: () => ({ minimumSigners: 4 }) })
+    const { audit, clock, codes } = createAudit(t, source, { expected: () => ({ signers: ANYONE, minimumSigners: 4 }) })
     audit.start()
     await clock.advance(MINUTE_MS)
     assert.deepEqual(codes(), ['below-threshold'])

@@ -7,7 +7,8 @@ import { InvalidDataError } from '../../../../src/lib/errors.ts'
 import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
 import { type RowProblemCode, rowToAttestation, findRowProblems } from '../../../../src/db/verify/validate-row.ts'
-import { createPriceRulesLookup } from '../../../../src/db/verify/trust-settings.ts'
+import { ANY_SIGNER_RULES } from '../../../../src/protocol/price-rules.ts'
+import { createTrust, trustVersions } from '../../../../src/protocol/proofs/trust.ts'
 import { attestFast, findProblemCodes, rawRow } from '../../../helpers/db/verify/raw-rows.ts'
 import {
   INTERVAL_MS,
@@ -44,7 +45,7 @@ function withHighS(signature: Hex): Hex {
 }
 
 function findProblemMessages(row: RawRow): string[] {
-  return findRowProblems(row, { curve: nobleSecp256k1 }).map(({ message }) => message)
+  return findRowProblems(row, { curve: nobleSecp256k1, expected: () => ANY_SIGNER_RULES }).map(({ message }) => message)
 }
 
 describe('findRowProblems: valid rows', () => {
@@ -56,7 +57,8 @@ describe('findRowProblems: valid rows', () => {
       attestFast(statement({ observedAt: 0, pair: 'A-1', source: 'x.y_z-1', network: '0' }), alice, dave),
     ]) {
       const row = rawRow(attestation)
-      for (const curve of [nobleSecp256k1, getSecp256k1().curve]) assert.deepEqual(findRowProblems(row, { curve }), [])
+      for (const curve of [nobleSecp256k1, getSecp256k1().curve])
+        assert.deepEqual(findRowProblems(row, { curve, expected: () => ANY_SIGNER_RULES }), [])
       const { price: value, round: statementRound, observedAt, pair, source, proposer, network } = attestation.statement
       const hash = hashTypedData({
         domain: { name: 'gossip-price', version: '1', salt: keccak256(stringToHex(network)) },
@@ -208,7 +210,10 @@ describe('findRowProblems reports a problem if', () => {
   }
 
   it('a value contains control characters, which are escaped in the message', () => {
-    const problems = findRowProblems({ ...sound, pair: '\u001b[2JETH\u202e', price: null }, { curve: nobleSecp256k1 })
+    const problems = findRowProblems(
+      { ...sound, pair: '\u001b[2JETH\u202e', price: null },
+      { curve: nobleSecp256k1, expected: () => ANY_SIGNER_RULES },
+    )
     const [ofPrice = '', ofPair = '', ...others] = problems.map(({ message }) => message)
     assert.match(ofPrice, /^price .*: NULL$/)
     assert.ok(ofPair.endsWith(String.raw`: "\u001b[2JETH\u{202e}"`), ofPair)
@@ -228,23 +233,21 @@ describe('findRowProblems reports a problem if', () => {
     const row = rawRow(ofMallory)
     const signers = [alice, bob, carol].map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
     assert.deepEqual(findProblemCodes(row), [])
-    assert.deepEqual(findProblemCodes(row, createPriceRulesLookup({ signers, minimumSigners: 2 })), [
+    assert.deepEqual(findProblemCodes(row, createTrust({ signers, minimumSigners: 2 }).getRules), [
       'signer-not-allowed',
       'below-threshold',
     ])
     const another = firstVersion([[alice, '']], { network: 'another' })
-    assert.deepEqual(findProblemCodes(row, createPriceRulesLookup({ versions: [another] })), [])
-    assert.deepEqual(findProblemCodes(sound, createPriceRulesLookup({ signers, minimumSigners: 3 })), [])
-    assert.deepEqual(findProblemCodes(sound, createPriceRulesLookup({ signers, minimumSigners: 4 })), [
-      'below-threshold',
-    ])
+    assert.deepEqual(findProblemCodes(row, createTrust(trustVersions([another])).getRules), [])
+    assert.deepEqual(findProblemCodes(sound, createTrust({ signers, minimumSigners: 3 }).getRules), [])
+    assert.deepEqual(findProblemCodes(sound, createTrust({ signers, minimumSigners: 4 }).getRules), ['below-threshold'])
     const retired = [{ address: alice.address, fromRound: undefined, toRound: round(1) }]
-    assert.deepEqual(findProblemCodes(sound, createPriceRulesLookup({ signers: retired })), [
+    assert.deepEqual(findProblemCodes(sound, createTrust({ signers: retired, minimumSigners: 1 }).getRules), [
       'signer-not-allowed',
       'below-threshold',
     ])
     const twice = withEntries((list) => [a, ...list], { signerCount: '4' })
-    assert.deepEqual(findProblemCodes(twice, createPriceRulesLookup({ minimumSigners: 4 })), [
+    assert.deepEqual(findProblemCodes(twice, createTrust({ signers: 'anyone', minimumSigners: 4 }).getRules), [
       'signer-order',
       'below-threshold',
     ])
@@ -252,9 +255,10 @@ describe('findRowProblems reports a problem if', () => {
 
   it("the table's interval differs from that of the network version", () => {
     const versions = [firstVersion([alice, bob, carol].map((signer) => [signer, '']))]
-    assert.deepEqual(findProblemCodes({ ...sound, intervalMs: '600001' }, createPriceRulesLookup({ versions })), [
-      'unknown-network',
-    ])
+    assert.deepEqual(
+      findProblemCodes({ ...sound, intervalMs: '600001' }, createTrust(trustVersions(versions)).getRules),
+      ['unknown-network'],
+    )
   })
 
   it('the pair or source differs from that of the network version, unless the row is older than all versions', () => {
@@ -265,7 +269,7 @@ describe('findRowProblems reports a problem if', () => {
       [round(ofRow + 1), []],
     ] as const) {
       const versions = [firstVersion(members, { firstRound, source: 'kraken' })]
-      assert.deepEqual(findProblemCodes(sound, createPriceRulesLookup({ versions })), codes)
+      assert.deepEqual(findProblemCodes(sound, createTrust(trustVersions(versions)).getRules), codes)
     }
   })
 })

@@ -3,7 +3,7 @@ import { describe, it, mock } from 'node:test'
 import { SignatureVerifier } from '../../../../src/core/gossip/signature-verifier.ts'
 import { type ConnectOptions, joinPeers } from '../../../../src/node/pipeline/peers.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
-import { type SignerEntry, createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { type SignerEntry, createConfiguredSigners } from '../../../../src/protocol/signer-set.ts'
 import { type Round, getRoundAt } from '../../../../src/protocol/statement.ts'
 import { silentTopic } from '../../../helpers/core/silent-topic.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -17,7 +17,7 @@ const ALICE_UNTIL_NEXT_ROUND = { address: alice.address, fromRound: undefined, t
 /** Joins a network without connections, in which alice has claimed the peer `alice`. */
 async function join(signerEntries: readonly SignerEntry[]) {
   const clock = new ManualClock({ wallMs: OBSERVED_AT })
-  const settings = createFixedSettings({ ...LOCAL_SETTINGS.at(ROUND), signers: createSignerSet(signerEntries) })
+  const settings = createFixedSettings({ ...LOCAL_SETTINGS.at(ROUND), signers: createConfiguredSigners(signerEntries) })
   const verifier = new SignatureVerifier({ curve: testCurve, yieldToEventLoop: () => Promise.resolve() })
   const context = { verifier, clock, settings, logger: new RecordingLogger(), counters: new RecordingCounters() }
   const network = {

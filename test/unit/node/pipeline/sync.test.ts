@@ -12,7 +12,7 @@ import { encodeSyncRequest } from '../../../../src/p2p/sync/sync-messages.ts'
 import type { UtcDay } from '../../../../src/protocol/history.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createRowRules } from '../../../../src/protocol/row-validity.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { ANYONE } from '../../../../src/protocol/signer-set.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import { SETTINGS, decodeResponse, createTestSync } from '../../../helpers/p2p/test-sync.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
@@ -22,7 +22,7 @@ const DAYS = encodeSyncRequest({ kind: 'days', range: { fromDay: 0 as UtcDay, un
 /** Creates a node with one peer and returns how it responds to a history request and whether it sends one. */
 async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; readonly historyMs: number }) {
   const { engine, clock, counters, logger, scores, inbox, streams, table } = createTestSync()
-  const settings = open ? { ...SETTINGS, signers: createSignerSet([]) } : SETTINGS
+  const settings = open ? { ...SETTINGS, signers: ANYONE } : SETTINGS
   const serving: RequestHandler[] = []
   const components = { ...noopMetrics, clock, random: () => 0, counters, logger, onFatal: assert.fail }
   const verifier = new SignatureVerifier({ curve: createKeyedHashCurve(), yieldToEventLoop: () => Promise.resolve() })

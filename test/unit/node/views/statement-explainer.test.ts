@@ -12,7 +12,7 @@ import { measureGossipNode, measureStatements } from '../../../../src/node/monit
 import { StatementExplainer } from '../../../../src/node/views/statement-explainer.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { ANYONE } from '../../../../src/protocol/signer-set.ts'
 import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { createSettingsByRound } from '../../../../src/protocol/members/version-chain.ts'
 import { createMetrics } from '../../../../src/node/monitoring/metrics/metrics.ts'
@@ -376,7 +376,7 @@ describe('StatementExplainer and statement metrics', () => {
   })
 
   it('reports recently seen signers as missing in an open network', () => {
-    const { receive, getExplanation, set, clock } = createExplained({ ...SETTINGS, signers: createSignerSet([]) })
+    const { receive, getExplanation, set, clock } = createExplained({ ...SETTINGS, signers: ANYONE })
     set(bob, { connection: 'none', lostTime: formatApiTime(clock.now().wallMs) })
     set(carol, { state: 'gone', heardAgoMs: 3_600_001 })
     receive(alice)

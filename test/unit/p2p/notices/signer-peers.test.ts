@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { type PeerClaim, SignerPeers } from '../../../../src/p2p/notices/signer-peers.ts'
 import { MAX_STATUS_AHEAD_MS } from '../../../../src/p2p/notices/status-receiver.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { createConfiguredSigners } from '../../../../src/protocol/signer-set.ts'
 import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { LOCAL_SETTINGS } from '../../../helpers/p2p/test-notices.ts'
@@ -27,7 +27,7 @@ class ClaimStore {
 function createSignerPeers({ savedClaims = new ClaimStore(), listed = [alice, bob] } = {}) {
   const entries = listed.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
   const defaults = LOCAL_SETTINGS.at(getRoundAt(OBSERVED_AT, INTERVAL_MS))
-  const settings = createFixedSettings({ ...defaults, signers: createSignerSet(entries) })
+  const settings = createFixedSettings({ ...defaults, signers: createConfiguredSigners(entries) })
   const logger = new RecordingLogger()
   const clock = new ManualClock({ wallMs: OBSERVED_AT })
   return { peers: new SignerPeers({ clock, logger, settings, savedClaims }), savedClaims, logger }

@@ -14,7 +14,7 @@ import {
 } from '../../../../src/core/gossip/validation-result.ts'
 import { encodeStatusMessage } from '../../../../src/p2p/notices/status-message.ts'
 import { type NetworkSettings, createFixedSettings } from '../../../../src/protocol/network.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { createConfiguredSigners } from '../../../../src/protocol/signer-set.ts'
 import type { NodeReport, NodeStatus } from '../../../../src/protocol/status.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import { SETTINGS, signStatus } from '../../../helpers/p2p/test-notices.ts'
@@ -37,7 +37,7 @@ function createReceiver(signers: readonly TestSigner[]) {
   const isConnected = (peerId: string): boolean => connected.has(peerId)
   const { scores, clock, counters, logger } = createTestScores({ getPeerSigners: (id) => directory.getSigners(id) })
   const entries = signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
-  const settings: NetworkSettings = { ...SETTINGS, signers: createSignerSet(entries) }
+  const settings: NetworkSettings = { ...SETTINGS, signers: createConfiguredSigners(entries) }
   const directory = new NodeDirectory(
     { clock },
     { open: false, isConnected: signers.length === 0 ? isConnected : undefined },

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { getRequestIntervalMs } from '../../../../src/core/consensus/honest-range.ts'
 import { MAX_BYTES_PER_POLL, MissingProposals } from '../../../../src/p2p/sync/missing-proposals.ts'
 import { MAX_PENDING_PER_PAGE, SYNC_PROTOCOL } from '../../../../src/p2p/sync/sync-messages.ts'
-import { createSignerSet } from '../../../../src/protocol/signer-set.ts'
+import { ANYONE, createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../../../src/protocol/statement.ts'
 import { attestFake } from '../../../helpers/core/test-engine.ts'
 import { encodeMessage, pad } from '../../../helpers/core/test-inbox.ts'
@@ -37,7 +37,7 @@ function createNode({ signers = [alice, bob, carol], isOpen = false } = {}) {
   const missing = new MissingProposals({
     ...here.pending,
     logger: here.logger,
-    settings: { ...SETTINGS, signers: createSignerSet(isOpen ? [] : entries) },
+    settings: { ...SETTINGS, signers: isOpen ? ANYONE : createSignerSet(entries) },
     pool: here.engine.pool,
     inbox: here.inbox,
     findPeer: (signer) => signer,

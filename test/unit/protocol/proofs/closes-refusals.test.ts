@@ -64,7 +64,7 @@ function withoutClose({ signed, entry }: SignedClose, others: readonly PriceStat
 /** What a proof shows to a reader who trusts only alice. */
 function judge(proof: ClosesProof): readonly string[] {
   const signers = createSignerSet([{ address: alice.address, fromRound: undefined, toRound: undefined }])
-  return evaluatePriceList(verifyClosesProof(proof), () => ({ signers })).results
+  return evaluatePriceList(verifyClosesProof(proof), () => ({ signers, minimumSigners: 1 })).results
 }
 
 function assertRefused(proof: ClosesProof): void {

@@ -78,7 +78,7 @@ function createProof(moment: MomentProof, ...days: readonly SignedRounds[]): Mom
 function judge(proof: MomentsProof): string {
   const list = verifyMomentsProof(proof)
   const signers = createSignerSet([{ address: alice.address, fromRound: undefined, toRound: undefined }])
-  const { results } = evaluatePriceList(list, () => ({ signers }))
+  const { results } = evaluatePriceList(list, () => ({ signers, minimumSigners: 1 }))
   return `${list.prices[0]?.texts[1]} ${results[0]}`
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { InvalidDataError } from '../../../../src/lib/errors.ts'
+import { ANY_SIGNER_RULES } from '../../../../src/protocol/price-rules.ts'
 import { createSignerSet, parseSignerEntry } from '../../../../src/protocol/signer-set.ts'
 import { type Attestation, listSignatures } from '../../../../src/protocol/statement.ts'
 import { type PriceVerdict, evaluatePrice, verifySignedPrice } from '../../../../src/protocol/proofs/verify-price.ts'
@@ -73,10 +74,11 @@ describe('a price', () => {
   })
 
   it('is checked against the signers of its round and the newest signers when the membership changes', () => {
-    const [former, present] = [FORMER, PRESENT].map((signers) => {
-      return createSignerSet(signers.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined })))
-    })
-    const getRulesAt = (at: number) => ({ signers: at < round + 1_000 ? former : present, minimumSigners: 3 })
+    const getRulesAt = (at: number) => {
+      const members = at < round + 1_000 ? FORMER : PRESENT
+      const entries = members.map(({ address }) => ({ address, fromRound: undefined, toRound: undefined }))
+      return { signers: createSignerSet(entries), minimumSigners: 3 }
+    }
     const judgeByVersions = (signedDay?: unknown): PriceVerdict => evaluatePrice(read(signedDay), getRulesAt)
     assert.equal(judgeByVersions(proveByDay(price)).role, undefined)
     assert.equal(judgeByVersions(proveByDay(price, { laterSigners: PRESENT })).role, 'price')
@@ -102,7 +104,7 @@ describe('a price', () => {
 
   it('must follow the other rules of its round, even if a record contains it', () => {
     const signed = read(proveByDay(price, { laterSigners: PRESENT }))
-    const verdict = evaluatePrice(signed, () => ({ intervalMs: 60_000 }))
+    const verdict = evaluatePrice(signed, () => ({ ...ANY_SIGNER_RULES, intervalMs: 60_000 }))
     assert.equal(verdict.problem?.code, 'wrong-round')
   })
 })

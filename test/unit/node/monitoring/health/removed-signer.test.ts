@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { unwrap } from '../../../../../src/lib/result.ts'
 import { describeRemoval } from '../../../../../src/node/monitoring/health/removed-signer.ts'
-import { createSignerSet, parseSignerEntry } from '../../../../../src/protocol/signer-set.ts'
+import { createConfiguredSigners, parseSignerEntry } from '../../../../../src/protocol/signer-set.ts'
 import type { Round } from '../../../../../src/protocol/statement.ts'
 import { alice, bob } from '../../../../helpers/protocol/statements.ts'
 
 /** Whether Alice's node counts as removed in round 100. */
 function isRemoved(entries: readonly string[], { hasSigned = false } = {}): boolean {
-  const signers = createSignerSet(entries.map((entry) => unwrap(parseSignerEntry(entry))))
+  const signers = createConfiguredSigners(entries.map((entry) => unwrap(parseSignerEntry(entry))))
   const settings = { signers, intervalMs: 600_000 }
   return describeRemoval(settings, { address: alice.address, hasSigned }, 100 as Round) !== undefined
 }

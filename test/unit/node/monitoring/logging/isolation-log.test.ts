@@ -3,14 +3,14 @@ import { describe, it } from 'node:test'
 import { scheduleIsolationLog } from '../../../../../src/node/monitoring/logging/isolation-log.ts'
 import type { ReachProblem } from '../../../../../src/node/monitoring/reachability.ts'
 import { type NetworkSettings, createFixedSettings } from '../../../../../src/protocol/network.ts'
-import { createSignerSet } from '../../../../../src/protocol/signer-set.ts'
+import { ANYONE } from '../../../../../src/protocol/signer-set.ts'
 import { createSettings } from '../../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../../helpers/manual-clock.ts'
 import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../../helpers/recorders.ts'
 
 const WITH_SIGNERS = createSettings([alice, bob, carol])
-const OPEN = { ...WITH_SIGNERS, signers: createSignerSet([]) }
+const OPEN = { ...WITH_SIGNERS, signers: ANYONE }
 const ISOLATED = { about: 'isolated', reason: 'it has no peer', isIsolated: true }
 
 /** Returns the levels of the lines that a node logs in its first minute. It is isolated at first, and has `laterProblem` after 20 s. */

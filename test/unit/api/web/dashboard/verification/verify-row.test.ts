@@ -11,6 +11,7 @@ import {
   verifyRow,
 } from '../../../../../../src/api/web/dashboard/verification/verify-row.ts'
 import { type Price, formatPrice } from '../../../../../../src/protocol/price.ts'
+import { ANYONE } from '../../../../../../src/protocol/signer-set.ts'
 import type { Round } from '../../../../../../src/protocol/statement.ts'
 
 import { toSignedVersionJson } from '../../../../../../src/protocol/members/version-json.ts'
@@ -69,7 +70,7 @@ describe('row verification in the browser', () => {
     const kept = validRow.proof.signatures.filter(({ signer }) => signer === validRow.proposer)
     assert.deepEqual(verify(withSignatures(kept), settings), { signers: [validRow.proposer], unmetQuorum: 3 })
     assertInvalid(
-      verifyRow(withSignatures(kept), () => ({ minimumSigners: 3 })),
+      verifyRow(withSignatures(kept), () => ({ signers: ANYONE, minimumSigners: 3 })),
       /^It is signed by 1 trusted signer, but needs 3\.$/,
     )
   })
