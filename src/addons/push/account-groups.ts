@@ -1,67 +1,63 @@
-import { ChainClient, ChainError } from '../../core/sources/chain/chain-client.ts'
+import { ChainClient } from '../../core/sources/chain/chain-client.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
+import { formatList } from '../../lib/text.ts'
+import type { Address } from '../../protocol/address.ts'
 import type { Payer } from './account.ts'
 import { Chain } from './chain.ts'
 
-/** The feeds that one key pays for on one chain. They use the same sequence of nonces, so they have to take turns. */
-interface AccountGroup<Feed> {
+interface PaidFeed extends Payer {
+  readonly feed: Address
+}
+
+/** The feeds that one key pays for through the same RPC endpoints. They use one sequence of nonces, so they take turns. */
+interface AccountGroup<Feed = PaidFeed> {
   readonly key: Payer['key']
-  /** Uses the RPC endpoints of all of the feeds. */
   readonly chain: Chain
   readonly feeds: readonly Feed[]
 }
 
-/** Groups feeds by key and chain. If the options don't show whether a key's feeds share a chain, their endpoints are queried. */
-export async function groupByAccount<Feed extends Payer>(
+/**
+ * Groups feeds by key, chain id and RPC endpoints, and warns about groups that may compete for nonces.
+ *
+ * Feeds with different endpoints are never merged. One of the endpoints may be private, and forks and development chains
+ * can have the same chain id without being the same chain.
+ */
+export function groupByAccount<Feed extends PaidFeed>(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
   allFeeds: readonly Feed[],
-): Promise<readonly AccountGroup<Feed>[]> {
+): readonly AccountGroup<Feed>[] {
   // Accounts that use the same RPC endpoint share its client, and thereby its rate limit.
   const clientsByUrl = new Map<string, ChainClient>()
-
-  function createGroups(ungrouped: readonly Feed[]): readonly AccountGroup<Feed>[] {
-    return Array.from(Map.groupBy(ungrouped, getGroupId).values(), (feeds) => {
-      const { key, chainId } = feeds[0] as Feed
-      const clients = feeds
-        .flatMap(({ rpc }) => rpc)
-        .map((url) => getOrInsert(clientsByUrl, url.reveal(), () => new ChainClient(url, clock, { logger })))
-      return { key, feeds, chain: new Chain(clock, [...new Set(clients)], chainId) }
-    })
-  }
-
-  const groups = createGroups(allFeeds)
-  const identifiedFeeds = await Promise.all(
-    groups.map(async (group) => {
-      const isKeyShared = groups.some((other) => other !== group && other.key.address === group.key.address)
-      const isChainKnown = group.feeds[0]?.chainId !== undefined
-      return isKeyShared && !isChainKnown ? fillInChainId(group, logger) : group.feeds
-    }),
-  )
-  return createGroups(identifiedFeeds.flat())
-}
-
-/** Without a chain id, only feeds with the same endpoints are known to be on the same chain. */
-function getGroupId({ key, chainId, rpc }: Payer): string {
-  const urls = rpc.map((url) => url.reveal()).toSorted()
-  return `${key.address} ${chainId ?? urls.join(' ')}`
-}
-
-/** Returns a group's feeds with the chain id that their endpoints report, or unchanged if no endpoint responds. */
-async function fillInChainId<Feed extends Payer>(
-  { key, chain, feeds }: AccountGroup<Feed>,
-  logger: Logger,
-): Promise<readonly Feed[]> {
-  try {
-    await chain.fetchNewestBlock()
-    return feeds.map((feed) => ({ ...feed, chainId: chain.id }))
-  } catch (error) {
-    if (!(error instanceof ChainError)) throw error
-    logger.warn(
-      `cannot tell whether the feeds that share the key ${key.address} are on the same chain: ${error.message}. If they are, ` +
-        "they may replace each other's transactions. Set chain-id for each feed in --feeds, and restart",
+  const groups: AccountGroup<Feed>[] = []
+  for (const feeds of Map.groupBy(allFeeds, getGroupId).values()) {
+    const { key, chainId, rpc } = feeds[0] as Feed
+    const clients = rpc.map((url) =>
+      getOrInsert(clientsByUrl, url.reveal(), () => new ChainClient(url, clock, { logger })),
     )
-    return feeds
+    const group = { key, feeds, chain: new Chain(clock, clients, chainId) }
+    // This runs in the background, so that an endpoint that is down doesn't delay the other feeds.
+    for (const earlier of groups) void warnIfCompeting(logger, earlier, group)
+    groups.push(group)
   }
+  return groups
+}
+
+function getGroupId({ key, chainId, rpc }: Payer): string {
+  const urls = new Set(rpc.map((url) => url.reveal()).toSorted())
+  return [key.address, chainId, ...urls].join(' ')
+}
+
+async function warnIfCompeting(logger: Logger, first: AccountGroup, second: AccountGroup): Promise<void> {
+  if (first.key.address !== second.key.address) return
+  const [chainId, secondChainId] = await Promise.all([first.chain.waitForId(), second.chain.waitForId()])
+  if (chainId !== secondChainId) return
+
+  const addresses = [...first.feeds, ...second.feeds].map(({ feed }) => feed)
+  logger.warn(
+    `the feeds ${formatList(addresses, Infinity)} share the key ${first.key.address} on chain ${chainId}, but cannot take turns, ` +
+      'because their rpc lists or chain-id fields differ. They may use the same nonce, which delays prices. ' +
+      'In --feeds, give them the same rpc list and chain-id, or separate keys',
+  )
 }

@@ -348,7 +348,8 @@ export class Account<Request extends TransactionRequest = TransactionRequest> {
     const isReplacing = this.#foreignTransaction?.nonce === nonce || /replace/i.test(this.nonceConflict ?? '')
     if (!isReplacing) return
     this.#warning =
-      `trying to replace a pending transaction of ${this.address} (nonce ${nonce}) that this process did not send. ` +
+      `trying to replace a pending transaction of ${this.address} (nonce ${nonce}), ` +
+      'which comes from another program, an earlier run, or a feed with another rpc list. ' +
       'If you sent it, check whether it was executed. If it was not, send it again while no other program uses this key'
   }
 

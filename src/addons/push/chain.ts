@@ -55,6 +55,7 @@ export class Chain {
   readonly #clock: Clock
   readonly #endpoints: readonly Endpoint[]
   #chainId: bigint | undefined
+  readonly #chainIdFound = Promise.withResolvers<bigint>()
   /** The endpoint that serves reads. */
   #activeEndpoint: Endpoint | undefined
   #newestBlock: Block | undefined
@@ -74,6 +75,11 @@ export class Chain {
     return this.#chainId
   }
 
+  /** Resolves as soon as the chain id is known. It sends no request. */
+  async waitForId(): Promise<bigint> {
+    return this.#chainId ?? this.#chainIdFound.promise
+  }
+
   get traits(): ChainTraits {
     return getChainTraits(this.id)
   }
@@ -82,6 +88,7 @@ export class Chain {
   async fetchNewestBlock(): Promise<Block> {
     await this.#waitForResponses(this.#endpoints.map(pollEndpoint))
     this.#chainId ??= this.#endpoints.find(({ chainId }) => chainId !== undefined)?.chainId
+    if (this.#chainId !== undefined) this.#chainIdFound.resolve(this.#chainId)
     const nowMs = this.#clock.now().monoMs
 
     const endpoint = this.#selectEndpoint(nowMs)

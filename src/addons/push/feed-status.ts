@@ -165,7 +165,7 @@ export class FeedStatus {
     }
     if (outcome === 'displaced') {
       logger.warn(
-        'another process sent a transaction with the same key and nonce: use a separate key for each process',
+        'another process, or a feed with another rpc list, sent a transaction with the same key and nonce: give each its own key',
         { round },
       )
       return

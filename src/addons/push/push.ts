@@ -33,14 +33,14 @@ interface FeedGroup {
 /**
  * Keeps feeds up to date until it is stopped. A feed is a smart contract that stores the network's newest price.
  *
- * Feeds that share a key and a chain take turns, because an account has only one pending transaction at a time. All other
+ * Feeds that share a key and RPC endpoints take turns, because an account has only one pending transaction at a time. All other
  * feeds are independent of each other. `onFatal` is called after an unexpected error, or if the options of every feed are unusable.
  */
 export async function startPush(
   { logger, onFatal }: { readonly logger: Logger; readonly onFatal: (error: Error) => void },
   { feeds, address }: PushOptions,
 ): Promise<{ readonly url: string | undefined; stop(): Promise<void> }> {
-  const groups = await createFeedGroups(feeds, logger)
+  const groups = createFeedGroups(feeds, logger)
   const allPushers = groups.flatMap(({ pushers }) => pushers)
   const server = address && (await startHealthServer(allPushers, address))
 
@@ -62,11 +62,11 @@ export async function startPush(
   }
 }
 
-/** Creates one account for each combination of key and chain, and one pusher for each feed. */
-async function createFeedGroups(feeds: PushOptions['feeds'], logger: Logger): Promise<readonly FeedGroup[]> {
+/** Creates one account for each combination of key, chain and RPC endpoints, and one pusher for each feed. */
+function createFeedGroups(feeds: PushOptions['feeds'], logger: Logger): readonly FeedGroup[] {
   const clock = systemClock
   const groups: FeedGroup[] = []
-  for (const { key, chain, feeds: accountFeeds } of await groupByAccount({ clock, logger }, feeds)) {
+  for (const { key, chain, feeds: accountFeeds } of groupByAccount({ clock, logger }, feeds)) {
     const account = new Account<FeedPush>({ clock, chain }, key)
     const components = { clock, chain, account, latestPrice, fetchVersions, requestNode }
     const pushers = accountFeeds.map(

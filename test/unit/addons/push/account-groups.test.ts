@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { groupByAccount } from '../../../../src/addons/push/account-groups.ts'
 import type { Payer } from '../../../../src/addons/push/account.ts'
 import { systemClock } from '../../../../src/lib/clock.ts'
 import { SecretValue } from '../../../../src/lib/secrets/secret-value.ts'
+import type { Address } from '../../../../src/protocol/address.ts'
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
-/** Any other endpoint is down. */
 const CHAIN_IDS: Readonly<Record<string, string>> = {
   'a.invalid': '0x1',
   'b.invalid': '0x1',
@@ -19,35 +20,44 @@ function createFeed(endpoints: readonly string[], options: Partial<Payer> = {}):
   return { key: alice, chainId: undefined, rpc, ...options }
 }
 
-async function group(t: TestContext, ...allFeeds: readonly Payer[]) {
-  const { mock } = t.mock.method(globalThis, 'fetch', async (url: string, { body }: { readonly body: string }) => {
-    const chainId = CHAIN_IDS[new URL(url).host]
-    if (chainId === undefined) return new Response('', { status: 503 })
+/** Groups feeds, whose addresses are 0xfeed0, 0xfeed1 and so on. Each group then polls its chain and sends a transaction. */
+async function group(t: TestContext, ...payers: readonly Payer[]) {
+  const contactedHosts = new Set<string>()
+  t.mock.method(globalThis, 'fetch', async (url: string, { body }: { readonly body: string }) => {
+    const { host } = new URL(url)
+    contactedHosts.add(host)
     const { id, method } = JSON.parse(body)
     const block = { number: '0x1', timestamp: '0x1', baseFeePerGas: '0x1' }
-    return Response.json({ id, result: method === 'eth_chainId' ? chainId : block })
+    return Response.json({ id, result: method === 'eth_chainId' ? CHAIN_IDS[host] : block })
   })
   const logger = new RecordingLogger()
   const clock = { ...systemClock, sleep: () => Promise.resolve() }
-  const groups = await groupByAccount({ clock, logger }, allFeeds)
-  return {
-    groups,
-    sizes: groups.map(({ feeds }) => feeds.length),
-    warnings: logger.at('warn'),
-    requests: mock.callCount(),
+  const allFeeds = payers.map((payer, index) => ({ ...payer, feed: `0xfeed${index}` as Address }))
+  const groups = groupByAccount({ clock, logger }, allFeeds)
+  await setImmediate()
+  const warningsBeforePoll = logger.at('warn')
+
+  const hosts: string[][] = []
+  for (const { chain } of groups) {
+    contactedHosts.clear()
+    await chain.fetchNewestBlock()
+    await chain.broadcast('0x')
+    hosts.push([...contactedHosts])
   }
+  return { sizes: groups.map(({ feeds }) => feeds.length), hosts, warningsBeforePoll, warnings: logger.at('warn') }
 }
 
 describe('groupByAccount', () => {
-  it('gives feeds with the same key and chain one account, which uses the endpoints of all of them', async (t) => {
-    const { groups, sizes, warnings } = await group(
-      t,
-      createFeed(['down'], { chainId: 1n }),
-      createFeed(['a']),
-      createFeed(['b']),
-    )
-    assert.deepEqual([sizes, warnings], [[3], []])
-    assert.equal((await groups[0]?.chain.fetchNewestBlock())?.number, 1)
+  it("never uses another feed's endpoints, and warns about feeds that can't take turns", async (t) => {
+    const { hosts, warnings } = await group(t, createFeed(['a']), createFeed(['b'], { chainId: 1n }))
+    assert.deepEqual(hosts, [['a.invalid'], ['b.invalid']])
+    assert.deepEqual(warnings.join().match(/0xfeed\d/g), ['0xfeed0', '0xfeed1'])
+  })
+
+  it('warns before any endpoint has responded if the feeds specify their chain', async (t) => {
+    const onEthereum = { chainId: 1n }
+    const { warningsBeforePoll } = await group(t, createFeed(['a'], onEthereum), createFeed(['a', 'b'], onEthereum))
+    assert.equal(warningsBeforePoll.length, 1)
   })
 
   it('keeps other keys and other chains apart', async (t) => {
@@ -60,14 +70,8 @@ describe('groupByAccount', () => {
     assert.deepEqual([sizes, warnings], [[1, 1, 1], []])
   })
 
-  it('sends no request for feeds with the same endpoints', async (t) => {
-    const { sizes, requests } = await group(t, createFeed(['a', 'b']), createFeed(['b', 'a']))
-    assert.deepEqual([sizes, requests], [[2], 0])
-  })
-
-  it("warns if it can't determine the chain of a feed that shares its key", async (t) => {
-    const { sizes, warnings } = await group(t, createFeed(['a']), createFeed(['down']))
-    assert.deepEqual(sizes, [1, 1])
-    assert.match(warnings.join(), /down\.invalid.*chain-id/)
+  it('ignores the order of the endpoints, and duplicates', async (t) => {
+    const { sizes, warnings } = await group(t, createFeed(['a', 'b']), createFeed(['b', 'a', 'b']))
+    assert.deepEqual([sizes, warnings], [[2], []])
   })
 })
