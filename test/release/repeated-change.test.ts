@@ -30,8 +30,8 @@ import { defer } from '../helpers/defer.ts'
 import { type TestSigner, alice, testSigners } from '../helpers/protocol/statements.ts'
 import { until } from '../helpers/until.ts'
 
-/** Release 1.11.0, the last one that adopts a forged repeat. */
-const DECEIVABLE_RELEASE = '28a5b51b'
+/** The last release that adopts a forged repeat. */
+const DECEIVABLE_RELEASE = '1.11.0'
 const FALSE_PRICE = '9999'
 const ROUNDS_PER_SIMULATED_DAY = 60
 const DELETE_SCRIPT = fileURLToPath(new URL('../../sql/delete-invalid-rows.sql', import.meta.url))
