@@ -12,6 +12,8 @@ const ReportSchema = v.object({
   vulnerabilities: v.record(v.string(), v.object({ via: v.array(v.union([v.string(), AdvisorySchema])) })),
 })
 
+type Advisory = v.InferOutput<typeof AdvisorySchema>
+
 interface Finding {
   readonly status: 'accepted' | 'obsolete' | 'failed'
   readonly message: string
@@ -19,7 +21,7 @@ interface Finding {
 
 /**
  * @param reasons - why each advisory is accepted, by its GHSA id. npm's report has no CVE numbers, so an advisory whose
- *   id we don't know is listed by its package's name. That entry applies only while the package has no second advisory.
+ *   id we don't know is listed as `PACKAGE: PART OF THE TITLE`. An entry that matches several advisories accepts none.
  */
 export function judgeAuditReport(output: string, reasons: Readonly<Record<string, string>>): readonly Finding[] {
   const report = v.safeParse(ReportSchema, tryParseJson(output))
@@ -30,15 +32,17 @@ export function judgeAuditReport(output: string, reasons: Readonly<Record<string
   const advisories = Object.values(report.output.vulnerabilities)
     .flatMap(({ via }) => via)
     .filter((cause) => typeof cause !== 'string')
-  const unusedIds = new Set(Object.keys(reasons))
+  const reasonsByUrl = new Map<string, string>()
+  const unusedIds: string[] = []
+  for (const [id, reason] of Object.entries(reasons)) {
+    const [match, ...otherMatches] = advisories.filter((advisory) => matchesEntry(advisory, id))
+    if (match === undefined) unusedIds.push(id)
+    else if (otherMatches.every(({ url }) => url === match.url)) reasonsByUrl.set(match.url, reason.trim())
+  }
+
   const findings: Finding[] = []
   for (const { name, title, url } of advisories) {
-    const id = /GHSA[\w-]+$/.exec(url)?.[0] ?? url
-    unusedIds.delete(id)
-    unusedIds.delete(name)
-    const isOnlyAdvisoryOfPackage = advisories.every((other) => other.name !== name || other.url === url)
-    const packageReason = isOnlyAdvisoryOfPackage ? reasons[name] : undefined
-    const reason = (reasons[id] ?? packageReason)?.trim()
+    const reason = reasonsByUrl.get(url)
     if (reason) {
       findings.push({ status: 'accepted', message: `${name}: ${title} (${url}): ${reason}` })
     } else {
@@ -50,6 +54,12 @@ export function judgeAuditReport(output: string, reasons: Readonly<Record<string
     findings.push({ status: 'obsolete', message: `${id}: remove it from .ci/accepted-advisories.json` })
   }
   return findings
+}
+
+function matchesEntry({ name, title, url }: Advisory, id: string): boolean {
+  const packagePrefix = `${name}: `
+  if (!id.startsWith(packagePrefix)) return url.endsWith(`/${id}`)
+  return title.toLowerCase().includes(id.slice(packagePrefix.length).toLowerCase())
 }
 
 if (import.meta.main) {

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { describe, it } from 'node:test'
 import acceptedAdvisories from '../../../.ci/accepted-advisories.json' with { type: 'json' }
-import manifest from '../../../package.json' with { type: 'json' }
 import { judgeAuditReport } from '../../../scripts/audit-report.ts'
 import { ROOT } from '../../helpers/documents.ts'
 
@@ -18,8 +17,16 @@ function createReport(...ids: string[]): string {
   })
 }
 
-function judge(output: string, reason = 'never loaded', key = KNOWN): string[] {
-  return judgeAuditReport(output, { [key]: reason }).map(({ status }) => status)
+function judge(output: string, reason = 'never loaded'): string[] {
+  return judgeAuditReport(output, { [KNOWN]: reason }).map(({ status }) => status)
+}
+
+/** Judges a report in which a package has advisories with these titles, using the project's accepted advisories. */
+function judgeTitles(name: string, ...titles: string[]): string[] {
+  const via = titles.map((title, index) => ({ name, title, url: `https://github.com/advisories/${UNKNOWN}${index}` }))
+  const report = JSON.stringify({ auditReportVersion: 2, vulnerabilities: { [name]: { via } } })
+  const statuses = judgeAuditReport(report, acceptedAdvisories).map(({ status }) => status)
+  return statuses.filter((status) => status !== 'obsolete')
 }
 
 describe('the audit of the dependencies', () => {
@@ -38,15 +45,14 @@ describe('the audit of the dependencies', () => {
     assert.match(stdout, new RegExp(`^failed: .*${UNKNOWN}`, 'm'))
   })
 
-  it("accepts an advisory by its package's name only while the package has no other", () => {
-    assert.deepEqual(judge(createReport(KNOWN), 'never loaded', 'elliptic'), ['accepted'])
-    assert.deepEqual(judge(createReport(KNOWN, UNKNOWN), 'never loaded', 'elliptic'), ['failed', 'failed'])
-    assert.deepEqual(judge(createReport(KNOWN), 'never loaded', 'secp256k1'), ['failed', 'obsolete'])
-  })
-
-  it('has no entry for kad-dht once it is updated, which would accept an advisory of the new version', () => {
+  it('accepts one advisory for kad-dht by its title, and fails for any other, even if that is the only one', () => {
     const name = '@libp2p/kad-dht'
-    assert.ok(manifest.dependencies[name] === '16.4.5' || !(name in acceptedAdvisories))
+    const title = `${name} through 16.4.11 Record Validation Bypass via Prototype Namespaces`
+    assert.deepEqual(judgeTitles(name, title), ['accepted'])
+    assert.deepEqual(judgeTitles(name, 'Another flaw'), ['failed'])
+    assert.deepEqual(judgeTitles(name, title, 'Another flaw'), ['accepted', 'failed'])
+    assert.deepEqual(judgeTitles(name, title, `Incomplete fix for ${title}`), ['failed', 'failed'])
+    assert.deepEqual(judgeTitles('libp2p', title), ['failed'])
   })
 
   it('fails without a report', () => {
