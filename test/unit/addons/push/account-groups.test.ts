@@ -32,7 +32,7 @@ async function group(t: TestContext, ...payers: readonly Payer[]) {
   })
   const logger = new RecordingLogger()
   const clock = { ...systemClock, sleep: () => Promise.resolve() }
-  const allFeeds = payers.map((payer, index) => ({ ...payer, feed: `0xfeed${index}` as Address }))
+  const allFeeds = Array.from(payers, (payer, index) => ({ ...payer, feed: `0xfeed${index}` as Address }))
   const groups = groupByAccount({ clock, logger }, allFeeds)
   await setImmediate()
   const warningsBeforePoll = logger.at('warn')
