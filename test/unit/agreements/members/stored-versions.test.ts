@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { StoredVersions } from '../../../../src/agreements/members/stored-versions.ts'
+import { DAY_MS } from '../../../../src/lib/time.ts'
 import type { SignedVersion, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import { TEST_CHAIN, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
@@ -76,6 +77,22 @@ describe('the versions in the database', () => {
     await clock.advance(600_000)
     await versions.handle(COMMITTED)
     assert.deepEqual(getIds(), [first.id, second.id])
+  })
+
+  it('are no conflict if they only repeat a change that the node knows, and do not hide the next change', async () => {
+    const roundsPerDay = DAY_MS / first.version.interval
+    const startOn = (day: number, number: number) =>
+      nextVersion(first, { quietPeriod: 5_000, firstRound: day * roundsPerDay, number }, MEMBERS)
+    const original = startOn(10, 2)
+    const stored = [startOn(5, 3), startOn(15, 4)]
+    const { versions, getIds } = open([first, original], stored)
+    await versions.handle(OPENED)
+    assert.deepEqual([versions.getConflict(), getIds()], [undefined, [first.id, original.id]])
+
+    const next = nextVersion(original, { quietPeriod: 6_000, firstRound: 20 * roundsPerDay }, MEMBERS)
+    stored.push(next)
+    await versions.handle(OPENED)
+    assert.equal(getIds().at(-1), next.id)
   })
 
   it('are a conflict if they contradict each other, until a peer supplies one of them', async () => {
