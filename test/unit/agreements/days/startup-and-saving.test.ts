@@ -101,6 +101,16 @@ describe('a complete record', () => {
     })
   }
 
+  it('is not listed by the API while it waits, because its files are read from the table', async () => {
+    const { clock, driver, send } = await start({ stored: [createRecord(2)] })
+    const getListedDays = () => driver.getPublishedDays().map(({ record }) => record.day)
+    await send({ complete: [toStoredDayJson(createRecord(1))] })
+    await clock.advance(2_000)
+    assert.deepEqual(getListedDays(), [TODAY - 2])
+    await clock.advance(1_000)
+    assert.deepEqual(getListedDays(), [TODAY - 2, TODAY - 1])
+  })
+
   it('does not wait if the node is catching up', async () => {
     const { clock, table, send } = await start()
     await send({ complete: [createRecord(1), createRecord(2)].map(toStoredDayJson) })
