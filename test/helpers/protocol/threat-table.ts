@@ -40,7 +40,7 @@ const REQUIREMENTS = {
     canSignDays(keys, old) && exceedsShare(selectMembers(keys, old), current, 1 / 3),
   'more than half of each list': (keys, { old, current }) =>
     canApproveChanges(keys, old) && canApproveChanges(keys, current),
-  'no keys are enough': () => false,
+  impossible: () => false,
 } satisfies Record<string, (keys: Keys, history: MemberHistory) => boolean>
 
 interface Threat {
@@ -88,12 +88,12 @@ export const THREATS: readonly Threat[] = [
   },
   {
     forgery: "The same record, for a client that also gets an honest node's newer history",
-    keysNeeded: 'no keys are enough',
+    keysNeeded: 'impossible',
     attempt: (coalition) => Promise.all([coalition.contradictIndex(OLD_DAY), coalition.contradictIndex(OLD_DAY + 8)]),
   },
   {
     forgery: 'A record that contains a price of another day',
-    keysNeeded: 'no keys are enough',
+    keysNeeded: 'impossible',
     attempt: (coalition) =>
       Promise.all([
         coalition.signRecord(NEW_DAY, { recordDay: OLD_DAY }),
@@ -102,7 +102,7 @@ export const THREATS: readonly Threat[] = [
   },
   {
     forgery: "A record that vouches for a later day's record, or shows that there is none",
-    keysNeeded: 'no keys are enough',
+    keysNeeded: 'impossible',
     attempt: async (coalition) => [
       await coalition.signRecord(NEW_DAY, { signedDay: OLD_DAY }),
       coalition.denyRecord(OLD_DAY),
@@ -116,7 +116,7 @@ export const THREATS: readonly Threat[] = [
   },
   {
     forgery: 'A start more than a week later, for the same verifier',
-    keysNeeded: 'no keys are enough',
+    keysNeeded: 'impossible',
     attempt: (coalition) => [coalition.postponeChange([8]), coalition.postponeChange([7, 14, 21])],
   },
 ]
