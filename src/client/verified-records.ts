@@ -101,21 +101,23 @@ export class VerifiedRecords {
       const { signed } = files.index
       const [newest] = signed
       const hasNewerHistory = newest !== undefined && newest.record.day >= firstDecidingDay && files.isIndexComplete
-      if (hasNewerHistory && this.#isValidRecord(newest)) {
+      if (hasNewerHistory && this.#tryAddSigned(newest) !== undefined) {
         throw new InvalidDataError('a later signed record does not contain its record')
       }
 
       const rival = signed.find((candidate) => candidate.record.day === record.day)
-      if (rival !== undefined && this.#isValidRecord(rival)) this.#requireSameRecord(record, rival.record)
+      // Only the verified copy may be compared, because the index's copy has the index's network name, which nobody signs.
+      const verifiedRival = rival && this.#tryAddSigned(rival)
+      if (verifiedRival !== undefined) this.#requireSameRecord(record, verifiedRival.record)
     }
   }
 
   /** Doesn't throw for a corrupt record, because that would be blamed on the node whose day is being verified. */
-  #isValidRecord(signed: SignedRecord): boolean {
+  #tryAddSigned(signed: SignedRecord): VerifiedRecord | undefined {
     try {
-      return this.addSigned(signed) !== undefined
+      return this.addSigned(signed)
     } catch (error) {
-      if (isInvalidData(error)) return false
+      if (isInvalidData(error)) return undefined
       throw error
     }
   }

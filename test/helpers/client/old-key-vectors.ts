@@ -50,6 +50,9 @@ const honest = addArchive('real days around a replacement', {
   ...realNew.files,
   [DAY_INDEX_PATH]: realIndex,
 })
+const renamed = addArchive('a real record in an index with another network name', {
+  [DAY_INDEX_PATH]: { ...createDayIndex([realOld.day], INDEX_SETTINGS), network: 'other', days: {} },
+})
 
 const laterRecord = addArchive("a later day in an old record's history", forge(NEW_DAY, NEW_DAY, OLD_DAY).files)
 const laterPrice = addArchive("a later day's price in an old record", forge(NEW_DAY, OLD_DAY, OLD_DAY).files)
@@ -69,6 +72,12 @@ const cases: readonly CallCase[] = [
     name: 'an old day of a network that went weeks without a record',
     ...readDay(OLD_DAY),
     nodes: [honest],
+    expected: { prices: ['3000'] },
+  },
+  {
+    name: 'a real record that looks like a rival, because an index has another network name',
+    ...readDay(OLD_DAY),
+    nodes: [honest, renamed],
     expected: { prices: ['3000'] },
   },
   {
@@ -100,6 +109,12 @@ const cases: readonly CallCase[] = [
     ...readDay(OLD_DAY),
     nodes: [{ ...honest, failsOnce: getPath(OLD_DAY) }, rival],
     expected: { prices: ['3000'], invalidNodes: [1] },
+  },
+  {
+    name: 'a rival record of an old day, before an archive that ends on that day and whose file fails once',
+    ...readDay(OLD_DAY),
+    nodes: [rival, { ...oldArchive, failsOnce: getPath(OLD_DAY) }],
+    expected: { code: 'invalid' },
   },
   {
     name: 'a rival record of an old day, before an archive that ends on that day',
