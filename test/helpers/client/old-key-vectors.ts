@@ -60,6 +60,14 @@ const rivalProofs = forge(OLD_DAY, OLD_DAY, OLD_DAY + 8)
 const rival = addArchive('a rival record of an old day', rivalProofs.files)
 const oldArchive = addArchive('an archive that ends on the old day', realOld.files)
 
+/** An index that ends after the real one, and whose history omits all real days. */
+const emptyHistory = signEmptyDay(NEWEST_DAY + 1, COALITION, [])
+const newerIndex = createDayIndex([emptyHistory], INDEX_SETTINGS)
+const unconfirmed = addArchive('a newer history by too few signers', { [DAY_INDEX_PATH]: newerIndex })
+const corrupt = addArchive('a newer history without signatures', {
+  [DAY_INDEX_PATH]: { ...newerIndex, signed: [{ record: emptyHistory.record }] },
+})
+
 const newest = createClose(NEWEST_DAY + 1, '3031', current.keys)
 const rows = {
   'from the pinned source': toRow(newest),
@@ -121,6 +129,18 @@ const cases: readonly CallCase[] = [
     ...readDay(OLD_DAY),
     nodes: [rival, oldArchive],
     expected: { code: 'invalid' },
+  },
+  {
+    name: 'a real day that a newer history by too few signers omits',
+    ...readDay(OLD_DAY),
+    nodes: [honest, unconfirmed],
+    expected: { prices: ['3000'] },
+  },
+  {
+    name: 'a real day that a corrupt newer history omits',
+    ...readDay(OLD_DAY),
+    nodes: [honest, corrupt],
+    expected: { prices: ['3000'], invalidNodes: [1] },
   },
   {
     name: 'a price from the pinned source',
