@@ -95,6 +95,15 @@ describe('the versions in the database', () => {
     assert.equal(getIds().at(-1), next.id)
   })
 
+  it('are a conflict if a contradiction hides a change that follows a repeat', async () => {
+    const repeat = nextVersion(first, { quietPeriod: 10_000, firstRound: 11, number: 3 }, MEMBERS)
+    const successors = [1, 2].map((deviation) => nextVersion(repeat, { deviation, firstRound: 20 }, MEMBERS))
+    const { versions, getIds } = open(TEST_CHAIN, [repeat, ...successors])
+    await versions.handle(OPENED)
+    assert.deepEqual(getIds(), [first.id, second.id])
+    assert.notEqual(versions.getConflict(), undefined)
+  })
+
   it('are a conflict if they contradict each other, until a peer supplies one of them', async () => {
     const rival = nextVersion(first, { quietPeriod: 5_000, firstRound: 10 }, MEMBERS)
     const { versions, local, getIds } = open([first], [first, second, rival])
