@@ -56,7 +56,9 @@ describe('a signer', { timeout: 480_000 }, () => {
     assert.equal(prices.get(network.getSigner('node1')), '3021.455000000000000000')
     assert.equal(prices.get(network.getSigner('node2')), '3024.500000000000000000')
     assert.equal(rows.find(({ proposer }) => proposer === network.getSigner('node1'))?.id, id)
-    assert.deepEqual([getProposedIds(again), getProposedIds(observer)], [[], []])
+    // If a peer returns the statement before the node has restored it from its disk, the node logs that same statement again.
+    const newIds = getProposedIds(again).filter((proposedId) => proposedId !== id)
+    assert.deepEqual([newIds, getProposedIds(observer)], [[], []])
   })
 })
 
