@@ -71,6 +71,15 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     assert.deepEqual(control.approved[2]?.pairs, ['ETH-USD', 'BTC-USD'])
   })
 
+  it('refers to the checklist whenever a change takes power from some keys', async (t) => {
+    const { cli } = await startWithCli(t)
+    const hasChecklist = async (...args: string[]) => (await cli(...args)).stdout.includes('after-removing-a-key.md')
+    assert.ok(await hasChecklist('members', 'remove', 'pune'))
+    assert.ok(await hasChecklist('members', 'replace', 'pune', 'kyoto'))
+    assert.ok(await hasChecklist('network', 'change', '--minimum', '4'))
+    assert.equal(await hasChecklist('members', 'rename', 'pune', 'goa'), false)
+  })
+
   it('reports when an approved change is blocked by a signed one', async (t) => {
     const { current = assert.fail(), electors } = testMembership()
     const change = { ...current, deviation: 1 }

@@ -34,6 +34,10 @@ function findAdvice(minimum: number, length: number, interval = INTERVAL_MS) {
 }
 
 describe('the member list', () => {
+  it('labels the fingerprint', () => {
+    assert.match(formatListing({}), new RegExp(`^Fingerprint: ${testMembership().version?.id}$`, 'm'))
+  })
+
   it('names the quorum with which short outages cost no rounds', () => {
     assert.deepEqual([findAdvice(5, 8), findAdvice(6, 10), findAdvice(7, 12)], ['6', '7', '8'])
     assert.deepEqual([findAdvice(3, 4), findAdvice(6, 8), findAdvice(6, 9)], [undefined, undefined, undefined])
