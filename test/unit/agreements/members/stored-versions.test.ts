@@ -4,7 +4,7 @@ import { StoredVersions } from '../../../../src/agreements/members/stored-versio
 import { DAY_MS } from '../../../../src/lib/time.ts'
 import type { SignedVersion, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
-import { TEST_CHAIN, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { TEST_CHAIN, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, bob, carol, testCurve } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -67,6 +67,13 @@ describe('the versions in the database', () => {
     await versions.handle(OPENED)
     assert.deepEqual(getIds(), [first.id, second.id, third.id])
     assert.equal(versions.getConflict(), undefined)
+  })
+
+  it('are ignored if they belong to a trial with the same name, founder and members', async () => {
+    const created = signVersion({ ...first.version, firstRound: second.version.firstRound }, MEMBERS)
+    const { versions, getIds } = open([created], TEST_CHAIN)
+    await versions.handle(OPENED)
+    assert.deepEqual([versions.getConflict(), getIds()], [undefined, [created.id]])
   })
 
   it('are found within ten minutes after a backup is copied into the database', async () => {
