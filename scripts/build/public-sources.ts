@@ -28,6 +28,7 @@ const PYTHON_FILES: readonly string[] = [
   '_latest_price.py',
   '_median.py',
   '_merkle_tree.py',
+  '_next_address.py',
   '_past_prices.py',
   '_pinned_trust.py',
   '_price_pages.py',
