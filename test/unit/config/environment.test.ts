@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { parseEnv } from 'node:util'
-import { type EnvFile, parseEnvFile } from '../../../src/config/environment.ts'
+import { type EnvFile, describeClearedVariables, parseEnvFile } from '../../../src/config/environment.ts'
 import { formatProblem } from '../../../src/config/problem.ts'
 import { readRepositoryFile } from '../../helpers/documents.ts'
 
@@ -136,4 +136,38 @@ describe('a variable in .env that only works in the environment', () => {
       assert.deepEqual(read(`${name}=secret`, [name]).warnings, [])
     })
   }
+})
+
+describe('a value in .env that has no effect', () => {
+  for (const [text, lineNumber] of [
+    ['GP_SIGNERS=\nsecret', 2],
+    ['GP_NETWORKKEY= \r\n\r\n# the key\r\n  "secret"\r\n', 4],
+    ['GP_SIGNERS=0xaa,\nsecret', 2],
+    ['GP_SIGNERS="0xaa\n0xbb"\nsecret', 3],
+    ['GP_DATABASEURL=\npostgres://user:secret@host/prices?sslmode=require', 2],
+    ['GP_NETWORKKEY=secret\nGP_NETWORKKEY=', 1],
+    ['\nGP_SIGNERS="secret"\nexport GP_SIGNERS="" # none', 2],
+    ['GP_SIGNERS=secret\nGP_SIGNERS=0xaa', 1],
+  ] as const) {
+    it(`is reported by its line, without its content: ${JSON.stringify(text)}`, () => {
+      const [warning = '', ...others] = read(text).warnings
+      assert.match(warning, new RegExp(`^line ${lineNumber} `))
+      assert.doesNotMatch(warning, /secret/)
+      assert.deepEqual(others, [])
+    })
+  }
+
+  it('is not reported if nothing of ours is lost', () => {
+    for (const text of ['GP_SIGNERS=\nGP_SIGNERS=0xaa', 'GP_SIGNERS="0xaa\n0xbb"\n# x\nOTHER=1\nOTHER=\nstray']) {
+      assert.deepEqual(read(text).warnings, [])
+    }
+    assert.deepEqual(read('GP_SIGNERS=\n0xaa', ['GP_SIGNERS']).warnings, [])
+  })
+
+  it('is reported if an empty variable in the environment opens the network', () => {
+    const counts = ['', '0xbb', undefined].map(
+      (GP_SIGNERS) => describeClearedVariables({ GP_SIGNERS: '0xaa' }, { GP_SIGNERS }).length,
+    )
+    assert.deepEqual(counts, [1, 0, 0])
+  })
 })
