@@ -18,6 +18,8 @@ export interface Endpoint {
   readonly cost?: number
   /** Whether pages on other origins may read the response. That is allowed for prices, but not for anything about the node. */
   readonly allowsCrossOrigin?: boolean
+  /** Whether status 503 reports a failed check. Such a route also responds to OPTIONS, which HAProxy's checks use by default. */
+  readonly isHealthCheck?: boolean
   readonly handle: (request: ApiRequest) => ApiResponse | Promise<ApiResponse>
 }
 

@@ -4,16 +4,16 @@ import { startHealthServer } from '../../../../src/addons/push/health-server.ts'
 import { defer } from '../../../helpers/defer.ts'
 
 describe('the health server of push', () => {
-  it('responds to HEAD with the same status as to GET, and refuses other methods', async (t) => {
+  it('responds to HEAD and OPTIONS with the same status as to GET, and refuses other methods', async (t) => {
     const server = await startHealthServer([], { host: '127.0.0.1', port: 0 })
     defer(t, () => server.close())
     for (const [path, expected] of Object.entries({ livez: 200, readyz: 200, metrics: 200, other: 404 })) {
       const responses = await Promise.all(
-        ['GET', 'HEAD', 'POST'].map((method) => fetch(`${server.url}/${path}`, { method })),
+        ['GET', 'HEAD', 'OPTIONS', 'POST'].map((method) => fetch(`${server.url}/${path}`, { method })),
       )
       assert.deepEqual(
         responses.map(({ status }) => status),
-        [expected, expected, 405],
+        [expected, expected, expected, 405],
         path,
       )
     }
