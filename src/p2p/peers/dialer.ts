@@ -87,7 +87,12 @@ async function dialDirectly(host: GossipHost, peer: PeerAddresses, signal: Abort
   const storedDirect = stored.filter((address) => !isRelayed(address)).map(stripPeerId)
   const addresses = [...new Set([...peer.addresses, ...sortByReachability(storedDirect)])]
   if (addresses.length === 0) throw new DialError('unreachable', 'no address is known for it')
-  return host.dial(toDialTargets(addresses, peer.peerId), { signal })
+  try {
+    return await host.dial(toDialTargets(addresses, peer.peerId), { signal })
+  } catch (cause) {
+    const { code, reason } = describeDialError(cause)
+    throw new DialError(code, `${reason} (dialed ${addresses.slice(0, MAX_ADDRESSES_PER_PEER).join(', ')})`, { cause })
+  }
 }
 
 /** Returns addresses that reach a peer through this node's own peers, followed by the relayed addresses that the peer announces. */

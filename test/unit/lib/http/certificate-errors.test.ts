@@ -16,3 +16,8 @@ it('advises NODE_EXTRA_CA_CERTS for every error that an unknown authority causes
   )
   assert.deepEqual(advised, unknownAuthority)
 })
+
+it('suspects a missing intermediate certificate only if the server has sent no issuer', () => {
+  assert.match(getCertificateAdvice('UNABLE_TO_VERIFY_LEAF_SIGNATURE') ?? '', /intermediate/)
+  assert.doesNotMatch(getCertificateAdvice('SELF_SIGNED_CERT_IN_CHAIN') ?? '', /intermediate/)
+})

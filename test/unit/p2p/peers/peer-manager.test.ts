@@ -575,3 +575,12 @@ describe('PeerManager: with nobody left to dial', () => {
     assert.ok(host.connected.includes(A))
   })
 })
+
+describe('PeerManager: a failed dial', () => {
+  it('is logged with the address', async (t) => {
+    const { host, clock, logger } = startManager(t)
+    host.discover(A)
+    await clock.advance(5_000)
+    assert.ok(JSON.stringify(logger.lines).includes(getAddress(A)))
+  })
+})
