@@ -76,7 +76,7 @@ function explain(record: IgnoredRecord, settings: SettingsByRound): string {
     case 'undersigned':
       return (
         `${subject} has too few signatures, and this node signs no day that would make it void. In GP_SIGNERS, list each signer that ` +
-        'has joined since as ADDRESS@ROUND- and each former one as ADDRESS@-ROUND. ' +
+        'has joined since as ADDRESS@ROUND- and each former one as ADDRESS@-ROUND, which accepts anything that it signs for the rounds up to ROUND. ' +
         `If the signers have not changed, ${DELETE_ADVICE}`
       )
     case 'replaced':

@@ -66,7 +66,7 @@ export function createStatusWarnings(
     counters.add('gp_shared_key_total')
     logger.error(
       `another process signs with this node's key ${signer}: stop one of the two, or give it its own key. If you did not start ` +
-        'another process, the key may be stolen: replace it with gossip-price members replace, or remove it from GP_SIGNERS on all nodes',
+        'another process, the key may be stolen: replace it with gossip-price members replace, or give it a last round in GP_SIGNERS on all nodes',
       { peer: status.peerId },
     )
   }

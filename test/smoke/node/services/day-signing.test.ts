@@ -144,7 +144,9 @@ describe('a change of the signers', () => {
     const { network, env, start, getRefusal, getHold, countRecords, assertAllKept } = await openNetwork(t, FOUR, 3)
     await network.runRound()
     const previous = { ...env }
-    const advice = parseAdvice(await getRefusal(alice, { GP_SIGNERS: [A, B, C].join() }))
+    const refusal = await getRefusal(alice, { GP_SIGNERS: [A, B, C].join() })
+    assert.match(refusal, new RegExp(`${D} up to round ${network.round + 1}`, 'i'), 'the dropped key still signs')
+    const advice = parseAdvice(refusal)
     await start([alice], previous)
     await network.fastForwardDays(1)
     await network.runRound()
@@ -155,7 +157,8 @@ describe('a change of the signers', () => {
     assert.equal(await countRecords(), 1)
 
     const [explanation = ''] = getHold(bob)?.split('GP_SIGNERS=') ?? []
-    assert.deepEqual(explanation.toLowerCase().match(/0x\w+/g), [D], 'only the key in question is named')
+    assert.match(explanation, new RegExp(`${D} for round[^.]* ${lastRound}`, 'i'), 'the gained rounds are named')
+    assert.deepEqual([...new Set(explanation.toLowerCase().match(/0x\w+/g))], [D], 'only the key in question is named')
     assert.deepEqual(parseAdvice(getHold(bob)), { GP_SIGNERS: `${A},${B},${C},${D}@-${lastRound}` })
     await start([alice, bob, carol], parseAdvice(getHold(bob)))
     await assertAllKept(2)

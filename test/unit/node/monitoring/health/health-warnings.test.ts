@@ -3,9 +3,12 @@ import { describe, it } from 'node:test'
 import { RoundGaps } from '../../../../../src/node/monitoring/health/round-gaps.ts'
 import {
   areSettingsConfirmed,
+  isSignerListUnconfirmed,
   listSettingsMismatches,
 } from '../../../../../src/node/monitoring/health/settings-mismatch.ts'
-import { type TestSigner, bob, carol, dave, round } from '../../../../helpers/protocol/statements.ts'
+import { createFixedSettings, toStatusSettings } from '../../../../../src/protocol/network.ts'
+import { createSettings } from '../../../../helpers/core/test-driver.ts'
+import { type TestSigner, alice, testSigner, bob, carol, dave, round } from '../../../../helpers/protocol/statements.ts'
 import { SETTINGS, LOCAL_SETTINGS, signStatus } from '../../../../helpers/p2p/test-notices.ts'
 
 function createGaps(writtenRounds: readonly number[]): RoundGaps {
@@ -40,7 +43,7 @@ describe('the warning about different settings', () => {
     ]
     assert.deepEqual(listSettingsMismatches(nodes, LOCAL_SETTINGS), [
       `The network settings of ${bob.address} and ${carol.address} differ from this node's: ` +
-        `GP_PAIRS is BTC-USD there, ${SETTINGS.pairs.join()} here. Use the same settings on all nodes.`,
+        `GP_PAIRS is BTC-USD there, ${SETTINGS.pairs.join()} here. Find out which settings are the newest, and use those on all nodes.`,
     ])
   })
 
@@ -57,5 +60,28 @@ describe("a node's settings", () => {
       views.map((nodes) => areSettingsConfirmed(nodes, LOCAL_SETTINGS, 0)),
       [false, false, true, false],
     )
+  })
+})
+
+describe("alice's list of signers", () => {
+  const erin = testSigner(5)
+  const localList = createSettings([alice, bob, carol, dave])
+  const otherList = createSettings([alice, bob, carol, erin])
+
+  function isUnconfirmed(agreeing: readonly TestSigner[], differing: readonly TestSigner[]): boolean {
+    const nodes = [...agreeing, ...differing].map((signer) => {
+      const constants = toStatusSettings(agreeing.includes(signer) ? localList : otherList)
+      return { ...signStatus(signer, { constants }), listed: signer !== erin, receivedAtMs: 0 }
+    })
+    return isSignerListUnconfirmed(nodes, createFixedSettings(localList), { localSigner: alice.address, wallMs: 0 })
+  }
+
+  it('is unconfirmed while she is isolated, or only a stolen key and strangers share it', () => {
+    assert.ok(isUnconfirmed([], []))
+    assert.ok(isUnconfirmed([dave, erin], [bob, carol]))
+  })
+
+  it('is confirmed by a majority, whatever one signer claims', () => {
+    assert.equal(isUnconfirmed([bob, carol], [dave]), false)
   })
 })
