@@ -1,6 +1,6 @@
 // Checked access to the properties of libp2p's packages that their types don't expose. After an upstream rename, a plain assignment
 // would silently do nothing. Every use needs a test in test/smoke/p2p/internals.test.ts, and a row in the table in
-// docs/contributing/decisions-peers.md.
+// docs/contributing/decisions-peers.md. Its comment says which change in the library would make it unnecessary.
 
 /** @throws if the property is missing */
 export function getInternal<Owner extends object, Name extends keyof Owner & string>(

@@ -180,8 +180,8 @@ export class FeedAudit {
   }
 
   /**
-   * Warns if the feed was given an unknown signer list, and audits the price that the feed stored at that time. Feeds from releases
-   * before 0.5 emit no event for a price, so a signer change may be the only trace of a forgery.
+   * Warns if the feed was given an unknown signer list, and audits the price that the feed stored at that time. Feeds from
+   * releases before 0.5 emit no event for a price, so a signer change may be the only trace of a forgery.
    */
   async #inspectSignerChange(change: SignersEvent): Promise<void> {
     const { logger, clock } = this.#components

@@ -33,7 +33,7 @@ interface GossipMessage {
  * the wire are not affected.
  *
  * This depends on the order in which gossipsub calls its options and validators. See the table of overrides in
- * docs/contributing/decisions-peers.md.
+ * docs/contributing/decisions-peers.md. Remove this class when gossipsub marks a message as seen only after its validation.
  */
 export class SeenMessages {
   readonly #clock: Clock

@@ -20,7 +20,8 @@ export function createTransports(
   httpServer: SharedHttpServer,
   onListenError: (error: Error) => void,
 ): NonNullable<Libp2pOptions['transports']> {
-  // libp2p passes these options on to `net.connect`, but its type lists only some of them.
+  // libp2p passes these options on to `net.connect`, but its type lists only some of them. Remove the extra type when
+  // `TCPSocketOptions` includes `lookup`.
   const dialOpts: TCPSocketOptions & Pick<TcpNetConnectOpts, 'lookup'> = { lookup: hostLookups.lookup }
   const webSockets = (components: WebSocketComponents): Transport => new WebSocketTransport(components, httpServer)
   return [
@@ -125,6 +126,7 @@ export function createRelayTransport(): ReturnType<typeof circuitRelayTransport>
   return (components) => {
     const transport = create(components) as Transport & { reservationStore: { hasReservation(): boolean } }
     // libp2p makes a reservation when it is dialed through a relay at which it has none. Pretending to have one skips that step.
+    // Remove this when the transport has an option to accept relayed connections without reserving.
     replaceInternal(getInternal(transport, 'reservationStore'), 'hasReservation', () => true)
     return transport
   }

@@ -36,7 +36,7 @@ describe('a verifier', () => {
     assert.throws(() => trustVersions([]))
   })
 
-  it('has no rules for another network than that of its versions', () => {
+  it('has no rules for a statement from a different network', () => {
     const { getRules } = createTrust(trustVersions([firstVersion([[alice, '']])]))
     assert.equal(getRules(statement())?.minimumSigners, 3)
     assert.equal(getRules(statement({ network: 'another' })), undefined)
