@@ -69,10 +69,11 @@ describe("alice's list of signers", () => {
   const otherList = createSettings([alice, bob, carol, erin])
 
   function isUnconfirmed(agreeing: readonly TestSigner[], differing: readonly TestSigner[]): boolean {
-    const nodes = [...agreeing, ...differing].map((signer) => {
+    function createNode(signer: TestSigner) {
       const constants = toStatusSettings(agreeing.includes(signer) ? localList : otherList)
       return { ...signStatus(signer, { constants }), listed: signer !== erin, receivedAtMs: 0 }
-    })
+    }
+    const nodes = [...agreeing, ...differing].map(createNode)
     return isSignerListUnconfirmed(nodes, createFixedSettings(localList), { localSigner: alice.address, wallMs: 0 })
   }
 
