@@ -169,6 +169,7 @@ function findStatementId(event: EngineEvent): StatementId | undefined {
       return event.id
     case 'refused':
     case 'outcome':
+    case 'unloaded':
     case 'tick':
       return undefined
   }

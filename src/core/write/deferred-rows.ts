@@ -1,6 +1,8 @@
 import type { Components } from '../../lib/components.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 
+/** While this many rows are deferred, further ones wait on disk, and no lost rows or rows from peers are added. */
+export const MAX_DEFERRED_ROWS = 2_000
 /** The time between two attempts to write deferred rows. */
 export const RETRY_INTERVAL_MS = 10_000
 /** Thousands of rows can pile up, and each failed insert adds an error to the Postgres log, so an attempt tries only a few. */
@@ -83,6 +85,11 @@ export class DeferredRows<Row> {
     this.#warnedAtMs = Number.NEGATIVE_INFINITY
     const seconds = Math.round((this.#nowMs - this.#firstDeferredAtMs) / 1_000)
     this.#components.logger.info('the database has accepted the rows that it had rejected', { seconds })
+  }
+
+  /** Removes a row that is still rejected. */
+  unload(id: StatementId): void {
+    this.#entries.delete(id)
   }
 
   /** Returns the rows to retry now, and schedules the next attempt. The rows stay here until they are removed. */

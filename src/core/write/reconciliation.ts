@@ -1,6 +1,7 @@
 import { DAY_MS } from '../../lib/time.ts'
 import type { Round } from '../../protocol/statement.ts'
-import { MAX_LOST_ROWS_PER_QUERY, ROW_RETENTION_MS } from '../consensus/pending-rows.ts'
+import { ROW_RETENTION_MS } from '../consensus/pending-row-store.ts'
+import { MAX_LOST_ROWS_PER_QUERY } from '../consensus/pending-rows.ts'
 import type { PriceRow, RoundRange } from '../consensus/price-rows.ts'
 
 const RETENTION_DAYS = ROW_RETENTION_MS / DAY_MS

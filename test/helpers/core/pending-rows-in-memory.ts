@@ -1,6 +1,12 @@
-import type { ObservedTimeRange, PendingRowStore, PendingRowChanges } from '../../../src/core/consensus/pending-rows.ts'
+import type {
+  ObservedTimeRange,
+  PendingRowStore,
+  PendingRowChanges,
+  WaitingRowQuery,
+} from '../../../src/core/consensus/pending-row-store.ts'
 import type { PriceRow } from '../../../src/core/consensus/price-rows.ts'
 import type { StatementId } from '../../../src/protocol/statement.ts'
+import { selectWaitingRows } from './select-waiting-rows.ts'
 
 /** In-memory pending rows with simulated disk errors. They survive a simulated restart of the node. */
 export class PendingRowsInMemory implements PendingRowStore {
@@ -13,8 +19,13 @@ export class PendingRowsInMemory implements PendingRowStore {
   readonly written = new Map<StatementId, PriceRow>()
   readonly #rows = new Map<StatementId, PriceRow>()
 
-  loadWaiting(): PriceRow[] {
-    return [...this.#rows].flatMap(([id, row]) => (this.reasons.has(id) ? [] : [row]))
+  loadWaiting(query?: WaitingRowQuery): PriceRow[] {
+    const waiting = [...this.#rows.values()].filter(({ attestation }) => !this.reasons.has(attestation.id))
+    return selectWaitingRows(waiting, query)
+  }
+
+  countWaitingBefore(untilMs: number): number {
+    return this.loadWaiting({ untilMs }).length
   }
 
   findLost(

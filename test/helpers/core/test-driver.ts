@@ -20,6 +20,7 @@ import type { SignedRefusal } from '../../../src/protocol/refusal.ts'
 import { createRowRules } from '../../../src/protocol/row-validity.ts'
 import { createConfiguredSigners } from '../../../src/protocol/signer-set.ts'
 import type { Attestation, StatementId } from '../../../src/protocol/statement.ts'
+import { ALL_TIMES } from './select-waiting-rows.ts'
 import { silentTopic } from './silent-topic.ts'
 import { ENGINE_SETTINGS } from './test-engine.ts'
 import { createKeyedHashCurve } from './keys/keyed-hash-curve.ts'
@@ -173,7 +174,7 @@ export function createDriver(
   logStatements({ events, signer, findReachProblem: () => undefined, settings: fixed, clock, counters, logger })
   /** Restores pending rows, as after a restart. */
   const restore = (): void => {
-    for (const row of pendingRows.restore()) driver.restoreRow(row)
+    for (const row of pendingRows.restore(ALL_TIMES).rows) driver.restoreRow(row)
   }
   /** Publishes again what was signed before a restart. */
   const republish = (): void => {

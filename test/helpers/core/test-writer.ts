@@ -79,6 +79,7 @@ export interface TestWriter {
   readonly fatal: Error[]
   /** The node's disk, including the rows that the table has confirmed. */
   readonly store: PendingRowsInMemory
+  readonly pendingRows: PendingRows
   readonly writer: TableWriter
 }
 
@@ -105,6 +106,7 @@ export function createTestWriter(options: TestWriterOptions = {}): TestWriter {
     ...parts,
     settings: { network: 'test-network', intervalMs: INTERVAL_MS },
     writtenRows: pendingRows,
+    waitingRows: pendingRows,
     random: () => 0,
     onSettled(row, outcome) {
       pendingRows.settle(row, outcome)
@@ -114,5 +116,5 @@ export function createTestWriter(options: TestWriterOptions = {}): TestWriter {
     onFatal: (error) => fatal.push(error),
     ...options,
   })
-  return { ...parts, store, writer, outcomes, events, fatal }
+  return { ...parts, store, pendingRows, writer, outcomes, events, fatal }
 }

@@ -3,7 +3,8 @@ import { createInterface } from 'node:readline'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { CoSigner } from '../../../src/core/consensus/co-signer.ts'
 import { Engine } from '../../../src/core/consensus/engine.ts'
-import { PendingRows, type PendingRowStore } from '../../../src/core/consensus/pending-rows.ts'
+import { type PendingRowStore } from '../../../src/core/consensus/pending-row-store.ts'
+import { PendingRows } from '../../../src/core/consensus/pending-rows.ts'
 import type { PriceTable, WriteOutcome } from '../../../src/core/consensus/price-rows.ts'
 import { Signer } from '../../../src/core/consensus/signer.ts'
 import { createLocalSigner } from '../../../src/core/keys/typed-data-signer.ts'
@@ -17,6 +18,7 @@ import type { NodeActivity } from '../../../src/core/events.ts'
 import { createFixedSettings } from '../../../src/protocol/network.ts'
 import { createRowRules } from '../../../src/protocol/row-validity.ts'
 import { type Attestation, type StatementId, getSlotKey } from '../../../src/protocol/statement.ts'
+import { ALL_TIMES } from '../core/select-waiting-rows.ts'
 import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { alice, attestBy, bob, carol, dave, price, statement } from '../protocol/statements.ts'
@@ -60,7 +62,8 @@ const settings = createFixedSettings(
 const disk = new NodeDisk({ clock, logger }, { directory })
 const memory = disk.openSigningHistory(alice.address, { isNew: true })
 const store: PendingRowStore = {
-  loadWaiting: () => disk.pendingRows.loadWaiting(),
+  loadWaiting: (query) => disk.pendingRows.loadWaiting(query),
+  countWaitingBefore: (untilMs) => disk.pendingRows.countWaitingBefore(untilMs),
   countRejected: () => disk.pendingRows.countRejected(),
   findLost: () => [],
   write(changes) {
@@ -163,7 +166,7 @@ print(
     .map(({ attestation }) => attestation.id)
     .join(' ')}`,
 )
-for (const row of pendingRows.restore()) driver.restoreRow(row)
+for (const row of pendingRows.restore(ALL_TIMES).rows) driver.restoreRow(row)
 writer.start()
 for (const attestation of signer.loadUnfinished(settings)) driver.handle({ kind: 'restored', attestation })
 print('started')

@@ -14,6 +14,7 @@ import type { RequestHandler, RequestStreams } from '../../../src/p2p/sync/reque
 import { SyncError } from '../../../src/p2p/sync/sync-error.ts'
 import { matchesCurrentSettings } from '../../../src/protocol/row-validity.ts'
 import { getRoundAt } from '../../../src/protocol/statement.ts'
+import { ALL_TIMES } from '../core/select-waiting-rows.ts'
 import { type TestDatabase, createTestDatabase } from '../db/postgres.ts'
 import { openPriceTable } from '../db/price-tables.ts'
 import { defer } from '../defer.ts'
@@ -162,7 +163,7 @@ export class OperatedNetwork {
     const node = await OperatedNode.start({ clock, ...disk, ...stores }, key, env)
     this.nodes.set(key.address, node)
     this.#newNodes.add(node)
-    await node.writer.write(node.pendingRows.restore())
+    await node.writer.write(node.pendingRows.restore(ALL_TIMES).rows)
     if (!node.settings.signers.open) {
       node.days.start(this.#createStreams(node))
       node.days.reload()
@@ -201,7 +202,7 @@ export class OperatedNetwork {
     const rows = [...this.nodes.values()].flatMap((node) => this.#propose(node))
     for (const node of this.nodes.values()) node.pendingRows.flush()
     await beforeWriting?.(rows)
-    for (const node of this.nodes.values()) await node.writer.write(node.pendingRows.restore())
+    for (const node of this.nodes.values()) await node.writer.write(node.pendingRows.restore(ALL_TIMES).rows)
     for (const node of this.nodes.values()) {
       await this.#finish(node.audit(this.#newNodes.delete(node) ? 0 : this.round - 1))
     }

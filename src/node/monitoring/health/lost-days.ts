@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { ROW_RETENTION_MS } from '../../../core/consensus/pending-rows.ts'
+import { ROW_RETENTION_MS } from '../../../core/consensus/pending-row-store.ts'
 import type { Components } from '../../../lib/components.ts'
 import { ignoreMissingFile, writeFileAtomically } from '../../../lib/files.ts'
 import { formatCount } from '../../../lib/text.ts'

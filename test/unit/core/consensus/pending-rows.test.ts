@@ -71,7 +71,7 @@ describe('pending rows', () => {
     keeper.keep(first)
     keeper.keep(second)
     await clock.advance(0)
-    assert.deepEqual(store.loadWaiting(), [first, second])
+    assert.deepEqual(new Set(store.loadWaiting()), new Set([first, second]))
     assert.equal(clock.pending, 0)
   })
 })
@@ -171,7 +171,7 @@ describe('a failed write', () => {
     store.refuses = undefined
     keeper.keep(second)
     await clock.advance(0)
-    assert.deepEqual(store.loadWaiting(), [first, second])
+    assert.deepEqual(new Set(store.loadWaiting()), new Set([first, second]))
     assert.equal(clock.pending, 0)
   })
 

@@ -1,0 +1,168 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { PAGE_SIZE, RELEASE_DELAY_MS, RETRY_MS } from '../../../../src/core/consensus/pending-rows.ts'
+import { type PriceRow, TableUnavailableError } from '../../../../src/core/consensus/price-rows.ts'
+import { DEFERRED_PASS_INTERVAL_MS, MAX_SCHEDULED_ROWS } from '../../../../src/core/write/backlog.ts'
+import { MAX_DEFERRED_ROWS, RETRY_INTERVAL_MS } from '../../../../src/core/write/deferred-rows.ts'
+import { type TestWriter, createTestWriter, getRowIds } from '../../../helpers/core/test-writer.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  attestBy,
+  price,
+  round,
+  statement,
+} from '../../../helpers/protocol/statements.ts'
+
+const QUIET_MS = 30_000
+const RECOVERY_MS = 20_000
+const attest = attestBy({ sign: () => new Uint8Array(65) })
+
+function createRow(observedAt: number): PriceRow {
+  return { attestation: attest(statement({ observedAt }), alice), lastSignedAtMs: observedAt }
+}
+
+/** Rows of past rounds, oldest first. Each round has 100. */
+const ROWS = Array.from({ length: MAX_DEFERRED_ROWS + 2 * PAGE_SIZE }, (_, index) =>
+  createRow(OBSERVED_AT - 100 * INTERVAL_MS + (index * INTERVAL_MS) / 100),
+)
+const FEWER_ROWS = ROWS.slice(0, MAX_SCHEDULED_ROWS + 100)
+const OPEN_ROW = createRow(OBSERVED_AT)
+const getRound = (index: number) => ROWS[index]?.attestation.statement.round ?? assert.fail()
+const listLoaded = ({ pendingRows }: TestWriter) =>
+  ROWS.filter(({ attestation }) => pendingRows.isLoaded(attestation.id))
+const countMissing = ({ writer }: TestWriter, from: number) =>
+  writer.countMissing({ from: round(from), before: round(from + 1) })
+
+function restart(stored: readonly PriceRow[]): TestWriter {
+  const node = createTestWriter()
+  node.store.write({ keep: stored, release: [], reject: new Map() })
+  const { rows, unloaded } = node.pendingRows.restore({
+    network: 'test-network',
+    fromMs: OBSERVED_AT,
+    untilMs: OBSERVED_AT + 1,
+  })
+  for (const row of rows) node.writer.enqueue(row)
+  node.writer.resumeBacklog(unloaded ?? assert.fail(), QUIET_MS)
+  node.writer.start()
+  return node
+}
+
+async function queueDuringOutage(node: TestWriter, rows: readonly PriceRow[]): Promise<void> {
+  node.table.failure = new TableUnavailableError('unreachable', 'Postgres is down.')
+  for (const row of rows) {
+    node.pendingRows.keep(row)
+    node.writer.enqueue(row)
+  }
+  node.writer.start()
+  await node.clock.advance(1_000)
+}
+
+async function assertRecovers({ table, writer, clock }: TestWriter, rowCount: number): Promise<void> {
+  table.failure = undefined
+  await clock.advance(RECOVERY_MS)
+  assert.equal(table.committed.size, rowCount)
+  assert.deepEqual(
+    [writer.countWaiting(), writer.getFirstUnwrittenRound(), writer.getOldestWaitMs()],
+    [0, Infinity, undefined],
+  )
+}
+
+describe('during an outage, the excess rows', () => {
+  it('wait only on disk, are still counted, and are then written once and in order', async () => {
+    const node = createTestWriter()
+    await queueDuringOutage(node, ROWS)
+    assert.deepEqual([listLoaded(node).length, node.writer.countWaiting()], [MAX_SCHEDULED_ROWS, ROWS.length])
+    await assertRecovers(node, ROWS.length)
+    assert.deepEqual(node.table.writes.flat(), getRowIds(ROWS))
+  })
+
+  it('are written even if they are older than those in memory', async () => {
+    const node = createTestWriter()
+    await queueDuringOutage(node, FEWER_ROWS.toReversed())
+    await assertRecovers(node, FEWER_ROWS.length)
+  })
+
+  it('stay in memory while their round is open', async () => {
+    const node = createTestWriter()
+    const previousRoundRow = createRow(OBSERVED_AT - INTERVAL_MS)
+    await queueDuringOutage(node, [...FEWER_ROWS, previousRoundRow])
+    assert.ok(node.pendingRows.isLoaded(previousRoundRow.attestation.id))
+  })
+
+  it('stay in memory if the disk has not stored them', async () => {
+    const node = createTestWriter()
+    node.store.refuses = new Error('the disk is full')
+    await queueDuringOutage(node, FEWER_ROWS)
+    await assertRecovers(node, FEWER_ROWS.length)
+  })
+})
+
+describe('after a restart, the rows on disk', () => {
+  it('wait for a quiet period, and hold up their rounds and days, but not the open round', async () => {
+    const node = restart([...FEWER_ROWS, OPEN_ROW])
+    const { clock, table, writer } = node
+    await clock.advance(QUIET_MS - 1)
+    assert.deepEqual([...table.committed], getRowIds([...ROWS.slice(0, PAGE_SIZE), OPEN_ROW]))
+    assert.equal(writer.countWaiting(), FEWER_ROWS.length - PAGE_SIZE)
+    assert.equal(writer.getFirstUnwrittenRound(), getRound(PAGE_SIZE - 1))
+    assert.ok((writer.getOldestWaitMs() ?? 0) > 90 * INTERVAL_MS)
+    assert.deepEqual([await countMissing(node, getRound(0)), await countMissing(node, getRound(PAGE_SIZE))], [0, 100])
+
+    await assertRecovers(node, FEWER_ROWS.length + 1)
+    assert.equal(await countMissing(node, getRound(PAGE_SIZE)), 0)
+  })
+
+  it('are written although whole pages before them are invalid', async () => {
+    const corrupt = ROWS.slice(0, 2 * PAGE_SIZE).map(({ attestation, lastSignedAtMs }) => ({
+      lastSignedAtMs,
+      attestation: { ...attestation, statement: { ...attestation.statement, price: price('1') } },
+    }))
+    const node = restart([...corrupt, ...FEWER_ROWS.slice(corrupt.length)])
+    await node.clock.advance(QUIET_MS)
+    await assertRecovers(node, FEWER_ROWS.length - corrupt.length)
+    assert.ok(node.logger.at('warn').length > 0)
+  })
+
+  it('hold up their rounds while the disk is unreadable', async (t) => {
+    const node = restart(FEWER_ROWS)
+    const { mock } = t.mock.method(node.store, 'loadWaiting', () => assert.fail('disk I/O error'))
+    await node.clock.advance(QUIET_MS + RETRY_MS)
+    assert.equal(node.writer.getFirstUnwrittenRound(), getRound(PAGE_SIZE - 1))
+    assert.equal(node.logger.at('warn').length, 1)
+    mock.restore()
+    await assertRecovers(node, FEWER_ROWS.length)
+  })
+
+  it('are written from a full disk, without their confirmations piling up', async () => {
+    const node = restart(ROWS)
+    node.store.refuses = new Error('the disk is full')
+    await node.clock.advance(QUIET_MS)
+    await assertRecovers(node, ROWS.length)
+    node.store.refuses = undefined
+    await node.clock.advance(RETRY_MS + RELEASE_DELAY_MS)
+    assert.ok(node.store.written.size < ROWS.length / 2)
+  })
+})
+
+it('rows that a trigger rejects wait on disk too, hold up no others, and are retried', async () => {
+  const node = restart(ROWS)
+  const { table, clock, writer } = node
+  const rejectedIds = getRowIds(ROWS.slice(0, -1))
+  for (const id of rejectedIds) table.outcomes.set(id, { kind: 'deferred', reason: 'a trigger has failed' })
+  await clock.advance(QUIET_MS + RETRY_INTERVAL_MS)
+  assert.deepEqual(
+    [table.committed.size, listLoaded(node).length, writer.countWaiting()],
+    [1, MAX_DEFERRED_ROWS, rejectedIds.length],
+  )
+  assert.ok(table.writes.flat().length < ROWS.length + 100)
+
+  table.outcomes.delete(rejectedIds.at(-1) ?? assert.fail())
+  clock.compute(DEFERRED_PASS_INTERVAL_MS)
+  await clock.advance(1_000)
+  assert.equal(table.committed.size, 2)
+
+  table.outcomes.clear()
+  await assertRecovers(node, ROWS.length)
+})
