@@ -36,6 +36,8 @@ export class ProcessTimeline {
   readonly #collectWindowEndsMs = new Map<StatementId, number>()
   /** The latest time that the wall clock has shown. It differs from the current time after the clock jumps back. */
   #latestWallMs = Number.NEGATIVE_INFINITY
+  /** When the process restored its waiting rows. The quiet period of those that it has left on disk began then too. */
+  #restoredAtMs: number | undefined
 
   constructor(settings: NetworkSettings) {
     this.#settings = settings
@@ -53,6 +55,7 @@ export class ProcessTimeline {
     findSignatures: (id: StatementId) => SignatureSet | undefined,
   ): StatementId | undefined {
     this.#latestWallMs = Math.max(this.#latestWallMs, now.wallMs)
+    if (event.kind === 'pending-row') this.#restoredAtMs ??= now.monoMs
     const id = findStatementId(event)
     if (id === undefined) return undefined
     const signatures = findSignatures(id)
@@ -122,8 +125,9 @@ export class ProcessTimeline {
   }
 
   /** Checks that a row is not sent to the database before its quiet period is over. */
-  validateWriteTime(row: PriceRow, nowMs: number): Err | undefined {
-    const lastSignatureMs = this.#findLastSignatureMs(row)
+  validateWriteTime(row: PriceRow, nowMs: number, { isOnDisk }: { readonly isOnDisk: boolean }): Err | undefined {
+    const isFromBacklog = isOnDisk && !this.#statements.has(row.attestation.id)
+    const lastSignatureMs = isFromBacklog ? this.#restoredAtMs : this.#findLastSignatureMs(row)
     if (lastSignatureMs === undefined) return { error: 'written by a process that never collected it' }
 
     const { quietPeriodMs } = this.#settings
