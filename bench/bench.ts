@@ -1,6 +1,7 @@
 import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { getErrorMessage } from '../src/lib/errors.ts'
+import { measureBacklog } from './backlog.ts'
 import { measureCatchUp } from './catch-up.ts'
 import { measureDuplicateFlood } from './duplicate-flood.ts'
 import { measureFinality } from './finality.ts'
@@ -70,6 +71,12 @@ const SECTIONS: Readonly<Record<string, Section>> = {
       'start of a signer with 12,960 signed days, like the quick start after 90 days (takes several minutes)',
     optional: true,
     measure: (workbench) => measureOldNetwork(workbench, 90 * 144),
+  },
+  backlog: {
+    description:
+      'peak memory of a signer that starts with 20,000 and with 200,000 waiting rows (takes several minutes)',
+    optional: true,
+    measure: measureBacklog,
   },
   help: { description: 'CPU time of "gossip-price --help"', measure: measureHelp },
   latest: { description: 'CPU time of /v1/prices/latest with many readers', measure: measureLatestReaders },
