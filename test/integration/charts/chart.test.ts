@@ -204,6 +204,12 @@ describe('the Helm chart', { skip }, () => {
     }
   })
 
+  it('tells a member that its prices are simulated, and names the real network of other nodes', () => {
+    const member = getEnv(render({ ...MEMBER, simulate: true }), 'signer')
+    assert.deepEqual([member['GP_SOURCE'], member['GP_NETWORK']], ['simulated', undefined])
+    assert.equal(getEnv(render(), 'signer')['GP_NETWORK'], 'gossip-price')
+  })
+
   it('gives two releases different names, even if their own names are long', () => {
     const manifests = ['1', '2'].flatMap((suffix) => render({ simulate: true }, `${'a'.repeat(52)}${suffix}`))
     const names = manifests.map(({ kind, metadata }) => `${kind}/${metadata.name}`)
