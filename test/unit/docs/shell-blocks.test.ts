@@ -27,7 +27,8 @@ describe('a shell block that is pasted into zsh, the default shell of macOS', ()
 })
 
 it("each command that deletes or repairs rows protects an application's rows", () => {
-  const commands = findShellLines((line) => /sql\/(delete|repair)-/.test(line))
+  // delete-timestamp.sql always protects them, and has no such variable.
+  const commands = findShellLines((line) => /sql\/(delete|repair)-(?!timestamp)/.test(line))
   const unprotected = commands.filter((line) => !line.includes('-v protect_app_rows=on'))
   assert.notEqual(commands.length, 0)
   assert.deepEqual(unprotected, [])
