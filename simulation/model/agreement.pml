@@ -109,7 +109,7 @@ inline approveOrNot() {
   :: select (change : 1 .. CHANGES);
      approvedChange[member] = change;
      chooseReport();
-     printf("attempt %d: member %d approves change %d, and reports change %d of attempt %d\n",
+     printf("> attempt %d: member %d approves change %d, and reports change %d of attempt %d\n",
        attempt, member, change, reportedChange[member], reportedNumber[member])
   fi
 }
@@ -144,7 +144,7 @@ inline collectSignatures() {
     if
     :: skip
     :: (permitted[attempt] & bitOf(change)) != 0 && lockNumber[member] < attempt ->
-       printf("attempt %d: member %d signs change %d\n", attempt, member, change);
+       printf("> attempt %d: member %d signs change %d\n", attempt, member, change);
        hasSwitched = hasSwitched || (lockNumber[member] > 0 && lockChange[member] != change);
        lockNumber[member] = attempt;
        lockChange[member] = change;
