@@ -10,8 +10,9 @@ import { isSimulatedNetwork } from '../../../protocol/network.ts'
 import type { ListedPrice } from '../../../protocol/proofs/price-list.ts'
 import { type ClosesProof, verifyClosesProof } from '../../../protocol/proofs/verify-daily-closes.ts'
 import { readLatestPrice } from '../../connect/database.ts'
+import { readFileVersions } from '../../connect/file-versions.ts'
 import { CommandError } from '../../errors.ts'
-import type { PriceFilterFlags, TimeRangeFlags } from '../../options/flags.ts'
+import type { DataDirFlags, PriceFilterFlags, TimeRangeFlags } from '../../options/flags.ts'
 import { writeOutputFile } from '../../output/write-files.ts'
 import { getRangeDays } from './prices-past.ts'
 
@@ -27,7 +28,7 @@ const MAX_DAY_NUMBER = 2 ** 31 - 1
  */
 export async function writeDailyClosesFile(
   prices: MultiNetworkReader,
-  flags: PriceFilterFlags & TimeRangeFlags,
+  flags: DataDirFlags & PriceFilterFlags & TimeRangeFlags,
 ): Promise<string> {
   const latestPrice = await readLatestPrice(prices, flags.pair)
   const { network, pair } = latestPrice.statement
@@ -36,7 +37,7 @@ export async function writeDailyClosesFile(
 
   const range = isSimulated ? await readSimulatedRange(reader, network, flags) : await readRange(reader, pair, flags)
   const proof = dropTrailingUnprovenDays(await createDailyClosesProof(reader, range, latestPrice))
-  const versions = await reader.listVersions()
+  const versions = await readFileVersions(reader, latestPrice, flags)
   const page = createClosesPage(proof, { nowMs: systemClock.now().wallMs, versions })
 
   const rangeName = isSimulated ? 'simulated' : formatRangeName(proof)

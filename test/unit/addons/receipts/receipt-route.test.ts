@@ -23,10 +23,12 @@ const SIGNED = attest(statement(), ...SIGNERS)
 
 async function requestReceipt(t: TestContext, data: StoredData) {
   const { attestation = SIGNED, excluded = false, signedDay, versions = [] } = data
-  const { request, table } = await startApi(t)
+  const { request, table, node } = await startApi(t)
   table.rows = [createCommittedRow(0, { attestation, excluded })]
   table.findDayProof = async () => signedDay
-  table.listVersions = async () => versions.map(toSignedVersionJson)
+  node.chain = versions
+  // A receipt with this stored version would be invalid.
+  table.listVersions = async () => [toSignedVersionJson(signVersion(VERSION.version, [dave]))]
   return request(`/v1/prices/${attestation.id}/receipt`)
 }
 
@@ -48,7 +50,7 @@ describe('/v1/prices/{id}/receipt', () => {
         versions: [VERSION, nextVersion(VERSION, replacement, SIGNERS)],
       },
       'a change of members that was repeated': {
-        versions: [VERSION, nextVersion(VERSION, replacement, SIGNERS), nextVersion(VERSION, repeated, SIGNERS)],
+        versions: [VERSION, nextVersion(VERSION, repeated, SIGNERS)],
       },
       'older than the first version of a statically configured network': {
         versions: [signVersion({ ...VERSION.version, firstRound: replacement.firstRound as Round }, SIGNERS)],
