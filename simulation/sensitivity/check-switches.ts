@@ -41,8 +41,8 @@ export function instrumentSources(checks: readonly RemovableCheck[]): ReadonlyMa
 }
 
 /** Call this before any module from src/ is imported. */
-export function installCheckSwitches(): CheckSwitches {
-  const sources = instrumentSources(REMOVABLE_CHECKS)
+export function installCheckSwitches(checks: readonly RemovableCheck[] = REMOVABLE_CHECKS): CheckSwitches {
+  const sources = instrumentSources(checks)
   registerHooks({
     // The liar uses the same parsers as the nodes. It gets unchanged copies, so that a removal can't change or crash it.
     resolve(specifier, context, nextResolve) {
@@ -59,7 +59,7 @@ export function installCheckSwitches(): CheckSwitches {
 
   const switches: CheckSwitches = { removed: [], triggered: new Set() }
   const evaluate = (index: number, value: unknown): unknown => {
-    const check = REMOVABLE_CHECKS[index] as RemovableCheck
+    const check = checks[index] as RemovableCheck
     if (value !== check.passingValue) switches.triggered.add(check)
     return switches.removed.includes(check) ? check.passingValue : value
   }

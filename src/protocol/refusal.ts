@@ -11,6 +11,7 @@ export const REFUSAL_REASONS = [
   'old-round',
   'no-memory',
   'disk',
+  'paused',
 ] as const
 
 export type RefusalReason = (typeof REFUSAL_REASONS)[number]

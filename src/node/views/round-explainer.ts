@@ -29,7 +29,10 @@ interface RoundRecord {
   reachabilityProblem?: string | undefined
 }
 
-interface RoundExplainerOptions extends Pick<StatementExplainerOptions, 'clock' | 'settings' | 'localSigner'> {
+interface RoundExplainerOptions extends Pick<
+  StatementExplainerOptions,
+  'clock' | 'settings' | 'localSigner' | 'describeUnsettledChange'
+> {
   readonly node: Pick<StatementExplainerOptions['node'], 'writer'>
   readonly statements: Pick<StatementExplainer, 'listIdsInRound' | 'explain'>
   /** The rounds whose signed prices are missing from the table. It is undefined if the node doesn't sign days. */
@@ -103,6 +106,7 @@ export class RoundExplainer {
       known: record !== undefined || nowMs < startMs || incompletePairs.length > 0 || statements.length > 0,
       sentences: [
         ...this.#describeRound(round, record, rememberedStatements, rowsById.size > 0),
+        ...this.#describeUnsettledChange(round, record),
         ...this.#describeLeftOutProposals(statements),
         ...incompletePairs.map((pair) => `The database is missing ${pair} prices that were signed in this round.`),
         describeTable(page, rowsById.size),
@@ -187,6 +191,13 @@ export class RoundExplainer {
       sentences.push(`This node was connected to ${peers} during the round.`)
     }
     return sentences
+  }
+
+  #describeUnsettledChange(round: Round, record: RoundRecord | undefined): readonly string[] {
+    const description = this.#options.describeUnsettledChange?.(round)
+    if (description === undefined) return []
+    const isAlreadyMentioned = Array.from(record?.proposalFailures.values() ?? []).includes(description)
+    return isAlreadyMentioned ? [] : [toSentence(description)]
   }
 
   #describeLeftOutProposals(statements: readonly Story[]): readonly string[] {

@@ -57,6 +57,8 @@ interface StatementAnalysis extends Pick<Story, 'phase' | 'missing'> {
 
 export interface StatementExplainerOptions {
   readonly node: Pick<MonitoredNode, 'lateSignatures' | 'writer' | 'findReachProblem' | 'incompatiblePeers'>
+  /** Explains which change of the network keeps signers from signing in a round, if any does. */
+  readonly describeUnsettledChange?: (round: Round) => string | undefined
   readonly pool: Pick<PoolView, 'get' | 'getIds'>
   /** Returns all nodes that this node remembers, including itself. */
   readonly nodes: () => readonly ApiJson<'Node'>[]
@@ -148,6 +150,8 @@ export class StatementExplainer {
     const needsQuorum = (phase === 'collecting' || phase === 'expired') && !hasRoundPrice(snapshot)
     const reachabilityProblem = needsQuorum ? node.findReachProblem() : undefined
     if (reachabilityProblem !== undefined) causes.push(toSentence(reachabilityProblem.reason))
+    const unsettledChange = needsQuorum ? this.#options.describeUnsettledChange?.(statement.round) : undefined
+    if (unsettledChange !== undefined) causes.push(toSentence(unsettledChange))
     const lacksEvidence = [...refusals.values()].some(
       ({ refusal }) => findMissingEvidence(refusal, statement, settings) !== undefined,
     )

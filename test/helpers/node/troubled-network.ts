@@ -1,5 +1,7 @@
+import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
+import { type SavedNetwork, writeNetwork } from '../../../src/agreements/members/saved-network.ts'
 import type { Environment } from '../../../src/config/variables.ts'
 import { type Clock, systemClock } from '../../../src/lib/clock.ts'
 import type { ProblemCode } from '../../../src/lib/problem-definitions.ts'
@@ -31,6 +33,8 @@ export interface TroubledNetwork {
   /** Sets how the price source responds. Its `Date` header follows {@link clock}. */
   setResponder(responder: Responder): void
   getDataDir(name: string): string
+  /** Writes the network.json with which a node will start. */
+  saveNetwork(name: string, saved: SavedNetwork): Promise<void>
   /** Starts a node, which connects to the running ones. A restarted node continues with its data directory. */
   startNode(name: string, key: TestSigner | undefined, env?: Environment): Promise<ObservedNode>
   /** Sets one node's wall clock ahead of {@link clock}. */
@@ -121,6 +125,10 @@ export async function openTroubledNetwork(t: TestContext, options: TroubledNetwo
     sourceUrl: network.coinbase.url,
     setResponder,
     getDataDir: (name) => join(root, name),
+    async saveNetwork(name, saved) {
+      await mkdir(join(root, name), { recursive: true })
+      await writeNetwork(join(root, name), saved)
+    },
     startNode,
     shiftClock: (name, offsetMs) => void offsetsMs.set(name, offsetMs),
     until,

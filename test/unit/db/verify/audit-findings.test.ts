@@ -25,7 +25,7 @@ async function find(row: RawRow, day: DayState, hasCopy = false, hasVersions = f
   const options = {
     network: GENUINE.statement.network,
     curve: testCurve,
-    expected: () => ({ signers: ANYONE, minimumSigners: 2 }),
+    expected: () => ({ signers: ANYONE, minimumSigners: 2, feed: { pairs: ['ETH-USD'], source: 'coinbase' } }),
   }
   const signedIds = new Set(day === 'includes it' ? [row.id ?? ''] : [])
   const readIds = async () => (day === 'is unsigned' ? undefined : signedIds)
@@ -68,7 +68,8 @@ describe("the audit's findings", () => {
     })
   }
 
-  it('point to repeats if a network with versions has a genuine row without a quorum', async () => {
+  it('point to repeats if a network with versions has a genuine row without a quorum, or from another source', async () => {
+    assert.equal(await pointsToRepeats(rawRow(attest(statement({ source: 'kraken' }), alice, bob)), true), true)
     assert.equal(await pointsToRepeats(UNDERSIGNED, true), true)
     assert.equal(await pointsToRepeats(UNDERSIGNED, false), false)
     assert.equal(await pointsToRepeats(FORGED, true), false)

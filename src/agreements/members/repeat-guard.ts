@@ -1,0 +1,68 @@
+import type { RoundRange } from '../../core/consensus/price-rows.ts'
+import { RecentMap } from '../../lib/recent-map.ts'
+import type { Address } from '../../protocol/address.ts'
+import type { TrustRoot, VersionChain } from '../../protocol/members/version-chain.ts'
+import type { Round } from '../../protocol/statement.ts'
+import { getFewestWithHonestMember } from './chain-choice.ts'
+import { NextVersion } from './next-version.ts'
+
+const MAX_REMEMBERED_REPEATS = 64
+
+/** Whether a stored price of some rounds has a valid signature of a key. It rejects if the database is unavailable. */
+export type HasSignedPrice = (signer: Address, rounds: RoundRange) => Promise<boolean>
+
+/**
+ * Uses stored prices to recognize a repeat that was forged with retired keys.
+ *
+ * An honest member that has signed two starts of a change signs no price between them (see signed-starts.ts). If more
+ * members have done so than can be dishonest, nothing guarantees that those prices survive a switch to the other start.
+ */
+export class RepeatGuard {
+  readonly #root: TrustRoot
+  readonly #hasSignedPrice: HasSignedPrice
+  /** Peers offer a refused repeat again in every exchange. Each key consists of the ids of both chains' last versions. */
+  readonly #refuted = new RecentMap<string, true>({ limit: MAX_REMEMBERED_REPEATS })
+
+  constructor(root: TrustRoot, hasSignedPrice: HasSignedPrice) {
+    this.#root = root
+    this.#hasSignedPrice = hasSignedPrice
+  }
+
+  /**
+   * Whether stored prices rule out the switch to an equally long chain with the same changes.
+   *
+   * @throws if the database is needed, but unavailable
+   */
+  async refutes(known: VersionChain, offered: VersionChain, currentRound: Round): Promise<boolean> {
+    const key = `${known.at(-1)?.id} ${offered.at(-1)?.id}`
+    if (this.#refuted.has(key)) return true
+
+    for (const [position, local] of known.entries()) {
+      const rival = offered[position] ?? local
+      const starts = [local.version.firstRound, rival.version.firstRound]
+      const rounds = { from: Math.min(...starts) as Round, before: Math.max(...starts) as Round }
+      if (rounds.from === rounds.before || rounds.from > currentRound) continue
+
+      const { founder, electors } = new NextVersion({ root: this.#root }, known.slice(0, position))
+      // No other rules precede a founder's first version, so its start affects no price.
+      if (founder !== undefined) continue
+
+      const signersOfBoth = electors.filter((elector) => local.signatures.has(elector) && rival.signatures.has(elector))
+      const needed = Math.min(signersOfBoth.length, getFewestWithHonestMember(electors.length))
+      if (await this.#haveEnoughSignedPrices(signersOfBoth, rounds, needed)) {
+        this.#refuted.set(key, true)
+        return true
+      }
+    }
+    return false
+  }
+
+  async #haveEnoughSignedPrices(signers: readonly Address[], rounds: RoundRange, needed: number): Promise<boolean> {
+    let count = 0
+    for (const signer of signers) {
+      if (await this.#hasSignedPrice(signer, rounds)) count += 1
+      if (count === needed) return true
+    }
+    return false
+  }
+}
