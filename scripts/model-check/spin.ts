@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
 import process from 'node:process'
 
 export interface Search {
@@ -22,7 +23,11 @@ export function compileModel(directory: string, model: string, spinFlags: readon
 /** Runs the verifier that was compiled last, prints the result, and returns whether it is the expected one. */
 export function runSearch(directory: string, { name, expectsCounterexample, variables }: Search): boolean {
   const runVerifier = (...args: readonly string[]): string =>
-    execFileSync('./pan', args, { cwd: directory, encoding: 'utf8', env: { ...process.env, ...variables } })
+    execFileSync(join(directory, 'pan'), args, {
+      cwd: directory,
+      encoding: 'utf8',
+      env: { ...process.env, ...variables },
+    })
   const report = runVerifier('-n')
 
   const hasCounterexample = report.includes('assertion violated')

@@ -40,7 +40,7 @@ async function openNetwork(t: TestContext) {
   return {
     create: async (name: string, program = THIS_VERSION) =>
       MemberMachine.create(t, { name, program, priceUrl: source.url, databaseUrl: (await createTestDatabase(t)).url }),
-    async start(machine: MemberMachine, saved = {}) {
+    start: async (machine: MemberMachine, saved = {}) => {
       await writeNetwork(machine.dataDir, { ...createSavedNetwork(FIRST, [...addresses]), ...saved })
       const { privateKey } = KEYS[machine.name] ?? assert.fail()
       const node = machine.start(['node'], { GP_PRIVATEKEY: toHex(privateKey.reveal()) })

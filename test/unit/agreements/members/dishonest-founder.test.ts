@@ -21,7 +21,7 @@ const withExtraKey = (toRound: number) => ({
 function receiveFromFounder(...edits: readonly Partial<NetworkVersion>[]) {
   const root = { kind: 'founder', founder: alice.address } as const
   const agreement = new NetworkAgreement({ root, localSigner: bob.address, chain: [], decisions: NO_DECISIONS })
-  const proposed = edits.map((edit) => ({ ...signVersion({ ...honest, ...edit }, [alice]), approvals: [] }))
+  const proposed = Array.from(edits, (edit) => ({ ...signVersion({ ...honest, ...edit }, [alice]), approvals: [] }))
   agreement.receivePending({ changes: [], approvals: [], proposed })
   const logger = new RecordingLogger()
   new AttemptLog(logger, agreement).reportMessage(proposed, NOW_MS)
