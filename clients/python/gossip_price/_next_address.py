@@ -11,6 +11,7 @@ import socket
 import threading
 from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, wait
+from http import HTTPStatus
 from http.client import HTTPResponse
 from urllib.error import HTTPError
 
@@ -58,9 +59,11 @@ def _has_several_addresses(host: str | None) -> bool:
 
 
 def _is_conclusive(attempt: Future[HTTPResponse]) -> bool:
-    """After a timeout or a server error, the node may just be busy with the first request."""
+    """After a timeout, a rate limit or a server error, the node may just be busy with the first request."""
     error = attempt.exception()
-    return error is None or (isinstance(error, HTTPError) and error.code < 500)
+    if isinstance(error, HTTPError):
+        return error.code < 500 and error.code != HTTPStatus.TOO_MANY_REQUESTS
+    return error is None
 
 
 def _close(attempt: Future[HTTPResponse]) -> None:

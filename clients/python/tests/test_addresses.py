@@ -10,9 +10,13 @@ import subprocess
 import tempfile
 import threading
 import unittest
+from concurrent.futures import Future
 from decimal import Decimal
+from email.message import Message
+from io import BytesIO
 from typing import Any
 from unittest.mock import Mock, patch
+from urllib.error import HTTPError
 from urllib.request import HTTPSHandler, ProxyHandler, build_opener, install_opener
 
 from gossip_price import _next_address, latest_price
@@ -85,3 +89,10 @@ class DeadAddressTest(unittest.TestCase):
             return response
 
         self.assertIs(_next_address.open_at_any_address(send, HOST, TIMEOUT_SECONDS), response)
+
+    def test_keeps_the_first_request_if_the_second_exceeds_a_limit(self) -> None:
+        for status, is_conclusive in ((404, True), (429, False), (503, False)):
+            with self.subTest(status), HTTPError(HOST, status, "", Message(), BytesIO()) as error:
+                second: Future[Any] = Future()
+                second.set_exception(error)
+                self.assertEqual(_next_address._is_conclusive(second), is_conclusive)
