@@ -136,3 +136,13 @@ it("warns if a network's signed source gives the prices from GP_PRICEURL another
   })
   assert.deepEqual(warningCounts, [1, 1, 0, 0])
 })
+
+it('uses no real exchange in a simulated network', () => {
+  const simulated = { ...SETTINGS, network: 'acme-simulated', source: 'simulated' }
+  const isUsable = [undefined, new URL('http://127.0.0.1:9')].map((priceUrl) => {
+    const options = { sources: ['coinbase'], priceUrl, settings: createFixedSettings(simulated) }
+    const prices = createNetworkSource({ clock: new ManualClock(), logger: new RecordingLogger() }, options)
+    return prices.getSourceProblem(simulated) === undefined
+  })
+  assert.deepEqual(isUsable, [false, true])
+})
