@@ -23,8 +23,8 @@ import { mergeSignatures } from './version-signatures.ts'
 export interface ChainEvidence {
   /** A price of the network, whose signers are taken to be its members. */
   readonly price: Attestation
-  /** The newest version of each node that runs on this machine. */
-  readonly localFingerprints: readonly VersionId[]
+  /** The chains of the nodes on this machine whose network has the same name. A statically configured one has no versions. */
+  readonly localChains: readonly VersionChain[]
 }
 
 /**
@@ -32,11 +32,16 @@ export interface ChainEvidence {
  * @returns an empty chain if none fits the evidence, or if chains with different changes fit it equally well
  */
 export function selectStoredChain(curve: Curve, rows: readonly unknown[], evidence: ChainEvidence): VersionChain {
-  const { price, localFingerprints } = evidence
+  const { price, localChains } = evidence
   const chains = listChains(curve, rows)
-  const followed = chains.filter((chain) => chain.some(({ id }) => localFingerprints.includes(id)))
+  const isStored = (local: VersionChain): boolean => chains.some(([first]) => first?.id === local[0]?.id)
+  const followed = localChains.find((local) => listsPriceSigner(local, price) || isStored(local))
+  if (followed !== undefined) return followed
 
-  const related = followed.length > 0 ? followed : chains.filter((chain) => listsPriceSigner(chain, price))
+  // If local nodes follow none of the stored chains, it takes signatures to show that the price is from another network.
+  const related = chains.filter((chain) =>
+    localChains.length > 0 ? countPriceSigners(chain, price) > 0 : listsPriceSigner(chain, price),
+  )
   // A chain that the price's signers have signed comes first, because a stranger can write one that merely lists them.
   const signed = selectHighest(related, (chain) => Math.sign(countPriceSigners(chain, price)))
   const candidates = selectHighest(signed, (chain) => Number(acceptsPrice(chain, price)))
@@ -61,8 +66,13 @@ function listChains(curve: Curve, rows: readonly unknown[]): readonly VersionCha
     if (signed === undefined || ancestors === undefined) continue
     if (validateSignedVersion(signed, ancestors.at(-1)?.version) !== undefined) continue
 
-    // The table can have a second copy of a version with fewer signatures, under a false id.
-    chainsByLastId.set(signed.id, mergeSignatures([...ancestors, signed], chainsByLastId.get(signed.id) ?? []))
+    // The table can have a second copy of a version under a false id, with fewer signatures or with those of strangers.
+    const members = [...ancestors.slice(-1), signed].flatMap(({ version }) =>
+      version.members.map(({ signer }) => signer),
+    )
+    const signatures = new Map([...signed.signatures].filter(([signer]) => members.includes(signer)))
+    const chain = [...ancestors, { ...signed, signatures }]
+    chainsByLastId.set(signed.id, mergeSignatures(chain, chainsByLastId.get(signed.id) ?? []))
     parentIds.add(signed.version.parent)
   }
   return [...chainsByLastId].filter(([id]) => !parentIds.has(id)).map(([, chain]) => chain)

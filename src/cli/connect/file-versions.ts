@@ -1,9 +1,10 @@
-import { createControlClient } from '../../agreements/members/control-socket.ts'
+import { readNetwork } from '../../agreements/members/saved-network.ts'
 import { selectStoredChain } from '../../agreements/members/stored-chain.ts'
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import type { PriceReader } from '../../db/read/price-reader.ts'
 import { formatCount } from '../../lib/text.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
+import type { VersionChain } from '../../protocol/members/version-chain.ts'
 import { type SignedVersionJson, toSignedVersionJson } from '../../protocol/members/version-json.ts'
 import { REPEAT_ADVICE } from '../../protocol/network.ts'
 import type { Attestation } from '../../protocol/statement.ts'
@@ -18,21 +19,21 @@ export async function readFileVersions(
 ): Promise<readonly SignedVersionJson[]> {
   const { curve } = getSecp256k1()
   const rows = await reader.listVersions()
-  const onlyChain = selectStoredChain(curve, rows, { price, localFingerprints: [] })
-  if (onlyChain.length === rows.length) return onlyChain.map(toSignedVersionJson)
-
-  const localFingerprints = await readLocalFingerprints(price.statement.network, flags)
-  const chain = selectStoredChain(curve, rows, { price, localFingerprints })
+  const localChains = await readLocalChains(price.statement.network, flags)
+  const chain = selectStoredChain(curve, rows, { price, localChains })
   const omittedCount = rows.length - chain.length
   if (omittedCount > 0) process.stderr.write(`${describeOmission(omittedCount, chain.at(-1)?.id)}\n`)
   return chain.map(toSignedVersionJson)
 }
 
-async function readLocalFingerprints(network: string, flags: DataDirFlags): Promise<readonly VersionId[]> {
+async function readLocalChains(network: string, flags: DataDirFlags): Promise<readonly VersionChain[]> {
   const { nodes } = await findRunningNodes(getSearchDirectories(flags))
-  const members = nodes.filter((node) => node.network === network && node.isOpen !== true)
-  const memberships = await Promise.all(members.map(({ directory }) => createControlClient(directory).getMembership()))
-  return memberships.flatMap(({ version }) => version?.id ?? [])
+  const chains: VersionChain[] = []
+  for (const { directory } of nodes.filter((node) => node.network === network)) {
+    const saved = await readNetwork(getSecp256k1().curve, directory)
+    chains.push(saved?.network === network ? saved.chain : [])
+  }
+  return chains
 }
 
 function describeOmission(rowCount: number, fingerprint: VersionId | undefined): string {

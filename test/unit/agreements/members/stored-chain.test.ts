@@ -32,8 +32,8 @@ const GENUINE = grow(alice)
 function select(others: readonly SignedVersion[], { signers = [bob, carol, alice], hasLocalNode = false } = {}) {
   const rows = [...others, ...GENUINE].toSorted((a, b) => a.version.number - b.version.number).map(toSignedVersionJson)
   const price = attest(statement({ proposer: bob.address }), ...signers)
-  const localFingerprints = hasLocalNode ? [GENUINE[1].id] : []
-  return listIds(selectStoredChain(testCurve, [{ version: 'junk' }, ...rows], { price, localFingerprints }))
+  const localChains = hasLocalNode ? [GENUINE] : []
+  return listIds(selectStoredChain(testCurve, [{ version: 'junk' }, ...rows], { price, localChains }))
 }
 
 describe('the chain for a proof file', () => {
@@ -54,6 +54,22 @@ describe('the chain for a proof file', () => {
     assert.deepEqual(select([], { signers }), listIds(GENUINE))
     assert.deepEqual(select(grow(stranger), { signers }), [])
     assert.deepEqual(select(grow(stranger), { signers, hasLocalNode: true }), listIds(GENUINE))
+  })
+
+  it("is a local node's, even if the table is missing a version, or the node has none", () => {
+    const price = attest(statement(), alice, bob, carol)
+    const rows = [GENUINE[0]].map(toSignedVersionJson)
+    assert.deepEqual(selectStoredChain(testCurve, rows, { price, localChains: [GENUINE] }), GENUINE)
+    assert.deepEqual(
+      selectStoredChain(testCurve, grow(stranger).map(toSignedVersionJson), { price, localChains: [[]] }),
+      [],
+    )
+  })
+
+  it("has no stranger's signature", () => {
+    const rows = [toSignedVersionJson(signVersion(GENUINE[0].version, [alice, stranger]))]
+    const [first] = selectStoredChain(testCurve, rows, { price: attest(statement(), alice), localChains: [] })
+    assert.deepEqual([...(first?.signatures.keys() ?? [])], [alice.address])
   })
 
   it("omits the extra versions in a server's list", () => {
