@@ -1,7 +1,13 @@
 import type { RoundRange } from '../../core/consensus/price-rows.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
-import type { TrustRoot, VersionChain } from '../../protocol/members/version-chain.ts'
+import {
+  type SignedVersion,
+  type TrustRoot,
+  type VersionChain,
+  getElectors,
+  isApprovedByCurrentMembers,
+} from '../../protocol/members/version-chain.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { getFewestWithHonestMember } from './chain-choice.ts'
 import { NextVersion } from './next-version.ts'
@@ -10,6 +16,12 @@ const MAX_REMEMBERED_REPEATS = 64
 
 /** Whether a stored price of some rounds has a valid signature of a key. It rejects if the database is unavailable. */
 export type HasSignedPrice = (signer: Address, rounds: RoundRange) => Promise<boolean>
+
+interface Comparison {
+  readonly known: VersionChain
+  readonly offered: VersionChain
+  readonly position: number
+}
 
 /**
  * Uses stored prices to recognize a repeat that was forged with retired keys.
@@ -37,24 +49,34 @@ export class RepeatGuard {
     const key = `${known.at(-1)?.id} ${offered.at(-1)?.id}`
     if (this.#refuted.has(key)) return true
 
-    for (const [position, local] of known.entries()) {
-      const rival = offered[position] ?? local
-      const starts = [local.version.firstRound, rival.version.firstRound]
-      const rounds = { from: Math.min(...starts) as Round, before: Math.max(...starts) as Round }
-      if (rounds.from === rounds.before || rounds.from > currentRound) continue
-
-      const { founder, electors } = new NextVersion({ root: this.#root }, known.slice(0, position))
-      // No other rules precede a founder's first version, so its start affects no price.
-      if (founder !== undefined) continue
-
-      const signersOfBoth = electors.filter((elector) => local.signatures.has(elector) && rival.signatures.has(elector))
-      const needed = Math.min(signersOfBoth.length, getFewestWithHonestMember(electors.length))
-      if (await this.#haveEnoughSignedPrices(signersOfBoth, rounds, needed)) {
-        this.#refuted.set(key, true)
-        return true
-      }
+    for (const position of known.keys()) {
+      if (!(await this.#refutesPosition({ known, offered, position }, currentRound))) continue
+      this.#refuted.set(key, true)
+      return true
     }
     return false
+  }
+
+  async #refutesPosition({ known, offered, position }: Comparison, currentRound: Round): Promise<boolean> {
+    const [local, rival] = [known[position], offered[position]] as [SignedVersion, SignedVersion]
+    const starts = [local.version.firstRound, rival.version.firstRound]
+    const rounds = { from: Math.min(...starts) as Round, before: Math.max(...starts) as Round }
+    if (rounds.from === rounds.before || rounds.from > currentRound) return false
+
+    const { founder, electors, parent } = new NextVersion({ root: this.#root }, known.slice(0, position))
+    // No other rules precede a founder's first version, so its start affects no price.
+    if (founder !== undefined || parent === undefined) return false
+
+    const signersOfBoth = electors.filter((elector) => local.signatures.has(elector) && rival.signatures.has(elector))
+    const needed = Math.min(signersOfBoth.length, getFewestWithHonestMember(electors.length))
+    if (await this.#haveEnoughSignedPrices(signersOfBoth, rounds, needed)) return true
+
+    // Retired keys alone can move an earlier change, even to a later start, and they have signed no prices since. But
+    // if honest members had signed successors of both versions, too many would have paused for a quorum in between.
+    const isEarlierChange = position < known.length - 1
+    if (!isEarlierChange || isApprovedByCurrentMembers(offered.at(-1) as SignedVersion)) return false
+    const inForce = local.version.firstRound === rounds.from ? local.version : parent
+    return this.#haveEnoughSignedPrices(getElectors(inForce), rounds, inForce.minimum)
   }
 
   async #haveEnoughSignedPrices(signers: readonly Address[], rounds: RoundRange, needed: number): Promise<boolean> {

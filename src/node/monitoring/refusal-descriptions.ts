@@ -16,7 +16,7 @@ export const REFUSAL_DESCRIPTIONS: Readonly<Record<RefusalReason, string>> = {
   'old-round': 'had already closed the round',
   'no-memory': 'has no complete signing history yet, and is waiting for a full round',
   disk: 'could not write to its disk',
-  paused: 'had paused signing, because the start of a network change was in doubt',
+  paused: 'had paused for a network change',
 }
 
 /**

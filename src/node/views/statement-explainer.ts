@@ -59,6 +59,8 @@ export interface StatementExplainerOptions {
   readonly node: Pick<MonitoredNode, 'lateSignatures' | 'writer' | 'findReachProblem' | 'incompatiblePeers'>
   /** Explains which change of the network keeps signers from signing in a round, if any does. */
   readonly describeUnsettledChange?: (round: Round) => string | undefined
+  /** Explains a refusal with the reason `paused` if `describeUnsettledChange` can't. */
+  readonly describeOtherPause?: () => string
   readonly pool: Pick<PoolView, 'get' | 'getIds'>
   /** Returns all nodes that this node remembers, including itself. */
   readonly nodes: () => readonly ApiJson<'Node'>[]
@@ -150,8 +152,10 @@ export class StatementExplainer {
     const needsQuorum = (phase === 'collecting' || phase === 'expired') && !hasRoundPrice(snapshot)
     const reachabilityProblem = needsQuorum ? node.findReachProblem() : undefined
     if (reachabilityProblem !== undefined) causes.push(toSentence(reachabilityProblem.reason))
+    const hasPausedSigner = [...refusals.values()].some(({ refusal }) => refusal.reason === 'paused')
     const unsettledChange = needsQuorum ? this.#options.describeUnsettledChange?.(statement.round) : undefined
-    if (unsettledChange !== undefined) causes.push(toSentence(unsettledChange))
+    const pause = unsettledChange ?? (hasPausedSigner ? this.#options.describeOtherPause?.() : undefined)
+    if (pause !== undefined) causes.push(toSentence(pause))
     const lacksEvidence = [...refusals.values()].some(
       ({ refusal }) => findMissingEvidence(refusal, statement, settings) !== undefined,
     )

@@ -56,6 +56,7 @@ describe("a founder's partner", () => {
     assert.ok(listWarnings(withExtraKey(200), 200)[0]?.includes(toChecksumAddress(dave.address)))
     assert.deepEqual(listWarnings(withExtraKey(200), 201), [])
     assert.deepEqual(listWarnings(withExtraKey(100), 99), [], 'the first version has removed this key')
+    assert.equal(listWarnings(withExtraKey(100), 50).length, 1, 'but not if that version starts much later')
     assert.equal(listWarnings({ number: Number.MAX_SAFE_INTEGER }, 100).length, 1)
   })
 })

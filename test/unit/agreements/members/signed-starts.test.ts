@@ -93,6 +93,13 @@ describe('a pause', () => {
     assert.deepEqual(listPausedRounds(agreement), [103])
   })
 
+  it('survives a clock that is briefly behind', () => {
+    const agreement = start(SIGNED)
+    agreement.receiveChain([first, complete(102)], NOW_MS)
+    agreement.retry(NOW_MS - 6 * INTERVAL_MS)
+    assert.deepEqual(listPausedRounds(agreement), [102])
+  })
+
   it('applies to a static configuration only while the signed version could follow it', () => {
     const configured = { ...first.version, number: 0 }
     const signed = nextVersion({ ...first, version: configured }, { ...CHANGE, firstRound: 103 }, []).version
@@ -154,6 +161,6 @@ describe("a node's help with a change that enough others have approved", () => {
     while (signNext(agreement) !== undefined);
 
     const [{ approvedBy, helpedBy } = assert.fail()] = getPendingChanges(agreement)
-    assert.deepEqual([approvedBy, new Set(helpedBy)], [[alice.address], new Set([bob.address, dave.address])])
+    assert.deepEqual([approvedBy, new Set(helpedBy)], [[], new Set([alice.address, bob.address, dave.address])])
   })
 })
