@@ -157,6 +157,9 @@ it('rows that a trigger rejects wait on disk too, hold up no others, and are ret
     [1, MAX_DEFERRED_ROWS, rejectedIds.length],
   )
   assert.ok(table.writes.flat().length < ROWS.length + 100)
+  const unloadedRound = getRound(MAX_DEFERRED_ROWS)
+  const laterRound = OPEN_ROW.attestation.statement.round
+  assert.deepEqual([await countMissing(node, unloadedRound), await countMissing(node, laterRound)], [100, 0])
 
   table.outcomes.delete(rejectedIds.at(-1) ?? assert.fail())
   clock.compute(DEFERRED_PASS_INTERVAL_MS)
