@@ -202,7 +202,11 @@ export class OperatedNetwork {
     const rows = [...this.nodes.values()].flatMap((node) => this.#propose(node))
     for (const node of this.nodes.values()) node.pendingRows.flush()
     await beforeWriting?.(rows)
-    for (const node of this.nodes.values()) await node.writer.write(node.pendingRows.restore(ALL_TIMES).rows)
+    for (const { pendingRows, writer } of this.nodes.values()) {
+      // These nodes have no engine that would hold the rows in memory, so they read them back from disk.
+      for (const { attestation } of rows) pendingRows.unload(attestation.id)
+      await writer.write(pendingRows.restore(ALL_TIMES).rows)
+    }
     for (const node of this.nodes.values()) {
       await this.#finish(node.audit(this.#newNodes.delete(node) ? 0 : this.round - 1))
     }
