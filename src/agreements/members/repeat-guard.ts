@@ -32,7 +32,7 @@ interface Comparison {
 export class RepeatGuard {
   readonly #root: TrustRoot
   readonly #hasSignedPrice: HasSignedPrice
-  /** Peers offer a refused repeat again in every exchange. Each key consists of the ids of both chains' last versions. */
+  /** Peers offer a refused repeat again in every exchange. */
   readonly #refuted = new RecentMap<string, true>({ limit: MAX_REMEMBERED_REPEATS })
 
   constructor(root: TrustRoot, hasSignedPrice: HasSignedPrice) {
@@ -46,7 +46,9 @@ export class RepeatGuard {
    * @throws if the database is needed, but unavailable
    */
   async refutes(known: VersionChain, offered: VersionChain, currentRound: Round): Promise<boolean> {
-    const key = `${known.at(-1)?.id} ${offered.at(-1)?.id}`
+    // A copy with more signatures can pass where another was refused.
+    const isApproved = isApprovedByCurrentMembers(offered.at(-1) as SignedVersion)
+    const key = `${known.at(-1)?.id} ${offered.at(-1)?.id} ${isApproved}`
     if (this.#refuted.has(key)) return true
 
     for (const position of known.keys()) {

@@ -35,7 +35,9 @@ export function selectStoredChain(curve: Curve, rows: readonly unknown[], eviden
   const { price, localChains } = evidence
   const chains = listChains(curve, rows)
   const isStored = (local: VersionChain): boolean => chains.some(([first]) => first?.id === local[0]?.id)
-  const followed = localChains.find((local) => listsPriceSigner(local, price) || isStored(local))
+  const followed = localChains
+    .toSorted((a, b) => b.length - a.length)
+    .find((local) => listsPriceSigner(local, price) || isStored(local))
   if (followed !== undefined) return followed
 
   // If local nodes follow none of the stored chains, it takes signatures to show that the price is from another network.
@@ -67,10 +69,9 @@ function listChains(curve: Curve, rows: readonly unknown[]): readonly VersionCha
     if (validateSignedVersion(signed, ancestors.at(-1)?.version) !== undefined) continue
 
     // The table can have a second copy of a version under a false id, with fewer signatures or with those of strangers.
-    const members = [...ancestors.slice(-1), signed].flatMap(({ version }) =>
-      version.members.map(({ signer }) => signer),
-    )
-    const signatures = new Map([...signed.signatures].filter(([signer]) => members.includes(signer)))
+    const members = [...ancestors.slice(-1), signed].flatMap(({ version }) => version.members)
+    const memberKeys = new Set(members.map(({ signer }) => signer))
+    const signatures = new Map([...signed.signatures].filter(([signer]) => memberKeys.has(signer)))
     const chain = [...ancestors, { ...signed, signatures }]
     chainsByLastId.set(signed.id, mergeSignatures(chain, chainsByLastId.get(signed.id) ?? []))
     parentIds.add(signed.version.parent)

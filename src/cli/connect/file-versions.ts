@@ -38,7 +38,7 @@ async function readLocalChains(network: string, flags: DataDirFlags): Promise<re
 
 function describeOmission(rowCount: number, fingerprint: VersionId | undefined): string {
   const omission = `the file omits ${formatCount(rowCount, 'row')} of network_versions (${REPEAT_ADVICE})`
-  const remedy = 'run this command on the machine of a running node'
+  const remedy = 'run this command on the machine of a running node that is up to date'
   if (fingerprint !== undefined) {
     return `${omission}. Its fingerprint is ${fingerprint}: if gossip-price members prints another one, ${remedy}`
   }

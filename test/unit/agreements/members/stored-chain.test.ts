@@ -59,7 +59,7 @@ describe('the chain for a proof file', () => {
   it("is a local node's, even if the table is missing a version, or the node has none", () => {
     const price = attest(statement(), alice, bob, carol)
     const rows = [GENUINE[0]].map(toSignedVersionJson)
-    assert.deepEqual(selectStoredChain(testCurve, rows, { price, localChains: [GENUINE] }), GENUINE)
+    assert.deepEqual(selectStoredChain(testCurve, rows, { price, localChains: [[GENUINE[0]], GENUINE] }), GENUINE)
     assert.deepEqual(
       selectStoredChain(testCurve, grow(stranger).map(toSignedVersionJson), { price, localChains: [[]] }),
       [],
