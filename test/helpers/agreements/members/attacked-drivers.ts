@@ -6,7 +6,7 @@ import {
   decodeMembersMessage,
   encodeMembersMessage,
 } from '../../../../src/agreements/members/members-message.ts'
-import { NO_DECISIONS } from '../../../../src/agreements/members/network-agreement.ts'
+import { NO_DECISIONS } from '../../../../src/agreements/members/local-decisions.ts'
 import { NetworkAgreementDriver } from '../../../../src/agreements/members/network-agreement-driver.ts'
 import { NextVersion, type ProposedVersion } from '../../../../src/agreements/members/next-version.ts'
 import type { SavedNetwork } from '../../../../src/agreements/members/saved-network.ts'

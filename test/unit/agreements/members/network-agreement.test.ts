@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  NO_DECISIONS,
-  NetworkAgreement,
-  type LocalDecisions,
-  type SigningTask,
-} from '../../../../src/agreements/members/network-agreement.ts'
+import { NO_DECISIONS, type LocalDecisions } from '../../../../src/agreements/members/local-decisions.ts'
+import { NetworkAgreement, type SigningTask } from '../../../../src/agreements/members/network-agreement.ts'
 import { TURN_MS, getScheduledLeader, getNumberLimit } from '../../../../src/agreements/members/leader-turns.ts'
 import { isChainBlocked } from '../../../../src/agreements/members/next-version.ts'
 import { getSignatureClaims } from '../../../../src/agreements/members/signature-claims.ts'

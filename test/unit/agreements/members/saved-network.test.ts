@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NO_DECISIONS } from '../../../../src/agreements/members/network-agreement.ts'
+import { NO_DECISIONS } from '../../../../src/agreements/members/local-decisions.ts'
 import { type EntryOptions, findNetwork, writeNetwork } from '../../../../src/agreements/members/saved-network.ts'
 import { requireConfig } from '../../../../src/config/config.ts'
 import type { Environment } from '../../../../src/config/variables.ts'

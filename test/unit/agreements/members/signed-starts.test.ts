@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { getPendingChanges } from '../../../../src/agreements/members/membership.ts'
-import {
-  type LocalDecisions,
-  NO_DECISIONS,
-  NetworkAgreement,
-} from '../../../../src/agreements/members/network-agreement.ts'
+import { type LocalDecisions, NO_DECISIONS } from '../../../../src/agreements/members/local-decisions.ts'
+import { NetworkAgreement } from '../../../../src/agreements/members/network-agreement.ts'
 import { describePause, describeUnfinishedChange } from '../../../../src/agreements/members/pause-descriptions.ts'
 import { shortenId } from '../../../../src/lib/text.ts'
 import { getChangeId, getVersionChange } from '../../../../src/protocol/members/network-version.ts'

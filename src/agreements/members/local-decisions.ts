@@ -1,0 +1,85 @@
+// What a member has decided about the next version of its network, and what those decisions bind it to.
+
+import type { Address } from '../../protocol/address.ts'
+import type { Hex } from '../../protocol/hex.ts'
+import type { Approval } from '../../protocol/members/approval.ts'
+import type { NetworkChange, NetworkVersion } from '../../protocol/members/network-version.ts'
+import type { AttemptPool } from './attempt-pool.ts'
+import { type Certificate, type Lock, NO_LOCK, findCertificate, isLockInForce, toLock } from './certificates.ts'
+import { reportsOtherChange } from './next-version.ts'
+import type { SignedStarts } from './signed-starts.ts'
+
+/**
+ * What this node must remember across restarts about the next version. It is written to network.json, with these property names,
+ * before each signature is created.
+ */
+export interface LocalDecisions {
+  /** The change that the operator approved last. */
+  readonly change: NetworkChange | undefined
+  /** The last approval that this node signed. */
+  readonly approval: Approval | undefined
+  /** The last version that this node signed as a successor of its current chain. */
+  readonly signed: NetworkVersion | undefined
+  /** This node's lock when it signed `approval`. Releases up to 0.5 don't save this field, because their approvals always contain the lock. */
+  readonly lock?: Lock | undefined
+  /** Other members need these certificates to release their locks. Releases up to 0.5 don't save them. */
+  readonly certificates?: readonly Certificate[] | undefined
+  /** Unlike the other decisions, these remain when the chain grows. Releases up to 1.12 don't save them. */
+  readonly signedStarts?: SignedStarts | undefined
+}
+
+export const NO_DECISIONS: LocalDecisions = { change: undefined, approval: undefined, signed: undefined }
+
+/**
+ * The two records of what this node has signed. Peers send its approvals and signatures back to it, so the pool has them
+ * even after the node has lost its disk.
+ */
+export interface LocalRecords {
+  readonly localSigner: Address
+  readonly decisions: LocalDecisions
+  readonly pool: AttemptPool
+}
+
+/** Returns the highest attempt number that this node has approved. It has thereby promised not to sign any earlier attempt. */
+export function getPromisedNumber({ localSigner, decisions, pool }: LocalRecords): number {
+  const savedNumber = decisions.approval?.number ?? 0
+  const knownNumber = pool.getApprovalBy(localSigner)?.number ?? 0
+  return Math.max(savedNumber, knownNumber)
+}
+
+/** Returns the lock from the last version that this node has signed for this position in the chain. */
+export function getLock({ localSigner, decisions, pool }: LocalRecords): Lock {
+  const { signed, approval: savedApproval, lock: savedLock } = decisions
+  // An approval carries the lock that its signer reported at the time.
+  const locks: Lock[] = [savedLock ?? savedApproval ?? NO_LOCK]
+
+  // If peers know a later approval than the saved one, this node has lost its disk since then.
+  const knownApproval = pool.getApprovalBy(localSigner)
+  if (knownApproval !== undefined && knownApproval.number > (savedApproval?.number ?? 0)) locks.push(knownApproval)
+
+  locks.push(...pool.getVersionsSignedBy(localSigner).map(toLock))
+  if (signed) locks.push(toLock(signed))
+
+  const latest = locks.reduce((highest, lock) => (lock.signedNumber > highest.signedNumber ? lock : highest))
+  return { signedNumber: latest.signedNumber, signedChange: latest.signedChange }
+}
+
+/** Returns the lock that this node reports in the fields `signedNumber` and `signedChange` when it approves a change. */
+export function getLockToReport(records: LocalRecords, changeId: Hex): Lock {
+  const { localSigner, pool } = records
+  const heldLock = getLock(records)
+  const { certificates } = pool
+  const lock = isLockInForce(heldLock, certificates) ? heldLock : NO_LOCK
+
+  // Nodes of releases up to 0.5 never release a lock. If such a node is locked to another change, its approval is valid only if
+  // enough members, the *witnesses*, report a later version of the approved change. A node that holds a certificate for such a
+  // version can be a witness without having signed the version.
+  const isWitnessNeeded = pool
+    .getApprovalsFor(changeId)
+    .some(({ signer, approval }) => signer !== localSigner && reportsOtherChange(approval))
+  const certifiedNumber = findCertificate(certificates, changeId)?.version.number ?? 0
+  if (isWitnessNeeded && certifiedNumber > lock.signedNumber) {
+    return { signedNumber: certifiedNumber, signedChange: changeId }
+  }
+  return lock
+}
