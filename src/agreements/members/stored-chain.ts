@@ -11,6 +11,7 @@ import {
   type SignedVersion,
   type VersionChain,
   createRulesByRound,
+  isBetterChain,
   validateSignedVersion,
 } from '../../protocol/members/version-chain.ts'
 import { collectValidSignatures, parseNetworkVersion } from '../../protocol/members/version-json.ts'
@@ -36,7 +37,7 @@ export function selectStoredChain(curve: Curve, rows: readonly unknown[], eviden
   const chains = listChains(curve, rows)
   const isStored = (local: VersionChain): boolean => chains.some(([first]) => first?.id === local[0]?.id)
   const followed = localChains
-    .toSorted((a, b) => b.length - a.length)
+    .toSorted((a, b) => Number(isBetterChain(b, a)) - Number(isBetterChain(a, b)))
     .find((local) => listsPriceSigner(local, price) || isStored(local))
   if (followed !== undefined) return followed
 

@@ -66,6 +66,14 @@ describe('the chain for a proof file', () => {
     )
   })
 
+  it('is the one that verifiers prefer if local nodes follow different repeats', () => {
+    const price = attest(statement(), alice, bob, carol)
+    const rivals = [grow(alice, { firstRound: 9_000, number: 3 }), GENUINE]
+    for (const localChains of [rivals, rivals.toReversed()]) {
+      assert.deepEqual(selectStoredChain(testCurve, [], { price, localChains }), GENUINE)
+    }
+  })
+
   it("has no stranger's signature", () => {
     const rows = [toSignedVersionJson(signVersion(GENUINE[0].version, [alice, stranger]))]
     const [first] = selectStoredChain(testCurve, rows, { price: attest(statement(), alice), localChains: [] })
