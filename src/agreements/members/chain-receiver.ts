@@ -2,7 +2,7 @@ import type { Components } from '../../lib/components.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { throttleWarnings } from '../../lib/throttle-warnings.ts'
 import type { Invitation } from '../../protocol/members/invitation.ts'
-import type { TrustRoot, VersionChain } from '../../protocol/members/version-chain.ts'
+import { type TrustRoot, type VersionChain, validateChain } from '../../protocol/members/version-chain.ts'
 import { chooseChain } from './chain-choice.ts'
 import { validateCreatedHere } from './created-network.ts'
 import type { MembersMessage } from './members-message.ts'
@@ -10,6 +10,7 @@ import type { NetworkAgreement } from './network-agreement.ts'
 import { RefusedRepeats, differsOnlyInRepeat, isLosingRepeat } from './refused-repeats.ts'
 import type { RepeatGuard } from './repeat-guard.ts'
 import { type SavedNetwork, isInvitedElsewhere } from './saved-network.ts'
+import { mergeSignatures } from './version-signatures.ts'
 
 export interface ChainReceiverComponents extends Pick<Components, 'clock' | 'logger'> {
   /** The invitation that was passed to this run of the node, as opposed to one that was saved earlier. */
@@ -48,8 +49,8 @@ export class ChainReceiver {
     const parentIndex = agreement.chain.findIndex(({ id }) => id === first.version.parent)
     const offered = [...agreement.chain.slice(0, parentIndex + 1), ...versions]
 
-    if (!(await this.#passesRepeatGuard(offered, context))) return 'handled'
     const foreign = validateCreatedHere(saved, offered)
+    if (foreign === undefined && !(await this.#passesRepeatGuard(offered, context))) return 'handled'
     const invalid = foreign ?? agreement.receiveChain(offered, clock.now().wallMs, pending.approvals)
     const { chain } = agreement
     if (invalid === undefined) {
@@ -69,10 +70,12 @@ export class ChainReceiver {
   }
 
   /** Compares a repeat that this node would otherwise adopt with its stored prices, and logs a refusal. */
-  async #passesRepeatGuard(offered: VersionChain, { peerId, repeatGuard }: OfferContext): Promise<boolean> {
+  async #passesRepeatGuard(offered: VersionChain, { peerId, saved, repeatGuard }: OfferContext): Promise<boolean> {
     const { chain } = this.#agreement
     const isBetterRepeat = differsOnlyInRepeat(chain, offered) && chooseChain(chain, offered) === offered
     if (repeatGuard === undefined || !isBetterRepeat) return true
+    // The agreement refuses an invalid chain anyway, and reports the actual reason.
+    if (validateChain(mergeSignatures(offered, chain), saved.root) !== undefined) return true
 
     const round = this.#agreement.getRoundAt(this.#components.clock.now().wallMs)
     try {

@@ -46,9 +46,7 @@ export class RepeatGuard {
    * @throws if the database is needed, but unavailable
    */
   async refutes(known: VersionChain, offered: VersionChain, currentRound: Round): Promise<boolean> {
-    // A copy with more signatures can pass where another was refused.
-    const isApproved = isApprovedByCurrentMembers(offered.at(-1) as SignedVersion)
-    const key = `${known.at(-1)?.id} ${offered.at(-1)?.id} ${isApproved}`
+    const key = getComparisonKey(known, offered)
     if (this.#refuted.has(key)) return true
 
     for (const position of known.keys()) {
@@ -89,4 +87,13 @@ export class RepeatGuard {
     }
     return false
   }
+}
+
+/** The key counts signatures, because a copy of a refused repeat can pass if more members have signed it. */
+function getComparisonKey(known: VersionChain, offered: VersionChain): string {
+  const repeat = offered.at(-1) as SignedVersion
+  const sharedSignerCounts = known.map(({ signatures }, position) => {
+    return [...signatures.keys()].filter((signer) => offered[position]?.signatures.has(signer)).length
+  })
+  return [known.at(-1)?.id, repeat.id, isApprovedByCurrentMembers(repeat), ...sharedSignerCounts].join(' ')
 }
