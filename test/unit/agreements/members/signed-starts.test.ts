@@ -4,6 +4,7 @@ import { getPendingChanges } from '../../../../src/agreements/members/membership
 import { type LocalDecisions, NO_DECISIONS } from '../../../../src/agreements/members/local-decisions.ts'
 import { NetworkAgreement } from '../../../../src/agreements/members/network-agreement.ts'
 import { describePause, describeUnfinishedChange } from '../../../../src/agreements/members/pause-descriptions.ts'
+import { addStarts } from '../../../../src/agreements/members/signed-starts.ts'
 import { shortenId } from '../../../../src/lib/text.ts'
 import { getChangeId, getVersionChange } from '../../../../src/protocol/members/network-version.ts'
 import { createSavedNetwork, signAsLeader } from '../../../helpers/agreements/members/half-signed.ts'
@@ -81,6 +82,21 @@ describe('a pause', () => {
       agreement.receiveChain([first, rival, ...successors], NOW_MS)
       assert.deepEqual(listPausedRounds(agreement), [103, 104])
     }
+  })
+
+  it('continues for an incomplete change when the node switches to a repeat of the previous one', () => {
+    const previous = complete(50)
+    const signed = nextVersion(previous, { deviation: 1, firstRound: 104 }, []).version
+    const signedStarts = [50, 104].map((firstRound) => ({ earliest: firstRound, latest: firstRound }))
+    const saved = { ...createSavedNetwork(first), chain: [first, previous] }
+    const decisions = { ...NO_DECISIONS, signed, signedStarts: [...addStarts([], [first]), ...signedStarts] }
+    const agreement = new NetworkAgreement({ ...saved, decisions, localSigner: bob.address })
+
+    const repeat = complete(51, 7)
+    agreement.receiveChain([first, repeat], NOW_MS)
+    agreement.retry(NOW_MS)
+    assert.equal(agreement.next.parentId, repeat.id)
+    assert.deepEqual(listPausedRounds(agreement), [104, 105])
   })
 
   it("doesn't wait for a start that the node has chosen while its clock was far ahead", () => {
