@@ -75,6 +75,7 @@ export interface TestWriter {
   readonly logger: RecordingLogger
   readonly counters: RecordingCounters
   readonly outcomes: [StatementId, WriteOutcome][]
+  readonly unloadedIds: StatementId[]
   readonly events: TableEvent[]
   readonly fatal: Error[]
   /** The node's disk, including the rows that the table has confirmed. */
@@ -92,6 +93,7 @@ export interface TestWriterOptions {
 
 export function createTestWriter(options: TestWriterOptions = {}): TestWriter {
   const outcomes: [StatementId, WriteOutcome][] = []
+  const unloadedIds: StatementId[] = []
   const events: TableEvent[] = []
   const fatal: Error[] = []
   const parts = {
@@ -112,9 +114,10 @@ export function createTestWriter(options: TestWriterOptions = {}): TestWriter {
       pendingRows.settle(row, outcome)
       outcomes.push([row.attestation.id, outcome])
     },
+    onUnloaded: (id) => unloadedIds.push(id),
     onEvent: (event) => events.push(event),
     onFatal: (error) => fatal.push(error),
     ...options,
   })
-  return { ...parts, store, pendingRows, writer, outcomes, events, fatal }
+  return { ...parts, store, pendingRows, writer, outcomes, unloadedIds, events, fatal }
 }

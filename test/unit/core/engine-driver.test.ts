@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { Signer } from '../../../src/core/consensus/signer.ts'
 import { BATCH_PAUSE_MS } from '../../../src/core/consensus/statement-batcher.ts'
 import { REFUSAL_REASONS, type SignedRefusal } from '../../../src/protocol/refusal.ts'
 import { attest, createSettings, createDriver, observe } from '../../helpers/core/test-driver.ts'
@@ -142,6 +143,13 @@ describe('engine driver', () => {
       assert.deepEqual([isProposedNow, await propose()], expected)
     })
   }
+
+  it('is ready although a change of the network has paused signing', async (t) => {
+    const { driver, clock, published } = createDriver()
+    t.mock.method(Signer.prototype, 'sign', async () => ({ objection: { code: 'paused', message: 'paused' } }))
+    await driver.propose(observe('3000', clock))
+    assert.deepEqual([published, driver.hasProposed], [[], true])
+  })
 
   it('reports a proposal for a closed round as not proposed, and is still ready', async () => {
     const { driver, clock, events, logger, memory, published } = createDriver()

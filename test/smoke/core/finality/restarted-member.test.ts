@@ -49,6 +49,13 @@ it('a member that restarts without peers abstains if its signatures are not need
   assert.equal(network.getCursor(0), 3)
 })
 
+it('a member that restarts without peers keeps a round open while a row waits on its disk', async () => {
+  const { network } = await restartAfterCoSigning([1, 1, 1])
+  network.addWaitingRow(MEMBER, 1)
+  await network.runUntil(1, 300)
+  assert.equal(network.getCursor(0), 1)
+})
+
 for (const [condition, aheadMs] of Object.entries({ 'without peers': 0, 'two hours ahead': 2 * HOUR_MS })) {
   it(`a member that restarts ${condition} keeps a round open while a signature on its disk can complete a row`, async () => {
     // The third signer's price is within the allowed deviation of only one other proposal.

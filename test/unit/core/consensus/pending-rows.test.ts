@@ -76,6 +76,38 @@ describe('pending rows', () => {
   })
 })
 
+describe('a page of waiting rows', () => {
+  it('omits rows that are in memory, or whose outcome the disk has not stored', () => {
+    const { keeper, store } = createKeeper()
+    for (const row of rows) keeper.keep(row)
+    keeper.flush()
+    store.refuses = FULL
+    keeper.settle(second, { kind: 'written' })
+    keeper.settle(third, { kind: 'rejected', reason: 'price_range' })
+    assert.deepEqual(keeper.loadPage(undefined).rows, [])
+
+    const wasUnloaded = rows.map((row) => keeper.unload(getRowId(row)))
+    assert.deepEqual(wasUnloaded, [true, false, false])
+    assert.deepEqual(keeper.loadPage(undefined).rows, [first])
+  })
+
+  it('is loaded only after earlier confirmations have been saved', () => {
+    const { keeper, store } = createKeeper()
+    keeper.settle(first, { kind: 'written' })
+    keeper.loadPage(undefined)
+    assert.equal(store.written.size, 1)
+  })
+
+  it('repeats no warning about an invalid row of an earlier page', () => {
+    const { keeper, store, logger } = createKeeper()
+    const corrupt = { ...first, attestation: { ...second.attestation, id: getRowId(first) } }
+    store.write({ keep: [corrupt], release: [], reject: new Map() })
+    keeper.loadPage(undefined)
+    keeper.loadPage({ observedAt: corrupt.attestation.statement.observedAt, id: getRowId(corrupt) })
+    assert.equal(logger.at('warn').length, 1)
+  })
+})
+
 describe('a row with a write outcome', () => {
   for (const kind of ['written', 'present', 'slot-taken'] as const) {
     it(`is removed from the disk: ${kind}`, async () => {

@@ -74,6 +74,7 @@ describe('during an outage, the excess rows', () => {
     const node = createTestWriter()
     await queueDuringOutage(node, ROWS)
     assert.deepEqual([listLoaded(node).length, node.writer.countWaiting()], [MAX_SCHEDULED_ROWS, ROWS.length])
+    assert.deepEqual(node.unloadedIds, getRowIds(ROWS.slice(MAX_SCHEDULED_ROWS)))
     await assertRecovers(node, ROWS.length)
     assert.deepEqual(node.table.writes.flat(), getRowIds(ROWS))
   })
@@ -89,6 +90,31 @@ describe('during an outage, the excess rows', () => {
     const previousRoundRow = createRow(OBSERVED_AT - INTERVAL_MS)
     await queueDuringOutage(node, [...FEWER_ROWS, previousRoundRow])
     assert.ok(node.pendingRows.isLoaded(previousRoundRow.attestation.id))
+  })
+
+  it('stay in memory if they have only just been signed', async () => {
+    const node = createTestWriter()
+    const lastSignedAtMs = node.clock.now().wallMs
+    const freshRows = FEWER_ROWS.map((row) => ({ ...row, lastSignedAtMs }))
+    await queueDuringOutage(node, freshRows)
+    assert.equal(listLoaded(node).length, FEWER_ROWS.length)
+  })
+
+  it('are written even if the previous page has ended with one of them', async () => {
+    const node = createTestWriter()
+    const { id, statement: lastStatement } = FEWER_ROWS[MAX_SCHEDULED_ROWS]?.attestation ?? assert.fail()
+    node.writer.resumeBacklog({ after: { observedAt: lastStatement.observedAt, id }, count: 0 }, 0)
+    await queueDuringOutage(node, FEWER_ROWS)
+    await assertRecovers(node, FEWER_ROWS.length)
+  })
+
+  it('are not loaded while the queue is full', async () => {
+    const node = createTestWriter()
+    await queueDuringOutage(node, FEWER_ROWS)
+    node.table.failure = undefined
+    node.table.write = () => new Promise(() => undefined)
+    await node.clock.advance(RECOVERY_MS)
+    assert.equal(listLoaded(node).length, MAX_SCHEDULED_ROWS)
   })
 
   it('stay in memory if the disk has not stored them', async () => {
@@ -109,6 +135,7 @@ describe('after a restart, the rows on disk', () => {
     assert.equal(writer.getFirstUnwrittenRound(), getRound(PAGE_SIZE - 1))
     assert.ok((writer.getOldestWaitMs() ?? 0) > 90 * INTERVAL_MS)
     assert.deepEqual([await countMissing(node, getRound(0)), await countMissing(node, getRound(PAGE_SIZE))], [0, 100])
+    assert.ok((await countMissing(node, OPEN_ROW.attestation.statement.round)) > 0, 'later days wait too')
 
     await assertRecovers(node, FEWER_ROWS.length + 1)
     assert.equal(await countMissing(node, getRound(PAGE_SIZE)), 0)
@@ -123,6 +150,21 @@ describe('after a restart, the rows on disk', () => {
     await node.clock.advance(QUIET_MS)
     await assertRecovers(node, FEWER_ROWS.length - corrupt.length)
     assert.ok(node.logger.at('warn').length > 0)
+    assert.equal(await countMissing(node, getRound(0)), 0, 'invalid rows hold up no day')
+  })
+
+  it('are not all loaded at startup if the clock was ahead', () => {
+    const { store, pendingRows } = createTestWriter()
+    store.write({ keep: FEWER_ROWS, release: [], reject: new Map() })
+    const { rows } = pendingRows.restore({ network: 'test-network', fromMs: 0, untilMs: 1 })
+    assert.equal(rows.length, PAGE_SIZE)
+  })
+
+  it('stay there when the writer stops', async () => {
+    const { clock, table, writer } = restart(FEWER_ROWS)
+    clock.compute(QUIET_MS)
+    await writer.stop()
+    assert.equal(table.committed.size, PAGE_SIZE)
   })
 
   it('hold up their rounds while the disk is unreadable', async (t) => {
@@ -157,15 +199,23 @@ it('rows that a trigger rejects wait on disk too, hold up no others, and are ret
     [1, MAX_DEFERRED_ROWS, rejectedIds.length],
   )
   assert.ok(table.writes.flat().length < ROWS.length + 100)
+  assert.deepEqual(node.unloadedIds, rejectedIds.slice(MAX_DEFERRED_ROWS))
   const unloadedRound = getRound(MAX_DEFERRED_ROWS)
   const laterRound = OPEN_ROW.attestation.statement.round
   assert.deepEqual([await countMissing(node, unloadedRound), await countMissing(node, laterRound)], [100, 0])
 
+  // A row that is rejected in the meantime must not postpone the next pass.
+  clock.compute(DEFERRED_PASS_INTERVAL_MS / 2)
+  table.outcomes.set(OPEN_ROW.attestation.id, { kind: 'deferred', reason: 'a trigger has failed' })
+  node.pendingRows.keep(OPEN_ROW)
+  writer.enqueue(OPEN_ROW)
+  await clock.advance(RETRY_INTERVAL_MS)
+
   table.outcomes.delete(rejectedIds.at(-1) ?? assert.fail())
-  clock.compute(DEFERRED_PASS_INTERVAL_MS)
+  clock.compute(DEFERRED_PASS_INTERVAL_MS / 2)
   await clock.advance(1_000)
   assert.equal(table.committed.size, 2)
 
   table.outcomes.clear()
-  await assertRecovers(node, ROWS.length)
+  await assertRecovers(node, ROWS.length + 1)
 })
