@@ -48,8 +48,7 @@ def follow_rounds(
             query["lastEventId"] = last_event_id
 
         try:
-            url = get_resource_url(node, "v1/stream", query)
-            with request(url, _IDLE_TIMEOUT_SECONDS, _HEADERS, is_stream=True) as response:
+            with request(get_resource_url(node, "v1/stream", query), _IDLE_TIMEOUT_SECONDS, _HEADERS) as response:
                 if not last_event_id:
                     on_gap()
                 event_name = ""

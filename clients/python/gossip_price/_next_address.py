@@ -13,7 +13,10 @@ from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from http import HTTPStatus
 from http.client import HTTPResponse
+from typing import Any, TypeVar
 from urllib.error import HTTPError
+
+_Result = TypeVar("_Result")
 
 # The second request starts after this fraction of the timeout.
 _HEAD_START_FRACTION = 0.1
@@ -21,27 +24,37 @@ _HEAD_START_FRACTION = 0.1
 _ADDRESS_FRACTION = 0.2
 
 
-def open_at_any_address(send: Callable[[float], HTTPResponse], host: str | None, timeout: float) -> HTTPResponse:
-    """Returns or raises the same as `send`, which sends the request with a given socket timeout."""
-    first = _start(send, timeout)
+def download_from_any_address(
+    send: Callable[[float], HTTPResponse], read: Callable[[HTTPResponse], _Result], host: str | None, timeout: float
+) -> _Result:
+    """Returns what `read` makes of the response, or raises the error of `send` or `read`.
+
+    :param send: sends the request with a given socket timeout
+    :param read: reads a response, and closes it
+    """
+    first = _start(lambda: send(timeout))
     wait([first], timeout * _HEAD_START_FRACTION)
     if first.done() or not _has_several_addresses(host):
-        return first.result()
+        return read(first.result())
 
-    second = _start(send, timeout * _ADDRESS_FRACTION)
-    wait([first, second], return_when=FIRST_COMPLETED)
-    is_second_better = not first.done() and _is_conclusive(second)
-    used, unused = (second, first) if is_second_better else (first, second)
-    unused.add_done_callback(_close)
-    return used.result()
+    # The short timeout also applies to pauses in the body, so the first request is kept until that body is complete.
+    second = _start(lambda: read(send(timeout * _ADDRESS_FRACTION)))
+    attempts: list[Future[Any]] = [first, second]
+    wait(attempts, return_when=FIRST_COMPLETED)
+    if first.done() or not _is_conclusive(second):
+        second.add_done_callback(_close)
+        return read(first.result())
+
+    first.add_done_callback(_close)
+    return second.result()
 
 
-def _start(send: Callable[[float], HTTPResponse], timeout: float) -> Future[HTTPResponse]:
-    attempt: Future[HTTPResponse] = Future()
+def _start(action: Callable[[], _Result]) -> Future[_Result]:
+    attempt: Future[_Result] = Future()
 
     def run() -> None:
         try:
-            attempt.set_result(send(timeout))
+            attempt.set_result(action())
         except Exception as error:
             attempt.set_exception(error)
 
@@ -58,7 +71,7 @@ def _has_several_addresses(host: str | None) -> bool:
         return False
 
 
-def _is_conclusive(attempt: Future[HTTPResponse]) -> bool:
+def _is_conclusive(attempt: Future[Any]) -> bool:
     """After a timeout, a rate limit or a server error, the node may just be busy with the first request."""
     error = attempt.exception()
     if isinstance(error, HTTPError):
@@ -66,9 +79,7 @@ def _is_conclusive(attempt: Future[HTTPResponse]) -> bool:
     return error is None
 
 
-def _close(attempt: Future[HTTPResponse]) -> None:
-    error = attempt.exception()
-    if error is None:
-        attempt.result().close()
-    elif isinstance(error, HTTPError):
-        error.close()
+def _close(attempt: Future[Any]) -> None:
+    outcome = attempt.exception() or attempt.result()
+    if isinstance(outcome, (HTTPResponse, HTTPError)):
+        outcome.close()

@@ -10,16 +10,18 @@ import subprocess
 import tempfile
 import threading
 import unittest
+from collections.abc import Callable
 from concurrent.futures import Future
 from decimal import Decimal
 from email.message import Message
 from io import BytesIO
 from typing import Any
-from unittest.mock import Mock, patch
+from unittest.mock import MagicMock, Mock, patch
 from urllib.error import HTTPError
 from urllib.request import HTTPSHandler, ProxyHandler, build_opener, install_opener
 
-from gossip_price import _next_address, latest_price
+from gossip_price import _next_address, _request, latest_price
+from gossip_price._errors import NodeError
 from test_clients import OPTIONS, Nodes
 
 HOST = "prices.example"
@@ -78,21 +80,41 @@ class DeadAddressTest(unittest.TestCase):
         self.assertEqual(self.get_price("https", HTTPSHandler(context=client_context)), Decimal("3021.455"))
 
     def test_still_waits_for_a_slow_node(self) -> None:
-        response = Mock()
-        has_second_failed = threading.Event()
+        for status in (None, 429, 503):
+            with self.subTest(status):
+                error = TimeoutError() if status is None else HTTPError(HOST, status, "", Message(), BytesIO())
+                self.assertEqual(request_from_slow_node(Mock(side_effect=error)), "first")
 
-        def send(timeout: float) -> Any:
-            if timeout < TIMEOUT_SECONDS:
-                has_second_failed.set()
-                raise TimeoutError
-            has_second_failed.wait()
-            return response
+    def test_keeps_the_first_request_if_the_body_of_the_second_stalls(self) -> None:
+        second = create_response(b'"sec', TimeoutError())
+        self.assertEqual(request_from_slow_node(lambda: second), "first")
 
-        self.assertIs(_next_address.open_at_any_address(send, HOST, TIMEOUT_SECONDS), response)
+    def test_accepts_that_the_second_request_finds_nothing(self) -> None:
+        with self.assertRaises(NodeError) as caught:
+            request_from_slow_node(Mock(side_effect=HTTPError(HOST, 404, "", Message(), BytesIO())))
+        self.assertEqual(caught.exception.status, 404)
 
-    def test_keeps_the_first_request_if_the_second_exceeds_a_limit(self) -> None:
-        for status, is_conclusive in ((404, True), (429, False), (503, False)):
-            with self.subTest(status), HTTPError(HOST, status, "", Message(), BytesIO()) as error:
-                second: Future[Any] = Future()
-                second.set_exception(error)
-                self.assertEqual(_next_address._is_conclusive(second), is_conclusive)
+
+def create_response(*chunks: bytes | Exception) -> MagicMock:
+    response = MagicMock(length=0, read1=Mock(side_effect=[*chunks, b""]))
+    response.__enter__.return_value = response
+    return response
+
+
+def request_from_slow_node(respond_to_second: Callable[[], Any]) -> Any:
+    """The first request gets its response only once the client has decided to wait for it."""
+    is_awaited = threading.Event()
+
+    class ObservedFuture(Future[Any]):
+        def result(self, timeout: float | None = None) -> Any:
+            is_awaited.set()
+            return super().result(timeout)
+
+    def open_url(_: Any, timeout: float) -> Any:
+        if timeout < TIMEOUT_SECONDS:
+            return respond_to_second()
+        is_awaited.wait()
+        return create_response(b'"first"')
+
+    with patch.object(_request, "urlopen", open_url), patch.object(_next_address, "Future", ObservedFuture):
+        return _request.request_json(f"http://{HOST}/", TIMEOUT_SECONDS)
