@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { parseEnv } from 'node:util'
 import { type EnvFile, describeClearedVariables, parseEnvFile } from '../../../src/config/environment.ts'
 import { formatProblem } from '../../../src/config/problem.ts'
+import { runCli } from '../../helpers/cli/run-cli.ts'
 import { readRepositoryFile } from '../../helpers/documents.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 function read(text: string, set: readonly string[] = []): EnvFile {
   return parseEnvFile(text, (name) => set.includes(name))
@@ -169,5 +173,13 @@ describe('a value in .env that has no effect', () => {
       (GP_SIGNERS) => describeClearedVariables({ GP_SIGNERS: '0xaa' }, { GP_SIGNERS }).length,
     )
     assert.deepEqual(counts, [1, 0, 0])
+  })
+
+  it('is reported by a command', async (t) => {
+    const directory = await temporaryDirectory(t)
+    await writeFile(join(directory, '.env'), 'GP_ALLOWPEERS=secret\nGP_NETWORKKEY=\nsecret\n')
+    const { stderr } = await runCli(['config', 'print'], { directory, env: { GP_ALLOWPEERS: '' } })
+    assert.match(stderr, /line 3 .*GP_NETWORKKEY.*GP_ALLOWPEERS/s)
+    assert.doesNotMatch(stderr, /secret/)
   })
 })

@@ -125,24 +125,3 @@ describe('the exchanges of a network', () => {
     assert.match(prices.getLatestPrices()[0]?.problem ?? '', /kraken\.later/)
   })
 })
-
-it("warns if a network's signed source gives the prices from GP_PRICEURL another exchange's name", () => {
-  const warningCounts = ['kraken', 'uniswap-v3', 'coinbase', 'acme'].map((source) => {
-    const logger = new RecordingLogger()
-    const settings = createFixedSettings({ ...SETTINGS, source })
-    const options = { sources: ['coinbase'], priceUrl: new URL('http://127.0.0.1:9'), settings }
-    createNetworkSource({ clock: new ManualClock(), logger }, options)
-    return logger.at('warn').length
-  })
-  assert.deepEqual(warningCounts, [1, 1, 0, 0])
-})
-
-it('uses no real exchange in a simulated network', () => {
-  const simulated = { ...SETTINGS, network: 'acme-simulated', source: 'simulated' }
-  const isUsable = [undefined, new URL('http://127.0.0.1:9')].map((priceUrl) => {
-    const options = { sources: ['coinbase'], priceUrl, settings: createFixedSettings(simulated) }
-    const prices = createNetworkSource({ clock: new ManualClock(), logger: new RecordingLogger() }, options)
-    return prices.getSourceProblem(simulated) === undefined
-  })
-  assert.deepEqual(isUsable, [false, true])
-})

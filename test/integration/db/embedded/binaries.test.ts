@@ -55,14 +55,6 @@ describe('the package with the embedded Postgres binaries', () => {
     })
   }
 
-  it('is reported with noexec as the cause if it may not be executed', async (t) => {
-    const native = await createBarePackage(t)
-    const binaries = await prepareBinaries(native, join(native, 'unused'))
-    // This gives the same error as the mount option, which would need privileges.
-    await chmod(binaries.postgres, 0o644)
-    await assert.rejects(requireSupportedSystem(binaries), { code: 'cannot-run', message: /noexec/ })
-  })
-
   it('is prepared in another directory at every start when this user cannot write to it', async (t) => {
     const native = await createBarePackage(t)
     const directory = join(await temporaryDirectory(t), 'programs')

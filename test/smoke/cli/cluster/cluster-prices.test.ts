@@ -1,14 +1,19 @@
 import assert from 'node:assert/strict'
-import { mkdir } from 'node:fs/promises'
+import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { acceptInvitation, writeNetwork } from '../../../../src/agreements/members/saved-network.ts'
+import {
+  acceptInvitation,
+  createConfiguredNetwork,
+  writeNetwork,
+} from '../../../../src/agreements/members/saved-network.ts'
 import { choosePrices } from '../../../../src/cli/cluster/cluster-prices.ts'
 import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
 import { addQuorumChange } from '../../../../src/db/disk/sqlite-quorums.ts'
 import { systemClock } from '../../../../src/lib/clock.ts'
-import { TEST_CHAIN } from '../../../helpers/agreements/members/version-chains.ts'
+import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { responders, startCoinbaseMock } from '../../../helpers/core/sources/coinbase-mock.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -33,17 +38,26 @@ test('a cluster falls back to simulated prices until it has run a real network, 
     disk.close()
   }
 
+  async function saveVersion(network: string, source: string): Promise<void> {
+    const pin = { kind: 'founder', founder: alice.address } as const
+    const invited = acceptInvitation({ network, pin, addresses: [], networkKey: undefined }, '')
+    const chain = [firstVersion([[alice, 'oslo']], { network, source, minimum: 1 })]
+    await writeNetwork(directory, { ...invited, chain })
+  }
+
   assert.equal(await isSimulated(), true)
   await mkdir(directory)
   recordRun('test-network-simulated')
+  await saveVersion('test-network-simulated', 'simulated')
   assert.equal(await isSimulated(), true)
   recordRun('test-network')
+  await writeNetwork(directory, createConfiguredNetwork(createSettings([alice]), undefined))
   assert.equal(await isSimulated(), false)
   assert.equal(await isSimulated(true), true)
 
-  const pin = { kind: 'founder', founder: alice.address } as const
-  const invited = acceptInvitation({ network: 'test-network', pin, addresses: [], networkKey: undefined }, '')
-  await writeNetwork(directory, { ...invited, chain: TEST_CHAIN })
+  // A signed version is enough, even if the node has lost its history.
+  await rm(join(directory, 'node.sqlite'))
+  await saveVersion('test-network', 'coinbase')
   assert.equal(await isSimulated(), false)
   await assert.rejects(isSimulated(true), { code: 'bad-configuration' })
 })

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { requireConfig } from '../../../../src/config/config.ts'
 import { combineSources } from '../../../../src/core/sources/combined-source.ts'
-import { createExchangeSources } from '../../../../src/core/sources/source-prices.ts'
+import { createExchangeSources, createNetworkSource } from '../../../../src/core/sources/source-prices.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { formatPrice } from '../../../../src/protocol/price.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { ScriptedFeed, failWith, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
 
@@ -118,4 +120,25 @@ describe('the price of a single exchange', () => {
     )
     assert.deepEqual(logger.lines, [])
   })
+})
+
+it("warns if a network's signed source gives the prices from GP_PRICEURL another exchange's name", () => {
+  const warningCounts = ['kraken', 'uniswap-v3', 'coinbase', 'acme'].map((source) => {
+    const logger = new RecordingLogger()
+    const settings = createFixedSettings({ ...SETTINGS, source })
+    const options = { sources: ['coinbase'], priceUrl: new URL('http://127.0.0.1:9'), settings }
+    createNetworkSource({ clock: new ManualClock(), logger }, options)
+    return logger.at('warn').length
+  })
+  assert.deepEqual(warningCounts, [1, 1, 0, 0])
+})
+
+it('uses no real exchange in a simulated network', () => {
+  const simulated = { ...SETTINGS, network: 'acme-simulated', source: 'simulated' }
+  const isUsable = [undefined, new URL('http://127.0.0.1:9')].map((priceUrl) => {
+    const options = { sources: ['coinbase'], priceUrl, settings: createFixedSettings(simulated) }
+    const prices = createNetworkSource({ clock: new ManualClock(), logger: new RecordingLogger() }, options)
+    return prices.getSourceProblem(simulated) === undefined
+  })
+  assert.deepEqual(isUsable, [false, true])
 })

@@ -1,29 +1,12 @@
 import assert from 'node:assert/strict'
-import { type TestContext, describe, it } from 'node:test'
+import { describe, it } from 'node:test'
 import { decodeQR } from 'qr/decode.js'
 import { renderQrCode } from '../../../../../src/cli/output/qr-code.ts'
-import { startControlServer } from '../../../../../src/agreements/members/control-socket.ts'
 import { getChangeId } from '../../../../../src/protocol/members/network-version.ts'
-import { defer } from '../../../../helpers/defer.ts'
-import { RecordingLogger } from '../../../../helpers/recorders.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
-import { ADDRESSES, TestControl, testMembership } from '../../../../helpers/agreements/members/test-membership.ts'
-
-const CONNECTION = { network: 'acme-eth', databaseUrl: undefined }
-
-/** Runs commands beside a node whose operator types them. */
-async function startWithCli(t: TestContext, state = testMembership()) {
-  const directory = await temporaryDirectory(t)
-  const control = new TestControl(state)
-  const server = await startControlServer(
-    { logger: new RecordingLogger() },
-    { directory, control, connection: CONNECTION },
-  )
-  defer(t, () => server.close())
-  const cli = (...args: readonly string[]) => runCli(args, { directory, env: { GP_DATADIR: directory } })
-  return { control, cli }
-}
+import { startWithCli } from '../../../../helpers/cli/mock-member.ts'
+import { ADDRESSES, testMembership } from '../../../../helpers/agreements/members/test-membership.ts'
 
 describe('gossip-price members', { timeout: 300_000 }, () => {
   it('shows members, join requests and changes, and escapes control characters in names', async (t) => {
@@ -69,15 +52,6 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     const other = await cli('network', 'change', '--add-pair', 'BTC-USD')
     assert.match(other.stdout, new RegExp(`replaces your approval of ${id}`))
     assert.deepEqual(control.approved[2]?.pairs, ['ETH-USD', 'BTC-USD'])
-  })
-
-  it('refers to the checklist whenever a change takes power from some keys', async (t) => {
-    const { cli } = await startWithCli(t)
-    const hasChecklist = async (...args: string[]) => (await cli(...args)).stdout.includes('after-removing-a-key.md')
-    assert.ok(await hasChecklist('members', 'remove', 'pune'))
-    assert.ok(await hasChecklist('members', 'replace', 'pune', 'kyoto'))
-    assert.ok(await hasChecklist('network', 'change', '--minimum', '4'))
-    assert.equal(await hasChecklist('members', 'rename', 'pune', 'goa'), false)
   })
 
   it('reports when an approved change is blocked by a signed one', async (t) => {

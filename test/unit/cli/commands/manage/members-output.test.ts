@@ -38,6 +38,16 @@ describe('the member list', () => {
     assert.match(formatListing({}), new RegExp(`^Fingerprint: ${testMembership().version?.id}$`, 'm'))
   })
 
+  it("shows the founder's permanent settings, and the node's warnings", () => {
+    assert.match(formatListing({ maximum: 17, warnings: ['A warning.'] }), /600 s.* 17 .*A warning\./s)
+  })
+
+  it('counts and names the members that help with a change', () => {
+    const change = { ...current, deviation: 1 }
+    const pending = [{ id: getChangeId(change), change, approvedBy: [lagos], helpedBy: [oslo], comesFirst: false }]
+    assert.match(formatListing({ pending }), /1 approval missing.*oslo/s)
+  })
+
   it('names the quorum with which short outages cost no rounds', () => {
     assert.deepEqual([findAdvice(5, 8), findAdvice(6, 10), findAdvice(7, 12)], ['6', '7', '8'])
     assert.deepEqual([findAdvice(3, 4), findAdvice(6, 8), findAdvice(6, 9)], [undefined, undefined, undefined])

@@ -7,6 +7,7 @@ import {
   listSettingsMismatches,
 } from '../../../../../src/node/monitoring/health/settings-mismatch.ts'
 import { createFixedSettings, toStatusSettings } from '../../../../../src/protocol/network.ts'
+import { ANYONE } from '../../../../../src/protocol/signer-set.ts'
 import { createSettings } from '../../../../helpers/core/test-driver.ts'
 import { type TestSigner, alice, testSigner, bob, carol, dave, round } from '../../../../helpers/protocol/statements.ts'
 import { SETTINGS, LOCAL_SETTINGS, signStatus } from '../../../../helpers/p2p/test-notices.ts'
@@ -80,6 +81,14 @@ describe("alice's list of signers", () => {
   it('is unconfirmed while she is isolated, or only a stolen key and strangers share it', () => {
     assert.ok(isUnconfirmed([], []))
     assert.ok(isUnconfirmed([dave, erin], [bob, carol]))
+  })
+
+  it('needs no confirmation if the members have signed it, or if the network is open', () => {
+    const signed = { ...createFixedSettings(localList), hasVersions: () => true }
+    const open = createFixedSettings({ ...localList, signers: ANYONE })
+    for (const settings of [signed, open]) {
+      assert.equal(isSignerListUnconfirmed([], settings, { localSigner: alice.address, wallMs: 0 }), false)
+    }
   })
 
   it('is confirmed by a majority, whatever one signer claims', () => {

@@ -1,0 +1,22 @@
+import type { TestContext } from 'node:test'
+import { startControlServer } from '../../../src/agreements/members/control-socket.ts'
+import { TestControl, testMembership } from '../agreements/members/test-membership.ts'
+import { defer } from '../defer.ts'
+import { RecordingLogger } from '../recorders.ts'
+import { temporaryDirectory } from '../temporary-directory.ts'
+import { runCli } from './run-cli.ts'
+
+const CONNECTION = { network: 'acme-eth', databaseUrl: undefined }
+
+/** Runs commands beside a node whose operator types them. */
+export async function startWithCli(t: TestContext, state = testMembership()) {
+  const directory = await temporaryDirectory(t)
+  const control = new TestControl(state)
+  const server = await startControlServer(
+    { logger: new RecordingLogger() },
+    { directory, control, connection: CONNECTION },
+  )
+  defer(t, () => server.close())
+  const cli = (...args: readonly string[]) => runCli(args, { directory, env: { GP_DATADIR: directory } })
+  return { control, cli }
+}
