@@ -6,7 +6,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { isPrivateIp } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
 
-/** The number of addresses that are stored and dialed for one peer. */
+/** The number of addresses that are dialed for one peer. */
 export const MAX_ADDRESSES_PER_PEER = 8
 /** How many addresses of one peer libp2p's peer store keeps, which are the first that it gets. */
 export const MAX_STORED_ADDRESSES: number = 2 * MAX_ADDRESSES_PER_PEER
