@@ -9,7 +9,7 @@ const createRule = (file: string, text: string, passingValue: unknown) => ({
   passingValue,
 })
 const RULES = {
-  'the pause while a change is incomplete': createRule('signed-starts.ts', 'round >= earliest', false),
+  'the pause while a change is incomplete': createRule('signed-starts.ts', 'round >= nextStart', false),
   'the pause between two starts': createRule('signed-starts.ts', 'if («isBetweenStarts»)', false),
   'the switch to an earlier start': createRule(
     'chain-choice.ts',

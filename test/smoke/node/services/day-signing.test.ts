@@ -8,7 +8,7 @@ import { getDayOfRound } from '../../../../src/protocol/days/day-record.ts'
 import { createForgedRow } from '../../../helpers/db/foreign-rows.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { parseAdvice } from '../../../helpers/node/careless-operator.ts'
-import { OperatedNetwork, ROUND_MS } from '../../../helpers/node/operated-network.ts'
+import { OperatedNetwork, ROUNDS_PER_DAY, ROUND_MS } from '../../../helpers/node/operated-network.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { type TestSigner, alice, bob, carol, dave, round, testSigner } from '../../../helpers/protocol/statements.ts'
 
@@ -140,6 +140,19 @@ describe('after a single node has lost its key', () => {
 })
 
 describe('a change of the signers', () => {
+  it('that is incomplete keeps a day unsigned if it may have started by midnight', async (t) => {
+    const { network, firstRound, countRecords, assertAllKept } = await openNetwork(t, [alice], 1)
+    const node = network.getNode(alice)
+    node.incompleteChangeStart = firstRound + ROUNDS_PER_DAY
+    await network.fastForwardDays(1)
+    await network.runRound()
+    await network.runRound()
+    assert.equal(await countRecords(), 0)
+
+    node.incompleteChangeStart += 1
+    await assertAllKept(1)
+  })
+
   it("that follows the guard's advice late waits for a corrected last round", async (t) => {
     const { network, env, start, getRefusal, getHold, countRecords, assertAllKept } = await openNetwork(t, FOUR, 3)
     await network.runRound()

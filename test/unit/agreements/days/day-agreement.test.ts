@@ -95,6 +95,18 @@ describe('DayAgreement', () => {
     assert.deepEqual(agreement.getPending(101 as DayNumber).announcements, [])
   })
 
+  it('does not count the signature of a signer that a change has removed since', () => {
+    const agreement = createAgreement()
+    const day = createDay(100, 1)
+    const withoutDave = { isSigner: (signer: Address) => signer !== DAVE, requiredSignatures: 3 }
+    agreement.addSignatures(complete(day, [DAVE]))
+    agreement.addSignatures(complete(day, [LOCAL, BOB]), new Map(), withoutDave)
+    assert.equal(agreement.newest, undefined)
+
+    agreement.addSignatures(complete(day, [CAROL]), new Map(), withoutDave)
+    assert.deepEqual([...(agreement.get(day.record.day)?.signatures.keys() ?? [])], [LOCAL, BOB, CAROL])
+  })
+
   it('announces its signed record again after a restart, but no other', () => {
     const record = createDay(100, 1)
     const agreement = createAgreement([record])

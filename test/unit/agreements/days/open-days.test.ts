@@ -117,3 +117,17 @@ it('no record is computed with more ancestors than peers accept, and the operato
   await open.compute([day])
   assert.deepEqual([open.days[0]?.historyDays.length, open.isHistoryFull], [MAX_ANCESTORS, false])
 })
+
+it('a record is computed again if a late change adds a pair that has no price', async () => {
+  const day = (Date.UTC(2025, 0, 1) / DAY_MS) as DayNumber
+  const clock = new ManualClock({ wallMs: (day + 2) * DAY_MS })
+  const pairs = ['ETH-USD']
+  const settings = { ...createFixedSettings(SETTINGS), at: () => ({ ...SETTINGS, pairs }) }
+  const components = { clock, settings, table: { readStatementsBetween }, yieldIfDue }
+  const open = new OpenDays({ ...components, getSigningHistoryStartMs: () => 0 }, createAgreement())
+  await open.compute([day])
+
+  pairs.push('BTC-USD')
+  await open.compute([day])
+  assert.deepEqual(new Set(open.days[0]?.rounds.map(({ pair }) => pair)), new Set(pairs))
+})
