@@ -346,7 +346,7 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
 
     const podIds = await getPodIds()
     await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set=database.existingSecret=wrong')
-    await waitForCheck(getSignerPodName(3), '/readyz/signing', /external-typo/)
+    await waitForCheck(getSignerPodName(3), '/readyz/signing', /database does not exist/)
     await waitForProposal(getSignerPodName(0))
     assert.equal(await getPodIds(), podIds)
 
