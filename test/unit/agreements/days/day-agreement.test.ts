@@ -107,6 +107,28 @@ describe('DayAgreement', () => {
     assert.deepEqual([...(agreement.get(day.record.day)?.signatures.keys() ?? [])], [LOCAL, BOB, CAROL])
   })
 
+  it('completes a record without a new signature once a change has lowered the number that it needs', () => {
+    const agreement = createAgreement()
+    const day = complete(createDay(100, 1), [LOCAL, BOB, CAROL])
+    agreement.addSignatures(day, new Map(), { isSigner: () => true, requiredSignatures: 4 })
+    assert.deepEqual(agreement.getCompleteDays(), [])
+
+    assert.deepEqual([agreement.addSignatures(day), agreement.addSignatures(day)], [true, false])
+    assert.deepEqual(agreement.getCompleteDays(), [100])
+  })
+
+  it('completes an announced record without a new signature once it is confirmed', () => {
+    const agreement = createAgreement()
+    const day = complete(createDay(100, 1), OTHERS)
+    announce(agreement, day, BOB)
+    assert.deepEqual([agreement.addSignatures(day), agreement.addSignatures(day)], [true, false])
+    assert.deepEqual(agreement.getCompleteDays(), [])
+
+    agreement.addConfirmation({ day: day.record.day, id: day.id, signer: LOCAL, signature: SIGNATURE })
+    agreement.addSignatures(day)
+    assert.deepEqual(agreement.getCompleteDays(), [100])
+  })
+
   it('announces its signed record again after a restart, but no other', () => {
     const record = createDay(100, 1)
     const agreement = createAgreement([record])
