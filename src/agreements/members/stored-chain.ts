@@ -69,7 +69,7 @@ function listChains(curve: Curve, rows: readonly unknown[]): readonly VersionCha
     if (signed === undefined || ancestors === undefined) continue
     if (validateSignedVersion(signed, ancestors.at(-1)?.version) !== undefined) continue
 
-    // The table can have a second copy of a version under a false id, with fewer signatures or with those of strangers.
+    // A writer can store a copy of a version under another id, with signatures removed or with strangers' signatures added.
     const members = [...ancestors.slice(-1), signed].flatMap(({ version }) => version.members)
     const memberKeys = new Set(members.map(({ signer }) => signer))
     const signatures = new Map([...signed.signatures].filter(([signer]) => memberKeys.has(signer)))
