@@ -68,8 +68,8 @@ export class DaySigner {
       this.#agreement.addAnnouncement({ day: record.day, id, signer: key.address, signature })
     } else {
       // The decision is already on disk if this only recreates a signature that was lost in a crash.
-      if (!this.#agreement.hasSigned(record.day)) signingHistory.save(unsignedDay)
-      this.#agreement.recordSigned(unsignedDay)
+      if (!this.#agreement.history.hasSigned(record.day)) signingHistory.save(unsignedDay)
+      this.#agreement.history.recordSigned(unsignedDay)
       const signature = await key.sign(getDayDataToSign(record))
       this.#agreement.addSignatures({ ...unsignedDay, signatures: new Map([[key.address, signature]]) })
     }
@@ -87,9 +87,9 @@ export class DaySigner {
 
   async confirmRecords(): Promise<void> {
     const { settings, key, scheduleBroadcast } = this.#components
-    for (const { id, record } of this.#agreement.getDaysToConfirm()) {
+    for (const { id, record } of this.#agreement.history.getDaysToConfirm()) {
       const signature = await key.sign(getConfirmationDataToSign(settings.network, record.day, id))
-      this.#agreement.addConfirmation({ day: record.day, id, signer: key.address, signature })
+      this.#agreement.history.addConfirmation({ day: record.day, id, signer: key.address, signature })
       scheduleBroadcast()
     }
   }

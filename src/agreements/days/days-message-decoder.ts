@@ -36,7 +36,8 @@ import { parseAndVerifySignature } from '../../protocol/members/version-json.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Curve } from '../../protocol/signature.ts'
 import { isNonNegativeInteger } from '../../protocol/statement.ts'
-import type { Announcement, EarlierRecords } from './day-agreement.ts'
+import type { Announcement } from './day-agreement.ts'
+import type { EarlierRecords } from './day-history.ts'
 import type { DaysMessage } from './days-message.ts'
 import {
   MAX_CLOSES,

@@ -13,7 +13,7 @@ import { MAX_RECORDS_BYTES, estimateRecordSize } from '../../protocol/days/recor
 import { MAX_PAIRS, MAX_SIGNATURES, type SettingsByRound } from '../../protocol/network.ts'
 import { type SignerSet, getMaxSignerCount } from '../../protocol/signer-set.ts'
 import { MAX_ANNOUNCEMENTS_PER_DAY, MAX_SIGNATURES_PER_DAY } from './candidate-pool.ts'
-import { MAX_LOST_DAYS } from './day-agreement.ts'
+import { MAX_LOST_DAYS } from './lost-records.ts'
 
 /** The limit in every network. */
 export const MAX_MESSAGE_BYTES: number = 32 * 1024 * 1024

@@ -3,7 +3,8 @@ import { type StoredDay, toSignedDayJson } from '../../protocol/days/day-json.ts
 import type { DayNumber, DayRecord, SignedDay } from '../../protocol/days/day-record.ts'
 import { toHex } from '../../protocol/hex.ts'
 import type { Confirmation } from './confirmations.ts'
-import type { Announcement, EarlierRecords, Endorsement } from './day-agreement.ts'
+import type { Announcement, Endorsement } from './day-agreement.ts'
+import type { EarlierRecords } from './day-history.ts'
 import { MAX_MESSAGE_BYTES } from './days-message-limits.ts'
 
 export const DAYS_PROTOCOL = {
