@@ -6,6 +6,7 @@ import { formatPrice, parsePrice } from '../../src/protocol/price.ts'
 import { type Target, encodeUtf8, assertRule, decodeUtf8 } from '../target.ts'
 
 const REQUEST = {
+  times: { cacheAgeMs: undefined, dateMs: undefined },
   serverName: 'the source',
   pairs: ['ETH-USD', 'ETH-EUR', 'ETH-__proto__', 'ETH-constructor'],
   observedAtMs: 1,

@@ -55,8 +55,8 @@ export class ProposalRangeCheck {
   record(process: NodeProcess, effects: readonly EngineEffect[], now: Instant): void {
     for (const effect of effects) {
       if (effect.kind === 'moved' && effect.to === 'quorum') {
-        this.#getRound(effect.held.statement).withQuorum.set(effect.id, effect.held.statement)
-      } else if (effect.kind === 'held') {
+        this.#getRound(effect.snapshot.statement).withQuorum.set(effect.id, effect.snapshot.statement)
+      } else if (effect.kind === 'added') {
         const statement = process.engine?.pool.get(effect.id)?.statement
         if (statement !== undefined) this.#recordArrival(process, { id: effect.id, statement }, now.monoMs)
       }

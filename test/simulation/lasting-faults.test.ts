@@ -167,3 +167,28 @@ it('a signer whose machine and database are hours ahead closes no future round f
   await network.runUntil(2, 100)
   assert.ok(network.countRows(0, 2) > 0)
 })
+
+describe('while a change is incomplete', () => {
+  it('prices and days continue without one paused signer, which signs no price', async () => {
+    const { network, days } = await startNetwork()
+    const paused = network.getMachine(SIGNER)
+    paused.incompleteChangeStart = network.firstRound + 1
+    await network.runUntil(3, 100)
+
+    const signedRounds = Array.from(paused.disk.image.signed.values(), ({ statement }) => statement.round)
+    assert.equal(Math.max(...signedRounds), network.firstRound)
+    assert.deepEqual([network.countRows(0, 1), network.countRows(0, 2), days.getRecordedDays().length], [3, 3, 1])
+  })
+
+  it('two paused signers cost rounds and delay the day, until the change is complete', async () => {
+    const { network, days } = await startNetwork()
+    const paused = [network.getMachine(0), network.getMachine(1)]
+    for (const machine of paused) machine.incompleteChangeStart = network.firstRound + 1
+    await network.runUntil(4, -5)
+    assert.deepEqual([network.countRows(0, 1), network.countRows(0, 2), days.getRecordedDays().length], [0, 0, 0])
+
+    for (const machine of paused) machine.incompleteChangeStart = Infinity
+    await network.runUntil(5)
+    assert.deepEqual([network.countRows(0, 4), days.getRecordedDays().length, network.lateRows], [4, 1, []])
+  })
+})

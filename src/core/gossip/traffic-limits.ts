@@ -3,7 +3,7 @@ import type { BucketOptions } from '../../lib/token-bucket.ts'
 import type { NetworkSettings } from '../../protocol/network.ts'
 import { getMaxSignerCount } from '../../protocol/signer-set.ts'
 import { STATUS_INTERVAL_MS } from '../../protocol/status.ts'
-import { MAX_OPEN_NETWORK_SIGNERS, REPEAT_AFTER_MS } from '../consensus/statement-state.ts'
+import { MAX_OPEN_NETWORK_SIGNERS, RESEND_AFTER_MS } from '../consensus/statement-state.ts'
 
 /** The rate limits for a single peer. They are high enough for one peer to forward all of the network's traffic. */
 export interface TrafficLimits {
@@ -28,9 +28,9 @@ export const getTrafficLimits = memoize((settings: NetworkSettings): TrafficLimi
 
   // Signers may respond before they learn that a statement is full, so allow for twice as many as it has room for.
   const responsesPerStatement = Math.min(signerCount, 2 * maximumSigners)
-  // A statement that stays just short of a quorum is repeated by each of its signers.
-  const repeatsPerStatement = REPEAT_AFTER_MS.length * (minimumSigners - 1)
-  const priceMessages = statements * (responsesPerStatement + repeatsPerStatement)
+  // A statement that stays just short of a quorum is resent by each of its signers.
+  const resendsPerStatement = RESEND_AFTER_MS.length * (minimumSigners - 1)
+  const priceMessages = statements * (responsesPerStatement + resendsPerStatement)
 
   // Each signer, and the peer itself, sends one status at startup and then at most two per status interval.
   const statusMessages = (signerCount + 1) * (1 + intervalMs / (STATUS_INTERVAL_MS / 2))

@@ -90,7 +90,7 @@ export class StatementExplainer {
     if (activity.kind !== 'engine') return
     for (const effect of activity.effects) {
       if (effect.kind === 'moved' && FINAL_PHASES.has(effect.to)) {
-        const { held: snapshot } = effect
+        const { snapshot } = effect
         this.#finished.set(snapshot.id, this.#analyze(snapshot))
       }
       if (effect.kind === 'refused') this.#updateIfFinished(effect.id)

@@ -6,7 +6,7 @@ import { IDENTIFY_PROTOCOL } from './libp2p-messages.ts'
 const KIB = 1024
 
 /** The data that all streams of a connection together may hold. Beyond that, the stream that holds the most is reset. */
-const MAX_HELD_BYTES = 16 * 1024 * KIB
+const MAX_BUFFERED_BYTES = 16 * 1024 * KIB
 /** A frame counts as at least this long, because libp2p keeps an object for each, and reads long lists of them in quadratic time. */
 const MIN_FRAME_BYTES = KIB
 /** The most messages that this node sends while it negotiates a protocol, or in a short exchange. */
@@ -26,7 +26,7 @@ const RELAY_OPENING_MESSAGES = 1
 
 interface Usage {
   /** What has arrived since the stream was last known to hold nothing. */
-  heldBytes: number
+  bufferedBytes: number
   sentMessages: number
   /** These are counted separately, because the peer decides how many messages the negotiation takes. */
   sentAfterNegotiation: number
@@ -42,7 +42,7 @@ export class StreamLimits {
   readonly #getStreams: () => readonly Stream[]
   readonly #usages = new WeakMap<Stream, Usage>()
   /** The last total of all streams, plus what has arrived since. It saves adding up hundreds of streams for every frame. */
-  #heldBytesAtMost = 0
+  #bufferedBytesAtMost = 0
 
   constructor(getStreams: () => readonly Stream[]) {
     this.#getStreams = getStreams
@@ -53,21 +53,21 @@ export class StreamLimits {
     const usage = this.#usages.get(stream) ?? this.#watch(stream)
     const unreadBytes = getUnreadBytes(stream, usage)
     // If only this frame is unread, the earlier ones have been read, even if backpressure has paused the stream again.
-    if (unreadBytes <= dataBytes) usage.heldBytes = 0
+    if (unreadBytes <= dataBytes) usage.bufferedBytes = 0
     if (unreadBytes === 0) return
 
     const countedBytes = Math.max(MIN_FRAME_BYTES, dataBytes)
-    usage.heldBytes += countedBytes
-    this.#heldBytesAtMost += countedBytes
+    usage.bufferedBytes += countedBytes
+    this.#bufferedBytesAtMost += countedBytes
     const maxBytes = isShortExchange(stream, usage) ? SHORT_EXCHANGE_BYTES.get(stream.protocol) : undefined
-    if (usage.heldBytes > (maxBytes ?? Infinity)) {
+    if (usage.bufferedBytes > (maxBytes ?? Infinity)) {
       stream.abort(new Error(`the peer has sent too much for the protocol ${stream.protocol}`))
     }
-    if (this.#heldBytesAtMost > MAX_HELD_BYTES) this.#limitHeldBytes()
+    if (this.#bufferedBytesAtMost > MAX_BUFFERED_BYTES) this.#limitBufferedBytes()
   }
 
   #watch(stream: Stream): Usage {
-    const usage: Usage = { heldBytes: 0, sentMessages: 0, sentAfterNegotiation: 0 }
+    const usage: Usage = { bufferedBytes: 0, sentMessages: 0, sentAfterNegotiation: 0 }
     this.#usages.set(stream, usage)
     stream.addEventListener('idle', () => {
       usage.sentMessages += 1
@@ -80,19 +80,20 @@ export class StreamLimits {
     return usage
   }
 
-  #limitHeldBytes(): void {
+  #limitBufferedBytes(): void {
     let totalBytes = 0
-    let heaviest: { readonly stream: Stream; readonly heldBytes: number } | undefined
+    let heaviest: { readonly stream: Stream; readonly bufferedBytes: number } | undefined
     for (const stream of this.#getStreams()) {
       const usage = this.#usages.get(stream)
       if (usage === undefined) continue
-      if (getUnreadBytes(stream, usage) === 0) usage.heldBytes = 0
-      totalBytes += usage.heldBytes
-      if (usage.heldBytes > (heaviest?.heldBytes ?? 0)) heaviest = { stream, heldBytes: usage.heldBytes }
+      if (getUnreadBytes(stream, usage) === 0) usage.bufferedBytes = 0
+      totalBytes += usage.bufferedBytes
+      if (usage.bufferedBytes > (heaviest?.bufferedBytes ?? 0))
+        heaviest = { stream, bufferedBytes: usage.bufferedBytes }
     }
-    this.#heldBytesAtMost = totalBytes
+    this.#bufferedBytesAtMost = totalBytes
     // The connection stays, because other peers can fill the streams on which an honest peer relays them.
-    if (totalBytes > MAX_HELD_BYTES) heaviest?.stream.abort(new Error('the streams of the peer hold too much data'))
+    if (totalBytes > MAX_BUFFERED_BYTES) heaviest?.stream.abort(new Error('the streams of the peer hold too much data'))
   }
 }
 

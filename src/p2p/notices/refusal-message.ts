@@ -42,7 +42,7 @@ export type ParsedRefusal = Omit<SignedRefusal, 'signer'>
 
 /**
  * @param refusals - 1 to {@link MAX_REFUSALS_PER_MESSAGE} refusals, all for `network`. Otherwise other nodes reject the message
- * @param options.attempt - makes a repeated message differ from the original, so that gossipsub doesn't drop it as a duplicate
+ * @param options.attempt - makes a resent message differ from the original, so that gossipsub doesn't drop it as a duplicate
  */
 export function encodeRefusalMessage(
   refusals: readonly SignedRefusal[],

@@ -15,8 +15,8 @@ import { MAX_REFUSALS_PER_MESSAGE, encodeRefusalMessage } from './refusal-messag
 const REFUSAL_DELAY_MS = 1_000
 /** With short rounds, the delay is capped at this fraction of a round, because refusals must arrive while signatures are still collected. */
 const MAX_DELAY_IN_ROUNDS = 0.25
-/** If the statement still has no quorum after this time, its refusals are repeated once for nodes that received it late. */
-const REFUSAL_REPEAT_MS = 20_000
+/** If the statement still has no quorum after this time, its refusals are resent once for nodes that received it late. */
+const REFUSAL_RESEND_MS = 20_000
 
 interface RefusalPublisherComponents extends Pick<Components, 'clock' | 'counters' | 'logger'> {
   readonly noticeSigner: Pick<NoticeSigner, 'signRefusal'>
@@ -80,7 +80,7 @@ export class RefusalPublisher {
     const refusals = this.#queue.splice(0)
     this.#send(refusals, { attempt: 0 })
 
-    await clock.sleep(REFUSAL_REPEAT_MS, this.#stopping.signal)
+    await clock.sleep(REFUSAL_RESEND_MS, this.#stopping.signal)
     const withoutQuorum = refusals.filter(({ refusal }) => pool.get(refusal.statement)?.phase === 'collecting')
     this.#send(withoutQuorum, { attempt: 1 })
   }

@@ -29,6 +29,7 @@ import { PendingRowsInMemory } from './pending-rows-in-memory.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { SigningHistoryInMemory } from './signing-history-in-memory.ts'
 import { type TestSigner, alice, attestBy, bob, carol, price, statement } from '../protocol/statements.ts'
+import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK } from '../no-guards.ts'
 
 const curve = createKeyedHashCurve()
 export const attest = attestBy(curve)
@@ -78,7 +79,10 @@ export function createDriver(
   const memory = new SigningHistoryInMemory()
   const engine = new Engine(createEngineSettings(createFixedSettings(settings)))
   const key = createLocalSigner(curve, signerKey)
-  const signer = new Signer({ signingHistory: memory, clock, logger }, { key, intervalMs: settings.intervalMs })
+  const signer = new Signer(
+    { signingHistory: memory, clock, logger },
+    { ...NO_CHANGE_OBJECTION, key, intervalMs: settings.intervalMs },
+  )
   const published: StatementId[] = []
   /** When missing proposals were requested, on the monotonic clock. */
   const requestTimesMs: number[] = []
@@ -117,6 +121,7 @@ export function createDriver(
       publisher: { announce: (id) => publish(id, 0), resend: publish },
       coSigner: new CoSigner(
         {
+          ...NO_RESTART_CHECK,
           signer,
           observations:
             observations ??

@@ -69,7 +69,7 @@ export class TestEngine {
     this.#cancelWake?.()
     const delayMs = this.engine.getNextTickDelayMs(this.clock.now())
     this.#cancelWake = delayMs === undefined ? undefined : this.clock.after(delayMs, () => this.#wake())
-    return effects.filter(({ kind }) => kind !== 'held' && kind !== 'signature')
+    return effects.filter(({ kind }) => kind !== 'added' && kind !== 'signature')
   }
 
   receive(attestation: Attestation, { reemit = false } = {}): EngineEffect[] {

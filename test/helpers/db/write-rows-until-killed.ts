@@ -23,6 +23,7 @@ import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { alice, attestBy, bob, carol, dave, price, statement } from '../protocol/statements.ts'
 import { createNetworkSettings } from '../core/traffic.ts'
+import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK } from '../no-guards.ts'
 
 // Run as a separate process by a test that kills it. This is alice's node with a real disk, and the test acts as its
 // table. It prints the stored rows (`owes` at the start, `kept`, `left`), sent messages (`sent`) and writes (`write`),
@@ -116,7 +117,10 @@ const send = ({ id, statement: sent, signatures }: Attestation): void => {
 }
 const engine = new Engine(createEngineSettings(settings))
 const key = createLocalSigner(curve, alice)
-const signer = new Signer({ signingHistory: memory, clock, logger }, { key, intervalMs: settings.intervalMs })
+const signer = new Signer(
+  { signingHistory: memory, clock, logger },
+  { ...NO_CHANGE_OBJECTION, key, intervalMs: settings.intervalMs },
+)
 const { pool } = engine
 const publish = (id: StatementId): void => {
   clock.after(0, () => {
@@ -129,10 +133,12 @@ const driver = new EngineDriver(
   {
     engine,
     signer,
+    finalRoundAtStartup: undefined,
     clockMonitor: { getProblem: () => undefined },
     publisher: { announce: publish, resend: publish },
     coSigner: new CoSigner(
       {
+        ...NO_RESTART_CHECK,
         signer,
         observations: {
           getNearest: async (pair, { observedAtMs }) => ({ pair, price: price(`${run + 2}`), observedAtMs }),
@@ -178,7 +184,7 @@ for (const pair of pairsOfRun) {
   const observedAt = Date.now()
   const now = { pair, observedAt, price: price(`${run + 2}`) }
   const steadily = statement({ pair, observedAt: startedAtMs, proposer: carol.address })
-  const proposing = driver.propose({ pair, price: now.price, observedAtMs: observedAt })
+  const proposing = driver.propose({ pair, price: now.price, observedAtMs: observedAt }, undefined)
   receive(attest(statement({ ...now, proposer: bob.address }), bob, dave))
   receive(attest(steadily, carol, bob))
   await nextTurn()

@@ -26,6 +26,7 @@ import { ALLOWED, type TestInbox, createTestInbox } from '../core/test-inbox.ts'
 import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { UNLIMITED_BUDGET } from '../core/unlimited-budget.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, statement } from '../protocol/statements.ts'
+import { NO_UNWRITTEN_ROWS } from '../no-guards.ts'
 
 export const SETTINGS: NetworkSettings = {
   network: statement().network,
@@ -140,6 +141,7 @@ export function createTestSync({ historyMs = Infinity, server: name, serving }: 
   const client = { streams, clock, counters, penalize: blame, settings }
   const respond = createSyncServer(
     {
+      ...NO_UNWRITTEN_ROWS,
       settings,
       localSigner: alice.address,
       pending: engine.pool,

@@ -21,11 +21,11 @@ import {
 describe('engine driver', () => {
   it('proposes one statement per slot when several prices are observed', async () => {
     const { driver, clock, memory, published, logger } = createDriver()
-    const first = driver.propose(observe('3000', clock))
+    const first = driver.propose(observe('3000', clock), undefined)
     await clock.advance(0)
     await first
     const logged = logger.lines.length
-    const second = driver.propose(observe('3001', clock))
+    const second = driver.propose(observe('3001', clock), undefined)
     await clock.advance(0)
     await second
     assert.equal(published.length, 1)
@@ -36,7 +36,7 @@ describe('engine driver', () => {
   it('logs that it proposes nothing when the signing history cannot be read', async () => {
     const { driver, clock, memory, published, logger } = createDriver()
     memory.findSignedInSlot = () => assert.fail('disk I/O error')
-    await driver.propose(observe('3000', clock))
+    await driver.propose(observe('3000', clock), undefined)
     assert.deepEqual([published, logger.at('error').length], [[], 1])
   })
 
@@ -45,7 +45,7 @@ describe('engine driver', () => {
     const firstRound = statement().round
     const proposeInRound = async (round: number): Promise<void> => {
       clock.jumpWall((firstRound + round) * INTERVAL_MS - clock.now().wallMs)
-      const proposing = driver.propose(observe('3000', clock))
+      const proposing = driver.propose(observe('3000', clock), undefined)
       await clock.advance(2_000)
       await proposing
     }
@@ -62,7 +62,7 @@ describe('engine driver', () => {
     const { network, round: first } = statement()
     const listRoundsAfter = async (round: number): Promise<readonly number[]> => {
       clock.jumpWall((first + round) * INTERVAL_MS - clock.now().wallMs)
-      const proposing = driver.propose(observe('3000', clock))
+      const proposing = driver.propose(observe('3000', clock), undefined)
       await clock.advance(2_000)
       await proposing
       return memory.loadSince(network, first).map((signed) => signed.statement.round - first)
@@ -75,18 +75,18 @@ describe('engine driver', () => {
 
   it('proposes nothing as an observer', async () => {
     const { driver, clock, published } = createDriver(createSettings([bob, carol]))
-    await driver.propose(observe('3000', clock))
+    await driver.propose(observe('3000', clock), undefined)
     assert.deepEqual(published, [])
   })
 
   it('proposes nothing while the local clock is wrong, and logs the reason', async () => {
     const { driver, clock, memory, published, logger, clockWatch } = createDriver()
     clockWatch.problem = 'the clock is wrong'
-    await driver.propose(observe('3000', clock))
+    await driver.propose(observe('3000', clock), undefined)
     assert.deepEqual([published, memory.writes], [[], []])
     assert.match(logger.at('info').join('\n'), / the clock is wrong$/m)
     clockWatch.problem = undefined
-    const right = driver.propose(observe('3000', clock))
+    const right = driver.propose(observe('3000', clock), undefined)
     await clock.advance(0)
     await right
     assert.equal(published.length, 1)
@@ -133,7 +133,7 @@ describe('engine driver', () => {
 
       const propose = async (): Promise<boolean> => {
         const countBefore = published.length
-        void driver.propose(observe('3000', clock))
+        void driver.propose(observe('3000', clock), undefined)
         await clock.advance(0)
         return published.length > countBefore
       }
@@ -147,7 +147,7 @@ describe('engine driver', () => {
   it('is ready although a change of the network has paused signing', async (t) => {
     const { driver, clock, published } = createDriver()
     t.mock.method(Signer.prototype, 'sign', async () => ({ objection: { code: 'paused', message: 'paused' } }))
-    await driver.propose(observe('3000', clock))
+    await driver.propose(observe('3000', clock), undefined)
     assert.deepEqual([published, driver.hasProposed], [[], true])
   })
 
@@ -156,7 +156,7 @@ describe('engine driver', () => {
     const kinds: string[] = []
     events.subscribe(({ kind }) => kinds.push(kind))
     memory.closedRounds.add(statement().round)
-    await driver.propose(observe('3000', clock))
+    await driver.propose(observe('3000', clock), undefined)
     assert.deepEqual([published, kinds, driver.hasProposed], [[], ['observed', 'not-proposed'], true])
     assert.equal(logger.at('info').length, 1)
   })
@@ -165,7 +165,7 @@ describe('engine driver', () => {
     const { driver, clock, events, published } = createDriver(undefined, { finalRoundAtStartup: statement().round })
     const kinds: string[] = []
     events.subscribe(({ kind }) => kinds.push(kind))
-    await driver.propose(observe('3000', clock))
+    await driver.propose(observe('3000', clock), undefined)
     assert.deepEqual([published, kinds, driver.hasProposed], [[], ['observed', 'not-proposed'], true])
   })
 
@@ -422,7 +422,7 @@ describe('equivocation', () => {
   it('a node that cannot delete old rounds from its signing history still proposes', async () => {
     const { driver, clock, memory, published, logger } = createDriver()
     memory.refusesToForget = new Error('disk full')
-    const proposing = driver.propose(observe('3021.455', clock))
+    const proposing = driver.propose(observe('3021.455', clock), undefined)
     await clock.advance(0)
     await proposing
     assert.equal(published.length, 1)
@@ -441,7 +441,7 @@ describe('a signature with this node’s key that this node did not create', () 
     await node.receive(attest(statement({ proposer: carol.address, observedAt }), carol, alice))
     assert.equal(node.logger.at('error').length, 1)
     assert.equal(node.counters.count('gp_foreign_signatures_total'), 2)
-    const proposing = node.driver.propose(observe('3000', node.clock))
+    const proposing = node.driver.propose(observe('3000', node.clock), undefined)
     await node.clock.advance(0)
     await proposing
     assert.deepEqual(node.memory.writes, [])
@@ -451,7 +451,7 @@ describe('a signature with this node’s key that this node did not create', () 
     const node = createDriver()
     node.setLocalPrice('1')
     await node.receive(attest(own, alice))
-    const proposing = node.driver.propose(observe('3000', node.clock))
+    const proposing = node.driver.propose(observe('3000', node.clock), undefined)
     await node.clock.advance(0)
     await proposing
     assert.deepEqual(node.memory.writes, [])

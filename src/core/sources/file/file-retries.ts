@@ -31,7 +31,7 @@ interface Attempt {
   /** The results that this attempt combined. A later attempt only uses the same prices again if their request is rationed. */
   readonly results: MarketResults
   /** If enough sources responded but disagreed, this is when to ask them all again, on the monotonic clock. */
-  readonly repeatAtMs: number | undefined
+  readonly retryAtMs: number | undefined
 }
 
 /** Fetches pairs in one round, and retries those without a price for as long as any caller waits for them. */
@@ -50,7 +50,7 @@ export class FileRetries implements SourceRetries {
   /** Aborts the retries when the last caller leaves. */
   #cancellation = new AbortController()
   /** All pairs whose sources disagree are repeated at the same time, so that they share their requests. */
-  #repeatAtMs = Number.NEGATIVE_INFINITY
+  #retryAtMs = Number.NEGATIVE_INFINITY
 
   constructor(components: RetryComponents, intervalMs: number) {
     const { clock, markets, random = Math.random } = components
@@ -83,7 +83,7 @@ export class FileRetries implements SourceRetries {
     const { wallMs, monoMs } = this.#components.clock.now()
     if (inputs.length === 0) return this.#intervalMs - (wallMs % this.#intervalMs)
     const failed = inputs.filter((listing) => this.#requests.hasFailed(listing))
-    if (failed.length === 0) return Math.max(0, this.#repeatAtMs - monoMs)
+    if (failed.length === 0) return Math.max(0, this.#retryAtMs - monoMs)
     const { markets } = this.#components
     const delaysMs = failed.map((listing) => Math.max(this.#budget.getDelayMs(listing), markets.getWaitMs(listing, 1)))
     return Math.min(...delaysMs)
@@ -164,7 +164,7 @@ export class FileRetries implements SourceRetries {
   /** Sources that have disagreed are worth asking again after a while, or as soon as another source has recovered. */
   #mayAgree(pair: string): boolean {
     const attempt = this.#lastAttempts.get(pair)
-    if (attempt?.repeatAtMs === undefined || attempt.repeatAtMs <= this.#components.clock.now().monoMs) return true
+    if (attempt?.retryAtMs === undefined || attempt.retryAtMs <= this.#components.clock.now().monoMs) return true
     return [...attempt.results].some(([listing, result]) => 'reason' in result && !this.#requests.hasFailed(listing))
   }
 
@@ -240,10 +240,10 @@ export class FileRetries implements SourceRetries {
     const responding = [...results].filter(([, market]) => 'price' in market).map(([listing]) => listing)
     const isDisagreement = 'reason' in result && prices.hasMajority(pair, (listing) => responding.includes(listing))
     const { monoMs } = clock.now()
-    if (isDisagreement && this.#repeatAtMs <= monoMs) {
-      this.#repeatAtMs = monoMs + Math.max(...responding.map((listing) => this.#budget.getDelayMs(listing)))
+    if (isDisagreement && this.#retryAtMs <= monoMs) {
+      this.#retryAtMs = monoMs + Math.max(...responding.map((listing) => this.#budget.getDelayMs(listing)))
     }
-    this.#lastAttempts.set(pair, { results, repeatAtMs: isDisagreement ? this.#repeatAtMs : undefined })
+    this.#lastAttempts.set(pair, { results, retryAtMs: isDisagreement ? this.#retryAtMs : undefined })
 
     // A price belongs to the round in which it was requested.
     if (!this.hasRoundEnded) this.#events.emit('result', result)

@@ -52,20 +52,20 @@ export function logRounds({ events, settings, localSigner, clock, logger }: Roun
     return progress
   }
 
-  function onMoved({ id, to, held, heldForMs }: Extract<EngineEffect, { kind: 'moved' }>): void {
-    const isFromEarlierRun = heldForMs === undefined
+  function onMoved({ id, to, snapshot, ageMs }: Extract<EngineEffect, { kind: 'moved' }>): void {
+    const isFromEarlierRun = ageMs === undefined
     if (isFromEarlierRun || to === 'closed' || to === 'expired') return
 
-    const { round, proposer } = held.statement
+    const { round, proposer } = snapshot.statement
     const progress = getProgress(round)
     if (to === 'quorum') {
       progress.waitingIds.add(id)
-      if (proposer === localSigner) logFirstQuorum(held, progress)
+      if (proposer === localSigner) logFirstQuorum(snapshot, progress)
       return
     }
 
     progress.waitingIds.delete(id)
-    if (to === 'committed') recordStored(held, progress)
+    if (to === 'committed') recordStored(snapshot, progress)
     if (progress.waitingIds.size === 0 && progress.storedPairs.size > 0) logStored(round, progress)
   }
 

@@ -3,13 +3,17 @@ import { resolveExchanges } from '../../../../src/core/sources/source-prices.ts'
 import { type SourceComponents, createHttpSource } from '../../../../src/core/sources/http/http-source.ts'
 import type { PriceSource } from '../../../../src/core/fetch/price-source.ts'
 import { RecordingLogger } from '../../recorders.ts'
+import { NO_SOURCE_CLOCK } from '../../no-guards.ts'
 
 /** The feed of a node whose GP_PRICEURL is `url`, and whose GP_SOURCE has one name. */
 export function createCoinbaseFeed(
-  components: Omit<SourceComponents, 'logger'>,
+  components: Pick<SourceComponents, 'clock'> & Partial<SourceComponents>,
   { url, source = 'coinbase' }: { readonly url: string; readonly source?: string },
 ): PriceSource {
   const exchange = resolveExchanges({ sources: [source], priceUrl: new URL(url) }).get(source)
   assert.ok(exchange)
-  return createHttpSource({ ...components, logger: new RecordingLogger() }, { source, exchange, intervalMs: 600_000 })
+  return createHttpSource(
+    { ...NO_SOURCE_CLOCK, ...components, logger: new RecordingLogger() },
+    { source, exchange, intervalMs: 600_000 },
+  )
 }

@@ -12,6 +12,7 @@ import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { SETTINGS as NETWORK } from '../../../helpers/p2p/test-sync.ts'
+import { NO_RECENT_BOOT, NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
 
 const SETTINGS = { ...NETWORK, pairs: ['BTC-USD'], source: 'bitstamp.kraken' }
 const never = new AbortController().signal
@@ -39,7 +40,7 @@ async function openExchanges(
   ]
   const priceUrl = await startServer(t, clock, failures)
   const sources = createExchangeSources(
-    { clock, logger },
+    { ...NO_SOURCE_CLOCK, clock, logger },
     { sources: names, priceUrl, pairs, intervalMs: 10_000, maxDeviation: 10_000_000n },
   )
   return { clock, failures, sources }
@@ -103,7 +104,7 @@ describe('the exchanges of a network', () => {
     }
     const prices = createNetworkSource(
       { clock, logger: new RecordingLogger() },
-      { sources: ['kraken', 'bitstamp'], priceUrl: await startServer(t, clock), settings },
+      { ...NO_RECENT_BOOT, sources: ['kraken', 'bitstamp'], priceUrl: await startServer(t, clock), settings },
     )
     const fetchUsedSources = async (): Promise<readonly string[]> => {
       assert.equal((await prices.fetch(['BTC-USD'], never)).observations.length, 1)
@@ -119,7 +120,12 @@ describe('the exchanges of a network', () => {
   it('are reported when this release does not support them', async () => {
     const settings = createFixedSettings({ ...SETTINGS, source: 'kraken.later' })
     const components = { clock: new ManualClock(), logger: new RecordingLogger() }
-    const prices = createNetworkSource(components, { sources: ['kraken'], priceUrl: undefined, settings })
+    const prices = createNetworkSource(components, {
+      ...NO_RECENT_BOOT,
+      sources: ['kraken'],
+      priceUrl: undefined,
+      settings,
+    })
     const { failures } = await prices.fetch(['BTC-USD'], never)
     assert.match(failures[0]?.reason ?? '', /kraken\.later: upgrade/)
     assert.match(prices.getLatestPrices()[0]?.problem ?? '', /kraken\.later/)

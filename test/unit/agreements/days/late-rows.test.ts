@@ -19,6 +19,7 @@ import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { skipDayChecks } from '../../../helpers/no-guards.ts'
 
 const network = 'test-network'
 const curve = createKeyedHashCurve()
@@ -54,6 +55,7 @@ async function startNodes() {
   const nodes = HONEST.map((key): HonestNode => {
     const table = new SimulatedDayTable('ETH-USD')
     const driver = new DayAgreementDriver({
+      ...skipDayChecks(clock),
       clock,
       random: () => 0.5,
       logger: new RecordingLogger(),

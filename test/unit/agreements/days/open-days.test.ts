@@ -14,6 +14,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { signDayChain } from '../../../helpers/protocol/signed-days.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
+import { skipDayChecks } from '../../../helpers/no-guards.ts'
 
 const DAY_MS = 86_400_000
 
@@ -45,6 +46,7 @@ it('the record of a day is computed one quiet period and one minute after its la
   const agreement = createAgreement()
   const open = new OpenDays(
     {
+      ...skipDayChecks(clock),
       clock,
       yieldIfDue,
       settings: createFixedSettings(SETTINGS),
@@ -79,9 +81,11 @@ it('the record of a day on which the pairs change matches the one that earlier r
       )
     },
   }
+  const clock = new ManualClock({ wallMs: (day + 2) * DAY_MS })
   const open = new OpenDays(
     {
-      clock: new ManualClock({ wallMs: (day + 2) * DAY_MS }),
+      ...skipDayChecks(clock),
+      clock,
       settings,
       table,
       yieldIfDue,
@@ -106,7 +110,10 @@ it('no record is computed with more ancestors than peers accept, and the operato
   t.mock.method(agreement.history, 'getAncestors', () => ancestors)
   const clock = new ManualClock({ wallMs: (day + 2) * DAY_MS })
   const table = { readStatementsBetween }
-  const open = new OpenDays({ clock, settings, table, yieldIfDue, getSigningHistoryStartMs: () => 0 }, agreement)
+  const open = new OpenDays(
+    { ...skipDayChecks(clock), clock, settings, table, yieldIfDue, getSigningHistoryStartMs: () => 0 },
+    agreement,
+  )
 
   await open.compute([day])
   assert.deepEqual([open.days, open.unsignedDays, open.isHistoryFull], [[], [day], true])
@@ -124,7 +131,10 @@ it('a record is computed again if a late change adds a pair that has no price', 
   const pairs = ['ETH-USD']
   const settings = { ...createFixedSettings(SETTINGS), at: () => ({ ...SETTINGS, pairs }) }
   const components = { clock, settings, table: { readStatementsBetween }, yieldIfDue }
-  const open = new OpenDays({ ...components, getSigningHistoryStartMs: () => 0 }, createAgreement())
+  const open = new OpenDays(
+    { ...skipDayChecks(clock), ...components, getSigningHistoryStartMs: () => 0 },
+    createAgreement(),
+  )
   await open.compute([day])
 
   pairs.push('BTC-USD')

@@ -12,6 +12,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { LOCAL_SETTINGS } from '../../../helpers/p2p/test-notices.ts'
 import { round } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { skipDayChecks } from '../../../helpers/no-guards.ts'
 
 /** Starts a driver, which then waits for the rows of a day. */
 async function startWithSlowQuery(t: TestContext) {
@@ -22,6 +23,7 @@ async function startWithSlowQuery(t: TestContext) {
   const query = Promise.withResolvers<never>()
   const read = t.mock.method(table, 'readStatementsBetween', () => query.promise)
   const driver = new DayAgreementDriver({
+    ...skipDayChecks(clock),
     clock,
     random: () => 0,
     logger,

@@ -34,7 +34,7 @@ function createNode(settings = createSettings([alice, bob, carol, dave])) {
   const prices = new LocalPrices(components, createFixedSettings(settings))
   const node = createDriver(settings, { clock, observations: prices })
   const propose = async (amount = '3000') => {
-    void node.driver.propose(observe(amount, clock))
+    void node.driver.propose(observe(amount, clock), undefined)
     await clock.advance(0)
   }
   const getDecision = ({ id }: Attestation) => {

@@ -14,6 +14,7 @@ import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { createObservations } from '../../../helpers/core/test-driver.ts'
 import { SigningHistoryInMemory } from '../../../helpers/core/signing-history-in-memory.ts'
 import { OBSERVED_AT, type TestSigner, price, statement, testSigners } from '../../../helpers/protocol/statements.ts'
+import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK } from '../../../helpers/no-guards.ts'
 
 const signers = testSigners(40)
 const [proposer = assert.fail(), ...others] = signers
@@ -59,7 +60,7 @@ function consider(
   const curve = createKeyedHashCurve()
   const signer = new Signer(
     { signingHistory: history, clock, logger: new RecordingLogger() },
-    { key: createLocalSigner(curve, localSigner), intervalMs: ENGINE_SETTINGS.intervalMs },
+    { ...NO_CHANGE_OBJECTION, key: createLocalSigner(curve, localSigner), intervalMs: ENGINE_SETTINGS.intervalMs },
   )
   clock.jumpWall(arrivesAfterMs)
   const received = attest(proposal, proposer)
@@ -79,6 +80,7 @@ function consider(
   const settings = { ...ENGINE_SETTINGS, maxDeviation: 10n ** 7n, signers: closed }
   coSign(
     {
+      ...NO_RESTART_CHECK,
       signer,
       observations,
       clock,

@@ -31,6 +31,7 @@ import {
   testCurve,
   testSigners,
 } from '../../../helpers/protocol/statements.ts'
+import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK } from '../../../helpers/no-guards.ts'
 
 const ONE_PERCENT = 10n ** 7n
 const LOCAL_PRICE = price('3000')
@@ -57,7 +58,7 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   const logger = new RecordingLogger()
   const signer = new Signer(
     { signingHistory: history, clock, logger },
-    { key: createLocalSigner(testCurve, bob), intervalMs: INTERVAL_MS },
+    { ...NO_CHANGE_OBJECTION, key: createLocalSigner(testCurve, bob), intervalMs: INTERVAL_MS },
   )
   const requests: PriceRequest[] = []
   const settings: CoSignOptions['settings'] = {
@@ -86,6 +87,7 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
       pool,
       changes: new ProposalChanges(clock),
       requestMissingProposals() {},
+      ...NO_RESTART_CHECK,
       ...overrides,
     }
     const result = coSign(components, { id: digest(one), statement: one, settings: others })
@@ -254,7 +256,7 @@ describe('the published refusal', () => {
     const changes = new ProposalChanges(clock)
     const requestSignature = async (one: PriceStatement) => {
       const result = coSign(
-        { signer, observations, clock, changes, pool: POOL, requestMissingProposals() {} },
+        { ...NO_RESTART_CHECK, signer, observations, clock, changes, pool: POOL, requestMissingProposals() {} },
         { id: digest(one), statement: one, settings },
       )
       await clock.advance(0)
@@ -272,7 +274,15 @@ describe('a node refuses', () => {
     const { clock, signer, history, settings } = createCoSigner()
     const observations = createObservations(() => Promise.resolve({ reason: 'api.coinbase.com does not answer' }))
     const result = await coSign(
-      { signer, observations, clock, changes: new ProposalChanges(clock), requestMissingProposals() {}, pool: POOL },
+      {
+        ...NO_RESTART_CHECK,
+        signer,
+        observations,
+        clock,
+        changes: new ProposalChanges(clock),
+        requestMissingProposals() {},
+        pool: POOL,
+      },
       { id: digest(proposed), statement: proposed, settings },
     )
     assert.deepEqual(result, { objection: { code: 'feed-down', message: 'api.coinbase.com does not answer' } })
@@ -299,7 +309,7 @@ describe('a node refuses', () => {
   it('a statement when it signed another one for the same slot while waiting for a price', async () => {
     const { decide, signer, clock, history } = createCoSigner(async (pair) => {
       const rival = statement({ price: price('3000.01') })
-      const first = signer.sign({ id: digest(rival), statement: rival, held: new Map() })
+      const first = signer.sign({ id: digest(rival), statement: rival, knownSignatures: new Map() })
       await clock.advance(0)
       await first
       return createObservation(pair)

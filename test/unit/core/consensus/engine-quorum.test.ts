@@ -199,14 +199,14 @@ describe('the information about a statement', () => {
     const reported = node.effects.flatMap(({ atMs, effect }) =>
       effect.kind === 'signature' ? [[atMs, effect.signer, effect.late]] : [],
     )
-    assert.equal(node.effects.filter(({ effect }) => effect.kind === 'held').length, 1)
+    assert.equal(node.effects.filter(({ effect }) => effect.kind === 'added').length, 1)
     assert.deepEqual(reported, [
       [0, alice.address, false],
       [1_000, bob.address, false],
       [1_000, carol.address, false],
       [1_000, dave.address, true],
     ])
-    const moved = node.effects.flatMap(({ effect }) => (effect.kind === 'moved' ? [effect.heldForMs] : []))
+    const moved = node.effects.flatMap(({ effect }) => (effect.kind === 'moved' ? [effect.ageMs] : []))
     assert.deepEqual(moved, [1_000, 1_000], 'to a quorum, and closed')
     const { signedAtMs } = node.engine.pool.get(id)?.snapshot(node.clock.now()) ?? {}
     assert.equal(signedAtMs?.get(bob.address), OBSERVED_AT + 1_000)
@@ -218,7 +218,7 @@ describe('the information about a statement', () => {
       const node = new TestEngine()
       const [moved] = node.handle(event)
       assert.ok(moved?.kind === 'moved')
-      assert.deepEqual([moved.heldForMs, moved.held.signedAtMs.size], [undefined, 0])
+      assert.deepEqual([moved.ageMs, moved.snapshot.signedAtMs.size], [undefined, 0])
       assert.ok(node.effects.every(({ effect }) => effect.kind !== 'signature'))
     }
   })

@@ -104,7 +104,7 @@ describe('an expired statement', () => {
     await node.until(COLLECT_END_MS)
     const moves = node.effects.flatMap(({ effect }) => (effect.kind === 'moved' ? [effect] : []))
     assert.deepEqual(
-      moves.map(({ to, held: { refusals } }) => [
+      moves.map(({ to, snapshot: { refusals } }) => [
         to,
         [...refusals].map(([signer, { refusal }]) => [signer, refusal.reason]),
       ]),

@@ -8,6 +8,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { INTERVAL_MS, bob, carol, digest, round, statement, testCurve } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+import { NO_CHANGE_OBJECTION } from '../../../helpers/no-guards.ts'
 
 const FIRST = statement()
 const LATE = statement({ proposer: carol.address })
@@ -22,11 +23,11 @@ async function start(t: TestContext, { directory = '', isNew = true, key = LOCAL
   const disk = new NodeDisk({ clock, logger }, { directory })
   t.after(() => disk.close())
   const signingHistory = disk.openSigningHistory(bob.address, { isNew })
-  const signer = new Signer({ clock, logger, signingHistory }, { key, intervalMs: INTERVAL_MS })
+  const signer = new Signer({ clock, logger, signingHistory }, { ...NO_CHANGE_OBJECTION, key, intervalMs: INTERVAL_MS })
 
   /** Returns `signed`, or the code of the objection. */
   async function sign(proposal: PriceStatement) {
-    const request = signer.sign({ id: digest(proposal), statement: proposal, held: new Map() })
+    const request = signer.sign({ id: digest(proposal), statement: proposal, knownSignatures: new Map() })
     await clock.advance(0)
     const result = await request
     return 'objection' in result ? result.objection.code : 'signed'

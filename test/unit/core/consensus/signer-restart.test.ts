@@ -22,6 +22,7 @@ import {
   testCurve,
 } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { NO_CHANGE_OBJECTION } from '../../../helpers/no-guards.ts'
 
 const START_MS = OBSERVED_AT + 5_000
 const proposal = statement({ proposer: bob.address })
@@ -33,7 +34,11 @@ function restart(...recorded: readonly Attestation[]) {
   const history = new SigningHistoryInMemory()
   history.record(recorded)
   const components = { signingHistory: history, clock, logger: new RecordingLogger() }
-  const signer = new Signer(components, { key: createLocalSigner(testCurve, bob), intervalMs: INTERVAL_MS })
+  const signer = new Signer(components, {
+    ...NO_CHANGE_OBJECTION,
+    key: createLocalSigner(testCurve, bob),
+    intervalMs: INTERVAL_MS,
+  })
   return { history, signer }
 }
 
@@ -80,7 +85,7 @@ describe('a signer after a restart', () => {
   it("signs nothing if it can't read an earlier signature", async (t) => {
     const { signer, history } = restart(attest(proposal, bob))
     t.mock.method(history, 'loadSince', () => assert.fail('the disk has failed'))
-    const result = await signer.sign({ id: digest(proposal), statement: proposal, held: new Map() })
+    const result = await signer.sign({ id: digest(proposal), statement: proposal, knownSignatures: new Map() })
     assert.ok('objection' in result)
     assert.deepEqual([result.objection.code, history.writes.length], ['disk', 1])
     assert.equal(signer.hasProposedBeforeStartup(proposal), false)
@@ -91,7 +96,7 @@ describe('a signer after a restart', () => {
     const { signer } = restart(attest(proposal, alice))
     const listIds = () => signer.listSigned(proposal.network, proposal.round)?.map(({ id }) => id)
     assert.deepEqual(listIds(), [])
-    void signer.sign({ id: digest(proposal), statement: proposal, held: new Map() })
+    void signer.sign({ id: digest(proposal), statement: proposal, knownSignatures: new Map() })
     assert.deepEqual(listIds(), [digest(proposal)])
   })
 

@@ -9,6 +9,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { ScriptedFeed, failWith, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
+import { NO_SOURCE_CLOCK, NO_RECENT_BOOT } from '../../../helpers/no-guards.ts'
 
 const NAMES = ['coinbase', 'kraken', 'bitstamp', 'gemini']
 const never = new AbortController().signal
@@ -62,7 +63,10 @@ describe('the prices of several exchanges', () => {
   for (const count of [1, 2, 3]) {
     it(`cause ${count === 2 ? 'one' : 'no'} warning at startup if there are ${count}`, () => {
       const { settings } = requireConfig({ GP_PAIRS: 'ETH-USD,BTC-USD' })
-      createExchangeSources({ clock, logger }, { ...settings, sources: NAMES.slice(0, count), priceUrl: undefined })
+      createExchangeSources(
+        { ...NO_SOURCE_CLOCK, clock, logger },
+        { ...settings, sources: NAMES.slice(0, count), priceUrl: undefined },
+      )
       assert.equal(logger.at('warn').length, count === 2 ? 1 : 0)
     })
   }
@@ -126,7 +130,7 @@ it("warns if a network's signed source gives the prices from GP_PRICEURL another
   const warningCounts = ['kraken', 'uniswap-v3', 'coinbase', 'acme'].map((source) => {
     const logger = new RecordingLogger()
     const settings = createFixedSettings({ ...SETTINGS, source })
-    const options = { sources: ['coinbase'], priceUrl: new URL('http://127.0.0.1:9'), settings }
+    const options = { ...NO_RECENT_BOOT, sources: ['coinbase'], priceUrl: new URL('http://127.0.0.1:9'), settings }
     createNetworkSource({ clock: new ManualClock(), logger }, options)
     return logger.at('warn').length
   })
@@ -136,7 +140,7 @@ it("warns if a network's signed source gives the prices from GP_PRICEURL another
 it('uses no real exchange in a simulated network', () => {
   const simulated = { ...SETTINGS, network: 'acme-simulated', source: 'simulated' }
   const isUsable = [undefined, new URL('http://127.0.0.1:9')].map((priceUrl) => {
-    const options = { sources: ['coinbase'], priceUrl, settings: createFixedSettings(simulated) }
+    const options = { ...NO_RECENT_BOOT, sources: ['coinbase'], priceUrl, settings: createFixedSettings(simulated) }
     const prices = createNetworkSource({ clock: new ManualClock(), logger: new RecordingLogger() }, options)
     return prices.getSourceProblem(simulated) === undefined
   })

@@ -15,7 +15,7 @@ import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.t
 import { bob } from '../../../helpers/protocol/statements.ts'
 
 const REFUSAL_DELAY_MS = 1_000
-const REFUSAL_REPEAT_MS = 20_000
+const REFUSAL_RESEND_MS = 20_000
 
 interface TestPublisher {
   readonly publisher: RefusalPublisher
@@ -109,7 +109,7 @@ describe('RefusalPublisher', () => {
     const node = createPublisher()
     node.publisher.publish(signRefusal(bob))
     node.publisher.publish(signRefusal(bob, { statement: `0x${'12'.repeat(32)}` as StatementId }))
-    await node.clock.advance(REFUSAL_DELAY_MS + REFUSAL_REPEAT_MS)
+    await node.clock.advance(REFUSAL_DELAY_MS + REFUSAL_RESEND_MS)
     assert.deepEqual(summarizeSent(node), [
       { attempt: 0, refusals: 2 },
       { attempt: 1, refusals: 1 },

@@ -13,6 +13,7 @@ import { startVendorMock } from '../../../../helpers/core/sources/file/vendor-mo
 import { defer } from '../../../../helpers/defer.ts'
 import { ManualClock } from '../../../../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../../../../helpers/recorders.ts'
+import { NO_PROPOSAL_HOLD, NO_SOURCE_CLOCK } from '../../../../helpers/no-guards.ts'
 
 const COINS = ['BTC', 'ETH', 'SOL', 'MNT', 'ADA']
 const PAIRS = COINS.map((coin) => `${coin}-USD`)
@@ -61,7 +62,7 @@ async function createFeed(
   const sources = { first: { ...define('first'), ...firstFields }, second: define('second'), third: define('third') }
   const file = createSourceFile({ sources, pairs: filePairs })
   const network = { ...requireConfig({}).settings, intervalMs, pairs: Object.keys(filePairs), source: 'acme' }
-  const source = createFileSources(components, file, network)
+  const source = createFileSources({ ...components, ...NO_SOURCE_CLOCK }, file, network)
 
   const settings = createFixedSettings(network)
   const prices = new LocalPrices({ ...components, priceSource: source }, settings)
@@ -69,6 +70,7 @@ async function createFeed(
   const failures: object[] = []
   const observer = new RoundObserver(
     {
+      ...NO_PROPOSAL_HOLD,
       ...components,
       prices,
       onObservation: ({ pair }) => proposed.push(pair),

@@ -11,6 +11,7 @@ import { defer } from '../../../../helpers/defer.ts'
 import { ManualClock } from '../../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../../helpers/recorders.ts'
 import { seededRandom } from '../../../../helpers/seeded-random.ts'
+import { NO_SOURCE_CLOCK } from '../../../../helpers/no-guards.ts'
 
 /** Returns the price at a second of the round, undefined for an error, or `timeout` for an error after five seconds. */
 type Vendor = (second: number, pair: string) => number | undefined | 'timeout'
@@ -70,9 +71,9 @@ function startRound(t: TestContext, pairCount: number, vendors: Record<string, V
   }
 
   const listings = getListings(file, pairs)
-  const prices = new FilePrices({ clock, logger }, listings, requireConfig({}).settings)
+  const prices = new FilePrices({ ...NO_SOURCE_CLOCK, clock, logger }, listings, requireConfig({}).settings)
   const retries = new FileRetries(
-    { clock, logger, prices, markets: { listings, fetch, getWaitMs: () => 0 } },
+    { ...NO_SOURCE_CLOCK, clock, logger, prices, markets: { listings, fetch, getWaitMs: () => 0 } },
     intervalMs,
   )
   const cancellation = new AbortController()
