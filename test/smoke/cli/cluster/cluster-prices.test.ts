@@ -61,3 +61,17 @@ test('a cluster falls back to simulated prices until it has run a real network, 
   assert.equal(await isSimulated(), false)
   await assert.rejects(isSimulated(true), { code: 'bad-configuration' })
 })
+
+test('a misspelled pair is named as the cause, and does not keep the other pairs from getting real prices', async (t) => {
+  const components = { clock: systemClock, logger: new RecordingLogger() }
+  const options = { nodes: 1, dataDir: await temporaryDirectory(t) }
+  const exchange = await startCoinbaseMock()
+  t.after(() => exchange.close())
+  exchange.always(responders.ok())
+
+  for (const [pairs, isSimulated] of Object.entries({ 'ETH-UDS,ETH-USD': false, 'ETH-UDS': true })) {
+    const choice = await choosePrices(components, options, { GP_PRICEURL: exchange.url, GP_PAIRS: pairs })
+    assert.match(choice.sourceWarning ?? '', /^[^:]*ETH-UDS:/)
+    assert.equal(choice.isSimulated, isSimulated)
+  }
+})

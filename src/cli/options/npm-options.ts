@@ -1,0 +1,47 @@
+// Without `--`, npm keeps the options of a script for itself, and passes them on only as `npm_config_*` variables.
+
+import type { Command, Option } from 'commander'
+import type { Environment } from '../../config/variables.ts'
+import { formatList } from '../../lib/text.ts'
+
+/**
+ * Returns a warning if npm seems to have kept options of the command that `args` select. A setting in `.npmrc` looks the
+ * same, so we can neither refuse to run nor apply the option. The warning contains no values, which may be secrets.
+ */
+export function describeOptionsKeptByNpm(
+  program: Command,
+  args: readonly string[],
+  env: Environment,
+): string | undefined {
+  const script = env['npm_lifecycle_event']
+  const isOurScript = env['npm_package_name'] === 'gossip-price' && script !== undefined && script !== 'npx'
+  if (!isOurScript) return undefined
+
+  const commands = findSelectedCommands(program, args)
+  const passedFlags = new Set(args.map((arg) => arg.split('=')[0]))
+  const isMissing = ({ long, short }: Option): boolean => !passedFlags.has(long) && !passedFlags.has(short)
+  const kept = commands
+    .flatMap(({ options }) => options)
+    .filter((option) => isSetInNpm(option, env) && isMissing(option))
+  if (kept.length === 0) return undefined
+
+  const flags = new Set(kept.map((option) => `--${option.name()}`))
+  // Every script except `gossip-price` already contains the name of its command.
+  const names = commands.slice(script === 'gossip-price' ? 0 : 1).map((command) => command.name())
+  const usages = new Set(kept.map((option) => `--${option.name()}${option.required ? ' VALUE' : ''}`))
+  const example = [script === 'start' ? 'npm start' : `npm run ${script}`, '--', ...names, ...usages].join(' ')
+  return `ignoring ${formatList([...flags], Infinity)}, which npm kept for itself. Put -- before the options: ${example}`
+}
+
+/** Returns the command, followed by its subcommand if there is one. */
+function findSelectedCommands(parent: Command, [name, ...rest]: readonly string[]): readonly Command[] {
+  const command = parent.commands.find((candidate) => candidate.name() === name)
+  return command === undefined ? [] : [command, ...findSelectedCommands(command, rest)]
+}
+
+function isSetInNpm(option: Option, env: Environment): boolean {
+  if (option.long === '--verbose') return env['npm_config_loglevel'] === 'verbose'
+  const value = env[`npm_config_${option.name().replace(/^no-/, '').replaceAll('-', '_')}`]
+  const isFalse = value === '' || value === 'false'
+  return value !== undefined && isFalse === option.negate
+}
