@@ -20,7 +20,9 @@ export function describeOptionsKeptByNpm(
   const commands = findSelectedCommands(program, args)
   const passedFlags = new Set(args.map((arg) => arg.split('=')[0]))
   const isMissing = ({ long, short }: Option): boolean => !passedFlags.has(long) && !passedFlags.has(short)
-  const kept = commands
+  // If no subcommand is given, one of them may run by default.
+  const subcommands = commands.at(-1)?.commands ?? []
+  const kept = [...commands, ...subcommands]
     .flatMap(({ options }) => options)
     .filter((option) => isSetInNpm(option, env) && isMissing(option))
   if (kept.length === 0) return undefined
@@ -41,7 +43,6 @@ function findSelectedCommands(parent: Command, [name, ...rest]: readonly string[
 
 function isSetInNpm(option: Option, env: Environment): boolean {
   if (option.long === '--verbose') return env['npm_config_loglevel'] === 'verbose'
-  const value = env[`npm_config_${option.name().replace(/^no-/, '').replaceAll('-', '_')}`]
-  const isFalse = value === '' || value === 'false'
-  return value !== undefined && isFalse === option.negate
+  const value = env[`npm_config_${option.name().replaceAll('-', '_')}`] ?? ''
+  return value !== '' && value !== 'false'
 }
