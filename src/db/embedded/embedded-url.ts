@@ -2,12 +2,11 @@
 
 import { join } from 'node:path'
 import { parseConnectionString } from '../../lib/connection-string.ts'
+import { EMBEDDED_URL_PARAMETER } from '../connection/database-target.ts'
 import { getServerPaths, readPassword } from './data-directory.ts'
+import { readLastPort } from './postmaster.ts'
 
-/** A URL parameter that has no effect on the connection. */
-const EMBEDDED_URL_PARAMETER = 'gossip_price_embedded'
-
-/** Marks the URL of a cluster's embedded Postgres. The nodes get it in GP_DATABASEURL, and would mistake it for an external one. */
+/** Marks the URL of an embedded Postgres, so that neither a cluster's nodes nor error messages mistake it for an external one. */
 export function markAsEmbedded(url: string): string {
   const marked = new URL(url)
   marked.searchParams.set(EMBEDDED_URL_PARAMETER, 'true')
@@ -30,4 +29,11 @@ export async function isEmbeddedUrl(url: string, dataDir: string): Promise<boole
   // A directory without an embedded Postgres has no password file.
   const embeddedPassword = await readPassword(getServerPaths(join(dataDir, 'postgres'))).catch(() => undefined)
   return password === embeddedPassword
+}
+
+/** Recognizes the embedded Postgres of `dataDir` even if the URL's password is out of date. */
+export async function hasEmbeddedPort(url: string, dataDir: string): Promise<boolean> {
+  const { host, port } = parseConnectionString(url)
+  const { data } = getServerPaths(join(dataDir, 'postgres'))
+  return host === '127.0.0.1' && Number(port) === (await readLastPort(data))
 }
