@@ -117,6 +117,11 @@ export function isLoopback(address: string): boolean {
   return host === '::1' || host === 'localhost' || IPV4_LOOPBACK.test(host)
 }
 
+/** A wildcard is meant for listening. Dialing it leads to the local machine. */
+export function isWildcard(address: string): boolean {
+  return ['0.0.0.0', '::'].includes(getHost(address))
+}
+
 /** Whether an address may be reachable from anywhere, because it has a host name or a public IP address. */
 export function isPublic(address: string): boolean {
   const host = getHost(address)

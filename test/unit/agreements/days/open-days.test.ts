@@ -10,6 +10,7 @@ import { toHex } from '../../../../src/protocol/hex.ts'
 import { keccak256 } from '../../../../src/protocol/keccak.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import type { Round, StatementId } from '../../../../src/protocol/statement.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { signDayChain } from '../../../helpers/protocol/signed-days.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
@@ -140,4 +141,14 @@ it('a record is computed again if a late change adds a pair that has no price', 
   pairs.push('BTC-USD')
   await open.compute([day])
   assert.deepEqual(new Set(open.days[0]?.rounds.map(({ pair }) => pair)), new Set(pairs))
+})
+
+it('an overdue day on which all signers agree is not blamed on different records', () => {
+  const settings = createFixedSettings({ ...SETTINGS, signers: createSettings([alice]).signers })
+  const agreement = createAgreement()
+  const { id, record, signatures } = signDayChain([1])[0] ?? assert.fail()
+  const signature = signatures.get(alice.address) ?? assert.fail()
+  agreement.addAnnouncement({ day: record.day, id, signer: alice.address, signature })
+  const context = { agreement, settings, isAncestorMissing: false, isHistoryFull: false, unableSigner: undefined }
+  assert.match(explainOverdueDay(record.day, context), /the same record/)
 })

@@ -212,6 +212,17 @@ describe('PeerManager: bootstrap addresses', () => {
     }
   })
 
+  it('blames a wildcard address, and not the peer key, for leading to itself', async (t) => {
+    for (const address of ['/ip4/0.0.0.0/tcp/8000', '/ip6/::/tcp/8000']) {
+      const host = new FakeHost()
+      host.online.set(address, SELF)
+      const { clock, logger } = startManager(t, { host, bootstrapAddresses: [address] })
+      await clock.advance(60_000)
+      assert.match(logger.at('warn').join(), /GP_BOOTSTRAPADDR/)
+      assert.doesNotMatch(logger.at('warn').join(), /peer-key/)
+    }
+  })
+
   it('stops dialing a host name that only leads to itself once it has a peer, and does not report it as unreachable', async (t) => {
     t.mock.method(dns, 'lookup', async () => [{ address: '10.0.0.1', family: 4 }])
     const host = new FakeHost()
