@@ -29,7 +29,7 @@ interface BacklogCost {
   readonly cpuMs: number
   readonly diskKbPerRow: number
   /** The rows that the node has signed and written before it was done with the old ones. */
-  readonly newRows: number
+  readonly overtakingRows: number
 }
 
 /** Measures a signer from its start until it has written all waiting rows. Its quorum is 1, so that it signs without peers. */
@@ -49,7 +49,12 @@ export async function measureBacklog(workbench: Workbench): Promise<Measurement[
     },
     { name: 'ratio', unit: '', values: costs.map(({ small, large }) => large.peakMb / small.peakMb), target: 1.5 },
     { name: 'writing 200,000 rows', unit: 'CPU s', values: costs.map(({ large }) => large.cpuMs / 1_000) },
-    { name: 'new rows meanwhile', unit: '', values: costs.map(({ large }) => large.newRows), target: 1, atLeast: true },
+    {
+      name: 'new rows that overtook them',
+      unit: '',
+      values: costs.map(({ large }) => large.overtakingRows),
+      target: 0,
+    },
     { name: 'node.sqlite per waiting row', unit: 'kB', values: costs.map(({ large }) => large.diskKbPerRow) },
   ]
 }
@@ -81,11 +86,13 @@ async function measureVersion(workbench: Workbench, version: Version, rowCount: 
   try {
     await node.started
     const deadlineMs = performance.now() + TIMEOUT_MS
+    let overtakingRows = 0
     while (performance.now() < deadlineMs) {
       const [counts] = await query<Record<'oldRows' | 'newRows', number>>(databaseUrl, COUNT_ROWS, [endRound])
       // This throws if the node has exited.
       const cost = { peakMb: node.readPeakMb(), cpuMs: node.readCpuMs(), diskKbPerRow }
-      if (counts?.oldRows === rowCount) return { ...cost, newRows: counts.newRows }
+      if (counts?.oldRows === rowCount) return { ...cost, overtakingRows }
+      overtakingRows = counts?.newRows ?? 0
       await workbench.sleep(POLL_MS)
     }
     throw new Error(`timed out waiting for the node to write ${rowCount} rows`)

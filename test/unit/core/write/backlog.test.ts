@@ -35,6 +35,10 @@ const listLoaded = ({ pendingRows }: TestWriter) =>
 const countMissing = ({ writer }: TestWriter, from: number) =>
   writer.countMissing({ from: round(from), before: round(from + 1) })
 
+function corrupt({ attestation, lastSignedAtMs }: PriceRow): PriceRow {
+  return { lastSignedAtMs, attestation: { ...attestation, statement: { ...attestation.statement, price: price('1') } } }
+}
+
 function restart(stored: readonly PriceRow[]): TestWriter {
   const node = createTestWriter()
   node.store.write({ keep: stored, release: [], reject: new Map() })
@@ -44,7 +48,7 @@ function restart(stored: readonly PriceRow[]): TestWriter {
     untilMs: OBSERVED_AT + 1,
   })
   for (const row of rows) node.writer.enqueue(row)
-  node.writer.resumeBacklog(unloaded ?? assert.fail(), QUIET_MS)
+  if (unloaded !== undefined) node.writer.resumeBacklog(unloaded, QUIET_MS)
   node.writer.start()
   return node
 }
@@ -83,6 +87,17 @@ describe('during an outage, the excess rows', () => {
     const node = createTestWriter()
     await queueDuringOutage(node, FEWER_ROWS.toReversed())
     await assertRecovers(node, FEWER_ROWS.length)
+    assert.deepEqual([...node.table.committed], getRowIds(FEWER_ROWS))
+  })
+
+  it('are not overtaken by a new row, even if the database rejects one of them', async () => {
+    const node = createTestWriter()
+    const [rejectedId = assert.fail(), ...otherIds] = getRowIds([...ROWS, OPEN_ROW])
+    node.table.outcomes.set(rejectedId, { kind: 'deferred', reason: 'a trigger has failed' })
+    await queueDuringOutage(node, [...ROWS, OPEN_ROW])
+    node.table.failure = undefined
+    await node.clock.advance(RECOVERY_MS)
+    assert.deepEqual([...node.table.committed], otherIds)
   })
 
   it('stay in memory while their round is open', async () => {
@@ -126,31 +141,43 @@ describe('during an outage, the excess rows', () => {
 })
 
 describe('after a restart, the rows on disk', () => {
-  it('wait for a quiet period, and hold up their rounds and days, but not the open round', async () => {
+  it('wait for a quiet period, and hold up their rounds and days, and the open round', async () => {
     const node = restart([...FEWER_ROWS, OPEN_ROW])
     const { clock, table, writer } = node
     await clock.advance(QUIET_MS - 1)
-    assert.deepEqual([...table.committed], getRowIds([...ROWS.slice(0, PAGE_SIZE), OPEN_ROW]))
-    assert.equal(writer.countWaiting(), FEWER_ROWS.length - PAGE_SIZE)
-    assert.equal(writer.getFirstUnwrittenRound(), getRound(PAGE_SIZE - 1))
+    assert.deepEqual([...table.committed], getRowIds(ROWS.slice(0, PAGE_SIZE)))
+    assert.equal(writer.countWaiting(), FEWER_ROWS.length + 1 - PAGE_SIZE)
+    assert.ok(writer.getFirstUnwrittenRound() <= getRound(PAGE_SIZE - 1))
     assert.ok((writer.getOldestWaitMs() ?? 0) > 90 * INTERVAL_MS)
     assert.deepEqual([await countMissing(node, getRound(0)), await countMissing(node, getRound(PAGE_SIZE))], [0, 100])
     assert.ok((await countMissing(node, OPEN_ROW.attestation.statement.round)) > 0, 'later days wait too')
 
     await assertRecovers(node, FEWER_ROWS.length + 1)
+    assert.deepEqual([...table.committed], getRowIds([...FEWER_ROWS, OPEN_ROW]))
     assert.equal(await countMissing(node, getRound(PAGE_SIZE)), 0)
   })
 
   it('are written although whole pages before them are invalid', async () => {
-    const corrupt = ROWS.slice(0, 2 * PAGE_SIZE).map(({ attestation, lastSignedAtMs }) => ({
-      lastSignedAtMs,
-      attestation: { ...attestation, statement: { ...attestation.statement, price: price('1') } },
-    }))
-    const node = restart([...corrupt, ...FEWER_ROWS.slice(corrupt.length)])
+    const invalidPages = new Set([0, 2, 3])
+    const isInvalid = (index: number): boolean => invalidPages.has(Math.floor(index / PAGE_SIZE))
+    const node = restart(ROWS.map((row, index) => (isInvalid(index) ? corrupt(row) : row)))
+    assert.equal(node.writer.countWaiting(), ROWS.length - PAGE_SIZE)
     await node.clock.advance(QUIET_MS)
-    await assertRecovers(node, FEWER_ROWS.length - corrupt.length)
+    await assertRecovers(node, ROWS.length - 3 * PAGE_SIZE)
     assert.ok(node.logger.at('warn').length > 0)
     assert.equal(await countMissing(node, getRound(0)), 0, 'invalid rows hold up no day')
+  })
+
+  it("don't count as waiting if they are invalid", () => {
+    const { writer, logger } = restart(ROWS.slice(0, PAGE_SIZE + 100).map(corrupt))
+    assert.deepEqual([writer.countWaiting(), writer.getOldestWaitMs(), logger.at('warn').length], [0, undefined, 1])
+  })
+
+  it('hold up no new row while the database rejects them', async () => {
+    const { table, clock } = restart([...FEWER_ROWS, OPEN_ROW])
+    for (const id of getRowIds(FEWER_ROWS)) table.outcomes.set(id, { kind: 'deferred', reason: 'a trigger has failed' })
+    await clock.advance(1_000)
+    assert.deepEqual([...table.committed], getRowIds([OPEN_ROW]))
   })
 
   it('are not all loaded at startup if the clock was ahead', () => {
@@ -161,20 +188,21 @@ describe('after a restart, the rows on disk', () => {
   })
 
   it('stay there when the writer stops', async () => {
-    const { clock, table, writer } = restart(FEWER_ROWS)
+    const { clock, table, writer } = restart([...FEWER_ROWS, OPEN_ROW])
     clock.compute(QUIET_MS)
     await writer.stop()
     assert.equal(table.committed.size, PAGE_SIZE)
   })
 
-  it('hold up their rounds while the disk is unreadable', async (t) => {
-    const node = restart(FEWER_ROWS)
+  it('hold up their rounds, but no new row, while the disk is unreadable', async (t) => {
+    const node = restart([...FEWER_ROWS, OPEN_ROW])
     const { mock } = t.mock.method(node.store, 'loadWaiting', () => assert.fail('disk I/O error'))
     await node.clock.advance(QUIET_MS + RETRY_MS)
     assert.equal(node.writer.getFirstUnwrittenRound(), getRound(PAGE_SIZE - 1))
     assert.equal(node.logger.at('warn').length, 1)
+    assert.ok(node.table.committed.has(OPEN_ROW.attestation.id))
     mock.restore()
-    await assertRecovers(node, FEWER_ROWS.length)
+    await assertRecovers(node, FEWER_ROWS.length + 1)
   })
 
   it('are written from a full disk, without their confirmations piling up', async () => {
