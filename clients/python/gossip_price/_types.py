@@ -79,7 +79,8 @@ class DailyPrice:
     missing: int
     """The number of rounds so far that have no price."""
     signed: bool = False
-    """True if signed records cover the whole day, so that its prices can no longer be added to, removed or changed."""
+    """True if signed records prove all of the day's prices, so that they can no longer change. The field of the same
+    name in SQL and the HTTP API only says that the records exist, and needs `final` too."""
 
 
 class PriceError(Exception):

@@ -1,0 +1,91 @@
+"""Tests that watch_prices yields the prices that its polls have missed, once their rounds are final."""
+
+from __future__ import annotations
+
+import math
+import threading
+import unittest
+import warnings
+from collections.abc import Iterator
+from itertools import islice
+from typing import Any
+from unittest.mock import patch
+
+from gossip_price import NodeProblem, Price, _final_round_checker, _price_pages, _watch_prices, watch_prices
+from gossip_price._errors import NodeError
+from gossip_price._old_round_events import OldRoundEvents
+from test_past import FIRST, LAST, OPTIONS, ROUNDS, ROWS, Nodes
+
+
+class FinalRoundsTest(unittest.TestCase):
+    def setUp(self) -> None:
+        # Each node's cursor, or the error of a request for it.
+        self.cursors: dict[str, int | NodeError] = {}
+        for module, name, value in (
+            (_final_round_checker, "_CHECK_SECONDS", 0.01),
+            (_final_round_checker, "_MAX_REREAD_ROUNDS", 15),
+            (_final_round_checker, "request_json", self.request_cursor),
+            # A check then needs several steps.
+            (_final_round_checker, "compute_max_pages", lambda rounds: 2),
+            (_price_pages, "_INITIAL_PAGE_SIZE", 5),
+            (_watch_prices, "follow_rounds", lambda *arguments: None),
+        ):
+            patched = patch.object(module, name, value)
+            patched.start()
+            self.addCleanup(patched.stop)
+        self.nodes = Nodes()
+        threading.Thread(target=self.nodes.serve_forever, args=(0.01,), daemon=True).start()
+        self.addCleanup(self.nodes.server_close)
+        self.addCleanup(self.nodes.shutdown)
+
+    def request_cursor(self, url: str, timeout: float) -> Any:
+        cursor = self.cursors.get(url.split("/")[3], 0)
+        if isinstance(cursor, NodeError):
+            raise cursor
+        return {"firstOpenRound": cursor}
+
+    def watch_with_hole(self, *other_names: str, **options: Any) -> Iterator[Price]:
+        """Starts to watch while all nodes have only the newest round. The node `honest` then gets the other rounds."""
+        nodes = [self.nodes.add(name, ROWS[:1]) for name in ("honest", *other_names)]
+        prices: Any = watch_prices("ETH-USD", nodes=nodes, after_round=0, max_age=86_400, **OPTIONS, **options)
+        self.addCleanup(prices.close)
+        self.assertEqual(next(prices).round, LAST)
+        self.nodes.rows["honest"] = ROWS
+        return iter(prices)
+
+    def assert_fills_hole(self, prices: Iterator[Price]) -> None:
+        self.assertEqual([price.round for price in islice(prices, ROUNDS - 1)], list(range(FIRST, LAST)))
+
+    def test_needs_only_one_honest_node(self) -> None:
+        self.cursors.update(ahead=10**30, old=NodeError("unreachable", "not found", status=404))
+        problems: list[NodeProblem] = []
+        prices = self.watch_with_hole("ahead", "stuck", "old", on_problem=problems.append)
+        self.cursors["honest"] = LAST
+        self.assert_fills_hole(prices)
+        self.assertEqual(problems, [])
+
+    def test_reports_and_retries_a_failed_list(self) -> None:
+        problems: list[NodeProblem] = []
+        prices = self.watch_with_hole(on_problem=problems.append)
+        self.nodes.responds["honest"] = lambda number: number != 1
+        self.cursors["honest"] = LAST
+        self.assert_fills_hole(prices)
+        self.assertEqual([problem.code for problem in problems], ["unreachable"])
+
+    def test_warns_if_no_node_can_be_checked(self) -> None:
+        def recover(message: Any, category: Any, filename: str, *arguments: Any) -> None:
+            self.assertEqual(filename, __file__)
+            self.cursors["honest"] = LAST
+
+        prices = self.watch_with_hole()
+        self.cursors["honest"] = NodeError("unreachable", "unavailable", status=503)
+        with warnings.catch_warnings(), patch.object(warnings, "showwarning", recover):
+            warnings.simplefilter("ignore")
+            warnings.simplefilter("always", RuntimeWarning)
+            self.assert_fills_hole(prices)
+
+    def test_delays_only_the_node_that_keeps_announcing_old_rounds(self) -> None:
+        events = OldRoundEvents()
+        for node, due_round in (("a", 1), ("a", math.inf), ("b", 1)):
+            events.add(node, 1)
+            self.assertEqual(events.take_due_round(LAST), due_round)
