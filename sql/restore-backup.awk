@@ -108,6 +108,7 @@ END {
   require_same_round_lengths()
   fill_missing_times("prices")
   fill_missing_times("equivocations")
+  add_placeholders()
   for (i = 1; i <= table_count; i++) insert_missing_rows(tables[i])
   restore_cursor()
   print "COMMIT;"
@@ -187,6 +188,18 @@ function insert_missing_rows(table_name) {
   print "    AND CASE WHEN NOT attisdropped THEN pg_get_serial_sequence(attrelid::regclass::text, attname) IS NULL END;"
   print "  EXECUTE format('INSERT INTO %s (%s) SELECT %s FROM %s ON CONFLICT DO NOTHING', live, names, names, dump);"
   print "END $$;"
+}
+
+# Without any report, the clock would make the rounds since the dump final. A network that is new here then gets the same placeholder
+# as from `resync`, with the cursor at the end of the dump's signed days.
+function add_placeholders() {
+  print "INSERT INTO pg_temp.dump_signer_quiet_periods (network, signer, seconds, since_time, complete_until, reported_time, final_until)"
+  print "SELECT network, '0x' || repeat('0', 40), 30, 'epoch', 'epoch', 'epoch', ("
+  print "  SELECT to_timestamp(coalesce(max(end_round * interval_seconds), 0)) FROM pg_temp.dump_signed_days"
+  print "  WHERE network = dump.network AND end_round * interval_seconds <= extract(epoch FROM now())"
+  print ") FROM pg_temp.dump_networks AS dump"
+  print "WHERE network NOT IN (SELECT network FROM public.networks)"
+  print "  AND network NOT IN (SELECT network FROM pg_temp.dump_signer_quiet_periods WHERE reported_time IS NOT NULL);"
 }
 
 # Rounds that were final in the dump are final here too. For a dump of release 1.3 or earlier, the signed days count instead. If no node

@@ -93,6 +93,10 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
     await succeed(MERGE_CUSTOM, used.url)
     assert.deepEqual(await used.query(readCursor), await used.query('SELECT max(end_round) AS round FROM signed_days'))
 
+    const withoutReports = await createTestDatabase(t)
+    await succeed(MERGE_CUSTOM, withoutReports.url)
+    assert.deepEqual(await withoutReports.query(readCursor), await used.query(readCursor))
+
     await openPriceTable(original, { quietPeriod }).write([])
     await original.query('UPDATE signer_quiet_periods SET final_until = to_timestamp(6000)')
     await succeed(BACK_UP, original.url)

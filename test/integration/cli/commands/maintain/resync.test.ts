@@ -125,6 +125,8 @@ describe('gossip-price resync', { timeout: 300_000 }, () => {
       const { exitCode: last, stderr } = await resync([], env)
       assert.equal(last, 0, stderr)
       assert.equal(await readHistoryRoot(openHistory(empty), ALL), await readHistoryRoot(openHistory(full), ALL))
+      assert.match(errorOutput, /no round is final/)
+      assert.deepEqual(await empty.query('SELECT first_open_round FROM price_finality'), [{ first_open_round: '0' }])
     })
   })
 
