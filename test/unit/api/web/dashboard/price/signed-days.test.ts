@@ -70,6 +70,7 @@ describe('the day calendar', () => {
     const signedDays = [{ day: 1, id: '0x', startTime: '2026-12-14T00:00:00Z', endTime: '2026-12-15T00:00:00Z' }]
     const now = { ...state, signedDays }
     assert.equal(getDayState({ ...before, signed: true }, now), 'signed')
+    assert.equal(getDayState({ ...before, signed: true, final: false }, now), 'waiting')
     assert.equal(getDayState(before, now), 'unsigned')
     assert.equal(getDayState(after, now), 'waiting')
     assert.equal(getDayState({ ...after, rounds: 0, missing: 144 }, now), 'without-prices')
