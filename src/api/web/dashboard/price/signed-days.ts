@@ -46,8 +46,6 @@ export function findSignedDayStatus(page: Page): SignedDayStatus | undefined {
   }
   // The role is `price` only if the proof contains a trusted record that lists this price.
   if (result?.role !== 'price') return undefined
-  // A record can arrive before the rows of earlier rounds.
-  if (lastRound?.final !== true) return undefined
   return { text: `✓ Prices before ${formatDayBoundary(newestDay.endTime, page)} cannot change`, isHealthy: true }
 }
 
