@@ -1,4 +1,5 @@
 /** What follows from a record in `signed_days` that this node can't accept. */
+import { UNLISTED_KEY_SECTION } from '../../lib/manual-links.ts'
 import { escapeUnprintable, formatCount } from '../../lib/text.ts'
 import { ANCESTOR_DELAY_DAYS, type DayNumber, type DayRecordId, formatDay } from '../../protocol/days/day-record.ts'
 import { REPEAT_ADVICE, type SettingsByRound } from '../../protocol/network.ts'
@@ -70,14 +71,13 @@ function explain(record: IgnoredRecord, settings: SettingsByRound): string {
   switch (record.cause) {
     case 'unlisted':
       return (
-        `${subject} has genuine signatures, but only of unlisted keys. Check GP_SIGNERS, GP_NETWORK and GP_DATABASEURL. ` +
-        `If they are right, stop the node that wrote it, and ${DELETE_ADVICE}`
+        `${subject} has genuine signatures, but only of unlisted keys. Delete nothing yet, because this node's ` +
+        `GP_SIGNERS, GP_NETWORK or GP_DATABASEURL may be wrong: follow ${UNLISTED_KEY_SECTION}`
       )
     case 'undersigned':
       return (
-        `${subject} has too few signatures, and this node signs no day that would make it void. In GP_SIGNERS, list each signer that ` +
-        'has joined since as ADDRESS@ROUND- and each former one as ADDRESS@-ROUND, which accepts anything that it signs for the rounds up to ROUND. ' +
-        `If the signers have not changed, ${DELETE_ADVICE}`
+        `${subject} has too few signatures, and this node signs no day that would make it void. Delete nothing yet, ` +
+        `because GP_SIGNERS may be missing a former signer, or a new signer's first round: follow ${UNLISTED_KEY_SECTION}`
       )
     case 'replaced':
       return (

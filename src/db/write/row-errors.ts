@@ -1,5 +1,6 @@
 import { DatabaseError } from 'pg'
 import type { WriteResult } from '../../core/consensus/price-rows.ts'
+import { INVALID_ROWS_SECTION } from '../../lib/manual-links.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import { SQL_STATE, isServerFailure } from '../connection/sql-state.ts'
 
@@ -67,7 +68,7 @@ export function classifyRowError(error: DatabaseError, database: string): WriteR
 export function deferRowWithUsedId(id: StatementId, database: string): WriteResult {
   const reason =
     `${database} contains an invalid row with the id ${id}, which blocks the valid row with that id. Check who has write ` +
-    'access to the table prices, and delete the invalid row. The valid row will then be written automatically.'
+    `access to the table prices, and follow ${INVALID_ROWS_SECTION}. The valid row will then be written automatically.`
   return { kind: 'deferred', reason }
 }
 

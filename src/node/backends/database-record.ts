@@ -40,7 +40,7 @@ export async function openDatabaseRecord(logger: Logger, options: DatabaseRecord
   if (isEmbedded && recorded !== undefined) {
     problem =
       `GP_DATABASEURL is empty or not set, so this node writes to an embedded Postgres (${database}) instead of ${recorded}, ` +
-      `which it used before: set the variable and restart the node, or confirm the change by deleting ${file}`
+      `which it used before: set the variable and restart the node, or confirm the change by moving away ${file}`
   }
 
   return {

@@ -1,4 +1,5 @@
 import type { Components } from '../../lib/components.ts'
+import { STOLEN_KEY_SECTION } from '../../lib/manual-links.ts'
 import type { Address } from '../../protocol/address.ts'
 import {
   type SettingsByRound,
@@ -65,8 +66,8 @@ export function createStatusWarnings(
     if (!shouldLog) return
     counters.add('gp_shared_key_total')
     logger.error(
-      `another process signs with this node's key ${signer}: stop one of the two, or give it its own key. If you did not start ` +
-        'another process, the key may be stolen: replace it with gossip-price members replace, or give it a last round in GP_SIGNERS on all nodes',
+      `another process signs with this node's key ${signer}: stop one of the two. If you did not start ` +
+        `another process, the key may be stolen: follow ${STOLEN_KEY_SECTION}`,
       { peer: status.peerId },
     )
   }

@@ -53,7 +53,7 @@ export function watchDatabaseCopies(
     logger.error(
       `this node writes to ${database}, but ${formatPeer(peerId)} reports that it writes to a different copy of this database. ` +
         'This happens when a former primary server returns after a failover. Check whether two of your servers accept writes. ' +
-        'If so, stop the former primary, make it a standby, and correct the GP_DATABASEURL that points to it',
+        'If so, correct the GP_DATABASEURL that points to the former primary, and back that server up before you make it a standby',
     )
     return true
   }

@@ -10,7 +10,8 @@ interface LocalSigner {
 }
 
 const ADVICE =
-  'If that is intended, stop this node. To keep it running as an observer, start it with a new GP_DATADIR and a new key'
+  'If that is intended, stop this node, and keep its GP_DATADIR, which may contain its prices. Otherwise, compare ' +
+  'its signers with those of the other nodes'
 
 /**
  * Explains that this node's key is no longer a signer. Returns undefined for a current or future signer, and for an observer that
