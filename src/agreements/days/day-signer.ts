@@ -68,8 +68,8 @@ export class DaySigner {
       this.#agreement.addAnnouncement({ day: record.day, id, signer: key.address, signature })
     } else {
       // The decision is already on disk if this only recreates a signature that was lost in a crash.
-      if (!this.#agreement.history.hasSigned(record.day)) signingHistory.save(unsignedDay)
-      this.#agreement.history.recordSigned(unsignedDay)
+      if (!this.#agreement.records.hasSigned(record.day)) signingHistory.save(unsignedDay)
+      this.#agreement.records.recordSigned(unsignedDay)
       const signature = await key.sign(getDayDataToSign(record))
       this.#agreement.addSignatures({ ...unsignedDay, signatures: new Map([[key.address, signature]]) })
     }
@@ -87,9 +87,9 @@ export class DaySigner {
 
   async confirmRecords(): Promise<void> {
     const { settings, key, scheduleBroadcast } = this.#components
-    for (const { id, record } of this.#agreement.history.getDaysToConfirm()) {
+    for (const { id, record } of this.#agreement.records.getDaysToConfirm()) {
       const signature = await key.sign(getConfirmationDataToSign(settings.network, record.day, id))
-      this.#agreement.history.addConfirmation({ day: record.day, id, signer: key.address, signature })
+      this.#agreement.records.addConfirmation({ day: record.day, id, signer: key.address, signature })
       scheduleBroadcast()
     }
   }

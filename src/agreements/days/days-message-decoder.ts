@@ -37,7 +37,7 @@ import type { SettingsByRound } from '../../protocol/network.ts'
 import type { Curve } from '../../protocol/signature.ts'
 import { isNonNegativeInteger } from '../../protocol/statement.ts'
 import type { Announcement } from './day-agreement.ts'
-import type { EarlierRecords } from './day-history.ts'
+import type { EarlierRecords } from './known-records.ts'
 import type { DaysMessage } from './days-message.ts'
 import {
   MAX_CLOSES,

@@ -4,7 +4,7 @@ import type { DayNumber, DayRecord, SignedDay } from '../../protocol/days/day-re
 import { toHex } from '../../protocol/hex.ts'
 import type { Confirmation } from './confirmations.ts'
 import type { Announcement, Endorsement } from './day-agreement.ts'
-import type { EarlierRecords } from './day-history.ts'
+import type { EarlierRecords } from './known-records.ts'
 import { MAX_MESSAGE_BYTES } from './days-message-limits.ts'
 
 export const DAYS_PROTOCOL = {

@@ -3,7 +3,7 @@ import { UNLISTED_KEY_SECTION } from '../../lib/manual-links.ts'
 import { escapeUnprintable, formatCount } from '../../lib/text.ts'
 import { ANCESTOR_DELAY_DAYS, type DayNumber, type DayRecordId, formatDay } from '../../protocol/days/day-record.ts'
 import { REPEAT_ADVICE, type SettingsByRound } from '../../protocol/network.ts'
-import type { DayHistory } from './day-history.ts'
+import type { KnownRecords } from './known-records.ts'
 
 export type IgnoredRecord =
   | { readonly cause: 'malformed'; readonly reason: string }
@@ -24,24 +24,24 @@ export type IgnoredRecord =
 const DELETE_ADVICE = 'follow "Delete an invalid record" in docs/audit-database.md'
 
 /** A former signer can still sign anything, so a record with a revoked signature needn't ever have been genuine. */
-export function markIfReplaced(record: IgnoredRecord, history: DayHistory): IgnoredRecord {
+export function markIfReplaced(record: IgnoredRecord, knownRecords: KnownRecords): IgnoredRecord {
   if (record.cause !== 'revoked') return record
-  const genuine = history.get(record.day)
+  const genuine = knownRecords.get(record.day)
   return genuine === undefined || genuine.id === record.id ? record : { ...record, cause: 'replaced' }
 }
 
 /** Whether nothing can make a genuine record valid again, short of trusting a revoked key. */
-export function isBeyondRepair(record: IgnoredRecord, history: DayHistory): boolean {
-  return record.cause === 'revoked' || (record.cause === 'undersigned' && history.isOmitted(record.day))
+export function isBeyondRepair(record: IgnoredRecord, knownRecords: KnownRecords): boolean {
+  return record.cause === 'revoked' || (record.cause === 'undersigned' && knownRecords.isOmitted(record.day))
 }
 
 /** Whether signing `day` could do permanent damage, if it turns out that the record is genuine and this node's settings are wrong. */
-export function blocksSigning(record: IgnoredRecord, day: DayNumber, history: DayHistory): boolean {
-  if (record.cause === 'malformed' || isBeyondRepair(record, history)) return false
+export function blocksSigning(record: IgnoredRecord, day: DayNumber, knownRecords: KnownRecords): boolean {
+  if (record.cause === 'malformed' || isBeyondRepair(record, knownRecords)) return false
   // A node that accepts no record at all may be using another network's database, whose rows its own record would hide.
-  if (record.cause === 'unlisted') return history.newest === undefined
+  if (record.cause === 'unlisted') return knownRecords.newest === undefined
 
-  const wouldBecomeVoid = record.day <= day - ANCESTOR_DELAY_DAYS && history.get(record.day) === undefined
+  const wouldBecomeVoid = record.day <= day - ANCESTOR_DELAY_DAYS && knownRecords.get(record.day) === undefined
   return wouldBecomeVoid
 }
 

@@ -4,30 +4,30 @@
 import type { Address } from '../../protocol/address.ts'
 import type { DayNumber, UnsignedDay } from '../../protocol/days/day-record.ts'
 import type { CandidatePool } from './candidate-pool.ts'
-import type { DayHistory } from './day-history.ts'
+import type { KnownRecords } from './known-records.ts'
 
 /** Nodes handle at most this many lost records at a time, because every message carries the signatures of all of them. */
 export const MAX_LOST_DAYS = 32
 
 /** Returns the days whose lost records are being recovered, newest first. */
-export function getLostDays(history: DayHistory): readonly DayNumber[] {
-  const days = history.getAncestorDaysWithoutSignatures()
+export function getLostDays(knownRecords: KnownRecords): readonly DayNumber[] {
+  const days = knownRecords.getAncestorDaysWithoutSignatures()
   return days.toSorted((a, b) => b - a).slice(0, MAX_LOST_DAYS)
 }
 
 /** The local key signs a lost record again only if it originally signed exactly the ancestor for that day. */
 export function findRecordToSignAgain(
-  history: DayHistory,
+  knownRecords: KnownRecords,
   candidates: CandidatePool,
   localSigner: Address,
 ): UnsignedDay | undefined {
-  for (const day of getLostDays(history)) {
-    const signed = history.getLocallySigned(day)
-    if (signed === undefined || history.getDecidedId(day) !== signed.id) continue
+  for (const day of getLostDays(knownRecords)) {
+    const signed = knownRecords.getLocallySigned(day)
+    if (signed === undefined || knownRecords.getDecidedId(day) !== signed.id) continue
     const hasSignedAgain = candidates.find(day, signed.id)?.signatures.has(localSigner)
     if (hasSignedAgain) continue
     // Without the ancestors, the signature would be dropped, and this record would come up again forever.
-    if (history.resolveAncestors(signed) !== undefined) return signed
+    if (knownRecords.resolveAncestors(signed) !== undefined) return signed
   }
   return undefined
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DayAgreement } from '../../../../src/agreements/days/day-agreement.ts'
-import type { EarlierRecords } from '../../../../src/agreements/days/day-history.ts'
+import type { EarlierRecords } from '../../../../src/agreements/days/known-records.ts'
 import { STEP_MS } from '../../../../src/agreements/days/record-choice.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
 import {
@@ -65,7 +65,7 @@ function perform(agreement: DayAgreement, computed: readonly UnsignedDay[]): voi
     if (kind === 'announce') {
       agreement.addAnnouncement({ day: day.record.day, id: day.id, signer: LOCAL, signature: SIGNATURE })
     } else {
-      agreement.history.recordSigned(day)
+      agreement.records.recordSigned(day)
       agreement.addSignatures({ ...day, signatures: new Map([[LOCAL, SIGNATURE]]) })
     }
   }
@@ -102,20 +102,20 @@ describe('DayAgreement', () => {
     const withoutDave = { isSigner: (signer: Address) => signer !== DAVE, requiredSignatures: 3 }
     agreement.addSignatures(complete(day, [DAVE]))
     agreement.addSignatures(complete(day, [LOCAL, BOB]), new Map(), withoutDave)
-    assert.equal(agreement.history.newest, undefined)
+    assert.equal(agreement.records.newest, undefined)
 
     agreement.addSignatures(complete(day, [CAROL]), new Map(), withoutDave)
-    assert.deepEqual([...(agreement.history.get(day.record.day)?.signatures.keys() ?? [])], [LOCAL, BOB, CAROL])
+    assert.deepEqual([...(agreement.records.get(day.record.day)?.signatures.keys() ?? [])], [LOCAL, BOB, CAROL])
   })
 
   it('completes a record without a new signature once a change has lowered the number that it needs', () => {
     const agreement = createAgreement()
     const day = complete(createDay(100, 1), [LOCAL, BOB, CAROL])
     agreement.addSignatures(day, new Map(), { isSigner: () => true, requiredSignatures: 4 })
-    assert.deepEqual(agreement.history.getCompleteDays(), [])
+    assert.deepEqual(agreement.records.getCompleteDays(), [])
 
     assert.deepEqual([agreement.addSignatures(day), agreement.addSignatures(day)], [true, false])
-    assert.deepEqual(agreement.history.getCompleteDays(), [100])
+    assert.deepEqual(agreement.records.getCompleteDays(), [100])
   })
 
   it('completes an announced record without a new signature once it is confirmed', () => {
@@ -123,11 +123,11 @@ describe('DayAgreement', () => {
     const day = complete(createDay(100, 1), OTHERS)
     announce(agreement, day, BOB)
     assert.deepEqual([agreement.addSignatures(day), agreement.addSignatures(day)], [true, false])
-    assert.deepEqual(agreement.history.getCompleteDays(), [])
+    assert.deepEqual(agreement.records.getCompleteDays(), [])
 
-    agreement.history.addConfirmation({ day: day.record.day, id: day.id, signer: LOCAL, signature: SIGNATURE })
+    agreement.records.addConfirmation({ day: day.record.day, id: day.id, signer: LOCAL, signature: SIGNATURE })
     agreement.addSignatures(day)
-    assert.deepEqual(agreement.history.getCompleteDays(), [100])
+    assert.deepEqual(agreement.records.getCompleteDays(), [100])
   })
 
   it('announces its signed record again after a restart, but no other', () => {
@@ -192,17 +192,17 @@ describe('DayAgreement', () => {
     )
     assert.equal(agreement.getPending(101 as DayNumber).days[0]?.signatures.size, 2)
     assert.equal(sign(1, LOCAL), true)
-    assert.deepEqual(agreement.history.getCompleteDays(), [100])
+    assert.deepEqual(agreement.records.getCompleteDays(), [100])
     assert.equal(sign(1, DAVE), true, 'it is added to a complete record')
     assert.equal(sign(2, DAVE), false)
-    assert.equal(agreement.history.get(100 as DayNumber)?.signatures.size, 4)
+    assert.equal(agreement.records.get(100 as DayNumber)?.signatures.size, 4)
   })
 
   it('sorts earlier records by day, regardless of when they were completed', () => {
     const agreement = createAgreement()
     for (const day of [3, 1, 2]) agreement.addSignatures(complete(createDay(day, day)))
     assert.deepEqual(
-      agreement.history.getAncestors(10 as DayNumber)?.map(({ day }) => day),
+      agreement.records.getAncestors(10 as DayNumber)?.map(({ day }) => day),
       [1, 2],
     )
   })
@@ -225,7 +225,7 @@ describe('DayAgreement', () => {
     }
     perform(agreement, [createDay(100, 50), other])
     assert.deepEqual(
-      [agreement.history.hasSigned(100 as DayNumber), agreement.history.hasSigned(101 as DayNumber)],
+      [agreement.records.hasSigned(100 as DayNumber), agreement.records.hasSigned(101 as DayNumber)],
       [false, true],
     )
   })
@@ -234,7 +234,7 @@ describe('DayAgreement', () => {
     const first = complete(createDay(1, 1))
     const signed = createDay(9, 2, [first])
     const agreement = createAgreement()
-    agreement.history.recordSigned(signed)
+    agreement.records.recordSigned(signed)
     perform(agreement, [createDay(9, 3)])
     assert.deepEqual(agreement.getPending(10 as DayNumber).days, [])
     agreement.addSignatures(first)
@@ -251,17 +251,17 @@ describe('DayAgreement', () => {
     ) as [SignedDay, SignedDay, SignedDay]
     const agreement = createAgreement()
     agreement.addSignatures(late)
-    assert.deepEqual(agreement.history.getCompleteDays(), [1])
+    assert.deepEqual(agreement.records.getCompleteDays(), [1])
     assert.deepEqual(
-      [9, 10, 17, 18].map((today) => agreement.history.isFinal(late.record.day, today as DayNumber)),
+      [9, 10, 17, 18].map((today) => agreement.records.isFinal(late.record.day, today as DayNumber)),
       [true, false, false, true],
     )
     agreement.addSignatures(later)
-    assert.deepEqual([agreement.history.getCompleteDays(), agreement.history.get(late.record.day)], [[9], undefined])
+    assert.deepEqual([agreement.records.getCompleteDays(), agreement.records.get(late.record.day)], [[9], undefined])
     // A record that was completed without knowing that one.
     agreement.addSignatures(newest)
-    assert.deepEqual(agreement.history.getCompleteDays(), [1, 9, 10])
-    assert.equal(agreement.history.isFinal(late.record.day, 17 as DayNumber), true)
+    assert.deepEqual(agreement.records.getCompleteDays(), [1, 9, 10])
+    assert.equal(agreement.records.isFinal(late.record.day, 17 as DayNumber), true)
   })
 
   it('replaces a record by former signers that the newest record does not contain', () => {
@@ -270,15 +270,15 @@ describe('DayAgreement', () => {
     const newest = complete(createDay(10, 3, [first, second]))
     const table = [forged, second, newest]
     const agreement = createAgreement()
-    assert.equal(agreement.history.restore(table), false)
-    assert.equal(agreement.history.getAncestors(11 as DayNumber), undefined)
+    assert.equal(agreement.records.restore(table), false)
+    assert.equal(agreement.records.getAncestors(11 as DayNumber), undefined)
     assert.equal(agreement.addSignatures(newest, toEarlierRecords(first, second)), true)
-    assert.equal(agreement.history.restore(table), true)
-    assert.deepEqual(agreement.history.getCompleteDays(), [10, 2])
-    assert.equal(agreement.history.getDecidedId(first.record.day), first.id)
+    assert.equal(agreement.records.restore(table), true)
+    assert.deepEqual(agreement.records.getCompleteDays(), [10, 2])
+    assert.equal(agreement.records.getDecidedId(first.record.day), first.id)
     assert.equal(agreement.addSignatures(forged), false)
     assert.equal(agreement.addSignatures(first), true)
-    assert.equal(agreement.history.get(first.record.day)?.id, first.id)
+    assert.equal(agreement.records.get(first.record.day)?.id, first.id)
   })
 
   it('restores the records that the newest one contains without computing each history', () => {
@@ -288,8 +288,8 @@ describe('DayAgreement', () => {
     const agreement = createAgreement()
     // Computing the history of this record would fail.
     const withoutHistoryDays = { ...second, historyDays: [] }
-    assert.equal(agreement.history.restore([first, withoutHistoryDays, newest]), true)
-    assert.deepEqual(agreement.history.getCompleteDays(), [17, 9, 1])
+    assert.equal(agreement.records.restore([first, withoutHistoryDays, newest]), true)
+    assert.deepEqual(agreement.records.getCompleteDays(), [17, 9, 1])
   })
 
   it('accepts a record signed only by former signers once a later record contains it', () => {
@@ -298,10 +298,10 @@ describe('DayAgreement', () => {
     const agreement = createAgreement()
     agreement.addSignatures(later)
     agreement.addSignatures(first)
-    assert.deepEqual(agreement.history.getCompleteDays(), [8])
+    assert.deepEqual(agreement.records.getCompleteDays(), [8])
     agreement.addSignatures(newest, toEarlierRecords(first))
     agreement.addSignatures(first)
-    assert.deepEqual(agreement.history.getCompleteDays(), [8, 9, 1])
+    assert.deepEqual(agreement.records.getCompleteDays(), [8, 9, 1])
   })
 
   it('waits for a record signed only by former signers, and accepts it once current signers confirm it', () => {
@@ -311,22 +311,22 @@ describe('DayAgreement', () => {
     const agreement = createAgreement()
     assert.equal(agreement.addSignatures(former), false)
     assert.deepEqual(
-      [agreement.history.getCompleteDays(), agreement.history.getUnconfirmedDays(9 as DayNumber)],
+      [agreement.records.getCompleteDays(), agreement.records.getUnconfirmedDays(9 as DayNumber)],
       [[], [1]],
     )
     assert.deepEqual(
-      [agreement.history.getAncestors(8 as DayNumber), agreement.history.getAncestors(9 as DayNumber)],
+      [agreement.records.getAncestors(8 as DayNumber), agreement.records.getAncestors(9 as DayNumber)],
       [[], undefined],
     )
-    assert.deepEqual(agreement.history.getConfirmedAncestors(9 as DayNumber), [])
-    assert.equal(agreement.history.addConfirmation(createConfirmation(OTHERS[0] as Address)), false)
+    assert.deepEqual(agreement.records.getConfirmedAncestors(9 as DayNumber), [])
+    assert.equal(agreement.records.addConfirmation(createConfirmation(OTHERS[0] as Address)), false)
     assert.equal(agreement.addSignatures(former), false)
-    assert.equal(agreement.history.addConfirmation(createConfirmation(LOCAL)), true)
-    assert.equal(agreement.history.addConfirmation(createConfirmation(LOCAL)), false)
+    assert.equal(agreement.records.addConfirmation(createConfirmation(LOCAL)), true)
+    assert.equal(agreement.records.addConfirmation(createConfirmation(LOCAL)), false)
     assert.equal(agreement.addSignatures(former), true)
     for (const history of [
-      agreement.history.getAncestors(9 as DayNumber),
-      agreement.history.getConfirmedAncestors(9 as DayNumber),
+      agreement.records.getAncestors(9 as DayNumber),
+      agreement.records.getConfirmedAncestors(9 as DayNumber),
     ]) {
       assert.deepEqual(history, [former.record])
     }
@@ -336,15 +336,15 @@ describe('DayAgreement', () => {
     const [first, second] = [createDay(1, 1), createDay(2, 2)]
     const newest = complete(createDay(10, 3, [first, second]))
     const peer = createAgreement()
-    assert.equal(peer.history.restore([complete(second), newest]), false)
-    assert.deepEqual(peer.history.getUnknownDays(), [1])
+    assert.equal(peer.records.restore([complete(second), newest]), false)
+    assert.deepEqual(peer.records.getUnknownDays(), [1])
     const signer = createAgreement([first])
-    assert.equal(signer.history.restore([complete(second), newest]), true)
-    const earlier = signer.history.getAncestorsForPeer([newest.record.day], [])
+    assert.equal(signer.records.restore([complete(second), newest]), true)
+    const earlier = signer.records.getAncestorsForPeer([newest.record.day], [])
     assert.equal(peer.addSignatures(newest, toEarlierRecords(...earlier.map((record) => ({ record })))), true)
     for (const agreement of [signer, peer]) {
       assert.deepEqual(
-        agreement.history.getAncestors(11 as DayNumber)?.map(({ day }) => day),
+        agreement.records.getAncestors(11 as DayNumber)?.map(({ day }) => day),
         [1, 2],
       )
     }
@@ -354,9 +354,9 @@ describe('DayAgreement', () => {
     const days = [createDay(1, 1)]
     for (let day = 2; day <= 20; day++) days.push(createDay(day, day, days.slice(0, Math.max(0, day - 8))))
     const agreement = createAgreement()
-    assert.equal(agreement.history.restore(days.map((day) => complete(day))), true)
+    assert.equal(agreement.records.restore(days.map((day) => complete(day))), true)
     const getSentHistory = (has: readonly number[]): unknown =>
-      agreement.history.getAncestorsForPeer([19, 20] as DayNumber[], has as DayNumber[]).map(({ day }) => day)
+      agreement.records.getAncestorsForPeer([19, 20] as DayNumber[], has as DayNumber[]).map(({ day }) => day)
     assert.deepEqual(getSentHistory([]), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
     assert.deepEqual(getSentHistory([3, 17]), [10, 11, 12])
   })
@@ -367,13 +367,13 @@ describe('DayAgreement', () => {
     const newest = complete(createDay(10, 3, [former, second]))
     const agreement = createAgreement()
     assert.equal(agreement.addSignatures(newest), true)
-    assert.deepEqual([agreement.history.getCompleteDays(), agreement.history.getUnknownDays()], [[], [1, 2]])
+    assert.deepEqual([agreement.records.getCompleteDays(), agreement.records.getUnknownDays()], [[], [1, 2]])
     for (const day of [former, second]) assert.equal(agreement.addSignatures(day), true)
-    assert.deepEqual(agreement.history.getUnknownDays(), [])
+    assert.deepEqual(agreement.records.getUnknownDays(), [])
     assert.equal(agreement.addSignatures(newest), true)
-    assert.equal(agreement.history.newest?.id, newest.id)
+    assert.equal(agreement.records.newest?.id, newest.id)
     assert.equal(agreement.addSignatures(former), true)
-    assert.deepEqual(agreement.history.getCompleteDays(), [2, 10, 1])
+    assert.deepEqual(agreement.records.getCompleteDays(), [2, 10, 1])
   })
 
   it('rejects a record whose list of history days differs from the one it was signed with', () => {
@@ -381,11 +381,11 @@ describe('DayAgreement', () => {
     const newest = complete(createDay(10, 3, [first]))
     for (const historyDays of [[], [2], [1, 2]] as DayNumber[][]) {
       const agreement = createAgreement()
-      assert.equal(agreement.history.restore([first, second]), true)
+      assert.equal(agreement.records.restore([first, second]), true)
       agreement.addSignatures({ ...newest, historyDays })
-      assert.equal(agreement.history.get(newest.record.day), undefined)
+      assert.equal(agreement.records.get(newest.record.day), undefined)
       agreement.addSignatures(newest)
-      assert.deepEqual(agreement.history.get(newest.record.day)?.historyDays, [1])
+      assert.deepEqual(agreement.records.get(newest.record.day)?.historyDays, [1])
     }
   })
 })
@@ -430,7 +430,7 @@ describe('the unsigned list historyDays', () => {
     agreement.addSignatures(complete(second, [LOCAL, BOB]))
     agreement.addSignatures({ ...complete(second, [DAVE]), historyDays: [7 as DayNumber] })
     assert.deepEqual(
-      [agreement.history.get(second.record.day)?.historyDays, agreement.history.getUnknownDays()],
+      [agreement.records.get(second.record.day)?.historyDays, agreement.records.getUnknownDays()],
       [[2_000], []],
     )
   })
@@ -439,9 +439,9 @@ describe('the unsigned list historyDays', () => {
     const agreement = createAgreement()
     const historyDays = Array.from({ length: 65_536 }, (_, index) => (65_535 - index) as DayNumber)
     agreement.addSignatures({ ...complete(second), historyDays })
-    assert.equal(agreement.history.getUnknownDays().length, 1_024)
+    assert.equal(agreement.records.getUnknownDays().length, 1_024)
     agreement.addSignatures({ ...complete(second), historyDays: [2_000, 2_001] as DayNumber[] })
-    assert.deepEqual(agreement.history.getUnknownDays(), [2_000])
+    assert.deepEqual(agreement.records.getUnknownDays(), [2_000])
   })
 
   it('is passed on without the padding that release 1.1 saved in the signing history', () => {
@@ -455,14 +455,14 @@ describe('the unsigned list historyDays', () => {
     const next = complete(createDay(2_009, 3, [first]))
     const newest = complete(createDay(2_016, 4, [first, second]))
     const agreement = createAgreement([pad(second)])
-    agreement.history.restore([first, next, newest])
+    agreement.records.restore([first, next, newest])
     perform(agreement, [])
     assert.deepEqual(getPendingHistoryDays(agreement, 2_017 as DayNumber), [[2_000]])
   })
 
   it('does not make a signer sign a lost record forever if it does not match', () => {
     const agreement = createAgreement([{ ...second, historyDays: [] }])
-    agreement.history.restore([first, complete(createDay(2_016, 4, [first, second]))])
+    agreement.records.restore([first, complete(createDay(2_016, 4, [first, second]))])
     assert.equal(agreement.getNextTask([], 0), undefined)
   })
 })
@@ -472,9 +472,9 @@ function withoutList<Day extends UnsignedDay>(day: Day) {
 }
 
 function listDaysWithLists(agreement: DayAgreement): readonly number[] {
-  const days = agreement.history
+  const days = agreement.records
     .getCompleteDays()
-    .filter((day) => agreement.history.get(day)?.historyDays !== undefined)
+    .filter((day) => agreement.records.get(day)?.historyDays !== undefined)
   return days.toSorted((a, b) => a - b)
 }
 
@@ -493,34 +493,34 @@ describe('the historyDays of old records', () => {
     const agreement = createAgreement()
     for (const day of chain) agreement.addSignatures(day)
     assert.deepEqual(listDaysWithLists(agreement), [10, ...Array.from({ length: 17 }, (_, index) => 24 + index)])
-    for (const day of chain) assert.deepEqual(agreement.history.getForPeer(day.record.day), day)
+    for (const day of chain) assert.deepEqual(agreement.records.getForPeer(day.record.day), day)
   })
 
   it('are inferred after a restart', () => {
     const agreement = createAgreement()
-    assert.equal(agreement.history.restore(table), true)
-    assert.deepEqual(agreement.history.getForPeer(regular.record.day), regular)
+    assert.equal(agreement.records.restore(table), true)
+    assert.deepEqual(agreement.records.getForPeer(regular.record.day), regular)
   })
 
   it('are accepted from a row or a peer only if they are right and cannot be inferred', () => {
     const agreement = createAgreement()
-    agreement.history.restore(table)
-    agreement.history.offerHistoryDays(regular.record.day, regular.historyDays)
-    agreement.history.offerHistoryDays(irregular.record.day, [2 as DayNumber])
+    agreement.records.restore(table)
+    agreement.records.offerHistoryDays(regular.record.day, regular.historyDays)
+    agreement.records.offerHistoryDays(irregular.record.day, [2 as DayNumber])
     assert.equal(listDaysWithLists(agreement)[0], 33)
     agreement.addSignatures(pad(irregular))
-    assert.deepEqual(agreement.history.getForPeer(irregular.record.day), irregular)
+    assert.deepEqual(agreement.records.getForPeer(irregular.record.day), irregular)
   })
 
   it('come from the signing history if they cannot be inferred', () => {
     const agreement = createAgreement([irregular])
-    agreement.history.restore(table)
-    assert.deepEqual(agreement.history.getForPeer(irregular.record.day), irregular)
+    agreement.records.restore(table)
+    assert.deepEqual(agreement.records.getForPeer(irregular.record.day), irregular)
   })
 
   it('are not needed to sign a lost record again', () => {
     const agreement = createAgreement([withoutList(regular)])
-    agreement.history.restore(table.filter(({ id }) => id !== regular.id))
+    agreement.records.restore(table.filter(({ id }) => id !== regular.id))
     const { id, record, historyDays } = agreement.getNextTask([], 0)?.day ?? assert.fail()
     assert.deepEqual(complete({ id, record, historyDays }), regular)
   })
@@ -580,7 +580,7 @@ describe('the guards of DayAgreement', () => {
     agreement.addSignatures(complete(createDay(100, 1), [LOCAL, BOB, CAROL]))
     assert.equal(agreement.addSignatures(complete(createDay(100, 2), [DAVE])), false)
     assert.equal(agreement.addSignatures(complete(createDay(100, 1), [BOB])), false)
-    assert.equal(agreement.history.get(100 as DayNumber)?.signatures.size, 3)
+    assert.equal(agreement.records.get(100 as DayNumber)?.signatures.size, 3)
   })
 
   it('keeps no signature of a record whose ancestors it cannot verify', () => {
@@ -594,23 +594,23 @@ describe('the guards of DayAgreement', () => {
 
   it('does not restore a record that the newest one leaves out', () => {
     const agreement = createAgreement()
-    agreement.history.restore([first, complete(createDay(2, 2)), complete(createDay(10, 3, [createDay(2, 2)]))])
+    agreement.records.restore([first, complete(createDay(2, 2)), complete(createDay(10, 3, [createDay(2, 2)]))])
     assert.deepEqual(
-      [1, 2, 3].map((day) => agreement.history.isOmitted(day as DayNumber)),
+      [1, 2, 3].map((day) => agreement.records.isOmitted(day as DayNumber)),
       [true, false, false],
     )
-    assert.deepEqual(agreement.history.getCompleteDays(), [10, 2])
+    assert.deepEqual(agreement.records.getCompleteDays(), [10, 2])
   })
 
   it('stops signing for unknown ancestors only if their record would be the newest', () => {
     const withUnknownAncestors = (day: number) => complete(createDay(day, 5, [first]))
     const known = complete(createDay(20, 4))
     const agreement = createAgreement()
-    assert.equal(agreement.history.restore([withUnknownAncestors(19), known]), true)
+    assert.equal(agreement.records.restore([withUnknownAncestors(19), known]), true)
     agreement.addSignatures(withUnknownAncestors(18))
-    assert.deepEqual(agreement.history.getAncestors(28 as DayNumber), [known.record])
+    assert.deepEqual(agreement.records.getAncestors(28 as DayNumber), [known.record])
     agreement.addSignatures(withUnknownAncestors(21))
-    assert.equal(agreement.history.getAncestors(28 as DayNumber), undefined)
+    assert.equal(agreement.records.getAncestors(28 as DayNumber), undefined)
   })
 
   it('signs a lost record again only if it has signed exactly that record', () => {
@@ -636,14 +636,14 @@ describe('the guards of DayAgreement', () => {
 
   it('confirms a record of former signers from its table, and until then leaves it out of the confirmed ancestors', () => {
     const agreement = createAgreement()
-    agreement.history.restore([unconfirmed, complete(createDay(2, 2))])
+    agreement.records.restore([unconfirmed, complete(createDay(2, 2))])
     const getState = () => [
-      agreement.history.getDaysToConfirm().map(({ record }) => record.day),
-      agreement.history.getUnconfirmedDays(10 as DayNumber),
-      agreement.history.getConfirmedAncestors(10 as DayNumber)?.map(({ day }) => day),
+      agreement.records.getDaysToConfirm().map(({ record }) => record.day),
+      agreement.records.getUnconfirmedDays(10 as DayNumber),
+      agreement.records.getConfirmedAncestors(10 as DayNumber)?.map(({ day }) => day),
     ]
     assert.deepEqual(getState(), [[1], [1], [2]])
-    agreement.history.addConfirmation(confirmation)
+    agreement.records.addConfirmation(confirmation)
     assert.deepEqual(getState(), [[], [], [1, 2]])
   })
 
@@ -651,11 +651,11 @@ describe('the guards of DayAgreement', () => {
     const agreement = createAgreement()
     agreement.addSignatures(unconfirmed)
     agreement.addSignatures(complete(createDay(8, 2)))
-    assert.equal(agreement.history.getAncestors(10 as DayNumber), undefined)
-    agreement.history.addConfirmation({ ...confirmation, id: newest.id })
+    assert.equal(agreement.records.getAncestors(10 as DayNumber), undefined)
+    agreement.records.addConfirmation({ ...confirmation, id: newest.id })
     agreement.addSignatures(complete(createDay(9, 2)))
-    assert.deepEqual(agreement.history.getAncestors(10 as DayNumber), [])
-    assert.equal(agreement.history.addConfirmation(confirmation), false)
+    assert.deepEqual(agreement.records.getAncestors(10 as DayNumber), [])
+    assert.equal(agreement.records.addConfirmation(confirmation), false)
     assert.deepEqual(agreement.getPending(10 as DayNumber).confirmations, [])
   })
 })

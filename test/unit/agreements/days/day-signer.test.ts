@@ -58,17 +58,17 @@ describe('DaySigner', () => {
   it('saves a record once, before it signs it, and saves no announcement', async () => {
     const { signer, agreement, events } = createSigner()
     await signer.performTask({ kind: 'announce', day: DAY })
-    assert.deepEqual([events.splice(0), agreement.history.newest], [['sign'], undefined])
+    assert.deepEqual([events.splice(0), agreement.records.newest], [['sign'], undefined])
     assert.equal(agreement.getPending((DAY.record.day + 1) as DayNumber).announcements[0]?.signer, alice.address)
     await signer.performTask({ kind: 'sign', day: DAY })
     await signer.performTask({ kind: 'sign', day: DAY })
-    assert.deepEqual([events, agreement.history.newest?.id], [['save', 'sign', 'sign'], DAY.id])
-    assert.deepEqual(agreement.history.newest?.signatures, signDayChain([100], { signers: [alice] })[0]?.signatures)
+    assert.deepEqual([events, agreement.records.newest?.id], [['save', 'sign', 'sign'], DAY.id])
+    assert.deepEqual(agreement.records.newest?.signatures, signDayChain([100], { signers: [alice] })[0]?.signatures)
   })
 
   it('signs nothing that it cannot save', async () => {
     const { signer, agreement, events } = createSigner({ isDiskFull: true })
     await assert.rejects(signer.performTask({ kind: 'sign', day: DAY }), /full/)
-    assert.deepEqual([events, agreement.history.hasSigned(DAY.record.day)], [[], false])
+    assert.deepEqual([events, agreement.records.hasSigned(DAY.record.day)], [[], false])
   })
 })

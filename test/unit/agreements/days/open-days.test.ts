@@ -108,7 +108,7 @@ it('no record is computed with more ancestors than peers accept, and the operato
   const agreement = createAgreement()
   const { record } = signDayChain([1])[0] ?? assert.fail()
   const ancestors = Array.from({ length: MAX_ANCESTORS + 1 }, () => record)
-  t.mock.method(agreement.history, 'getAncestors', () => ancestors)
+  t.mock.method(agreement.records, 'getAncestors', () => ancestors)
   const clock = new ManualClock({ wallMs: (day + 2) * DAY_MS })
   const table = { readStatementsBetween }
   const open = new OpenDays(

@@ -50,7 +50,7 @@ class Signer {
         this.hearAnnouncements(task.day, signer)
       } else {
         this.signedId = task.day.id
-        agreement.history.recordSigned(task.day)
+        agreement.records.recordSigned(task.day)
         this.hearSignature(task.day, signer)
       }
     }
@@ -101,7 +101,7 @@ async function runAttack(seed: number, signerCount: number, dishonestCount: numb
     }
 
     const { announcements, endorsements, days } = node.agreement.getPending(TODAY)
-    const complete = node.agreement.history.getForPeer(DAY)
+    const complete = node.agreement.records.getForPeer(DAY)
     const state = JSON.stringify([announcements.length, endorsements.length, days.length, node.signedId, complete?.id])
     if (lastSent.get(node) === state) return
     lastSent.set(node, state)
@@ -137,7 +137,7 @@ async function runAttack(seed: number, signerCount: number, dishonestCount: numb
   }
 
   await scheduler.run(20 * STEP_MS * 1_000)
-  return new Set(nodes.map((node) => node.signedId ?? node.agreement.history.get(DAY)?.id))
+  return new Set(nodes.map((node) => node.signedId ?? node.agreement.records.get(DAY)?.id))
 }
 
 describe('the choice of a record', () => {

@@ -177,10 +177,10 @@ describe('DayAgreement', () => {
   it('adds a record to the history eight days later, and never adds one that was completed after that', () => {
     const agreement = createAgreement()
     const getHistoryDays = (number: number): unknown =>
-      agreement.history.getAncestors(toDayNumber(number))?.map((record) => record.day)
+      agreement.records.getAncestors(toDayNumber(number))?.map((record) => record.day)
     for (const number of [0, 1, 3]) agreement.addSignatures(addSignatures(createDay(number), 3))
     assert.deepEqual(getHistoryDays(9), [0, 1])
-    const earlier = agreement.history.getAncestors(toDayNumber(10)) ?? assert.fail('it has all records')
+    const earlier = agreement.records.getAncestors(toDayNumber(10)) ?? assert.fail('it has all records')
     agreement.addSignatures(
       addSignatures(createUnsignedDay({ network: NETWORK, day: toDayNumber(10) }, CONTENTS, earlier), 3),
     )
