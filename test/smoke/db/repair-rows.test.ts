@@ -96,6 +96,6 @@ const advise = (...codes: string[]) =>
   getFirstAdvice({ faults: codes.map((code) => ({ code })) } as unknown as InvalidRow)
 
 it('a node advises the repair only for faults that it corrects', () => {
-  assert.match(advise('writing-time', 'slot-taken'), /repair-rows\.sql/)
+  assert.match(advise('writing-time', 'slot-taken'), /If rows are in the way/)
   assert.doesNotMatch(advise('writing-time', 'wrong-id'), /repair-rows\.sql/)
 })
