@@ -100,6 +100,14 @@ describe('during an outage, the excess rows', () => {
     assert.deepEqual([...node.table.committed], otherIds)
   })
 
+  it("don't overtake an older row that is waiting for this node's turn", async () => {
+    const node = createTestWriter({ turnDelayMs: ({ id }) => (id === ROWS[0]?.attestation.id ? 5_000 : 0) })
+    await queueDuringOutage(node, FEWER_ROWS)
+    await assertRecovers(node, FEWER_ROWS.length)
+    const lastIds = [...node.table.committed].slice(MAX_SCHEDULED_ROWS)
+    assert.deepEqual(lastIds, getRowIds(FEWER_ROWS.slice(MAX_SCHEDULED_ROWS)))
+  })
+
   it('stay in memory while their round is open', async () => {
     const node = createTestWriter()
     const previousRoundRow = createRow(OBSERVED_AT - INTERVAL_MS)
