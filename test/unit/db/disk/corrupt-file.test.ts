@@ -64,8 +64,8 @@ it('a restart replaces node.sqlite if an index does not match its table', async 
   assert.equal(readdirSync(directory).filter((name) => name.includes('.damaged-')).length, 1)
 })
 
-it('a corrupt lock file must be deleted, because no restart replaces it', async (t) => {
+it('a corrupt lock file must be moved away, because no restart replaces it', async (t) => {
   const file = join(await temporaryDirectory(t), 'node.lock')
   writeFileSync(file, 'x'.repeat(PAGE_BYTES))
-  assert.throws(() => lockFile(file), { code: 'corrupt', message: /delete/ })
+  assert.throws(() => lockFile(file), { code: 'corrupt', message: /move the file/ })
 })

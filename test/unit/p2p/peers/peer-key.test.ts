@@ -47,7 +47,7 @@ describe('loadPeerKey', () => {
   it('rejects a file that does not contain a key, explains how to fix it and leaves the file unchanged', async () => {
     for (const bytes of [Buffer.from('not a key'), Buffer.alloc(0), Buffer.alloc(68, 0xff)]) {
       await writeFile(join(dataDir, 'peer-key'), bytes)
-      await assertRejects(/peer-key .* backup, or delete it/)
+      await assertRejects(/peer-key .* backup, or move it/)
       assert.deepEqual(await readFile(join(dataDir, 'peer-key')), bytes)
     }
   })
