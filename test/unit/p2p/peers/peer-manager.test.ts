@@ -216,8 +216,10 @@ describe('PeerManager: bootstrap addresses', () => {
     for (const address of ['/ip4/0.0.0.0/tcp/8000', '/ip6/::/tcp/8000']) {
       const host = new FakeHost()
       host.online.set(address, SELF)
-      const { clock, logger } = startManager(t, { host, bootstrapAddresses: [address] })
+      const { clock, logger, manager } = startManager(t, { host, bootstrapAddresses: [address] })
+      assert.equal(manager.hasPeerAddresses(), true)
       await clock.advance(60_000)
+      assert.equal(manager.hasPeerAddresses(), false)
       assert.match(logger.at('warn').join(), /GP_BOOTSTRAPADDR/)
       assert.doesNotMatch(logger.at('warn').join(), /peer-key/)
     }
