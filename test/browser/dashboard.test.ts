@@ -24,9 +24,10 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
     assert.deepEqual(await findAccessibilityProblems(page), [])
     await page.context().grantPermissions(['clipboard-read'])
     await advice.getByRole('button').first().click()
+    const address = world.members[0]?.address ?? assert.fail()
     assert.equal(
       await page.evaluate('navigator.clipboard.readText()'),
-      `export GP_MINIMUMSIGNERCOUNT=1\nexport GP_SIGNERS=${world.members[0]?.address}`,
+      `export GP_NETWORK=single-${address.slice(2, 8)}\nexport GP_MINIMUMSIGNERCOUNT=1\nexport GP_SIGNERS=${address}`,
     )
 
     // With a list of signers, a quorum of one would let each of them choose the price.

@@ -1,5 +1,6 @@
 /** Lists what the operator of a node without any peer can do next. `explainIsolation` writes the same advice to the node's log. */
 
+import { SIMULATED_SUFFIX } from '../../../../protocol/network.ts'
 import type { Network } from '../state/api-types.ts'
 import type { PageState } from '../state/page-state.ts'
 import { getElement } from '../ui/dom.ts'
@@ -11,14 +12,18 @@ interface Choice {
 }
 
 /** The commands only set variables, so they work however the node is started, and keep its other settings. */
-function listIsolationChoices({ signers, self }: Network): readonly Choice[] {
+function listIsolationChoices({ simulated, signers, self }: Network): readonly Choice[] {
   const connect = {
     goal: 'Connect to a node on HOST',
     command: 'export GP_BOOTSTRAPADDR=/dns4/HOST/tcp/8000',
   }
   // With a list of signers, a quorum of one is bad advice: it would let each of them choose the price.
   if (signers !== null) return [connect]
-  return [{ goal: 'Sign prices alone', command: `export GP_MINIMUMSIGNERCOUNT=1\nexport GP_SIGNERS=${self}` }, connect]
+
+  // Under its current name, the node could write into a running network through a shared database.
+  const newName = `single-${self?.slice(2, 8).toLowerCase()}${simulated ? SIMULATED_SUFFIX : ''}`
+  const command = `export GP_NETWORK=${newName}\nexport GP_MINIMUMSIGNERCOUNT=1\nexport GP_SIGNERS=${self}`
+  return [{ goal: 'Sign prices alone, in a new network', command }, connect]
 }
 
 export function renderIsolationAdvice({ network }: PageState, isShown: boolean): void {
