@@ -11,6 +11,7 @@ import { ROOT, readRepositoryFile } from '../helpers/documents.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
 const IMAGE = process.env['KUBERNETES_TEST_IMAGE'] ?? ''
+const POSTGRES_IMAGE = process.env['KUBERNETES_TEST_POSTGRES_IMAGE']
 const CHART = `${ROOT}charts/gossip-price`
 const NAMESPACE = `gossip-price-test-${randomBytes(4).toString('hex')}`
 const ROUND_SECONDS = Number(process.env['KUBERNETES_TEST_ROUND'] ?? 10)
@@ -23,6 +24,7 @@ const tagIndex = IMAGE.lastIndexOf(':')
 const COMMON_VALUES = [
   `--set-string=image.repository=${IMAGE.slice(0, tagIndex)},image.tag=${IMAGE.slice(tagIndex + 1)}`,
   '--set=simulate=true',
+  ...(POSTGRES_IMAGE === undefined ? [] : [`--set-string=postgres.image=${POSTGRES_IMAGE}`]),
 ]
 const NETWORK_VALUES = [...COMMON_VALUES, `--set=env.GP_FETCHPRICEINTERVAL=${ROUND_SECONDS},env.GP_QUIETPERIOD=2`]
 

@@ -79,8 +79,8 @@ function provisionKey(entries: Entries): void {
   const keystore = readFileSync(join(GP_DATADIR, 'signing-key.json'), 'utf8')
   if (savedKeystore !== undefined && getAddress(savedKeystore) !== getAddress(keystore)) {
     throw new Error(
-      `the volume has the key ${getAddress(keystore)}, but the Secret has ${getAddress(savedKeystore)}. To use the volume's key, ` +
-        `remove ${signerName}.json from the Secret. To use the Secret's key, delete this pod and its PersistentVolumeClaim`,
+      `the volume has the key ${getAddress(keystore)}, but the Secret has ${getAddress(savedKeystore)}. ` +
+        'See "If a volume and the Secret have different keys" in docs/kubernetes.md',
     )
   }
   entries.set(`${signerName}.json`, keystore)

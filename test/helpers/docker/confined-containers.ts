@@ -106,7 +106,8 @@ export async function startInKubernetes(t: TestContext, image: string): Promise<
     accessModes: ['ReadWriteOnce'],
     resources: { requests: { storage: CHART.persistence.size } },
   })
-  await kubectl(['run', 'postgres', `--image=${CHART.postgres.image}`, ...POSTGRES_ENV])
+  const postgresImage = process.env['KUBERNETES_TEST_POSTGRES_IMAGE'] ?? CHART.postgres.image
+  await kubectl(['run', 'postgres', `--image=${postgresImage}`, ...POSTGRES_ENV])
   await waitForPod('postgres')
 
   return {

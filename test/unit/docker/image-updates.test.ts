@@ -21,9 +21,11 @@ describe('updates of container images', () => {
     }
   })
 
-  it("can't change the Debian release of Postgres, which is the same for the test of a backup", () => {
+  it("can't change the Debian release of Postgres, which is the same for the test of a backup and the chart", () => {
     const pinned = /image: postgres:\d+-[a-z]+$/gm
-    assert.deepEqual(findAll('docker/lib/test-backup.yaml', pinned), findAll('docker-compose.yaml', pinned))
+    for (const file of ['docker/lib/test-backup.yaml', 'charts/gossip-price/values.yaml']) {
+      assert.deepEqual(findAll(file, pinned), findAll('docker-compose.yaml', pinned))
+    }
   })
 
   it('are proposed by Dependabot, except for major versions', () => {
