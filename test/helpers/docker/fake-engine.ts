@@ -8,7 +8,13 @@ import { ROOT, readRepositoryFile } from '../documents.ts'
 import { skipUnless } from '../required-tools.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
-const SCRIPTS = ['docker/backup.sh', 'docker/restore.sh', 'docker/lib', 'sql/restore-database.sh']
+const SCRIPTS = [
+  'docker/backup.sh',
+  'docker/restore.sh',
+  'docker/retire-keys.sh',
+  'docker/lib',
+  'sql/restore-database.sh',
+]
 
 export const SURVIVING_DATABASE = {
   'clone/.env': 'POSTGRES_PASSWORD=first',

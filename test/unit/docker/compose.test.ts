@@ -174,7 +174,7 @@ describe('the instructions for Docker Compose', () => {
     pages.flatMap((page) => readRepositoryFile(page).split('\n')).filter((line) => pattern.test(line))
 
   it('stop the services of all profiles', () => {
-    const lines = findLines(/docker compose (--profile \S+ )?(down|stop)\b/)
+    const lines = findLines(/docker compose (--profile \S+ )?(down|stop)\b(?! "\$node")/)
     assert.notDeepEqual(lines, [])
     for (const line of lines) assert.match(line, /docker compose --profile '\*' (down|stop)/)
   })

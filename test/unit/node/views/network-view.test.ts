@@ -153,7 +153,10 @@ describe('network view', () => {
   it('tells a node that is not a member how to become one', () => {
     const { version } = firstVersion([[alice, '']])
     assert.deepEqual(getNonMemberWarnings(version, alice.address), [])
-    assert.match(getNonMemberWarnings(version, bob.address).join(), /not a member.* members add 0x[\dA-Fa-f]{40}\.$/)
+    assert.match(
+      getNonMemberWarnings(version, bob.address).join(),
+      /members replace .* members add 0x[\dA-Fa-f]{40}\.$/,
+    )
     assert.deepEqual(getNonMemberWarnings(undefined, bob.address), [], 'the network has no versions')
   })
 

@@ -16,6 +16,16 @@ describe('gossip-price keys provision', () => {
     assert.deepEqual([exitCode, await readdir(directory)], [78, ['network.json']])
   })
 
+  it('names members replace if a key is replaced on a node that ignores the list', async (t) => {
+    const directory = await temporaryDirectory(t)
+    const pin = { kind: 'founder', founder: alice.address } as const
+    await writeNetwork(directory, acceptInvitation({ network: 'acme', pin, addresses: [], networkKey: undefined }, ''))
+    const signers = join(directory, 'signers.txt')
+    await writeFile(signers, alice.address)
+    const { stderr } = await runCli(['keys', 'provision', '--signers', signers, directory], { directory })
+    assert.match(stderr, /members replace/)
+  })
+
   it('works while .env is unfinished', async (t) => {
     const directory = await temporaryDirectory(t)
     await writeFile(join(directory, '.env'), 'GP_SIGNERS: to do\n')

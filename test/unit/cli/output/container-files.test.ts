@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { it } from 'node:test'
+import { isInContainerLayer } from '../../../../src/cli/output/container-files.ts'
+import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+
+it("a file is lost with its container only in our image, and on the program's own device", async (t) => {
+  const app = await temporaryDirectory(t)
+  assert.equal(isInContainerLayer(app, app), false)
+
+  await writeFile(join(app, 'entrypoint.sh'), '')
+  assert.equal(isInContainerLayer(app, app), true)
+  assert.equal(isInContainerLayer(join(app, 'key.json'), app), true)
+  assert.equal(isInContainerLayer('/dev', app), false)
+})
