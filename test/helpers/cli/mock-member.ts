@@ -4,12 +4,16 @@ import { TestControl, testMembership } from '../agreements/members/test-membersh
 import { defer } from '../defer.ts'
 import { RecordingLogger } from '../recorders.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
-import { runCli } from './run-cli.ts'
+import { type CliOptions, runCli } from './run-cli.ts'
 
 const CONNECTION = { network: 'acme-eth', databaseUrl: undefined }
 
 /** Runs commands beside a node whose operator types them. */
-export async function startWithCli(t: TestContext, state = testMembership()) {
+export async function startWithCli(
+  t: TestContext,
+  state = testMembership(),
+  input: Pick<CliOptions, 'stdin' | 'terminals'> = {},
+) {
   const directory = await temporaryDirectory(t)
   const control = new TestControl(state)
   const server = await startControlServer(
@@ -17,6 +21,6 @@ export async function startWithCli(t: TestContext, state = testMembership()) {
     { directory, control, connection: CONNECTION },
   )
   defer(t, () => server.close())
-  const cli = (...args: readonly string[]) => runCli(args, { directory, env: { GP_DATADIR: directory } })
+  const cli = (...args: readonly string[]) => runCli(args, { ...input, directory, env: { GP_DATADIR: directory } })
   return { control, cli }
 }

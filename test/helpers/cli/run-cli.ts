@@ -20,6 +20,8 @@ export interface CliOptions {
   /** Environment variables, such as GP_*. The test run's own variables are not inherited. */
   readonly env?: Readonly<Record<string, string>>
   readonly stdin?: string
+  /** The streams that claim to be a terminal. Only {@link runCli} supports this. */
+  readonly terminals?: readonly ('stdin' | 'stdout')[]
 }
 
 export interface ProcessOptions extends CliOptions {
@@ -86,6 +88,7 @@ async function runHere(args: readonly string[], { stdin = '', ...options }: CliO
       throw new Error(`the command has ended with ${code}`)
     },
   }
+  for (const name of options.terminals ?? []) Object.assign(lent[name], { isTTY: true })
   const originals = Object.fromEntries(
     Object.keys(lent).map((name) => [name, Object.getOwnPropertyDescriptor(process, name) ?? {}]),
   )

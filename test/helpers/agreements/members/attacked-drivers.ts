@@ -22,6 +22,7 @@ import { ManualClock } from '../../manual-clock.ts'
 import { RecordingLogger } from '../../recorders.ts'
 import { type TestSigner, alice, bob, carol, dave } from '../../protocol/statements.ts'
 import { firstVersion } from './version-chains.ts'
+import { IDLE_CONNECTION } from './idle-connection.ts'
 
 export const ROUND_MS = 10_000
 export const START_ROUND = Date.UTC(2025, 0, 1) / ROUND_MS
@@ -144,16 +145,7 @@ export class AttackedDrivers {
     )
     this.#loggers.set(member, logger)
     this.#drivers.set(member, driver)
-    driver.connect({
-      streams: this.#createStreams(member),
-      addresses: [],
-      getOnlineSigners: () => new Map(),
-      dialer: {
-        getUnreachableAddresses: () => [],
-        getReachedAddresses: () => [],
-        removeBootstrapAddress: () => undefined,
-      },
-    })
+    driver.connect({ ...IDLE_CONNECTION, streams: this.#createStreams(member) })
   }
 
   #getPeers(member: TestSigner): readonly TestSigner[] {

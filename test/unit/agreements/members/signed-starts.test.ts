@@ -45,14 +45,23 @@ describe('a pause', () => {
   it('has no end while the signed change is incomplete, and its message has the command that ends it', () => {
     const agreement = start(SIGNED)
     assert.deepEqual(listPausedRounds(agreement), [103, 104, 105])
-    assert.ok(describePause(agreement, round(103))?.includes(`members approve ${shortenId(getChangeId(CHANGE))}`))
+    assert.ok(
+      describePause(agreement, round(103), () => new Map())?.includes(
+        `members approve ${shortenId(getChangeId(CHANGE))}`,
+      ),
+    )
   })
 
   it('is reported by other nodes once the change is due', () => {
     const agreement = start()
     agreement.receivePending({ changes: [], approvals: [], proposed: [propose()] })
-    assert.equal(describeUnfinishedChange(agreement, round(102)), undefined)
-    assert.ok(describeUnfinishedChange(agreement, round(103))?.includes(shortenId(getChangeId(CHANGE))))
+    assert.equal(
+      describeUnfinishedChange(agreement, round(102), () => new Map()),
+      undefined,
+    )
+    assert.ok(
+      describeUnfinishedChange(agreement, round(103), () => new Map())?.includes(shortenId(getChangeId(CHANGE))),
+    )
   })
 
   it('lasts from the signed start to the adopted one, or the other way round', () => {

@@ -10,6 +10,7 @@ import type { Invitation } from '../../../../src/protocol/members/invitation.ts'
 import type { SignedVersion, TrustRoot, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { firstVersion, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { IDLE_CONNECTION } from '../../../helpers/agreements/members/idle-connection.ts'
 import {
   type TestSigner,
   alice,
@@ -54,6 +55,7 @@ function startNode(root: TrustRoot, chain: VersionChain, invitation?: Invitation
   let onPeer: (peerId: string) => void
   let sendToPeer: (request: Uint8Array) => Promise<Uint8Array>
   driver.connect({
+    ...IDLE_CONNECTION,
     streams: {
       peers: () => [],
       onPeer(listener) {
@@ -63,9 +65,6 @@ function startNode(root: TrustRoot, chain: VersionChain, invitation?: Invitation
       serve: (served) => (handler = served),
       request: (_peerId, request) => sendToPeer(request),
     },
-    addresses: [],
-    getOnlineSigners: () => new Map(),
-    dialer: { getUnreachableAddresses: () => [], getReachedAddresses: () => [], removeBootstrapAddress() {} },
   })
 
   async function handleRequest(request: Uint8Array): Promise<Uint8Array> {
