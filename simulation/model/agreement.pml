@@ -12,7 +12,8 @@
  *
  * - Anything that was signed can reach any node at any time, or never. This covers lost, late and replayed messages.
  * - An honest member may approve any change in any attempt, or none. In reality, operators, leader turns and the limits on
- *   attempt numbers restrict this further.
+ *   attempt numbers restrict this further, as do the rules against old approvals. Those only make a member skip attempts or
+ *   signatures, and simulation/members/approval-simulation.ts checks what they achieve.
  * - Versions with the same attempt number and change count as one, whatever their parent and first round.
  * - A member may use any certificate that exists, or none. This covers restarts, and certificates that never arrive.
  * - Dishonest members have no state. Each of them approves every change in every attempt, claims to have already signed that
@@ -24,6 +25,7 @@
  * therefore be made in this order.
  *
  * The model assumes that honest members never lose their last approval or their lock, both of which they save before signing.
+ * An edit of a static network's variables keeps the lock and the approval's number. The model has one list and one quorum.
  */
 
 #ifndef HONEST
@@ -73,7 +75,7 @@ byte permitted[ATTEMPTS + 1];
 byte complete;
 #define bitOf(change) (1 << (change))
 
-/* Chooses the lock that a member reports in its approval. This models NetworkAgreement.#getLockToReport. */
+/* Chooses the lock that a member reports in its approval. This models getLockToReport in local-decisions.ts. */
 inline chooseReport() {
   reportedNumber[member] = lockNumber[member];
   reportedChange[member] = lockChange[member];
