@@ -30,6 +30,7 @@ const NETWORKS = [
   { quorum: 5, size: 7 },
 ]
 const START_MS = Date.UTC(2025, 0, 1)
+const CHANGE_COUNT = 4
 const COMMAND_COUNT = 12
 const RESTART_PROBABILITY = 0.3
 const ATTACK_PROBABILITY = 0.6
@@ -88,7 +89,7 @@ class ApprovalSimulation {
   }
 
   run(): ApprovalOutcome {
-    const changes = [1, 2, 3, 4].map((deviation) => ({ ...this.#unchanged, deviation }))
+    const changes = Array.from({ length: CHANGE_COUNT }, (_, index) => ({ ...this.#unchanged, deviation: index + 1 }))
     for (let command = 0; command < COMMAND_COUNT; command++) {
       this.#nowMs += drawInteger(this.#random, TURN_MS + 1, 5 * TURN_MS)
       this.#disturb()
