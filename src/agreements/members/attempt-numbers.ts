@@ -3,7 +3,7 @@
 
 import type { SeenNumbers } from './attempt-pool.ts'
 import { TURN_MS, getNumberLimit } from './leader-turns.ts'
-import { type LocalDecisions, type LocalRecords, getLock, getPromisedNumber } from './local-decisions.ts'
+import { type LocalDecisions, type LocalState, getLock, getPromisedNumber } from './local-decisions.ts'
 
 /** A number is plausible if the limit for attempt numbers reaches it within this time. */
 const PLAUSIBLE_LEAD_MS = 10 * TURN_MS
@@ -15,21 +15,21 @@ interface AttemptReason {
 }
 
 /** Returns the highest attempt number that is no longer available. This node only approves attempts above it. */
-export function getHighestUsedNumber(records: LocalRecords): number {
-  const { next, certificates } = records.pool
+export function getHighestUsedNumber(state: LocalState): number {
+  const { next, certificates } = state.pool
   const parentNumber = next.parent?.number ?? 0
   const certifiedNumber = certificates[0]?.version.number ?? 0
-  return Math.max(getPromisedNumber(records), getLock(records).signedNumber, parentNumber, certifiedNumber)
+  return Math.max(getPromisedNumber(state), getLock(state).signedNumber, parentNumber, certifiedNumber)
 }
 
-export function getNewAttemptNumber(records: LocalRecords, nowMs: number, reason: AttemptReason): number {
-  const { pool } = records
+export function getNewAttemptNumber(state: LocalState, nowMs: number, reason: AttemptReason): number {
+  const { pool } = state
   const limit = getNumberLimit(pool.next, nowMs)
-  const usedNumbers = [getHighestUsedNumber(records), ...pool.proposed.map(({ version }) => version.number)]
+  const usedNumbers = [getHighestUsedNumber(state), ...pool.proposed.map(({ version }) => version.number)]
   // A retry also needs a higher number than the attempts that other members have approved, or they would not join it.
   if (reason.isRetry) usedNumbers.push(pool.getHighestNumberUpTo(limit))
   // A new approval rules out all earlier attempts, so that nobody can lead this node into one of them.
-  if (reason.isNewApproval) usedNumbers.push(Math.min(limit, getHighestPlausibleNumber(records, nowMs)))
+  if (reason.isNewApproval) usedNumbers.push(Math.min(limit, getHighestPlausibleNumber(state, nowMs)))
   return Math.max(...usedNumbers) + 1
 }
 
@@ -37,14 +37,14 @@ export function getNewAttemptNumber(records: LocalRecords, nowMs: number, reason
  * An honest member can be led slightly above the limit, which must not hide its earlier attempts. Much higher numbers
  * are ignored, or a node whose clock is ahead would promise a number that the others can't reach.
  */
-function getHighestPlausibleNumber({ pool, decisions }: LocalRecords, nowMs: number): number {
+function getHighestPlausibleNumber({ pool, decisions }: LocalState, nowMs: number): number {
   const plausibleLimit = getNumberLimit(pool.next, nowMs + PLAUSIBLE_LEAD_MS)
   const savedNumbers = Object.values(decisions.seenNumbers ?? {}).filter((number) => number <= plausibleLimit)
   return Math.max(pool.getHighestNumberUpTo(plausibleLimit), ...savedNumbers)
 }
 
 /** Adds the number of each member's latest approval. Returns `decisions` itself if no number has risen. */
-export function withSeenNumbers({ pool, decisions }: LocalRecords): LocalDecisions {
+export function withSeenNumbers({ pool, decisions }: LocalState): LocalDecisions {
   const known: SeenNumbers = decisions.seenNumbers ?? {}
   const newer = pool.approvals.filter(({ signer, approval }) => approval.number > (known[signer] ?? 0))
   if (newer.length === 0) return decisions
