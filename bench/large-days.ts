@@ -65,7 +65,7 @@ async function measureStoring(options: NetworkDatabaseOptions, day: DayNumber): 
   const signedDay = signDay(day, await query<RoundContent>(options.url, select, [dayRounds.from, dayRounds.before]))
   const table = new PostgresPriceTable(COMPONENTS, options)
   try {
-    return await measurePostgres(options.url, () => table.saveDay(signedDay, dayRounds))
+    return await measurePostgres(options.url, () => table.days.saveDay(signedDay, dayRounds))
   } finally {
     await table.close()
   }

@@ -182,7 +182,7 @@ async function insertSample(url: string, { days, statements }: SampleDays): Prom
   for (const signedDay of days) {
     const from = getFirstRoundOfDay(signedDay.record.day, SETTINGS)
     const before = getFirstRoundOfDay(signedDay.record.day + 1, SETTINGS)
-    await table.saveDay(signedDay, { from, before })
+    await table.days.saveDay(signedDay, { from, before })
   }
   await table.close()
 }

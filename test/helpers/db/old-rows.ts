@@ -46,7 +46,7 @@ export async function createHistory(t: TestContext): Promise<TestDatabase> {
     const earlier = history.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
     const signed = signDay(day as DayNumber, rounds, { history: earlier })
     history.push(signed)
-    await table.saveDay(signed, { from, before })
+    await table.days.saveDay(signed, { from, before })
   }
   return database
 }

@@ -36,7 +36,7 @@ export async function writeHistory(
     const signed = signDay(day as DayNumber, rounds, { network, signers, history })
     history.push(signed)
     await table.write([row])
-    await table.saveDay(signed, { from, before })
+    await table.days.saveDay(signed, { from, before })
   }
 }
 

@@ -6,6 +6,7 @@ import type { Environment } from '../../../src/config/variables.ts'
 import type { PriceRow } from '../../../src/core/consensus/price-rows.ts'
 import { NodeDisk } from '../../../src/db/disk/node-disk.ts'
 import { PostgresPriceHistory } from '../../../src/db/read/price-history.ts'
+import { PostgresDayTable } from '../../../src/db/write/day-table.ts'
 import type { PostgresPriceTable } from '../../../src/db/write/price-table.ts'
 import type { Clock } from '../../../src/lib/clock.ts'
 import { getOrInsert } from '../../../src/lib/memoize.ts'
@@ -125,6 +126,7 @@ export class OperatedNetwork {
     return new Proxy(store, {
       get: (target, name) => {
         const member: unknown = Reflect.get(target, name)
+        if (member instanceof PostgresDayTable) return this.#track(member)
         if (typeof member !== 'function') return member
         return (...args: unknown[]) => {
           const query = Reflect.apply(member, target, args)

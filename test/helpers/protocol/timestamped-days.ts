@@ -51,13 +51,13 @@ export async function startPast(t: TestContext, authority: TimeStampAuthority, o
     })
     const history = days.slice(0, Math.max(0, index - 7))
     const signed = signDay(day, rounds, { history })
-    await table.saveDay(signed, { from, before })
+    await table.days.saveDay(signed, { from, before })
     days.push(signed)
     ids.push(row.attestation.id)
     if (!stamped.includes(index)) continue
     const { record, signatures } = signDay(day, rounds, { history, signers: stampedSigners })
     const stamp = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
-    await table.saveTimestamp({ ...stamp, day, timeMs: Date.now() })
+    await table.timestamps.saveTimestamp({ ...stamp, day, timeMs: Date.now() })
   }
   const api = await startApi(t, { components: { prices: openPriceReader(database) } })
   api.node.days = days

@@ -75,7 +75,10 @@ describe('gossip-price verify without trust flags', () => {
     const rules = { network: NETWORK, intervalMs: INTERVAL_MS }
     const day = getDayOfRound(statement.round, rules)
     const forged = signDay(day, [{ pair: statement.pair, round: statement.round, ids: [id] }], { signers: STRANGERS })
-    await table.saveDay(forged, { from: getFirstRoundOfDay(day, rules), before: getFirstRoundOfDay(day + 1, rules) })
+    await table.days.saveDay(forged, {
+      from: getFirstRoundOfDay(day, rules),
+      before: getFirstRoundOfDay(day + 1, rules),
+    })
     const { exitCode, stdout } = await verify()
     assert.equal(exitCode, 0)
     assert.match(stdout, /^WARNING: .*: 0 rows and 1 signed day do not match$/m)
@@ -100,7 +103,7 @@ describe('gossip-price verify without trust flags', () => {
     assert.match(without.stderr, /cannot compare with the signers of the local node/)
     assert.match(without.stdout, /signer set was not checked/)
 
-    await table.saveVersions(TEST_CHAIN)
+    await table.versions.saveVersions(TEST_CHAIN)
     assert.match((await verify()).stdout, /^compared with .*: 1 row signed by them$/m)
   })
 

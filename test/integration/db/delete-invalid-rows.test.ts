@@ -41,7 +41,7 @@ async function openDatabase(t: TestContext, rows: readonly PriceRow[]) {
         ids: [id],
       }))
       const range = { from: round(OBSERVED_AT / INTERVAL_MS), before: round((OBSERVED_AT + DAY_MS) / INTERVAL_MS) }
-      await table.saveDay(signDay(DAY, rounds, { signers }), range)
+      await table.days.saveDay(signDay(DAY, rounds, { signers }), range)
     },
     assertServed: async (expected: readonly PriceRow[]) => {
       const served = await database.query('SELECT id FROM undisputed_prices ORDER BY round')

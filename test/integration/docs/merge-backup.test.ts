@@ -305,7 +305,7 @@ it('accepting the loss of void days deletes only the records that no recent one 
   function signWithoutHistory(day: number) {
     const [from, before] = [round(day * 144), round((day + 1) * 144)]
     const signedDay = signDay(day as DayNumber, [{ pair: 'ETH-USD', round: from, ids: [] }])
-    return openPriceTable(database).saveDay(signedDay, { from, before })
+    return openPriceTable(database).days.saveDay(signedDay, { from, before })
   }
 
   await signWithoutHistory(TODAY)
@@ -316,7 +316,7 @@ it('accepting the loss of void days deletes only the records that no recent one 
   await signWithoutHistory(TODAY + 8)
   await deleteVoidDays()
   assert.deepEqual(await listDays(), [TODAY + 8])
-  assert.equal((await openPriceTable(database).listRecordIds()).length, 1)
+  assert.equal((await openPriceTable(database).days.listRecordIds()).length, 1)
 })
 
 it('a backup can be merged after an ORM has emptied the unsigned times', { skip }, async (t) => {

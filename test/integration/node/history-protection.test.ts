@@ -109,7 +109,7 @@ describe("a real node's history", { timeout: 300_000, concurrency: 3 }, () => {
     const { id } = createForgedRow(YESTERDAY.attestation).attestation
     const forgery = { signers: [{ ...stranger, address: alice.address }] }
     const forged = signDay((day - 1) as DayNumber, [{ pair: 'ETH-USD', round: rounds.from, ids: [id] }], forgery)
-    await table.saveDay(forged, rounds)
+    await table.days.saveDay(forged, rounds)
     await database.query(COUNT_RECORD_INSERTS)
     const node = await start()
     network.expectErrors(node)

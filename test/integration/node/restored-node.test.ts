@@ -47,7 +47,7 @@ async function restoreNode(t: TestContext, stored: readonly SignedVersion[]) {
   const database = await createTestDatabase(t)
   const table = openPriceTable(database)
   await table.write([priceRow({}, [alice, bob, dave])])
-  await table.saveVersions(stored)
+  await table.versions.saveVersions(stored)
   const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env: ENV })
   return { network, node: await network.startNode('node1') }
 }

@@ -28,7 +28,7 @@ async function openDatabase(t: TestContext, file: string, applicationSql: string
   const day = signDay((OBSERVED_AT / DAY_MS) as DayNumber, [
     { pair: statement.pair, round: statement.round, ids: [id] },
   ])
-  await table.saveDay(day, { from: statement.round, before: round(statement.round + 1) })
+  await table.days.saveDay(day, { from: statement.round, before: round(statement.round + 1) })
   await database.query(applicationSql)
 
   const input = file === 'delete-invalid-rows.sql' ? (await verifyDatabase(t, database.url)).stdout : ''

@@ -16,9 +16,14 @@ test('delete-timestamp.sql deletes only the timestamp of a record that another h
   const table = openPriceTable(database)
   for (const day of [MATCHING, REPLACED, MISSING]) {
     const { record } = createDay(day, day === REPLACED ? 'BTC-USD' : 'ETH-USD')
-    await table.saveTimestamp({ day, text: JSON.stringify({ record, signatures: [] }), token: 'AA==', timeMs: 0 })
+    await table.timestamps.saveTimestamp({
+      day,
+      text: JSON.stringify({ record, signatures: [] }),
+      token: 'AA==',
+      timeMs: 0,
+    })
     const rounds = { from: round(144 * day), before: round(144 * (day + 1)) }
-    if (day !== MISSING) await table.saveDay(createDay(day, 'ETH-USD'), rounds)
+    if (day !== MISSING) await table.days.saveDay(createDay(day, 'ETH-USD'), rounds)
   }
 
   for (const day of [MATCHING, REPLACED, MISSING, '2027-01-01']) {

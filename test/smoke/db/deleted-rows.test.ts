@@ -36,7 +36,7 @@ async function openDatabase(t: TestContext, rows: readonly PriceRow[]) {
       run('delete-invalid-rows.sql', variables, (await verifyDatabase(t, database.url)).stdout),
     undo: (number: number) => run('restore-deleted-rows.sql', [`run=${number}`]),
     sign: ({ attestation: { id } }: PriceRow) =>
-      table.saveDay(signDay(DAY, [{ pair: 'ETH-USD', round: RANGE.from, ids: [id] }]), RANGE),
+      table.days.saveDay(signDay(DAY, [{ pair: 'ETH-USD', round: RANGE.from, ids: [id] }]), RANGE),
   }
 }
 

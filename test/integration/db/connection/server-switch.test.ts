@@ -91,7 +91,7 @@ describe('when the address moves to another server and the old one stays up', ()
 
     proxy.switchTo(green.url)
     await clock.advance(2 * MAX_CONNECTION_AGE_MS)
-    await table.listRecordIds()
+    await table.days.listRecordIds()
     await table.readProposals(ALL_ROUNDS)
     await table.reportFinality(undefined)
     assert.equal(onServerChanged.mock.callCount(), 0)

@@ -221,7 +221,7 @@ describe('daily prices', () => {
       const { pair, round } = attestation.statement
       const day = getDayOfRound(round, SETTINGS)
       const rounds = { from: getFirstRoundOfDay(day, SETTINGS), before: getFirstRoundOfDay(day + 1, SETTINGS) }
-      await openPriceTable(database).saveDay(signDay(day, [{ pair, round, ids: [attestation.id] }]), rounds)
+      await openPriceTable(database).days.saveDay(signDay(day, [{ pair, round, ids: [attestation.id] }]), rounds)
     }
     const { role, url } = await database.createRole()
     await database.query(

@@ -30,8 +30,8 @@ for (const encoding of ['LATIN1', 'SQL_ASCII']) {
     const day = (OBSERVED_AT / 86_400_000) as DayNumber
     const settings = { network: 'test-network', intervalMs: INTERVAL_MS }
     const rounds = { from: getFirstRoundOfDay(day, settings), before: getFirstRoundOfDay(day + 1, settings) }
-    await table.saveDay(signDay(day, [{ pair: 'ETH-USD', round: rounds.from, ids: [row.attestation.id] }]), rounds)
-    assert.equal((await table.readSignedDays()).length, 1)
+    await table.days.saveDay(signDay(day, [{ pair: 'ETH-USD', round: rounds.from, ids: [row.attestation.id] }]), rounds)
+    assert.equal((await table.days.readSignedDays()).length, 1)
     assert.equal((await table.readContents(rounds)).committed.size, 1)
 
     const version = firstVersion([
@@ -39,7 +39,7 @@ for (const encoding of ['LATIN1', 'SQL_ASCII']) {
       [bob, '東京 100% 🗼'],
       [carol, '%41+b'],
     ])
-    await table.saveVersions([version])
+    await table.versions.saveVersions([version])
     const expected = [toSignedVersionJson(version)]
     assert.deepEqual(await openPriceReader(database).listVersions(), expected)
     assert.deepEqual(await withRowReader(database.url, (reader) => reader.readVersions(version.id)), expected)

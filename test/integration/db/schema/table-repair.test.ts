@@ -120,7 +120,7 @@ describe('dropped constraints, indexes and defaults', { skip }, () => {
         const day = signDay((OBSERVED_AT / DAY_MS) as DayNumber, [
           { pair: statement.pair, round: statement.round, ids: [id] },
         ])
-        await table.saveDay(day, { from: statement.round, before: round(statement.round + 1) })
+        await table.days.saveDay(day, { from: statement.round, before: round(statement.round + 1) })
       }
 
       const run = await createShell(t, database)

@@ -89,7 +89,7 @@ async function save(table: PostgresPriceTable, day: StoredDay): Promise<void> {
     from: getFirstRoundOfDay(record.day, SETTINGS),
     before: getFirstRoundOfDay(record.day + 1, SETTINGS),
   }
-  await table.saveDay(day, rounds)
+  await table.days.saveDay(day, rounds)
 }
 
 /** Changes the table as its owner can. */

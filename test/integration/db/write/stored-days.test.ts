@@ -9,7 +9,7 @@ const createRow = (pair: string, time: string) => priceRow({ pair, observedAt: D
 it('lists each day on which any pair of the network has a price', async (t) => {
   const database = await createTestDatabase(t)
   const table = openPriceTable(database)
-  assert.deepEqual(await table.listStoredDays(), [])
+  assert.deepEqual(await table.days.listStoredDays(), [])
 
   await table.write([
     createRow('BTC-USD', '2025-01-05T12:00:00Z'),
@@ -19,5 +19,5 @@ it('lists each day on which any pair of the network has a price', async (t) => {
     createRow('ETH-USD', '2025-01-05T00:00:00Z'),
   ])
   await openPriceTable(database, { network: 'other' }).write([priceRow({ network: 'other', observedAt: 0 })])
-  assert.deepEqual((await table.listStoredDays()).toSorted(), ['2025-01-01', '2025-01-02', '2025-01-05'])
+  assert.deepEqual((await table.days.listStoredDays()).toSorted(), ['2025-01-01', '2025-01-02', '2025-01-05'])
 })

@@ -82,7 +82,7 @@ describe("a stranger's stored version", () => {
     const table = openPriceTable(database)
     const forged = firstVersion([[newcomer, 'oslo']], { minimum: 1, number: 2 })
     await table.write([priceRow({}, [alice, bob, carol])])
-    await table.saveVersions([FIRST, forged])
+    await table.versions.saveVersions([FIRST, forged])
     const options = { directory: await temporaryDirectory(t), env: { GP_DATABASEURL: database.url } }
 
     const receipt = await runCli(['prove', 'latest', '--html'], options)

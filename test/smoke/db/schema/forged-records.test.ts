@@ -38,7 +38,7 @@ async function openDatabase(t: TestContext) {
   async function storeGenuineRecord(): Promise<void> {
     const day = getDayOfRound(FIRST_ROUND, { network: 'test-network', intervalMs: INTERVAL_MS })
     const signedDay = signDay(day, [{ pair: 'ETH-USD', round: FIRST_ROUND, ids: [GENUINE.attestation.id] }])
-    await table.saveDay(signedDay, { from: FIRST_ROUND, before: END_ROUND })
+    await table.days.saveDay(signedDay, { from: FIRST_ROUND, before: END_ROUND })
   }
 
   async function listShownIds(): Promise<readonly string[]> {

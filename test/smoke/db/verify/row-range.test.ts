@@ -35,7 +35,7 @@ async function createAudit(t: TestContext, { isSigned = false } = {}) {
       return { pair: 'ETH-USD', round: round(FIRST_ROUND + index), ids: rows.map(({ attestation }) => attestation.id) }
     })
     const day = getDayOfRound(round(FIRST_ROUND), { network: 'test-network', intervalMs: INTERVAL_MS })
-    await table.saveDay(signDay(day, contents), { from: round(FIRST_ROUND), before: round(FIRST_ROUND + 144) })
+    await table.days.saveDay(signDay(day, contents), { from: round(FIRST_ROUND), before: round(FIRST_ROUND + 144) })
   }
   await database.query('ALTER TABLE prices DISABLE TRIGGER prices_append_only; CREATE TABLE original AS TABLE prices')
   const directory = await temporaryDirectory(t)

@@ -53,7 +53,7 @@ async function openNetwork(t: TestContext, firstKeys: readonly TestSigner[], quo
       const { settings } = network.getNode(alice)
       const day = getDayOfRound(round(roundOfDay), settings)
       const record = signDay(day, [{ pair: 'ETH-USD', round: round(roundOfDay), ids: [] }], { signers: [signer] })
-      return network.getTable().saveDay(record, getDayRounds(day, settings))
+      return network.getTable().days.saveDay(record, getDayRounds(day, settings))
     },
   }
 }

@@ -70,7 +70,7 @@ async function start(t: TestContext) {
         history: history.filter((signedDay) => signedDay.record.day < day - 8),
       })
       history.push(record)
-      await table.saveDay(record, {
+      await table.days.saveDay(record, {
         from: getFirstRoundOfDay(day, SETTINGS),
         before: getFirstRoundOfDay(day + 1, SETTINGS),
       })
