@@ -1,6 +1,7 @@
 import type * as Api from './client.d.ts'
-import type { NodeResult } from './node-result.ts'
+import { type NodeResult, groupByRound } from './node-result.ts'
 import { PriceError, toPriceError } from './price-error.ts'
+import { computeMaxPages } from './price-pages.ts'
 import { queryNodes } from './query-nodes.ts'
 import { computeRoundPrices } from './round-prices.ts'
 import { type Settings, parseSettings } from './settings.ts'
@@ -34,5 +35,7 @@ export async function queryNewestRounds(settings: Settings): Promise<readonly No
 
   // Either some nodes are ahead and only returned a later round, or all statements of the settled round are disputed.
   // Fetching from the round before it solves both cases.
-  return queryNodes(settings, { firstRound: settledRound - 1 })
+  const firstRound = settledRound - 1
+  const [newestRound = settledRound] = groupByRound(results).at(-1) ?? []
+  return queryNodes(settings, { firstRound, maxPages: computeMaxPages(newestRound + 1 - firstRound) })
 }

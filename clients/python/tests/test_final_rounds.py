@@ -11,10 +11,14 @@ from itertools import islice
 from typing import Any
 from unittest.mock import patch
 
-from gossip_price import NodeProblem, Price, _final_round_checker, _price_pages, _watch_prices, watch_prices
+from eth_keys.main import KeyAPI
+
+from gossip_price import NodeProblem, Price, PriceError, _final_round_checker, _price_pages, _watch_prices, watch_prices
 from gossip_price._errors import NodeError
 from gossip_price._old_round_events import OldRoundEvents
-from test_past import FIRST, LAST, OPTIONS, ROUNDS, ROWS, Nodes
+from gossip_price._query_nodes import query_nodes
+from gossip_price._settings import parse_settings
+from test_past import FIRST, LAST, OPTIONS, ROUNDS, ROWS, Nodes, create_row
 
 
 class FinalRoundsTest(unittest.TestCase):
@@ -67,10 +71,38 @@ class FinalRoundsTest(unittest.TestCase):
     def test_reports_and_retries_a_failed_list(self) -> None:
         problems: list[NodeProblem] = []
         prices = self.watch_with_hole(on_problem=problems.append)
-        self.nodes.responds["honest"] = lambda number: number != 1
+        next_request = self.nodes.requests["honest"]
+        self.nodes.responds["honest"] = lambda number: number != next_request
         self.cursors["honest"] = LAST
         self.assert_fills_hole(prices)
         self.assertEqual([problem.code for problem in problems], ["unreachable"])
+
+    def test_retries_a_failed_reread(self) -> None:
+        prices = self.watch_with_hole(on_problem=lambda problem: None)
+        failures = [PriceError("unreachable", "unavailable", [])]
+
+        def fail_first_reread(settings: Any, query: Any, **callbacks: Any) -> Any:
+            if query.end_ms is not None and failures:
+                raise failures.pop()
+            return query_nodes(settings, query, **callbacks)
+
+        with patch.object(_watch_prices, "query_nodes", fail_first_reread):
+            self.cursors["honest"] = LAST
+            self.assertEqual(next(prices).round, FIRST)
+        self.assertEqual(failures, [])
+
+    def test_checks_a_round_again_after_a_poll_has_changed_its_price(self) -> None:
+        options = OPTIONS | {"nodes": [self.nodes.add("node", ROWS[:1])], "after_round": 0, "max_age": 86_400}
+        watcher = _watch_prices._PriceWatcher(parse_settings("ETH-USD", options))
+        prices: Any = watcher.watch()
+        self.addCleanup(prices.close)
+        next(prices)
+        (checker,) = watcher._checkers
+        checker.first_unchecked_round = LAST
+
+        self.nodes.rows["node"] = ROWS[:2]
+        watcher._on_round(checker.node, LAST - 1)
+        self.assertEqual((next(prices).round, checker.first_unchecked_round), (LAST - 1, LAST - 1))
 
     def test_warns_if_no_node_can_be_checked(self) -> None:
         def recover(message: Any, category: Any, filename: str, *arguments: Any) -> None:
@@ -83,6 +115,31 @@ class FinalRoundsTest(unittest.TestCase):
             warnings.simplefilter("ignore")
             warnings.simplefilter("always", RuntimeWarning)
             self.assert_fills_hole(prices)
+
+    def test_checks_again_if_the_cursor_has_moved_back(self) -> None:
+        problems: list[NodeProblem] = []
+        prices = self.watch_with_hole(on_problem=problems.append)
+        cursors = iter([LAST, 0])
+        with patch.object(_final_round_checker, "request_json", lambda *_: {"firstOpenRound": next(cursors, LAST)}):
+            self.assert_fills_hole(prices)
+        self.assertEqual([problem.code for problem in problems], ["unreachable"])
+
+    def test_stops_checking_when_the_loop_ends(self) -> None:
+        threads_before = set(threading.enumerate())
+        prices: Any = self.watch_with_hole()
+        prices.close()
+        for thread in set(threading.enumerate()) - threads_before:
+            thread.join(10)
+            self.assertFalse(thread.is_alive())
+
+    def test_pages_without_end_do_not_block_the_first_price(self) -> None:
+        untrusted_row = create_row(LAST, KeyAPI.PrivateKey(bytes([1] * 32)))
+        nodes = [self.nodes.add("honest"), self.nodes.add("endless", [untrusted_row] * 500)]
+        with patch.multiple(_price_pages, _MAX_PAGE_SIZE=5, _MAX_ROWS_PER_ROUND=1):
+            prices: Any = watch_prices("ETH-USD", nodes=nodes, after_round=LAST - 1, max_age=86_400, **OPTIONS)
+            self.addCleanup(prices.close)
+            self.assertEqual(next(prices).round, LAST)
+        self.assertLess(self.nodes.requests["endless"], 50)
 
     def test_delays_only_the_node_that_keeps_announcing_old_rounds(self) -> None:
         events = OldRoundEvents()

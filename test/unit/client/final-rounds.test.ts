@@ -84,10 +84,13 @@ async function watch(t: TestContext, { timeline, seconds = 100, options, interce
 const unavailable = (): Response => new Response(null, { status: 503 })
 
 function serveEndlessPages({ hostname, searchParams }: URL): Response | undefined {
-  if (hostname !== 'b' || !searchParams.has('to')) return undefined
+  return hostname === 'b' && searchParams.has('to') ? createEndlessPage(UNTRUSTED_ROW) : undefined
+}
+
+function createEndlessPage(row: Attestation): Response {
   // The client drops rows that are too old, but only the last row can end the list.
   const oldRows = Array.from({ length: 250 }, () => ({ round: -1 }))
-  return Response.json({ prices: [...oldRows, toPriceJson(UNTRUSTED_ROW)], next: 'more' })
+  return Response.json({ prices: [toPriceJson(UNTRUSTED_ROW), ...oldRows, toPriceJson(row)], next: 'more' })
 }
 
 describe('when rounds become final, watchPrices', () => {
@@ -167,6 +170,15 @@ describe('when rounds become final, watchPrices', () => {
     assert.deepEqual([problems, rereadHosts], [[], []])
   })
 
+  for (const status of [200, 401, 403, 404]) {
+    it(`reports nothing if a proxy answers for the cursor with a web page and HTTP ${status}`, async (t) => {
+      const page = new Response('<html>', { status })
+      const intercept = (url: URL) => (url.pathname.endsWith('finality') ? page.clone() : undefined)
+      const { latestPrices, problems } = await watch(t, { timeline: { 0: { a: COMPLETE } }, seconds: 20, intercept })
+      assert.deepEqual([latestPrices, problems], [ALL_PRICES, []])
+    })
+  }
+
   it('warns once without onProblem if no node can be checked', async (t) => {
     const warn = t.mock.method(console, 'warn', () => undefined)
     const timeline = { 0: { a: { ...COMPLETE, firstOpenRound: 'fails' as const } } }
@@ -184,6 +196,36 @@ it('watchPrices delays the events of a node that keeps announcing an old round',
   }
   await watch(t, { timeline: { 0: { a: { rows: NEWEST_ROWS } } }, seconds: 25, intercept })
   assert.equal(longPollTimes.length, 1)
+})
+
+describe("pages without end don't block the first price of watchPrices", () => {
+  const PAGE_LIMIT = 100
+  const behind: SimulatedNode = { rows: OLDER_ROWS }
+  const cases = [
+    { name: 'without afterRound', afterRound: undefined, a: COMPLETE },
+    { name: 'with afterRound', afterRound: NEWEST - 1, a: COMPLETE },
+    { name: 'if their node is ahead', afterRound: undefined, a: behind },
+    {
+      name: 'if the other nodes are down at first',
+      afterRound: NEWEST - 1,
+      a: { ...COMPLETE, fails: () => Date.now() < OBSERVED_AT + 1_000 },
+    },
+  ]
+  for (const { name, afterRound, a } of cases) {
+    it(name, async (t) => {
+      let pages = 0
+      function intercept({ hostname, pathname, searchParams }: URL): Response | undefined {
+        if (hostname !== 'b' || pathname !== '/v1/prices') return undefined
+        if (++pages >= PAGE_LIMIT) return unavailable()
+        const isAhead = a === behind && !searchParams.has('cursor')
+        return createEndlessPage(isAhead ? (NEWEST_ROWS[0] ?? assert.fail()) : UNTRUSTED_ROW)
+      }
+      const timeline = { 0: { a, b: COMPLETE, c: a } }
+      const { yielded } = await watch(t, { timeline, seconds: 10, options: { afterRound }, intercept })
+      assert.ok(pages < PAGE_LIMIT)
+      assert.equal(yielded[0]?.[1], '2')
+    })
+  }
 })
 
 it('YieldedPrices forgets the oldest rounds, even if they have arrived last', () => {
