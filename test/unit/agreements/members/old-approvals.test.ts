@@ -15,6 +15,7 @@ import {
   getVersionSettings,
 } from '../../../../src/protocol/members/network-version.ts'
 import { toStatusSettings } from '../../../../src/protocol/network.ts'
+import { AttackedDrivers, FIRST, REMOVAL, approveAsDave } from '../../../helpers/agreements/members/attacked-drivers.ts'
 import { createApproval, firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import {
   type TestSigner,
@@ -95,6 +96,16 @@ describe("an operator's new approval", () => {
     const limit = getNumberLimit(start().next, NOW_MS)
     const getNumberAfter = (number: number) => approveLocally(start(remember(approveAs([alice], { number })))).number
     assert.deepEqual([50, limit + 30, Number.MAX_SAFE_INTEGER].map(getNumberAfter), [51, limit + 1, 1])
+  })
+})
+
+describe('a node that stops', () => {
+  it('saves the numbers that it has only just heard', async () => {
+    const network = new AttackedDrivers()
+    const approvals = [approveAsDave(createApproval(dave, { parent: FIRST, change: REMOVAL, number: 7 }).approval)]
+    await network.send(bob, { changes: [REMOVAL], approvals })
+    await network.getDriver(bob).stop()
+    assert.deepEqual(network.getDisk(bob).decisions.seenNumbers, { [dave.address]: 7 })
   })
 })
 
