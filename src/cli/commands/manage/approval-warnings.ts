@@ -1,5 +1,6 @@
 import {
   describeEarlierApprovals,
+  describeFormerApprovals,
   formatMemberNames,
   getRetiredKeyWarnings,
 } from '../../../agreements/members/blocked-changes.ts'
@@ -21,6 +22,7 @@ export function getApprovalWarnings(membership: Membership, change: NetworkChang
     ...getOutageWarnings(membership, change),
     ...getRecordSizeWarnings(membership, change),
     ...describeEarlierApprovals(membership, getChangeId(change)),
+    ...describeFormerApprovals(membership, getChangeId(change)),
     ...getRetiredKeyWarnings(membership, change),
     ...getOlderReleaseWarnings(membership, change),
     ...getMissingStatusWarnings(membership),
