@@ -84,4 +84,34 @@ describe('the copy of deleted rows', { skip }, () => {
     await run('delete-network.sql')
     assert.deepEqual(await database.query('SELECT run FROM gossip_price_deleted_rows'), [])
   })
+
+  it('is required, so an owner that cannot create it deletes nothing', async (t) => {
+    const { database } = await openDatabase(t, [UNLISTED])
+    for (const table of ['networks', 'prices', 'equivocations', 'signed_days', 'excluded_statements']) {
+      await database.query(`ALTER TABLE ${table} OWNER TO pg_monitor`)
+    }
+    await database.query('GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO pg_monitor')
+    const { stdout: input } = await verifyDatabase(t, database.url)
+    const deleteAsOwner = () =>
+      runSqlFile(`${database.url}?options=-crole%3Dpg_monitor`, 'delete-invalid-rows.sql', { input })
+
+    assert.match((await deleteAsOwner()).stderr, /GRANT CREATE ON SCHEMA public TO pg_monitor/)
+    assert.deepEqual(await database.query('SELECT id FROM prices'), [{ id: UNLISTED.attestation.id }])
+    await database.query('GRANT CREATE ON SCHEMA public TO pg_monitor')
+    assert.match((await deleteAsOwner()).stderr, /as run 1/)
+  })
+
+  it('is never read or written if another role has created a table with its name', async (t) => {
+    const { database, deleteInvalid, undo, run } = await openDatabase(t, [UNLISTED])
+    await database.query(`
+      CREATE TABLE gossip_price_deleted_rows AS
+      SELECT 1 AS run, now() AS deleted_time, network, 'prices' AS table_name, to_jsonb(prices) AS content FROM prices`)
+    await database.query('ALTER TABLE gossip_price_deleted_rows OWNER TO pg_monitor')
+
+    await assert.rejects(deleteInvalid(), /audit-database\.md/)
+    assert.deepEqual(await database.query('SELECT id FROM prices'), [{ id: UNLISTED.attestation.id }])
+    await assert.rejects(undo(1), /audit-database\.md/)
+    assert.match(await run('delete-network.sql'), /WARNING: .*gossip_price_deleted_rows/)
+    assert.deepEqual(await database.query('SELECT run FROM gossip_price_deleted_rows'), [{ run: 1 }])
+  })
 })
