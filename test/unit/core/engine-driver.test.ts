@@ -356,7 +356,7 @@ describe('equivocation', () => {
     assert.equal(errors.length, 2)
     assert.match(
       errors[0] ?? '',
-      new RegExp(`${bob.address} .*ETH-USD.* \\d+, 3021\\.45\\d and 3021\\.45\\d; .* gossip-price evidence list\\. `),
+      new RegExp(`${bob.address} .*ETH-USD.* \\d+, 3021\\.45\\d and 3021\\.45\\d; .* gossip-price evidence list`),
     )
     assert.match(errors[1] ?? '', new RegExp(`${carol.address} .*ETH-USD`))
     assert.deepEqual(
