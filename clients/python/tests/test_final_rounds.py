@@ -30,7 +30,7 @@ class FinalRoundsTest(unittest.TestCase):
             (_final_round_checker, "_MAX_REREAD_ROUNDS", 15),
             (_final_round_checker, "request_json", self.request_cursor),
             # A check then needs several steps.
-            (_final_round_checker, "compute_max_pages", lambda rounds: 2),
+            (_final_round_checker, "_PAGES_PER_STEP", 2),
             (_price_pages, "_INITIAL_PAGE_SIZE", 5),
             (_watch_prices, "follow_rounds", lambda *arguments: None),
         ):
@@ -135,7 +135,7 @@ class FinalRoundsTest(unittest.TestCase):
     def test_pages_without_end_do_not_block_the_first_price(self) -> None:
         untrusted_row = create_row(LAST, KeyAPI.PrivateKey(bytes([1] * 32)))
         nodes = [self.nodes.add("honest"), self.nodes.add("endless", [untrusted_row] * 500)]
-        with patch.multiple(_price_pages, _MAX_PAGE_SIZE=5, _MAX_ROWS_PER_ROUND=1):
+        with patch.multiple(_price_pages, _MAX_PAGE_SIZE=5):
             prices: Any = watch_prices("ETH-USD", nodes=nodes, after_round=LAST - 1, max_age=86_400, **OPTIONS)
             self.addCleanup(prices.close)
             self.assertEqual(next(prices).round, LAST)

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { NodeProblem, PriceOptions } from '../../../src/client/client.d.ts'
 import { watchPrices } from '../../../src/client/index.ts'
+import { computeMaxPages } from '../../../src/client/price-pages.ts'
 import { MIN_REMEMBERED_ROUNDS, YieldedPrices } from '../../../src/client/yielded-prices.ts'
 import { type Attestation, getRoundAt } from '../../../src/protocol/statement.ts'
 import { type SimulatedNode, simulateNodes, toPriceJson } from '../../helpers/client/simulated-nodes.ts'
@@ -226,6 +227,10 @@ describe("pages without end don't block the first price of watchPrices", () => {
       assert.equal(yielded[0]?.[1], '2')
     })
   }
+})
+
+it('the page limit lets a slow node send a long range at one round per page', () => {
+  assert.ok(computeMaxPages(2_000) > 2_000)
 })
 
 it('YieldedPrices forgets the oldest rounds, even if they have arrived last', () => {
