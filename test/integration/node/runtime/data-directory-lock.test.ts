@@ -26,7 +26,7 @@ describe('the data directory of a node', () => {
 
     const signer = await runCli(['node'], { directory, env: { ...ENV, ...http } })
     assert.equal(signer.exitCode, 78)
-    assert.match(signer.stderr, /GP_DATADIR="shared": .*another node .* set GP_DATADIR/)
+    assert.match(signer.stderr, /GP_DATADIR="shared": .*another node .* signing key/)
     const key = await runCli(['keys', 'new'], { directory, env: ENV })
     assert.equal(key.exitCode, 0, key.stderr)
 
