@@ -5,3 +5,6 @@ export const UNLISTED_KEY_SECTION = '"If a key is unlisted" in docs/setting-chan
 export const MERGE_BACKUP_SECTION = '"Merge a backup" in docs/database-backups.md'
 export const CLONED_NODE_SECTION = '"If a node was cloned" in docs/data-directory.md'
 export const INVALID_ROWS_SECTION = '"Delete invalid rows" in docs/audit-database.md'
+
+/** Add this sentence to every message that suggests a value for GP_SIGNERS. */
+export const WHERE_TO_EDIT = 'With npm start, Compose or Helm, see "Where to edit the list" in docs/setting-changes.md'

@@ -10,9 +10,6 @@ import {
 } from '../../protocol/signer-set.ts'
 import type { Round } from '../../protocol/statement.ts'
 
-/** Accompanies every suggested list. */
-export const WHERE_TO_EDIT = 'With npm start, Compose or Helm, see "Where to edit the list" in docs/setting-changes.md'
-
 export function formatSignersVariable({ entries }: SignerSet): string {
   return `GP_SIGNERS=${entries.map(formatSignerEntry).join(',')}`
 }
