@@ -1,5 +1,5 @@
-// Chooses the numbers of this node's attempts, and remembers those of other members. Approvals never expire, so their
-// numbers are all that keeps old ones from adding up to a change.
+// Numbers this node's attempts, and tracks the highest attempt that each member has approved. Approvals never expire, so
+// only the attempt number prevents an old approval from being counted together with new ones.
 
 import type { SeenNumbers } from './attempt-pool.ts'
 import { TURN_MS, getNumberLimit } from './leader-turns.ts'
@@ -10,7 +10,7 @@ const PLAUSIBLE_LEAD_MS = 10 * TURN_MS
 
 interface AttemptReason {
   readonly isRetry: boolean
-  /** Whether the operator has approved another change than the one in this node's last approval. */
+  /** Whether the operator's change differs from the one that this node last approved. */
   readonly isNewApproval: boolean
 }
 
@@ -34,8 +34,9 @@ export function getNewAttemptNumber(state: LocalState, nowMs: number, reason: At
 }
 
 /**
- * An honest member can be led slightly above the limit, which must not hide its earlier attempts. Much higher numbers
- * are ignored, or a node whose clock is ahead would promise a number that the others can't reach.
+ * Numbers slightly above the limit count, because a leader can get an honest member to approve one, and ignoring it would
+ * hide that member's earlier attempts. Much higher numbers are ignored, or a node whose clock is ahead would promise a
+ * number that the others can't reach.
  */
 function getHighestPlausibleNumber({ pool, decisions }: LocalState, nowMs: number): number {
   const plausibleLimit = getNumberLimit(pool.next, nowMs + PLAUSIBLE_LEAD_MS)

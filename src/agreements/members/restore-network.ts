@@ -9,7 +9,7 @@ import { type LocalDecisions, NO_DECISIONS, withoutApprovals } from './local-dec
 import { type SavedNetwork, isStaticallyConfigured, readNetwork, writeNetwork } from './saved-network.ts'
 
 /**
- * Gives each stopped node its network.json back, unless it still has one.
+ * Restores each stopped node's network.json, unless the node still has one.
  *
  * @param backupDirectory - contains a folder for each signer, with the same name as that signer's data directory
  * @throws {ConfigError} if a file is corrupt. All files of the backup are checked before any is restored.

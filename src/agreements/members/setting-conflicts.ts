@@ -33,5 +33,5 @@ export function describeSettingConflict(next: NextVersion, statuses: SignerStatu
   const groups = Array.from(signersByDifference, ([difference, signers]) => {
     return `${formatList(signers.map((signer) => shortenId(signer)))} (${difference})`
   })
-  return `this node's variables differ from those reported by ${groups.join(', and by ')}`
+  return `this node's variables differ from the values reported by ${groups.join(', and by ')}`
 }

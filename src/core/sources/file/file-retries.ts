@@ -49,7 +49,7 @@ export class FileRetries implements SourceRetries {
   readonly #runningPairs = new Set<string>()
   /** Aborts the retries when the last caller leaves. */
   #cancellation = new AbortController()
-  /** All pairs whose sources disagree are repeated at the same time, so that they share their requests. */
+  /** All pairs whose sources disagree are retried at the same time, so that they share their requests. */
   #retryAtMs = Number.NEGATIVE_INFINITY
 
   constructor(components: RetryComponents, intervalMs: number) {

@@ -10,8 +10,8 @@ interface LocalSigner {
 }
 
 const ADVICE =
-  'If that is intended, stop this node, and keep its GP_DATADIR, which may contain its prices. Otherwise, compare ' +
-  'its signers with those of the other nodes'
+  'If that is intended, stop this node, and keep its GP_DATADIR, which may contain its prices. Otherwise, check ' +
+  'that all nodes have the same list of signers'
 
 /**
  * Explains that this node's key is no longer a signer. Returns undefined for a current or future signer, and for an observer that
