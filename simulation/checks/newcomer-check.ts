@@ -62,7 +62,15 @@ function createNewcomerValidator(
   if (label === 'status') {
     const directory = new NodeDirectory({ clock }, { open: false })
     const { counters } = noopMetrics
-    return new StatusReceiver({ counters, logger: SILENT_LOGGER, clock, settings, directory, verifier })
+    return new StatusReceiver({
+      counters,
+      logger: SILENT_LOGGER,
+      clock,
+      settings,
+      directory,
+      verifier,
+      readClock: undefined,
+    })
   }
 
   const pool = new StatementPool(createEngineSettings(settings))

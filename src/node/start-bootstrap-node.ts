@@ -18,7 +18,7 @@ export async function startBootstrapNode(initialContext: NodeContext): Promise<R
   const { peers, directory, topics } = network
   const { peerList, addresses } = peers
 
-  const receiver = new StatusReceiver({ clock, counters, logger, settings, verifier, directory })
+  const receiver = new StatusReceiver({ clock, counters, logger, settings, verifier, directory, readClock: undefined })
   const inbox = network.createInbox('status', receiver)
   shutdown.add('status topic', () => inbox.stop())
 

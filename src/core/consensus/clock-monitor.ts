@@ -24,7 +24,7 @@ interface ClockMonitorOptions {
   /** How long a signer's samples remain valid after its latest status. */
   readonly lifetimeMs: () => number
   /** Asks a peer for its wall clock, without using gossip. Resolves with undefined if the peer doesn't report it. */
-  readonly readClock?: ((peerId: string) => Promise<number | undefined>) | undefined
+  readonly readClock: ((peerId: string) => Promise<number | undefined>) | undefined
 }
 
 export interface ClockOffset {

@@ -32,8 +32,8 @@ interface StatusReceiverComponents extends Pick<Components, 'clock' | 'counters'
   readonly verifier: SignatureVerifier
   /** The identity of this node. Undefined if it has no signing key. */
   readonly own?: LocalIdentity | undefined
-  /** Asks a peer for its wall clock. See {@link ClockMonitor}. */
-  readonly readClock?: ((peerId: string) => Promise<number | undefined>) | undefined
+  /** Asks a peer for its wall clock (see {@link ClockMonitor}). Only a node that signs nothing may pass undefined. */
+  readonly readClock: ((peerId: string) => Promise<number | undefined>) | undefined
 }
 
 export type ReceivedStatus = Extract<NodeActivity, { readonly kind: 'status' }>

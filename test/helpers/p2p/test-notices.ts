@@ -15,6 +15,7 @@ import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { FIRST_REPORT, createNoticeSigner } from './signed-notices.ts'
 import { silentTopic } from '../core/silent-topic.ts'
 import { OBSERVED_AT, type TestSigner, alice, statement, testSigner } from '../protocol/statements.ts'
+import { NO_CLOCK_REQUESTS } from '../no-guards.ts'
 
 const curve = createKeyedHashCurve()
 
@@ -100,6 +101,7 @@ export function createTestNotices(): TestNotices {
   }
   const components = { scores, incompatiblePeers: { recordValidation: () => undefined }, clock, counters, logger }
   const receiver = new StatusReceiver({
+    ...NO_CLOCK_REQUESTS,
     clock,
     counters,
     logger,

@@ -10,6 +10,7 @@ import { seededRandom } from '../../../helpers/seeded-random.ts'
 import { alice, testSigners } from '../../../helpers/protocol/statements.ts'
 import { signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
+import { NO_CLOCK_REQUESTS } from '../../../helpers/no-guards.ts'
 
 const MINUTE_MS = 60_000
 const DAY_MS = 86_400_000
@@ -32,6 +33,7 @@ function createNetwork(size: number, { localAheadMs = 0 } = {}) {
     {
       localSigner: addresses[0],
       settings: createFixedSettings({ ...SETTINGS, signers, minimumSigners: Math.floor((2 * size) / 3) + 1 }),
+      ...NO_CLOCK_REQUESTS,
       lifetimeMs: () => 3 * intervalMs,
     },
   )

@@ -7,6 +7,7 @@ import { signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { alice, bob } from '../../../helpers/protocol/statements.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
+import { NO_CLOCK_REQUESTS } from '../../../helpers/no-guards.ts'
 
 /** Creates a monitor whose offset is set with `setOffset`. An undefined offset means that too few signers are known. */
 function createMonitor() {
@@ -14,7 +15,12 @@ function createMonitor() {
   const logger = new RecordingLogger()
   const counters = new RecordingCounters()
   const measured: { offset: ClockOffset | undefined; isNewest: boolean } = { offset: undefined, isNewest: true }
-  const options = { localSigner: bob.address, settings: createFixedSettings(SETTINGS), lifetimeMs: () => 45_000 }
+  const options = {
+    localSigner: bob.address,
+    settings: createFixedSettings(SETTINGS),
+    ...NO_CLOCK_REQUESTS,
+    lifetimeMs: () => 45_000,
+  }
   const monitor = new ClockMonitor({ clock, counters, logger }, options)
   monitor.recordStatus = () => measured.isNewest
   monitor.getOffset = () => measured.offset

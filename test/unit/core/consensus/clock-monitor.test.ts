@@ -9,6 +9,7 @@ import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.t
 import { signStatus } from '../../../helpers/p2p/test-notices.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { OBSERVED_AT, type TestSigner, testSigners } from '../../../helpers/protocol/statements.ts'
+import { NO_CLOCK_REQUESTS } from '../../../helpers/no-guards.ts'
 
 const [localSigner, ...others] = testSigners(10) as [TestSigner, ...TestSigner[]]
 const LIFETIME_MS = 45_000
@@ -32,6 +33,7 @@ function createOffset({ signers = 5, minimumSigners = 3, open = false }: Options
     {
       localSigner: localSigner.address,
       settings: createFixedSettings({ ...SETTINGS, minimumSigners, signers: open ? ANYONE : createSignerSet(entries) }),
+      ...NO_CLOCK_REQUESTS,
       lifetimeMs: () => LIFETIME_MS,
     },
   )

@@ -8,6 +8,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { alice, testSigners } from '../../../helpers/protocol/statements.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
+import { NO_CLOCK_REQUESTS } from '../../../helpers/no-guards.ts'
 
 const ROUND_TRIP_MS = 100
 const AGREES = { behindMs: 0, delayMs: ROUND_TRIP_MS }
@@ -24,7 +25,7 @@ async function check(...peers: readonly (typeof AGREES)[]): Promise<{ waitedMs: 
   const identity = { settings: createFixedSettings({ ...SETTINGS, signers }), localSigner: alice.address }
   const clockMonitor = new ClockMonitor(
     { clock, logger, counters: new RecordingCounters() },
-    { ...identity, lifetimeMs: () => 45_000 },
+    { ...identity, ...NO_CLOCK_REQUESTS, lifetimeMs: () => 45_000 },
   )
   const checked = checkClockAtStartup(
     {

@@ -9,6 +9,7 @@ import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, bob, carol, dave, statement, testSigner } from '../../../helpers/protocol/statements.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
+import { NO_CLOCK_REQUESTS } from '../../../helpers/no-guards.ts'
 
 const SAMPLE_LIFETIME_MS = 45_000
 
@@ -24,7 +25,7 @@ function createHold(overrides: Partial<NetworkSettings> = {}, signers = [alice, 
   const localSigner = alice.address
   const clockMonitor = new ClockMonitor(
     { clock, counters: new RecordingCounters(), logger: new RecordingLogger() },
-    { localSigner, settings, lifetimeMs: () => SAMPLE_LIFETIME_MS },
+    { localSigner, settings, ...NO_CLOCK_REQUESTS, lifetimeMs: () => SAMPLE_LIFETIME_MS },
   )
   const state = { peers: 0, onlineKeys: [] as Address[], proposals: [] as PriceStatement[], needsFirstSync: false }
   const hold = new ProposalHold({

@@ -30,6 +30,7 @@ import {
   dave,
   testSigner,
 } from '../../../helpers/protocol/statements.ts'
+import { NO_CLOCK_REQUESTS } from '../../../helpers/no-guards.ts'
 
 /** The status receiver and the view of a bootstrap node; if `signers` is empty, its signer set is unknown. */
 function createReceiver(signers: readonly TestSigner[]) {
@@ -53,6 +54,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     reachesAllPeers: () => false,
   }
   const receiver = new StatusReceiver({
+    ...NO_CLOCK_REQUESTS,
     clock,
     counters,
     logger,

@@ -17,6 +17,7 @@ import {
   signStatus,
 } from '../../../helpers/p2p/test-notices.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
+import { NO_CLOCK_REQUESTS } from '../../../helpers/no-guards.ts'
 
 function withQuietPeriod(quietPeriodMs: number, signer: typeof alice, status: Partial<NodeStatus> = {}): Uint8Array {
   return encodeStatusMessage(signStatus(signer, { ...status, constants: { ...SETTINGS, quietPeriodMs } }))
@@ -73,6 +74,7 @@ describe('StatusReceiver', () => {
     const now = getRoundAt(OBSERVED_AT, INTERVAL_MS)
     const rounds = new Map([alice, bob, carol, dave].map(({ address }, index) => [address, now + index - 1]))
     const validator = new StatusReceiver({
+      ...NO_CLOCK_REQUESTS,
       directory: new NodeDirectory({ clock }, { open: false }),
       verifier: new SignatureVerifier({ curve, yieldToEventLoop: () => Promise.resolve() }),
       clock,
