@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { canBypassSigners } from '../../../../src/agreements/members/blocked-changes.ts'
 import { TURN_MS, getNumberLimit } from '../../../../src/agreements/members/leader-turns.ts'
 import { NO_DECISIONS, withoutApprovals } from '../../../../src/agreements/members/local-decisions.ts'
 import { getPendingChanges } from '../../../../src/agreements/members/membership.ts'
@@ -121,13 +122,26 @@ describe('a leader', () => {
     agreement.retry(laterMs)
     assert.equal(signNext(agreement, laterMs)?.number, number + 1)
   })
+
+  it('creates no version for an attempt from before a restart, whose age it cannot know', () => {
+    const before = start()
+    const { number, leader } = approveLocally(before)
+    const agreement = start(before.decisions)
+    assert.equal(signNext(agreement)?.number, number)
+    receive(agreement, approveAs([alice, carol], { number, leader }))
+    assert.equal(agreement.getNextTask(NOW_MS), undefined)
+  })
 })
 
 describe('help', () => {
   it('is not triggered by approvals that were withdrawn before a restart', () => {
     assert.deepEqual(receiveProposal(start(remember(approveAs([carol, dave])))).supportedChange, CHANGE)
     const withdrawals = approveAs([carol, dave], { change: OTHER, number: 6 })
-    assert.equal(receiveProposal(start(remember(withdrawals))).supportedChange, undefined)
+    const agreement = receiveProposal(start(remember(withdrawals)))
+    assert.equal(agreement.supportedChange, undefined)
+
+    agreement.recordSeenNumbers()
+    assert.equal(agreement.supportedChange, undefined, 'replayed approvals must not lower the saved numbers')
   })
 
   it('is not triggered by approvals from before an edit of the variables', () => {
@@ -199,5 +213,11 @@ describe('the advice to complete another change', () => {
       const agreement = receiveProposal(start(NO_DECISIONS, { ...CONFIGURED, minimum }), [alice, bob, carol, dave])
       assert.equal(describeUnfinishedChange(agreement, round(103), () => new Map())?.includes('another'), isAdvised)
     }
+  })
+
+  it('is left out if so many members have signed that the others will help them', () => {
+    const electors = Array.from({ length: 5 }, (_, index) => testSigner(index + 1).address)
+    assert.equal(canBypassSigners({ electors, needed: 3 }, electors.slice(0, 1)), true)
+    assert.equal(canBypassSigners({ electors, needed: 3 }, electors.slice(0, 2)), false)
   })
 })

@@ -17,14 +17,17 @@ function formatListing(changed: Partial<Membership>, width = Infinity): string {
 }
 
 /** A listing in which three members want to remove pune, while a change of the deviation is reported as signed. */
-function listClaim(claim: Pick<PendingChange, 'comesFirst' | 'claimedBy'>): { text: string; signedId: string } {
+function listClaim(
+  claim: Pick<PendingChange, 'comesFirst' | 'claimedBy'>,
+  changed: Partial<Membership> = {},
+): { text: string; signedId: string } {
   const signed = { ...current, deviation: 1 }
   const removal = { ...current, members: current.members.slice(0, 3) }
   const pending = [
     { id: getChangeId(signed), change: signed, approvedBy: [], ...claim },
     { id: getChangeId(removal), change: removal, approvedBy: [lagos, oslo, lima], comesFirst: false },
   ]
-  return { text: formatListing({ pending }), signedId: getChangeId(signed).slice(0, 10) }
+  return { text: formatListing({ ...changed, pending }), signedId: getChangeId(signed).slice(0, 10) }
 }
 
 /** Returns the quorum that the listing recommends against outages. */
@@ -65,6 +68,15 @@ describe('the member list', () => {
     )
     assert.match(text, /Unless 3 other members/)
     assert.doesNotMatch(listClaim({ comesFirst: true, claimedBy: [oslo, lima] }).text, /Unless/)
+  })
+
+  it('does not tell all members to approve a blocking change that brings back a retired key', () => {
+    const { text } = listClaim(
+      { comesFirst: true, claimedBy: [oslo] },
+      { state: 'configured', electors: [lagos, oslo, lima] },
+    )
+    assert.match(text, /is blocked by(?:.*\n){2}.*change-the-network\.md/)
+    assert.doesNotMatch(text, /should run/)
   })
 
   it("does not recommend approving a change based on one member's claim", () => {
