@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ._errors import to_price_error
 from ._pinned_trust import refresh_trust
-from ._price_pages import PriceQuery
+from ._price_pages import PriceQuery, compute_max_pages
 from ._query_nodes import NodeResult, query_nodes
 from ._round_prices import compute_round_prices
 from ._settings import Options, Settings, parse_settings
@@ -46,7 +46,7 @@ def latest_price(pair: str, **options: Unpack[Options]) -> Price:
 
 def query_newest_rounds(settings: Settings) -> list[NodeResult]:
     """Fetches the newest settled round, which is the newest round that half of the nodes have reached."""
-    results = query_nodes(settings)
+    results = query_nodes(settings, PriceQuery(max_pages=compute_max_pages(1)))
     newest_rounds = compute_round_prices(results, settings)
     settled_round = newest_rounds.settled_round
     if settled_round == math.inf:
@@ -58,4 +58,6 @@ def query_newest_rounds(settings: Settings) -> list[NodeResult]:
 
     # Either some nodes are ahead and only returned a later round, or all statements of the settled round are disputed.
     # Fetching from the round before it solves both cases.
-    return query_nodes(settings, PriceQuery(first_round=int(settled_round) - 1))
+    first_round = int(settled_round) - 1
+    newest_round = max(statement.round for result in results for statement in result.statements)
+    return query_nodes(settings, PriceQuery(first_round, max_pages=compute_max_pages(newest_round + 1 - first_round)))

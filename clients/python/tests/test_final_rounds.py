@@ -15,6 +15,7 @@ from eth_keys.main import KeyAPI
 
 from gossip_price import NodeProblem, Price, PriceError, _final_round_checker, _price_pages, _watch_prices, watch_prices
 from gossip_price._errors import NodeError
+from gossip_price._latest_price import query_newest_rounds
 from gossip_price._old_round_events import OldRoundEvents
 from gossip_price._query_nodes import query_nodes
 from gossip_price._settings import parse_settings
@@ -140,6 +141,22 @@ class FinalRoundsTest(unittest.TestCase):
             self.addCleanup(prices.close)
             self.assertEqual(next(prices).round, LAST)
         self.assertLess(self.nodes.requests["endless"], 50)
+
+    def test_limits_the_pages_of_the_newest_rounds(self) -> None:
+        untrusted_rows = [create_row(LAST, KeyAPI.PrivateKey(bytes([1] * 32)))] * 500
+        # If the newest round is disputed, a second query follows.
+        node = self.nodes.add("endless", [ROWS[0] | {"disputed": True}, *untrusted_rows])
+        with patch.object(_price_pages, "_MAX_PAGE_SIZE", 5):
+            query_newest_rounds(parse_settings("ETH-USD", OPTIONS | {"nodes": [node], "max_age": 86_400}))
+        self.assertLess(self.nodes.requests["endless"], 50)
+
+    def test_resumes_at_one_round_per_page_although_the_newest_round_is_disputed(self) -> None:
+        node = self.nodes.add("slow", [ROWS[0] | {"disputed": True}, *ROWS[1:]])
+        options = OPTIONS | {"nodes": [node], "after_round": FIRST - 1, "max_age": 86_400, "on_problem": self.fail}
+        with patch.multiple(_price_pages, _INITIAL_PAGE_SIZE=1, _MAX_PAGE_SIZE=1):
+            prices: Any = watch_prices("ETH-USD", **options)
+            self.addCleanup(prices.close)
+            self.assertEqual([price.round for price in islice(prices, ROUNDS - 1)], list(range(FIRST, LAST)))
 
     def test_delays_only_the_node_that_keeps_announcing_old_rounds(self) -> None:
         events = OldRoundEvents()

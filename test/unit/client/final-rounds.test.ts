@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { NodeProblem, PriceOptions } from '../../../src/client/client.d.ts'
 import { watchPrices } from '../../../src/client/index.ts'
-import { computeMaxPages } from '../../../src/client/price-pages.ts'
 import { MIN_REMEMBERED_ROUNDS, YieldedPrices } from '../../../src/client/yielded-prices.ts'
 import { type Attestation, getRoundAt } from '../../../src/protocol/statement.ts'
 import { type SimulatedNode, simulateNodes, toPriceJson } from '../../helpers/client/simulated-nodes.ts'
@@ -45,7 +44,7 @@ interface Scenario {
   readonly seconds?: number
   readonly options?: Partial<PriceOptions>
   /** May respond instead of a node. */
-  readonly intercept?: (url: URL, seconds: number) => Response | undefined
+  readonly intercept?: (url: URL, seconds: number) => Response | Promise<Response> | undefined
 }
 
 /** Watches nodes that send no events. Rounds are identified by their age. */
@@ -229,8 +228,33 @@ describe("pages without end don't block the first price of watchPrices", () => {
   }
 })
 
-it('the page limit lets a slow node send a long range at one round per page', () => {
-  assert.ok(computeMaxPages(2_000) > 2_000)
+/** After the first 100 rows, a request for more than four rows times out. A page then holds one round on average. */
+function hangOnLargePages({ searchParams }: URL): Promise<Response> | undefined {
+  const isTooLarge = Number(searchParams.get('cursor')) >= 100 && Number(searchParams.get('limit')) > 4
+  return isTooLarge ? new Promise(() => undefined) : undefined
+}
+
+describe('watchPrices resumes from a slow node without reporting a problem', () => {
+  const ROUND_COUNT = 65
+  const ages = Array.from({ length: ROUND_COUNT }, (_, age) => age)
+  const rows = ages.flatMap(signRound)
+
+  async function resume(t: TestContext, node: SimulatedNode) {
+    const options = { afterRound: NEWEST - ROUND_COUNT, timeoutMs: 200 }
+    const scenario = { timeline: { 0: { node } }, seconds: 60, options, intercept: hangOnLargePages }
+    const { yielded, problems } = await watch(t, scenario)
+    return { ages: yielded.map(([age]) => age), problems }
+  }
+
+  it('if its pages shrink to one round each', async (t) => {
+    assert.deepEqual(await resume(t, { rows }), { ages: ages.toReversed(), problems: [] })
+  })
+
+  it('if the newest round is disputed', async (t) => {
+    const rivals = ['1', '2'].map((value) => attest(statement({ proposer: alice.address, price: price(value) }), alice))
+    const node = { rows: [...rivals, ...rows.slice(SIGNERS.length)] }
+    assert.deepEqual(await resume(t, node), { ages: ages.slice(1).toReversed(), problems: [] })
+  })
 })
 
 it('YieldedPrices forgets the oldest rounds, even if they have arrived last', () => {
