@@ -1,4 +1,4 @@
-/** After a node has made a poll go back, its next old event waits this long for each round that was read. */
+/** After a node's event has made a poll read old rounds, its next such event is delayed by this much per round read. */
 const PAUSE_PER_ROUND_MS = 100
 
 /**

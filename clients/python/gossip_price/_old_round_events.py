@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import time
 
-# After a node has made a poll go back, its next old event waits this long for each round that was read.
+# After a node's event has made a poll read old rounds, its next such event is delayed by this much per round read.
 _PAUSE_PER_ROUND_SECONDS = 0.1
 
 

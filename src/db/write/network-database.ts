@@ -1,7 +1,10 @@
 import type { QueryResultRow } from 'pg'
 import type { QueryOptions } from '../connection/connection-pool.ts'
 
-/** What the tables of a network share. Both methods first prepare the database, and throw a `TableUnavailableError` if it is unavailable. */
+/**
+ * The database access that a network's table classes share. Both methods first prepare the database, and throw a
+ * `TableUnavailableError` if it is unavailable.
+ */
 export interface NetworkDatabase {
   readonly options: { readonly network: string; readonly intervalMs: number }
   query<R extends QueryResultRow>(sql: string, values: readonly unknown[], options?: QueryOptions): Promise<R[]>
