@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs'
 import { lstat } from 'node:fs/promises'
 import * as v from 'valibot'
-import { type SavedNetwork, forgetInvitation } from '../../agreements/members/saved-network.ts'
+import { type SavedNetwork, forgetInvitation, isStaticallyConfigured } from '../../agreements/members/saved-network.ts'
 import { getNetworkFilePath } from '../../config/network-file.ts'
 import { ConfigError } from '../../config/problem.ts'
 import { readTextFile, writeFileAtomically } from '../../lib/files.ts'
@@ -78,13 +78,12 @@ function isDifferentNetwork({ root, chain }: SavedNetwork, recordedRoot: SignedT
 }
 
 /** Records the network in the keystore, so that a backup of the key includes it. A failure is logged and not thrown. */
-export async function saveNetworkInKeystore(
-  logger: Logger,
-  keystore: string,
-  { network, root }: SavedNetwork,
-): Promise<void> {
+export async function saveNetworkInKeystore(logger: Logger, keystore: string, saved: SavedNetwork): Promise<void> {
+  const { network, root } = saved
   try {
     const previous = readKeyNetwork(keystore)
+    if (previous === undefined && hasOnlyListened(saved)) return
+
     const hasSameName = previous?.network === network
     const isUpToDate = hasSameName && (previous.root !== undefined || root.kind === 'configured')
     if (isUpToDate) return
@@ -103,6 +102,12 @@ export async function saveNetworkInKeystore(
       error,
     })
   }
+}
+
+/** A statically configured node also saves its network when another signer approves a change. That must not bind its key. */
+function hasOnlyListened(saved: SavedNetwork): boolean {
+  const { change, approval } = saved.decisions
+  return isStaticallyConfigured(saved) && change === undefined && approval === undefined
 }
 
 function createOtherNetworkError(keystore: string, recorded: KeyNetwork, dataDir: string): ConfigError {
