@@ -1,6 +1,7 @@
 // Tells the URL of an embedded Postgres from that of an external database.
 
 import { join } from 'node:path'
+import querystring from 'node:querystring'
 import { parseConnectionString } from '../../lib/connection-string.ts'
 import { EMBEDDED_URL_PARAMETER } from '../connection/database-target.ts'
 import { getServerPaths, readPassword } from './data-directory.ts'
@@ -28,7 +29,9 @@ export async function isEmbeddedUrl(url: string, dataDir: string): Promise<boole
 
   // A directory without an embedded Postgres has no password file.
   const embeddedPassword = await readPassword(getServerPaths(join(dataDir, 'postgres'))).catch(() => undefined)
-  return password === embeddedPassword
+  if (embeddedPassword === undefined) return false
+  // The file may be percent-encoded: see server-url.ts.
+  return password === embeddedPassword || password === querystring.unescape(embeddedPassword)
 }
 
 /** Recognizes the embedded Postgres of `dataDir` even if the URL's password is out of date. */
