@@ -3,6 +3,7 @@
 export const STOLEN_KEY_SECTION = '"Someone with a stolen signing key" in docs/security.md'
 export const UNLISTED_KEY_SECTION = '"If a key is unlisted" in docs/setting-changes.md'
 export const MERGE_BACKUP_SECTION = '"Merge a backup" in docs/database-backups.md'
+export const MISSING_CHANGES_SECTION = '"If signed changes are missing" in docs/backup-details.md'
 export const CLONED_NODE_SECTION = '"If a node was cloned" in docs/data-directory.md'
 export const INVALID_ROWS_SECTION = '"Delete invalid rows" in docs/audit-database.md'
 

@@ -86,6 +86,6 @@ describe('a node that has lost its versions, and has no peers', { timeout: 120_0
     const { network, node } = await restoreNode(t, [forged])
     network.expectErrors(node)
     await network.until(() => node.line('error', /^FALSE ROW/) !== undefined, 'the row is reported')
-    assert.ok(node.line('warn', /do not descend from GP_SIGNERS/))
+    await network.until(() => node.line('warn', /do not descend from GP_SIGNERS/) !== undefined, 'the node warns')
   })
 })
