@@ -67,6 +67,13 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual(getEnv(member, 'signer')['GP_DATABASEURL'], { secretKeyRef: { name: 'database', key: 'url' } })
   })
 
+  it('runs everything except the signers with signers=0, also for a member', () => {
+    const network = getWorkloads(render({ signers: 0 }))
+    assert.deepEqual(Object.keys(network).toSorted(), ['bootstrap', 'postgres', 'signer'])
+    assert.equal(network['signer'].replicas, 0)
+    assert.equal(getWorkloads(render({ ...MEMBER, signers: 0 }))['signer'].replicas, 0)
+  })
+
   it("mounts a file of sources with the manual's values, and doesn't use it for simulated prices", () => {
     const values = parse(/^env:[^`]+/m.exec(readRepositoryFile('docs/source-file.md'))?.[0] ?? '')
     const manifests = render(values)
@@ -223,6 +230,7 @@ describe('the Helm chart', { skip }, () => {
       { values: { image: { repository: IMAGE.repository } }, mention: /image\.tag/ },
       { values: { postgres: { enabled: false } }, mention: /database\.existingSecret/ },
       { values: { simulated: true }, mention: /simulated/ },
+      { values: { signers: -1 }, mention: /signers/ },
       { values: { signers: 3 }, mention: /GP_MINIMUMSIGNERCOUNT/ },
       { values: { env: { GP_MINIMUMSIGNERCOUNT: '4' } }, mention: /GP_MINIMUMSIGNERCOUNT/ },
     ]
