@@ -1,51 +1,44 @@
 /** Installs the Helm chart in the cluster that `kubectl` points to. docs/contributing/testing.md explains how to run this test. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { ROOT, readRepositoryFile } from '../helpers/documents.ts'
+import {
+  IMAGE_VALUES,
+  NAMESPACE,
+  ROUND_SECONDS,
+  TIMEOUT_MS,
+  cli,
+  createNamespace,
+  deleteNamespace,
+  helm,
+  kubectl,
+  skip,
+  waitForCheck,
+  waitUntil,
+} from '../helpers/docker/kubernetes.ts'
+import { Document, ROOT } from '../helpers/documents.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 
-const IMAGE = process.env['KUBERNETES_TEST_IMAGE'] ?? ''
-const POSTGRES_IMAGE = process.env['KUBERNETES_TEST_POSTGRES_IMAGE']
 const CHART = `${ROOT}charts/gossip-price`
-const NAMESPACE = `gossip-price-test-${randomBytes(4).toString('hex')}`
-const ROUND_SECONDS = Number(process.env['KUBERNETES_TEST_ROUND'] ?? 10)
-const TIMEOUT_MS = 600_000
-/** Every poll starts a process in a pod, so frequent polls would slow down a small cluster. */
-const POLL_INTERVAL_MS = 3_000
 const WAIT = ['--wait', `--timeout=${TIMEOUT_MS}ms`]
 
-const tagIndex = IMAGE.lastIndexOf(':')
 const COMMON_VALUES = [
-  `--set-string=image.repository=${IMAGE.slice(0, tagIndex)},image.tag=${IMAGE.slice(tagIndex + 1)}`,
+  ...Object.entries(IMAGE_VALUES).map(([name, value]) => `--set-json=${name}=${JSON.stringify(value)}`),
   '--set=simulate=true',
-  ...(POSTGRES_IMAGE === undefined ? [] : [`--set-string=postgres.image=${POSTGRES_IMAGE}`]),
 ]
 const NETWORK_VALUES = [...COMMON_VALUES, `--set=env.GP_FETCHPRICEINTERVAL=${ROUND_SECONDS},env.GP_QUIETPERIOD=2`]
 
 /** It is read even if the tests are skipped, so that a missing command is noticed without a cluster. */
-const COPY_COMMAND =
-  /(?<=```sh\n)[^`]*pg_dump[^`]*psql postgres:[^`]*/.exec(readRepositoryFile('docs/kubernetes.md'))?.[0] ??
-  assert.fail('docs/kubernetes.md has no command that copies the rows to another database')
+const COPY_COMMAND = new Document('docs/kubernetes.md').getIndentedBlock('Once the rollout is complete')
 
 const KEYS_SECRET = 'team-gossip-price-keys'
 const POSTGRES_POD = 'team-gossip-price-postgres-0'
 const SIGNERS = 'statefulset/team-gossip-price-signer'
 const getSignerPodName = (index: number) => `team-gossip-price-signer-${index}`
 
-async function run(program: string, args: string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)(program, ['--namespace', NAMESPACE, ...args])
-  return stdout.trim()
-}
-
-const kubectl = (...args: string[]) => run('kubectl', args)
-const helm = (...args: string[]) => run('helm', args)
-const cli = (pod: string, ...args: string[]) => kubectl('exec', pod, '-c', 'node', '--', 'gossip-price', ...args)
 const queryDatabase = (database: string, sql: string) =>
   kubectl('exec', POSTGRES_POD, '--', 'psql', '-U', 'postgres', '-Atc', sql, database)
 /** The database that the signers of the release `team` write to. */
@@ -53,28 +46,12 @@ let currentDatabase = 'prices'
 const query = (sql: string) => queryDatabase(currentDatabase, sql)
 const waitForRollout = (workload: string) => kubectl('rollout', 'status', workload, `--timeout=${TIMEOUT_MS}ms`)
 
-/** Polls until a condition holds. Commands fail while a pod is starting, so the last error is only reported after the timeout. */
-async function waitUntil(description: string, condition: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + TIMEOUT_MS
-  let lastError: unknown
-  while (performance.now() < deadlineMs) {
-    try {
-      if (await condition()) return
-    } catch (error) {
-      lastError = error
-    }
-    await sleep(POLL_INTERVAL_MS)
-  }
-  throw new Error(`timed out while waiting until ${description}`, { cause: lastError })
-}
-
-/** Runs the manual's command that copies the rows of the chart's Postgres to the database at `url`. */
-async function copyRowsAsDocumented(url: string): Promise<void> {
+/** Runs the manual's command that copies the rows of the chart's Postgres to the database whose URL is in a Secret. */
+async function copyRowsAsDocumented(secret: string): Promise<void> {
   const script = COPY_COMMAND.replaceAll('kubectl', `kubectl --namespace ${NAMESPACE}`)
     .replaceAll('gossip-price-postgres-0', POSTGRES_POD)
-    .replace(/postgres:\/\/\S+/, '"$TARGET_URL"')
-  const env = { ...process.env, TARGET_URL: url }
-  await promisify(execFile)('bash', ['-o', 'pipefail', '-c', script], { cwd: ROOT, env })
+    .replace('prices-database', secret)
+  await promisify(execFile)('bash', ['-o', 'pipefail', '-c', script], { cwd: ROOT })
 }
 
 async function getCurrentRound(): Promise<number> {
@@ -116,12 +93,6 @@ function getPodIds(): Promise<string> {
   )
 }
 
-/** Waits until the response of a pod's health check matches a pattern, whether or not the check passes. */
-async function waitForCheck(pod: string, path: string, pattern = /^ready$/): Promise<void> {
-  const check = () => kubectl('exec', pod, '-c', 'node', '--', '/app/health.sh', path).catch(({ stdout }) => stdout)
-  await waitUntil(`${path} of ${pod} matches ${pattern}`, async () => pattern.test(await check()))
-}
-
 async function readKeysSecret(): Promise<Record<string, string>> {
   return JSON.parse(await kubectl('get', 'secret', KEYS_SECRET, '-o', 'jsonpath={.data}'))
 }
@@ -150,15 +121,11 @@ function requestApi(path: string): Promise<string> {
 }
 
 // Each test continues with the network that the previous one has left.
-describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST_IMAGE is not set' }, () => {
+describe('the Helm chart on a cluster', { skip }, () => {
   let installedKeys: Record<string, string>
 
-  before(async () => {
-    assert.match(IMAGE, /:[\w.-]+$/, 'KUBERNETES_TEST_IMAGE must end with a tag')
-    await kubectl('create', 'namespace', NAMESPACE)
-    await kubectl('label', 'namespace', NAMESPACE, 'pod-security.kubernetes.io/enforce=restricted')
-  })
-  after(() => kubectl('delete', 'namespace', NAMESPACE, '--ignore-not-found'))
+  before(createNamespace)
+  after(deleteNamespace)
 
   it('writes rows after helm install --wait, in a restricted namespace', async () => {
     await helm('install', 'team', CHART, ...NETWORK_VALUES, ...WAIT)
@@ -354,7 +321,8 @@ describe('the Helm chart on a cluster', { skip: IMAGE === '' && 'KUBERNETES_TEST
 
     await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set=database.existingSecret=external', ...WAIT)
     await waitForRollout(SIGNERS)
-    await copyRowsAsDocumented(url)
+    await assert.rejects(copyRowsAsDocumented('wrong'), /does not exist/)
+    await copyRowsAsDocumented('external')
 
     const oldIds = await query('SELECT id FROM prices')
     currentDatabase = 'external'
