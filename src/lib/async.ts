@@ -1,3 +1,4 @@
+import { addAbortListener } from './abort-listener.ts'
 import type { Clock } from './clock.ts'
 
 /** The longest delay that `setTimeout` supports. A timer with a longer delay fires immediately. */
@@ -45,12 +46,12 @@ export function combineSignals(sources: readonly (AbortSignal | undefined)[]): C
     const abortedSource = sources.find((source) => source?.aborted === true)
     if (abortedSource !== undefined) controller.abort(abortedSource.reason)
   }
-  function release(): void {
-    for (const source of sources) source?.removeEventListener('abort', forwardAbort)
-  }
 
   forwardAbort()
-  for (const source of sources) source?.addEventListener('abort', forwardAbort)
+  const removers = sources.map((source) => addAbortListener(source, forwardAbort))
+  function release(): void {
+    for (const removeListener of removers) removeListener()
+  }
   return { signal: controller.signal, release }
 }
 

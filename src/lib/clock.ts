@@ -1,3 +1,5 @@
+import { addAbortListener } from './abort-listener.ts'
+
 /** A point in time, read from both the wall clock and the monotonic clock. */
 export interface Instant {
   /** Milliseconds since the Unix epoch. Timestamps in prices and messages use this clock, which can jump. */
@@ -31,13 +33,12 @@ export const systemClock: Clock = {
     new Promise((resolve, reject) => {
       signal?.throwIfAborted()
       const timer = setTimeout(() => {
-        signal?.removeEventListener('abort', onAbort)
+        removeListener()
         resolve()
       }, delayMs)
-      const onAbort = (): void => {
+      const removeListener = addAbortListener(signal, () => {
         clearTimeout(timer)
         reject(signal?.reason as Error)
-      }
-      signal?.addEventListener('abort', onAbort, { once: true })
+      })
     }),
 }

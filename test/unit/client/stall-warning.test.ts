@@ -87,6 +87,21 @@ describe('watchPrices without onProblem', () => {
     assert.match(warnings[0] ?? '', /the node's newest price is from 2025-03-29/)
   })
 
+  const CONNECTION_LIMIT_CASES = [
+    { name: "names a browser's limit of connections if requests time out", isBrowser: true, delayMs: MINUTE_MS },
+    { name: "doesn't name that limit outside a browser", isBrowser: false, delayMs: MINUTE_MS },
+    { name: "doesn't name that limit if a node responds", isBrowser: true, delayMs: 0 },
+  ]
+  for (const { name, isBrowser, delayMs } of CONNECTION_LIMIT_CASES) {
+    it(name, async (t) => {
+      if (isBrowser) Object.assign(globalThis, { origin: 'http://page' })
+      t.after(() => Reflect.deleteProperty(globalThis, 'origin'))
+      const { warnings } = await watch(t, { node: { rows: [], delayMs } })
+      const namesLimit = warnings.map((warning) => warning.includes('six connections'))
+      assert.deepEqual(namesLimit, [isBrowser && delayMs > 0])
+    })
+  }
+
   const HEALTHY_WAITS: Readonly<Record<string, Scenario>> = {
     'between rounds': {},
     'after the newest round': { options: { afterRound: ROUND } },
