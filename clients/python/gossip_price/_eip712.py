@@ -4,16 +4,26 @@ from __future__ import annotations
 
 import math
 import re
+import sys
 from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
-from eth_account.messages import encode_typed_data
 from eth_hash.auto import keccak
+from eth_keys.exceptions import BadSignature
 from eth_keys.main import KeyAPI
+from eth_utils.exceptions import ValidationError
 
 from ._settings import Settings
 from ._types import Signature
+
+# eth_account imports py_ecc, which raises the recursion limit to 100,000. Endless recursion in the application would then
+# crash the process instead of raising RecursionError.
+_recursion_limit = sys.getrecursionlimit()
+try:
+    from eth_account.messages import encode_typed_data
+finally:
+    sys.setrecursionlimit(_recursion_limit)
 
 _PRICE_TYPE_HASH = keccak(
     b"Price(string pair,uint256 price,uint64 round,uint64 observedAt,string source,address proposer)"
@@ -83,25 +93,29 @@ def select_valid_signatures(
     return valid
 
 
-@lru_cache(4096)
 def is_valid_signature(digest: str, signature: Signature) -> bool:
     """Checks that a signature is canonical (low s), and that its claimed signer made it."""
-    try:
-        if re.fullmatch("0x[0-9a-f]{130}", signature.signature) is None:
-            return False
-
-        raw = bytes.fromhex(signature.signature[2:])
-        s = int.from_bytes(raw[32:64], "big")
-        v = raw[64]
-        if v not in (27, 28) or s > _MAX_CANONICAL_S:
-            return False
-
-        # eth_keys expects v to be 0 or 1.
-        recoverable = KeyAPI.Signature(raw[:64] + bytes([v - 27]))
-        public_key = recoverable.recover_public_key_from_msg_hash(bytes.fromhex(digest[2:]))
-        return public_key.to_address() == signature.signer
-    except Exception:  # The libraries raise several types of exception for out-of-range values.
+    if re.fullmatch("0x[0-9a-f]{130}", signature.signature) is None:
         return False
+
+    raw = bytes.fromhex(signature.signature[2:])
+    s = int.from_bytes(raw[32:64], "big")
+    v = raw[64]
+    if v not in (27, 28) or s > _MAX_CANONICAL_S:
+        return False
+
+    try:
+        # eth_keys expects v to be 0 or 1.
+        return _recover_signer(digest, raw[:64] + bytes([v - 27])) == signature.signer
+    except (BadSignature, ValidationError):
+        return False
+
+
+@lru_cache(4096)
+def _recover_signer(digest: str, signature: bytes) -> str:
+    """Failures are not cached. With coincurve, eth_keys raises BadSignature even if a signal handler interrupted it."""
+    public_key = KeyAPI.Signature(signature).recover_public_key_from_msg_hash(bytes.fromhex(digest[2:]))
+    return public_key.to_address()
 
 
 def _get_domain(network: str) -> dict[str, Any]:

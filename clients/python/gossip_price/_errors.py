@@ -10,6 +10,10 @@ from ._types import NodeProblem, PriceError
 FUTURE_PRICE_MESSAGE = "the price's timestamp is in the future: check this device's clock"
 TIMEOUT_MESSAGE = "the request timed out"
 
+# What parsing raises for JSON with the wrong shape or values. Don't catch `Exception` instead, except in a thread of our
+# own: an application's signal handler can raise anywhere, for example to enforce a time limit.
+MALFORMED_DATA_ERRORS = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
+
 # The most informative code comes first: a node with a stale price tells the user more than one that doesn't respond.
 _CODES_BY_PRIORITY = ("too-old", "too-few-signers", "invalid", "no-price", "unreachable")
 

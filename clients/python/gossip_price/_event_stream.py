@@ -61,7 +61,7 @@ def follow_rounds(
                         event_name = value
                     elif field == "data":
                         handle_event(event_name, value)
-        except Exception:
+        except Exception:  # No signal handler runs in this thread.
             # Some proxies don't forward event streams. Polling after each failure still finds new rounds, only later.
             on_round(math.inf)
 

@@ -32,13 +32,13 @@ def download_from_any_address(
     :param send: sends the request with a given socket timeout
     :param read: reads a response, and closes it
     """
-    first = _start(lambda: send(timeout))
+    first = start_in_thread(lambda: send(timeout))
     wait([first], timeout * _HEAD_START_FRACTION)
     if first.done() or not _has_several_addresses(host):
         return read(first.result())
 
     # The short timeout also applies to pauses in the body, so the first request is kept until that body is complete.
-    second = _start(lambda: read(send(timeout * _ADDRESS_FRACTION)))
+    second = start_in_thread(lambda: read(send(timeout * _ADDRESS_FRACTION)))
     attempts: list[Future[Any]] = [first, second]
     wait(attempts, return_when=FIRST_COMPLETED)
     if first.done() or not _is_conclusive(second):
@@ -49,13 +49,13 @@ def download_from_any_address(
     return second.result()
 
 
-def _start(action: Callable[[], _Result]) -> Future[_Result]:
+def start_in_thread(action: Callable[[], _Result]) -> Future[_Result]:
     attempt: Future[_Result] = Future()
 
     def run() -> None:
         try:
             attempt.set_result(action())
-        except Exception as error:
+        except BaseException as error:  # The future passes it on to the caller.
             attempt.set_exception(error)
 
     # An executor's thread would keep the program from exiting while it waits for a dead address.

@@ -12,7 +12,7 @@ from functools import cached_property
 from typing import Any
 
 from ._eip712 import parse_signatures, select_valid_signatures
-from ._errors import NodeError, to_price_error
+from ._errors import MALFORMED_DATA_ERRORS, NodeError, to_price_error
 from ._request import request_json
 from ._settings import Settings
 from ._types import NodeProblem, Price, Signature
@@ -69,7 +69,7 @@ def signatures_of(statement_id: str, round_: int, settings: Settings) -> tuple[S
         except NodeError as error:
             problems.append(error.to_problem(node))
             continue
-        except Exception:
+        except MALFORMED_DATA_ERRORS:
             problems.append(NodeProblem(node, "invalid", MALFORMED_PRICE_MESSAGE))
             continue
 

@@ -107,7 +107,9 @@ def request_from_slow_node(respond_to_second: Callable[[], Any]) -> Any:
 
     class ObservedFuture(Future[Any]):
         def result(self, timeout: float | None = None) -> Any:
-            is_awaited.set()
+            # The calling thread only waits for the thread that makes this decision.
+            if threading.current_thread() is not threading.main_thread():
+                is_awaited.set()
             return super().result(timeout)
 
     def open_url(_: Any, timeout: float) -> Any:

@@ -1,0 +1,68 @@
+"""Waits that end early once the user sets the `stop_event` of `watch_prices`.
+
+Python can't wait for two things at a time, so the event is polled. Only its `is_set` is called, which takes no lock, so a
+signal handler may set it too.
+"""
+
+from __future__ import annotations
+
+import math
+import queue
+import threading
+import time
+from collections.abc import Iterator
+from typing import TypeVar
+
+_Item = TypeVar("_Item")
+
+_POLL_SECONDS = 0.25
+
+
+class StoppedError(Exception):
+    """Unwinds `watch_prices` once its `stop_event` is set. It never reaches the user."""
+
+
+def raise_if_stopped(stop_event: threading.Event | None) -> None:
+    if stop_event is not None and stop_event.is_set():
+        raise StoppedError
+
+
+def limit_wait(seconds: float, stop_event: threading.Event | None) -> float:
+    """Returns how many of the seconds may pass before the event must be checked again.
+
+    :raises StoppedError: if the event is set
+    """
+    raise_if_stopped(stop_event)
+    return seconds if stop_event is None else min(seconds, _POLL_SECONDS)
+
+
+def sleep_unless_stopped(seconds: float, stop_event: threading.Event | None) -> None:
+    """Raises StoppedError if the event is set before the time has passed."""
+    while seconds > 0:
+        step = limit_wait(seconds, stop_event)
+        time.sleep(step)
+        seconds -= step
+
+
+def get_unless_stopped(items: queue.Queue[_Item], deadline: float, stop_event: threading.Event | None) -> _Item:
+    """Waits for the next item of a queue.
+
+    :param deadline: a time of `time.monotonic`, or infinity
+    :raises queue.Empty: if the deadline passes first
+    :raises StoppedError: if the event is set first
+    """
+    while True:
+        remaining = max(0.0, deadline - time.monotonic())
+        step = limit_wait(remaining, stop_event)
+        try:
+            return items.get(timeout=None if step == math.inf else step)
+        except queue.Empty:
+            if step == remaining:
+                raise
+
+
+def yield_unless_stopped(items: list[_Item], stop_event: threading.Event | None) -> Iterator[_Item]:
+    """Raises StoppedError instead of yielding the next item once the event is set."""
+    for item in items:
+        raise_if_stopped(stop_event)
+        yield item

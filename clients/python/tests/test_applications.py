@@ -1,0 +1,273 @@
+"""Tests that the client doesn't get in the way of the program around it."""
+
+from __future__ import annotations
+
+import inspect
+import json
+import signal
+import subprocess
+import sys
+import threading
+import unittest
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from types import CodeType, FrameType
+from typing import Any
+from unittest.mock import patch
+
+from eth_keys.exceptions import BadSignature
+from eth_keys.main import KeyAPI
+
+import gossip_price
+import test_calls
+from gossip_price import PriceError, _eip712, _final_round_checker, _query_nodes, _watch_prices, watch_prices
+from gossip_price._settings import parse_settings
+from gossip_price._versions import verify_pinned_chain
+from test_clients import VERSIONS
+from test_past import FIRST, LAST, OPTIONS, ROUNDS, ROWS, SIGNER, Nodes
+
+PACKAGE_FOLDER = str(Path(gossip_price.__file__).parent)
+# This limit only ends a test that hangs.
+TIMEOUT_SECONDS = 60
+
+
+def serve(test: unittest.TestCase, nodes: Any) -> Any:
+    threading.Thread(target=nodes.serve_forever, args=(0.01,), daemon=True).start()
+    test.addCleanup(nodes.server_close)
+    test.addCleanup(nodes.shutdown)
+    return nodes
+
+
+class WatcherTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.nodes = serve(self, Nodes())
+        self.options = OPTIONS | {"nodes": [self.nodes.add("node")], "max_age": 86_400}
+        self.stop = threading.Event()
+        patched = patch.object(_watch_prices, "follow_rounds", lambda *arguments: None)
+        patched.start()
+        self.addCleanup(patched.stop)
+
+    def watch(self, **options: Any) -> Iterator[Any]:
+        return watch_prices("ETH-USD", stop_event=self.stop, **(self.options | options))
+
+    def assert_ends_when_stopped(self, watcher: Iterator[Any], is_waiting: threading.Event) -> None:
+        """Iterates in another thread, and sets the stop event once the watcher waits."""
+        remaining: list[list[Any]] = []
+        thread = threading.Thread(target=lambda: remaining.append(list(watcher)), daemon=True)
+        thread.start()
+        self.assertTrue(is_waiting.wait(TIMEOUT_SECONDS))
+        self.stop.set()
+        thread.join(TIMEOUT_SECONDS)
+        self.assertEqual(remaining, [[]])
+
+    def test_yields_no_more_of_a_backlog_once_it_is_stopped(self) -> None:
+        watcher = self.watch(after_round=FIRST - 1)
+        self.assertEqual(next(watcher).round, FIRST)
+        self.stop.set()
+        self.assertEqual(list(watcher), [])
+
+    def test_stops_while_it_waits_for_the_next_round(self) -> None:
+        watcher = self.watch()
+        next(watcher)
+        is_waiting = threading.Event()
+        limit_wait = _watch_prices.limit_wait
+
+        def report_wait(*arguments: Any) -> float:
+            seconds = limit_wait(*arguments)
+            is_waiting.set()
+            return seconds
+
+        with patch.object(_watch_prices, "limit_wait", report_wait):
+            self.assert_ends_when_stopped(watcher, is_waiting)
+
+    def test_stops_while_it_waits_to_retry(self) -> None:
+        has_failed = threading.Event()
+        watcher = self.watch(nodes=[self.nodes.add("empty", [])], on_problem=lambda problem: has_failed.set())
+        with patch.object(_watch_prices, "_RETRY_SECONDS", 3_600):
+            self.assert_ends_when_stopped(watcher, has_failed)
+
+    def test_stops_while_a_node_hangs(self) -> None:
+        has_request, has_ended = threading.Event(), threading.Event()
+        self.addCleanup(has_ended.set)
+
+        def hang(number: int) -> bool:
+            has_request.set()
+            has_ended.wait()
+            return False
+
+        options = {"nodes": [self.nodes.add("hanging", responds=hang)], "timeout": 3_600}
+        for trust in ({}, {"pin": VERSIONS["ids"]["first"], "signers": None, "minimum": 3}):
+            with self.subTest(trust):
+                self.stop.clear()
+                has_request.clear()
+                self.assert_ends_when_stopped(self.watch(**options, **trust), has_request)
+
+    def test_stops_while_it_verifies_a_backlog(self) -> None:
+        fractions: list[float] = []
+
+        def on_progress(fraction: float) -> None:
+            fractions.append(fraction)
+            self.stop.set()
+
+        self.assertEqual(list(self.watch(after_round=FIRST - 1, on_progress=on_progress)), [])
+        self.assertEqual(fractions, [1 / ROUNDS])
+
+    def test_rejects_a_stop_event_that_is_not_an_event(self) -> None:
+        with self.assertRaises(PriceError) as caught:
+            watch_prices("ETH-USD", stop_event=True, **self.options)
+        self.assertEqual(caught.exception.code, "options")
+
+    def start_backlog(self) -> _final_round_checker.FinalRoundChecker:
+        """Takes the first price of a backlog, and returns the node's checker, for which all rounds are final."""
+        watcher = _watch_prices._PriceWatcher(parse_settings("ETH-USD", self.options | {"after_round": FIRST - 1}))
+        backlog: Any = watcher.watch()
+        self.addCleanup(backlog.close)
+        with patch.object(_final_round_checker.FinalRoundChecker, "run"):
+            next(backlog)
+        (checker,) = watcher._checkers
+        checker._fetch_cursor = lambda: LAST + 1
+        self.backlog = backlog
+        return checker
+
+    def test_checks_a_backlog_only_once_while_the_program_works_through_it(self) -> None:
+        checker = self.start_backlog()
+        checker._check()
+        next(self.backlog)
+        self.assertEqual((checker.first_unchecked_round, checker._differences), (LAST + 1, {}))
+
+    def test_checks_one_round_with_a_small_page(self) -> None:
+        checker = self.start_backlog()
+        checker.first_unchecked_round = LAST
+        pages = gossip_price._price_pages
+        with patch.object(pages, "_fetch_page", wraps=pages._fetch_page) as fetch_page:
+            checker._check()
+        self.assertEqual([call.args[3]["limit"] for call in fetch_page.call_args_list], ["2"])
+
+
+class TimeLimit(TimeoutError):
+    """Stands for the exception of an application's signal handler. As an OSError, it also resembles a socket's error."""
+
+
+def run_with_trace(action: Callable[[], Any], on_call: Callable[[CodeType], None]) -> Any:
+    """Calls `on_call` whenever this thread enters a function of the client or of eth_keys."""
+
+    def trace(frame: FrameType, event: str, argument: Any) -> None:
+        code = frame.f_code
+        # Python ignores an exception in a generator that it is cleaning up.
+        is_generator = code.co_flags & inspect.CO_GENERATOR
+        if not is_generator and (code.co_filename.startswith(PACKAGE_FOLDER) or code.co_name == "ecdsa_recover"):
+            on_call(code)
+
+    previous_trace = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        return action()
+    finally:
+        sys.settrace(previous_trace)
+
+
+class TimeLimitTest(unittest.TestCase):
+    def assert_interruptible(self, action: Callable[[], Any], interrupted: set[CodeType]) -> None:
+        """Raises TimeLimit in one function after another, except those in `interrupted`, until the action gets through."""
+        raised_in: list[str] = []
+
+        def interrupt_new_function(code: CodeType) -> None:
+            if code not in interrupted:
+                interrupted.add(code)
+                raised_in.append(code.co_name)
+                raise TimeLimit
+
+        while True:
+            raised_in.clear()
+            try:
+                run_with_trace(action, interrupt_new_function)
+            except TimeLimit:
+                continue
+            self.assertEqual(raised_in, [], "the exception was swallowed")
+            return
+
+    def test_every_function_lets_it_through_and_later_calls_are_right(self) -> None:
+        calls = test_calls.CallsTest()
+        calls.setUp()
+        self.addCleanup(calls.doCleanups)
+        _eip712._recover_signer.cache_clear()
+        interrupted: set[CodeType] = set()
+
+        # On a busy machine, a node could otherwise miss the grace period.
+        with patch.multiple(gossip_price._request, _FIRST_GRACE_PERIOD_SECONDS=60, _GRACE_PERIOD_SECONDS=60):
+            for case in test_calls.VECTORS["cases"]:
+                with self.subTest(case["name"]):
+                    self.assert_interruptible(
+                        lambda case=case: self.assertEqual(calls.run_case(case), case["expected"]), interrupted
+                    )
+
+    def test_the_check_of_network_versions_lets_it_through(self) -> None:
+        versions = [VERSIONS["versions"][name] for name in ("first", "second")]
+        _eip712._recover_signer.cache_clear()
+        self.assert_interruptible(
+            lambda: self.assertEqual(len(verify_pinned_chain(versions, VERSIONS["ids"]["first"])), 2), set()
+        )
+
+    def test_does_not_cache_a_check_whose_interruption_the_library_has_swallowed(self) -> None:
+        proof = ROWS[0]["proof"]
+        (signature,) = _eip712.parse_signatures(proof["signatures"])
+        _eip712._recover_signer.cache_clear()
+        with patch.object(KeyAPI.Signature, "recover_public_key_from_msg_hash", side_effect=BadSignature):
+            self.assertFalse(_eip712.is_valid_signature(proof["id"], signature))
+        self.assertTrue(_eip712.is_valid_signature(proof["id"], signature))
+
+    def test_treats_signatures_with_impossible_numbers_as_invalid(self) -> None:
+        for r, s in ((0, 1), (1, 0), (5, 1), (2**256 - 1, 1)):
+            with self.subTest(r=r, s=s):
+                signature = gossip_price.Signature(SIGNER, f"0x{r:064x}{s:064x}1b")
+                self.assertFalse(_eip712.is_valid_signature(ROWS[0]["proof"]["id"], signature))
+
+    @unittest.skipUnless(hasattr(signal, "pthread_kill"), "needs POSIX signals")
+    def test_is_not_taken_for_the_timeout_of_a_request(self) -> None:
+        nodes = serve(self, Nodes())
+        has_ended = threading.Event()
+        self.addCleanup(has_ended.set)
+
+        def raise_time_limit(*arguments: Any) -> None:
+            raise TimeLimit
+
+        def interrupt(number: int) -> bool:
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+            has_ended.wait()
+            return False
+
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, raise_time_limit))
+        with self.assertRaises(TimeLimit):
+            gossip_price._request.request_json(nodes.add("node", responds=interrupt) + "/v1/prices", TIMEOUT_SECONDS)
+
+    def test_ends_the_download_of_an_interrupted_call(self) -> None:
+        has_call_ended = threading.Event()
+        nodes = serve(self, Nodes())
+        node = nodes.add("node", responds=lambda number: number == 0 or has_call_ended.wait(TIMEOUT_SECONDS))
+        settings = parse_settings("ETH-USD", OPTIONS | {"nodes": [node]})
+
+        def raise_time_limit(round_: float) -> None:
+            raise TimeLimit
+
+        threads_before = set(threading.enumerate())
+        with patch.multiple(gossip_price._price_pages, _INITIAL_PAGE_SIZE=1, _MAX_PAGE_SIZE=1):
+            with self.assertRaises(TimeLimit):
+                _query_nodes.query_nodes(settings, _query_nodes.PriceQuery(FIRST, is_range=True), raise_time_limit)
+            running_threads = set(threading.enumerate()) - threads_before
+            has_call_ended.set()
+            for thread in running_threads:
+                # A thread that is just being started can't be joined yet.
+                if thread.is_alive():
+                    thread.join(TIMEOUT_SECONDS)
+        self.assertLessEqual(nodes.requests["node"], 2)
+
+
+class RecursionLimitTest(unittest.TestCase):
+    def test_importing_and_using_the_client_leaves_it_unchanged(self) -> None:
+        options = OPTIONS | {"nodes": [serve(self, Nodes()).add("node")], "max_age": 86_400}
+        program = (
+            "import json, sys; sys.setrecursionlimit(900); import gossip_price; "
+            "gossip_price.latest_price('ETH-USD', **json.loads(sys.argv[1])); print(sys.getrecursionlimit())"
+        )
+        command = [sys.executable, "-c", program, json.dumps(options)]
+        self.assertEqual(subprocess.check_output(command, cwd=Path(PACKAGE_FOLDER).parent, text=True), "900\n")
