@@ -2,7 +2,7 @@ import { type Config, requireConfig } from '../../config/config.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { SecretValue } from '../../lib/secrets/secret-value.ts'
-import { getVersionSettings } from '../../protocol/members/network-version.ts'
+import { getVersionSettings, normalizeSettings } from '../../protocol/members/network-version.ts'
 import { type VersionChain, createSettingsByRound } from '../../protocol/members/version-chain.ts'
 import {
   type SettingsByRound,
@@ -101,7 +101,7 @@ export function warnAboutIgnoredVariables(
   // A variable counts as set if its value differs from the default.
   const defaults = requireConfig({}).settings
   const nonDefaultVariables = new Set(listDifferingVariables(configured, defaults))
-  for (const variable of listDifferingVariables(configured, current)) {
+  for (const variable of listDifferingVariables(normalizeSettings(configured), current)) {
     if (!nonDefaultVariables.has(variable)) continue
     const advice = ADVICE_BY_VARIABLE[variable] ?? 'only a new network can have a different value'
     logger.warn(

@@ -3,15 +3,29 @@
 
 import { formatList, shortenId } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
-import { getVersionSettings } from '../../protocol/members/network-version.ts'
-import { describeSettingDifferences, toStatusSettings } from '../../protocol/network.ts'
+import { getVersionSettings, normalizeSettings } from '../../protocol/members/network-version.ts'
+import { type NetworkSettings, describeSettingDifferences, toStatusSettings } from '../../protocol/network.ts'
 import type { NodeStatus } from '../../protocol/status.ts'
 import type { NextVersion } from './next-version.ts'
 
 export const SETTING_CONFLICT_ADVICE = 'follow "If the variables differ" in docs/change-the-network.md'
 
 /** The latest status of each other signer that is online. */
-export type SignerStatuses = ReadonlyMap<Address, Pick<NodeStatus, 'agent' | 'constants'>>
+export type SignerStatuses = ReadonlyMap<Address, SignerStatus>
+
+type SignerStatus = Pick<NodeStatus, 'agent' | 'constants'>
+
+/**
+ * Prepares a status for {@link describeSettingConflict}, which compares it with a version. A status has the hash of GP_SIGNERS
+ * as it was typed, such as `ADDRESS@0-1000`, and a version spells that as `ADDRESS@-1000`.
+ *
+ * @param configured - this node's variables. A hash can't be respelled, so only the spelling in these is recognized
+ */
+export function normalizeStatus({ agent, constants }: SignerStatus, configured: NetworkSettings): SignerStatus {
+  if (constants.signersHash !== toStatusSettings(configured).signersHash) return { agent, constants }
+  const { signersHash } = toStatusSettings(normalizeSettings(configured))
+  return { agent, constants: { ...constants, signersHash } }
+}
 
 /**
  * Describes the signers whose variables differ in a way that can pause nodes during a change, or returns undefined if

@@ -201,6 +201,11 @@ export const getVersionSettings: (version: NetworkVersion) => NetworkSettings = 
   }
 })
 
+/** Returns static settings as a version stores them. That drops a first round of 0, which changes the hash of the signers. */
+export function normalizeSettings(settings: NetworkSettings): NetworkSettings {
+  return getVersionSettings(createConfiguredVersion(settings))
+}
+
 /** Returns the name that a version gives to a signer, or undefined if the signer is unknown or its name is empty. */
 export function findMemberName(version: NetworkVersion | undefined, signer: Address): string | undefined {
   const name = version?.members.findLast((member) => member.signer === signer)?.name

@@ -1,17 +1,21 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { canBypassSigners } from '../../../../src/agreements/members/blocked-changes.ts'
+import { warnAboutIgnoredVariables } from '../../../../src/agreements/members/effective-config.ts'
 import { TURN_MS, getNumberLimit } from '../../../../src/agreements/members/leader-turns.ts'
 import { NO_DECISIONS, withoutApprovals } from '../../../../src/agreements/members/local-decisions.ts'
 import { getPendingChanges } from '../../../../src/agreements/members/membership.ts'
 import { NetworkAgreement } from '../../../../src/agreements/members/network-agreement.ts'
+import { NextVersion } from '../../../../src/agreements/members/next-version.ts'
 import { getOpenDecisions } from '../../../../src/agreements/members/open-decisions.ts'
 import { describePause, describeUnfinishedChange } from '../../../../src/agreements/members/pause-descriptions.ts'
-import { describeSettingConflict } from '../../../../src/agreements/members/setting-conflicts.ts'
+import { describeSettingConflict, normalizeStatus } from '../../../../src/agreements/members/setting-conflicts.ts'
+import { requireConfig } from '../../../../src/config/config.ts'
 import type { SignedApproval } from '../../../../src/protocol/members/approval.ts'
 import {
   type NetworkVersion,
   NO_VERSION,
+  createConfiguredVersion,
   getVersionChange,
   getVersionSettings,
 } from '../../../../src/protocol/members/network-version.ts'
@@ -28,6 +32,7 @@ import {
   round,
   testSigner,
 } from '../../../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 const CONFIGURED = { ...firstVersion([alice, bob, carol, dave].map((signer) => [signer, ''])).version, number: 0 }
 const WITHOUT_DAVE = {
@@ -194,6 +199,24 @@ describe('different variables', () => {
       assert.equal(describeSettingConflict(next, createStatuses(settings))?.match(/GP_\w+/)?.[0], variable)
     }
     assert.equal(describeSettingConflict(next, createStatuses({ minimum: 4 }, testSigner(9))), undefined)
+  })
+
+  it('do not include a first round of 0, which a version leaves out', () => {
+    const signers = `${alice.address},${bob.address},${carol.address},${dave.address}@0-1000`
+    const { settings } = requireConfig({ GP_SIGNERS: signers })
+    const version = createConfiguredVersion(settings)
+    const next = new NextVersion({ root: { kind: 'configured', version }, draft: undefined }, [])
+    const describeConflictWith = (GP_SIGNERS: string) => {
+      const status = { agent: '', constants: toStatusSettings(requireConfig({ GP_SIGNERS }).settings) }
+      return describeSettingConflict(next, new Map([[bob.address, normalizeStatus(status, settings)]]))
+    }
+    assert.equal(describeConflictWith(signers), undefined)
+    assert.equal(describeConflictWith(signers.replace('@0-', '@-')), undefined)
+    assert.match(describeConflictWith(signers.replace('@0-', '@1-')) ?? '', /GP_SIGNERS/)
+
+    const logger = new RecordingLogger()
+    warnAboutIgnoredVariables(logger, { configured: settings, current: getVersionSettings(version) })
+    assert.deepEqual(logger.lines, [])
   })
 
   it('are named as the cause of a pause, without hiding the command that ends it', () => {
