@@ -254,6 +254,19 @@ describe('a remote signer', () => {
     await assertSignsWith(renewed)
   })
 
+  it("names Web3signer's list of clients if the server rejects the certificate", async (t) => {
+    const server = createSelfSignedCertificate()
+    const trusted = getCACertificates('default')
+    setDefaultCACertificates([...trusted, server.certificate])
+    defer(t, () => setDefaultCACertificates(trusted))
+    // Node.js sends an alert, as Web3signer does, only to a client without a certificate.
+    const tls = { key: server.key, cert: server.certificate, requestCert: true, rejectUnauthorized: true }
+    await assert.rejects(open(await startWeb3signerMock(t, [alice], tls)), {
+      code: 'unreachable',
+      message: /--tls-known-clients-file/,
+    })
+  })
+
   it('explains what is wrong with the client certificate file', async (t) => {
     const [client, other] = [createSelfSignedCertificate(), createSelfSignedCertificate()]
     const encrypted = createPrivateKey(client.key).export({
