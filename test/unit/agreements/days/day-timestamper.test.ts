@@ -154,16 +154,21 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     assert.ok(JSON.stringify(logger.at('warn')).includes(host))
   })
 
-  it('tries the next server after a pause when one is slow', async (t) => {
+  it('tries the next server after a pause when one is slow, and warns about the slow one', async (t) => {
     const trusted = await createAuthority(t, CURVE)
     const slow = await serveStamps(t, (_, response) => {
       response.write('0', () => void clock.advance(30_000))
       return undefined
     })
     const good = await serveStamps(t, (request) => trusted.stamp(request))
-    const { stamper, clock, stamped } = createStamper(t, { servers: [slow, good], trusted })
+    const { stamper, clock, logger, stamped } = createStamper(t, { servers: [slow, good], trusted })
     await stamper.check()
     assert.deepEqual([stamped(), clock.pauses], [[0], [15_000]])
+    assert.deepEqual(
+      logger.at('warn').map((warning) => warning.includes(new URL(slow).host)),
+      [true],
+    )
+    assert.equal(stamper.getProblem(), undefined)
   })
 
   const INVALID_RESPONSES = {
