@@ -11,13 +11,28 @@ const ASSET_NAMES: Readonly<Record<string, readonly string[]>> = {
 /** The smaller units of each asset, with their size as a power of ten. */
 export const UNIT_EXPONENTS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   ETH: { GWEI: -9, WEI: -18 },
-  BTC: { MBTC: -3, SAT: -8, SATS: -8, SATOSHI: -8, SATOSHIS: -8 },
+  BTC: {
+    MBTC: -3,
+    SAT: -8,
+    SATS: -8,
+    SATOSHI: -8,
+    SATOSHIS: -8,
+    // The Lightning Network counts in millisatoshis.
+    MSAT: -11,
+    MSATS: -11,
+    MSATOSHI: -11,
+    MSATOSHIS: -11,
+    MILLISAT: -11,
+    MILLISATS: -11,
+    MILLISATOSHI: -11,
+    MILLISATOSHIS: -11,
+  },
 }
 
 /** Currencies and assets that are recognized in lower case too, because their names can't be mistaken for ordinary words. */
 const COMMON_CURRENCIES: ReadonlySet<string> = new Set(
   `$ € £ ¥ 円 USD EUR GBP CHF JPY CAD AUD DOLLAR DOLLARS EURO EUROS USDT USDC EURC DAI BUSD FDUSD TUSD USDP GUSD PYUSD ETH ETHER
-  ETHEREUM WETH STETH BTC XBT BITCOIN SATOSHI SATS LTC LITECOIN BCH XRP SOLANA BNB DOGE DOGECOIN XMR MONERO MATIC AVAX TRX XLM`.split(
+  ETHEREUM WETH STETH BTC XBT BITCOIN SATOSHI SATS MSAT MSATS LTC LITECOIN BCH XRP SOLANA BNB DOGE DOGECOIN XMR MONERO MATIC AVAX TRX XLM`.split(
     /\s+/,
   ),
 )

@@ -158,7 +158,7 @@ function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: reado
   const amounts = listAmountSizes(column, rows)
   const implausible = amounts.find(({ size }) => size >= IMPLAUSIBLE_AMOUNT)
   if (implausible !== undefined) {
-    const smallerUnits = base === 'BTC' ? ['satoshi'] : ['wei', 'gwei']
+    const smallerUnits = base === 'BTC' ? ['satoshi', 'msat'] : ['wei', 'gwei']
     const text = `"${column.name}" has numbers that are too large for ${base}, such as ${implausible.written}. Choose their unit`
     return { ...question, text, answers: [...smallerUnits, base] }
   }

@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { QuestionError } from '../../../../src/addons/payments/mapping/questions.ts'
+import { readPaymentFiles } from '../../../../src/addons/payments/read-files.ts'
+
+async function readAmounts(header: string, cells: string, base = 'BTC') {
+  const bytes = Buffer.from(`Time,${header}\n2026-11-05T14:05:00Z,${cells}`)
+  const options = { base, nowMs: Date.parse('2026-12-21T12:00:00Z'), answers: {} }
+  const files = await readPaymentFiles([{ name: 'payments.csv', bytes }], options)
+  return files.flatMap(({ sheets }) => sheets.flatMap(({ payments }) => payments.map(({ amount }) => amount)))
+}
+
+describe('millisatoshis', () => {
+  for (const [header, cells] of [
+    ['amount_msat', '2500000'],
+    ['amountMsat', '2500000'],
+    ['value_msat', '2500000'],
+    ['Amount (msats)', '2500000'],
+    ['Amount (millisatoshis)', '2500000'],
+    ['amount_msat', '2500000msat'],
+    ['Amount,Unit', '2500000,msat'],
+    ['amount_sat', '2500'],
+  ] as const) {
+    it(`are read from ${header}: ${cells}`, async () => {
+      assert.deepEqual(await readAmounts(header, cells), ['0.000025'])
+    })
+  }
+
+  it('are offered if a column without a unit has large numbers', async () => {
+    const error = await readAmounts('Amount', '2500000').catch((caught: unknown) => caught)
+    assert.ok(error instanceof QuestionError)
+    assert.deepEqual(error.questions[0]?.answers, ['satoshi', 'msat', 'BTC'])
+  })
+
+  it('are not taken for ether', async () => {
+    await assert.rejects(readAmounts('amount_msat', '2500', 'ETH'))
+  })
+})
