@@ -43,7 +43,7 @@ verify_prices() {
     ++finding_count <= 10 { print }
     END { exit !is_complete || finding_count > 0 }
   ' >&2 || fail "the prices in the backup did not pass verification. Only days before $first_kept_day may be missing"
-  echo "All rows are valid, and the signed days are complete from $first_kept_day on, as GP_HISTORY requires."
+  echo "The signed days are complete from $first_kept_day on, as GP_HISTORY requires."
 }
 
 test_backup() {
@@ -59,6 +59,7 @@ test_backup() {
   # The dump may be from an earlier release.
   compose_test run --rm -T cli migrate
   verify_prices
+  echo 'Each row matches its signatures. This test has not checked who signed the rows, or whether they have a quorum.'
   if ! has_network_files && [ -n "$(query_test_database 'SELECT id FROM network_versions LIMIT 1')" ]; then
     echo "Warning: the members have signed changes that are missing from keys.tar, so make a new backup. $MISSING_CHANGES_ADVICE" >&2
   fi
