@@ -2,11 +2,32 @@ import { once } from 'node:events'
 import { type IncomingMessage, type ServerResponse, createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
+import { parse, stringify } from 'yaml'
 import { EXCHANGES } from '../../../../../src/core/sources/exchanges.ts'
 import { defer } from '../../../defer.ts'
 import { readRepositoryFile } from '../../../documents.ts'
 
 export const VENDOR_KEYS = { COINGECKO_API_KEY: 'gecko-key/1234', COINMARKETCAP_API_KEY: 'market-key-5678' }
+
+interface SourceEntry {
+  readonly url?: string
+  readonly rateLimit?: object
+}
+
+/** The contents of examples/sources.yaml. */
+export const EXAMPLE_FILE = parse(readRepositoryFile('examples/sources.yaml')) as {
+  readonly sources: Readonly<Record<string, SourceEntry>>
+  readonly pairs: Readonly<Record<string, unknown>>
+}
+
+/** Most tests use these pairs instead of the example's, so that adding an exchange to the example doesn't affect them. */
+const TEST_PAIRS = {
+  'ETH-USD': ['coinbase', 'kraken', 'bitstamp', 'gemini'],
+  'ETH-BRL': ['coinbase', 'coingecko', 'coinmarketcap'],
+  'MNT-USD': [{ source: 'coinbase', symbols: { MNT: 'MANTLE' } }, 'coingecko', 'coinmarketcap'],
+  'SOL-USD': [{ source: 'kraken', multiplyBy: 'USDT-USD' }, 'coinbase', 'coingecko'],
+  'USDT-USD': ['coinbase', 'kraken', 'bitstamp'],
+}
 
 type Respond = (request: IncomingMessage, response: ServerResponse) => void
 
@@ -46,7 +67,7 @@ const REQUIRED_HEADERS: Readonly<Record<string, readonly [string, string]>> = {
   coinmarketcap: ['x-cmc_pro_api_key', VENDOR_KEYS.COINMARKETCAP_API_KEY],
 }
 
-/** Serves Coinbase, Kraken, CoinGecko and CoinMarketCap below `/NAME`. The other exchanges respond with 404. */
+/** Serves each source in `RESPONSES` below `/NAME`. The other exchanges respond with 404. */
 export async function startVendorMock(t: TestContext, getNowMs = Date.now) {
   const requests: string[] = []
   /** By source. */
@@ -72,14 +93,17 @@ export async function startVendorMock(t: TestContext, getNowMs = Date.now) {
   defer(t, () => server[Symbol.asyncDispose]())
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 
-  /** Returns examples/sources.yaml with every source pointed at this mock, and optionally with other pairs. */
-  function createFile(pairs?: object): string {
-    const builtIn = Object.entries(EXCHANGES).map(([name, exchange]) => `  ${name}: { url: '${exchange.url}' }\n`)
-    const text = readRepositoryFile('examples/sources.yaml')
-      .replace(/^sources:\n/m, `sources:\n${builtIn.join('')}`)
-      .replaceAll(/https:\/\/[\w-]+\.(?<name>\w+)\.\w+/g, `${url}/$<name>`)
-      .replaceAll('requestsPerMinute: 30', 'requestsPerMinute: 6000')
-    return pairs === undefined ? text : text.replace(/^pairs:.*/ms, `pairs: ${JSON.stringify(pairs)}\n`)
+  /** Returns a file with these pairs, and with the built-in and the example's sources, which all point at this mock. */
+  function createFile(pairs: object = TEST_PAIRS): string {
+    const sources: Record<string, SourceEntry> = {}
+    const pointAtMock = (name: string, original: string): string =>
+      original.replace(/^\w+:\/\/[^/?]+/, `${url}/${name}`)
+    for (const [name, exchange] of Object.entries(EXCHANGES)) sources[name] = { url: pointAtMock(name, exchange.url) }
+    for (const [name, entry] of Object.entries(EXAMPLE_FILE.sources)) {
+      const mockedUrl = entry.url === undefined ? {} : { url: pointAtMock(name, entry.url) }
+      sources[name] = { ...sources[name], ...entry, ...mockedUrl, rateLimit: { requestsPerMinute: 6_000, burst: 5 } }
+    }
+    return stringify({ sources, pairs }, { aliasDuplicateObjects: false })
   }
   return { url, requests, overrides, agesMs, createFile }
 }
