@@ -93,11 +93,13 @@ export async function startVendorMock(t: TestContext, getNowMs = Date.now) {
   defer(t, () => server[Symbol.asyncDispose]())
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 
+  function pointAtMock(name: string, sourceUrl: string): string {
+    return sourceUrl.replace(/^\w+:\/\/[^/?]+/, `${url}/${name}`)
+  }
+
   /** Returns a file with these pairs, and with the built-in and the example's sources, which all point at this mock. */
   function createFile(pairs: object = TEST_PAIRS): string {
     const sources: Record<string, SourceEntry> = {}
-    const pointAtMock = (name: string, original: string): string =>
-      original.replace(/^\w+:\/\/[^/?]+/, `${url}/${name}`)
     for (const [name, exchange] of Object.entries(EXCHANGES)) sources[name] = { url: pointAtMock(name, exchange.url) }
     for (const [name, entry] of Object.entries(EXAMPLE_FILE.sources)) {
       const mockedUrl = entry.url === undefined ? {} : { url: pointAtMock(name, entry.url) }
