@@ -4,6 +4,7 @@ import { describe, it } from 'node:test'
 import { compileSources } from '../../../scripts/compile-contracts.ts'
 import { encodeSubmitCalldata } from '../../../src/protocol/proofs/price-calldata.ts'
 import { readCompiledContract } from '../../helpers/chain/compiled-contract.ts'
+import { readRepositoryFile } from '../../helpers/documents.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -90,5 +91,32 @@ describe('ChainlinkAdapter', () => {
     const [, answer] = (await adapted.read('latestRoundData')) as readonly bigint[]
     assert.equal(answer, 123n)
     await assert.rejects((await adapter(5)).read('latestRoundData'), /TooSmall/)
+  })
+})
+
+describe('examples/FreshPrices.sol', () => {
+  it("passes on the adapter's price, reverts once it is too old, and resumes with the next price", async () => {
+    const { FreshPrices = assert.fail('the file has the contract') } = await compileSources({
+      'FreshPrices.sol': readRepositoryFile('examples/FreshPrices.sol'),
+      'gossip-price/contracts/ChainlinkAdapter.sol': readRepositoryFile('contracts/ChainlinkAdapter.sol'),
+      'gossip-price/contracts/AggregatorV3Interface.sol': readRepositoryFile('contracts/AggregatorV3Interface.sol'),
+    })
+    const { chain, feed, adapter } = await deploy()
+    const adapted = await adapter(8)
+    const fresh = await chain.deploy(FreshPrices, bob, [adapted.address])
+    assert.equal(await fresh.read('decimals'), 8)
+
+    chain.time = OBSERVED_AT / 1_000 + MAX_AGE_S
+    const lastRoundData = await adapted.read('latestRoundData')
+    assert.deepEqual(await fresh.read('latestRoundData'), lastRoundData)
+
+    chain.time++
+    await assert.rejects(fresh.read('latestRoundData'), /TooOld/)
+    assert.deepEqual(await adapted.read('latestRoundData'), lastRoundData)
+
+    const next = statement({ price: price('2500'), observedAt: OBSERVED_AT + MAX_AGE_S * 1_000 })
+    await feed.sendData(dave, encodeSubmitCalldata(attest(next, alice, bob, carol)))
+    const [, answer] = (await fresh.read('latestRoundData')) as readonly bigint[]
+    assert.equal(answer, 2_500n * 10n ** 8n)
   })
 })
