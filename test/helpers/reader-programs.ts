@@ -11,6 +11,7 @@ import { PYTHON, getPythonSkipReason } from './client/python.ts'
 import { defer } from './defer.ts'
 import { ROOT, readRepositoryFile } from './documents.ts'
 import { temporaryDirectory } from './temporary-directory.ts'
+import { TIMEOUT_MS } from './until.ts'
 
 const PRICE_LINE = /^(?<round>\d+) (?<price>[\d.]+)/
 
@@ -18,6 +19,10 @@ export interface Program {
   readonly name: string
   readonly language: 'js' | 'py'
   readonly code: string
+  /** @default the network and the pair */
+  readonly args?: readonly string[]
+  /** The contents of the files that the user creates before the first run, by name. */
+  readonly files?: Readonly<Record<string, string>>
 }
 
 export interface RunningProgram {
@@ -29,6 +34,12 @@ export interface RunningProgram {
   /** Whether a line after the last price matches. */
   isReporting(pattern: RegExp): boolean
   stop(): Promise<void>
+}
+
+interface VerifiedReaderOptions {
+  readonly afterRound: number
+  readonly pollSeconds: number
+  readonly roundsPerRead?: number
 }
 
 /** @throws if the code doesn't contain one of the strings, so that a test can't silently run with the original value */
@@ -51,6 +62,26 @@ export function listCursorReaders(t: TestContext, pollSeconds: number, graceSeco
   return programs.filter(({ language }) => language === 'js' || canRunPython(t, 'psycopg'))
 }
 
+/** Returns examples/verified-prices.js, set up to print `overdue` whenever a read brings no progress. */
+export function createVerifiedReader(
+  options: { readonly nodes: readonly string[] },
+  { afterRound, pollSeconds, roundsPerRead = 100 }: VerifiedReaderOptions,
+): Program {
+  const code = replaceValues(readRepositoryFile('examples/verified-prices.js'), {
+    'POLL_MS = 30_000': `POLL_MS = ${pollSeconds * 1_000}`,
+    'TIMEOUT_MS = 60_000': `TIMEOUT_MS = ${TIMEOUT_MS}`,
+    'OVERDUE_MS = 32 * 60_000': 'OVERDUE_MS = 0',
+    'ROUNDS_PER_READ = 100': `ROUNDS_PER_READ = ${roundsPerRead}`,
+  })
+  return {
+    name: `the verified reader of ${options.nodes.join(', ')}`,
+    language: 'js',
+    code,
+    args: ['client.json', 'ETH-USD'],
+    files: { 'client.json': JSON.stringify(options), 'ETH-USD.round': `${afterRound}\n` },
+  }
+}
+
 export function canRunPython(t: TestContext, module: string): boolean {
   const reason = getPythonSkipReason(module)
   if (reason !== false) t.diagnostic(`a program was not run: it ${reason}`)
@@ -60,17 +91,20 @@ export function canRunPython(t: TestContext, module: string): boolean {
 /** @param directory - the directory of an earlier run, to restart the program there */
 export async function startProgram(
   t: TestContext,
-  { name, language, code }: Program,
+  { name, language, code, args = ['test-network', 'ETH-USD'], files = {} }: Program,
   { databaseUrl = '', directory = '' } = {},
 ): Promise<RunningProgram> {
   const cwd = directory || (await createProject(t))
   // A program gets the file name from its own instructions.
   const script = /\bnode (?<file>\S+\.m?js)\b/.exec(code)?.groups?.['file'] ?? `program.${language}`
   await writeFile(join(cwd, script), code)
+  if (directory === '') {
+    for (const [file, content] of Object.entries(files)) await writeFile(join(cwd, file), content)
+  }
 
   const interpreter = language === 'js' ? [process.execPath, '--experimental-eventsource'] : [PYTHON, '-B']
   const env = { ...process.env, GP_DATABASEURL: databaseUrl, PYTHONPATH: join(ROOT, 'clients/python') }
-  const command = ['-c', 'exec "$@" 2>&1', 'sh', ...interpreter, script, 'test-network', 'ETH-USD']
+  const command = ['-c', 'exec "$@" 2>&1', 'sh', ...interpreter, script, ...args]
   const child = spawn('sh', command, { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] })
   const closed = once(child, 'close')
   const lines: string[] = []

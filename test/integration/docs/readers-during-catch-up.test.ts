@@ -16,6 +16,7 @@ import {
   type Program,
   type RunningProgram,
   canRunPython,
+  createVerifiedReader,
   listCursorReaders,
   replaceValues,
   startProgram,
@@ -27,6 +28,8 @@ const FORMER_SIGNERS = [alice, bob, carol]
 const ROUNDS_PER_DAY = 20
 const SECOND_DAY = '2025-01-02'
 const SECOND_DAY_MS = Date.parse(SECOND_DAY)
+const FIRST_ROUND = getRoundAt(SECOND_DAY_MS - DAY_MS, INTERVAL_MS)
+const LAST_HISTORY_ROUND = getRoundAt(SECOND_DAY_MS, INTERVAL_MS) + ROUNDS_PER_DAY - 1
 
 /** Rejects the first day's rows, except for the lowest proposal of every other round. Those rounds then have a wrong price. */
 const KEEP_HOLE_OPEN = `
@@ -42,6 +45,10 @@ function createRowsOfDay(startMs: number): PriceRow[] {
       priceRow({ observedAt, round: getRoundAt(observedAt, INTERVAL_MS), proposer, price: price(`${index + 1}`) }),
     ),
   )
+}
+
+function isHistory({ round }: { readonly round: number }): boolean {
+  return round <= LAST_HISTORY_ROUND
 }
 
 function listClientLoops(t: TestContext, url: string, signers: readonly string[]): Program[] {
@@ -76,7 +83,11 @@ it("the manual's programs get what it promises while resync and a node fill a da
   const signers = [...network.signers, ...FORMER_SIGNERS.map(({ address }) => `${address}@-${lastOldRound}`)]
   const env = { GP_SIGNERS: signers.join(), GP_FETCHPRICEINTERVAL: `${INTERVAL_MS / 1_000}` }
   const bootstrap = await network.startBootstrap(env)
-  await Promise.all(['node1', 'node2', 'node3'].map((name) => network.startNode(name, env)))
+  const [node1] = await Promise.all([
+    network.startNode('node1', { ...env, GP_HTTPADDR: '127.0.0.1:0' }),
+    network.startNode('node2', env),
+    network.startNode('node3', env),
+  ])
 
   const directory = await temporaryDirectory(t)
   const resyncEnv = {
@@ -123,6 +134,17 @@ it("the manual's programs get what it promises while resync and a node fill a da
     'http://127.0.0.1:8080': url,
   })
   const displays = await start([...loops, { name: 'the stream', language: 'js', code: streamCode }])
+  const verifiedReaders = await start(
+    [[url], [url, node1.httpUrl ?? assert.fail()]].map((nodes) => {
+      const options = { nodes, network: 'test-network', signers }
+      const roundsPerRead = lastOldRound - FIRST_ROUND
+      return createVerifiedReader(options, { afterRound: FIRST_ROUND - 1, pollSeconds: 2, roundsPerRead })
+    }),
+  )
+  await network.until(
+    () => verifiedReaders.every((reader) => reader.isReporting(/^overdue/)),
+    'the verified readers have read',
+  )
 
   async function waitForRoundAfter(lastRound: number, programs: readonly RunningProgram[]): Promise<void> {
     for (const program of programs) {
@@ -135,6 +157,13 @@ it("the manual's programs get what it promises while resync and a node fill a da
   await waitForRoundAfter(lastOldRound, [...collectors, ...displays])
   await filling.query('DROP TRIGGER keep_hole_open ON prices')
   const lastRound = getRoundAt(Date.now(), INTERVAL_MS)
+  // These readers stop after the history, because they would go through millions of empty rounds on the way to today.
+  await Promise.all(
+    verifiedReaders.map(async (reader) => {
+      await waitForRoundAfter(LAST_HISTORY_ROUND - 1, [reader])
+      await reader.stop()
+    }),
+  )
   await waitForRoundAfter(lastRound, [...sqlReaders, ...displays])
 
   const expected = await complete.query<{ round: number; price: string }>(
@@ -145,6 +174,9 @@ it("the manual's programs get what it promises while resync and a node fill a da
   const keepLatest = (prices: typeof expected) => new Map(prices.map((item) => [item.round, item.price]))
 
   for (const reader of sqlReaders) assert.deepEqual(getReceived(reader), expected, reader.name)
+  for (const reader of verifiedReaders) {
+    assert.deepEqual(reader.getPrices().filter(isHistory), expected.filter(isHistory), reader.name)
+  }
   for (const collector of collectors) {
     const hasEveryPrice = (): boolean => isDeepStrictEqual(keepLatest(getReceived(collector)), keepLatest(expected))
     await network.until(hasEveryPrice, `${collector.name} has every price`)
