@@ -7,6 +7,9 @@ export const VERSION = manifest.version
 /** The directory that contains package.json, whether the code runs from `src/` or from `dist/`. */
 export const PACKAGE_DIRECTORY = dirname(import.meta.dirname)
 
+/** Whether a package manager has installed this program. Otherwise, it runs from a clone or in our image. */
+export const IS_INSTALLED = /[\\/]node_modules$/.test(dirname(PACKAGE_DIRECTORY))
+
 /** The agent string with which a signing node identifies itself to its peers, in libp2p's identify protocol. */
 export const AGENT_VERSION = `gossip-price/${VERSION}`
 

@@ -1,5 +1,5 @@
-// Restores the network.json files of a Compose cluster. The versions in its database are not enough, because they may
-// not descend from today's list of signers.
+// Restores network.json from a backup. The versions in the database are not enough, because they may not descend from
+// today's list of signers.
 
 import { copyFile, readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -9,7 +9,7 @@ import { type LocalDecisions, NO_DECISIONS, withoutApprovals } from './local-dec
 import { type SavedNetwork, isStaticallyConfigured, readNetwork, writeNetwork } from './saved-network.ts'
 
 /**
- * Restores each stopped node's network.json, unless the node still has one.
+ * Restores the network.json of each stopped node in a Compose cluster, unless the node still has one.
  *
  * @param backupDirectory - contains a folder for each signer, with the same name as that signer's data directory
  * @throws {ConfigError} if a file is corrupt. All files of the backup are checked before any is restored.
@@ -31,8 +31,7 @@ export async function restoreNetworks(
   const versionsOnly = mapDecisions({ ...newest, name: '' }, () => NO_DECISIONS)
   for (const dataDir of dataDirs) {
     const backup = backups.get(basename(dataDir))
-    // The operator may have withdrawn an approval since the backup. What the node has promised or signed still binds it.
-    const restored = backup === undefined ? versionsOnly : mapDecisions(backup, withoutApprovals)
+    const restored = backup === undefined ? versionsOnly : withdrawApprovals(backup)
 
     const surviving = await readNetwork(curve, dataDir)
     if (surviving !== undefined) {
@@ -42,6 +41,11 @@ export async function restoreNetworks(
     }
     await writeNetwork(dataDir, restored)
   }
+}
+
+/** The operator may have withdrawn an approval since the backup. What the node has promised or signed still binds it. */
+export function withdrawApprovals(backup: SavedNetwork): SavedNetwork {
+  return mapDecisions(backup, withoutApprovals)
 }
 
 /** A surviving file is newer than the backup, except if the node has fallen back to its variables since then. */

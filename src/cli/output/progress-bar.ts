@@ -13,10 +13,10 @@ export interface ProgressBar {
   /**
    * Reports progress. Updates are throttled, so this can be called often.
    *
-   * @param fraction - how much of the work is done, from 0 to 1
+   * @param fraction - how much of the work is done, from 0 to 1. If that is unknown, only the label is shown.
    * @param formatLabel - returns the text after the percentage. It is only called for updates that are displayed.
    */
-  update(fraction: number, formatLabel: (elapsedMs: number) => string): void
+  update(fraction: number | undefined, formatLabel: (elapsedMs: number) => string): void
   /** Removes the bar from the terminal. */
   clear(): void
 }
@@ -41,21 +41,21 @@ export function createProgressBar(
     return logIfNotTerminal && sinceUpdateMs >= LOG_LINE_INTERVAL_MS
   }
 
-  function drawOnTerminal(fraction: number, status: string): void {
+  function drawOnTerminal(fraction: number | undefined, status: string): void {
     const columns = getTerminalColumns(stream)
-    const filledWidth = Math.floor(BAR_WIDTH * fraction)
+    const filledWidth = Math.floor(BAR_WIDTH * (fraction ?? 0))
     const bar = `${paint.green('█'.repeat(filledWidth))}${paint.dim('░'.repeat(BAR_WIDTH - filledWidth))} `
-    const hasRoomForBar = BAR_WIDTH + 1 + status.length < columns
-    stream.write(`${CLEAR_LINE}${hasRoomForBar ? bar : ''}${status.slice(0, columns - 1)}`)
+    const showsBar = fraction !== undefined && BAR_WIDTH + 1 + status.length < columns
+    stream.write(`${CLEAR_LINE}${showsBar ? bar : ''}${status.slice(0, columns - 1)}`)
   }
 
   return {
     update(fraction, formatLabel) {
       const nowMs = clock.now().monoMs
-      if (!isUpdateDue(fraction, nowMs)) return
+      if (!isUpdateDue(fraction ?? 0, nowMs)) return
       lastUpdateMs = nowMs
 
-      const clamped = Math.min(1, Math.max(0, fraction))
+      const clamped = fraction === undefined ? undefined : Math.min(1, Math.max(0, fraction))
       const elapsedMs = nowMs - startMs
       const status = formatProgress(clamped, elapsedMs, formatLabel(elapsedMs))
       if (isTTY) drawOnTerminal(clamped, status)
@@ -67,7 +67,8 @@ export function createProgressBar(
   }
 }
 
-function formatProgress(fraction: number, elapsedMs: number, label: string): string {
+function formatProgress(fraction: number | undefined, elapsedMs: number, label: string): string {
+  if (fraction === undefined) return label
   const percentage = `${Math.floor(100 * fraction)}%`.padStart('100%'.length)
   const canEstimate = fraction > 0 && fraction < 1
   if (!canEstimate) return `${percentage} ${label}`

@@ -38,6 +38,11 @@ export function printNote(text: string): void {
   printLines([escapeUnprintable(text)], process.stderr)
 }
 
+/** Like {@link printNote}, for a message that starts in lower case. */
+export function printWarning(message: string): void {
+  printNote(`gossip-price: warning: ${message}`)
+}
+
 /** Prints a command's result. By default it prints `lines`. With `--json`, it prints each of the `objects` as a line of JSON. */
 export function printResult({ json }: JsonFlag, objects: object | readonly object[], lines: readonly string[]): void {
   if (json === true) process.stdout.write([objects].flat().map(formatJsonLine).join(''))

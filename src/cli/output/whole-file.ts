@@ -1,13 +1,10 @@
 /** Writes a command's result to a draft and then renames it, so that a full disk or Ctrl-C never leaves half a file. */
 
-import { randomUUID } from 'node:crypto'
-import { type Stats, existsSync, unlinkSync } from 'node:fs'
+import type { Stats } from 'node:fs'
 import { type FileHandle, constants, lstat, open, rename, writeFile } from 'node:fs/promises'
-import { constants as osConstants } from 'node:os'
-import { dirname, format } from 'node:path'
 import { getErrorCode } from '../../lib/errors.ts'
 import { ignoreMissingFile, linkOrRename } from '../../lib/files.ts'
-import { printLines } from './terminal.ts'
+import { deleteAfterUse, deleteLeftover, getDraftPath } from './drafts.ts'
 
 type FileContent = string | Uint8Array | Iterable<string> | AsyncIterable<string | Uint8Array>
 
@@ -27,8 +24,6 @@ const FORBIDDEN_CODES: ReadonlySet<string> = new Set([
   'ENAMETOOLONG',
 ])
 
-const INTERRUPT_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
-
 /**
  * Writes a file, which gets its name only once it is complete. The file is written in place instead if renaming is
  * forbidden, or would change more than its content: if it is a link or a device, or its owner or mode can't be kept.
@@ -45,8 +40,7 @@ export async function writeWholeFile(file: string, content: FileContent, flag: '
   }
   const inPlaceFlag = existing === undefined ? 'wx' : 'w'
 
-  // The draft isn't named after the file, whose name may already have the maximum length.
-  const draft = format({ dir: dirname(file), base: `.gossip-price-${randomUUID()}.tmp` })
+  const draft = getDraftPath(file)
   using _cleanup = deleteAfterUse(draft)
   const hasDraft = await writeDraft(draft, content, existing)
   if (!hasDraft) return await writeInPlace(file, content, inPlaceFlag)
@@ -103,35 +97,4 @@ async function writeInPlace(file: string, content: FileContent, flag: 'w' | 'wx'
 /** A `catch` handler that returns undefined for the {@link FORBIDDEN_CODES}, and rethrows any other error. */
 function ignoreForbidden(error: unknown): undefined {
   if (!FORBIDDEN_CODES.has(getErrorCode(error))) throw error
-}
-
-/** Deletes a draft when the result is disposed, or earlier if the process exits or is interrupted. */
-function deleteAfterUse(draft: string): Disposable {
-  function cleanUp(): void {
-    deleteLeftover(draft)
-    process.off('exit', cleanUp)
-    for (const signal of INTERRUPT_SIGNALS) process.off(signal, onInterrupt)
-  }
-
-  function onInterrupt(signal: NodeJS.Signals): void {
-    cleanUp()
-    // A shell stops its script only if the signal itself has ended the command.
-    process.kill(process.pid, signal)
-    // The first process of a container survives that.
-    process.exit(128 + osConstants.signals[signal])
-  }
-
-  process.on('exit', cleanUp)
-  for (const signal of INTERRUPT_SIGNALS) process.on(signal, onInterrupt)
-  return { [Symbol.dispose]: cleanUp }
-}
-
-/** A failure is only a warning, so that it hides neither the result nor an earlier error. */
-function deleteLeftover(file: string): void {
-  try {
-    if (existsSync(file)) unlinkSync(file)
-  } catch (error) {
-    const warning = `Warning: failed to delete the draft ${file} (${getErrorCode(error)}). Delete it yourself.`
-    printLines([warning], process.stderr)
-  }
 }

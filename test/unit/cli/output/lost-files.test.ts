@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { isInContainerLayer } from '../../../../src/cli/output/container-files.ts'
+import { isInContainerLayer } from '../../../../src/cli/output/lost-files.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
 it("a file is lost with its container only in our image, and on the program's own device", async (t) => {

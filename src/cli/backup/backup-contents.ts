@@ -1,0 +1,66 @@
+// Which files of a data directory belong in a backup. Paths are relative to that directory, and don't start with "./".
+
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** The data directory of the embedded Postgres. */
+export const POSTGRES_DATA = 'postgres/data'
+
+/** Neither saved nor restored. Everything else is, because operators keep files such as GP_SOURCEFILE with the node's. */
+const LEFT_OUT: readonly RegExp[] = [
+  // An old copy is missing what the node has signed since then, so the node could sign twice.
+  /(?:^|\/)node\.sqlite[^/]*(?:\/|$)/,
+  // These describe running processes, or are created again at startup.
+  /^(?:node\.lock(?:-journal)?|control\.sock|connection\.json|http\.json)$/,
+  /^postgres\/(?:start\.lock(?:-journal)?|users\.pipe|postgres\.log|programs)(?:\/|$)/,
+  // The draft of an interrupted restore, and a directory of the file system that only root can read
+  /^(?:\.restoring|lost\+found)(?:\/|$)/,
+  // The tar of macOS stores extended attributes in such entries.
+  /(?:^|\/)\._[^/]*$/,
+]
+
+/** A new volume or home directory isn't empty, so only these names show that a node has used a directory. */
+const NODE_FILES: ReadonlySet<string> = new Set([
+  'signing-key.json',
+  'signing-key.password',
+  'peer-key',
+  'network.json',
+  'node.sqlite',
+  'node.sqlite-wal',
+  'postgres',
+])
+
+export function isLeftOut(path: string): boolean {
+  return LEFT_OUT.some((pattern) => pattern.test(path))
+}
+
+/** Lists the entries of a directory which show that a node has used it. */
+export function findNodeFiles(directory: string): readonly string[] {
+  return [...NODE_FILES].filter((name) => existsSync(join(directory, name)))
+}
+
+/** Whether `gossip-price cluster` has used this directory. */
+export function isClusterDirectory(directory: string): boolean {
+  return existsSync(join(directory, 'cluster.lock'))
+}
+
+/** Returns a warning for each part of a node that is not in its data directory, and therefore not in its backup. */
+export function describeMissingParts(dataDir: string): readonly string[] {
+  const hasFile = (path: string): boolean => existsSync(join(dataDir, path))
+  const warnings: string[] = []
+  if (!hasFile('signing-key.json')) {
+    warnings.push(
+      "the backup has no signing-key.json. If the node's key is elsewhere, it is not included, and needs a backup of its own",
+    )
+  }
+
+  const advice = 'see "Back up the database" in docs/database-backups.md'
+  if (hasFile('external-database')) {
+    warnings.push(`the database in GP_DATABASEURL is not included in the backup, and needs one of its own: ${advice}`)
+  } else if (!hasFile(POSTGRES_DATA)) {
+    warnings.push(
+      `no database is included in the backup, because the node has no embedded Postgres. If it uses another one, ${advice}`,
+    )
+  }
+  return warnings
+}

@@ -1,0 +1,23 @@
+import { CodedError } from '../../lib/errors.ts'
+
+export type BackupErrorCode =
+  /** The directory or the tar contains none of a node's files. */
+  | 'not-a-node'
+  /** The directory or the tar belongs to a local cluster, whose nodes share one database. */
+  | 'cluster'
+  /** The backup would be written to a terminal, to a device or into the data directory. */
+  | 'bad-destination'
+  /** The embedded Postgres is neither reachable nor cleanly stopped. */
+  | 'postgres-unavailable'
+  /** A part of the data directory can't be saved as it is. */
+  | 'cannot-copy'
+  /** The data directory already has a node's files. */
+  | 'not-empty'
+  | 'not-a-tar'
+  | 'cut-off'
+  | 'corrupt'
+
+/** Thrown if a backup can't be made or restored. */
+export class BackupError extends CodedError<BackupErrorCode> {
+  override readonly name = 'BackupError'
+}

@@ -1,0 +1,137 @@
+import { type Stats, existsSync, fstatSync, fsyncSync } from 'node:fs'
+import { open, realpath, rename, stat, writeFile } from 'node:fs/promises'
+import { basename, dirname, join, resolve } from 'node:path'
+import type { Command } from 'commander'
+import { readEnvironment } from '../../../config/environment.ts'
+import { getKeyFiles } from '../../../core/keys/key-files.ts'
+import { getErrorCode, getErrorMessage } from '../../../lib/errors.ts'
+import { ignoreMissingFile, isInsideDirectory, syncToDisk } from '../../../lib/files.ts'
+import { describeMissingParts } from '../../backup/backup-contents.ts'
+import { BackupError } from '../../backup/backup-error.ts'
+import { showCopyProgress } from '../../backup/copy-progress.ts'
+import { createBackup, estimateBackupSize, requireNodeDirectory } from '../../backup/create-backup.ts'
+import { CommandError } from '../../errors.ts'
+import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
+import { deleteAfterUse, getDraftPath } from '../../output/drafts.ts'
+import { warnIfLostOnUpgrade } from '../../output/lost-files.ts'
+import { printNote, printWarning } from '../../output/terminal.ts'
+import { createCommandLogger, readVariables } from '../../runtime.ts'
+
+export const HELP = `
+Writes a tar file with the node's keys, its network and its embedded Postgres, including your own tables and roles. The node may
+be running, and keeps signing. Anybody who has the file can sign as this node, so keep it secret.
+
+An existing file is replaced only once the new backup is complete. The backup includes neither node.sqlite, which must never be
+restored, nor the node's variables. To use it, see gossip-price restore.
+
+Examples:
+  gossip-price backup node.tar
+  gossip-price backup node.tar --data-dir /var/lib/gossip-price
+  (umask 077 && gossip-price backup - > node.tar.new) && mv node.tar.new node.tar`
+
+const READABLE_BY_ALL = 0o004
+/** With one of these, the node doesn't use the key in its data directory, even if there is one. */
+const KEY_VARIABLES = ['GP_PRIVATEKEY', 'GP_KEYFILE', 'GP_REMOTESIGNER'] as const
+
+/** Where a backup goes. */
+interface Destination {
+  /** Identifies standard output, or the directory of the file. */
+  readonly stats: Stats
+  write(chunks: AsyncIterable<Buffer>): Promise<void>
+}
+
+/** `gossip-price backup` saves a node's data directory as a tar. */
+export function register(command: Command): void {
+  addDataDirFlag(command).argument('<file>', 'the tar file to write, or - for standard output').action(backUp)
+}
+
+async function backUp(file: string, flags: DataDirFlags): Promise<void> {
+  const dataDir = resolve(flags.dataDir ?? readVariables('dataDir').dataDir)
+  requireNodeDirectory(dataDir)
+  // Warnings are printed at the end, so that they don't end up in the line of the progress bar.
+  const warnings = [...describeMissingParts(dataDir), ...describeOtherKey(dataDir)]
+  const warn = (message: string): void => void warnings.push(message)
+
+  const destination = file === '-' ? openStandardOutput(warn) : await openFile(file, warn)
+  const source = { dataDir, logger: createCommandLogger(), warn, destination: destination.stats }
+  {
+    using progress = showCopyProgress(await estimateBackupSize(source))
+    await destination.write(progress.track(createBackup(source)))
+  }
+
+  for (const warning of warnings) printWarning(warning)
+  if (file === '-') return
+  warnIfLostOnUpgrade(file)
+  // Cron would mail this line every day.
+  if (process.stderr.isTTY) printNote(`Saved ${dataDir} in ${file}. Keep the file secret, and on another machine.`)
+}
+
+/** Warns if the data directory has a key that the node doesn't use. Only the node's variables can show that. */
+function describeOtherKey(dataDir: string): readonly string[] {
+  if (!existsSync(getKeyFiles(dataDir).file)) return []
+  const env = readEnvironment()
+  const variable = KEY_VARIABLES.find((name) => (env[name] ?? '') !== '')
+  if (variable === undefined) return []
+  if (variable === 'GP_KEYFILE' && isInsideDirectory(env[variable] ?? '', dataDir)) return []
+  return [`the key in ${variable} is not included in the backup`]
+}
+
+function openStandardOutput(warn: (message: string) => void): Destination {
+  const { stdout } = process
+  if (stdout.isTTY) {
+    throw new BackupError('bad-destination', 'redirect the output to a file or a pipe. With Docker, leave out -t')
+  }
+  const stats = fstatSync(stdout.fd)
+  if (stats.isFile() && (stats.mode & READABLE_BY_ALL) !== 0) {
+    warn('the backup contains secrets, but other users of this machine can read its file: run chmod 600 on it')
+  }
+
+  return {
+    stats,
+    async write(chunks) {
+      for await (const chunk of chunks) {
+        const cause = await new Promise<Error | null | undefined>((done) => stdout.write(chunk, done))
+        if (!cause) continue
+        // `reportOutputErrors` has explained any other error. It accepts a closed pipe, which here loses the backup.
+        const reason = getErrorCode(cause) === 'EPIPE' ? ', because the program that reads it has exited' : ''
+        throw new CommandError(`the backup is incomplete${reason}: do not use it`, { cause })
+      }
+      // The caller is about to replace the previous backup with this file.
+      if (stats.isFile()) fsyncSync(stdout.fd)
+    },
+  }
+}
+
+async function openFile(name: string, warn: (message: string) => void): Promise<Destination> {
+  const stats = await stat(name).catch(ignoreMissingFile)
+  if (stats?.isFile() === false || name.endsWith('/')) {
+    const advice = 'specify a file such as node.tar, or - for standard output'
+    throw new BackupError('bad-destination', `${name} is not a regular file: ${advice}`)
+  }
+  const directory = await realpath(dirname(name)).catch(ignoreMissingFile)
+  if (directory === undefined) {
+    throw new BackupError('bad-destination', `the directory ${dirname(name)} does not exist: create it first`)
+  }
+  const file = stats === undefined ? join(directory, basename(name)) : await realpath(name)
+  if (/\.t?gz$/i.test(name)) warn(`${name} is not compressed, despite its name: to compress a backup, run gzip on it`)
+
+  return {
+    stats: await stat(dirname(file)),
+    write: (chunks) =>
+      replaceFile(file, chunks).catch((cause: unknown) => {
+        if (cause instanceof BackupError) throw cause
+        throw new CommandError(`no backup was written to ${name}: ${getErrorMessage(cause)}`, { cause })
+      }),
+  }
+}
+
+/** Unlike `writeWholeFile`, this never writes in place, and doesn't keep the mode of a file that others can read. */
+async function replaceFile(file: string, chunks: AsyncIterable<Buffer>): Promise<void> {
+  const draft = getDraftPath(file)
+  using _cleanup = deleteAfterUse(draft)
+  await using handle = await open(draft, 'wx', 0o600)
+  await writeFile(handle, chunks)
+  await handle.sync()
+  await rename(draft, file)
+  await syncToDisk(dirname(file))
+}
