@@ -6,6 +6,10 @@ export const MERGE_BACKUP_SECTION = '"Merge a backup" in docs/database-backups.m
 export const MISSING_CHANGES_SECTION = '"If signed changes are missing" in docs/backup-details.md'
 export const CLONED_NODE_SECTION = '"If a node was cloned" in docs/data-directory.md'
 export const INVALID_ROWS_SECTION = '"Delete invalid rows" in docs/audit-database.md'
+export const REUSED_NAME_SECTION = '"If a network name was reused" in docs/audit-database.md'
+
+/** Add this sentence wherever a network with members reports genuine signatures as invalid. */
+export const REUSED_NAME_ADVICE = `This network may also have been created with the name of an earlier one: see ${REUSED_NAME_SECTION}`
 
 /** Add this sentence to every message that suggests a value for GP_SIGNERS. */
 export const WHERE_TO_EDIT = 'With npm start, Compose or Helm, see "Where to edit the list" in docs/setting-changes.md'

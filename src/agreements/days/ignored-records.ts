@@ -1,5 +1,5 @@
 /** What follows from a record in `signed_days` that this node can't accept. */
-import { UNLISTED_KEY_SECTION } from '../../lib/manual-links.ts'
+import { REUSED_NAME_ADVICE, UNLISTED_KEY_SECTION } from '../../lib/manual-links.ts'
 import { escapeUnprintable, formatCount } from '../../lib/text.ts'
 import { ANCESTOR_DELAY_DAYS, type DayNumber, type DayRecordId, formatDay } from '../../protocol/days/day-record.ts'
 import { REPEAT_ADVICE, type SettingsByRound } from '../../protocol/network.ts'
@@ -64,7 +64,8 @@ function explain(record: IgnoredRecord, settings: SettingsByRound): string {
   if (settings.hasVersions() && record.cause !== 'replaced') {
     return (
       `${subject} has too few signatures of that day's members. Delete nothing yet, because this node may be wrong about when the ` +
-      `members changed: ${REPEAT_ADVICE}. If it is right, check GP_DATABASEURL, and ${DELETE_ADVICE}`
+      `members changed: ${REPEAT_ADVICE}. ${REUSED_NAME_ADVICE}. If you can rule out both, check GP_DATABASEURL, ` +
+      `and ${DELETE_ADVICE}`
     )
   }
 

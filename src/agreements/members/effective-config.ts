@@ -103,7 +103,7 @@ export function warnAboutIgnoredVariables(
   const nonDefaultVariables = new Set(listDifferingVariables(configured, defaults))
   for (const variable of listDifferingVariables(normalizeSettings(configured), current)) {
     if (!nonDefaultVariables.has(variable)) continue
-    const advice = ADVICE_BY_VARIABLE[variable] ?? 'only a new network can have a different value'
+    const advice = ADVICE_BY_VARIABLE[variable] ?? 'only a new network with a different name can have another value'
     logger.warn(
       `${variable} has no effect, because the members of the network have agreed on a different value: ${advice}. ` +
         'Remove the variable',

@@ -27,6 +27,7 @@ export function getApprovalWarnings(membership: Membership, change: NetworkChang
     ...getOlderReleaseWarnings(membership, change),
     ...getMissingStatusWarnings(membership),
     ...getSettingConflictWarnings(membership),
+    ...(isCreating ? (membership.warnings ?? []) : []),
   ]
 }
 

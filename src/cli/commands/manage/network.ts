@@ -33,6 +33,8 @@ const SUBCOMMAND_HELP = {
 The initial settings come from GP_* variables such as GP_PAIRS and GP_MINIMUMSIGNERCOUNT. They are saved with the network, so
 you don't need them when you restart the node with "gossip-price node".
 
+Choose a name that has no prices yet, because the new members would reject them. To keep a network's name and prices, use --adopt.
+
 Examples:
   gossip-price network create acme-eth --name lagos
   GP_PAIRS=ETH-USD,BTC-USD gossip-price network create acme --name lagos
