@@ -2,6 +2,7 @@ import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { getErrorMessage } from '../src/lib/errors.ts'
 import { measureBacklog } from './backlog.ts'
+import { measureBackup } from './backup.ts'
 import { measureCatchUp } from './catch-up.ts'
 import { measureDuplicateFlood } from './duplicate-flood.ts'
 import { measureFinality } from './finality.ts'
@@ -151,6 +152,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     measure: measureSignatures,
   },
   verify: { description: 'throughput of "gossip-price verify"', measure: measureVerify },
+  backup: { description: 'peak memory of "backup" and "restore" with a database of 500 MB', measure: measureBackup },
   'catch-up': { description: 'how fast a new node copies the history from its peers', measure: measureCatchUp },
   'rows-200k': {
     description: 'query times on a table of 200,000 rows (about one year)',

@@ -1,10 +1,11 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeXlsx } from 'hucre/xlsx'
 import { DAY_MS } from '../src/lib/time.ts'
 import { statement, testSigners } from '../test/helpers/protocol/statements.ts'
 import { serveSignedDays } from './days-server.ts'
-import { type Version, runNodeJs } from './node-process.ts'
+import { type Usage, measureCommand } from './command-usage.ts'
+import type { Version } from './node-process.ts'
 import type { Measurement } from './report.ts'
 import type { Workbench } from './workbench.ts'
 
@@ -14,11 +15,6 @@ const DAYS = 360
 const RUNS = 4
 
 type Cell = string | number | Date
-
-interface Usage {
-  readonly cpuMs: number
-  readonly peakMemoryMb: number
-}
 
 /** Measures `gossip-price value` on about the largest table that it accepts, as a CSV file and as a workbook. */
 export async function measurePayments(workbench: Workbench): Promise<Measurement[]> {
@@ -84,18 +80,9 @@ function formatCsvCell(cell: Cell): string {
   return String(cell)
 }
 
-async function runValueCommand(version: Version, file: string, nodeUrl: string): Promise<Usage> {
-  // /proc has no figures for a process that has exited, so the command records its own peak memory.
-  const memoryFile = `${file}.memory`
-  const recordPeakMemory = `import { writeFileSync } from 'node:fs'
-process.on('exit', () => writeFileSync(${JSON.stringify(memoryFile)}, String(process.resourceUsage().maxRSS)))`
-
-  // `version.command` is the V8 flags for nodes, followed by the script. Users run `value` without those flags, so drop them.
-  const script = version.command.at(-1) ?? ''
+function runValueCommand(version: Version, file: string, nodeUrl: string): Promise<Usage> {
   const signers = testSigners(4).map(({ address }) => address)
-  const cpuMs = await runNodeJs(version, [
-    `--import=data:text/javascript,${encodeURIComponent(recordPeakMemory)}`,
-    script,
+  return measureCommand(version, [
     'value',
     '--timezone=Asia/Tokyo',
     `--url=${nodeUrl}`,
@@ -103,5 +90,4 @@ process.on('exit', () => writeFileSync(${JSON.stringify(memoryFile)}, String(pro
     `--signers=${signers.join()}`,
     file,
   ])
-  return { cpuMs, peakMemoryMb: Number(readFileSync(memoryFile, 'utf8')) / 1_024 }
 }

@@ -13,6 +13,8 @@ const LEFT_OUT: readonly RegExp[] = [
   // These describe running processes, or are created again at startup.
   /^(?:node\.lock(?:-journal)?|control\.sock|connection\.json|http\.json)$/,
   /^postgres\/(?:start\.lock(?:-journal)?|users\.pipe|postgres\.log|programs)(?:\/|$)/,
+  // The manual moves old keys and databases into such folders.
+  /^replaced-[^/]+(?:\/|$)/,
   // The draft of an interrupted restore, and a directory of the file system that only root can read
   /^(?:\.restoring|lost\+found)(?:\/|$)/,
   // The tar of macOS stores extended attributes in such entries.

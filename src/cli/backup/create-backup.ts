@@ -115,7 +115,7 @@ async function* readStoppedPostgres(source: BackupSource, paths: ServerPaths): A
       throw new BackupError(
         'postgres-unavailable',
         'the embedded Postgres is starting or stopping, has crashed, or runs in another container. Try again while ' +
-          'the node is running, and use docker exec if it is in a container',
+          `the node is running, with docker exec if it is in a container. If the node no longer uses it, move ${paths.directory} away`,
       )
     }
     yield* readFiles(source, listFiles(source, POSTGRES_DATA))

@@ -52,7 +52,8 @@ export async function openShell(t: TestContext, scripts: Readonly<Record<string,
   function run(commands: string, databaseUrl: string): Promise<CliResult> {
     const { hostname, port, username, password } = new URL(databaseUrl)
     const server = { PGHOST: hostname, PGPORT: port, PGUSER: username, PGPASSWORD: password }
-    const env = { ...server, GP_DATABASEURL: databaseUrl, PATH: `${bin}${delimiter}${PATH}` }
+    const url = Object.assign(new URL(databaseUrl), { password: '' }).href
+    const env = { ...server, url, GP_DATABASEURL: databaseUrl, PATH: `${bin}${delimiter}${PATH}` }
     return new Promise((resolve) => {
       const shell = execFile('bash', ['--norc', '-c', commands], { cwd: directory, env }, (_error, stdout, stderr) =>
         resolve({ exitCode: shell.exitCode, stdout, stderr }),

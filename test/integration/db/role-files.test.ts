@@ -16,7 +16,7 @@ import { defer } from '../../helpers/defer.ts'
 import { Document, readRepositoryFile } from '../../helpers/documents.ts'
 
 const MANUAL = new Document('docs/database-backups.md')
-const BACK_UP = MANUAL.getBlock('The URL of the embedded Postgres is in')
+const BACK_UP = MANUAL.getBlock('## Back up the database')
 
 async function startWithoutPublicGrants(t: TestContext): Promise<HostedPostgres> {
   const server = await startHostedPostgres(t, 'rds')
@@ -94,7 +94,7 @@ describe('the role files, with nothing granted to PUBLIC', () => {
     const { getUrl } = await startWithoutPublicGrants(t)
     const { succeed } = await openShell(t)
     await succeed(BACK_UP, (await createHistory(t)).url)
-    await succeed(MANUAL.getBlock('for a dump in the custom format'), getUrl('writer'))
+    await succeed(MANUAL.getBlock('## Merge a backup'), getUrl('writer'))
 
     const views = (await readSchema()).filter(({ type }) => type === 'VIEW').map(({ name }) => name)
     for (const source of [...views, `daily_prices('Asia/Tokyo')`, `daily_prices('UTC', '00:00', '12:00')`]) {

@@ -22,8 +22,8 @@ const DETAILS = new Document('docs/backup-details.md')
 const REPAIRS = new Document('docs/repairs.md')
 const SIGNERS = [alice, bob, carol].map(({ address }) => address).join()
 
-const BACK_UP = MANUAL.getBlock('The URL of the embedded Postgres is in')
-const MERGE_CUSTOM = MANUAL.getBlock('for a dump in the custom format')
+const BACK_UP = MANUAL.getBlock('## Back up the database')
+const MERGE_CUSTOM = MANUAL.getBlock('## Merge a backup')
 const MERGE_PLAIN = MERGE_CUSTOM.replace('pg_restore --file=-', 'cat')
 const BACK_UP_AS_1_3 = `pg_dump "$GP_DATABASEURL" --format=custom --file=prices.dump \
   --table='public.(networks|network_versions|prices|equivocations|signed_days|day_stamps)'`
@@ -44,10 +44,10 @@ describe('making a backup with the commands from the manual', { skip, timeout: 4
     }
   })
 
-  it('does not dump the default database if GP_DATABASEURL is not set in the shell', async (t) => {
+  it('does not dump the default database if the URL is not set in the shell', async (t) => {
     const { dump, run } = await openShell(t)
     const { url } = await createTestDatabase(t)
-    const { exitCode } = await run(`unset GP_DATABASEURL; ${BACK_UP}`, url)
+    const { exitCode } = await run(`unset url; ${BACK_UP}`, url)
     assert.notEqual(exitCode, 0)
     assert.equal(existsSync(dump), false)
   })

@@ -1,0 +1,182 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { chmod, cp, readFile, readdir, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { buffer, text } from 'node:stream/consumers'
+import { type TestContext, describe, it } from 'node:test'
+import { startEmbeddedPostgres } from '../../../../../src/db/embedded/embedded-postgres.ts'
+import { findPostmaster } from '../../../../../src/db/embedded/postmaster.ts'
+import { systemClock } from '../../../../../src/lib/clock.ts'
+import { startCommand } from '../../../../helpers/cli/child-process.ts'
+import { limitFileSize } from '../../../../helpers/cli/file-size-limit.ts'
+import { NODE_FILES, backUp, createFiles, readFiles } from '../../../../helpers/cli/node-files.ts'
+import { runCli, runProcess, spawnCli } from '../../../../helpers/cli/run-cli.ts'
+import { query } from '../../../../helpers/db/postgres-server.ts'
+import { defer } from '../../../../helpers/defer.ts'
+import { ROOT } from '../../../../helpers/documents.ts'
+import { RecordingLogger } from '../../../../helpers/recorders.ts'
+import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
+import { TIMEOUT_MS, until } from '../../../../helpers/until.ts'
+
+async function startPostgres(t: TestContext, dataDir: string) {
+  const components = { clock: systemClock, logger: new RecordingLogger() }
+  const postgres = await startEmbeddedPostgres(components, { directory: join(dataDir, 'postgres'), database: 'prices' })
+  defer(t, () => postgres.stop())
+  return postgres
+}
+
+/** Starts a backup to a pipe that nobody reads yet, and waits until Postgres is blocked by that. */
+async function startStalledBackup(t: TestContext, dataDir: string, url: string) {
+  const child = spawnCli(['backup', '-', '--data-dir', dataDir], { directory: await temporaryDirectory(t) })
+  defer(t, () => void child.kill('SIGKILL'))
+  const exited = once(child, 'exit')
+  const isSending = async () =>
+    (await query(url, `SELECT FROM pg_stat_progress_basebackup WHERE phase = 'streaming database files'`)).length > 0
+  // Reading the few files before the database is not enough to let the server finish.
+  const start: Buffer[] = []
+  await until(async () => {
+    start.push(child.stdout.read() ?? Buffer.alloc(0))
+    return isSending()
+  }, 'Postgres is sending its files')
+  return async () => {
+    const tar = Buffer.concat([...start, await buffer(child.stdout)])
+    return { tar, exitCode: (await exited)[0] }
+  }
+}
+
+describe('gossip-price backup', { timeout: TIMEOUT_MS }, () => {
+  it('replaces a file that others could read with a private one, and prints nothing', async (t) => {
+    const [dataDir, directory] = [await createFiles(t, NODE_FILES), await createFiles(t, { 'node.tar': 'previous' })]
+    await chmod(join(directory, 'node.tar'), 0o644)
+    const result = await runProcess(['backup', 'node.tar'], { directory, env: { GP_DATADIR: dataDir } })
+
+    assert.deepEqual(result, { exitCode: 0, stdout: '', stderr: '' })
+    assert.equal((await stat(join(directory, 'node.tar'))).mode & 0o777, 0o600)
+    assert.deepEqual(await readFile(join(directory, 'node.tar')), (await backUp(dataDir)).tar)
+  })
+
+  it("warns about a key that the node's variables select, without printing it", async (t) => {
+    const env = { GP_DATADIR: await createFiles(t, NODE_FILES), GP_PRIVATEKEY: '12'.repeat(32) }
+    const { exitCode, stderr } = await runProcess(['backup', 'node.tar'], {
+      directory: await temporaryDirectory(t),
+      env,
+    })
+    assert.equal(exitCode, 0)
+    assert.match(stderr, /GP_PRIVATEKEY/)
+    assert.doesNotMatch(stderr, /1212/)
+  })
+
+  it('refuses a terminal, a directory and a device', async (t) => {
+    const options = { directory: await temporaryDirectory(t), env: { GP_DATADIR: await createFiles(t, NODE_FILES) } }
+    for (const file of ['-', '.', 'new/', 'missing/node.tar', '/dev/null']) {
+      const { exitCode, stdout } = await runCli(['backup', file], { ...options, terminals: ['stdout'] })
+      assert.deepEqual([exitCode, stdout], [1, ''], file)
+    }
+    assert.deepEqual(await readdir(options.directory), [])
+  })
+
+  it('fails on a full disk, and keeps the previous backup', async (t) => {
+    const [dataDir, directory] = [await createFiles(t, NODE_FILES), await createFiles(t, { 'node.tar': 'previous' })]
+    const toFile = startCommand(t, ['backup', 'node.tar', '--data-dir', dataDir], { directory, ...limitFileSize() })
+    assert.equal(await toFile.ended, 1)
+    assert.deepEqual(await readFiles(directory), { 'node.tar': 'previous' })
+
+    const redirected = { directory, ...limitFileSize('> node.tar.new') }
+    assert.equal(await startCommand(t, ['backup', '-', '--data-dir', dataDir], redirected).ended, 1)
+  })
+
+  it('fails on a closed pipe', async (t) => {
+    const dataDir = await createFiles(t, NODE_FILES)
+    const child = spawnCli(['backup', '-', '--data-dir', dataDir], { directory: await temporaryDirectory(t) })
+    child.stdout.destroy()
+    const [stderr, [exitCode]] = await Promise.all([text(child.stderr), once(child, 'exit')])
+    assert.equal(exitCode, 1, stderr)
+  })
+
+  it('keeps the previous backup after Ctrl-C', async (t) => {
+    const [dataDir, directory] = [await temporaryDirectory(t), await createFiles(t, { 'node.tar': 'previous' })]
+    await startPostgres(t, dataDir)
+    const { pid } = (await findPostmaster(join(dataDir, 'postgres/data'))) ?? assert.fail()
+    process.kill(pid, 'SIGSTOP')
+    defer(t, () => void process.kill(pid, 'SIGCONT'))
+
+    const command = startCommand(t, ['backup', 'node.tar', '--data-dir', dataDir], { directory })
+    await until(async () => (await readdir(directory)).length > 1, 'there is a draft')
+    command.send('SIGINT')
+    assert.equal(await command.ended, 'SIGINT')
+    assert.deepEqual(await readFiles(directory), { 'node.tar': 'previous' })
+  })
+
+  it('is consistent, although the database is written and checkpointed meanwhile', async (t) => {
+    const [dataDir, directory] = [await temporaryDirectory(t), await temporaryDirectory(t)]
+    const { url } = await startPostgres(t, dataDir)
+    await query(url, 'CREATE TABLE orders (id int PRIMARY KEY)')
+    const finishBackup = await startStalledBackup(t, dataDir, url)
+    for (const id of [1, 2, 3]) {
+      await query(url, `INSERT INTO orders VALUES (${id}); SELECT pg_switch_wal()`)
+      await query(url, 'CHECKPOINT')
+    }
+    const { tar, exitCode } = await finishBackup()
+    assert.equal(exitCode, 0)
+
+    await writeFile(join(directory, 'node.tar'), tar)
+    assert.equal((await runProcess(['restore', 'node.tar', '--data-dir', 'restored'], { directory })).exitCode, 0)
+    const restored = await startPostgres(t, join(directory, 'restored'))
+    assert.deepEqual(await query(restored.url, 'SELECT sum(id)::int FROM orders'), [{ sum: 6 }])
+  })
+
+  it('lets Postgres stop, and then fails with a tar that is not restored', async (t) => {
+    const [dataDir, directory] = [await temporaryDirectory(t), await temporaryDirectory(t)]
+    const postgres = await startPostgres(t, dataDir)
+    const finishBackup = await startStalledBackup(t, dataDir, postgres.url)
+    await postgres.stop()
+    const { tar, exitCode } = await finishBackup()
+    assert.equal(exitCode, 1)
+
+    await writeFile(join(directory, 'node.tar'), tar)
+    assert.equal((await runProcess(['restore', 'node.tar'], { directory })).exitCode, 1)
+  })
+
+  it('warns about a file inside the installed package, but not about one next to it', async (t) => {
+    const modules = join(await temporaryDirectory(t), 'node_modules')
+    const installed = join(modules, 'gossip-price')
+    const isProgram = (path: string) => !path.includes('dist/cache')
+    await cp(join(ROOT, 'dist'), join(installed, 'dist'), { recursive: true, filter: isProgram })
+    await cp(join(ROOT, 'package.json'), join(installed, 'package.json'))
+    const env = { GP_DATADIR: await createFiles(t, NODE_FILES) }
+    const options = { directory: installed, main: join(installed, 'dist/main.js'), env }
+
+    assert.match((await runProcess(['backup', 'node.tar'], options)).stderr, /docs\/install\.md/)
+    assert.match((await runProcess(['keys', 'new', '--light', '--out', 'k.json'], options)).stderr, /docs\/install\.md/)
+    assert.equal((await runProcess(['backup', '../gossip-price.tar'], options)).stderr, '')
+  })
+})
+
+describe('gossip-price restore', { timeout: TIMEOUT_MS }, () => {
+  it('leaves no files after Ctrl-C, and works afterwards', async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    const directory = await temporaryDirectory(t)
+    const args = ['restore', '-', '--data-dir', directory]
+    const interrupted = spawnCli(args, { directory })
+    interrupted.stdin.write(tar.subarray(0, 20_000))
+    await until(() => existsSync(join(directory, '.restoring/postgres/data')), 'some files are unpacked')
+    interrupted.kill('SIGINT')
+    assert.deepEqual(await once(interrupted, 'exit'), [null, 'SIGINT'])
+    assert.deepEqual(await readFiles(directory), {})
+
+    const repeated = spawnCli(args, { directory })
+    repeated.stdin.end(tar)
+    assert.deepEqual(await once(repeated, 'exit'), [0, null])
+    assert.deepEqual(await readFiles(directory), NODE_FILES)
+  })
+
+  it('leaves no files on a full disk, even if only the end of a file is lost', async (t) => {
+    const { tar } = await backUp(await createFiles(t, { 'peer-key': 'x'.repeat(2_000) }))
+    const directory = await temporaryDirectory(t)
+    await writeFile(join(directory, 'node.tar'), tar)
+    const command = startCommand(t, ['restore', 'node.tar', '--data-dir', 'node'], { directory, ...limitFileSize() })
+    assert.equal(await command.ended, 1)
+    assert.deepEqual(await readFiles(join(directory, 'node')), {})
+  })
+})

@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { symlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, describe, it } from 'node:test'
+import { describeMissingParts } from '../../../../src/cli/backup/backup-contents.ts'
+import { requireNodeDirectory } from '../../../../src/cli/backup/create-backup.ts'
+import { lockFile } from '../../../../src/db/disk/sqlite.ts'
+import { NODE_FILES, backUp, createFiles, readFiles } from '../../../helpers/cli/node-files.ts'
+import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+
+async function unpackWithTar(t: TestContext, input: Buffer, ...paths: string[]) {
+  const directory = await temporaryDirectory(t)
+  execFileSync('tar', ['-C', directory, '-xf', '-', ...paths], { input })
+  return readFiles(directory)
+}
+
+describe('a backup', () => {
+  it("is an ordinary tar with the operator's files, and without the signing history", async (t) => {
+    const saved = { ...NODE_FILES, [`sources/${'long-'.repeat(30)}.yaml`]: 'pairs' }
+    const leftOut = ['node.sqlite', 'node.sqlite-wal', 'old/node.sqlite', 'connection.json', 'replaced-1/peer-key']
+    const { tar } = await backUp(
+      await createFiles(t, { ...saved, ...Object.fromEntries(leftOut.map((name) => [name, ''])) }),
+    )
+
+    assert.deepEqual(await unpackWithTar(t, tar), saved)
+    assert.deepEqual(await unpackWithTar(t, tar, './postgres/password'), { 'postgres/password': 'secret' })
+  })
+
+  it('follows links except to a parent, and warns about a broken one', async (t) => {
+    const dataDir = await createFiles(t, { 'peer-key': 'peer' })
+    const secrets = await createFiles(t, { key: 'linked' })
+    await symlink(join(secrets, 'key'), join(dataDir, 'signing-key.json'))
+    await symlink(join(secrets, 'missing'), join(dataDir, 'signing-key.password'))
+    await symlink(dataDir, join(dataDir, 'loop'))
+
+    const { tar, warnings } = await backUp(dataDir)
+    assert.deepEqual(await unpackWithTar(t, tar), { 'peer-key': 'peer', 'signing-key.json': 'linked' })
+    assert.equal(warnings.length, 1)
+  })
+
+  it('is never written into the data directory', async (t) => {
+    const dataDir = await createFiles(t, { ...NODE_FILES, 'backups/node.tar': '' })
+    for (const destination of ['.', 'backups', 'backups/node.tar']) {
+      await assert.rejects(backUp(dataDir, join(dataDir, destination)), { code: 'bad-destination' })
+    }
+  })
+
+  it('fails if Postgres has crashed, is starting, or has a tablespace', async (t) => {
+    const crashed = await createFiles(t, { ...NODE_FILES, 'postgres/data/postmaster.pid': '0' })
+    await assert.rejects(backUp(crashed), { code: 'postgres-unavailable' })
+
+    const starting = await createFiles(t, NODE_FILES)
+    using _lock = { [Symbol.dispose]: lockFile(join(starting, 'postgres/start.lock')) ?? assert.fail() }
+    await assert.rejects(backUp(starting), { code: 'postgres-unavailable' })
+
+    const withTablespace = await createFiles(t, { ...NODE_FILES, 'postgres/data/pg_tblspc/16384': '' })
+    await assert.rejects(backUp(withTablespace), { code: 'cannot-copy' })
+  })
+
+  it("refuses a cluster's directories and an empty one, but not a single node next to a cluster", async (t) => {
+    const root = await createFiles(t, {
+      'cluster.lock': '',
+      'node1/peer-key': '',
+      'node/peer-key': '',
+      'home/.bashrc': '',
+    })
+    assert.throws(() => requireNodeDirectory(root), { code: 'cluster' })
+    assert.throws(() => requireNodeDirectory(join(root, 'node1')), { code: 'cluster' })
+    assert.throws(() => requireNodeDirectory(join(root, 'home')), { code: 'not-a-node' })
+    requireNodeDirectory(join(root, 'node'))
+  })
+
+  it('reports a key or a database that is elsewhere', async (t) => {
+    const describeMissing = async (files: Record<string, string>) =>
+      describeMissingParts(await createFiles(t, files)).join()
+    assert.equal(await describeMissing(NODE_FILES), '')
+    assert.match(await describeMissing({ ...NODE_FILES, 'external-database': '' }), /GP_DATABASEURL/)
+    assert.match(await describeMissing({ 'peer-key': '' }), /signing-key\.json.*database/)
+  })
+})

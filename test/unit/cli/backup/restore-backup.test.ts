@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { chown, mkdir, readdir, stat, symlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { type TestContext, describe, it } from 'node:test'
+import { gzipSync } from 'node:zlib'
+import { type SavedNetwork, readNetwork, writeNetwork } from '../../../../src/agreements/members/saved-network.ts'
+import { restoreBackup } from '../../../../src/cli/backup/restore-backup.ts'
+import { gunzipIfCompressed, writeTar } from '../../../../src/cli/backup/tar-stream.ts'
+import { getVersionChange } from '../../../../src/protocol/members/network-version.ts'
+import { TEST_CHAIN } from '../../../helpers/agreements/members/version-chains.ts'
+import { type Files, NODE_FILES, backUp, createFiles, readFiles } from '../../../helpers/cli/node-files.ts'
+import { testCurve } from '../../../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
+
+const END_MARKER_SIZE = 1_024
+
+/** Returns the warnings. The first byte arrives on its own, as it can from a pipe. */
+async function restore(dataDir: string, tar: Buffer): Promise<string[]> {
+  const warnings: string[] = []
+  const target = { dataDir, logger: new RecordingLogger(), warn: (message: string) => void warnings.push(message) }
+  await restoreBackup(target, gunzipIfCompressed(Readable.from([tar.subarray(0, 1), tar.subarray(1)])))
+  return warnings
+}
+
+function packWithTar(directory: string): Buffer {
+  return execFileSync('tar', ['-C', directory, '-cf', '-', '.'])
+}
+
+async function assertRefused(t: TestContext, tar: Buffer, code: string): Promise<void> {
+  const dataDir = await temporaryDirectory(t)
+  await assert.rejects(restore(dataDir, tar), { code })
+  assert.deepEqual(await readdir(dataDir), ['node.lock'])
+}
+
+describe('restoring a backup', () => {
+  it('brings back every file, from a tar or from gzip, and only for its owner', async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    for (const input of [tar, gzipSync(tar)]) {
+      const dataDir = join(await temporaryDirectory(t), 'new/node')
+      assert.deepEqual(await restore(dataDir, input), [])
+      assert.deepEqual(await readFiles(dataDir), NODE_FILES)
+      for (const path of ['.', 'signing-key.password', 'postgres/data']) {
+        assert.equal((await stat(join(dataDir, path))).mode & 0o077, 0, path)
+      }
+    }
+  })
+
+  it('reads a file from tar, but restores neither node.sqlite nor a link', async (t) => {
+    const original = await createFiles(t, { ...NODE_FILES, 'node.sqlite': '', 'node.sqlite-wal': '' })
+    await symlink('/', join(original, 'link'))
+    const dataDir = await temporaryDirectory(t)
+    const warnings = await restore(dataDir, packWithTar(original))
+    assert.deepEqual(await readFiles(dataDir), NODE_FILES)
+    assert.equal(warnings.length, 1)
+  })
+
+  it('withdraws an approval, and keeps what the node has signed', async (t) => {
+    const { version } = TEST_CHAIN[0] ?? assert.fail()
+    const network: SavedNetwork = {
+      network: version.network,
+      name: '',
+      root: { kind: 'configured', version },
+      draft: undefined,
+      addresses: [],
+      networkKey: undefined,
+      chain: TEST_CHAIN,
+      decisions: { change: getVersionChange(version), approval: undefined, signed: version },
+    }
+    const [original, dataDir] = [await temporaryDirectory(t), await temporaryDirectory(t)]
+    await writeNetwork(original, network)
+    await restore(dataDir, (await backUp(original)).tar)
+
+    const { chain, decisions } = (await readNetwork(testCurve, dataDir)) ?? assert.fail()
+    assert.deepEqual([chain.length, decisions.change, decisions.signed], [2, undefined, version])
+  })
+
+  it("accepts a directory with other files, replaces none of them, and refuses one with a node's", async (t) => {
+    const { tar } = await backUp(await createFiles(t, { ...NODE_FILES, '.profile': 'same', '.config/editor': 'old' }))
+    const existing = { '.profile': 'same', '.config/editor': 'new' }
+    const dataDir = await createFiles(t, { ...existing, '.restoring/peer-key': 'from a power failure' })
+    assert.equal((await restore(dataDir, tar)).length, 1)
+    assert.deepEqual(await readFiles(dataDir), { ...NODE_FILES, ...existing })
+
+    for (const name of [
+      'signing-key.json',
+      'signing-key.password',
+      'node.sqlite',
+      'network.json',
+      'postgres/password',
+    ]) {
+      const used = await createFiles(t, { [name]: 'newer' })
+      await assert.rejects(restore(used, tar), { code: 'not-empty' })
+      assert.deepEqual(await readFiles(used), { [name]: 'newer' })
+    }
+  })
+
+  it("gives the files to the directory's owner", { skip: process.getuid?.() !== 0 && 'needs root' }, async (t) => {
+    const dataDir = join(await temporaryDirectory(t), 'node')
+    await mkdir(dataDir)
+    await chown(dataDir, 1234, 1234)
+    await restore(dataDir, (await backUp(await createFiles(t, NODE_FILES))).tar)
+    for (const path of await readdir(dataDir, { recursive: true })) {
+      assert.equal((await stat(join(dataDir, path))).uid, 1234, path)
+    }
+  })
+
+  it('restores nothing from a file that is cut off, even between two entries', async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    for (const length of [512, 1_024, 40_000, tar.length - END_MARKER_SIZE, tar.length - 1]) {
+      await assertRefused(t, tar.subarray(0, length), 'cut-off')
+    }
+    await assertRefused(t, gzipSync(tar).subarray(0, -1), 'cut-off')
+    await assertRefused(t, Buffer.from(tar).fill(0, tar.indexOf('./postgres/data/base/1')), 'cut-off')
+  })
+
+  it('restores nothing from a corrupt file', async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    const header = tar.indexOf('./signers.txt')
+    await assertRefused(t, Buffer.from(tar).fill('x', header, header + 1), 'corrupt')
+    const compressed = gzipSync(tar)
+    await assertRefused(t, compressed.fill(0, compressed.length - 8, compressed.length - 4), 'corrupt')
+  })
+
+  it("restores nothing from a file that isn't a node's usable backup", async (t) => {
+    const pack = async (files: Files) => packWithTar(await createFiles(t, files))
+    await assertRefused(t, Buffer.alloc(0), 'not-a-tar')
+    await assertRefused(t, Buffer.from('PGDMP'.repeat(200)), 'not-a-tar')
+    await assertRefused(t, await pack({ 'node1/signing-key.json': '' }), 'not-a-node')
+    await assertRefused(t, await pack({ ...NODE_FILES, 'cluster.lock': '' }), 'cluster')
+    await assertRefused(t, await pack({ ...NODE_FILES, 'postgres/data/postmaster.pid': '1' }), 'corrupt')
+    await assertRefused(t, await pack({ ...NODE_FILES, 'network.json': '{' }), 'corrupt')
+
+    const file = { type: 'File', size: 0, mode: 0o600, uid: 0, gid: 0, mtime: new Date(0) } as const
+    const entries = ['peer-key', './a/../../signing-key.json'].map((path) => ({ ...file, path }))
+    await assertRefused(t, await buffer(writeTar(Readable.from(entries))), 'not-a-node')
+  })
+})
