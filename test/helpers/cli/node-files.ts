@@ -34,7 +34,7 @@ export async function readFiles(directory: string): Promise<Files> {
   const files: Record<string, string> = {}
   for (const path of await readdir(directory, { recursive: true })) {
     const file = join(directory, path)
-    if (path !== 'node.lock' && (await stat(file)).isFile()) files[path] = await readFile(file, 'utf8')
+    if (!path.startsWith('node.lock') && (await stat(file)).isFile()) files[path] = await readFile(file, 'utf8')
   }
   return files
 }
