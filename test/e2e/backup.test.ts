@@ -3,13 +3,7 @@ import { rm } from 'node:fs/promises'
 import { join as joinPath } from 'node:path'
 import { type TestContext, it } from 'node:test'
 import { runProcess } from '../helpers/cli/run-cli.ts'
-import {
-  INTERVAL_MS,
-  change,
-  expectPricesFromAll,
-  join,
-  verifyTables,
-} from '../helpers/cluster/member-steps.ts'
+import { INTERVAL_MS, change, expectPricesFromAll, join, verifyTables } from '../helpers/cluster/member-steps.ts'
 import { MemberMachine } from '../helpers/cluster/mixed-network.ts'
 import { THIS_VERSION } from '../helpers/cluster/release.ts'
 import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'

@@ -9,6 +9,7 @@ import {
   isBeyondRepair,
   markIfReplaced,
 } from '../../../../src/agreements/days/ignored-records.ts'
+import { REUSED_NAME_SECTION } from '../../../../src/lib/manual-links.ts'
 import type { DayNumber, DayRecordId } from '../../../../src/protocol/days/day-record.ts'
 import { LOCAL_SETTINGS } from '../../../helpers/p2p/test-notices.ts'
 import { signDayChain } from '../../../helpers/protocol/signed-days.ts'
@@ -71,6 +72,7 @@ describe('an ignored record', () => {
         hasVersions: () => hasVersions,
       })
       assert.equal(advice?.includes('GP_SIGNERS'), !hasVersions)
+      assert.equal(advice?.includes(REUSED_NAME_SECTION), hasVersions)
     }
   })
 

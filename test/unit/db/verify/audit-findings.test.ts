@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { AuditFindings, REVIEW_INTERVAL_MS } from '../../../../src/db/verify/audit-findings.ts'
 import { findInvalidRows } from '../../../../src/db/verify/validate-row.ts'
 import type { RawRow } from '../../../../src/db/write/raw-row.ts'
+import { REUSED_NAME_SECTION } from '../../../../src/lib/manual-links.ts'
 import { REPEAT_ADVICE } from '../../../../src/protocol/network.ts'
 import { ANYONE } from '../../../../src/protocol/signer-set.ts'
 import { createForgedRow } from '../../../helpers/db/foreign-rows.ts'
@@ -73,6 +74,11 @@ describe("the audit's findings", () => {
     assert.equal(await pointsToRepeats(UNDERSIGNED, true), true)
     assert.equal(await pointsToRepeats(UNDERSIGNED, false), false)
     assert.equal(await pointsToRepeats(FORGED, true), false)
+  })
+
+  it('point to a reused name in a network with versions', async () => {
+    const { findings } = await find(UNDERSIGNED, 'is unsigned', false, true)
+    assert.ok(findings.getProblem()?.includes(REUSED_NAME_SECTION))
   })
 
   it('accept a row with too few signers that its day lists', async () => {
