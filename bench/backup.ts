@@ -22,16 +22,20 @@ export async function measureBackup(workbench: Workbench): Promise<Measurement[]
   const dataDir = join(root, 'node')
   const file = join(root, 'node.tar')
   const backUp = (): Promise<Usage> => measureCommand(version, ['backup', file, '--data-dir', dataDir])
-  async function restore(from: string): Promise<Usage> {
+  const restore = async (from: string): Promise<Usage> => {
     await rm(dataDir, { recursive: true })
     return measureCommand(version, ['restore', from, '--data-dir', dataDir])
   }
 
   const directory = join(dataDir, 'postgres')
   const postgres = await startEmbeddedPostgres({ clock: systemClock, logger }, { directory, database: 'prices' })
-  const running = await query(postgres.url, CREATE_500_MB)
-    .then(backUp)
-    .finally(() => postgres.stop())
+  let running: Usage
+  try {
+    await query(postgres.url, CREATE_500_MB)
+    running = await backUp()
+  } finally {
+    await postgres.stop()
+  }
   const { size } = await stat(file)
   await pipeline(createReadStream(file), createGzip({ level: 1 }), createWriteStream(`${file}.gz`))
 

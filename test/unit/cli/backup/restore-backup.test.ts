@@ -135,7 +135,10 @@ describe('restoring a backup', () => {
     await assertRefused(t, await pack({ ...NODE_FILES, 'network.json': '{' }), 'corrupt')
 
     const file = { type: 'File', size: 0, mode: 0o600, uid: 0, gid: 0, mtime: new Date(0) } as const
-    const entries = ['peer-key', './a/../../signing-key.json'].map((path) => ({ ...file, path }))
+    const entries = [
+      { ...file, path: 'peer-key' },
+      { ...file, path: './a/../../signing-key.json' },
+    ]
     await assertRefused(t, await buffer(writeTar(Readable.from(entries))), 'not-a-node')
   })
 })

@@ -141,8 +141,10 @@ describe('gossip-price backup', { timeout: TIMEOUT_MS }, () => {
   it('warns about a file inside the installed package, but not about one next to it', async (t) => {
     const modules = join(await temporaryDirectory(t), 'node_modules')
     const installed = join(modules, 'gossip-price')
-    const isProgram = (path: string) => !path.includes('dist/cache')
-    await cp(join(ROOT, 'dist'), join(installed, 'dist'), { recursive: true, filter: isProgram })
+    await cp(join(ROOT, 'dist'), join(installed, 'dist'), {
+      recursive: true,
+      filter: (path) => !path.includes('dist/cache'),
+    })
     await cp(join(ROOT, 'package.json'), join(installed, 'package.json'))
     const env = { GP_DATADIR: await createFiles(t, NODE_FILES) }
     const options = { directory: installed, main: join(installed, 'dist/main.js'), env }
