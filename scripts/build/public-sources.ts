@@ -41,6 +41,7 @@ const PYTHON_FILES: readonly string[] = [
   '_settings.py',
   '_signatures.py',
   '_stall_warning.py',
+  '_stop_event.py',
   '_time.py',
   '_types.py',
   '_verify_results.py',
