@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DayAgreement } from '../../../../src/agreements/days/day-agreement.ts'
+import { mayWriteRecord } from '../../../../src/agreements/days/day-store.ts'
 import type { EarlierRecords } from '../../../../src/agreements/days/known-records.ts'
 import { STEP_MS } from '../../../../src/agreements/days/record-choice.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
@@ -253,7 +254,7 @@ describe('DayAgreement', () => {
     agreement.addSignatures(late)
     assert.deepEqual(agreement.records.getCompleteDays(), [1])
     assert.deepEqual(
-      [9, 10, 17, 18].map((today) => agreement.records.isFinal(late.record.day, today as DayNumber)),
+      [9, 10, 17, 18].map((today) => mayWriteRecord(agreement.records, late.record.day, today as DayNumber)),
       [true, false, false, true],
     )
     agreement.addSignatures(later)
@@ -261,7 +262,7 @@ describe('DayAgreement', () => {
     // A record that was completed without knowing that one.
     agreement.addSignatures(newest)
     assert.deepEqual(agreement.records.getCompleteDays(), [1, 9, 10])
-    assert.equal(agreement.records.isFinal(late.record.day, 17 as DayNumber), true)
+    assert.equal(mayWriteRecord(agreement.records, late.record.day, 17 as DayNumber), true)
   })
 
   it('replaces a record by former signers that the newest record does not contain', () => {
@@ -318,7 +319,7 @@ describe('DayAgreement', () => {
       [agreement.records.getAncestors(8 as DayNumber), agreement.records.getAncestors(9 as DayNumber)],
       [[], undefined],
     )
-    assert.deepEqual(agreement.records.getConfirmedAncestors(9 as DayNumber), [])
+    assert.deepEqual(agreement.records.getAncestors(9 as DayNumber, { omitUnconfirmed: true }), [])
     assert.equal(agreement.records.addConfirmation(createConfirmation(OTHERS[0] as Address)), false)
     assert.equal(agreement.addSignatures(former), false)
     assert.equal(agreement.records.addConfirmation(createConfirmation(LOCAL)), true)
@@ -326,7 +327,7 @@ describe('DayAgreement', () => {
     assert.equal(agreement.addSignatures(former), true)
     for (const history of [
       agreement.records.getAncestors(9 as DayNumber),
-      agreement.records.getConfirmedAncestors(9 as DayNumber),
+      agreement.records.getAncestors(9 as DayNumber, { omitUnconfirmed: true }),
     ]) {
       assert.deepEqual(history, [former.record])
     }
@@ -640,7 +641,7 @@ describe('the guards of DayAgreement', () => {
     const getState = () => [
       agreement.records.getDaysToConfirm().map(({ record }) => record.day),
       agreement.records.getUnconfirmedDays(10 as DayNumber),
-      agreement.records.getConfirmedAncestors(10 as DayNumber)?.map(({ day }) => day),
+      agreement.records.getAncestors(10 as DayNumber, { omitUnconfirmed: true })?.map(({ day }) => day),
     ]
     assert.deepEqual(getState(), [[1], [1], [2]])
     agreement.records.addConfirmation(confirmation)
