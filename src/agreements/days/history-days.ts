@@ -1,5 +1,8 @@
-// Each record comes with `historyDays`, the days of all its ancestors. Keeping every list would take space that grows with the square of
-// the network's age. But the list of an old record is nearly always the beginning of a later record's list, so it can be dropped.
+// Saves memory by dropping the lists of days that come with old day records, and rebuilds such a list when it is needed.
+//
+// Each record contains a hash of earlier records, its *ancestors* (see known-records.ts), and comes with `historyDays`,
+// the list of their days. Keeping every list would take space that grows with the square of the network's age. But an
+// old record's list is nearly always the beginning of the newest record's list, so it can be *inferred* from that one.
 
 import {
   ANCESTOR_DELAY_DAYS,
@@ -22,7 +25,10 @@ export function getPossibleAncestorDays({ record, historyDays = [] }: CompactDay
   return [...new Set(days)].toSorted((a, b) => a - b)
 }
 
-/** Returns the `historyDays` of an earlier day's record, unless that record was signed without knowing all of `newest`'s ancestors. */
+/**
+ * Rebuilds the `historyDays` of an earlier day's record from the list of the newest record. The result is wrong in rare
+ * cases, for example if one of those days got its record only after the earlier record was signed.
+ */
 export function inferHistoryDays(day: DayNumber, newest: UnsignedDay | undefined): readonly DayNumber[] {
   return newest?.historyDays.filter((earlier) => isOldEnoughForAncestor(earlier, day)) ?? []
 }

@@ -1,4 +1,9 @@
-/** What follows from a record in `signed_days` that this node can't accept. */
+// Handles the day records in the table `signed_days` that this node can't accept, because they are malformed or have too
+// few signatures from its signers. It explains each case to the operator, and decides whether signing has to wait.
+//
+// Such a record may be genuine, and this node's list of signers may be wrong. If the node then signed a later day
+// without referring to the record, the record would become void forever.
+
 import { REUSED_NAME_ADVICE, UNLISTED_KEY_SECTION } from '../../lib/manual-links.ts'
 import { escapeUnprintable, formatCount } from '../../lib/text.ts'
 import { ANCESTOR_DELAY_DAYS, type DayNumber, type DayRecordId, formatDay } from '../../protocol/days/day-record.ts'
@@ -23,14 +28,20 @@ export type IgnoredRecord =
 
 const DELETE_ADVICE = 'follow "Delete an invalid record" in docs/audit-database.md'
 
-/** A former signer can still sign anything, so a record with a revoked signature needn't ever have been genuine. */
+/**
+ * Changes the cause from `revoked` to `replaced` if this node knows another valid record of that day. A former signer
+ * can still sign anything, so the stored record may never have been genuine.
+ */
 export function markIfReplaced(record: IgnoredRecord, knownRecords: KnownRecords): IgnoredRecord {
   if (record.cause !== 'revoked') return record
   const genuine = knownRecords.get(record.day)
   return genuine === undefined || genuine.id === record.id ? record : { ...record, cause: 'replaced' }
 }
 
-/** Whether nothing can make a genuine record valid again, short of trusting a revoked key. */
+/**
+ * Whether it is pointless to wait for the operator to correct the settings: one of the record's keys has been revoked,
+ * or later records have already left its day out.
+ */
 export function isBeyondRepair(record: IgnoredRecord, knownRecords: KnownRecords): boolean {
   return record.cause === 'revoked' || (record.cause === 'undersigned' && knownRecords.isOmitted(record.day))
 }

@@ -1,3 +1,10 @@
+// Keeps the signers from splitting their signatures between two records of one day, which could leave it unsigned.
+//
+// Each signer *announces* the record that it computes from its table, and announces another if late rows change the
+// table. A record is *permitted* once it has as many announcements as it needs signatures. Several records can be
+// permitted, but a signer may sign only one per day. Before signing, the signers therefore tell each other which
+// permitted records they are considering, by *endorsing* them.
+
 import { getOrInsert } from '../../lib/memoize.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { DayNumber, DayRecordId, DaySigners, UnsignedDay } from '../../protocol/days/day-record.ts'
@@ -24,9 +31,10 @@ export function getFewestWithHonestSigner(requiredSignatures: number): number {
 /**
  * Chooses which record of a day the local signer signs, so that all honest signers sign the same one.
  *
- * A record is *permitted* once enough signers have announced it. If the tables have changed, a dishonest signer can supply the last
- * missing announcement of a second record whenever and to whomever it likes. A plain deadline doesn't help, because that signer would
- * strike just before it. So the signers use the relay rule of Dolev and Strong, "Authenticated algorithms for Byzantine agreement":
+ * Choosing at a fixed deadline wouldn't work. A dishonest signer could send the last missing announcement of a second
+ * record just before the deadline, and to only some of the signers. So each record that one honest signer considers
+ * must reach all others in time. This is the relay rule of Dolev and Strong, "Authenticated algorithms for Byzantine
+ * agreement":
  *
  * 1. A signer *endorses* the first permitted record that it sees, and starts counting steps.
  * 2. In step k, it also endorses each permitted record that k other signers have endorsed. With its own endorsement, the record then

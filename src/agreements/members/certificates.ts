@@ -1,3 +1,11 @@
+// Prevents members from completing two different changes to the network at the same point in its history, without
+// letting a failed change block them forever.
+//
+// An attempt that seems to have failed may have collected enough signatures on some other node. So a member that has
+// signed a version is *locked* to its change, and its approvals of other changes normally don't count. A *certificate*
+// for a later attempt at another change proves that the signed version can never be completed, and releases the lock.
+// "Locks and certificates" in docs/protocol.md specifies these rules.
+
 import type { Hex } from '../../protocol/hex.ts'
 import type { Approval } from '../../protocol/members/approval.ts'
 import {
@@ -102,7 +110,10 @@ export function checkCertificate(
   }
 }
 
-/** Updates the ancestors of a certificate when this node's chain is replaced by an equally long one. */
+/**
+ * Keeps a certificate verifiable when this node switches to an equally long chain. The versions that it builds on and
+ * that the new chain doesn't contain become its `ancestors`.
+ */
 export function rebaseCertificate(certificate: Certificate, from: VersionChain, to: VersionChain): Certificate {
   const sharedVersions = from.slice(0, from.length - certificate.ancestors.length).map(({ version }) => version)
   const ancestors = [...sharedVersions, ...certificate.ancestors].filter((ancestor) => !isInChain(ancestor, to))

@@ -1,3 +1,13 @@
+// Keeps former members from invalidating stored prices by moving the start of a change to the network.
+//
+// Members can sign the same change twice, with different first rounds (*starts*). The second version is a *repeat*. If
+// a node switches to it, other members or settings apply to the rounds between the two starts, so the prices of those
+// rounds can become invalid.
+//
+// A genuine repeat does no such harm, because an honest member that has signed both versions signs no price between
+// their starts (see signed-starts.ts). If the database has such prices from more of these members than can be
+// dishonest, the repeat may have been forged with old keys, and the node refuses it.
+
 import type { RoundRange } from '../../core/consensus/price-rows.ts'
 import { RecentMap } from '../../lib/recent-map.ts'
 import type { Address } from '../../protocol/address.ts'
@@ -14,7 +24,7 @@ import { NextVersion } from './next-version.ts'
 
 const MAX_REMEMBERED_REPEATS = 64
 
-/** Whether a stored price of some rounds has a valid signature of a key. It rejects if the database is unavailable. */
+/** Whether a key has validly signed any stored price in these rounds. It rejects if the database is unavailable. */
 export type HasSignedPrice = (signer: Address, rounds: RoundRange) => Promise<boolean>
 
 interface Comparison {
@@ -23,12 +33,7 @@ interface Comparison {
   readonly position: number
 }
 
-/**
- * Uses stored prices to recognize a repeat that was forged with retired keys.
- *
- * An honest member that has signed two starts of a change signs no price between them (see signed-starts.ts). If more
- * members have done so than can be dishonest, nothing guarantees that those prices survive a switch to the other start.
- */
+/** Checks a repeat that a peer offers against the prices in the database, and remembers the ones that it has refused. */
 export class RepeatGuard {
   readonly #root: TrustRoot
   readonly #hasSignedPrice: HasSignedPrice
@@ -57,6 +62,7 @@ export class RepeatGuard {
     return false
   }
 
+  /** Compares the two chains' versions of one change, and looks at the prices between their two starts. */
   async #refutesPosition({ known, offered, position }: Comparison, currentRound: Round): Promise<boolean> {
     const [local, rival] = [known[position], offered[position]] as [SignedVersion, SignedVersion]
     const starts = [local.version.firstRound, rival.version.firstRound]
@@ -64,15 +70,16 @@ export class RepeatGuard {
     if (rounds.from === rounds.before || rounds.from > currentRound) return false
 
     const { founder, electors, parent } = new NextVersion({ root: this.#root }, known.slice(0, position))
-    // No other rules precede a founder's first version, so its start affects no price.
+    // A new network has no earlier members or settings, so moving the start of its first version affects no price.
     if (founder !== undefined || parent === undefined) return false
 
     const signersOfBoth = electors.filter((elector) => local.signatures.has(elector) && rival.signatures.has(elector))
     const needed = Math.min(signersOfBoth.length, getFewestWithHonestMember(electors.length))
     if (await this.#haveEnoughSignedPrices(signersOfBoth, rounds, needed)) return true
 
-    // Retired keys alone can move an earlier change, even to a later start, and they have signed no prices since. But
-    // if honest members had signed successors of both versions, too many would have paused for a quorum in between.
+    // That test misses a forgery by members that left long ago: they can sign an old change again, and have signed no
+    // prices since. So for an old change, also look for prices from any quorum of members. If honest members had built
+    // on both versions, too many of them would have paused for a quorum to sign between the two starts.
     const isEarlierChange = position < known.length - 1
     if (!isEarlierChange || isApprovedByCurrentMembers(offered.at(-1) as SignedVersion)) return false
     const inForce = local.version.firstRound === rounds.from ? local.version : parent

@@ -1,13 +1,18 @@
+// Keeps a signer that has just restarted from adding a price to a round that other nodes may already treat as final.
+//
+// Once a round has a price, signers refuse proposals that are much newer than the others (see `isLate`). Nodes rely on
+// that to make the round final early. But a restart erases the proposals that the signer has seen, so it can no longer
+// tell that a proposal is late. It only remembers what it has signed, so this check compares with that instead.
+
 import type { Address } from '../../protocol/address.ts'
 import type { Attestation, PriceStatement } from '../../protocol/statement.ts'
 import { MAX_CO_SIGN_AGE_MS } from './timing.ts'
 
 /**
- * A restarted signer has forgotten the proposals that it didn't sign, and may have missed a quorum, so `isLate` can't be relied on. But
- * if it had co-signed in a round, other nodes may since have made that round final, trusting that it refuses later timestamps.
+ * Returns a function that tells whether a statement must be refused: its timestamp is more than `MAX_CO_SIGN_AGE_MS`
+ * after that of a statement of the same round that this key co-signed before the restart.
  *
  * @param signedBeforeStartup - what this key had signed in the open rounds when the process started
- * @returns a function that checks whether a statement must be refused for that reason
  */
 export function createRestartCheck(
   signedBeforeStartup: readonly Attestation[],

@@ -1,6 +1,11 @@
-// A signer *closes* a round by promising on disk to sign nothing more in it, and lists what it has signed. Enough of these lists show
-// which statements can have a quorum. That conclusion doesn't depend on a clock: closing too early can cost rows, but never changes a
-// final price. "Closing a round" in docs/protocol.md specifies these rules.
+// Lets a round become final soon after its last price, even if a signer is down, instead of at its deadline.
+//
+// A signer *closes* a round by promising on disk to sign nothing more in it, and returns a *list* of the statements
+// that it has signed. With enough lists, a node can work out which statements could have a quorum. Once all of those
+// are in the table, no row can follow. These pure functions decide when a round may be closed, and evaluate the lists.
+//
+// That conclusion doesn't depend on a clock: closing too early can cost rows, but never changes a final price.
+// "Closing a round" in docs/protocol.md specifies these rules.
 
 import { getOrInsert } from '../../lib/memoize.ts'
 import type { Address } from '../../protocol/address.ts'
@@ -73,12 +78,16 @@ export function hasEnoughLists(
   const listCount = settings.signers.getSignersAt(round).filter((signer) => lists.has(signer)).length
   if (listCount < Math.max(MIN_LISTS, minimumSigners)) return false
 
-  // Every quorum must include an honest signer with a list. Otherwise a statement that nobody has listed could have one.
+  // The signers without a list and the dishonest signers must together be too few for a quorum. Otherwise they could
+  // have signed a statement that is on no list.
   const missingListCount = settings.signers.getSizeAt(round) - listCount
   return missingListCount + countToleratedLiars({ minimumSigners }) < lowestQuorum
 }
 
-/** Whether every statement that can have a quorum is a row, assuming that the signers without a list sign everything. */
+/**
+ * Whether the table already has every statement that could reach a quorum. This assumes the worst case: that each
+ * signer without a list has signed every statement.
+ */
 export function hasAllPossibleRows(
   round: Round,
   rows: readonly { readonly id: StatementId }[],
@@ -102,7 +111,8 @@ export function hasAllPossibleRows(
 
   const receivedIds = new Set(seen.map(({ id }) => id))
   return [...signersById].every(([id, signers]) => {
-    // A node that has missed a statement can't tell if a list omits it. One false list would hide rows that all other nodes have.
+    // If this node never received the statement, it hasn't seen who signed it, and can't notice that a dishonest signer
+    // has left it off its list. So assume that as many signers have done so as the network tolerates.
     const possibleOmissions = receivedIds.has(id) ? 0 : liarCount
     return signers.size + missingListCount + possibleOmissions < lowestQuorum
   })
