@@ -207,8 +207,7 @@ describe("the manual's recipes for Helm", { skip }, () => {
     await follow(RECIPES.backUpKeys, RECIPES.backUpDatabase)
     await loseEverythingAndRestore()
     await assert.rejects(follow(RECIPES.compareFingerprint))
-    const { health } = JSON.parse(await cli(getPod(0), 'status', '--json'))
-    assert.ok(health.problems.some(({ code }: { code: string }) => code === 'ignored-versions'))
+    await waitForCheck(getPod(0), '/metrics', /^gp_problem\{code="ignored-versions".* 1$/m)
 
     const [, firstList = ''] = (await query(RECIPES.selectFirstList)).split('|')
     const moveDisks = FOUR_SIGNERS.map((index) =>
