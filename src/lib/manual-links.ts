@@ -9,7 +9,7 @@ export const INVALID_ROWS_SECTION = '"Delete invalid rows" in docs/audit-databas
 export const REUSED_NAME_SECTION = '"If a network name was reused" in docs/audit-database.md'
 
 /** Add this sentence wherever a network with members reports genuine signatures as invalid. */
-export const REUSED_NAME_ADVICE = `This network may also have been created with the name of an earlier one: see ${REUSED_NAME_SECTION}`
+export const REUSED_NAME_ADVICE = `The prices may belong to an earlier network with the same name: before you delete any, see ${REUSED_NAME_SECTION}`
 
 /** Add this sentence to every message that suggests a value for GP_SIGNERS. */
 export const WHERE_TO_EDIT = 'With npm start, Compose or Helm, see "Where to edit the list" in docs/setting-changes.md'
