@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import math
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from ._errors import NodeError, to_price_error
+from ._next_address import start_in_thread
 from ._request import request_from_all_nodes, request_json
 from ._settings import Settings, SignerRounds
 from ._types import NodeProblem
@@ -33,8 +35,11 @@ def refresh_trust(settings: Settings) -> Settings:
     results = request_from_all_nodes(settings, fetch_versions, lambda result: isinstance(result, list))
     versions_by_node = {node: result for node, result in results.items() if isinstance(result, list)}
     all_versions = [version for versions in versions_by_node.values() for version in versions]
+    # Invalid versions are skipped silently, so an interruption must never pass for one: removed members would be trusted
+    # again. Signal handlers don't run in other threads.
+    verification = start_in_thread(partial(verify_pinned_chain, all_versions, settings.pin, settings.versions))
     try:
-        chain = verify_pinned_chain(all_versions, settings.pin, settings.versions)
+        chain = verification.result()
     except VersionConflictError as conflict:
         raise to_price_error(_describe_conflict(versions_by_node, conflict)) from None
     if not chain:

@@ -21,6 +21,7 @@ from eth_keys.main import KeyAPI
 import gossip_price
 import test_calls
 from gossip_price import PriceError, _eip712, _final_round_checker, _query_nodes, _watch_prices, watch_prices
+from gossip_price._pinned_trust import refresh_trust
 from gossip_price._settings import parse_settings
 from gossip_price._versions import verify_pinned_chain
 from test_clients import VERSIONS
@@ -207,6 +208,18 @@ class TimeLimitTest(unittest.TestCase):
         self.assert_interruptible(
             lambda: self.assertEqual(len(verify_pinned_chain(versions, VERSIONS["ids"]["first"])), 2), set()
         )
+
+    def test_never_drops_a_network_version_if_the_exception_resembles_malformed_data(self) -> None:
+        settings = parse_settings("ETH-USD", {"nodes": ["http://node.test"], "pin": VERSIONS["ids"]["first"]})
+        versions = [VERSIONS["versions"][name] for name in ("first", "second")]
+
+        def interrupt_second_version(code: CodeType) -> None:
+            if code.co_name == "_parse_value" and sys._getframe(2).f_locals["value"] is versions[1]["version"]:
+                raise ValueError("time limit exceeded")
+
+        with patch.object(gossip_price._pinned_trust, "request_json", return_value=versions):
+            refreshed = run_with_trace(lambda: refresh_trust(settings), interrupt_second_version)
+        self.assertEqual(len(refreshed.versions), 2)
 
     def test_does_not_cache_a_check_whose_interruption_the_library_has_swallowed(self) -> None:
         proof = ROWS[0]["proof"]
