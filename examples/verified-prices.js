@@ -45,6 +45,15 @@ async function fetchCursor(node, signal) {
   return firstOpenRound
 }
 
+// Returns a period that covers the rounds. Their length comes from a signed price, because the length that a node reports
+// isn't signed. One price can fit several lengths if rounds last half a day or more, and the period allows for all of them.
+function findPeriod({ time, round }, firstRound, endRound) {
+  const seconds = time.getTime() / 1_000
+  const shortestSeconds = Math.floor(seconds / (round + 1)) + 1
+  const longestSeconds = Math.floor(seconds / round)
+  return { start: new Date(firstRound * shortestSeconds * 1_000), end: new Date(endRound * longestSeconds * 1_000) }
+}
+
 // Returns one node's verified prices from `nextRound` up to `endRound`, which is not included.
 async function readFinalRounds(client, node) {
   const signal = AbortSignal.timeout(TIMEOUT_MS)
@@ -60,10 +69,8 @@ async function readFinalRounds(client, node) {
     onProblem: (problem) => problems.push(problem),
     signal,
   }
-  // Derive the round length from a signed price, because the length that a node reports isn't signed.
-  const { time, round } = await client.latestPrice(pair, nodeOptions)
-  const roundMs = Math.floor(time.getTime() / round / 1_000) * 1_000
-  const prices = await client.prices(pair, new Date(nextRound * roundMs), new Date(endRound * roundMs), nodeOptions)
+  const { start, end } = findPeriod(await client.latestPrice(pair, nodeOptions), nextRound, endRound)
+  const prices = await client.prices(pair, start, end, nodeOptions)
 
   // The client can report a problem and still return prices, which may then be based on only some of the rows.
   if (problems.length > 0) throw new Error(problems[0].message)

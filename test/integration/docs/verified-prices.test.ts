@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import type { CommittedRow } from '../../../src/db/read/price-reader.ts'
+import { DAY_MS } from '../../../src/lib/time.ts'
 import { getRoundAt } from '../../../src/protocol/statement.ts'
 import { startPathProxy } from '../../helpers/api/path-proxy.ts'
 import type { TestApi } from '../../helpers/api/test-api.ts'
@@ -13,7 +14,16 @@ import {
   startFaultyNode,
   startNodeWithRows,
 } from '../../helpers/client/price-nodes.ts'
-import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, round } from '../../helpers/protocol/statements.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  attest,
+  bob,
+  carol,
+  round,
+  statement,
+} from '../../helpers/protocol/statements.ts'
 import {
   type Program,
   type RunningProgram,
@@ -85,6 +95,21 @@ describe('examples/verified-prices.js', { concurrency: 2 }, () => {
     const options = { ...OPTIONS, nodes: [(await startNode(t, COMPLETE)).server.url], maxAgeMs: 1_000 }
     const reader = await startProgram(t, createVerifiedReader(options, { afterRound: START, pollSeconds: 1 }))
     assert.deepEqual(await waitUntilStalled(reader), ['11', '21', '31'])
+  })
+
+  it("doesn't skip a round of a whole day, whose length a signed price doesn't determine exactly", async (t) => {
+    const firstRound = getRoundAt(OBSERVED_AT, DAY_MS)
+    const createRow = (number: number, delayMs: number): CommittedRow => {
+      const observedAt = number * DAY_MS + delayMs
+      const attestation = attest(statement({ round: round(number), observedAt }), ...PROPOSERS)
+      return { ...createProposal('1', { atMs: observedAt }), attestation }
+    }
+    const node = await startNodeWithRows(t, createRow(firstRound + 1, DAY_MS / 2), createRow(firstRound, 1_000))
+    node.table.getFirstOpenRound = async () => round(firstRound + 2)
+
+    const options = { ...OPTIONS, nodes: [node.server.url], intervalMs: DAY_MS }
+    const reader = await startProgram(t, createVerifiedReader(options, { afterRound: firstRound - 1, pollSeconds: 1 }))
+    assert.equal((await waitUntilStalled(reader)).length, 2, reader.lines.join('\n'))
   })
 
   it('reads each node only up to its own cursor, and waits for a majority', async (t) => {
