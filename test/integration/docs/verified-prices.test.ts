@@ -50,6 +50,13 @@ function createRows(rounds: Rounds): CommittedRow[] {
   return oldestFirst.toReversed()
 }
 
+/** A row of a network whose rounds last a day, observed `delayMs` after its round began. */
+function createDailyRow(number: number, delayMs: number): CommittedRow {
+  const observedAt = number * DAY_MS + delayMs
+  const attestation = attest(statement({ round: round(number), observedAt }), ...PROPOSERS)
+  return { ...createProposal('1', { atMs: observedAt }), attestation }
+}
+
 function setRounds({ table }: TestApi, rounds: Rounds, firstOpenRound: number): void {
   table.rows = createRows(rounds)
   table.getFirstOpenRound = async () => round(START + firstOpenRound)
@@ -99,12 +106,11 @@ describe('examples/verified-prices.js', { concurrency: 2 }, () => {
 
   it("doesn't skip a round of a whole day, whose length a signed price doesn't determine exactly", async (t) => {
     const firstRound = getRoundAt(OBSERVED_AT, DAY_MS)
-    const createRow = (number: number, delayMs: number): CommittedRow => {
-      const observedAt = number * DAY_MS + delayMs
-      const attestation = attest(statement({ round: round(number), observedAt }), ...PROPOSERS)
-      return { ...createProposal('1', { atMs: observedAt }), attestation }
-    }
-    const node = await startNodeWithRows(t, createRow(firstRound + 1, DAY_MS / 2), createRow(firstRound, 1_000))
+    const node = await startNodeWithRows(
+      t,
+      createDailyRow(firstRound + 1, DAY_MS / 2),
+      createDailyRow(firstRound, 1_000),
+    )
     node.table.getFirstOpenRound = async () => round(firstRound + 2)
 
     const options = { ...OPTIONS, nodes: [node.server.url], intervalMs: DAY_MS }
