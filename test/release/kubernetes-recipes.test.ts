@@ -192,7 +192,8 @@ describe("the manual's recipes for Helm", { skip }, () => {
     await follow(RECIPES.compareFingerprint)
     assert.deepEqual([await getAddresses(), await getFingerprint()], identity)
     const restoredIds = new Set((await query('SELECT id FROM prices')).split('\n'))
-    assert.deepEqual(new Set(savedIds).difference(restoredIds), new Set())
+    const missingIds = savedIds.filter((id) => !restoredIds.has(id))
+    assert.deepEqual(missingIds, [])
 
     await waitForSignature(3)
     assert.equal(await countRows("pair = 'BTC-USD'"), removedPairRows)
