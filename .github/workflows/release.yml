@@ -52,6 +52,7 @@ jobs:
           package-manager-cache: false
       - run: npm ci
       - run: npm run test:files -- test/release/mixed-versions.test.ts
+      - run: npm run test:files -- test/release/same-answers.test.ts
 
   # The Dockerfile runs a node for a few seconds, so each image is built on its own architecture instead of an emulator.
   image:

@@ -8,7 +8,7 @@ import { type Command, startCommand, waitForExit } from '../cli/child-process.ts
 import { freePorts } from '../ports.ts'
 import { query } from '../db/postgres-server.ts'
 import type { Program } from './release.ts'
-import { runProcess } from '../cli/run-cli.ts'
+import { type CliResult, runProcess } from '../cli/run-cli.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
 interface NodeOptions {
@@ -57,6 +57,11 @@ export class MemberMachine {
     return join(this.#directory, 'data')
   }
 
+  /** The URL of the node's HTTP API. */
+  get url(): string {
+    return `http://${this.#env['GP_HTTPADDR']}`
+  }
+
   /** The running node. */
   get process(): Command {
     return this.#process ?? assert.fail(`${this.name} is not running`)
@@ -78,10 +83,14 @@ export class MemberMachine {
     this.#process = undefined
   }
 
+  /** Runs a command that may fail. */
+  tryToRun(args: readonly string[], program = this.program): Promise<CliResult> {
+    return runProcess(args, { main: program.main, directory: this.#directory, env: this.#env })
+  }
+
   /** Runs a command that must succeed, and returns its output. */
   async run(args: readonly string[], program = this.program): Promise<string> {
-    const options = { main: program.main, directory: this.#directory, env: this.#env }
-    const { exitCode, stdout, stderr } = await runProcess(args, options)
+    const { exitCode, stdout, stderr } = await this.tryToRun(args, program)
     assert.equal(exitCode, 0, `${args.join(' ')} of ${program.name} on ${this.name}:\n${stdout}${stderr}`)
     return stdout
   }
@@ -91,7 +100,7 @@ export class MemberMachine {
   }
 
   async readMetrics(): Promise<string> {
-    return (await fetch(`http://${this.#env['GP_HTTPADDR']}/metrics`)).text()
+    return (await fetch(`${this.url}/metrics`)).text()
   }
 
   /** An embedded Postgres has a URL only while its node runs. */
