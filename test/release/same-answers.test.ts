@@ -110,7 +110,13 @@ const REQUESTS: Readonly<Record<string, readonly string[]>> = {
   '/v1/statements/{id}/why': IDS.map((id) => `/v1/statements/${id}/why`),
 }
 
-const COMPARED_HEADERS = ['access-control-allow-origin', 'cache-control', 'content-disposition', 'content-type', 'link']
+const COMPARED_HEADERS = new Set([
+  'access-control-allow-origin',
+  'cache-control',
+  'content-disposition',
+  'content-type',
+  'link',
+])
 
 const PIN = VERSIONS[1].id
 const OLD_SIGNERS = SIGNERS.slice(0, 4).map(({ address }) => address)
@@ -142,7 +148,7 @@ async function parseBody(response: Response): Promise<unknown> {
 
 async function request(url: string) {
   const response = await fetch(url)
-  const headers = [...response.headers].filter(([name]) => COMPARED_HEADERS.includes(name))
+  const headers = [...response.headers].filter(([name]) => COMPARED_HEADERS.has(name))
   return { status: response.status, headers: Object.fromEntries(headers), body: await parseBody(response) }
 }
 

@@ -74,12 +74,14 @@ async function fetchOpenApiDocument(): Promise<OpenApiDocument> {
 }
 
 function listApiNames({ paths, components }: OpenApiDocument): string[] {
-  const routeNames = Object.entries(paths).flatMap(([path, { get }]) => [
-    `route ${path}`,
-    ...get.parameters.flatMap(({ name, schema }) => listSchemaNames(schema, `parameter ${path} ${name}`)),
-  ])
-  const fields = Object.entries(components.schemas).flatMap(([name, schema]) => listSchemaNames(schema, `json ${name}`))
-  return [...routeNames, ...fields]
+  const names: string[] = []
+  for (const [path, { get }] of Object.entries(paths)) {
+    names.push(`route ${path}`)
+    for (const { name, schema } of get.parameters) names.push(...listSchemaNames(schema, `parameter ${path} ${name}`))
+  }
+  for (const [name, schema] of Object.entries(components.schemas))
+    names.push(...listSchemaNames(schema, `json ${name}`))
+  return names
 }
 
 /** Lists a value, the members of its enum, and its nested fields. */
@@ -98,10 +100,11 @@ function listSchemaNames(schema: JsonSchema, path: string): string[] {
 function listMetricNames(): string[] {
   const nodeMetrics = Object.entries(METRICS).map(([name, { kind, labels }]) => ({ name, kind, labels }))
   const pushMetrics = listMetrics(createPushRegistry([]))
-  return [...nodeMetrics, ...pushMetrics].flatMap(({ name, kind, labels }) => [
-    `metric ${name} ${kind}`,
-    ...labels.map((label) => `label ${name} ${label}`),
-  ])
+  const names: string[] = []
+  for (const { name, kind, labels } of [...nodeMetrics, ...pushMetrics]) {
+    names.push(`metric ${name} ${kind}`, ...labels.map((label) => `label ${name} ${label}`))
+  }
+  return names
 }
 
 /** Columns are found by their comments, which the tests of the schema require for both tables and views. */
