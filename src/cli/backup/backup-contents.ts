@@ -54,6 +54,8 @@ export function describeMissingParts(dataDir: string): readonly string[] {
     warnings.push(
       "the backup has no signing-key.json. If the node's key is elsewhere, it is not included, and needs a backup of its own",
     )
+  } else if (!hasFile('signing-key.password')) {
+    warnings.push("the backup has no signing-key.password, so the key's password needs a backup of its own")
   }
 
   const advice = 'see "Back up the database" in docs/database-backups.md'

@@ -5,7 +5,7 @@ export type BackupErrorCode =
   | 'not-a-node'
   /** The directory or the tar belongs to a local cluster, whose nodes share one database. */
   | 'cluster'
-  /** The backup would be written to a terminal, to a device or into the data directory. */
+  /** The backup would be written to a terminal, to a device, after other output or into the data directory. */
   | 'bad-destination'
   /** The embedded Postgres is neither reachable nor cleanly stopped. */
   | 'postgres-unavailable'

@@ -3,6 +3,8 @@ import { open, realpath, rename, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { readEnvironment } from '../../../config/environment.ts'
+import { ConfigError } from '../../../config/problem.ts'
+import type { Environment } from '../../../config/variables.ts'
 import { getKeyFiles } from '../../../core/keys/key-files.ts'
 import { getErrorCode, getErrorMessage } from '../../../lib/errors.ts'
 import { ignoreMissingFile, isInsideDirectory, syncToDisk } from '../../../lib/files.ts'
@@ -69,7 +71,14 @@ async function backUp(file: string, flags: DataDirFlags): Promise<void> {
 /** Warns if the data directory has a key that the node doesn't use. Only the node's variables can show that. */
 function describeOtherKey(dataDir: string): readonly string[] {
   if (!existsSync(getKeyFiles(dataDir).file)) return []
-  const env = readEnvironment()
+  let env: Environment
+  try {
+    env = readEnvironment()
+  } catch (error) {
+    // A service's user can't read the operator's private .env, and that is no reason to go without a backup.
+    if (!(error instanceof ConfigError)) throw error
+    return ['cannot use the .env in this directory. If it selects another key, that key is not included in the backup']
+  }
   const variable = KEY_VARIABLES.find((name) => (env[name] ?? '') !== '')
   if (variable === undefined) return []
   if (variable === 'GP_KEYFILE' && isInsideDirectory(env[variable] ?? '', dataDir)) return []
@@ -81,7 +90,15 @@ function openStandardOutput(warn: (message: string) => void): Destination {
   if (stdout.isTTY) {
     throw new BackupError('bad-destination', 'redirect the output to a file or a pipe. With Docker, leave out -t')
   }
+  // Nothing may come before the tar, or the backup couldn't be restored.
+  if (process.env['npm_lifecycle_event'] === 'gossip-price' && process.env['npm_config_loglevel'] !== 'silent') {
+    const advice = 'specify a file such as node.tar, or use npm run --silent'
+    throw new BackupError('bad-destination', `npm has already written to standard output: ${advice}`)
+  }
   const stats = fstatSync(stdout.fd)
+  if (stats.isFile() && stats.size > 0) {
+    throw new BackupError('bad-destination', 'the output file is not empty: redirect with > instead of >>')
+  }
   if (stats.isFile() && (stats.mode & READABLE_BY_ALL) !== 0) {
     warn('the backup contains secrets, but other users of this machine can read its file: run chmod 600 on it')
   }
@@ -103,6 +120,7 @@ function openStandardOutput(warn: (message: string) => void): Destination {
 }
 
 async function openFile(name: string, warn: (message: string) => void): Promise<Destination> {
+  if (name === '') throw new BackupError('bad-destination', 'the file name is empty: specify one such as node.tar')
   const stats = await stat(name).catch(ignoreMissingFile)
   if (stats?.isFile() === false || name.endsWith('/')) {
     const advice = 'specify a file such as node.tar, or - for standard output'

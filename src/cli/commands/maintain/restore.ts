@@ -38,6 +38,9 @@ export function register(command: Command): void {
 }
 
 async function restore(file: string, flags: DataDirFlags): Promise<void> {
+  // An unset variable of the shell would otherwise put the key into the working directory.
+  if (flags.dataDir === '')
+    throw new CommandError("nothing was restored, because --data-dir is empty: specify the node's directory")
   const dataDir = resolve(flags.dataDir ?? readVariables('dataDir').dataDir)
   // Warnings are printed at the end, so that they don't end up in the line of the progress bar.
   const warnings: string[] = []

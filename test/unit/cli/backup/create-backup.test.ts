@@ -76,6 +76,7 @@ describe('a backup', () => {
       describeMissingParts(await createFiles(t, files)).join()
     assert.equal(await describeMissing(NODE_FILES), '')
     assert.match(await describeMissing({ ...NODE_FILES, 'external-database': '' }), /GP_DATABASEURL/)
+    assert.match(await describeMissing({ 'signing-key.json': '' }), /signing-key\.password/)
     assert.match(await describeMissing({ 'peer-key': '' }), /signing-key\.json.*database/)
   })
 })

@@ -69,11 +69,32 @@ describe('gossip-price backup', { timeout: TIMEOUT_MS }, () => {
 
   it('refuses a terminal, a directory and a device', async (t) => {
     const options = { directory: await temporaryDirectory(t), env: { GP_DATADIR: await createFiles(t, NODE_FILES) } }
-    for (const file of ['-', '.', 'new/', 'missing/node.tar', '/dev/null']) {
+    for (const file of ['-', '', '.', 'new/', 'missing/node.tar', '/dev/null']) {
       const { exitCode, stdout } = await runCli(['backup', file], { ...options, terminals: ['stdout'] })
       assert.deepEqual([exitCode, stdout], [1, ''], file)
     }
     assert.deepEqual(await readdir(options.directory), [])
+  })
+
+  it("refuses to write after npm's banner or an earlier backup, where restore would not find it", async (t) => {
+    const directory = await createFiles(t, { 'node.tar': 'previous' })
+    const args = ['backup', '-', '--data-dir', await createFiles(t, NODE_FILES)]
+    const appending = startCommand(t, args, { directory, through: ['sh', '-c', 'exec "$@" >> node.tar', 'sh'] })
+    assert.equal(await appending.ended, 1)
+    assert.deepEqual(await readFiles(directory), { 'node.tar': 'previous' })
+
+    for (const [logLevel, exitCode] of Object.entries({ error: 1, silent: 0 })) {
+      const env = { npm_lifecycle_event: 'gossip-price', npm_config_loglevel: logLevel }
+      assert.equal((await runProcess(args, { directory, env })).exitCode, exitCode, logLevel)
+    }
+  })
+
+  it("only warns about a .env that it can't read, if it is given the data directory", async (t) => {
+    const directory = await createFiles(t, { '.env/not-a-file': '' })
+    const args = ['backup', 'node.tar', '--data-dir', await createFiles(t, NODE_FILES)]
+    const { exitCode, stderr } = await runProcess(args, { directory })
+    assert.equal(exitCode, 0)
+    assert.match(stderr, /\.env/)
   })
 
   it('fails on a full disk, and keeps the previous backup', async (t) => {
@@ -171,6 +192,13 @@ describe('gossip-price restore', { timeout: TIMEOUT_MS }, () => {
     repeated.stdin.end(tar)
     assert.deepEqual(await once(repeated, 'exit'), [0, null])
     assert.deepEqual(await readFiles(directory), NODE_FILES)
+  })
+
+  it('refuses an empty --data-dir', async (t) => {
+    const directory = await temporaryDirectory(t)
+    await writeFile(join(directory, 'node.tar'), (await backUp(await createFiles(t, NODE_FILES))).tar)
+    assert.equal((await runProcess(['restore', 'node.tar', '--data-dir', ''], { directory })).exitCode, 1)
+    assert.deepEqual(await readdir(directory), ['node.tar'])
   })
 
   it('leaves no files on a full disk, even if only the end of a file is lost', async (t) => {
