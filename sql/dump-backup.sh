@@ -27,7 +27,7 @@ clean_up() {
 trap clean_up EXIT
 trap 'exit 1' HUP INT TERM
 
-tar -C "$copy" -xf "$backup" ./postgres || fail "cannot unpack an embedded Postgres from $backup"
+gzip -dcf -- "$backup" | tar -C "$copy" -xf - ./postgres || fail "cannot unpack an embedded Postgres from $backup"
 # The file belongs to the server that was backed up, which may still be running.
 rm -f "$data/postmaster.pid"
 chmod 700 "$data"
