@@ -66,6 +66,11 @@ function isInterruption(text: string | undefined): boolean {
   return text?.includes('net::ERR_NETWORK_CHANGED') === true
 }
 
+/** The error page of an aborted load can appear only after the next load has begun, and then cancels that one. */
+function isLateErrorPage(text: string): boolean {
+  return text.includes('interrupted by another navigation to "chrome-error://')
+}
+
 /** A busy node may respond with 503, and the page then retries. */
 function isBusy(text: string): boolean {
   return text.includes('the server responded with a status of 503')
@@ -91,7 +96,7 @@ async function isInterrupted(page: Page, url: string): Promise<boolean> {
     await page.goto(url)
     return await Promise.race([interruption.promise, waitUntilLive()])
   } catch (error) {
-    if (isInterruption(String(error))) return true
+    if (isInterruption(String(error)) || isLateErrorPage(String(error))) return true
     throw error
   } finally {
     page.off('requestfailed', onFailure)
