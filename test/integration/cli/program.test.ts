@@ -52,9 +52,9 @@ describe('the command line', () => {
       .filter((command) => !command.options.some(({ long }) => long === '--json'))
       .map((command) => command.name())
     // Long-running commands write a log instead (GP_LOGFORMAT), `example` prints the file .env.example, and psql has --csv.
-    // `invite`, `page` and `signers` print one text.
+    // `invite`, `page` and `signers` print one text. `backup` writes a tar, and `restore` prints no data.
     const expected =
-      'check-page cluster create dismiss example invite join node page psql publish push restore-network signers simulate-prices suggest'
+      'backup check-page cluster create dismiss example invite join node page psql publish push restore restore-network signers simulate-prices suggest'
     assert.equal(without.toSorted().join(' '), expected)
   })
 
