@@ -29,7 +29,7 @@ restored, nor the node's variables. To use it, see gossip-price restore.
 Examples:
   gossip-price backup node.tar
   gossip-price backup node.tar --data-dir /var/lib/gossip-price
-  (umask 077 && gossip-price backup - > node.tar.new) && mv node.tar.new node.tar`
+  (umask 077 && gossip-price backup - > new.tar) && mv new.tar node.tar`
 
 const READABLE_BY_ALL = 0o004
 /** With one of these, the node doesn't use the key in its data directory, even if there is one. */
