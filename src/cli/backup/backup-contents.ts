@@ -5,6 +5,8 @@ import { join } from 'node:path'
 
 /** The data directory of the embedded Postgres. */
 export const POSTGRES_DATA = 'postgres/data'
+/** The last of the database's files in a backup, apart from a running server's write-ahead log. */
+export const POSTGRES_CONTROL_FILE = `${POSTGRES_DATA}/global/pg_control`
 
 /** Neither saved nor restored. Everything else is, because operators keep files such as GP_SOURCEFILE with the node's. */
 const LEFT_OUT: readonly RegExp[] = [

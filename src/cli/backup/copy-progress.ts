@@ -10,7 +10,7 @@ export interface CopyProgress extends Disposable {
   track(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer>
 }
 
-/** @param totalBytes - undefined if the size is unknown, as that of a pipe is */
+/** @param totalBytes - undefined if the size is unknown, for example when reading from a pipe */
 export function showCopyProgress(totalBytes: number | undefined): CopyProgress {
   const bar = createProgressBar(process.stderr)
   let copiedBytes = 0

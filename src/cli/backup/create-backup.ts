@@ -12,7 +12,13 @@ import { getServerUrl } from '../../db/embedded/server-url.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
 import { ignoreMissingFile } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { POSTGRES_DATA, findNodeFiles, isClusterDirectory, isLeftOut } from './backup-contents.ts'
+import {
+  POSTGRES_CONTROL_FILE,
+  POSTGRES_DATA,
+  findNodeFiles,
+  isClusterDirectory,
+  isLeftOut,
+} from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import { type TarEntry, type TarItem, readTar, writeTar } from './tar-stream.ts'
 
@@ -118,7 +124,8 @@ async function* readStoppedPostgres(source: BackupSource, paths: ServerPaths): A
           `the node is running, with docker exec if it is in a container. If the node no longer uses it, move ${paths.directory} away`,
       )
     }
-    yield* readFiles(source, listFiles(source, POSTGRES_DATA))
+    yield* readFiles(source, listFiles(source, POSTGRES_DATA, { except: POSTGRES_CONTROL_FILE }))
+    yield* readFiles(source, listFiles(source, POSTGRES_CONTROL_FILE))
   } finally {
     unlock?.()
   }

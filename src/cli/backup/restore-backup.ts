@@ -12,7 +12,13 @@ import { syncToDisk } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { lockNodeDirectory } from '../../node/runtime/data-directory.ts'
 import { deleteAfterUse } from '../output/drafts.ts'
-import { POSTGRES_DATA, findNodeFiles, isClusterDirectory, isLeftOut } from './backup-contents.ts'
+import {
+  POSTGRES_CONTROL_FILE,
+  POSTGRES_DATA,
+  findNodeFiles,
+  isClusterDirectory,
+  isLeftOut,
+} from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import { type TarEntry, readTar } from './tar-stream.ts'
 
@@ -130,8 +136,8 @@ function requireUsableNode(draft: string): void {
         'If you have none, unpack this one with tar, without node.sqlite',
     )
   }
-  // A download or a crash can leave zeros at the end of a file, which look like an end marker. Postgres sends this file last.
-  if (hasFile(POSTGRES_DATA) && !hasFile(`${POSTGRES_DATA}/global/pg_control`)) {
+  // A download or a crash can leave zeros at the end of a file, which look like an end marker.
+  if (hasFile(POSTGRES_DATA) && !hasFile(POSTGRES_CONTROL_FILE)) {
     throw new BackupError('cut-off', "the backup's database is incomplete: use another copy or an earlier backup")
   }
 }

@@ -17,6 +17,7 @@ export const NODE_FILES: Files = {
   'postgres/data/base/1': 'x'.repeat(70_000),
   'postgres/data/empty': '',
   'postgres/data/global/pg_control': 'control',
+  'postgres/data/pg_xact/0000': 'commits',
 }
 
 /** Creates a temporary directory with these files. */

@@ -114,7 +114,9 @@ describe('restoring a backup', () => {
       await assertRefused(t, tar.subarray(0, length), 'cut-off')
     }
     await assertRefused(t, gzipSync(tar).subarray(0, -1), 'cut-off')
-    await assertRefused(t, Buffer.from(tar).fill(0, tar.indexOf('./postgres/data/base/1')), 'cut-off')
+    for (const firstLostFile of ['./postgres/data/base/1', './postgres/data/pg_xact/0000']) {
+      await assertRefused(t, Buffer.from(tar).fill(0, tar.indexOf(firstLostFile)), 'cut-off')
+    }
   })
 
   it('restores nothing from a corrupt file', async (t) => {
