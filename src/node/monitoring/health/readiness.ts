@@ -160,7 +160,10 @@ function listLocalProblems(options: ReadinessOptions, startedAtMs: number): read
     const reason = `the database table cannot be written: ${tableProblem}`
     problems.push({ code: 'table', reason, about: reason })
   } else if (!node.hasReachedDatabase()) {
-    problems.push({ code: 'starting', reason: 'this node has not reached its database yet' })
+    const reason = node.writer.hasStarted
+      ? 'this node has not reached its database yet'
+      : 'this node is waiting for a peer to report any changes of the network, and uses its database only after that'
+    problems.push({ code: 'starting', reason })
   }
 
   const oldestWaitMs = node.writer.getOldestWaitMs() ?? 0

@@ -128,6 +128,6 @@ export function logFirstStart(
   // An open network is the default, so it suggests that the node's settings are missing. Any other was chosen deliberately.
   const level = signers.open ? 'warn' : 'info'
   logger[level](
-    `first start in the network ${network}, with the directory ${resolve(directory)}${newKeyNote}. If this node has run before, check the working directory, GP_DATADIR and GP_NETWORK`,
+    `first start in the network ${network}, with the directory ${resolve(directory)}${newKeyNote}. That is expected after a restore. Otherwise, if this node has run before, check the working directory, GP_DATADIR and GP_NETWORK`,
   )
 }

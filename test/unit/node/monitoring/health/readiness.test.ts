@@ -30,6 +30,7 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     source: undefined as string | undefined,
     sharedKey: undefined as string | undefined,
     oldestMs: undefined as number | undefined,
+    hasWriterStarted: true,
     hasReachedDatabase: true,
     hasProbeSucceeded: true,
     sourceFailure: undefined as string | undefined,
@@ -51,6 +52,9 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
       getOldestWaitMs: () => found.oldestMs,
       getOutageMs: () => undefined,
       getProblem: () => found.table,
+      get hasStarted() {
+        return found.hasWriterStarted
+      },
     },
     signer: { getProblem: () => found.sharedKey },
     clockMonitor: { getProblem: () => found.clock, getOthersAheadMs: () => undefined },
@@ -112,6 +116,14 @@ describe('the readiness check', () => {
     assert.deepEqual(readiness(), ['starting'])
     found.table = 'wrong password'
     assert.deepEqual(readiness(), ['table'])
+  })
+
+  it("doesn't blame the database while the node waits for a peer", () => {
+    const { found, findProblems, readiness } = createReadyNode()
+    found.hasReachedDatabase = false
+    found.hasWriterStarted = false
+    assert.deepEqual(readiness(), ['starting'])
+    assert.match(findProblems()[0]?.reason ?? '', /\bpeer\b/)
   })
 
   it('reports a problem while the gossipsub mesh is empty', () => {
