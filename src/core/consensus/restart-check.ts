@@ -9,8 +9,8 @@ import type { Attestation, PriceStatement } from '../../protocol/statement.ts'
 import { MAX_CO_SIGN_AGE_MS } from './timing.ts'
 
 /**
- * Returns a function that tells whether a statement must be refused: its timestamp is more than `MAX_CO_SIGN_AGE_MS`
- * after that of a statement of the same round that this key co-signed before the restart.
+ * Returns a function that tells whether a statement must be refused: it is more than `MAX_CO_SIGN_AGE_MS` newer than
+ * a statement of the same round that this key co-signed before the restart.
  *
  * @param signedBeforeStartup - what this key had signed in the open rounds when the process started
  */
