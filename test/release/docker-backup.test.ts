@@ -14,6 +14,7 @@ import { until } from '../helpers/until.ts'
 
 const NAME = `gossip-price-backup-${process.pid}`
 const BACKUPS = new Document('docs/database-backups.md')
+const CONTAINERS = new Document('docs/containers.md')
 const [CREATE_KEY = '', ...startLines] = new Document('docs/service.md').getBlock('## With Docker').split('\n')
 /** The node shares the network of the container with the mock of Coinbase, so it publishes no port. */
 const NODE_OPTIONS = `--network container:${NAME}-coinbase -e GP_PRICEURL=http://127.0.0.1:9000 -e GP_FETCHPRICEINTERVAL=10 -e GP_QUIETPERIOD=1`
@@ -28,16 +29,19 @@ const MOCK_COINBASE = `require('node:http').createServer((_, response) => respon
 
 const skip = spawnSync('docker', ['info']).status !== 0 && 'needs Docker'
 
+function getForm(name: string): string {
+  const [, form] = CONTAINERS.getTable('## With `docker run`').find((row) => row[0]?.includes(name)) ?? []
+  return stripBackticks(form)
+}
+
 function onStoppedNode(command: string): string {
-  const forms = new Document('docs/containers.md').getTable('## With `docker run`')
-  const [, form] = forms.find(([name]) => name?.includes('stopped')) ?? []
-  return stripBackticks(form).replace('COMMAND', () => command)
+  return getForm('stopped').replace('COMMAND', () => command)
 }
 
 /** Gives the image, the volume and the container names of their own. */
 function toCommand(block: string): string[] {
   const renamed = block
-    .replaceAll(/(?<=docker (?:exec|stop|start|rm -f) |--name )signer\b/g, NAME)
+    .replaceAll(/(?<=docker (?:exec|stop|start|rm -f) |--name |container:)signer\b/g, NAME)
     .replaceAll(/(?<=-v |volume rm |:\/data |COUNT=1 \S+ \S+ |--entrypoint sh )gossip-price(?![\w-])/g, NAME)
   return ['sh', '-ec', renamed]
 }
@@ -73,6 +77,12 @@ it('a single node in Docker', { skip, timeout: 1_800_000 }, async (t) => {
     const files = await readdir(directory)
     assert.match(files.join(), /^node-\d{4}-\d\d-\d\d\.tar,node\.tar$/)
     for (const file of files) assert.equal((await stat(join(directory, file))).mode & 0o777, 0o600)
+  })
+
+  await step(t, 'answers SQL, without a password in the URL', async () => {
+    const login = CONTAINERS.getBlock('Before you run SQL')
+    assert.match(await run(`${login}echo "$url"`), /^postgres:\/\/\w+@/)
+    assert.ok(Number(await run(`${login}${getForm('SQL')} -Atc 'SELECT count(*) FROM prices'`)) >= ids.length)
   })
 
   await step(t, 'keeps that backup after every mistake', async () => {
