@@ -108,7 +108,8 @@ export function parseSettings(pair: string, options: PriceOptions): Settings {
     hours,
     pin,
     trust: pin === undefined ? parseSignerTrust(given) : createEmptyTrust(given.network),
-    signal,
+    // Like `fetch`, the client accepts null.
+    signal: signal ?? undefined,
     onProblem,
     onProgress,
     fetch,

@@ -37,3 +37,15 @@ it("many nodes and many calls with one signal don't exceed the listeners that No
   assert.ok(mostListeners <= MAX_LISTENERS, `a signal had ${mostListeners} listeners`)
   assert.deepEqual(getEventListeners(end.signal, 'abort'), [])
 })
+
+it('accepts null as the signal, as fetch does', async (t) => {
+  const row = attest(statement(), alice)
+  const settle = simulateNodes(t, { node: { rows: [row] } }, OBSERVED_AT)
+  const signal = null as never
+  const options = { nodes: ['http://node'], signers: [alice.address], minimum: 1, network: 'test-network', signal }
+  assert.equal((await settle(latestPrice('ETH-USD', options))).id, row.id)
+
+  const watcher = watchPrices('ETH-USD', options)
+  assert.equal((await settle(watcher.next())).value?.id, row.id)
+  await settle(watcher.return())
+})
