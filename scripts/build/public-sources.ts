@@ -42,6 +42,7 @@ const PYTHON_FILES: readonly string[] = [
   '_signatures.py',
   '_stall_warning.py',
   '_stop_event.py',
+  '_thread_pool.py',
   '_time.py',
   '_types.py',
   '_verify_results.py',

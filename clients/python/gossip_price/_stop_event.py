@@ -1,4 +1,4 @@
-"""Waits that end early once the user sets the `stop_event` of `watch_prices`.
+"""Waits that end early once a stop event is set, for example by the user of `watch_prices`.
 
 Python can't wait for two things at a time, so the event is polled. Only its `is_set` is called, which takes no lock, so a
 signal handler may set it too.
@@ -19,7 +19,7 @@ _POLL_SECONDS = 0.25
 
 
 class StoppedError(Exception):
-    """Unwinds `watch_prices` once its `stop_event` is set. It never reaches the user."""
+    """Unwinds `watch_prices`, or a thread whose call has ended. It never reaches the user."""
 
 
 def raise_if_stopped(stop_event: threading.Event | None) -> None:

@@ -10,6 +10,8 @@ import sys
 import threading
 import unittest
 from collections.abc import Callable, Iterator
+from datetime import datetime, timezone
+from functools import partial
 from pathlib import Path
 from types import CodeType, FrameType
 from typing import Any
@@ -25,7 +27,7 @@ from gossip_price._pinned_trust import refresh_trust
 from gossip_price._settings import parse_settings
 from gossip_price._versions import verify_pinned_chain
 from test_clients import VERSIONS
-from test_past import FIRST, LAST, OPTIONS, ROUNDS, ROWS, SIGNER, Nodes
+from test_past import FIRST, INTERVAL, LAST, OPTIONS, ROUNDS, ROWS, SIGNER, Nodes
 
 PACKAGE_FOLDER = str(Path(gossip_price.__file__).parent)
 # This limit only ends a test that hangs.
@@ -252,6 +254,40 @@ class TimeLimitTest(unittest.TestCase):
         self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, raise_time_limit))
         with self.assertRaises(TimeLimit):
             gossip_price._request.request_json(nodes.add("node", responds=interrupt) + "/v1/prices", TIMEOUT_SECONDS)
+
+    @unittest.skipUnless(hasattr(signal, "pthread_kill"), "needs POSIX signals")
+    def test_ends_a_call_for_past_prices_without_waiting_for_its_threads(self) -> None:
+        def raise_time_limit(*arguments: Any) -> None:
+            raise TimeLimit
+
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, raise_time_limit))
+        start = datetime.fromtimestamp((FIRST + 1) * INTERVAL, timezone.utc)
+        for function in (gossip_price.prices, gossip_price.price_at, gossip_price.daily_prices):
+            with self.subTest(function.__name__):
+                self.assert_ends_while_node_hangs(partial(function, "ETH-USD", start))
+
+    def assert_ends_while_node_hangs(self, call: Callable[..., Any]) -> None:
+        has_call_ended = threading.Event()
+        self.addCleanup(has_call_ended.set)
+        has_node_given_up = threading.Event()
+
+        def interrupt_second_request(number: int) -> bool:
+            if number == 1:
+                signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+                if not has_call_ended.wait(TIMEOUT_SECONDS):
+                    has_node_given_up.set()
+            return True
+
+        node = serve(self, Nodes()).add("node", responds=interrupt_second_request)
+        threads_before = set(threading.enumerate())
+        with self.assertRaises(TimeLimit):
+            call(**OPTIONS, nodes=[node], timeout=3_600)
+
+        # Python waits for these threads when it exits. It doesn't wait for the daemon with the request.
+        for thread in set(threading.enumerate()) - threads_before:
+            if not thread.daemon and thread.is_alive():
+                thread.join()
+        self.assertFalse(has_node_given_up.is_set())
 
     def test_ends_the_download_of_an_interrupted_call(self) -> None:
         has_call_ended = threading.Event()
