@@ -178,15 +178,21 @@ export function mentionsAsset(text: string, asset: string): boolean {
   return splitWords(text).some((word) => isAsset(word, asset))
 }
 
+/** Whether a header's unit is the millisatoshi. */
+export function mentionsMillisatoshis(header: string): boolean {
+  return splitWords(header).some((word) => matchAsset(word, 'BTC') === UNIT_EXPONENTS['BTC']?.['MSAT'])
+}
+
 /** Finds a currency other than the asset in a header, such as `Value (USD)`. */
 export function findOtherCurrency(header: string, asset: string): string | undefined {
   return splitWords(header).find((word) => isCurrency(word) && !isAsset(word, asset))
 }
 
-/** Splits a header into words and currency symbols. `amountETH` and `valueusd` are two words each, but `stETH` is one. */
+/** Splits a header into words and currency symbols. `amountETH` and `valueusd` are two words each, but `stETH` and `milli_sat` are one. */
 function splitWords(text: string): readonly string[] {
   const spaced = text
     .replace(/(?<word>[a-z]{4}|\beth|\busd)(?<capital>[A-Z])/g, '$<word> $<capital>')
+    .replace(/(?<prefix>milli|(?<!\p{L})m)[ _-](?=sat)/giu, '$<prefix>')
     .replace(/(?<word>amount|value)(?<currency>usd|eur)/, '$<word> $<currency>')
   return spaced.match(/\p{Sc}|\p{L}+/gu) ?? []
 }

@@ -1,4 +1,4 @@
-import { findOtherCurrency, findUnit, isAsset, mentionsAsset } from '../cells/assets.ts'
+import { findOtherCurrency, findUnit, isAsset, mentionsAsset, mentionsMillisatoshis } from '../cells/assets.ts'
 import { parseAnyDecimal } from '../cells/decimals.ts'
 import { HEADERS, type Terms, isFeeHeader } from '../cells/vocabulary.ts'
 import { type Column, getColumnId, hasAmounts, isNonZero, mostCellsMatch, requireColumn } from '../files/columns.ts'
@@ -140,10 +140,13 @@ function canBeAmount({ name, normalizedName }: Column, base: string): boolean {
 
 /** Returns the columns whose headers most clearly indicate amounts, or all of them if no header does. */
 function findLikeliest(columns: readonly Column[], base: string): readonly Column[] {
+  const namingBase = columns.filter(({ name }) => mentionsAsset(name, base))
   const tiers = [
-    columns.filter(({ name }) => mentionsAsset(name, base)),
+    // Exports of the Lightning Network also use millisatoshis for other numbers, and for a second copy of the amount.
+    namingBase.filter(({ name }) => !mentionsMillisatoshis(name)),
     columns.filter(({ normalizedName }) => HEADERS.amount.test(normalizedName)),
     columns.filter(({ normalizedName }) => HEADERS.value.test(normalizedName)),
+    namingBase,
   ]
   return tiers.find((tier) => tier.length > 0) ?? columns
 }

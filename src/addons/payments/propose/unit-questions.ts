@@ -1,4 +1,12 @@
-import { isAsset, isCurrency, isFiatCurrency, isTradingPair, matchAsset, mentionsAsset } from '../cells/assets.ts'
+import {
+  findUnit,
+  isAsset,
+  isCurrency,
+  isFiatCurrency,
+  isTradingPair,
+  matchAsset,
+  mentionsAsset,
+} from '../cells/assets.ts'
 import { isDate } from '../cells/dates.ts'
 import { parseAnyDecimal } from '../cells/decimals.ts'
 import { computeMedian } from '../cells/money.ts'
@@ -22,12 +30,24 @@ export function askAboutUnits(draft: MappingDraft, mapping: Mapping, rows: reado
   if (mapping.export !== undefined) return
 
   for (const amount of resolveAmountColumns(draft, mapping).filter(isMainAmount)) {
-    if (amount.unit !== undefined) continue
+    if (amount.unit !== undefined) {
+      noteContradictedUnit(draft, amount.column, amount.unit)
+      continue
+    }
     const isAssumed = rows.some(({ legs }) => legs.some((leg) => leg.source.column === amount.column && leg.isAssumed))
     const assetQuestion = isAssumed ? checkForOtherAssets(draft, mapping, amount.column) : undefined
     const question = assetQuestion ?? checkAmountSizes(draft, amount, rows)
     if (question !== undefined) draft.questions.push(question)
   }
+}
+
+/** Adds a note if the chosen unit differs from a smaller unit in the column's header, as satoshi does from `amount_msat`. */
+function noteContradictedUnit({ base, notes }: MappingDraft, { name }: Column, unit: string): void {
+  const headerUnit = findUnit(name, base)
+  if (headerUnit === undefined) return
+  const exponent = matchAsset(headerUnit, base)
+  if (typeof exponent !== 'number' || exponent === 0 || exponent === matchAsset(unit, base)) return
+  notes.push(`"${name}" seems to be in ${headerUnit}, but its amounts were taken as ${unit} (see --unit)`)
 }
 
 /** Under these headers, short upper-case words are initials, country codes or references, and not tickers. */

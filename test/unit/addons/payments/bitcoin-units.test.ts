@@ -3,11 +3,16 @@ import { describe, it } from 'node:test'
 import { QuestionError } from '../../../../src/addons/payments/mapping/questions.ts'
 import { readPaymentFiles } from '../../../../src/addons/payments/read-files.ts'
 
-async function readAmounts(header: string, cells: string, base = 'BTC') {
+async function readSheets(header: string, cells: string, base = 'BTC', answers = {}) {
   const bytes = Buffer.from(`Time,${header}\n2026-11-05T14:05:00Z,${cells}`)
-  const options = { base, nowMs: Date.parse('2026-12-21T12:00:00Z'), answers: {} }
+  const options = { base, nowMs: Date.parse('2026-12-21T12:00:00Z'), answers }
   const files = await readPaymentFiles([{ name: 'payments.csv', bytes }], options)
-  return files.flatMap(({ sheets }) => sheets.flatMap(({ payments }) => payments.map(({ amount }) => amount)))
+  return files.flatMap(({ sheets }) => sheets)
+}
+
+async function readAmounts(header: string, cells: string, base = 'BTC') {
+  const sheets = await readSheets(header, cells, base)
+  return sheets.flatMap(({ payments }) => payments.map(({ amount }) => amount))
 }
 
 describe('millisatoshis', () => {
@@ -19,7 +24,16 @@ describe('millisatoshis', () => {
     ['Amount (millisatoshis)', '2500000'],
     ['amount_msat', '2500000msat'],
     ['Amount,Unit', '2500000,msat'],
+    ['amount_milli_sat', '2500000'],
+    ['amount_m_sat', '2500000'],
+    ['amountMilliSats', '2500000'],
+    ['Amount (milli-satoshi)', '2500000'],
+    ['Amount (milli satoshis)', '2500000'],
+    ['msat,Invoice', '2500000,17'],
     ['amount_sat', '2500'],
+    ['value_sat,value_msat', '2500,2500000'],
+    ['Amount (BTC),amount_msat', '0.000025,2500000'],
+    ['Amount,routed_msat', '0.000025,7000'],
   ] as const) {
     it(`are read from ${header}: ${cells}`, async () => {
       assert.deepEqual(await readAmounts(header, cells), ['0.000025'])
@@ -30,6 +44,15 @@ describe('millisatoshis', () => {
     const error = await readAmounts('Amount', '2500000').catch((caught: unknown) => caught)
     assert.ok(error instanceof QuestionError)
     assert.deepEqual(error.questions[0]?.answers, ['satoshi', 'msat', 'BTC'])
+  })
+
+  it('get a note if the chosen unit contradicts the header', async () => {
+    const readNotes = async (unit: string) => (await readSheets('amount_msat', '2500000', 'BTC', { unit }))[0]?.notes
+    assert.equal((await readNotes('satoshi'))?.filter((note) => note.includes('--unit')).length, 1)
+    assert.deepEqual(
+      (await readNotes('millisatoshi'))?.filter((note) => note.includes('--unit')),
+      [],
+    )
   })
 
   it('are not taken for ether', async () => {
