@@ -27,7 +27,11 @@ clean_up() {
 trap clean_up EXIT
 trap 'exit 1' HUP INT TERM
 
-gzip -dcf -- "$backup" | tar -C "$copy" -xf - ./postgres || fail "cannot unpack an embedded Postgres from $backup"
+# sh ignores a failure in the first part of a pipeline, and gzip notices a wrong checksum only after it has written everything.
+{ gzip -dcf -- "$backup" || touch "$copy/damaged"; } | {
+  tar -C "$copy" -xf - ./postgres && cat > /dev/null
+} || fail "cannot unpack an embedded Postgres from $backup"
+[ ! -e "$copy/damaged" ] || fail "$backup is corrupt or cut off, so use another copy or an earlier backup"
 # The file belongs to the server that was backed up, which may still be running.
 rm -f "$data/postmaster.pid"
 chmod 700 "$data"

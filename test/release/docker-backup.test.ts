@@ -14,6 +14,7 @@ import { until } from '../helpers/until.ts'
 
 const NAME = `gossip-price-backup-${process.pid}`
 const BACKUPS = new Document('docs/database-backups.md')
+const DETAILS = new Document('docs/backup-details.md')
 const CONTAINERS = new Document('docs/containers.md')
 const [CREATE_KEY = '', ...startLines] = new Document('docs/service.md').getBlock('## With Docker').split('\n')
 /** The node shares the network of the container with the mock of Coinbase, so it publishes no port. */
@@ -24,6 +25,7 @@ const DAILY_BACKUP = (/(?<=^0 3 \* \* \* +)cd.*docker exec.*/m.exec(BACKUPS.text
   .replace('/backups', '.')
   .replace('\\%', '%')
 const RESTORE = BACKUPS.getBlock('For Docker:')
+const MOVE_AWAY = DETAILS.getBlock('## Restore over an existing node').trim()
 const DELETE_NODE = 'docker rm -f signer && docker volume rm gossip-price'
 const MOCK_COINBASE = `require('node:http').createServer((_, response) => response.end('{"data":{"currency":"ETH","rates":{"USD":"3021.45"}}}')).listen(9000)`
 
@@ -119,6 +121,7 @@ it('a single node in Docker', { skip, timeout: 1_800_000 }, async (t) => {
   await step(t, 'does not get a leaked key back from the backup after its replacement', async () => {
     const replaceKey = new Document('docs/signing-keys.md').getIndentedBlock("use this as the `'COMMAND'`")
     ids = await readIds()
+    await run('cp node.tar before-leak.tar')
     await run(`${onStoppedNode(replaceKey.trim().replace('=600', '=10'))}\ndocker start signer`)
     ids = await waitForNewPrice(await waitForNewPrice(ids))
     const newAddress = await readAddress()
@@ -126,10 +129,30 @@ it('a single node in Docker', { skip, timeout: 1_800_000 }, async (t) => {
 
     await run(BACK_UP)
     ids = await readIds()
-    const moveAway = new Document('docs/backup-details.md').getBlock('## Restore over an existing node')
-    await run(`${onStoppedNode(moveAway.trim())}\n${RESTORE}docker start signer`)
+    await run(`${onStoppedNode(MOVE_AWAY)}\n${RESTORE}docker start signer`)
     await waitForNewPrice(ids)
     assert.equal(await readAddress(), newAddress)
+    await verify()
+  })
+
+  await step(t, 'keeps its new key and its list of signers after restoring an older backup', async () => {
+    const readIdentity = async () => [await readAddress(), await run('docker exec signer cat /data/signers.txt')]
+    const identity = await readIdentity()
+    const copyBack = DETAILS.getBlock('Before you start a single node').replaceAll('FOLDER', '"$folder"')
+    ids = await readIds()
+    await run(`${onStoppedNode(`rm -r replaced-* && ${MOVE_AWAY}`)}\n${RESTORE.replace('node.tar', 'before-leak.tar')}`)
+    await run(`${onStoppedNode(`folder=$(echo replaced-*) && ${copyBack}`)}\ndocker start signer`)
+    await waitForNewPrice(ids)
+    assert.deepEqual(await readIdentity(), identity)
+    await verify()
+  })
+
+  await step(t, 'gets only its database back from a backup', async () => {
+    const [, command = ''] = DETAILS.getBlock("**From a node's backup.**").split("'")
+    await run(BACK_UP)
+    ids = await readIds()
+    await run(`${onStoppedNode(command)} < node.tar\ndocker start signer`)
+    await waitForNewPrice(ids)
     await verify()
   })
 })
