@@ -9,7 +9,7 @@ export function getDurationWarnings({ settings, syncIntervalMs }: Config): reado
     {
       variable: 'GP_FETCHPRICEINTERVAL',
       seconds: settings.intervalMs / 1_000,
-      note: '. Once the network has prices, that correction also needs a new GP_NETWORK',
+      note: '. Once the network has prices, that correction also needs a network with a new name (GP_NETWORK, or network create)',
     },
     { variable: 'GP_SYNCINTERVAL', seconds: syncIntervalMs / 1_000, note: '' },
   ]
