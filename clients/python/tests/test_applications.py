@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import json
+import math
 import signal
 import subprocess
 import sys
@@ -309,6 +310,13 @@ class TimeLimitTest(unittest.TestCase):
                 if thread.is_alive():
                     thread.join(TIMEOUT_SECONDS)
         self.assertLessEqual(nodes.requests["node"], 2)
+
+
+class TimeoutTest(unittest.TestCase):
+    def test_may_be_infinite(self) -> None:
+        settings = parse_settings("ETH-USD", OPTIONS | {"nodes": [serve(self, Nodes()).add("node")], "timeout": math.inf})
+        page = gossip_price._request.request_json(f"{settings.nodes[0]}v1/prices?limit=1", settings.timeout)
+        self.assertEqual(page["prices"], ROWS[:1])
 
 
 class RecursionLimitTest(unittest.TestCase):
