@@ -140,13 +140,11 @@ function canBeAmount({ name, normalizedName }: Column, base: string): boolean {
 
 /** Returns the columns whose headers most clearly indicate amounts, or all of them if no header does. */
 function findLikeliest(columns: readonly Column[], base: string): readonly Column[] {
-  const namingBase = columns.filter(({ name }) => mentionsAsset(name, base))
   const tiers = [
     // Exports of the Lightning Network also use millisatoshis for other numbers, and for a second copy of the amount.
-    namingBase.filter(({ name }) => !mentionsMillisatoshis(name)),
+    columns.filter(({ name }) => mentionsAsset(name, base) && !mentionsMillisatoshis(name)),
     columns.filter(({ normalizedName }) => HEADERS.amount.test(normalizedName)),
     columns.filter(({ normalizedName }) => HEADERS.value.test(normalizedName)),
-    namingBase,
   ]
   return tiers.find((tier) => tier.length > 0) ?? columns
 }

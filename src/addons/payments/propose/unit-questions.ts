@@ -6,6 +6,7 @@ import {
   isTradingPair,
   matchAsset,
   mentionsAsset,
+  mentionsMillisatoshis,
 } from '../cells/assets.ts'
 import { isDate } from '../cells/dates.ts'
 import { parseAnyDecimal } from '../cells/decimals.ts'
@@ -35,6 +36,7 @@ export function askAboutUnits(draft: MappingDraft, mapping: Mapping, rows: reado
       continue
     }
     const isAssumed = rows.some(({ legs }) => legs.some((leg) => leg.source.column === amount.column && leg.isAssumed))
+    if (isAssumed) noteUnreadMillisatoshis(draft, mapping, amount.column)
     const assetQuestion = isAssumed ? checkForOtherAssets(draft, mapping, amount.column) : undefined
     const question = assetQuestion ?? checkAmountSizes(draft, amount, rows)
     if (question !== undefined) draft.questions.push(question)
@@ -47,7 +49,19 @@ function noteContradictedUnit({ base, notes }: MappingDraft, { name }: Column, u
   if (headerUnit === undefined) return
   const exponent = matchAsset(headerUnit, base)
   if (typeof exponent !== 'number' || exponent === 0 || exponent === matchAsset(unit, base)) return
-  notes.push(`"${name}" seems to be in ${headerUnit}, but its amounts were taken as ${unit} (see --unit)`)
+  notes.push(`"${name}" seems to be in ${headerUnit}, but the chosen unit is ${unit} (see --unit)`)
+}
+
+/** Adds a note if the real amounts may be in a column of millisatoshis, and not in the chosen column, which states no unit. */
+function noteUnreadMillisatoshis(draft: MappingDraft, mapping: Mapping, amountColumn: Column): void {
+  const { base, columns, answers, notes } = draft
+  if (base !== 'BTC' || answers.amount !== undefined) return
+  const readColumns = new Set(resolveAmountColumns(draft, mapping).map(({ column }) => column))
+  const unread = columns.find(
+    (column) => mentionsMillisatoshis(column.name) && !readColumns.has(column) && !isFeeColumn(column, columns),
+  )
+  if (unread === undefined) return
+  notes.push(`"${amountColumn.name}" was taken as BTC, and "${unread.name}" was not read (see --amount)`)
 }
 
 /** Under these headers, short upper-case words are initials, country codes or references, and not tickers. */

@@ -15,6 +15,12 @@ async function readAmounts(header: string, cells: string, base = 'BTC') {
   return sheets.flatMap(({ payments }) => payments.map(({ amount }) => amount))
 }
 
+/** Counts the notes that refer to a flag. */
+async function countNotes(flag: string, header: string, cells: string, answers = {}) {
+  const sheets = await readSheets(header, cells, 'BTC', answers)
+  return sheets.flatMap(({ notes }) => notes).filter((note) => note.includes(flag)).length
+}
+
 describe('millisatoshis', () => {
   for (const [header, cells] of [
     ['amount_msat', '2500000'],
@@ -29,7 +35,7 @@ describe('millisatoshis', () => {
     ['amountMilliSats', '2500000'],
     ['Amount (milli-satoshi)', '2500000'],
     ['Amount (milli satoshis)', '2500000'],
-    ['msat,Invoice', '2500000,17'],
+    ['msat', '2500000'],
     ['amount_sat', '2500'],
     ['value_sat,value_msat', '2500,2500000'],
     ['Amount (BTC),amount_msat', '0.000025,2500000'],
@@ -47,12 +53,16 @@ describe('millisatoshis', () => {
   })
 
   it('get a note if the chosen unit contradicts the header', async () => {
-    const readNotes = async (unit: string) => (await readSheets('amount_msat', '2500000', 'BTC', { unit }))[0]?.notes
-    assert.equal((await readNotes('satoshi'))?.filter((note) => note.includes('--unit')).length, 1)
-    assert.deepEqual(
-      (await readNotes('millisatoshi'))?.filter((note) => note.includes('--unit')),
-      [],
-    )
+    assert.equal(await countNotes('--unit', 'amount_msat', '2500000', { unit: 'satoshi' }), 1)
+    assert.equal(await countNotes('--unit', 'amount_msat', '2500000', { unit: 'millisatoshi' }), 0)
+    assert.equal(await countNotes('--unit', 'Amount (BTC)', '2500000', { unit: 'satoshi' }), 0)
+  })
+
+  it('are not taken for the amount, nor ignored silently, if another column may have it', async () => {
+    await assert.rejects(readAmounts('Total,routing_msat', '0.0025,1000'), QuestionError)
+    assert.equal(await countNotes('--amount', 'Value,msatoshi', '1.52,2500000'), 1)
+    assert.equal(await countNotes('--amount', 'Value,fee_msat', '1.52,2500000'), 0)
+    assert.equal(await countNotes('--amount', 'BTC,msatoshi', '0.000025,2500000'), 0)
   })
 
   it('are not taken for ether', async () => {
