@@ -46,6 +46,9 @@ const ADVICE_BY_VARIABLE: Readonly<Record<string, string>> = {
   GP_MAXDEVIATION: USE_CHANGE_COMMAND,
 }
 
+/** If a network was statically configured at first, these decide whose signatures its first version needs. */
+const ROOT_VARIABLES: ReadonlySet<string> = new Set(['GP_SIGNERS', 'GP_MINIMUMSIGNERCOUNT'])
+
 /**
  * Reads the configuration that a node last ran with, for commands that work on its data directory.
  *
@@ -93,10 +96,17 @@ export function applyInvitation<C extends NetworkConfig>(config: C, { addresses,
   }
 }
 
+interface VariableComparison {
+  readonly configured: NetworkSettings
+  readonly current: NetworkSettings
+  /** Whether the network was statically configured before its first version. */
+  readonly wasStatic: boolean
+}
+
 /** Warns about each GP_* variable that is still set, but disagrees with the current network version and is therefore ignored. */
 export function warnAboutIgnoredVariables(
   logger: Logger,
-  { configured, current }: { readonly configured: NetworkSettings; readonly current: NetworkSettings },
+  { configured, current, wasStatic }: VariableComparison,
 ): void {
   // A variable counts as set if its value differs from the default.
   const defaults = requireConfig({}).settings
@@ -104,9 +114,13 @@ export function warnAboutIgnoredVariables(
   for (const variable of listDifferingVariables(normalizeSettings(configured), current)) {
     if (!nonDefaultVariables.has(variable)) continue
     const advice = ADVICE_BY_VARIABLE[variable] ?? 'only a new network with a different name can have another value'
+    const action =
+      wasStatic && ROOT_VARIABLES.has(variable)
+        ? 'Unless you have switched to managed membership, keep its value from before the first signed change, which ' +
+          'this node needs if it ever loses network.json'
+        : 'Remove the variable'
     logger.warn(
-      `${variable} has no effect, because the members of the network have agreed on a different value: ${advice}. ` +
-        'Remove the variable',
+      `${variable} has no effect, because the members of the network have agreed on a different value: ${advice}. ${action}`,
     )
   }
 }

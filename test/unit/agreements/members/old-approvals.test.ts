@@ -215,7 +215,7 @@ describe('different variables', () => {
     assert.match(describeConflictWith(signers.replace('@0-', '@1-')) ?? '', /GP_SIGNERS/)
 
     const logger = new RecordingLogger()
-    warnAboutIgnoredVariables(logger, { configured: settings, current: getVersionSettings(version) })
+    warnAboutIgnoredVariables(logger, { configured: settings, current: getVersionSettings(version), wasStatic: true })
     assert.deepEqual(logger.lines, [])
   })
 
