@@ -138,7 +138,7 @@ it('a single node in Docker', { skip, timeout: 1_800_000 }, async (t) => {
   await step(t, 'keeps its new key and its list of signers after restoring an older backup', async () => {
     const readIdentity = async () => [await readAddress(), await run('docker exec signer cat /data/signers.txt')]
     const identity = await readIdentity()
-    const copyBack = DETAILS.getBlock('Before you start a single node').replaceAll('FOLDER', '"$folder"')
+    const copyBack = DETAILS.getBlock('For a single node, run this').replaceAll('FOLDER', '"$folder"')
     ids = await readIds()
     await run(`${onStoppedNode(`rm -r replaced-* && ${MOVE_AWAY}`)}\n${RESTORE.replace('node.tar', 'before-leak.tar')}`)
     await run(`${onStoppedNode(`folder=$(echo replaced-*) && ${copyBack}`)}\ndocker start signer`)
