@@ -132,7 +132,7 @@ function markAsSkipped(amount: AmountMapping): AmountMapping {
 }
 
 /** Returns false if a column's header shows that it contains something other than amounts of `base`, the asset being valued. */
-function canBeAmount({ name, normalizedName }: Column, base: string): boolean {
+export function canBeAmount({ name, normalizedName }: Column, base: string): boolean {
   const otherKinds = [HEADERS.price, HEADERS.balance, HEADERS.otherNumber]
   const isOtherNumber = isFeeHeader(normalizedName) || otherKinds.some((terms) => terms.test(normalizedName))
   return !isOtherNumber && findOtherCurrency(name, base) === undefined

@@ -20,6 +20,7 @@ import { type MappingDraft, type Question, createColumnQuestion, getSheetPrefix 
 import { type AmountColumn, type Row, isMainAmount, resolveAmountColumns } from '../mapping/read-rows.ts'
 import { formatRowKey } from '../mapping/row-overrides.ts'
 import { isFeeColumn } from './choose-column.ts'
+import { canBeAmount } from './propose-amounts.ts'
 
 /**
  * Adds a question to the draft for each amount column that may not be in the base asset, which is the asset being valued. Valuing
@@ -58,7 +59,7 @@ function noteUnreadMillisatoshis(draft: MappingDraft, mapping: Mapping, amountCo
   if (base !== 'BTC' || answers.amount !== undefined) return
   const readColumns = new Set(resolveAmountColumns(draft, mapping).map(({ column }) => column))
   const unread = columns.find(
-    (column) => mentionsMillisatoshis(column.name) && !readColumns.has(column) && !isFeeColumn(column, columns),
+    (column) => mentionsMillisatoshis(column.name) && !readColumns.has(column) && canBeAmount(column, base),
   )
   if (unread === undefined) return
   notes.push(`"${amountColumn.name}" was taken as BTC, and "${unread.name}" was not read (see --amount)`)

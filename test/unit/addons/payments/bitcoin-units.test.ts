@@ -62,6 +62,7 @@ describe('millisatoshis', () => {
     await assert.rejects(readAmounts('Total,routing_msat', '0.0025,1000'), QuestionError)
     assert.equal(await countNotes('--amount', 'Value,msatoshi', '1.52,2500000'), 1)
     assert.equal(await countNotes('--amount', 'Value,fee_msat', '1.52,2500000'), 0)
+    assert.equal(await countNotes('--amount', 'Value,balance_msat', '1.52,2500000'), 0)
     assert.equal(await countNotes('--amount', 'BTC,msatoshi', '0.000025,2500000'), 0)
   })
 
