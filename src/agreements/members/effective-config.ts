@@ -46,8 +46,14 @@ const ADVICE_BY_VARIABLE: Readonly<Record<string, string>> = {
   GP_MAXDEVIATION: USE_CHANGE_COMMAND,
 }
 
-/** If a network was statically configured at first, these decide whose signatures its first version needs. */
-const ROOT_VARIABLES: ReadonlySet<string> = new Set(['GP_SIGNERS', 'GP_MINIMUMSIGNERCOUNT'])
+/** If a network was statically configured at first, a node checks the first version against these variables. */
+const ROOT_VARIABLES: ReadonlySet<string> = new Set([
+  'GP_SIGNERS',
+  'GP_MINIMUMSIGNERCOUNT',
+  'GP_MAXIMUMSIGNERCOUNT',
+  'GP_FETCHPRICEINTERVAL',
+  'GP_NETWORK',
+])
 
 /**
  * Reads the configuration that a node last ran with, for commands that work on its data directory.
