@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { it } from 'node:test'
 import { OPTIONS, createProposal, startNodeWithRows } from '../../helpers/client/price-nodes.ts'
@@ -26,7 +27,8 @@ it('the asyncio example of docs/clients.md prints a price, and exits on Ctrl-C',
   defer(t, () => void child.kill('SIGKILL'))
   const errorOutput = text(child.stderr)
 
-  const [line] = await Promise.race([once(child.stdout, 'data'), errorOutput.then((output) => [output])])
+  const lines = createInterface({ input: child.stdout })
+  const [line] = await Promise.race([once(lines, 'line'), errorOutput.then((output) => [output])])
   assert.match(String(line), /^\d+ 3021\.455$/m)
   // The node never gets another price, so only the stop event can end the watcher's thread.
   child.kill('SIGINT')
