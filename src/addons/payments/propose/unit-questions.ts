@@ -31,13 +31,14 @@ import { canBeAmount } from './propose-amounts.ts'
 export function askAboutUnits(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): void {
   if (mapping.export !== undefined) return
 
-  for (const amount of resolveAmountColumns(draft, mapping).filter(isMainAmount)) {
+  const amounts = resolveAmountColumns(draft, mapping)
+  for (const amount of amounts.filter(isMainAmount)) {
     if (amount.unit !== undefined) {
       noteContradictedUnit(draft, amount.column, amount.unit)
       continue
     }
     const isAssumed = rows.some(({ legs }) => legs.some((leg) => leg.source.column === amount.column && leg.isAssumed))
-    if (isAssumed) noteUnreadMillisatoshis(draft, mapping, amount.column)
+    if (isAssumed) noteUnreadMillisatoshis(draft, amounts, amount.column)
     const assetQuestion = isAssumed ? checkForOtherAssets(draft, mapping, amount.column) : undefined
     const question = assetQuestion ?? checkAmountSizes(draft, amount, rows)
     if (question !== undefined) draft.questions.push(question)
@@ -54,10 +55,10 @@ function noteContradictedUnit({ base, notes }: MappingDraft, { name }: Column, u
 }
 
 /** Adds a note if the real amounts may be in a column of millisatoshis, and not in the chosen column, which states no unit. */
-function noteUnreadMillisatoshis(draft: MappingDraft, mapping: Mapping, amountColumn: Column): void {
+function noteUnreadMillisatoshis(draft: MappingDraft, amounts: readonly AmountColumn[], amountColumn: Column): void {
   const { base, columns, answers, notes } = draft
   if (base !== 'BTC' || answers.amount !== undefined) return
-  const readColumns = new Set(resolveAmountColumns(draft, mapping).map(({ column }) => column))
+  const readColumns = new Set(amounts.map(({ column }) => column))
   const unread = columns.find(
     (column) => mentionsMillisatoshis(column.name) && !readColumns.has(column) && canBeAmount(column, base),
   )
