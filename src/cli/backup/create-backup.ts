@@ -99,7 +99,7 @@ async function* readRunningPostgres(source: BackupSource, paths: ServerPaths, po
   try {
     const url = await getServerUrl({ logger: source.logger, paths }, port, 'postgres')
     const serverTar = readBaseBackup(url, (message) => source.warn(`Postgres reports: ${message}`))
-    for await (const item of readTar(serverTar)) {
+    for await (const item of readTar(serverTar, source.warn)) {
       yield Buffer.isBuffer(item) ? item : { ...item, path: `./${posix.join(POSTGRES_DATA, item.path)}` }
     }
   } catch (cause) {

@@ -105,7 +105,7 @@ async function unpack({ warn }: RestoreTarget, tar: AsyncIterable<Buffer>, draft
 
   let current: FileHandle | undefined
   try {
-    for await (const item of readTar(tar)) {
+    for await (const item of readTar(tar, warn)) {
       if (Buffer.isBuffer(item)) {
         // Unlike `write`, this fails if only a part fits on the disk.
         await current?.writeFile(item)

@@ -127,6 +127,32 @@ describe('restoring a backup', () => {
     await assertRefused(t, compressed.fill(0, compressed.length - 8, compressed.length - 4), 'corrupt')
   })
 
+  it('restores nothing if a header is erased, instead of dropping the files after it', async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    for (const file of ['./postgres/data/base/1', './postgres/data/empty', './postgres/data/global/pg_control']) {
+      for (const length of [512, 1_024]) {
+        const header = tar.indexOf(file)
+        const erased = Buffer.from(tar).fill(0, header, header + length)
+        const isOnlyZerosAfter = erased.subarray(header).every((byte) => byte === 0)
+        await assertRefused(t, erased, isOnlyZerosAfter ? 'cut-off' : 'corrupt')
+      }
+    }
+    await assertRefused(t, Buffer.concat([tar, tar]), 'corrupt')
+  })
+
+  it('accepts zeros after the end, and warns about messages there', async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    for (const [tail, warningCount] of [
+      ['\0'.repeat(2_000), 0],
+      ['Warning', 1],
+      ['Warning\n'.repeat(128), 1],
+    ] as const) {
+      const dataDir = await temporaryDirectory(t)
+      assert.equal((await restore(dataDir, Buffer.concat([tar, Buffer.from(tail)]))).length, warningCount)
+      assert.deepEqual(await readFiles(dataDir), NODE_FILES)
+    }
+  })
+
   it("restores nothing from a file that isn't a node's usable backup", async (t) => {
     const pack = async (files: Files) => packWithTar(await createFiles(t, files))
     await assertRefused(t, Buffer.alloc(0), 'not-a-tar')
