@@ -1,12 +1,16 @@
 // Which files of a data directory belong in a backup. Paths are relative to that directory, and don't start with "./".
 
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 
 /** The data directory of the embedded Postgres. */
 export const POSTGRES_DATA = 'postgres/data'
 /** The last of the database's files in a backup, apart from a running server's write-ahead log. */
 export const POSTGRES_CONTROL_FILE = `${POSTGRES_DATA}/global/pg_control`
+/** Where `restore` unpacks a backup. */
+export const DRAFT_DIRECTORY = '.restoring'
+/** The subdirectories of a cluster's nodes. A single node's default directory, `node`, can be right next to them. */
+const CLUSTER_NODE_NAME = /^(?:node\d+|bootstrap)$/
 
 /** Neither saved nor restored. Everything else is, because operators keep files such as GP_SOURCEFILE with the node's. */
 const LEFT_OUT: readonly RegExp[] = [
@@ -15,7 +19,7 @@ const LEFT_OUT: readonly RegExp[] = [
   // These describe running processes, or are created again at startup.
   /^(?:node\.lock(?:-journal)?|control\.sock|connection\.json|http\.json)$/,
   /^postgres\/(?:start\.lock(?:-journal)?|users\.pipe|postgres\.log|programs)(?:\/|$)/,
-  // The manual moves old keys and databases into such folders.
+  // `restore --replace` and the manual move old keys and databases into such folders.
   /^replaced-[^/]+(?:\/|$)/,
   // The draft of an interrupted restore, and a directory of the file system that only root can read
   /^(?:\.restoring|lost\+found)(?:\/|$)/,
@@ -48,25 +52,34 @@ export function isClusterDirectory(directory: string): boolean {
   return existsSync(join(directory, 'cluster.lock'))
 }
 
+/** Whether this is the directory of a cluster, or of one of its nodes. */
+export function belongsToCluster(dataDir: string): boolean {
+  const isClusterNode = CLUSTER_NODE_NAME.test(basename(dataDir)) && isClusterDirectory(dirname(dataDir))
+  return isClusterNode || isClusterDirectory(dataDir)
+}
+
 /** Returns a warning for each part of a node that is not in its data directory, and therefore not in its backup. */
 export function describeMissingParts(dataDir: string): readonly string[] {
-  const hasFile = (path: string): boolean => existsSync(join(dataDir, path))
-  const warnings: string[] = []
-  if (!hasFile('signing-key.json')) {
-    warnings.push(
-      "the backup has no signing-key.json. If the node's key is elsewhere, it is not included, and needs a backup of its own",
-    )
-  } else if (!hasFile('signing-key.password')) {
-    warnings.push("the backup has no signing-key.password, so the key's password needs a backup of its own")
-  }
+  return [...describeMissingKeyFiles(dataDir), ...describeMissingDatabase(dataDir)]
+}
 
-  const advice = 'see "Back up the database" in docs/database-backups.md'
-  if (hasFile('external-database')) {
-    warnings.push(`the database in GP_DATABASEURL is not included in the backup, and needs one of its own: ${advice}`)
-  } else if (!hasFile(POSTGRES_DATA)) {
-    warnings.push(
-      `no database is included in the backup, because the node has no embedded Postgres. If it uses another one, ${advice}`,
-    )
+export function describeMissingKeyFiles(dataDir: string): readonly string[] {
+  if (!existsSync(join(dataDir, 'signing-key.json'))) {
+    return [
+      "the backup has no signing-key.json. If the node's key is elsewhere, it is not included, and needs a backup of its own",
+    ]
   }
-  return warnings
+  if (existsSync(join(dataDir, 'signing-key.password'))) return []
+  return ["the backup has no signing-key.password, so the key's password needs a backup of its own"]
+}
+
+function describeMissingDatabase(dataDir: string): readonly string[] {
+  const advice = 'see "Back up the database" in docs/database-backups.md'
+  if (existsSync(join(dataDir, 'external-database'))) {
+    return [`the database in GP_DATABASEURL is not included in the backup, and needs one of its own: ${advice}`]
+  }
+  if (existsSync(join(dataDir, POSTGRES_DATA))) return []
+  return [
+    `no database is included in the backup, because the node has no embedded Postgres. If it uses another one, ${advice}`,
+  ]
 }

@@ -13,6 +13,12 @@ export type BackupErrorCode =
   | 'cannot-copy'
   /** The data directory already has a node's files. */
   | 'not-empty'
+  /** The node or its Postgres is running, so its files can't be replaced. */
+  | 'running'
+  /** The backup doesn't have the part that is to be replaced. */
+  | 'missing-part'
+  /** The node lists the backup's key only as a former signer. */
+  | 'retired-key'
   | 'not-a-tar'
   | 'cut-off'
   | 'corrupt'

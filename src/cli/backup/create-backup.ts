@@ -2,7 +2,7 @@
 
 import { type Stats, existsSync } from 'node:fs'
 import { lchown, lstat, open, readdir, stat } from 'node:fs/promises'
-import { basename, dirname, join, posix } from 'node:path'
+import { join, posix } from 'node:path'
 import { clearPgVariables } from '../../db/connection/database-target.ts'
 import { lockFile } from '../../db/disk/sqlite.ts'
 import { readBaseBackup } from '../../db/embedded/base-backup.ts'
@@ -12,19 +12,11 @@ import { getServerUrl } from '../../db/embedded/server-url.ts'
 import { getErrorMessage } from '../../lib/errors.ts'
 import { ignoreMissingFile } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
-import {
-  POSTGRES_CONTROL_FILE,
-  POSTGRES_DATA,
-  findNodeFiles,
-  isClusterDirectory,
-  isLeftOut,
-} from './backup-contents.ts'
+import { POSTGRES_CONTROL_FILE, POSTGRES_DATA, belongsToCluster, findNodeFiles, isLeftOut } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import { type TarEntry, type TarItem, readTar, writeTar } from './tar-stream.ts'
 
 const USE_PG_DUMP = 'see "Back up the database" in docs/database-backups.md'
-/** The subdirectories of a cluster's nodes. A single node's default directory, `node`, can be right next to them. */
-const CLUSTER_NODE_NAME = /^(?:node\d+|bootstrap)$/
 const PERMISSION_BITS = 0o777
 
 export interface BackupSource {
@@ -44,8 +36,7 @@ interface ListedFile {
 
 /** @throws {BackupError} unless this is the data directory of one node */
 export function requireNodeDirectory(dataDir: string): void {
-  const isClusterNode = CLUSTER_NODE_NAME.test(basename(dataDir)) && isClusterDirectory(dirname(dataDir))
-  if (isClusterNode || isClusterDirectory(dataDir)) {
+  if (belongsToCluster(dataDir)) {
     throw new BackupError('cluster', `${dataDir} belongs to a cluster, whose nodes share a database: ${USE_PG_DUMP}`)
   }
   if (findNodeFiles(dataDir).length > 0) return

@@ -129,6 +129,12 @@ export async function decryptKeystore(text: string, password: SecretValue<string
   return { address, privateKey: new SecretValue(bytes) }
 }
 
+/** Returns the address that the JSON text of a keystore states, if any. Only {@link decryptKeystore} verifies it. */
+export function parseKeystoreAddress(text: string): Address | undefined {
+  const { address } = toLowerCaseFields(tryParseJson(text))
+  return typeof address === 'string' ? parseAddress(`0x${address.replace(/^0x/, '')}`) : undefined
+}
+
 /** The `address` field of a keystore is optional, but if it is present, it must belong to the key. */
 function assertAddressMatches(field: unknown, address: Address, file: string): void {
   if (typeof field !== 'string') return

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, constants, openSync, readSync } from 'node:fs'
+import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { getErrorCode } from '../../lib/errors.ts'
 import type { ServerPaths } from './data-directory.ts'
@@ -31,10 +31,7 @@ export class Lease {
 
   /** Whether the watcher is still reading the pipe. If it isn't, the server is about to stop. */
   isWatched(): boolean {
-    const probe = openWriteEnd(this.#pipePath)
-    if (probe === undefined) return false
-    closeSync(probe)
-    return true
+    return isServerWatched(this.#pipePath)
   }
 
   /** Releases the lease, and reports whether other processes still hold one. It is safe to call more than once. */
@@ -54,6 +51,16 @@ export class Lease {
       closeSync(readEnd)
     }
   }
+}
+
+/** Whether a watcher is reading the pipe, which shows that its server is running, even in another container. */
+export function isServerWatched(pipePath: string): boolean {
+  const probe = openWriteEnd(pipePath)
+  if (probe === undefined) return false
+  // A copy of the directory may have a regular file instead of the pipe.
+  const isPipe = fstatSync(probe).isFIFO()
+  closeSync(probe)
+  return isPipe
 }
 
 /** Returns a file descriptor, or undefined if the pipe has no reader (ENXIO) or doesn't exist. */

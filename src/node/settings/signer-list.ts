@@ -9,7 +9,6 @@
 import { existsSync } from 'node:fs'
 import type { Components } from '../../lib/components.ts'
 import { readTextFileLeniently, writeFileAtomically } from '../../lib/files.ts'
-import type { Logger } from '../../lib/logger.ts'
 import { isErr } from '../../lib/result.ts'
 import { formatUtcTime } from '../../lib/text.ts'
 import { type Address, toChecksumAddress } from '../../protocol/address.ts'
@@ -56,7 +55,9 @@ export async function updateSignerList(
   options: SignerListOptions,
 ): Promise<SignerList> {
   const { file, keys, getIntervalMs } = options
-  const previous = readList(logger, file)
+  const previous = readSignerList(file, (lineNumber, expected) =>
+    logger.warn(`removing an invalid entry from ${file} line ${lineNumber}: expected ${expected}`),
+  )
   const previousTerms = previous.map(({ entry, comment }) => toTerm(entry, comment, getIntervalMs))
   const terms = updateTerms(previousTerms, keys, clock.now().wallMs)
 
@@ -133,7 +134,10 @@ function formatLine({ address, directory, sinceMs, untilMs }: Term, entry: Signe
 }
 
 /** Reads the existing list, which may have been edited by hand. Anything that is not a valid entry is reported and left out. */
-function readList(logger: Logger, file: string): readonly CommentedEntry[] {
+export function readSignerList(
+  file: string,
+  onInvalid: (lineNumber: number, expected: string) => void,
+): readonly CommentedEntry[] {
   if (!existsSync(file)) return []
 
   const entries: CommentedEntry[] = []
@@ -143,7 +147,7 @@ function readList(logger: Logger, file: string): readonly CommentedEntry[] {
     const items = content.split(/[\s,;"']+/).filter((item) => item !== '')
     for (const item of items) {
       const entry = parseSignerEntry(item)
-      if (isErr(entry)) logger.warn(`removing an invalid entry from ${file} line ${index + 1}: expected ${entry.error}`)
+      if (isErr(entry)) onInvalid(index + 1, entry.error)
       else entries.push({ entry, comment })
     }
   }

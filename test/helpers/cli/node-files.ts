@@ -30,12 +30,12 @@ export async function createFiles(t: TestContext, files: Files): Promise<string>
   return directory
 }
 
-/** Reads all files below a directory, except the node's lock. */
+/** Reads all files below a directory, except lock files. */
 export async function readFiles(directory: string): Promise<Files> {
   const files: Record<string, string> = {}
   for (const path of await readdir(directory, { recursive: true })) {
     const file = join(directory, path)
-    if (!path.startsWith('node.lock') && (await stat(file)).isFile()) files[path] = await readFile(file, 'utf8')
+    if (!/\.lock(?:-journal)?$/.test(path) && (await stat(file)).isFile()) files[path] = await readFile(file, 'utf8')
   }
   return files
 }

@@ -210,3 +210,45 @@ describe('gossip-price restore', { timeout: TIMEOUT_MS }, () => {
     assert.deepEqual(await readFiles(join(directory, 'node')), {})
   })
 })
+
+describe('gossip-price restore --replace', { timeout: TIMEOUT_MS }, () => {
+  it('refuses while Postgres runs, and afterwards brings back its rows and names the old files', async (t) => {
+    const [dataDir, directory] = [await temporaryDirectory(t), await temporaryDirectory(t)]
+    const options = { directory, env: { GP_DATADIR: dataDir } }
+    const postgres = await startPostgres(t, dataDir)
+    await query(postgres.url, 'CREATE TABLE orders AS SELECT 1 AS id')
+    assert.equal((await runProcess(['backup', 'node.tar'], options)).exitCode, 0)
+    await query(postgres.url, 'DROP TABLE orders')
+
+    const args = ['restore', 'node.tar', '--replace', 'database']
+    const refused = await runProcess(args, options)
+    assert.equal(refused.exitCode, 1)
+    assert.match(refused.stderr, /nothing was restored.*stop the node/s)
+
+    await postgres.stop()
+    const { exitCode, stderr } = await runProcess(args, options)
+    assert.equal(exitCode, 0, stderr)
+    const folder = (await readdir(dataDir)).find((name) => name.startsWith('replaced-')) ?? assert.fail()
+    assert.ok(stderr.includes(join(dataDir, folder)), stderr)
+    assert.doesNotMatch(stderr, /Warning/)
+    assert.deepEqual(await query((await startPostgres(t, dataDir)).url, 'SELECT id FROM orders'), [{ id: 1 }])
+  })
+
+  it('leaves the node as it was after Ctrl-C, and on a full disk', async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    const current = { ...NODE_FILES, 'postgres/data/base/1': 'newer', 'node.sqlite': 'history' }
+    const [dataDir, directory] = [await createFiles(t, current), await temporaryDirectory(t)]
+    const flags = ['--replace', 'all', '--data-dir', dataDir]
+
+    const interrupted = spawnCli(['restore', '-', ...flags], { directory })
+    interrupted.stdin.write(tar.subarray(0, 20_000))
+    await until(() => existsSync(join(dataDir, '.restoring/postgres/data')), 'some files are unpacked')
+    interrupted.kill('SIGINT')
+    assert.deepEqual(await once(interrupted, 'exit'), [null, 'SIGINT'])
+    assert.deepEqual(await readFiles(dataDir), current)
+
+    await writeFile(join(directory, 'node.tar'), tar)
+    assert.equal(await startCommand(t, ['restore', 'node.tar', ...flags], { directory, ...limitFileSize() }).ended, 1)
+    assert.deepEqual(await readFiles(dataDir), current)
+  })
+})

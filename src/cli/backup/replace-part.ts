@@ -1,0 +1,155 @@
+// `restore --replace` swaps a part of a stopped node for the backup's, and keeps the old files in a new folder.
+
+import { existsSync, lstatSync, mkdtempSync, readdirSync, rmdirSync } from 'node:fs'
+import { join } from 'node:path'
+import type { SavedNetwork } from '../../agreements/members/saved-network.ts'
+import {
+  POSTGRES_DATA,
+  belongsToCluster,
+  describeMissingKeyFiles,
+  describeMissingParts,
+  findNodeFiles,
+} from './backup-contents.ts'
+import { BackupError } from './backup-error.ts'
+import { compareKeys, requireKeyNotRetired } from './backup-key.ts'
+import { giveToOwnerOf } from './file-owner.ts'
+import {
+  type Move,
+  type RestoreTarget,
+  createDraft,
+  finishDraft,
+  haveSameContent,
+  moveAll,
+  prepareNetwork,
+  requireUsableNode,
+  unpack,
+} from './restore-draft.ts'
+import { lockStoppedNode } from './stopped-node.ts'
+
+export const PARTS = ['database', 'key', 'all'] as const
+export type Part = (typeof PARTS)[number]
+
+const DATABASE_NAMES = ['postgres']
+const KEY_NAMES = ['signing-key.json', 'signing-key.password']
+/** These describe the old node, so `all` moves them away even if the backup has no replacement. */
+const STATE_NAMES = [
+  'peer-key',
+  'network.json',
+  'node.sqlite',
+  'node.sqlite-wal',
+  'node.sqlite-shm',
+  'external-database',
+  'stored-days',
+]
+
+export interface Replacement {
+  /** The new folder with the old files, or undefined if the node had none. */
+  readonly folder: string | undefined
+  /** The node's network as it was in the backup, if it has been restored. */
+  readonly network: SavedNetwork | undefined
+}
+
+/**
+ * Replaces a part of a stopped node with that of an uncompressed tar.
+ *
+ * @throws {BackupError} or an error of the file system. The node is unchanged then
+ */
+export async function replacePart(target: RestoreTarget, part: Part, tar: AsyncIterable<Buffer>): Promise<Replacement> {
+  const { dataDir, warn } = target
+  requireSingleNode(dataDir)
+  using _lock = await lockStoppedNode(dataDir)
+
+  using draft = await createDraft(dataDir)
+  // Restoring a key should not need the space for a second database.
+  await unpack(tar, draft.path, { warn, isSkipped: (path) => part === 'key' && path.startsWith('postgres/') })
+  requirePart(part, draft.path)
+  requireUsableNode(draft.path)
+  if (part !== 'database') await requireKeyNotRetired(target, draft.path)
+  await compareKeys(target, draft.path)
+  const network = part === 'all' ? await prepareNetwork(draft.path) : undefined
+  for (const warning of describeLimits(part, { dataDir, draft: draft.path })) warn(warning)
+  await finishDraft(draft.path, dataDir)
+
+  return { folder: swapFiles(target, draft.path, listNames(part, draft.path)), network }
+}
+
+/** A directory without a node is probably a mistake, such as a misspelled volume. */
+function requireSingleNode(dataDir: string): void {
+  if (belongsToCluster(dataDir)) {
+    const advice = 'see "Restore a backup" in docs/database-backups.md'
+    throw new BackupError('cluster', `${dataDir} belongs to a cluster, whose nodes share a database: ${advice}`)
+  }
+  if (findNodeFiles(dataDir).length > 0) return
+  throw new BackupError(
+    'not-a-node',
+    `found none of a node's files in ${dataDir}: specify its data directory with --data-dir, and run this command as ` +
+      "the node's user. If all of its files are lost, leave out --replace",
+  )
+}
+
+function requirePart(part: Part, draft: string): void {
+  if (part === 'database' && !existsSync(join(draft, POSTGRES_DATA))) {
+    const advice = 'use another backup. For a dump, see "Restore a backup" in docs/database-backups.md'
+    throw new BackupError('missing-part', `the backup has no embedded Postgres: ${advice}`)
+  }
+  if (part === 'key' && !existsSync(join(draft, 'signing-key.json'))) {
+    throw new BackupError('missing-part', 'the backup has no signing-key.json: use another backup')
+  }
+}
+
+/** Returns a warning for each reason why the restored part may not be enough. */
+function describeLimits(
+  part: Part,
+  { dataDir, draft }: { readonly dataDir: string; readonly draft: string },
+): readonly string[] {
+  if (part === 'key') return describeMissingKeyFiles(draft)
+  if (part === 'all') return [...describeMissingParts(draft), ...describeOtherSigners(dataDir, draft)]
+  if (!existsSync(join(dataDir, 'external-database'))) return []
+  return ['the node has used the database in GP_DATABASEURL, and ignores the restored one while that variable is set']
+}
+
+/** An older list may still trust another node's retired key. */
+function describeOtherSigners(dataDir: string, draft: string): readonly string[] {
+  const [current, restored] = [join(dataDir, 'signers.txt'), join(draft, 'signers.txt')]
+  if (!existsSync(current) || !existsSync(restored) || haveSameContent(current, restored)) return []
+  return ['the restored signers.txt differs from the replaced one: if that list is newer and correct, copy it back']
+}
+
+/** Lists the entries of the data directory that a part consists of. Anything else stays, as in a home directory. */
+function listNames(part: Part, draft: string): readonly string[] {
+  if (part === 'database') return DATABASE_NAMES
+  if (part === 'key') return KEY_NAMES
+  return [...new Set([...STATE_NAMES, ...DATABASE_NAMES, ...KEY_NAMES, ...readdirSync(draft)])]
+}
+
+/**
+ * Moves the node's entries with these names to a new folder, and the draft's into their place. It is synchronous, so that
+ * Ctrl-C can't end the command between the moves and its report.
+ *
+ * @returns the folder, or undefined if there was nothing to move into it
+ */
+function swapFiles({ dataDir, warn }: RestoreTarget, draft: string, names: readonly string[]): string | undefined {
+  const restoring = planMoves(names, draft, dataDir)
+  const today = new Date().toISOString().slice(0, 'YYYY-MM-DD'.length)
+  const folder = mkdtempSync(join(dataDir, `replaced-${today}-`))
+  const replacing = planMoves(names, dataDir, folder)
+  for (const link of replacing.map(({ from }) => from).filter((file) => lstatSync(file).isSymbolicLink())) {
+    warn(`${link} was a symbolic link, and only the link was moved away: the node no longer uses its target`)
+  }
+
+  try {
+    giveToOwnerOf(dataDir, folder)
+    moveAll([...replacing, ...restoring])
+  } finally {
+    // If even undoing the moves has failed, the folder has files that must not be lost.
+    if (readdirSync(folder).length === 0) rmdirSync(folder)
+  }
+  return replacing.length > 0 ? folder : undefined
+}
+
+function planMoves(names: readonly string[], fromDirectory: string, toDirectory: string): readonly Move[] {
+  const present = new Set(readdirSync(fromDirectory))
+  return names
+    .filter((name) => present.has(name))
+    .map((name) => ({ from: join(fromDirectory, name), to: join(toDirectory, name) }))
+}
