@@ -15,7 +15,7 @@ export interface Publication {
   readonly download: (path: string) => Promise<Buffer | undefined>
   /** Collects the problems that make the command fail. */
   readonly problems: string[]
-  /** Collects a message for each existing file that was replaced. */
+  /** Collects a message for each invalid file that was replaced, or kept on purpose. */
   readonly repairs: string[]
 }
 
@@ -120,14 +120,22 @@ async function verifyAgainstIndex(
   { pair, day, index }: DayFileKey,
   verifier: ArchiveVerifier,
 ): Promise<Result<VerifiedFile>> {
-  let file: VerifiedFile
+  const file = await tryVerifyDayFile(verifier, { pair, day }, text)
+  if (isErr(file) || computeRecordId(file.record) === index.days[day]) return file
+  return { error: 'its record is not the one that was signed' }
+}
+
+/** Verifies a file against the record inside it. */
+export async function tryVerifyDayFile(
+  verifier: ArchiveVerifier,
+  { pair, day }: Omit<DayFileKey, 'index'>,
+  text: string,
+): Promise<Result<VerifiedFile>> {
   try {
-    file = await verifier.verifyDayFile(pair, day, text)
+    return await verifier.verifyDayFile(pair, day, text)
   } catch (error) {
     return { error: toInvalidDataError(error).message }
   }
-  if (computeRecordId(file.record) !== index.days[day]) return { error: 'its record is not the one that was signed' }
-  return file
 }
 
 /** Used to choose between two copies of a file. It returns 0 for a missing copy, and for a copy whose rounds are out of order. */

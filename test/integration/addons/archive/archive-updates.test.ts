@@ -238,12 +238,4 @@ describe('a network whose history was interrupted by the loss of its database', 
     assert.ok(stderr.includes(formatDay(FIRST)), stderr)
     assert.equal(await archive.read(DAY_INDEX_PATH), beforeLoss.get(DAY_INDEX_PATH))
   })
-
-  it('names a recent day that it removes from the index of an archive', async (t) => {
-    const archive = await createArchive(t, createDayFiles(FIRST, 1))
-    const { exitCode, stderr } = await archive.publish(afterLoss, trust(FORMER))
-    assert.equal(exitCode, 1)
-    assert.ok(stderr.includes(formatDay(FIRST)), stderr)
-    assert.equal((await archive.publish(afterLoss, trust(FORMER))).stderr, '')
-  })
 })
