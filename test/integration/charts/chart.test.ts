@@ -74,6 +74,10 @@ describe('the Helm chart', { skip }, () => {
     assert.equal(getWorkloads(render({ ...MEMBER, signers: 0 }))['signer'].replicas, 0)
   })
 
+  it('keeps a member running if signers is blank', () => {
+    assert.equal(getWorkloads(render({ ...MEMBER, signers: null }))['signer'].replicas, 1)
+  })
+
   it("mounts a file of sources with the manual's values, and doesn't use it for simulated prices", () => {
     const values = parse(/^env:[^`]+/m.exec(readRepositoryFile('docs/source-file.md'))?.[0] ?? '')
     const manifests = render(values)
@@ -231,6 +235,7 @@ describe('the Helm chart', { skip }, () => {
       { values: { postgres: { enabled: false } }, mention: /database\.existingSecret/ },
       { values: { simulated: true }, mention: /simulated/ },
       { values: { signers: -1 }, mention: /signers/ },
+      { values: { signers: null }, mention: /signers/ },
       { values: { signers: 3 }, mention: /GP_MINIMUMSIGNERCOUNT/ },
       { values: { env: { GP_MINIMUMSIGNERCOUNT: '4' } }, mention: /GP_MINIMUMSIGNERCOUNT/ },
     ]
