@@ -29,7 +29,7 @@ it('a network that is created with the name of one that has prices', { timeout: 
   const createdAtMs = Date.now()
   async function createNetwork(): Promise<void> {
     const founder = single.start(['network', 'create', 'acme'], { ...TIMING, GP_MINIMUMSIGNERCOUNT: '2' })
-    await founder.printed(/If a network name was reused/)
+    await founder.printed(/Before you add any, see .{1,2}If a network name was reused/)
     await founder.printed(/^gp1/)
   }
 
