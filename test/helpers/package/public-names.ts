@@ -8,6 +8,7 @@ import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { Command } from 'commander'
+import { CONFIGURATION_EXIT_CODE } from '../../../scripts/messages.js'
 import { listMetrics } from '../../../scripts/metrics-page.ts'
 import { createPushRegistry } from '../../../src/addons/push/health-server.ts'
 import { startApiServer } from '../../../src/api/api-server.ts'
@@ -21,26 +22,38 @@ import { systemClock } from '../../../src/lib/clock.ts'
 import { noopMetrics } from '../../../src/lib/measurements.ts'
 import { METRICS } from '../../../src/lib/metric-definitions.ts'
 import { PROBLEM_CODES } from '../../../src/lib/problem-definitions.ts'
+import { EXIT_CODES } from '../../../src/node/runtime/stop-signals.ts'
 import { FakeNode, sendRequest } from '../api/test-api.ts'
 import { ROOT, readRepositoryFile } from '../documents.ts'
 import { RecordingLogger } from '../recorders.ts'
+import { OUTPUT_FILES, listJsonOutputNames } from './json-outputs.ts'
+import { SourceFields } from './source-fields.ts'
 
 export const RELEASED_NAMES_FILE = 'test/vectors/released-names.txt'
+const CLIENT_DECLARATIONS = 'src/client/client.d.ts'
 
 export function readReleasedNames(): string[] {
   return readRepositoryFile(RELEASED_NAMES_FILE).match(/^.+$/gm) ?? []
 }
 
 export async function listCurrentNames(): Promise<ReadonlySet<string>> {
+  const commandNames = listCommandNames(await createProgram(), 'gossip-price')
+  const jsonCommands = findAll(commandNames.join('\n'), /(?<=^flag gossip-price ).+(?= --json$)/gm)
+  using sources = new SourceFields([...OUTPUT_FILES, CLIENT_DECLARATIONS])
   return new Set([
-    ...listCommandNames(await createProgram(), 'gossip-price'),
+    ...commandNames,
+    ...listJsonOutputNames(sources, jsonCommands),
+    ...listExitCodes(),
     ...VARIABLE_NAMES.map((name) => `variable ${name}`),
     ...listApiNames(await fetchOpenApiDocument()),
     ...Object.keys(EVENT_SCHEMAS).map((name) => `event ${name}`),
     ...listMetricNames(),
     ...PROBLEM_CODES.map((code) => `problem ${code}`),
     ...listSqlNames(),
+    ...listNotificationFields(),
     ...listClientNames(),
+    ...sources.listDeclaredFields(CLIENT_DECLARATIONS).map((field) => `typescript ${field}`),
+    ...listPythonFields(),
     ...globSync('contracts/*.json', { cwd: ROOT }).flatMap(listContractNames),
   ])
 }
@@ -56,6 +69,16 @@ function listCommandNames(command: Command, path: string): string[] {
     `command ${path}`,
     ...flags.map((flag) => `flag ${path} ${flag}`),
     ...subcommands.flatMap((subcommand) => listCommandNames(subcommand, `${path} ${subcommand.name()}`)),
+  ]
+}
+
+/** Each code is listed with its meaning, so that two can't be swapped. The launchers run before the program loads, and have copies. */
+function listExitCodes(): string[] {
+  const [launcherCode] = findAll(readRepositoryFile('src/main.ts'), /(?<=EXIT_CONFIGURATION = )\d+/g)
+  return [
+    ...Object.entries(EXIT_CODES).map(([meaning, code]) => `exit code ${code} ${meaning}`),
+    `exit code ${launcherCode} configuration, in the launcher`,
+    `exit code ${CONFIGURATION_EXIT_CODE} configuration, in the scripts`,
   ]
 }
 
@@ -119,18 +142,52 @@ function listSqlNames(): string[] {
   return [...names, ...functions.map((signature) => `sql function ${signature}`)]
 }
 
+/** A channel can have several kinds of notification. Each field is listed with the function that sends it. */
+function listNotificationFields(): string[] {
+  const definitions = readRepositoryFile('schema.sql').split(/^CREATE FUNCTION public\./m)
+  const senders = definitions.filter((definition) => definition.includes('pg_notify('))
+  return senders.flatMap((definition) => {
+    const [sender] = findAll(definition, /^\w+/g)
+    return findAll(definition, /(?<=pg_notify\(\s*)'\w+',\s*json_build_object\(.+/g).flatMap((call) => {
+      const [channel, ...fields] = findAll(call, /(?<=')\w+(?=',)/g)
+      return fields.map((field) => `sql notification ${channel} ${field} from ${sender}`)
+    })
+  })
+}
+
 function listClientNames(): string[] {
-  const declarations = readRepositoryFile('src/client/client.d.ts')
+  const declarations = readRepositoryFile(CLIENT_DECLARATIONS)
   const declaredNames = findAll(declarations, /(?<=^export (?:declare \w+|interface|type) )\w+/gm)
-  const [pythonExports = ''] = findAll(
-    readRepositoryFile('clients/python/gossip_price/__init__.py'),
-    /^__all__[^\]]+/gm,
-  )
   return [
     ...Object.keys(javaScriptClient).map((name) => `javascript ${name}`),
     ...declaredNames.map((name) => `typescript ${name}`),
-    ...findAll(pythonExports, /(?<=")\w+(?=")/g).map((name) => `python ${name}`),
+    ...listPythonExports().map((name) => `python ${name}`),
   ]
+}
+
+function listPythonExports(): string[] {
+  const [list = ''] = findAll(readRepositoryFile('clients/python/gossip_price/__init__.py'), /^__all__[^\]]+/gm)
+  return findAll(list, /(?<=")\w+(?=")/g)
+}
+
+/** Lists the fields of the exported classes, which include `Options`, and the parameters of the exported functions. */
+function listPythonFields(): string[] {
+  const files = globSync('clients/python/gossip_price/*.py', { cwd: ROOT })
+  const code = files
+    .map(readRepositoryFile)
+    .join('\n')
+    .replaceAll(/"""[^]*?"""/g, '')
+  return listPythonExports().flatMap((name) => {
+    const isClass = /^[A-Z]/.test(name)
+    if (isClass) {
+      const [body = ''] = findAll(code, new RegExp(`^class ${name}\\b.*\\n(?:(?: .*)?\\n)+`, 'gm'))
+      const fields = findAll(body, /(?<=^ {4})\w+(?=: )|(?<=self\.)\w+(?= = )/gm)
+      return fields.map((field) => `python ${name}.${field}`)
+    }
+    // The last definition is the implementation, which follows any overloads.
+    const signature = findAll(code, new RegExp(`^def ${name}\\([^]*?\\) ->`, 'gm')).at(-1) ?? ''
+    return findAll(signature, /(?<![*\w])\w+(?=: )/g).map((parameter) => `python ${name}(${parameter})`)
+  })
 }
 
 /** Fails without a match, so that a change of a file's format can't leave new names out of the list. */
