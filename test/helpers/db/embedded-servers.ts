@@ -41,13 +41,19 @@ export function waitForServersToExit(directory: string): Promise<boolean> {
   return until(async () => (await findProcesses(directory)).length === 0, `no process uses ${directory}`)
 }
 
+interface StartOptions {
+  readonly port?: number
+  readonly database?: string
+  readonly logger?: RecordingLogger
+}
+
 export async function start(
   t: TestContext,
   directory: string,
-  options: { readonly port?: number; readonly database?: string } = {},
+  { logger = new RecordingLogger(), ...options }: StartOptions = {},
 ): Promise<EmbeddedPostgres> {
   const postgres = await startEmbeddedPostgres(
-    { logger: new RecordingLogger(), clock: systemClock },
+    { logger, clock: systemClock },
     { directory, database: 'prices', ...options },
   )
   defer(t, () => postgres.stop())
