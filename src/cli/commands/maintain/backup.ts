@@ -8,6 +8,7 @@ import type { Environment } from '../../../config/variables.ts'
 import { getKeyFiles } from '../../../core/keys/key-files.ts'
 import { getErrorCode, getErrorMessage } from '../../../lib/errors.ts'
 import { ignoreMissingFile, isInsideDirectory, syncToDisk } from '../../../lib/files.ts'
+import { describeIgnoredPermissions, isReadableByOthers } from '../../../lib/secrets/permissions.ts'
 import { describeMissingParts } from '../../backup/backup-contents.ts'
 import { BackupError } from '../../backup/backup-error.ts'
 import { showCopyProgress } from '../../backup/copy-progress.ts'
@@ -16,6 +17,7 @@ import { CommandError } from '../../errors.ts'
 import { type DataDirFlags, addDataDirFlag } from '../../options/flags.ts'
 import { deleteAfterUse, getDraftPath } from '../../output/drafts.ts'
 import { warnIfLostOnUpgrade } from '../../output/lost-files.ts'
+import { describeExposedOutput } from '../../output/secret-output.ts'
 import { printNote, printWarning } from '../../output/terminal.ts'
 import { createCommandLogger, readVariables } from '../../runtime.ts'
 
@@ -24,14 +26,13 @@ Writes a tar file with the node's keys, its network and its embedded Postgres, i
 be running, and keeps signing. Anybody who has the file can sign as this node, so keep it secret.
 
 An existing file is replaced only once the new backup is complete. The backup includes neither node.sqlite, which must never be
-restored, nor the node's variables. To use it, see gossip-price restore.
+restored, nor the node's variables. It has checksums, which gossip-price restore verifies.
 
 Examples:
   gossip-price backup node.tar
   gossip-price backup node.tar --data-dir /var/lib/gossip-price
   (umask 077 && gossip-price backup - > new.tar) && mv new.tar node.tar`
 
-const READABLE_BY_ALL = 0o004
 /** With one of these, the node doesn't use the key in its data directory, even if there is one. */
 const KEY_VARIABLES = ['GP_PRIVATEKEY', 'GP_KEYFILE', 'GP_REMOTESIGNER'] as const
 
@@ -99,9 +100,8 @@ function openStandardOutput(warn: (message: string) => void): Destination {
   if (stats.isFile() && stats.size > 0) {
     throw new BackupError('bad-destination', 'the output file is not empty: redirect with > instead of >>')
   }
-  if (stats.isFile() && (stats.mode & READABLE_BY_ALL) !== 0) {
-    warn('the backup contains secrets, but other users of this machine can read its file: run chmod 600 on it')
-  }
+  const exposure = describeExposedOutput('the backup')
+  if (exposure !== undefined) warn(exposure)
 
   return {
     stats,
@@ -135,11 +135,13 @@ async function openFile(name: string, warn: (message: string) => void): Promise<
 
   return {
     stats: await stat(dirname(file)),
-    write: (chunks) =>
-      replaceFile(file, chunks).catch((cause: unknown) => {
+    async write(chunks) {
+      await replaceFile(file, chunks).catch((cause: unknown) => {
         if (cause instanceof BackupError) throw cause
         throw new CommandError(`no backup was written to ${name}: ${getErrorMessage(cause)}`, { cause })
-      }),
+      })
+      if (isReadableByOthers(await stat(file))) warn(describeIgnoredPermissions(name))
+    },
   }
 }
 
