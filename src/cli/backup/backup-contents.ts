@@ -7,6 +7,22 @@ import { basename, dirname, join } from 'node:path'
 export const POSTGRES_DATA = 'postgres/data'
 /** The last of the database's files in a backup, apart from a running server's write-ahead log. */
 export const POSTGRES_CONTROL_FILE = `${POSTGRES_DATA}/global/pg_control`
+/** The directory with all tables. */
+const POSTGRES_TABLES = `${POSTGRES_DATA}/base`
+/** Without one of these entries of its data directory, Postgres loses rows or doesn't start. */
+const POSTGRES_STORAGE = [
+  'base',
+  'global',
+  'pg_commit_ts',
+  'pg_logical',
+  'pg_multixact',
+  'pg_twophase',
+  'pg_wal',
+  'pg_xact',
+]
+
+export const USE_PG_DUMP = 'see "Back up the database" in docs/database-backups.md'
+
 /** Where `restore` unpacks a backup. */
 export const DRAFT_DIRECTORY = '.restoring'
 /** The subdirectories of a cluster's nodes. A single node's default directory, `node`, can be right next to them. */
@@ -42,6 +58,17 @@ export function isLeftOut(path: string): boolean {
   return LEFT_OUT.some((pattern) => pattern.test(path))
 }
 
+/** Whether the embedded Postgres stores its rows in or below this path. */
+export function isDatabaseStorage(path: string): boolean {
+  if (path === 'postgres' || path === POSTGRES_DATA) return true
+  return POSTGRES_STORAGE.some((name) => `${path}/`.startsWith(`${POSTGRES_DATA}/${name}/`))
+}
+
+/** Release 1.15.0 left out the tables of a running Postgres if their directory was a link. */
+export function hasDatabaseWithoutTables(dataDir: string): boolean {
+  return existsSync(join(dataDir, POSTGRES_DATA)) && !existsSync(join(dataDir, POSTGRES_TABLES))
+}
+
 /** Lists the entries of a directory which show that a node has used it. */
 export function findNodeFiles(directory: string): readonly string[] {
   return [...NODE_FILES].filter((name) => existsSync(join(directory, name)))
@@ -74,12 +101,11 @@ export function describeMissingKeyFiles(dataDir: string): readonly string[] {
 }
 
 function describeMissingDatabase(dataDir: string): readonly string[] {
-  const advice = 'see "Back up the database" in docs/database-backups.md'
   if (existsSync(join(dataDir, 'external-database'))) {
-    return [`the database in GP_DATABASEURL is not included in the backup, and needs one of its own: ${advice}`]
+    return [`the database in GP_DATABASEURL is not included in the backup, and needs one of its own: ${USE_PG_DUMP}`]
   }
   if (existsSync(join(dataDir, POSTGRES_DATA))) return []
   return [
-    `no database is included in the backup, because the node has no embedded Postgres. If it uses another one, ${advice}`,
+    `no database is included in the backup, because the node has no embedded Postgres. If it uses another one, ${USE_PG_DUMP}`,
   ]
 }

@@ -9,6 +9,7 @@ import {
   describeMissingKeyFiles,
   describeMissingParts,
   findNodeFiles,
+  hasDatabaseWithoutTables,
 } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import { compareKeys, requireKeyNotRetired } from './backup-key.ts'
@@ -68,7 +69,7 @@ export async function replacePart(target: RestoreTarget, part: Part, tar: AsyncI
   await compareKeys(target, draft.path)
   const network = part === 'all' ? await prepareNetwork(draft.path) : undefined
   for (const warning of describeLimits(part, { dataDir, draft: draft.path })) warn(warning)
-  await finishDraft(draft.path, dataDir)
+  await finishDraft(target, draft.path)
 
   return { folder: swapFiles(target, draft.path, listNames(part, draft.path)), network }
 }
@@ -91,6 +92,9 @@ function requirePart(part: Part, draft: string): void {
   if (part === 'database' && !existsSync(join(draft, POSTGRES_DATA))) {
     const advice = 'use another backup. For a dump, see "Restore a backup" in docs/database-backups.md'
     throw new BackupError('missing-part', `the backup has no embedded Postgres: ${advice}`)
+  }
+  if (hasDatabaseWithoutTables(draft)) {
+    throw new BackupError('missing-part', "the backup's database has no tables: use another backup")
   }
   if (part === 'key' && !existsSync(join(draft, 'signing-key.json'))) {
     throw new BackupError('missing-part', 'the backup has no signing-key.json: use another backup')

@@ -5,7 +5,7 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { SavedNetwork } from '../../agreements/members/saved-network.ts'
 import { lockNodeDirectory } from '../../node/runtime/data-directory.ts'
-import { findNodeFiles } from './backup-contents.ts'
+import { findNodeFiles, hasDatabaseWithoutTables } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import { giveToOwnerOf } from './file-owner.ts'
 import {
@@ -40,8 +40,11 @@ export async function restoreBackup(
   using draft = await createDraft(dataDir)
   await unpack(tar, draft.path, target)
   requireUsableNode(draft.path)
+  if (hasDatabaseWithoutTables(draft.path)) {
+    target.warn("the backup's database has no tables: restore another backup with --replace database")
+  }
   const network = await prepareNetwork(draft.path)
-  await finishDraft(draft.path, dataDir)
+  await finishDraft(target, draft.path)
 
   // A node may have run just before we got the lock.
   requireNoNodeFiles(dataDir)

@@ -1,7 +1,7 @@
 // A backup is unpacked into a draft and checked there. Only then are its files moved into place, so a failure leaves no
 // half-restored node.
 
-import { closeSync, existsSync, fsyncSync, lstatSync, openSync, readFileSync, renameSync } from 'node:fs'
+import { closeSync, existsSync, fsyncSync, lstatSync, openSync, readFileSync, renameSync, statSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises'
 import { dirname, join, posix } from 'node:path'
 import { withdrawApprovals } from '../../agreements/members/restore-network.ts'
@@ -10,6 +10,7 @@ import { ConfigError } from '../../config/problem.ts'
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import { syncToDisk } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
+import { describeIgnoredPermissions, isReadableByOthers } from '../../lib/secrets/permissions.ts'
 import { deleteAfterUse } from '../output/drafts.ts'
 import {
   DRAFT_DIRECTORY,
@@ -20,6 +21,7 @@ import {
   isLeftOut,
 } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
+import { verifyChecksums } from './checksums.ts'
 import { giveToOwnerOf } from './file-owner.ts'
 import { type TarEntry, readTar } from './tar-stream.ts'
 
@@ -86,7 +88,7 @@ export async function unpack(
 
   let current: FileHandle | undefined
   try {
-    for await (const item of readTar(tar, warn)) {
+    for await (const item of verifyChecksums(readTar(tar, warn))) {
       if (Buffer.isBuffer(item)) {
         // Unlike `write`, this fails if only a part fits on the disk.
         await current?.writeFile(item)
@@ -138,7 +140,10 @@ export async function prepareNetwork(draft: string): Promise<SavedNetwork | unde
 }
 
 /** Gives the draft's files to the owner of the data directory, and flushes them to disk. */
-export async function finishDraft(draft: string, dataDir: string): Promise<void> {
+export async function finishDraft({ dataDir, warn }: RestoreTarget, draft: string): Promise<void> {
+  const isExposed = findNodeFiles(draft).some((name) => isReadableByOthers(statSync(join(draft, name))))
+  if (isExposed) warn(describeIgnoredPermissions(dataDir))
+
   for (const name of await readdir(draft, { recursive: true })) {
     giveToOwnerOf(dataDir, join(draft, name))
     await syncToDisk(join(draft, name))

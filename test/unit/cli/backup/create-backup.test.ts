@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { symlink } from 'node:fs/promises'
+import { rm, stat, symlink, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { describeMissingParts } from '../../../../src/cli/backup/backup-contents.ts'
-import { requireNodeDirectory } from '../../../../src/cli/backup/create-backup.ts'
+import { createBackup, requireNodeDirectory } from '../../../../src/cli/backup/create-backup.ts'
 import { lockFile } from '../../../../src/db/disk/sqlite.ts'
 import { NODE_FILES, backUp, createFiles, readFiles } from '../../../helpers/cli/node-files.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
 async function unpackWithTar(t: TestContext, input: Buffer, ...paths: string[]) {
   const directory = await temporaryDirectory(t)
   execFileSync('tar', ['-C', directory, '-xf', '-', ...paths], { input })
+  await rm(join(directory, '.restoring'), { recursive: true, force: true })
   return readFiles(directory)
 }
 
@@ -37,6 +39,45 @@ describe('a backup', () => {
     const { tar, warnings } = await backUp(dataDir)
     assert.deepEqual(await unpackWithTar(t, tar), { 'peer-key': 'peer', 'signing-key.json': 'linked' })
     assert.equal(warnings.length, 1)
+  })
+
+  it('lists the SHA-256 of each file as sha256sum does', async (t) => {
+    const { tar } = await backUp(await createFiles(t, { 'peer-key': 'abc', 'two\nlines': 'abc' }))
+    const list = execFileSync('tar', ['-xOf', '-', './.restoring/sha256sums'], { input: tar, encoding: 'utf8' })
+    const digest = 'ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad'
+    assert.equal(list, `${digest}  ./peer-key\n\\${digest}  ./two\\nlines\n`)
+  })
+
+  it('fails if a part of the database links to a missing disk', async (t) => {
+    for (const path of ['postgres', 'postgres/data', 'postgres/data/base', 'postgres/data/base/1']) {
+      const dataDir = await createFiles(t, NODE_FILES)
+      await rm(join(dataDir, path), { recursive: true })
+      await symlink('missing', join(dataDir, path))
+      await assert.rejects(backUp(dataDir), { code: 'cannot-copy', message: new RegExp(`/${path} `) })
+    }
+  })
+
+  it('warns about earlier backups in the data directory, but not about rotated logs', async (t) => {
+    const backups = ['node.tar', 'node.tar.gz.new', 'backups/monday.gz', 'backups/monday.tar-1', 'node.zst']
+    const others = ['node.log.1.gz', 'node.target', 'postgres/17/node_modules/a.tgz']
+    const files = Object.fromEntries([...backups, ...others].map((name) => [name, '']))
+    const { warnings } = await backUp(await createFiles(t, { ...NODE_FILES, ...files }))
+    const isReported = (name: string) => warnings.some((warning) => warning.includes(`/${name} `))
+    assert.deepEqual([...backups, ...others].filter(isReported), backups)
+  })
+
+  it('fails if a stopped Postgres has run meanwhile, as it can if the lock is on a read-only mount', async (t) => {
+    const dataDir = await createFiles(t, NODE_FILES)
+    const source = { dataDir, logger: new RecordingLogger(), warn: assert.fail, destination: await stat('/') }
+    await assert.rejects(
+      async () => {
+        for await (const chunk of createBackup(source)) {
+          if (chunk.includes('./postgres/data/base/1'))
+            await utimes(join(dataDir, 'postgres/data/global/pg_control'), 1, 1)
+        }
+      },
+      { code: 'postgres-unavailable' },
+    )
   })
 
   it('is never written into the data directory', async (t) => {

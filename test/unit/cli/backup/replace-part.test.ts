@@ -132,6 +132,9 @@ describe('replacing a part of a node', () => {
     const withoutParts = await createTar(t, { 'peer-key': '' })
     await assertRefused(dataDir, 'database', withoutParts, 'missing-part')
     await assertRefused(dataDir, 'key', withoutParts, 'missing-part')
+    const withoutTables = await createTar(t, { 'postgres/data/global/pg_control': '' })
+    await assertRefused(dataDir, 'database', withoutTables, 'missing-part')
+    await assertRefused(dataDir, 'all', withoutTables, 'missing-part')
   })
 
   it('undoes its moves if one of them fails', async (t) => {

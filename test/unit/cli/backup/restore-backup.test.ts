@@ -8,7 +8,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { type SavedNetwork, readNetwork, writeNetwork } from '../../../../src/agreements/members/saved-network.ts'
 import { restoreBackup } from '../../../../src/cli/backup/restore-backup.ts'
-import { gunzipIfCompressed, writeTar } from '../../../../src/cli/backup/tar-stream.ts'
+import { gunzipIfCompressed, readTar, writeTar } from '../../../../src/cli/backup/tar-stream.ts'
 import { getVersionChange } from '../../../../src/protocol/members/network-version.ts'
 import { TEST_CHAIN } from '../../../helpers/agreements/members/version-chains.ts'
 import { type Files, NODE_FILES, backUp, createFiles, readFiles } from '../../../helpers/cli/node-files.ts'
@@ -28,6 +28,18 @@ async function restore(dataDir: string, tar: Buffer): Promise<string[]> {
 
 function packWithTar(directory: string): Buffer {
   return execFileSync('tar', ['-C', directory, '-cf', '-', '.'])
+}
+
+/** Returns a backup without the entries whose path contains this text. */
+function removeEntries(tar: Buffer, text: string): Promise<Buffer> {
+  async function* filterItems() {
+    let isKept = true
+    for await (const item of readTar(Readable.from([tar]), assert.fail)) {
+      if (!Buffer.isBuffer(item)) isKept = !item.path.includes(text)
+      if (isKept) yield item
+    }
+  }
+  return buffer(writeTar(filterItems()))
 }
 
 async function assertRefused(t: TestContext, tar: Buffer, code: string): Promise<void> {
@@ -127,14 +139,42 @@ describe('restoring a backup', () => {
     await assertRefused(t, compressed.fill(0, compressed.length - 8, compressed.length - 4), 'corrupt')
   })
 
+  it("restores nothing if a file doesn't match its checksum", async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    const table = tar.indexOf('xxxx')
+    const list = tar.indexOf('./.restoring/sha256sums') + 512
+    await assertRefused(t, Buffer.from(tar).fill('y', table, table + 1), 'corrupt')
+    await assertRefused(t, Buffer.from(tar).fill(0, table, table + 8_192), 'corrupt')
+    await assertRefused(t, Buffer.from(tar).fill('x', list, list + 1), 'corrupt')
+    await assertRefused(t, await removeEntries(tar, 'signers.txt'), 'corrupt')
+    await assertRefused(t, await removeEntries(tar, 'sha256sums'), 'cut-off')
+  })
+
+  it('verifies files with unusual names', async (t) => {
+    const names = ['two\nlines', 'back\\slash', 'trailing ', 'é'.repeat(60), `${'d'.repeat(90)}/${'f'.repeat(90)}`]
+    const files = { ...NODE_FILES, ...Object.fromEntries(names.map((name) => [name, name])) }
+    const dataDir = await temporaryDirectory(t)
+    await restore(dataDir, (await backUp(await createFiles(t, files))).tar)
+    assert.deepEqual(await readFiles(dataDir), files)
+  })
+
+  it('reads a backup of release 1.15.0, which has no checksums and may have no tables', async (t) => {
+    const tar = await removeEntries((await backUp(await createFiles(t, NODE_FILES))).tar, '.restoring')
+    const dataDir = await temporaryDirectory(t)
+    assert.deepEqual(await restore(dataDir, tar), [])
+    assert.deepEqual(await readFiles(dataDir), NODE_FILES)
+
+    await assertRefused(t, Buffer.from(tar).fill(0, tar.indexOf('./postgres/data/base/1')), 'cut-off')
+    const withoutTables = await removeEntries(tar, 'data/base')
+    assert.equal((await restore(await temporaryDirectory(t), withoutTables)).length, 1)
+  })
+
   it('restores nothing if a header is erased, instead of dropping the files after it', async (t) => {
     const { tar } = await backUp(await createFiles(t, NODE_FILES))
     for (const file of ['./postgres/data/base/1', './postgres/data/empty', './postgres/data/global/pg_control']) {
       for (const length of [512, 1_024]) {
         const header = tar.indexOf(file)
-        const erased = Buffer.from(tar).fill(0, header, header + length)
-        const isOnlyZerosAfter = erased.subarray(header).every((byte) => byte === 0)
-        await assertRefused(t, erased, isOnlyZerosAfter ? 'cut-off' : 'corrupt')
+        await assertRefused(t, Buffer.from(tar).fill(0, header, header + length), 'corrupt')
       }
     }
     await assertRefused(t, Buffer.concat([tar, tar]), 'corrupt')

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { chmod, cp, readFile, readdir, stat, writeFile } from 'node:fs/promises'
+import { chmod, chown, cp, open, readFile, readdir, rename, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
 import { type TestContext, describe, it } from 'node:test'
@@ -18,6 +19,8 @@ import { ROOT } from '../../../../helpers/documents.ts'
 import { RecordingLogger } from '../../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 import { TIMEOUT_MS, until } from '../../../../helpers/until.ts'
+
+const CAN_MOUNT = spawnSync('unshare', ['--mount', 'true']).status === 0
 
 async function startPostgres(t: TestContext, dataDir: string) {
   const components = { clock: systemClock, logger: new RecordingLogger() }
@@ -157,6 +160,58 @@ describe('gossip-price backup', { timeout: TIMEOUT_MS }, () => {
 
     await writeFile(join(directory, 'node.tar'), tar)
     assert.equal((await runProcess(['restore', 'node.tar'], { directory })).exitCode, 1)
+  })
+
+  it("follows a link to a running server's settings, and names one to its tables", async (t) => {
+    const [dataDir, directory] = [await temporaryDirectory(t), await temporaryDirectory(t)]
+    const options = { directory, env: { GP_DATADIR: dataDir } }
+    await startPostgres(t, dataDir)
+    async function replaceWithLink(name: string) {
+      await rename(join(dataDir, 'postgres/data', name), join(dataDir, 'postgres', `other-${name}`))
+      await symlink(`../other-${name}`, join(dataDir, 'postgres/data', name))
+    }
+
+    await replaceWithLink('pg_hba.conf')
+    assert.equal((await runProcess(['backup', 'node.tar'], options)).exitCode, 0)
+    assert.ok((await readFile(join(directory, 'node.tar'))).includes('./postgres/data/pg_hba.conf'))
+
+    await rm(join(directory, 'node.tar'))
+    await replaceWithLink('base')
+    const { exitCode, stderr } = await runProcess(['backup', 'node.tar'], options)
+    assert.equal(exitCode, 1)
+    assert.ok(stderr.includes(join(dataDir, 'postgres/data/base')), stderr)
+    assert.deepEqual(await readdir(directory), [])
+  })
+
+  it('leads to a repair if a page is damaged, and works after it', async (t) => {
+    const [dataDir, directory] = [await temporaryDirectory(t), await temporaryDirectory(t)]
+    const options = { directory, env: { GP_DATADIR: dataDir } }
+    const { url } = await startPostgres(t, dataDir)
+    await query(url, 'CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1); CHECKPOINT')
+    const [index] = await query<{ path: string }>(url, `SELECT pg_relation_filepath('orders_pkey') AS path`)
+    {
+      await using file = await open(join(dataDir, 'postgres/data', index?.path ?? assert.fail()), 'r+')
+      await file.write('damage', 12_000)
+    }
+
+    const { exitCode, stderr } = await runProcess(['backup', 'node.tar'], options)
+    assert.equal(exitCode, 1)
+    assert.match(stderr, /docs\/data-directory\.md/)
+    await query(url, 'REINDEX DATABASE prices')
+    assert.equal((await runProcess(['backup', 'node.tar'], options)).exitCode, 0)
+  })
+
+  it('saves a stopped node from a read-only mount', { skip: !CAN_MOUNT && 'needs the right to mount' }, async (t) => {
+    for (const lockFiles of [{}, { 'postgres/start.lock': '' }]) {
+      const [dataDir, directory] = [await createFiles(t, { ...NODE_FILES, ...lockFiles }), await temporaryDirectory(t)]
+      await chown(join(dataDir, 'postgres'), 1234, 1234)
+      const through = ['unshare', '--mount', 'sh', '-c', 'mount --bind -o ro "$0" "$0" && exec "$@"', dataDir]
+      assert.equal(
+        await startCommand(t, ['backup', 'node.tar', '--data-dir', dataDir], { directory, through }).ended,
+        0,
+      )
+      assert.ok((await readFile(join(directory, 'node.tar'))).includes('./postgres/data/base/1'))
+    }
   })
 
   it('warns about a file inside the installed package, but not about one next to it', async (t) => {

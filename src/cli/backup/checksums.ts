@@ -1,0 +1,95 @@
+// A backup ends with the SHA-256 of each of its files, in the format of sha256sum. Its first entry announces that list,
+// because zeros at the end of a damaged file look like the end of a tar. Backups of release 1.15.0 have neither entry.
+
+import { type Hash, createHash } from 'node:crypto'
+import { DRAFT_DIRECTORY } from './backup-contents.ts'
+import { BackupError } from './backup-error.ts'
+import type { TarItem } from './tar-stream.ts'
+
+/** Release 1.15.0 doesn't restore this directory, and no backup includes the copy that tar unpacks. */
+const LIST_DIRECTORY = `./${DRAFT_DIRECTORY}/`
+const LIST_FILE = `${LIST_DIRECTORY}sha256sums`
+
+interface Checksum {
+  readonly path: string
+  /** The line of the list, including its line break. */
+  readonly line: string
+}
+
+/** Passes the items on, between the announcement and the list of their checksums. */
+export async function* addChecksums(items: AsyncIterable<TarItem>): AsyncGenerator<TarItem> {
+  const attributes = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0, mtime: new Date() }
+  yield { ...attributes, path: LIST_DIRECTORY, type: 'Directory', mode: 0o700, size: 0 }
+
+  const checksums: Checksum[] = []
+  yield* hashFiles(items, checksums)
+
+  const list = Buffer.from(checksums.map(({ line }) => line).join(''))
+  yield { ...attributes, path: LIST_FILE, type: 'File', mode: 0o600, size: list.length }
+  yield list
+}
+
+/**
+ * Passes the items on. A tar that doesn't begin with the announcement, such as one that was packed again, isn't checked.
+ *
+ * @throws {BackupError} after the last item, if the backup has changed since it was written
+ */
+export async function* verifyChecksums(items: AsyncIterable<TarItem>): AsyncGenerator<TarItem> {
+  const checksums: Checksum[] = []
+  const listPieces: Buffer[] = []
+  let firstPath: string | undefined
+  let currentPath: string | undefined
+  for await (const item of hashFiles(items, checksums)) {
+    if (!Buffer.isBuffer(item)) currentPath = item.path
+    else if (currentPath === LIST_FILE) listPieces.push(item)
+    firstPath ??= currentPath
+    yield item
+  }
+  if (firstPath !== LIST_DIRECTORY) return
+
+  if (listPieces.length === 0) {
+    throw new BackupError(
+      'cut-off',
+      'the backup is cut off before its checksums: use another copy or an earlier backup',
+    )
+  }
+  const difference = findDifference(Buffer.concat(listPieces).toString(), checksums)
+  if (difference === undefined) return
+  const advice = 'use another copy or an earlier backup. If you have none, unpack this one with tar'
+  throw new BackupError('corrupt', `the backup is corrupt (${difference}): ${advice}`)
+}
+
+/** The order doesn't matter, because tar may have packed the same files again. */
+function findDifference(list: string, checksums: readonly Checksum[]): string | undefined {
+  const expectedLines = new Set(list.split(/(?<=\n)/))
+  const changed = checksums.find(({ line }) => !expectedLines.has(line))
+  if (changed !== undefined) return `${changed.path} does not match its checksum`
+  const actualLines = new Set(checksums.map(({ line }) => line))
+  return actualLines.size < expectedLines.size ? 'files are missing' : undefined
+}
+
+/** Passes the items on, and adds the checksum of each file except the list itself to `checksums`. */
+async function* hashFiles(items: AsyncIterable<TarItem>, checksums: Checksum[]): AsyncGenerator<TarItem> {
+  let file: { readonly path: string; readonly hash: Hash } | undefined
+  function finishFile(): void {
+    if (file !== undefined) checksums.push({ path: file.path, line: formatLine(file.path, file.hash.digest('hex')) })
+  }
+
+  for await (const item of items) {
+    if (Buffer.isBuffer(item)) {
+      file?.hash.update(item)
+    } else {
+      finishFile()
+      const needsChecksum = item.type === 'File' && item.path !== LIST_FILE
+      file = needsChecksum ? { path: item.path, hash: createHash('sha256') } : undefined
+    }
+    yield item
+  }
+  finishFile()
+}
+
+/** As in sha256sum, a line starts with a backslash if its path is escaped. */
+function formatLine(path: string, digest: string): string {
+  const escaped = path.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')
+  return `${escaped === path ? '' : '\\'}${digest}  ${escaped}\n`
+}
