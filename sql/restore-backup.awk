@@ -111,7 +111,9 @@ END {
   add_placeholders()
   for (i = 1; i <= table_count; i++) insert_missing_rows(tables[i])
   restore_cursor()
+  print "SELECT current_setting('gossip_price.added_prices') AS added_prices \\gset"
   print "COMMIT;"
+  print "\\echo Prices added: :added_prices"
   for (i = 1; i <= table_count; i++) print "ANALYZE public." tables[i] ";"
   print "SELECT network, count(*) AS prices, min(observed_time) AS oldest,"
   print "  (SELECT count(*) FROM public.signed_days WHERE network = prices.network) AS signed_days"
@@ -177,7 +179,8 @@ function accept_columns(    rest, column) {
 
 # Postgres fills the user's generated, identity and serial columns. A number from the dump could already belong to a newer row.
 function insert_missing_rows(table_name) {
-  print "DO $$ DECLARE live regclass := 'public." table_name "'; dump regclass := 'pg_temp.dump_" table_name "'; names text; BEGIN"
+  print "DO $$ DECLARE live regclass := 'public." table_name "'; dump regclass := 'pg_temp.dump_" table_name "';"
+  print "  names text; added bigint; BEGIN"
   print "  SELECT string_agg(quote_ident(attname), ', ') INTO names FROM pg_attribute"
   print "  WHERE attrelid = dump AND attname NOT IN (SELECT attname FROM pg_attribute WHERE attrelid = live);"
   print "  IF names IS NOT NULL THEN"
@@ -187,6 +190,8 @@ function insert_missing_rows(table_name) {
   print "  WHERE attrelid = live AND attnum > 0 AND attgenerated = ''"
   print "    AND CASE WHEN NOT attisdropped THEN pg_get_serial_sequence(attrelid::regclass::text, attname) IS NULL END;"
   print "  EXECUTE format('INSERT INTO %s (%s) SELECT %s FROM %s ON CONFLICT DO NOTHING', live, names, names, dump);"
+  print "  GET DIAGNOSTICS added = ROW_COUNT;"
+  print "  PERFORM set_config('gossip_price.added_" table_name "', added::text, true);"
   print "END $$;"
 }
 
