@@ -18,6 +18,7 @@ import { writeHistory } from '../helpers/docker/compose-history.ts'
 import { getStoppedNodeCommand, toComposeForm } from '../helpers/docker/compose-manual.ts'
 import { Document } from '../helpers/documents.ts'
 import { freePorts } from '../helpers/ports.ts'
+import { SHELL_FUNCTIONS } from '../helpers/shell-functions.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
 
@@ -31,6 +32,13 @@ const START = GUIDE.getBlock('## Start the cluster')
 const BACK_UP = `rm -rf backups ../backup\n${GUIDE.getBlock('## Back up the cluster')}mv backups/* ../backup`
 const RESTORE = GUIDE.getBlock('## Restore the cluster').replace('backups/FOLDER\n', '../backup')
 const REPLACE_ALL_KEYS = RECIPES.getIndentedBlock('## Replace a stolen key')
+const SET_HISTORY = OLD_ROWS.getIndentedBlock('**Set `GP_HISTORY`').trim()
+const DELETE_OLD_DAYS = [
+  SHELL_FUNCTIONS.compose,
+  OLD_ROWS.getIndentedBlock("**Set your network's name"),
+  `${OLD_ROWS.getIndentedBlock('**Publish an archive').trimEnd()} || exit`,
+  OLD_ROWS.getIndentedBlock('**Free the disk space**'),
+].join('\n')
 const DELETE_CLUSTER = "docker compose --profile '*' down --volumes --remove-orphans --timeout 0"
 
 const NODES = ['node1', 'node2', 'node3', 'node4']
@@ -118,9 +126,11 @@ it('the operator of a Compose cluster', { skip, timeout: 3_000_000 }, async (t) 
   })
 
   await step('deletes old days', async () => {
-    await clone.addSettings(OLD_ROWS.getIndentedBlock('**Set `GP_HISTORY`').trim())
+    await clone.addSettings(SET_HISTORY)
     await clone.run(START)
-    const output = await clone.run(`exec 2>&1\n${toComposeForm(OLD_ROWS.getIndentedBlock('**Publish an archive'))}`)
+    // The commands use an array, which sh doesn't have.
+    await writeFile(join(directory, 'delete-old-days.bash'), DELETE_OLD_DAYS)
+    const output = await clone.run('bash -e delete-old-days.bash 2>&1')
     assert.doesNotMatch(output, /containers\.md/)
     assert.deepEqual(await readIds("prices WHERE observed_time < now() - interval '90 days'"), [])
   })

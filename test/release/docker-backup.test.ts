@@ -2,30 +2,46 @@
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { readFile, readdir, stat } from 'node:fs/promises'
+import { cp, readFile, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { runOrFail, runProgram } from '../helpers/cli/npm.ts'
 import { step } from '../helpers/cluster/member-steps.ts'
 import { defer } from '../helpers/defer.ts'
 import { Document, ROOT, stripBackticks } from '../helpers/documents.ts'
+import { SHELL_FUNCTIONS } from '../helpers/shell-functions.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
 
 const NAME = `gossip-price-backup-${process.pid}`
 const BACKUPS = new Document('docs/database-backups.md')
 const DETAILS = new Document('docs/backup-details.md')
+const KEYS = new Document('docs/signing-keys.md')
+const COMMANDS = new Document('docs/installation-commands.md')
 const CONTAINERS = new Document('docs/containers.md')
 const [CREATE_KEY = '', ...startLines] = new Document('docs/service.md').getBlock('## With Docker').split('\n')
 /** The node shares the network of the container with the mock of Coinbase, so it publishes no port. */
 const NODE_OPTIONS = `--network container:${NAME}-coinbase -e GP_PRICEURL=http://127.0.0.1:9000 -e GP_FETCHPRICEINTERVAL=10 -e GP_QUIETPERIOD=1`
-const START = startLines.join('\n').replace('-p 127.0.0.1:8080:8080', NODE_OPTIONS)
+const PUBLISH_PORT = '-p 127.0.0.1:8080:8080'
+const START = startLines.join('\n').replace(PUBLISH_PORT, NODE_OPTIONS)
 const BACK_UP = BACKUPS.getBlock('If it runs in Docker:')
 const DAILY_BACKUP = (/(?<=^0 3 \* \* \* +)cd.*docker exec.*/m.exec(BACKUPS.text) ?? assert.fail())[0]
   .replace('/backups', '.')
   .replace('\\%', '%')
 const RESTORE = BACKUPS.getBlock('For Docker:')
-const MOVE_AWAY = DETAILS.getBlock('## Restore over an existing node').trim()
+const REPLACE_PART = DETAILS.getIndentedBlock('For Docker:')
+const MERGE_FOLDER = DETAILS.getIndentedBlock('If the folder has an embedded Postgres')
+const CHECK_RESTORE = DETAILS.getBlock('## Check a restore')
+const CHANGE_PASSWORD = KEYS.getIndentedBlock("## If a single node's key has leaked")
+const REPLACE_KEY = KEYS.getIndentedBlock('3. Move the key away').replace('=600', '=10')
+const CHECK_KEY = KEYS.getIndentedBlock('5. The new key signs')
+const SAVE_VARIABLES = COMMANDS.getIndentedBlock("1. Save the container's variables")
+const REPLACE_CONTAINER = COMMANDS.getIndentedBlock('2. Replace the container').replace(
+  PUBLISH_PORT,
+  `--network container:${NAME}-coinbase`,
+)
+const SHOW_RELEASE = COMMANDS.getIndentedBlock('3. Wait until this prints')
+const DUMP_IMAGE = 'postgres:18-trixie'
 const DELETE_NODE = 'docker rm -f signer && docker volume rm gossip-price'
 const MOCK_COINBASE = `require('node:http').createServer((_, response) => response.end('{"data":{"currency":"ETH","rates":{"USD":"3021.45"}}}')).listen(9000)`
 
@@ -36,16 +52,19 @@ function getForm(name: string): string {
   return stripBackticks(form)
 }
 
-function onStoppedNode(command: string): string {
-  return getForm('stopped').replace('COMMAND', () => command)
+/** Gives the image, the volume and the container names of their own, and defines the manual's functions. */
+function toCommand(block: string): string[] {
+  const renamed = (SHELL_FUNCTIONS.docker + block)
+    .replaceAll(/(?<=docker (?:exec|stop|start|rm|rm -f) |--name |container:|\}\}' )signer\b/g, NAME)
+    .replaceAll(
+      /(?<=-v |volume rm |:\/data |COUNT=1 \S+ \S+ |--entrypoint sh |\/host |\.env )gossip-price(?![\w-])/g,
+      NAME,
+    )
+  return ['sh', '-ec', renamed]
 }
 
-/** Gives the image, the volume and the container names of their own. */
-function toCommand(block: string): string[] {
-  const renamed = block
-    .replaceAll(/(?<=docker (?:exec|stop|start|rm -f) |--name |container:)signer\b/g, NAME)
-    .replaceAll(/(?<=-v |volume rm |:\/data |COUNT=1 \S+ \S+ |--entrypoint sh )gossip-price(?![\w-])/g, NAME)
-  return ['sh', '-ec', renamed]
+function replacePart(part: string, backup = 'node.tar'): string {
+  return `docker stop signer\nbackup=${backup} part=${part}\n${REPLACE_PART}`
 }
 
 it('a single node in Docker', { skip, timeout: 1_800_000 }, async (t) => {
@@ -118,41 +137,75 @@ it('a single node in Docker', { skip, timeout: 1_800_000 }, async (t) => {
     await verify()
   })
 
-  await step(t, 'does not get a leaked key back from the backup after its replacement', async () => {
-    const replaceKey = new Document('docs/signing-keys.md').getIndentedBlock("use this as the `'COMMAND'`")
+  await step(t, 'keeps its variables and gets the new image when its container is replaced', async () => {
+    const readVariables = () => run('docker exec signer env | grep ^GP_ | sort')
+    const variables = await readVariables()
+    await run(`echo 'FROM ${NAME}\nLABEL release=next' | docker build --quiet --tag=${NAME} -`)
     ids = await readIds()
+    await run(SAVE_VARIABLES)
+    await run(REPLACE_CONTAINER)
+    await until(async () => (await tryToRun(SHOW_RELEASE)).exitCode === 0, 'the node signs')
+    await waitForNewPrice(ids)
+    assert.match(await run(`docker inspect --format '{{.Config.Labels.release}}' signer`), /^next/)
+    assert.equal(await readVariables(), variables)
+  })
+
+  await step(t, 'replaces a leaked key and the password of its database', async () => {
+    const readPassword = () => run('docker exec signer cat /data/postgres/password')
+    const password = await readPassword()
     await run('cp node.tar before-leak.tar')
-    await run(`${onStoppedNode(replaceKey.trim().replace('=600', '=10'))}\ndocker start signer`)
-    ids = await waitForNewPrice(await waitForNewPrice(ids))
+    await run(CHANGE_PASSWORD)
+    await run(`docker stop signer\n${REPLACE_KEY}docker start signer`)
+    const members = await run(CHECK_KEY)
     const newAddress = await readAddress()
     assert.notEqual(newAddress, address)
-
-    await run(BACK_UP)
-    ids = await readIds()
-    await run(`${onStoppedNode(MOVE_AWAY)}\n${RESTORE}docker start signer`)
-    await waitForNewPrice(ids)
-    assert.equal(await readAddress(), newAddress)
-    await verify()
+    assert.ok(members.includes(newAddress.trim()), members)
+    assert.notEqual(await readPassword(), password)
+    await run("run_sql -c 'SELECT 1'")
   })
 
   await step(t, 'keeps its new key and its list of signers after restoring an older backup', async () => {
-    const readIdentity = async () => [await readAddress(), await run('docker exec signer cat /data/signers.txt')]
+    const readIdentity = async () => [await readAddress(), await run('print_signers')]
     const identity = await readIdentity()
-    const copyBack = DETAILS.getBlock('For a single node, run this').replaceAll('FOLDER', '"$folder"')
     ids = await readIds()
-    await run(`${onStoppedNode(`rm -r replaced-* && ${MOVE_AWAY}`)}\n${RESTORE.replace('node.tar', 'before-leak.tar')}`)
-    await run(`${onStoppedNode(`folder=$(echo replaced-*) && ${copyBack}`)}\ndocker start signer`)
-    await waitForNewPrice(ids)
+    for (const part of ['key', 'all']) assert.equal((await tryToRun(replacePart(part, 'before-leak.tar'))).exitCode, 1)
+    await run(`${replacePart('database', 'before-leak.tar')}docker start signer`)
+    await run(CHECK_RESTORE)
+    await until(async () => {
+      const restoredIds = await readIds()
+      return ids.every((id) => restoredIds.includes(id))
+    }, 'the node has rewritten its rows')
     assert.deepEqual(await readIdentity(), identity)
     await verify()
   })
 
-  await step(t, 'gets only its database back from a backup', async () => {
-    const [, command = ''] = DETAILS.getBlock("**From a node's backup.**").split("'")
+  await step(t, 'gets its lost key back, but only while it is stopped', async () => {
+    const currentAddress = await readAddress()
     await run(BACK_UP)
-    ids = await readIds()
-    await run(`${onStoppedNode(command)} < node.tar\ndocker start signer`)
-    await waitForNewPrice(ids)
+    assert.equal((await tryToRun(`backup=node.tar part=key\n${REPLACE_PART}`)).exitCode, 1)
+    await run(`run_in_data_dir 'rm signing-key.password'\n${replacePart('key')}docker start signer`)
+    await run(CHECK_RESTORE)
+    assert.equal(await readAddress(), currentAddress)
+  })
+
+  let folder = ''
+  await step(t, 'is replaced as a whole', async () => {
+    ids = await waitForNewPrice(await readIds())
+    const output = await run(`exec 2>&1\n${replacePart('all')}docker start signer`)
+    folder = /replaced-[\w-]+/.exec(output)?.[0] ?? assert.fail(output)
+    await run(CHECK_RESTORE)
+    await verify()
+  })
+
+  const hasImage = (await tryToRun(`docker image inspect ${DUMP_IMAGE} || docker pull ${DUMP_IMAGE}`)).exitCode === 0
+  await t.test('merges the prices of the replaced node', { skip: !hasImage && `needs ${DUMP_IMAGE}` }, async () => {
+    await cp(join(ROOT, 'sql'), join(directory, 'sql'), { recursive: true })
+    assert.match(await run(`folder=${folder}\n${MERGE_FOLDER}`), /Prices added: [1-9]/)
+    const mergedIds = await readIds()
+    assert.deepEqual(
+      ids.filter((id) => !mergedIds.includes(id)),
+      [],
+    )
     await verify()
   })
 })

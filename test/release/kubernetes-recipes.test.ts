@@ -27,7 +27,8 @@ const MANUAL = new Document('docs/kubernetes.md')
 const CONTAINERS = new Document('docs/containers.md')
 const RECIPES = {
   install: MANUAL.getBlock('GP_PAIRS: [ETH-USD, BTC-USD]'),
-  upgrade: MANUAL.getBlock('## Upgrade'),
+  upgrade: MANUAL.getBlock('Then apply your values'),
+  showReleases: MANUAL.getBlock('must show the new release'),
   verifyWithList: MANUAL.getBlock('### Verify the database'),
   verifyWithPin: MANUAL.getBlock('if you have joined a network, pass the'),
   backUpKeys: MANUAL.getBlock('### Keys of a Helm release'),
@@ -41,7 +42,9 @@ const RECIPES = {
   restoreDump: MANUAL.getIndentedBlock('If the database was lost too'),
   startSigners: MANUAL.getIndentedBlock('Only when that has succeeded'),
   restoreOnlyDatabase: MANUAL.getBlock('### Restore the database'),
-  compareFingerprint: MANUAL.getBlock('### Check the result'),
+  mergeReplaced: MANUAL.getBlock('Set `replaced` to that name'),
+  checkHealth: MANUAL.getBlock('### Check the result'),
+  compareFingerprint: MANUAL.getBlock('Finally, compare the fingerprint'),
   addSigner: MANUAL.getBlock('### Add a signer'),
   removeSigner: MANUAL.getIndentedBlock('Approve the removal on'),
   deleteRemovedKey: MANUAL.getBlock('### Delete a removed key'),
@@ -148,7 +151,7 @@ describe("the manual's recipes for Helm", { skip }, () => {
 
   it('verify the database of a new release', async () => {
     await waitForSignature(0)
-    await follow(RECIPES.verifyWithList)
+    await follow(RECIPES.verifyWithList, 'first_day=2020-01-01', RECIPES.verifyWithList, RECIPES.showReleases)
   })
 
   it('change the database password', async () => {
@@ -198,7 +201,8 @@ describe("the manual's recipes for Helm", { skip }, () => {
     await waitForSignature(3)
     assert.equal(await countRows("pair = 'BTC-USD'"), removedPairRows)
     await assertHistoryIsValid()
-    await waitForCheck(getPod(0), '/healthz', /^healthy/)
+    // On a busy machine, a short round can be overdue for a moment.
+    await waitUntil('the check passes', () => follow(RECIPES.checkHealth).then(() => true))
   })
 
   it('bring back the signed changes after a restore with an edited list of signers', async () => {
@@ -223,9 +227,14 @@ describe("the manual's recipes for Helm", { skip }, () => {
   })
 
   it('restore only the database', async () => {
-    await follow(RECIPES.backUpDatabase, RECIPES.restoreOnlyDatabase)
-    for (const index of FOUR_SIGNERS) await waitForCheck(getPod(index), '/readyz/signing')
-    await follow(RECIPES.compareFingerprint)
+    await follow(RECIPES.backUpDatabase)
+    await query("INSERT INTO networks VALUES ('after-the-backup', 600)")
+    await follow(RECIPES.restoreOnlyDatabase)
+
+    // The restore of the release has already used the name replaced_1.
+    const replaced = await query("SELECT max(datname) FROM pg_database WHERE datname LIKE 'replaced%'")
+    await follow(`replaced=${replaced}`, RECIPES.mergeReplaced, RECIPES.compareFingerprint)
+    assert.equal(await query("SELECT count(*) FROM networks WHERE network = 'after-the-backup'"), '1')
   })
 
   it('add a signer, and get it back after a rollback', async () => {

@@ -11,14 +11,17 @@ import { RELEASE_1_8 } from '../../helpers/docker/released-commands.ts'
 import { Document, readRepositoryFile } from '../../helpers/documents.ts'
 
 const KUBERNETES = new Document('docs/kubernetes.md')
+const DETAILS = new Document('docs/backup-details.md')
 const RECIPES = {
   Compose: {
     backUp: RELEASE_1_8.dumpDatabase,
-    restore: new Document('docs/backup-details.md').getBlock('### Restore only the database'),
+    restore: DETAILS.getBlock('### Restore only the database'),
+    merge: DETAILS.getBlock('With Compose, set `replaced`'),
   },
   Helm: {
     backUp: KUBERNETES.getBlock('### Back up the database'),
     restore: KUBERNETES.getBlock('### Restore the database'),
+    merge: KUBERNETES.getBlock('Set `replaced` to that name'),
   },
 }
 
@@ -57,8 +60,8 @@ async function loseServer(t: TestContext, backUp: string) {
 }
 
 describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
-  for (const [name, { backUp, restore }] of Object.entries(RECIPES)) {
-    it(`restores the roles with ${name}, can be repeated, and keeps every database that was in use`, async (t) => {
+  for (const [name, { backUp, restore, merge }] of Object.entries(RECIPES)) {
+    it(`restores the roles with ${name}, can be repeated, and keeps every database that was in use for a merge`, async (t) => {
       const { shell, url } = await loseServer(t, backUp)
       await query(url, 'CREATE DATABASE restored')
       const dump = await readFile(shell.dump)
@@ -79,6 +82,10 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
       await assertReaderCanRead(url, 'second')
       assert.deepEqual(await listDatabases(url), ['prices', 'replaced_1', 'replaced_2', 'restored'])
       assert.equal((await query(replaceDatabaseName(url, 'replaced_2'), 'SELECT FROM networks')).length, 2)
+
+      assert.notEqual((await shell.run(merge, url)).exitCode, 0)
+      await shell.succeed(`replaced=replaced_2\n${merge}`, url)
+      assert.equal((await query(url, 'SELECT FROM networks')).length, 2)
     })
   }
 

@@ -1,0 +1,12 @@
+import { Document } from './documents.ts'
+
+const PAGE = new Document('docs/installation-commands.md')
+
+/** The blocks that a reader pastes before a procedure, by installation. */
+export const SHELL_FUNCTIONS = {
+  byHand: PAGE.getBlock('**By hand**'),
+  systemd: PAGE.getBlock('**With systemd:**'),
+  docker: PAGE.getBlock('**With `docker run`:**'),
+  compose: PAGE.getBlock('**With Compose:**'),
+  helm: PAGE.getBlock('**With Helm**'),
+}
