@@ -17,7 +17,7 @@ import { type Trace, createTrace } from './runtime/trace.ts'
  */
 export interface World {
   readonly scenario: Scenario
-  /** The network settings that the nodes use. */
+  /** The network's true settings. All nodes use them, except on machines that have their own network.json. */
   readonly settings: SettingsByRound
   readonly scheduler: Scheduler
   readonly streams: RandomStreams
@@ -25,6 +25,8 @@ export interface World {
   /** The peers that every node has configured as bootstrap addresses. */
   readonly bootstrapPeerIds: Set<string>
   readonly router: RequestRouter
+  /** Routes the requests of the members protocol. */
+  readonly membersRouter: RequestRouter
   readonly market: Market
   /** Unless the scenario uses real keys, this curve "signs" with a keyed hash, which is much faster. */
   readonly curve: Secp256k1
@@ -46,6 +48,7 @@ export function createWorld(
     network: new GossipNetwork(scheduler, streams),
     bootstrapPeerIds: new Set(),
     router: new RequestRouter(),
+    membersRouter: new RequestRouter(),
     market: new Market(scheduler, {
       seed: scenario.seed,
       isFast: scenario.faults.includes('market'),

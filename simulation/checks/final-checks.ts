@@ -42,7 +42,9 @@ export function checkNoLostRows({ machines, databases }: Cluster, checker: Invar
   }
 
   for (const { name, disk, process } of machines) {
-    for (const row of disk.image.outbox.values()) checker.fail('no-lost-row', `${name} never wrote ${formatRow(row)}`)
+    // A row that a change has made invalid stays on the disk.
+    const unwrittenRow = [...disk.image.outbox.values()].find((row) => checker.validateRow(row) === undefined)
+    if (unwrittenRow !== undefined) checker.fail('no-lost-row', `${name} never wrote ${formatRow(unwrittenRow)}`)
 
     const { quorum = 0, closed = 0 } = process?.engine?.pool.countByPhase() ?? {}
     const unwrittenCount = quorum + closed

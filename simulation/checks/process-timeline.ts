@@ -4,7 +4,7 @@ import { getCollectWindowEndMs } from '../../src/core/consensus/timing.ts'
 import type { Instant } from '../../src/lib/clock.ts'
 import type { Err } from '../../src/lib/result.ts'
 import type { Address } from '../../src/protocol/address.ts'
-import type { NetworkSettings } from '../../src/protocol/network.ts'
+import type { NetworkSettings, SettingsByRound } from '../../src/protocol/network.ts'
 import type { Attestation, SignatureSet, StatementId } from '../../src/protocol/statement.ts'
 import type { Invariant } from './violation.ts'
 
@@ -20,6 +20,8 @@ const PRUNE_PERIOD = 256
 /** When a process saw a statement, each of its signatures, and its quorum, on the process's monotonic clock. */
 interface StatementTimes {
   readonly firstSeenMs: number
+  /** The settings of the statement's round when the process first saw it. */
+  readonly settings: NetworkSettings
   readonly signatureTimesMs: Map<Address, number>
   quorumMs: number | undefined
 }
@@ -30,7 +32,7 @@ interface StatementTimes {
  * signature.
  */
 export class ProcessTimeline {
-  readonly #settings: NetworkSettings
+  readonly #settings: SettingsByRound
   readonly #statements = new Map<StatementId, StatementTimes>()
   /** For each statement that reached the database, the wall-clock time until which its round accepts signatures. */
   readonly #collectWindowEndsMs = new Map<StatementId, number>()
@@ -39,7 +41,7 @@ export class ProcessTimeline {
   /** When the process restored its waiting rows. The quiet period of those that it has left on disk began then too. */
   #restoredAtMs: number | undefined
 
-  constructor(settings: NetworkSettings) {
+  constructor(settings: SettingsByRound) {
     this.#settings = settings
   }
 
@@ -56,20 +58,22 @@ export class ProcessTimeline {
   ): StatementId | undefined {
     this.#latestWallMs = Math.max(this.#latestWallMs, now.wallMs)
     if (event.kind === 'pending-row') this.#restoredAtMs ??= now.monoMs
-    const id = findStatementId(event)
-    if (id === undefined) return undefined
+    const subject = findStatement(event)
+    if (subject === undefined) return undefined
+    const { id, statement } = subject
     const signatures = findSignatures(id)
     if (signatures === undefined) return undefined
 
     const knownTimes = this.#statements.get(id)
-    const times = knownTimes ?? { firstSeenMs: now.monoMs, signatureTimesMs: new Map(), quorumMs: undefined }
+    const settings = this.#settings.at(statement.round)
+    const times = knownTimes ?? { firstSeenMs: now.monoMs, settings, signatureTimesMs: new Map(), quorumMs: undefined }
     for (const signer of signatures.keys()) {
       if (!times.signatureTimesMs.has(signer)) times.signatureTimesMs.set(signer, now.monoMs)
     }
     if (knownTimes !== undefined) return undefined
 
     this.#statements.set(id, times)
-    if (this.#statements.size % PRUNE_PERIOD === 0) this.#prune(now.monoMs)
+    if (this.#statements.size % PRUNE_PERIOD === 0) this.#prune(now.monoMs, settings)
     return id
   }
 
@@ -104,10 +108,12 @@ export class ProcessTimeline {
       return { invariant: 'not-before-quiet', error: 'committed without having been received' }
     }
 
-    const { quietPeriodMs } = this.#settings
+    const quietPeriodMs = this.#getQuietPeriodMs(row)
+    // A change that the process learns of late can give a statement its quorum at any time.
+    const hasSameSettings = times.settings === this.#settings.at(row.attestation.statement.round)
     const waitedMs = nowMs - lastSignatureMs
     const isEarly = waitedMs < quietPeriodMs - EARLY_TOLERANCE_MS
-    const isLate = waitedMs > quietPeriodMs + LATE_TOLERANCE_MS
+    const isLate = hasSameSettings && waitedMs > quietPeriodMs + LATE_TOLERANCE_MS
     if (isEarly || isLate) {
       return {
         invariant: isEarly ? 'not-before-quiet' : 'not-too-late',
@@ -117,7 +123,7 @@ export class ProcessTimeline {
 
     const sinceQuorumMs = nowMs - (times.quorumMs ?? nowMs)
     const limitMs = MAX_QUIET_PERIODS * quietPeriodMs
-    if (sinceQuorumMs > limitMs + LATE_TOLERANCE_MS) {
+    if (hasSameSettings && sinceQuorumMs > limitMs + LATE_TOLERANCE_MS) {
       const error = `committed ${sinceQuorumMs} ms after reaching a quorum, but the limit is ${limitMs} ms`
       return { invariant: 'not-too-late', error }
     }
@@ -130,10 +136,16 @@ export class ProcessTimeline {
     const lastSignatureMs = isFromBacklog ? this.#restoredAtMs : this.#findLastSignatureMs(row)
     if (lastSignatureMs === undefined) return { error: 'written by a process that never collected it' }
 
-    const { quietPeriodMs } = this.#settings
+    const quietPeriodMs = this.#getQuietPeriodMs(row)
     const waitedMs = nowMs - lastSignatureMs
     if (waitedMs >= quietPeriodMs - EARLY_TOLERANCE_MS) return undefined
     return { error: `written ${waitedMs} ms after its last signature, but the quiet period is ${quietPeriodMs} ms` }
+  }
+
+  /** If the quiet period has changed while the process held the statement, the shorter one is enough. */
+  #getQuietPeriodMs({ attestation: { id, statement } }: PriceRow): number {
+    const earlierMs = this.#statements.get(id)?.settings.quietPeriodMs ?? Infinity
+    return Math.min(earlierMs, this.#settings.at(statement.round).quietPeriodMs)
   }
 
   /** Returns undefined if the process never received one of the row's signatures. */
@@ -151,8 +163,7 @@ export class ProcessTimeline {
   }
 
   /** Removes old statements that never reached a quorum, such as those for which only late signatures arrived. */
-  #prune(nowMs: number): void {
-    const { intervalMs, quietPeriodMs } = this.#settings
+  #prune(nowMs: number, { intervalMs, quietPeriodMs }: NetworkSettings): void {
     // The cutoff is generous, so that no statement that is still collecting signatures is removed.
     const cutoffMs = nowMs - 3 * intervalMs - 4 * quietPeriodMs
     for (const [id, { firstSeenMs, quorumMs }] of this.#statements) {
@@ -162,15 +173,15 @@ export class ProcessTimeline {
 }
 
 /** Returns the statement to which an event may add signatures. */
-function findStatementId(event: EngineEvent): StatementId | undefined {
+function findStatement(event: EngineEvent): Pick<Attestation, 'id' | 'statement'> | undefined {
   switch (event.kind) {
     case 'received':
     case 'restored':
-      return event.attestation.id
+      return event.attestation
     case 'pending-row':
-      return event.row.attestation.id
+      return event.row.attestation
     case 'signed':
-      return event.id
+      return event
     case 'refused':
     case 'outcome':
     case 'unloaded':

@@ -47,7 +47,13 @@ export const LIAR_INVARIANTS = {
   'change-in-time': 'a change of the network that all honest members approve takes effect in time',
 } as const
 
-export const ALL_INVARIANTS = { ...INVARIANTS, ...LIAR_INVARIANTS }
+/** The further invariants of the simulation of missed changes. */
+const CHANGE_INVARIANTS = {
+  'no-late-row': 'no row arrives after its round is final, unless too few nodes had it in time',
+  'becomes-final': 'after the faults have ended, all nodes have the change, and new prices become final',
+} as const
+
+export const ALL_INVARIANTS = { ...INVARIANTS, ...LIAR_INVARIANTS, ...CHANGE_INVARIANTS }
 
 export type Invariant = keyof typeof ALL_INVARIANTS
 

@@ -1,5 +1,5 @@
 import { raceSignal } from '../../src/lib/async.ts'
-import type { RequestHandler, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
+import type { RequestHandler, RequestProtocol, RequestStreams } from '../../src/p2p/sync/request-streams.ts'
 import { SyncError } from '../../src/p2p/sync/sync-error.ts'
 import { SYNC_PROTOCOL } from '../../src/p2p/sync/sync-messages.ts'
 import type { GossipPeer } from './gossip-peer.ts'
@@ -30,11 +30,14 @@ export interface StreamsComponents {
 }
 
 /**
- * Creates a node's sync streams. Requests and responses travel over the same links as gossip, and suffer the same
+ * Creates a node's streams for one protocol. Requests and responses travel over the same links as gossip, and suffer the same
  * faults. If either is lost, the request stays pending until its signal is aborted or the connection closes. Messages have the same size
  * limits as on real streams.
  */
-export function createSimulatedStreams({ localPeer, router, findPeer }: StreamsComponents): RequestStreams {
+export function createSimulatedStreams(
+  { localPeer, router, findPeer }: StreamsComponents,
+  { requestLimit, responseLimit }: RequestProtocol = SYNC_PROTOCOL,
+): RequestStreams {
   function servesRequests(peerId: string): boolean {
     const remote = findPeer(peerId)
     return remote !== undefined && router.findHandler(remote) !== undefined
@@ -51,10 +54,10 @@ export function createSimulatedStreams({ localPeer, router, findPeer }: StreamsC
       if (remote === undefined || handler === undefined) return
 
       // A real node resets the stream as soon as it reads the length of a request that is too long.
-      const response = data.length > SYNC_PROTOCOL.requestLimit ? undefined : await handler(data, localPeer.peerId)
+      const response = data.length > requestLimit ? undefined : await handler(data, localPeer.peerId)
       remote.sendDirect(localPeer.peerId, response?.length ?? 0, () => {
         if (response === undefined) reject(new SyncError('refused'))
-        else if (response.length > SYNC_PROTOCOL.responseLimit) reject(new SyncError('too-long'))
+        else if (response.length > responseLimit) reject(new SyncError('too-long'))
         else resolve(response)
       })
     }

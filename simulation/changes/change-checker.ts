@@ -1,0 +1,122 @@
+import type { EngineEffect, EngineEvent } from '../../src/core/consensus/engine.ts'
+import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
+import type { Instant } from '../../src/lib/clock.ts'
+import { type NetworkSettings, describeSettingDifferences, toStatusSettings } from '../../src/protocol/network.ts'
+import type { StatementId } from '../../src/protocol/statement.ts'
+import { checkNoLostRows, checkSameHistory } from '../checks/final-checks.ts'
+import { InvariantChecker, formatRow } from '../checks/invariant-checker.ts'
+import { LateRowCheck } from '../checks/late-row-check.ts'
+import type { SimulatedDatabase } from '../database/database.ts'
+import type { Cluster } from '../fault-plan.ts'
+import type { NodeProcess } from '../machine/node-process.ts'
+import type { World } from '../world.ts'
+
+interface StoredRow {
+  readonly row: PriceRow
+  readonly writerIndex: number
+}
+
+/**
+ * Applies the usual invariants to a network whose nodes learn of a change at different times. A repeat can still move the start of the
+ * change, so rows are judged at the end of the run, by the version that has won.
+ *
+ * It excuses one kind of invalid row: a node has collected the row, waited for its quiet period and sent it to the database, all before
+ * it got the change.
+ */
+export class ChangeChecker extends InvariantChecker {
+  /** What the nodes have logged as warnings or errors. */
+  readonly warnings: string[] = []
+  readonly #world: World
+  readonly #lateRows: LateRowCheck
+  readonly #databases: SimulatedDatabase[] = []
+  /** In the order in which the databases have stored them. */
+  readonly #storedRows: StoredRow[] = []
+  /** The rows that any node has saved to its disk. Copies of one row can differ in their signatures. */
+  readonly #savedRows: PriceRow[] = []
+  /** The settings that the writer had for a row's round when it sent the row. */
+  readonly #settingsAtWrite = new WeakMap<PriceRow, NetworkSettings>()
+
+  constructor(world: World) {
+    super(world)
+    this.#world = world
+    this.#lateRows = new LateRowCheck(world.settings, () => this.#databases)
+  }
+
+  override onEvent(
+    process: NodeProcess,
+    event: EngineEvent,
+    outcome: { readonly now: Instant; readonly effects: readonly EngineEffect[] },
+  ): void {
+    super.onEvent(process, event, outcome)
+    this.#lateRows.recordEvent(event)
+  }
+
+  override onStored({ machine }: NodeProcess, row: PriceRow): void {
+    this.#savedRows.push(row)
+    if (this.validateRow(row) === undefined) this.#lateRows.recordHolder(row.attestation, machine.key.address)
+  }
+
+  override onWrite(process: NodeProcess, rows: readonly PriceRow[]): void {
+    super.onWrite(process, rows)
+    for (const row of rows) this.#settingsAtWrite.set(row, process.settings.at(row.attestation.statement.round))
+  }
+
+  onWarning({ machine }: NodeProcess, message: string): void {
+    this.warnings.push(`${machine.name}: ${message}`)
+  }
+
+  override createDatabase(index: number): SimulatedDatabase {
+    const database = super.createDatabase(index)
+    this.#databases.push(database)
+    return database
+  }
+
+  /**
+   * Call this at the end of the run.
+   *
+   * @returns the number of invalid rows that were excused
+   */
+  checkRows(cluster: Cluster): number {
+    const excusedIds = new Set<StatementId>()
+    for (const { row, writerIndex } of this.#storedRows) {
+      if (this.#isExcused(row, cluster)) excusedIds.add(row.attestation.id)
+      else super.checkRow(row, writerIndex)
+    }
+
+    for (const attestation of this.#lateRows.listAvoidable()) {
+      const row = { attestation, lastSignedAtMs: 0 }
+      if (this.validateRow(row) === undefined) this.fail('no-late-row', `${formatRow(row)} arrived in a final round`)
+    }
+
+    for (const row of this.#savedRows) {
+      if (this.validateRow(row) === undefined) this.storedRows.set(row.attestation.id, row)
+    }
+    checkNoLostRows(cluster, this)
+    // Nodes don't copy invalid rows, so the histories then differ.
+    if (excusedIds.size === 0) checkSameHistory(cluster, this)
+    return excusedIds.size
+  }
+
+  protected override checkRow(row: PriceRow, writerIndex: number): void {
+    this.#storedRows.push({ row, writerIndex })
+    const database = this.#databases[writerIndex % this.#databases.length] as SimulatedDatabase
+    this.#lateRows.recordRow(row.attestation, database)
+  }
+
+  /** The invariant `not-before-quiet` shows that a row which the node has collected has had its quiet period. */
+  #isExcused(row: PriceRow, { machines }: Cluster): boolean {
+    if (this.validateRow(row) === undefined || !this.#wasWriterOutdated(row)) return false
+    if (row.suppliedBy === undefined) return true
+
+    // Two nodes that have both missed the change can copy such a row from each other.
+    const supplier = machines.find(({ peerId }) => peerId === row.suppliedBy)
+    const original = supplier?.database.rows.get(row.attestation.id)
+    return original !== undefined && this.validateRow(original) !== undefined
+  }
+
+  #wasWriterOutdated(row: PriceRow): boolean {
+    const trueSettings = this.#world.settings.at(row.attestation.statement.round)
+    const writerSettings = this.#settingsAtWrite.get(row) ?? trueSettings
+    return describeSettingDifferences(toStatusSettings(trueSettings), toStatusSettings(writerSettings)).length > 0
+  }
+}
