@@ -39,6 +39,7 @@ function createWatchedTable({
   wallMs = FINAL_AT_MS,
   pairs = SETTINGS.pairs,
   isBehindCursor = undefined as boolean | undefined,
+  lastFinalRound = undefined as number | undefined,
   stored = [createRow(0, '3000'), createRow(1, '3004')],
 } = {}) {
   const database = new SimulatedDatabase(() => {})
@@ -46,6 +47,7 @@ function createWatchedTable({
   const innerTable: ReadablePriceTable = {
     readContents: async (rounds) => database.readContents(rounds),
     readUndisputedPrices: async (rounds) => database.readUndisputedPrices(rounds),
+    findLastFinalRound: async () => lastFinalRound,
     async write(rows) {
       const inserted = database.insert(rows, 0)
       database.insertEquivocations(
@@ -105,6 +107,22 @@ describe('watchFinalPrices', () => {
     const { table, counters } = createWatchedTable({ wallMs: FINAL_AT_MS - 1, isBehindCursor: true })
     await table.write([createRow(0, '3001', 'liar')])
     assert.equal(counters.count(METRIC, { pair: 'ETH-USD', origin: 'peer' }), 1)
+  })
+
+  test('reads the cursor if the node has just started, whether or not the deadline has passed', async () => {
+    const cases = [
+      { wallMs: FINAL_AT_MS, lastFinalRound: round - 1, changes: 0 },
+      { wallMs: FINAL_AT_MS, lastFinalRound: round, changes: 1 },
+      { wallMs: FINAL_AT_MS - 1, lastFinalRound: round, changes: 1 },
+    ]
+    for (const { changes, ...options } of cases) {
+      const { table, counters, logger } = createWatchedTable(options)
+      await table.write([createRow(2, '3008', 'peer')])
+      assert.deepEqual(
+        [counters.count(METRIC, { pair: 'ETH-USD', origin: 'peer' }), logger.lines.length],
+        [changes, changes],
+      )
+    }
   })
 
   test('ignores a change before the round is final', async () => {
