@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ChainReceiver } from '../../../../src/agreements/members/chain-receiver.ts'
+import { ChainReceiver, MISSING_PIN_MESSAGE } from '../../../../src/agreements/members/chain-receiver.ts'
 import { NetworkAgreement } from '../../../../src/agreements/members/network-agreement.ts'
 import { type HasSignedPrice, RepeatGuard } from '../../../../src/agreements/members/repeat-guard.ts'
+import type { VersionChain } from '../../../../src/protocol/members/version-chain.ts'
 import { createSavedNetwork } from '../../../helpers/agreements/members/half-signed.ts'
 import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -54,4 +55,44 @@ test('a repeat of the pinned version is refused without a query', async (t) => {
   const offerRepeat = createNode(hasSignedPrice, ORIGINAL)
   assert.deepEqual(await offerRepeat(), { follows: ORIGINAL.id, warnings: 1 })
   assert.equal(hasSignedPrice.mock.callCount(), 0)
+})
+
+const LATEST = nextVersion(REPEAT, { deviation: 2, firstRound: 350 }, MEMBERS)
+
+/** Returns the warnings of a node that was invited with the latest version. */
+async function offerToInvitedNode(chain: VersionChain, versions: VersionChain) {
+  const saved = { ...createSavedNetwork(LATEST), chain }
+  const logger = new RecordingLogger()
+  const agreement = new NetworkAgreement({ ...saved, localSigner: alice.address })
+  const receiver = new ChainReceiver({ clock: new ManualClock(), logger }, agreement, saved.root)
+  const pending = { changes: [], approvals: [], proposed: [] }
+  const message = { network: saved.network, sender: null, newest: null, versions, pending, requests: [] }
+  await receiver.receive(message, { peerId: 'peer', saved, repeatGuard: undefined })
+  assert.deepEqual(agreement.chain, chain)
+  return logger.lines.map(({ message }) => message)
+}
+
+test('a peer that has missed the pinned version is not accused, also if it has missed a repeat', async () => {
+  for (const versions of [[FIRST], [FIRST, REPEAT], [FIRST, ORIGINAL]]) {
+    assert.deepEqual(await offerToInvitedNode([FIRST, REPEAT, LATEST], versions), [])
+    assert.deepEqual(await offerToInvitedNode([], versions), [MISSING_PIN_MESSAGE])
+  }
+})
+
+test('forged versions are reported, even if they end before the pinned version', async () => {
+  const forgeries = [
+    [
+      firstVersion(
+        MEMBERS.map((member) => [member, '']),
+        { number: 9 },
+      ),
+    ],
+    [FIRST, nextVersion(FIRST, { deviation: 1, firstRound: 250 }, [alice])],
+    [FIRST, nextVersion(FIRST, { deviation: 7, firstRound: 250 }, MEMBERS)],
+  ]
+  for (const versions of forgeries) {
+    const warnings = await offerToInvitedNode([FIRST, REPEAT, LATEST], versions)
+    assert.equal(warnings.length, 1)
+    assert.notEqual(warnings[0], MISSING_PIN_MESSAGE)
+  }
 })
