@@ -36,10 +36,13 @@ export const CHANGES = {
   'other quiet period': { from: THREE_OF_FOUR, to: { ...THREE_OF_FOUR, quietPeriod: 10_000, deviation: 5_000_000 } },
 } as const satisfies Record<string, PlannedChange>
 
+const WAYS = ['suspended', 'frozen', 'cut off', 'restarted'] as const
+
 /** A machine that is away for a while. Times are in rounds, counted from the round in which an undisturbed change begins. */
 export interface Absence {
   readonly machine: number
-  readonly way: 'suspended' | 'cut off' | 'restarted'
+  /** A machine that is `frozen` is suspended, but none of its peers notices that, so its connections are still open afterwards. */
+  readonly way: (typeof WAYS)[number]
   /** `signing` starts the absence once the machine has completed the change without telling anybody, so the others must repeat it. */
   readonly from: number | 'signing'
   readonly until: number
@@ -67,8 +70,7 @@ export const APPROVAL_AT = -2.5
 export const BEFORE_APPROVAL = -2.75
 
 const INTERVALS_MS = [30_000, 30_000, 60_000, 60_000, 60_000, 120_000, 120_000, 120_000, 120_000, 600_000]
-const LAGS_MS = [0, 0, 10_000, 20_000, 70_000, 400_000]
-const WAYS = ['suspended', 'cut off', 'restarted'] as const
+const LAGS_MS = [0, 10_000, 20_000, 20_000, 70_000, 400_000]
 const FAULTS: readonly Fault[] = ['table', 'disk-full', 'restart', 'crash', 'market']
 
 export function drawChangePlan(seed: number): ChangePlan {

@@ -21,6 +21,7 @@ import { type Cluster, scheduleFaults } from '../fault-plan.ts'
 import { type MachineMembership, createChainSettings } from '../machine/machine-agreement.ts'
 import { Machine } from '../machine/machine.ts'
 import { DRAFT_VERSION } from '../members/agreement-node.ts'
+import { DEAD_CONNECTION_TIMEOUT_US } from '../network/gossip-network.ts'
 import { SIMULATION_START_MS } from '../runtime/process-clock.ts'
 import { createScenario, getSimulatedKey } from '../scenario.ts'
 import { RECOVERY_MS, recordErrors } from '../simulation.ts'
@@ -61,7 +62,7 @@ class ChangeRun implements Cluster {
   /** The best chain that any machine has saved. */
   #trueChain: VersionChain
   readonly #completedIds = new Set<string>()
-  readonly #cutOff = new Set<number>()
+  readonly #away = new Map<number, Absence['way']>()
   /** The absences that begin while their machine signs the change. */
   readonly #awaitingSignature = new Map<number, Absence>()
 
@@ -81,6 +82,7 @@ class ChangeRun implements Cluster {
     // The limit on a node's memory follows from these settings, so they have every pair that a change can add.
     const scenarioSettings = { ...settings.at(0 as Round), pairs: ['BTC-USD', 'ETH-USD'] }
     this.world = { ...baseWorld, settings, scenario: { ...scenario, settings: scenarioSettings } }
+    this.world.network.faults.isPartitioned = (sender, receiver) => this.#away.has(sender) || this.#away.has(receiver)
     this.#checker = new ChangeChecker(this.world)
     const databaseCount = tables === 'shared' ? 1 : nodes
     this.databases = Array.from({ length: databaseCount }, (_, index) => this.#checker.createDatabase(index))
@@ -157,26 +159,38 @@ class ChangeRun implements Cluster {
   #leave({ machine: index, way, until }: Absence): void {
     const machine = this.#getMachine(index)
     this.world.trace.record(machine.name, `is ${way}`)
-    this.#setCutOff(index, true)
+    this.#away.set(index, way)
+    // Real nodes take a while to notice a dead connection.
+    this.#runAt(this.#nowMs + DEAD_CONNECTION_TIMEOUT_US / 1_000, () => this.#disconnectIfAway(machine))
     if (way === 'restarted') machine.kill()
-    if (way === 'suspended') machine.pause((this.#toMs(until) - this.#nowMs) * 1_000)
+    if (way === 'suspended' || way === 'frozen') machine.pause((this.#toMs(until) - this.#nowMs) * 1_000)
   }
 
-  #comeBack({ machine: index, lagMs }: Absence): void {
+  #comeBack({ machine: index, way, lagMs }: Absence): void {
     const machine = this.#getMachine(index)
     const membership = machine.membership as MachineMembership
     this.world.trace.record(machine.name, 'is back')
     this.#awaitingSignature.delete(index)
-    this.#setCutOff(index, false)
+    this.#away.delete(index)
     machine.start()
     membership.lostMessages = lagMs > 0 ? 'all' : 'none'
-    this.#runAt(this.#nowMs + lagMs, () => (membership.lostMessages = 'none'))
+    if (lagMs === 0) return
+    this.#runAt(this.#nowMs + lagMs, () => {
+      membership.lostMessages = 'none'
+      // A new connection starts an exchange. Otherwise the change would arrive only with a retry, often after the quiet period.
+      if (way !== 'frozen') this.#disconnect(machine)
+    })
   }
 
-  #setCutOff(index: number, isCutOff: boolean): void {
-    if (isCutOff) this.#cutOff.add(index)
-    else this.#cutOff.delete(index)
-    this.world.network.startOutage((from, to) => this.#cutOff.has(from) || this.#cutOff.has(to))
+  #disconnectIfAway(machine: Machine): void {
+    const way = this.#away.get(machine.index)
+    if (way !== undefined && way !== 'frozen') this.#disconnect(machine)
+  }
+
+  #disconnect({ process }: Machine): void {
+    const peer = process?.peer
+    if (peer === undefined) return
+    for (const peerId of peer.connectedPeers()) this.world.network.disconnect(peer, peerId)
   }
 
   /** Runs until the nodes have had time to recover, and returns a round that must get a price. */

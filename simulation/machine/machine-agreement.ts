@@ -35,7 +35,7 @@ export interface MachineMembership {
 }
 
 interface ProcessAgreement {
-  readonly backends: Pick<NodeBackends, 'rowRules' | 'describePause' | 'ready'>
+  readonly backends: Pick<NodeBackends, 'rowRules' | 'versionUpdates' | 'describePause' | 'ready'>
   /** Call this once the process has joined the network. */
   readonly connect: (network: JoinedNetwork) => void
 }
@@ -66,6 +66,7 @@ export function startAgreement(process: NodeProcess, membership: MachineMembersh
   return {
     backends: {
       rowRules: getPastSettingsOfNewNode({ clock, settings, versions }).rowRules,
+      versionUpdates: driver,
       describePause: (round) => driver.describePause(round),
       ready: driver.chain.length > 0 ? () => driver.waitForFirstSync() : undefined,
     },

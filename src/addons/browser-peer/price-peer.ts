@@ -168,6 +168,8 @@ export async function startPricePeer(options: PricePeerOptions): Promise<PricePe
       pending: engine.pool,
       receive: (data, peerId) => inbox.receive(data, peerId),
       isBanned: (peerId) => scores.isBanned(peerId),
+      // Nodes send their versions to a page, which makes no round final.
+      fetchVersions: async () => true,
       // A page doesn't read statuses, so it can't tell which peers belong to signers.
       isSignerPeer: () => false,
       formatPeer: (peerId) => `peer ${peerId}`,

@@ -5,6 +5,7 @@ import { countToleratedFaults } from '../../core/consensus/honest-range.ts'
 import type { StatementSnapshot } from '../../core/consensus/statement-state.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
+import { matchesCurrentSettings } from '../../protocol/row-validity.ts'
 import { isEdgeRefusal } from './refusal-descriptions.ts'
 
 export interface Viewpoint {
@@ -38,7 +39,7 @@ export function hasRoundPrice({ quorumSigners }: StatementSnapshot): boolean {
 export function findSignersAtFault(snapshot: StatementSnapshot, viewpoint: Viewpoint): readonly Address[] {
   const { statement, phase, signatures, refusals, quorumSigners } = snapshot
   const { settings } = viewpoint
-  if (!wasSentToAllSigners(snapshot, viewpoint)) return []
+  if (!wasSentToAllSigners(snapshot, viewpoint) || !matchesCurrentSettings(statement, settings)) return []
 
   const missing = settings.signers.getSignersAt(statement.round).filter((signer) => !signatures.has(signer))
   if (phase === 'expired') return hasRoundPrice(snapshot) ? [] : missing

@@ -6,6 +6,7 @@ import type { Hex } from '../../protocol/hex.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import { type HistorySync, type HistorySyncResult, getSkippedRowsAdvice } from './history-sync.ts'
 import { type PendingSyncComponents, computePendingDigest, getPendingEntries, syncPending } from './pending-sync.ts'
+import { type VersionFetcher, requirePeerVersions } from './peer-versions.ts'
 import type { RequestStreams } from './request-streams.ts'
 import { INCOMPATIBLE_PEER, SyncError, createTimeoutError } from './sync-error.ts'
 import { type ResponseTo, SyncPeer, type SyncPeerComponents } from './sync-peer.ts'
@@ -39,6 +40,7 @@ export interface PeerSyncComponents
   readonly onServer?: (peerId: string, server: Hex | undefined) => boolean
   /** See `getQuietState`. Without it, no session is skipped. */
   readonly getQuietState?: (peerId: string) => string | undefined
+  readonly fetchVersions: VersionFetcher
   readonly isBanned: (peerId: string) => boolean
   readonly isSignerPeer: (peerId: string) => boolean
   /** Describes a peer for the log. */
@@ -58,8 +60,8 @@ type SessionRequest = PromiseWithResolvers<SessionResult | undefined>
 
 /**
  * Catches up on signed prices (*statements*) that gossip has failed to deliver. It runs a sync session with each peer that connects,
- * and with a random signer in every interval. A session first syncs the *pending* statements, whose rounds are still collecting
- * signatures, and then the *history*, which is the rows in the database.
+ * and with a random signer in every interval. A session first gets the peer's network versions. It then syncs the *pending* statements,
+ * whose rounds are still collecting signatures, and the *history*, which is the rows in the database.
  *
  * A periodic session is skipped if the previous one with that peer found no difference, and both nodes have been quiet since.
  */
@@ -230,7 +232,9 @@ export class PeerSync {
 
   /** @returns the number of statements that were downloaded */
   async #syncWithPeer(peerId: string, signal: AbortSignal, request: SessionRequest | undefined): Promise<number> {
-    const { pending, clock, onServer, getQuietState } = this.#components
+    const { pending, clock, onServer, getQuietState, fetchVersions } = this.#components
+    await requirePeerVersions(fetchVersions, peerId, signal)
+
     const quietState = getQuietState?.(peerId)
     const startedAt = clock.now()
     const isExhaustive = request !== undefined

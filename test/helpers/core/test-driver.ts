@@ -90,6 +90,7 @@ export function createDriver(
   const onDisk: (number | undefined)[] = []
   const sent: (Attestation | undefined)[] = []
   const rows: PriceRow[] = []
+  const withdrawnIds: StatementId[] = []
   /** Statements that the table is known to store. */
   const inTable = new Set<StatementId>()
   const refusals: SignedRefusal[] = []
@@ -158,6 +159,7 @@ export function createDriver(
       pendingRows,
       writer: {
         findRow: (id) => (inTable.has(id) ? 'committed' : undefined),
+        withdraw: (id) => void withdrawnIds.push(id),
         enqueue: (row) => {
           rows.push(row)
           onDisk.push(store.countSignatures(row.attestation.id))
@@ -196,7 +198,7 @@ export function createDriver(
   const settle = (id: StatementId, outcome: WriteOutcome): void => {
     for (const row of rows) if (row.attestation.id === id) driver.settle(row, outcome)
   }
-  const recorded = { published, onDisk, sent, rows, inTable, refusals, evidence, requestTimesMs }
+  const recorded = { published, onDisk, sent, rows, withdrawnIds, inTable, refusals, evidence, requestTimesMs }
   return {
     driver,
     engine,

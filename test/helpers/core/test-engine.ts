@@ -22,6 +22,7 @@ export const ENGINE_SETTINGS: FixedSettings = {
   maxDeviation: 10_000_000n,
   signers: ANYONE,
   signersPerRound: Number.POSITIVE_INFINITY,
+  allowsStatement: () => true,
 }
 
 /** Creates the settings of an engine from {@link ENGINE_SETTINGS} and `changes`. */

@@ -14,6 +14,7 @@ import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createRowRules } from '../../../../src/protocol/row-validity.ts'
 import { ANYONE } from '../../../../src/protocol/signer-set.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
+import { NO_VERSION_FETCH } from '../../../helpers/no-guards.ts'
 import { SETTINGS, decodeResponse, createTestSync } from '../../../helpers/p2p/test-sync.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
 
@@ -29,6 +30,7 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
   const { sessions: syncer } = createSync(
     { ...components, verifier, settings: createFixedSettings(settings) },
     {
+      ...NO_VERSION_FETCH,
       writer: Object.assign(table, { getFirstUnwrittenRound: () => Infinity }),
       rowRules: createRowRules(createFixedSettings(settings)),
       table: { name: 'a database', history: table },

@@ -12,7 +12,7 @@ const ROUND = round(1_000)
 const ID = digest(statement())
 
 /** Alice is the local signer, Dave's peer is unknown, and all others claim the same peer. */
-function createClient(respond: (request: Uint8Array) => Promise<Uint8Array | undefined>) {
+function createClient(respond: (request: Uint8Array) => Promise<Uint8Array | undefined>, hasVersions = true) {
   const calls: string[] = []
   const requestClose = createCloseRequester({
     clock: new ManualClock(),
@@ -22,6 +22,7 @@ function createClient(respond: (request: Uint8Array) => Promise<Uint8Array | und
     signal: new AbortController().signal,
     localSigner: alice.address,
     closeRound: (requested) => (requested === ROUND ? [ID] : undefined),
+    fetchVersions: async () => hasVersions,
     findPeer: (signer) => (signer === dave.address ? undefined : 'peer'),
     dial: () => calls.push('dial'),
     penalize: () => calls.push('penalize'),
@@ -48,6 +49,12 @@ describe('a request to close a round', () => {
       assert.deepEqual(await requestClose(bob.address, ROUND), length > MAX_IDS_PER_LIST ? 'unavailable' : list)
       assert.deepEqual(calls, ['dial', 'request'])
     }
+  })
+
+  it("is not sent unless this node has the peer's network versions", async () => {
+    const { requestClose, calls } = createClient(async () => assert.fail(), false)
+    assert.equal(await requestClose(bob.address, ROUND), 'unavailable')
+    assert.deepEqual(calls, ['dial'])
   })
 
   it('is sent again after a refusal', async () => {

@@ -11,6 +11,7 @@ import {
 import type { Hex } from '../../../../src/protocol/hex.ts'
 import { ENGINE_SETTINGS, attestFake } from '../../../helpers/core/test-engine.ts'
 import { ALLOWED } from '../../../helpers/core/test-inbox.ts'
+import { NO_VERSION_FETCH } from '../../../helpers/no-guards.ts'
 import { statement } from '../../../helpers/protocol/statements.ts'
 import { type TestSync, createCommittedAttestation, createTestSync } from '../../../helpers/p2p/test-sync.ts'
 
@@ -25,6 +26,7 @@ function createPeerSync(
   return new PeerSync(
     {
       ...here.pending,
+      ...NO_VERSION_FETCH,
       streams: here.streams,
       history: here.history,
       isBanned: (peerId) => here.scores.isBanned(peerId),
@@ -61,6 +63,17 @@ describe('PeerSync', () => {
     assert.deepEqual(getQueriedPeers(here), [])
     await here.clock.advance(CONNECT_JITTER_MS)
     assert.deepEqual(getQueriedPeers(here), ['early', 'late'])
+    await syncer.stop()
+  })
+
+  it("sends no request until it has the peer's network versions", async () => {
+    const here = createTestSync()
+    connectPeers(here, 'silent', 'responsive')
+    const syncer = createPeerSync(here, { fetchVersions: async (peerId) => peerId === 'responsive' })
+    assert.equal(await syncer.syncNow('silent'), undefined)
+    assert.notEqual(await syncer.syncNow('responsive'), undefined)
+    assert.deepEqual(new Set(getQueriedPeers(here)), new Set(['responsive']))
+    assert.equal(here.counters.count('gp_sync_sessions_total', { outcome: 'no-versions' }), 1)
     await syncer.stop()
   })
 

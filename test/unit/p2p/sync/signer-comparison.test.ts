@@ -6,6 +6,7 @@ import { compareWithSigners } from '../../../../src/p2p/sync/signer-comparison.t
 import { encodeSyncResponse } from '../../../../src/p2p/sync/sync-messages.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { ALLOWED } from '../../../helpers/core/test-inbox.ts'
+import { NO_VERSION_FETCH } from '../../../helpers/no-guards.ts'
 import {
   SETTINGS,
   type TestSync,
@@ -35,6 +36,7 @@ function createNode(peers: Record<string, Pick<TestSync, 'respond'>>) {
   const sessions = new PeerSync(
     {
       ...here.pending,
+      ...NO_VERSION_FETCH,
       streams,
       history,
       logger,
