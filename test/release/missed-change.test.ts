@@ -22,6 +22,11 @@ const FIRST = firstVersion(
 
 const getRound = () => Math.floor(Date.now() / INTERVAL_MS)
 
+function start(machine: MemberMachine) {
+  const { privateKey } = KEYS[machine.name] ?? assert.fail()
+  return machine.start(['node'], { GP_PRIVATEKEY: toHex(privateKey.reveal()) })
+}
+
 async function waitForPrice(machine: MemberMachine, fromRound: number): Promise<number> {
   await machine.process.printed(/committed /)
   const select = 'SELECT round::int FROM prices WHERE round >= $1 AND signer_count = 4 ORDER BY round LIMIT 1'
@@ -36,8 +41,6 @@ describe('a member that is suspended while the others raise the quorum', { timeo
     const addresses: string[] = []
 
     const create = (name: string) => MemberMachine.create(t, { name, program: THIS_VERSION, priceUrl: source.url })
-    const start = (machine: MemberMachine) =>
-      machine.start(['node'], { GP_PRIVATEKEY: toHex((KEYS[machine.name] ?? assert.fail()).privateKey.reveal()) })
     const [oslo, lima, pune, rome] = await Promise.all([create('oslo'), create('lima'), create('pune'), create('rome')])
     const machines = [oslo, lima, pune, rome]
     let changeRound = 0

@@ -69,7 +69,7 @@ async function offerToInvitedNode(chain: VersionChain, versions: VersionChain) {
   const message = { network: saved.network, sender: null, newest: null, versions, pending, requests: [] }
   await receiver.receive(message, { peerId: 'peer', saved, repeatGuard: undefined })
   assert.deepEqual(agreement.chain, chain)
-  return logger.lines.map(({ message }) => message)
+  return logger.at('warn')
 }
 
 test('a peer that has missed the pinned version is not accused, also if it has missed a repeat', async () => {
