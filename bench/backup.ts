@@ -44,6 +44,14 @@ export async function measureBackup(workbench: Workbench): Promise<Measurement[]
     'backup of a stopped node': await backUp(),
     restore: await restore(file),
     'restore from gzip': await restore(`${file}.gz`),
+    'restore --replace all': await measureCommand(version, [
+      'restore',
+      file,
+      '--replace',
+      'all',
+      '--data-dir',
+      dataDir,
+    ]),
   }
   await rm(root, { recursive: true })
   return [

@@ -117,8 +117,8 @@ async function readBackup<T>(file: string, consume: (tar: AsyncIterable<Buffer>)
 
 function describeFailure(error: unknown): string {
   const message = getErrorMessage(error)
-  if (!['ENOSPC', 'EDQUOT'].includes(getErrorCode(error))) return message
-  return `the disk is full (${message}): make room for the backup's files next to the existing ones`
+  if (getErrorCode(error) !== 'EBUSY') return message
+  return `a mount point cannot be moved away (${message}): unmount it first, or restore into a new directory`
 }
 
 async function openInput(file: string): Promise<Input> {

@@ -289,6 +289,28 @@ describe('gossip-price restore --replace', { timeout: TIMEOUT_MS }, () => {
     assert.deepEqual(await query((await startPostgres(t, dataDir)).url, 'SELECT id FROM orders'), [{ id: 1 }])
   })
 
+  it(
+    'leaves the node as it was if a part is a mount point',
+    { skip: !CAN_MOUNT && 'needs the right to mount' },
+    async (t) => {
+      const current = { ...NODE_FILES, 'node.sqlite': 'history' }
+      const [dataDir, directory] = [await createFiles(t, current), await temporaryDirectory(t)]
+      await writeFile(join(directory, 'node.tar'), (await backUp(dataDir)).tar)
+      const through = [
+        'unshare',
+        '--mount',
+        'sh',
+        '-c',
+        'mount --bind "$0" "$0" && exec "$@" 2> errors',
+        join(dataDir, 'postgres'),
+      ]
+      const args = ['restore', 'node.tar', '--replace', 'all', '--data-dir', dataDir]
+      assert.equal(await startCommand(t, args, { directory, through }).ended, 1)
+      assert.match(await readFile(join(directory, 'errors'), 'utf8'), /mount point/)
+      assert.deepEqual(await readFiles(dataDir), current)
+    },
+  )
+
   it('leaves the node as it was after Ctrl-C, and on a full disk', async (t) => {
     const { tar } = await backUp(await createFiles(t, NODE_FILES))
     const current = { ...NODE_FILES, 'postgres/data/base/1': 'newer', 'node.sqlite': 'history' }
