@@ -56,7 +56,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Com
     config: ['Show the configuration and the available variables', () => import('./commands/maintain/config.ts')],
     keys: ['Generate, show, import and export signing keys', () => import('./commands/maintain/keys.ts')],
     backup: ["Save a node's keys, network and embedded Postgres", () => import('./commands/maintain/backup.ts')],
-    restore: ["Restore a node, its database or its key from a backup", () => import('./commands/maintain/restore.ts')],
+    restore: ['Restore a node, its database or its key from a backup', () => import('./commands/maintain/restore.ts')],
     migrate: ['Create or upgrade the database tables', () => import('./commands/maintain/migrate.ts')],
     resync: ['Restore missing prices from other nodes', () => import('./commands/maintain/resync.ts')],
   },

@@ -3,6 +3,7 @@
 import { existsSync, lstatSync, mkdtempSync, readdirSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SavedNetwork } from '../../agreements/members/saved-network.ts'
+import { describeFailedCheck } from '../../lib/warning-check.ts'
 import {
   POSTGRES_DATA,
   belongsToCluster,
@@ -115,7 +116,11 @@ function describeLimits(
 /** An older list may still trust another node's retired key. */
 function describeOtherSigners(dataDir: string, draft: string): readonly string[] {
   const [current, restored] = [join(dataDir, 'signers.txt'), join(draft, 'signers.txt')]
-  if (!existsSync(current) || !existsSync(restored) || haveSameContent(current, restored)) return []
+  try {
+    if (!existsSync(current) || !existsSync(restored) || haveSameContent(current, restored)) return []
+  } catch (error) {
+    return [describeFailedCheck('whether the restored signers.txt differs from the replaced one', error)]
+  }
   return ['the restored signers.txt differs from the replaced one: if that list is newer and correct, copy it back']
 }
 

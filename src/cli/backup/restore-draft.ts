@@ -1,7 +1,7 @@
 // A backup is unpacked into a draft and checked there. Only then are its files moved into place, so a failure leaves no
 // half-restored node.
 
-import { closeSync, existsSync, fsyncSync, lstatSync, openSync, readFileSync, renameSync, statSync } from 'node:fs'
+import { closeSync, existsSync, fsyncSync, lstatSync, openSync, readFileSync, renameSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises'
 import { dirname, join, posix } from 'node:path'
 import { withdrawApprovals } from '../../agreements/members/restore-network.ts'
@@ -10,7 +10,7 @@ import { ConfigError } from '../../config/problem.ts'
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import { syncToDisk } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { describeIgnoredPermissions, isReadableByOthers } from '../../lib/secrets/permissions.ts'
+import { warnIfPermissionsIgnored } from '../../lib/secrets/permissions.ts'
 import { deleteAfterUse } from '../output/drafts.ts'
 import {
   DRAFT_DIRECTORY,
@@ -141,8 +141,8 @@ export async function prepareNetwork(draft: string): Promise<SavedNetwork | unde
 
 /** Gives the draft's files to the owner of the data directory, and flushes them to disk. */
 export async function finishDraft({ dataDir, warn }: RestoreTarget, draft: string): Promise<void> {
-  const isExposed = findNodeFiles(draft).some((name) => isReadableByOthers(statSync(join(draft, name))))
-  if (isExposed) warn(describeIgnoredPermissions(dataDir))
+  const [secretName] = findNodeFiles(draft)
+  if (secretName !== undefined) await warnIfPermissionsIgnored(warn, join(draft, secretName), dataDir)
 
   for (const name of await readdir(draft, { recursive: true })) {
     giveToOwnerOf(dataDir, join(draft, name))

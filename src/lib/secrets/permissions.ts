@@ -1,5 +1,7 @@
 import type { Stats } from 'node:fs'
+import { stat } from 'node:fs/promises'
 import process from 'node:process'
+import { runWarningCheck } from '../warning-check.ts'
 
 const READABLE_BY_GROUP = 0o040
 export const READABLE_BY_ALL = 0o004
@@ -10,10 +12,17 @@ export function isReadableByOthers({ mode }: Stats): boolean {
   return process.platform !== 'win32' && (mode & (READABLE_BY_GROUP | READABLE_BY_ALL)) !== 0
 }
 
-/** Returns the warning for a secret that others can read although it was created with mode 600, as happens on exFAT. */
-export function describeIgnoredPermissions(path: string): string {
-  return (
-    `other users of this machine can read the secrets in ${path}, because its disk ignores permissions: move it to ` +
-    'another disk, or mount this one so that only you can read it'
-  )
+/**
+ * Warns if others can read a file or directory that was created for its owner alone, as happens on exFAT.
+ *
+ * @param label - how the warning refers to it
+ */
+export function warnIfPermissionsIgnored(warn: (message: string) => void, path: string, label = path): Promise<void> {
+  return runWarningCheck(warn, `who can read ${label}`, async () => {
+    if (!isReadableByOthers(await stat(path))) return
+    warn(
+      `other users of this machine can read the secrets in ${label}, because its disk ignores permissions: move it to ` +
+        'another disk, or mount this one so that only you can read it',
+    )
+  })
 }

@@ -8,7 +8,7 @@ import type { Environment } from '../../../config/variables.ts'
 import { getKeyFiles } from '../../../core/keys/key-files.ts'
 import { getErrorCode, getErrorMessage } from '../../../lib/errors.ts'
 import { ignoreMissingFile, isInsideDirectory, syncToDisk } from '../../../lib/files.ts'
-import { describeIgnoredPermissions, isReadableByOthers } from '../../../lib/secrets/permissions.ts'
+import { warnIfPermissionsIgnored } from '../../../lib/secrets/permissions.ts'
 import { describeMissingParts } from '../../backup/backup-contents.ts'
 import { BackupError } from '../../backup/backup-error.ts'
 import { showCopyProgress } from '../../backup/copy-progress.ts'
@@ -140,7 +140,7 @@ async function openFile(name: string, warn: (message: string) => void): Promise<
         if (cause instanceof BackupError) throw cause
         throw new CommandError(`no backup was written to ${name}: ${getErrorMessage(cause)}`, { cause })
       })
-      if (isReadableByOthers(await stat(file))) warn(describeIgnoredPermissions(name))
+      await warnIfPermissionsIgnored(warn, file, name)
     },
   }
 }
