@@ -2,6 +2,7 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import { webSockets } from '@libp2p/websockets'
 import {
   MEMBERS_PROTOCOL,
+  NOTHING_PENDING,
   decodeUnverifiedVersions,
   encodeMembersMessage,
 } from '../../agreements/members/members-message.ts'
@@ -229,7 +230,6 @@ function serveMembersProtocol(host: PeerHost, network: TrustedNetwork, onNewVers
 
     // The peer is not a member, so it reports only which version it has.
     const newest = network.newestVersionId ?? null
-    const pending = { changes: [], approvals: [], proposed: [] }
-    return encodeMembersMessage({ network: networkName, newest, versions: [], pending, requests: [] })
+    return encodeMembersMessage({ network: networkName, newest, versions: [], ...NOTHING_PENDING })
   })
 }

@@ -71,6 +71,12 @@ export interface MembersMessage {
   readonly requests: readonly SignedJoinRequest[]
 }
 
+/** The remaining fields of a message that is only about complete versions. */
+export const NOTHING_PENDING: Pick<MembersMessage, 'pending' | 'requests'> = {
+  pending: { changes: [], approvals: [], proposed: [] },
+  requests: [],
+}
+
 /** The state of the receiving node, which determines what the decoder verifies and what it skips. */
 export interface MembersMessageContext {
   readonly network: string
@@ -121,6 +127,31 @@ export async function decodeMembersMessage(
   bytes: Uint8Array,
   context: MembersMessageContext,
 ): Promise<MembersMessage> {
+  const { message, json, next } = await parseUpToVersions(curve, bytes, context)
+  const pending = parsePending(curve, json, context.network, next)
+  const requests = parseJoinRequests(curve, json['requests'], context)
+  return { ...message, pending, requests }
+}
+
+/**
+ * Like {@link decodeMembersMessage}, but skips the pending changes and the join requests.
+ *
+ * @throws if a version is malformed or has an invalid signature
+ */
+export async function decodeOnlyVersions(
+  curve: Curve,
+  bytes: Uint8Array,
+  context: MembersMessageContext,
+): Promise<MembersMessage> {
+  const { message } = await parseUpToVersions(curve, bytes, context)
+  return message
+}
+
+async function parseUpToVersions(
+  curve: Curve,
+  bytes: Uint8Array,
+  context: MembersMessageContext,
+): Promise<{ readonly message: MembersMessage; readonly json: JsonObject; readonly next: NextVersion }> {
   const { network, chain, pins } = context
   const { json, versions: offered } = decodeEnvelope(bytes, network, getMaxVersionsBytes(chain, pins))
   const { newest, sender } = json
@@ -128,9 +159,13 @@ export async function decodeMembersMessage(
   if (!v.is(SenderSchema, sender)) throw new InvalidDataError('sender is not an address')
 
   const { versions, next } = await parseOfferedVersions(curve, offered, context)
-  const pending = parsePending(curve, json, network, next)
-  const requests = parseJoinRequests(curve, json['requests'], context)
-  return { network, sender, newest, versions, pending, requests }
+  return { message: { network, sender, newest, versions, ...NOTHING_PENDING }, json, next }
+}
+
+/** Whether a message only requests versions, or reports that there are no newer ones. */
+export function isEmptyMessage({ versions, pending, requests }: MembersMessage): boolean {
+  const { changes, approvals, proposed, certificates = [] } = pending
+  return [versions, changes, approvals, proposed, certificates, requests].every((list) => list.length === 0)
 }
 
 /**
@@ -212,7 +247,9 @@ function parseJoinRequests(
 ): readonly SignedJoinRequest[] {
   const requests: SignedJoinRequest[] = []
   for (const item of parseObjectArray(json, MAX_LIST_ITEMS)) {
-    if (budget.hasTime()) requests.push(budget.spend(() => parseJoinRequest(curve, item, network)))
+    // Which characters a name may have depends on the Unicode version of Node.js, so an honest peer can pass on such a request.
+    const hasUnusableName = typeof item['name'] === 'string' && !isMemberName(item['name'])
+    if (!hasUnusableName && budget.hasTime()) requests.push(budget.spend(() => parseJoinRequest(curve, item, network)))
   }
   return requests
 }

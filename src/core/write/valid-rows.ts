@@ -6,7 +6,7 @@ import type { StatementId } from '../../protocol/statement.ts'
 import type { PriceRow, ReadablePriceTable, WriteResult } from '../consensus/price-rows.ts'
 
 export const LATE_CHANGE_MESSAGE =
-  'this node has learned late of a change of the network, and does not write the rows that are invalid under the new settings'
+  'this node has learned late of a change of the network, and writes a waiting row only if it is valid under the new settings'
 
 interface ValidRowComponents {
   readonly logger: Logger

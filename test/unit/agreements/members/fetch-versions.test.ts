@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { NetworkAgreementDriver } from '../../../../src/agreements/members/network-agreement-driver.ts'
+import { type TypedDataSigner, createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import type { RequestHandler } from '../../../../src/p2p/sync/request-streams.ts'
+import { getVersionChange } from '../../../../src/protocol/members/network-version.ts'
 import { createSavedNetwork } from '../../../helpers/agreements/members/half-signed.ts'
 import { IDLE_CONNECTION } from '../../../helpers/agreements/members/idle-connection.ts'
 import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
@@ -16,15 +18,19 @@ const SECOND = nextVersion(FIRST, { deviation: 1, firstRound: 200 }, MEMBERS)
 /** Creates nodes whose connections are older than the test, so that no exchange happens by itself. */
 function createNetwork(t: TestContext) {
   const clock = new ManualClock()
+  const logger = new RecordingLogger()
   const handlers = new Map<string, RequestHandler>()
-  const state = { requestCount: 0, isFailing: false }
+  const state = { requestCount: 0, isFailing: false, responseFields: {} }
 
-  function start(name: string, { chain = [FIRST], isDiskFull = false } = {}): NetworkAgreementDriver {
+  function start(
+    name: string,
+    { chain = [FIRST], isDiskFull = false, key = undefined as TypedDataSigner | undefined } = {},
+  ): NetworkAgreementDriver {
     const save = async (): Promise<void> => {
       if (isDiskFull) throw new Error('ENOSPC')
     }
     const driver = new NetworkAgreementDriver(
-      { clock, random: () => 0, logger: new RecordingLogger(), curve: testCurve, key: undefined, save },
+      { clock, random: () => 0, logger, curve: testCurve, key, save },
       { ...createSavedNetwork(FIRST), chain },
     )
     const streams = {
@@ -34,14 +40,15 @@ function createNetwork(t: TestContext) {
       async request(peerId: string, request: Uint8Array) {
         state.requestCount += 1
         if (state.isFailing) throw new Error('the stream was reset')
-        return (await handlers.get(peerId)?.(request, name)) ?? assert.fail()
+        const response = (await handlers.get(peerId)?.(request, name)) ?? assert.fail()
+        return Buffer.from(JSON.stringify({ ...JSON.parse(Buffer.from(response).toString()), ...state.responseFields }))
       },
     }
     driver.connect({ ...IDLE_CONNECTION, streams })
     t.after(() => driver.stop())
     return driver
   }
-  return { clock, state, start }
+  return { clock, logger, state, start }
 }
 
 describe("fetching a peer's network versions", () => {
@@ -71,6 +78,39 @@ describe("fetching a peer's network versions", () => {
     state.isFailing = true
     clock.jumpWall(60_000)
     assert.equal(await node.fetchVersions('peer'), false)
+  })
+
+  it("works although this node can't read the peer's join requests and pending changes", async (t) => {
+    const { state, start } = createNetwork(t)
+    start('peer', { chain: [FIRST, SECOND] })
+    const node = start('node')
+    state.responseFields = { requests: [{}], changes: [{}] }
+    assert.deepEqual([await node.fetchVersions('peer'), node.chain.length], [true, 2])
+  })
+
+  it('fails with a warning if the versions are unreadable', async (t) => {
+    const { logger, state, start } = createNetwork(t)
+    start('peer')
+    state.responseFields = { versions: [{}] }
+    assert.deepEqual([await start('node').fetchVersions('peer'), logger.at('warn').length], [false, 1])
+  })
+
+  it('works in both directions while a node waits for its key', async (t) => {
+    const { clock, start } = createNetwork(t)
+    const signature = Promise.withResolvers<Uint8Array>()
+    const node = start('node', { key: { ...createLocalSigner(testCurve, alice), sign: () => signature.promise } })
+    const peer = start('peer')
+    const approving = node.approve(getVersionChange(SECOND.version))
+    await clock.settle()
+
+    const results: boolean[] = []
+    for (const fetching of [node.fetchVersions('peer'), peer.fetchVersions('node')]) {
+      void fetching.then((result) => results.push(result))
+    }
+    await clock.advance(0)
+    signature.reject(new Error('the remote signer is down'))
+    assert.deepEqual(results, [true, true])
+    await approving
   })
 
   it("needs nothing from a peer that doesn't support the members protocol", async (t) => {

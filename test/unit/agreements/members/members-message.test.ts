@@ -149,6 +149,20 @@ describe('decoding a members message', () => {
     assert.deepEqual((await read({ pending })).pending, EMPTY.pending)
   })
 
+  it('skips a join request whose name has a character that only a later version of Unicode may define', async () => {
+    const [stranger = assert.fail()] = strangers
+    const requests = ['lagos', 'x\u{3FFFD}'].map((name) => {
+      const digest = fromHex(getJoinRequestData(network, { name, requestedAt: 1 }).digest)
+      return {
+        name,
+        requestedAt: 1,
+        signer: stranger.address,
+        signature: testCurve.sign(digest, stranger.privateKey.reveal()),
+      }
+    })
+    assert.deepEqual((await read({ requests })).requests, requests.slice(0, 1))
+  })
+
   it('skips join requests while the verification budget is used up', async () => {
     const clock = new ManualClock()
     const budget = new TimeBudget({ clock }, { burstMs: 1, share: 0.2 })
