@@ -3,7 +3,7 @@ import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import type { Instant } from '../../src/lib/clock.ts'
 import { type NetworkSettings, describeSettingDifferences, toStatusSettings } from '../../src/protocol/network.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
-import { checkNoLostRows, checkSameHistory } from '../checks/final-checks.ts'
+import { checkNoLostRows } from '../checks/final-checks.ts'
 import { InvariantChecker, formatRow } from '../checks/invariant-checker.ts'
 import { LateRowCheck } from '../checks/late-row-check.ts'
 import type { SimulatedDatabase } from '../database/database.ts'
@@ -21,11 +21,9 @@ interface StoredRow {
  * change, so rows are judged at the end of the run, by the version that has won.
  *
  * It excuses one kind of invalid row: a node has collected the row, waited for its quiet period and sent it to the database, all before
- * it got the change.
+ * it got the change. Another node that is still missing the change may copy that row.
  */
 export class ChangeChecker extends InvariantChecker {
-  /** What the nodes have logged as warnings or errors. */
-  readonly warnings: string[] = []
   readonly #world: World
   readonly #lateRows: LateRowCheck
   readonly #databases: SimulatedDatabase[] = []
@@ -62,7 +60,10 @@ export class ChangeChecker extends InvariantChecker {
   }
 
   onWarning({ machine }: NodeProcess, message: string): void {
-    this.warnings.push(`${machine.name}: ${message}`)
+    // All members are honest, so no version is invalid.
+    const isFalseAlarm = message.includes('a late row has') && this.#lateRows.lateRows.length === 0
+    if (isFalseAlarm || message.includes('invalid network versions'))
+      this.fail('not-blamed', `${machine.name}: ${message}`)
   }
 
   override createDatabase(index: number): SimulatedDatabase {
@@ -92,8 +93,7 @@ export class ChangeChecker extends InvariantChecker {
       if (this.validateRow(row) === undefined) this.storedRows.set(row.attestation.id, row)
     }
     checkNoLostRows(cluster, this)
-    // Nodes don't copy invalid rows, so the histories then differ.
-    if (excusedIds.size === 0) checkSameHistory(cluster, this)
+    this.#checkSameRows(excusedIds)
     return excusedIds.size
   }
 
@@ -101,6 +101,15 @@ export class ChangeChecker extends InvariantChecker {
     this.#storedRows.push({ row, writerIndex })
     const database = this.#databases[writerIndex % this.#databases.length] as SimulatedDatabase
     this.#lateRows.recordRow(row.attestation, database)
+  }
+
+  /** Nodes that know the change don't copy an invalid row, so the histories may differ in the excused rows. */
+  #checkSameRows(excusedIds: ReadonlySet<StatementId>): void {
+    for (const { row } of this.#storedRows) {
+      const { id } = row.attestation
+      if (excusedIds.has(id) || this.#databases.every((database) => database.contains(id))) continue
+      this.fail('same-history', `${formatRow(row)} is missing from a database`)
+    }
   }
 
   /** The invariant `not-before-quiet` shows that a row which the node has collected has had its quiet period. */

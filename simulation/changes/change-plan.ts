@@ -109,7 +109,7 @@ function drawAbsences(random: Random, { members, minimum }: PlannedSettings): re
     return [draw(first, 'signing', 1 + drawReturn()), { ...draw(second, BEFORE_APPROVAL, repeatAt), lagMs: 0 }]
   }
 
-  const missesChange = draw(first, random() < 0.85 ? BEFORE_APPROVAL : APPROVAL_AT + random() / 100, drawReturn())
+  const missesChange = draw(first, random() < 0.85 ? BEFORE_APPROVAL : APPROVAL_AT + random() / 20, drawReturn())
   if (pattern < 0.4) return [missesChange]
   if (pattern < 0.7 && canSpareTwo) return [missesChange, draw(second, BEFORE_APPROVAL, drawReturn())]
   // Without the second member, too few may be online for the new quorum.

@@ -35,6 +35,7 @@ const ROUNDS_BEFORE_CHANGE = 5
 const SLOW_KEY_LATENCY_MS = 3_000
 /** An operator whose node is down or can't save the approval tries again after this time. */
 const APPROVAL_RETRY_MS = 10_000
+const APPROVAL_GAP_MS = 500
 
 export interface ChangeResult {
   readonly violation: Violation | undefined
@@ -42,11 +43,10 @@ export interface ChangeResult {
   readonly excusedRows: number
   /** Whether the members have completed two versions of the change. */
   readonly wasRepeated: boolean
-  readonly warnings: readonly string[]
 }
 
 /** A violated invariant ends the run. It is returned, not thrown. */
-export function simulateChange(plan: ChangePlan, trace?: (line: string) => void): Promise<ChangeResult> {
+export function simulateMissedChange(plan: ChangePlan, trace?: (line: string) => void): Promise<ChangeResult> {
   return new ChangeRun(plan, trace).run()
 }
 
@@ -99,8 +99,7 @@ class ChangeRun implements Cluster {
       excusedRows = checker.checkRows(this)
       this.#checkProgress(pricedRound)
     })
-    const { violation, warnings } = checker
-    return { violation, excusedRows, wasRepeated: this.#completedIds.size > 1, warnings }
+    return { violation: checker.violation, excusedRows, wasRepeated: this.#completedIds.size > 1 }
   }
 
   #createMachine(key: PrivateKey, index: number, saved: SavedNetwork): Machine {
@@ -121,11 +120,16 @@ class ChangeRun implements Cluster {
   #scheduleEvents(): number {
     const { absences, change } = this.#plan
     for (const machine of this.machines) machine.start()
-    for (const index of CHANGES[change].from.members) this.#runAt(this.#toMs(APPROVAL_AT), () => this.#approve(index))
     for (const absence of absences) {
       if (absence.from === 'signing') this.#awaitingSignature.set(absence.machine, absence)
       else this.#runAt(this.#toMs(absence.from), () => this.#leave(absence))
       this.#runAt(this.#toMs(absence.until), () => this.#comeBack(absence))
+    }
+
+    for (const index of CHANGES[change].from.members) {
+      // The last operator to approve leads the attempt, and a leader can't keep the version to itself.
+      const delayMs = this.#awaitingSignature.has(index) ? 0 : (index + 1) * APPROVAL_GAP_MS
+      this.#runAt(this.#toMs(APPROVAL_AT) + delayMs, () => this.#approve(index))
     }
 
     const endMs = Math.max(this.#toMs(0), ...absences.map(({ until, lagMs }) => this.#toMs(until) + lagMs))

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Absence, BEFORE_APPROVAL, type ChangePlan } from '../../../../simulation/changes/change-plan.ts'
-import { simulateChange } from '../../../../simulation/changes/change-run.ts'
+import { simulateMissedChange } from '../../../../simulation/changes/change-run.ts'
 
 async function assertNoWrongRow(change: ChangePlan['change'], ...absences: readonly Absence[]): Promise<void> {
   const plan = { seed: 1, change, absences, isStatic: false, intervalMs: 30_000, slowKeys: [], faults: [] }
-  const { violation, excusedRows } = await simulateChange({ ...plan, tables: 'own' })
+  const { violation, excusedRows } = await simulateMissedChange({ ...plan, tables: 'own' })
   assert.deepEqual({ violation: violation?.code, excusedRows }, { violation: undefined, excusedRows: 0 })
 }
 
