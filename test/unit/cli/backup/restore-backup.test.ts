@@ -131,6 +131,13 @@ describe('restoring a backup', () => {
     }
   })
 
+  it('reads a file that was compressed twice', async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    const dataDir = await temporaryDirectory(t)
+    await restore(dataDir, gzipSync(gzipSync(tar)))
+    assert.deepEqual(await readFiles(dataDir), NODE_FILES)
+  })
+
   it('restores nothing from a corrupt file', async (t) => {
     const { tar } = await backUp(await createFiles(t, NODE_FILES))
     const header = tar.indexOf('./signers.txt')
