@@ -43,6 +43,8 @@ const STATE_NAMES = [
   'external-database',
   'stored-days',
 ]
+/** Without one of these, the node would start with a new key, an empty database or its former settings. */
+const ESSENTIAL_NAMES = ['signing-key.json', 'postgres', 'network.json']
 
 export interface Replacement {
   /** The new folder with the old files, or undefined if the node had none. */
@@ -72,7 +74,9 @@ export async function replacePart(target: RestoreTarget, part: Part, tar: AsyncI
   for (const warning of describeLimits(part, { dataDir, draft: draft.path })) warn(warning)
   await finishDraft(target, draft.path)
 
-  return { folder: swapFiles(target, draft.path, listNames(part, draft.path)), network }
+  const folder = swapFiles(target, draft.path, listNames(part, draft.path))
+  if (folder !== undefined) for (const warning of describeUnreplacedFiles(dataDir, folder)) warn(warning)
+  return { folder, network }
 }
 
 /** A directory without a node is probably a mistake, such as a misspelled volume. */
@@ -122,6 +126,15 @@ function describeOtherSigners(dataDir: string, draft: string): readonly string[]
     return [describeFailedCheck('whether the restored signers.txt differs from the replaced one', error)]
   }
   return ['the restored signers.txt differs from the replaced one: if that list is newer and correct, copy it back']
+}
+
+function describeUnreplacedFiles(dataDir: string, folder: string): readonly string[] {
+  const names = ESSENTIAL_NAMES.filter((name) => existsSync(join(folder, name)) && !existsSync(join(dataDir, name)))
+  return names.map(
+    (name) =>
+      `the node had ${name}, but the backup has none: if the node still needs it, move ${join(folder, name)} back ` +
+      'before you start the node',
+  )
 }
 
 /** Lists the entries of the data directory that a part consists of. Anything else stays, as in a home directory. */

@@ -146,6 +146,14 @@ describe('replacing a part of a node', () => {
     assert.deepEqual(await readFiles(directory), files)
   })
 
+  it("warns about each part that it moves away although the backup doesn't have it", async (t) => {
+    const dataDir = await createFiles(t, { ...CURRENT, 'network.json': '{' })
+    const { folder = assert.fail(), warnings } = await replace(dataDir, 'all', await createTar(t, { 'peer-key': '' }))
+    for (const name of ['signing-key.json', 'postgres', 'network.json']) {
+      assert.ok(warnings.join().includes(join(folder, name)), name)
+    }
+  })
+
   it('warns about a link, an external database, a missing password and another list of signers', async (t) => {
     const tar = await createTar(t)
     const linked = await createFiles(t, CURRENT_KEY)
