@@ -4,19 +4,29 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { readNetwork } from '../../agreements/members/saved-network.ts'
 import { getNetworkFilePath } from '../../config/network-file.ts'
+import { ConfigError } from '../../config/problem.ts'
 import { getKeyFiles, readKeyFiles } from '../../core/keys/key-files.ts'
 import { parseKeystoreAddress } from '../../core/keys/keystore.ts'
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
 import { isBug } from '../../lib/errors.ts'
 import { readTextFile } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
+import { DAY_MS } from '../../lib/time.ts'
 import { readSignerList } from '../../node/settings/signer-list.ts'
 import { type Address, toChecksumAddress } from '../../protocol/address.ts'
+import { getRoundAt } from '../../protocol/statement.ts'
+import { readVariables } from '../runtime.ts'
 import { BackupError } from './backup-error.ts'
 import type { RestoreTarget } from './restore-draft.ts'
 
-/** What a file says about a key. `unknown` means that the file is unreadable, at least in part. */
-type KeyStatus = 'retired' | 'not-retired' | 'unknown'
+/**
+ * What a file says about a key. `leaving` means that its last round is still ahead, and `unknown` that the file is
+ * unreadable, at least in part.
+ */
+type KeyStatus = 'retired' | 'leaving' | 'not-retired' | 'unknown'
+
+/** A last round that seems to be further ahead is probably a past one, of rounds that are shorter than we assume. */
+const MAX_PLANNED_DEPARTURE_MS = 30 * DAY_MS
 
 /** Warns if the backup is another node's, or is older than the node's key. A lost key is no reason for a warning. */
 export async function compareKeys({ dataDir, logger, warn }: RestoreTarget, draft: string): Promise<void> {
@@ -48,7 +58,15 @@ export async function requireKeyNotRetired({ dataDir, logger, warn }: RestoreTar
     if (status === 'unknown') {
       warn(`cannot read ${file} to check whether ${key} has been retired: if it has, don't start the node with it`)
     }
-    if (status !== 'retired') continue
+    if (status === 'not-retired' || status === 'unknown') continue
+    // A node that already has the key's successor must not go back, because a leak may be the reason for the change.
+    const isStillNeeded = status === 'leaving' && ((await findKeyAddress(dataDir, logger)) ?? address) === address
+    if (isStillNeeded) {
+      warn(
+        `${file} lists a last round for ${key}, so it will stop signing: if it has leaked, don't start the node with it`,
+      )
+      continue
+    }
     throw new BackupError(
       'retired-key',
       `${file} lists ${key} only as a former signer, and that key may have leaked: use --replace database instead. ` +
@@ -75,11 +93,25 @@ function findStatusInList(file: string, address: Address): KeyStatus {
     let hasInvalidEntry = false
     const entries = readSignerList(file, () => (hasInvalidEntry = true)).map(({ entry }) => entry)
     const terms = entries.filter((entry) => entry.address === address)
-    if (terms.length > 0 && terms.every(({ toRound }) => toRound !== undefined)) return 'retired'
+    if (terms.length > 0 && terms.every(({ toRound }) => toRound !== undefined)) {
+      const lastRound = Math.max(...terms.map(({ toRound = 0 }) => toRound))
+      return isPlannedDeparture(lastRound) ? 'leaving' : 'retired'
+    }
     return hasInvalidEntry || entries.length === 0 ? 'unknown' : 'not-retired'
   } catch (error) {
     if (isBug(error)) throw error
     return 'unknown'
+  }
+}
+
+/** A list doesn't state its round length, and this command may not see the node's variables. */
+function isPlannedDeparture(lastRound: number): boolean {
+  try {
+    const remainingMs = lastRound * readVariables('intervalMs').intervalMs - Date.now()
+    return remainingMs > 0 && remainingMs < MAX_PLANNED_DEPARTURE_MS
+  } catch (error) {
+    if (error instanceof ConfigError) return false
+    throw error
   }
 }
 
@@ -91,9 +123,13 @@ async function findStatusInNetwork(dataDir: string, address: Address): Promise<K
     const configured = root.kind === 'configured' ? [root.version] : []
     const versions = [...configured, ...chain.map(({ version }) => version)]
     const wasMember = versions.some(({ members }) => members.some(({ signer }) => signer === address))
+    const newest = versions.at(-1)
+    if (newest === undefined || !wasMember) return 'not-retired'
+
+    const lastRounds = newest.members.filter(({ signer }) => signer === address).map(({ toRound }) => toRound)
     // A `toRound` of 0 means that the membership has not ended.
-    const isMember = versions.at(-1)?.members.some(({ signer, toRound }) => signer === address && toRound === 0)
-    return wasMember && isMember !== true ? 'retired' : 'not-retired'
+    if (lastRounds.some((round) => round === 0)) return 'not-retired'
+    return lastRounds.some((round) => round > getRoundAt(Date.now(), newest.interval)) ? 'leaving' : 'retired'
   } catch {
     // Nothing has checked the unsigned fields of a damaged file, so even a TypeError only means that it is unreadable.
     return 'unknown'

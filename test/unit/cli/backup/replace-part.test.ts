@@ -1,16 +1,19 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { chown, constants, open, readdir, rm, stat, symlink } from 'node:fs/promises'
+import { chown, constants, open, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, describe, it } from 'node:test'
 import { type SavedNetwork, writeNetwork } from '../../../../src/agreements/members/saved-network.ts'
 import { type Part, PARTS, replacePart } from '../../../../src/cli/backup/replace-part.ts'
 import { moveAll } from '../../../../src/cli/backup/restore-draft.ts'
+import { readVariables } from '../../../../src/cli/runtime.ts'
 import { encryptKeystore } from '../../../../src/core/keys/keystore.ts'
 import { lockFile } from '../../../../src/db/disk/sqlite.ts'
 import { SecretValue } from '../../../../src/lib/secrets/secret-value.ts'
+import { DAY_MS } from '../../../../src/lib/time.ts'
 import type { VersionChain } from '../../../../src/protocol/members/version-chain.ts'
+import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { type Files, NODE_FILES, backUp, createFiles, readFiles } from '../../../helpers/cli/node-files.ts'
 import { type TestSigner, alice, bob, carol } from '../../../helpers/protocol/statements.ts'
@@ -25,10 +28,13 @@ const CURRENT_STATE: Files = { 'node.sqlite': 'history', 'node.sqlite-wal': 'log
 const UNRELATED: Files = { '.profile': 'mine', 'replaced-1/peer-key': 'older' }
 const CURRENT: Files = { ...CURRENT_DATABASE, ...CURRENT_KEY, ...CURRENT_STATE, ...UNRELATED }
 
+const ASSUMED_INTERVAL_MS = readVariables('intervalMs').intervalMs
 const FIRST = firstVersion([alice, bob, carol].map((signer, index) => [signer, `member${index}`]))
 const ALL_MEMBERS = FIRST.version.members.map(({ signer, name }) => ({ signer, name }))
 const OTHER_MEMBERS = ALL_MEMBERS.filter(({ signer }) => signer !== alice.address)
 const WITHOUT_ALICE = nextVersion(FIRST, { members: OTHER_MEMBERS, minimum: 2, firstRound: 10 }, [alice, bob, carol])
+
+const getRoundTomorrow = (intervalMs: number) => getRoundAt(Date.now() + DAY_MS, intervalMs)
 
 async function createTar(t: TestContext, files = SAVED): Promise<Buffer> {
   return (await backUp(await createFiles(t, files))).tar
@@ -206,6 +212,26 @@ describe("the backup's key", () => {
     for (const chain of [[], [FIRST], [FIRST, WITHOUT_ALICE, returned]]) {
       assert.deepEqual((await replace(await createMember(t, root, chain), 'key', tar)).warnings, [])
     }
+  })
+
+  it('is accepted with a warning until its last round, unless the node has another key', async (t) => {
+    const tar = await createTar(t)
+    const firstRound = getRoundTomorrow(FIRST.version.interval)
+    const leaving = nextVersion(FIRST, { members: OTHER_MEMBERS, minimum: 2, firstRound }, [alice, bob, carol])
+    for (const dataDir of [
+      await createMember(t, { kind: 'version', id: FIRST.id }, [FIRST, leaving]),
+      await createFiles(t, { ...CURRENT, 'signers.txt': `${alice.address}@-${getRoundTomorrow(ASSUMED_INTERVAL_MS)}` }),
+    ]) {
+      assert.equal((await replace(dataDir, 'key', tar)).warnings.length, 1)
+      await writeFile(join(dataDir, 'signing-key.json'), createKeystore(bob))
+      await assertRefused(dataDir, 'key', tar, 'retired-key')
+    }
+  })
+
+  it('is refused if its last round only seems to be ahead, because the rounds are shorter than assumed', async (t) => {
+    const lastRound = getRoundAt(Date.now() - DAY_MS, ASSUMED_INTERVAL_MS / 2)
+    const dataDir = await createFiles(t, { ...CURRENT, 'signers.txt': `${alice.address}@-${lastRound}` })
+    await assertRefused(dataDir, 'key', await createTar(t), 'retired-key')
   })
 
   it("is recognized even if its keystore doesn't state its address", async (t) => {
