@@ -1,6 +1,6 @@
-import { type Stats, fstatSync } from 'node:fs'
+import { type Stats, existsSync, fstatSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import type { Readable } from 'node:stream'
 import { type Command, Option } from 'commander'
 import type { SavedNetwork } from '../../../agreements/members/saved-network.ts'
@@ -33,6 +33,7 @@ Examples:
   gossip-price restore node.tar --replace database
   gossip-price restore - --data-dir /var/lib/gossip-price < node.tar.gz`
 
+const NO_OTHER_NODE = 'no other node may run with this key'
 const TWO_NODES = 'because two nodes with one key sign conflicting prices'
 
 interface RestoreFlags extends DataDirFlags {
@@ -73,26 +74,32 @@ async function restoreNewNode(file: string, target: RestoreTarget): Promise<void
   const { dataDir, warn } = target
   const network = await readBackup(file, (tar) => restoreBackup(target, tar))
   for (const warning of describeMissingParts(dataDir)) warn(warning)
-  reportWholeNode(target, network)
+  reportWholeNode(target, network, 'the original node must never run again')
 }
 
 async function restoreOverNode(file: string, target: RestoreTarget, part: Part): Promise<void> {
   const { dataDir, warn } = target
   const replacement = await readBackup(file, (tar) => replacePart(target, part, tar))
   if (part === 'database') {
-    printNote(`Restored the database in ${dataDir}. Start the node, which rewrites its recent rows.`)
+    printNote(`Restored the database in ${dataDir}. ${describeRecentRows(dataDir)}`)
   } else if (part === 'key') {
     printNote(`Restored the key in ${dataDir}. Start the node with the same variables as before.`)
-    warn(`no other node may run with this key, ${TWO_NODES}`)
+    warn(`${NO_OTHER_NODE}, ${TWO_NODES}`)
   } else {
-    reportWholeNode(target, replacement.network)
+    reportWholeNode(target, replacement.network, NO_OTHER_NODE)
   }
   printNote(describeOldFiles(replacement, part))
 }
 
-function reportWholeNode({ dataDir, warn }: RestoreTarget, network: SavedNetwork | undefined): void {
+function describeRecentRows(dataDir: string): string {
+  if (existsSync(join(dataDir, 'node.sqlite'))) return 'Start the node, which rewrites its recent rows.'
+  return 'Start the node. It has no node.sqlite, so it cannot rewrite the rows since the backup.'
+}
+
+/** @param keyRule - says which other node must not run */
+function reportWholeNode({ dataDir, warn }: RestoreTarget, network: SavedNetwork | undefined, keyRule: string): void {
   printNote(`Restored ${dataDir}. Start the node with the same variables as before.`)
-  warn(`the original node must never run again, ${TWO_NODES}`)
+  warn(`${keyRule}, ${TWO_NODES}`)
   for (const warning of describeNetwork(network)) warn(warning)
 }
 

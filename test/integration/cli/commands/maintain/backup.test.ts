@@ -289,6 +289,22 @@ describe('gossip-price restore --replace', { timeout: TIMEOUT_MS }, () => {
     assert.deepEqual(await query((await startPostgres(t, dataDir)).url, 'SELECT id FROM orders'), [{ id: 1 }])
   })
 
+  it('prints only what is true for a node that is restored in place', async (t) => {
+    const [dataDir, directory] = [await createFiles(t, NODE_FILES), await temporaryDirectory(t)]
+    await writeFile(join(directory, 'node.tar'), (await backUp(dataDir)).tar)
+    async function replace(part: string): Promise<string> {
+      const args = ['restore', 'node.tar', '--replace', part, '--data-dir', dataDir]
+      const { exitCode, stderr } = await runCli(args, { directory })
+      assert.equal(exitCode, 0, stderr)
+      return stderr
+    }
+
+    assert.match(await replace('database'), /no node\.sqlite/)
+    await writeFile(join(dataDir, 'node.sqlite'), 'history')
+    assert.doesNotMatch(await replace('database'), /node\.sqlite/)
+    assert.doesNotMatch(await replace('all'), /original node/)
+  })
+
   it(
     'leaves the node as it was if a part is a mount point',
     { skip: !CAN_MOUNT && 'needs the right to mount' },
