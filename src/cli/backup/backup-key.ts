@@ -39,8 +39,15 @@ export async function compareKeys({ dataDir, logger, warn }: RestoreTarget, draf
   )
 }
 
-/** @throws {BackupError} if the node lists the backup's key only as a former signer */
-export async function requireKeyNotRetired({ dataDir, logger, warn }: RestoreTarget, draft: string): Promise<void> {
+/**
+ * @param options.replacesList - whether the backup's signers.txt is restored too
+ * @throws {BackupError} if the node lists the backup's key only as a former signer
+ */
+export async function requireKeyNotRetired(
+  { dataDir, logger, warn }: RestoreTarget,
+  draft: string,
+  { replacesList }: { readonly replacesList: boolean },
+): Promise<void> {
   if (!existsSync(getKeyFiles(draft).file)) return
   const address = await findKeyAddress(draft, logger)
   if (address === undefined) {
@@ -60,8 +67,11 @@ export async function requireKeyNotRetired({ dataDir, logger, warn }: RestoreTar
     }
     if (status === 'not-retired' || status === 'unknown') continue
     // A node that already has the key's successor must not go back, because a leak may be the reason for the change.
-    const isStillNeeded = status === 'leaving' && ((await findKeyAddress(dataDir, logger)) ?? address) === address
-    if (isStillNeeded) {
+    const mayHaveSuccessor =
+      existsSync(getKeyFiles(dataDir).file) && (await findKeyAddress(dataDir, logger)) !== address
+    // In the backup's list, the key would have no last round.
+    const wouldStayForever = replacesList && file === signersFile
+    if (status === 'leaving' && !mayHaveSuccessor && !wouldStayForever) {
       warn(
         `${file} lists a last round for ${key}, so it will stop signing: if it has leaked, don't start the node with it`,
       )

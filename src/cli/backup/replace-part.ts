@@ -43,8 +43,8 @@ const STATE_NAMES = [
   'external-database',
   'stored-days',
 ]
-/** Without one of these, the node would start with a new key, an empty database or its former settings. */
-const ESSENTIAL_NAMES = ['signing-key.json', 'postgres', 'network.json']
+/** Without one of these, the node could not open its key, or would start with a new key, an empty database or its former settings. */
+const ESSENTIAL_NAMES = [...KEY_NAMES, 'postgres', 'network.json']
 
 export interface Replacement {
   /** The new folder with the old files, or undefined if the node had none. */
@@ -68,7 +68,7 @@ export async function replacePart(target: RestoreTarget, part: Part, tar: AsyncI
   await unpack(tar, draft.path, { warn, isSkipped: (path) => part === 'key' && path.startsWith('postgres/') })
   requirePart(part, draft.path)
   requireUsableNode(draft.path)
-  if (part !== 'database') await requireKeyNotRetired(target, draft.path)
+  if (part !== 'database') await requireKeyNotRetired(target, draft.path, { replacesList: part === 'all' })
   await compareKeys(target, draft.path)
   const network = part === 'all' ? await prepareNetwork(draft.path) : undefined
   for (const warning of describeLimits(part, { dataDir, draft: draft.path })) warn(warning)

@@ -155,7 +155,7 @@ describe('replacing a part of a node', () => {
   it("warns about each part that it moves away although the backup doesn't have it", async (t) => {
     const dataDir = await createFiles(t, { ...CURRENT, 'network.json': '{' })
     const { folder = assert.fail(), warnings } = await replace(dataDir, 'all', await createTar(t, { 'peer-key': '' }))
-    for (const name of ['signing-key.json', 'postgres', 'network.json']) {
+    for (const name of ['signing-key.json', 'signing-key.password', 'postgres', 'network.json']) {
       assert.ok(warnings.join().includes(join(folder, name)), name)
     }
   })
@@ -226,6 +226,17 @@ describe("the backup's key", () => {
       await writeFile(join(dataDir, 'signing-key.json'), createKeystore(bob))
       await assertRefused(dataDir, 'key', tar, 'retired-key')
     }
+  })
+
+  it("is refused before its last round if the list would be replaced too, or the node's key is unreadable", async (t) => {
+    const tar = await createTar(t)
+    const signers = `${alice.address}@-${getRoundTomorrow(ASSUMED_INTERVAL_MS)}`
+    const dataDir = await createFiles(t, { ...CURRENT, 'signers.txt': signers })
+    await assertRefused(dataDir, 'all', tar, 'retired-key')
+    await writeFile(join(dataDir, 'signing-key.json'), '{')
+    await assertRefused(dataDir, 'key', tar, 'retired-key')
+    await rm(join(dataDir, 'signing-key.json'))
+    assert.equal((await replace(dataDir, 'key', tar)).warnings.length, 1)
   })
 
   it('is refused if its last round only seems to be ahead, because the rounds are shorter than assumed', async (t) => {
