@@ -40,7 +40,7 @@ export async function compareKeys({ dataDir, logger, warn }: RestoreTarget, draf
 }
 
 /**
- * @param options.replacesList - whether the backup's signers.txt is restored too
+ * @param options.replacesList - whether signers.txt and network.json are restored too. The backup's may give the key no last round
  * @throws {BackupError} if the node lists the backup's key only as a former signer
  */
 export async function requireKeyNotRetired(
@@ -65,22 +65,27 @@ export async function requireKeyNotRetired(
     if (status === 'unknown') {
       warn(`cannot read ${file} to check whether ${key} has been retired: if it has, don't start the node with it`)
     }
-    if (status === 'not-retired' || status === 'unknown') continue
+    if (status === 'retired') {
+      throw new BackupError(
+        'retired-key',
+        `${file} lists ${key} only as a former signer, and that key may have leaked: use --replace database instead. ` +
+          'If the current key is lost, create a new one: see "Replace a lost key" in docs/signing-keys.md',
+      )
+    }
+    if (status !== 'leaving') continue
+
     // A node that already has the key's successor must not go back, because a leak may be the reason for the change.
     const mayHaveSuccessor =
       existsSync(getKeyFiles(dataDir).file) && (await findKeyAddress(dataDir, logger)) !== address
-    // In the backup's list, the key would have no last round.
-    const wouldStayForever = replacesList && file === signersFile
-    if (status === 'leaving' && !mayHaveSuccessor && !wouldStayForever) {
-      warn(
-        `${file} lists a last round for ${key}, so it will stop signing: if it has leaked, don't start the node with it`,
+    if (mayHaveSuccessor || replacesList) {
+      throw new BackupError(
+        'retired-key',
+        `${file} lists a last round for ${key}, and restoring it could undo that change: use --replace database instead. ` +
+          'If the node still needs that key and it has not leaked, move signing-key.json away, and also use --replace key',
       )
-      continue
     }
-    throw new BackupError(
-      'retired-key',
-      `${file} lists ${key} only as a former signer, and that key may have leaked: use --replace database instead. ` +
-        'If the current key is lost, create a new one: see "Replace a lost key" in docs/signing-keys.md',
+    warn(
+      `${file} lists a last round for ${key}, so it will stop signing: if it has leaked, don't start the node with it`,
     )
   }
 }

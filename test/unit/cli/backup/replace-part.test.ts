@@ -222,17 +222,17 @@ describe("the backup's key", () => {
       await createMember(t, { kind: 'version', id: FIRST.id }, [FIRST, leaving]),
       await createFiles(t, { ...CURRENT, 'signers.txt': `${alice.address}@-${getRoundTomorrow(ASSUMED_INTERVAL_MS)}` }),
     ]) {
+      await assertRefused(dataDir, 'all', tar, 'retired-key')
       assert.equal((await replace(dataDir, 'key', tar)).warnings.length, 1)
       await writeFile(join(dataDir, 'signing-key.json'), createKeystore(bob))
       await assertRefused(dataDir, 'key', tar, 'retired-key')
     }
   })
 
-  it("is refused before its last round if the list would be replaced too, or the node's key is unreadable", async (t) => {
+  it("is refused before its last round if the node's key is unreadable, but not if it is lost", async (t) => {
     const tar = await createTar(t)
     const signers = `${alice.address}@-${getRoundTomorrow(ASSUMED_INTERVAL_MS)}`
     const dataDir = await createFiles(t, { ...CURRENT, 'signers.txt': signers })
-    await assertRefused(dataDir, 'all', tar, 'retired-key')
     await writeFile(join(dataDir, 'signing-key.json'), '{')
     await assertRefused(dataDir, 'key', tar, 'retired-key')
     await rm(join(dataDir, 'signing-key.json'))
