@@ -16,12 +16,16 @@ export const VERSION_LIMITS: JsonLimits = { bytes: MAX_REQUEST_BYTES, containers
 const MAX_VERSIONS = MAX_RESPONSE_BYTES / 256
 /** The other fields of a response are the same as in its sender's requests. The limit on bytes applies to all of them together. */
 const OTHER_FIELD_LIMITS: JsonLimits = { bytes: 2 * MAX_REQUEST_BYTES, containers: 40_000, values: 200_000 }
-const OTHER_FIELDS = ['network', 'sender', 'newest', 'changes', 'approvals', 'proposed', 'certificates', 'requests']
+const HEADER_FIELDS = ['network', 'sender', 'newest']
+const OTHER_FIELDS = [...HEADER_FIELDS, 'changes', 'approvals', 'proposed', 'certificates', 'requests']
 /** The most that a version takes as JSON: its settings and pairs, and the entry and signature of each member. */
 const VERSION_BYTES = { settings: 4_096, perMember: 512 }
 
+/** With `only-versions`, the pending changes and the join requests are neither parsed nor held to any limit. */
+export type MessageScope = 'all' | 'only-versions'
+
 export interface MembersEnvelope {
-  /** The known fields except `versions`. Their contents have not been checked. */
+  /** The fields of the scope except `versions`. Their contents have not been checked. */
   readonly json: JsonObject
   /** The unparsed JSON of each version, oldest first. */
   readonly versions: readonly Uint8Array[]
@@ -41,14 +45,15 @@ export function getMaxVersionsBytes(chain: VersionChain, pins: readonly VersionI
 }
 
 /** @throws if the JSON is malformed, or would cost too much to parse */
-export function splitMembersMessage(bytes: Uint8Array, maxVersionsBytes: number): MembersEnvelope {
+export function splitMembersMessage(bytes: Uint8Array, maxVersionsBytes: number, scope: MessageScope = 'all'): MembersEnvelope {
   const fields = splitJsonObject(bytes)
   const versions = fields.get('versions')
   if (versions === undefined) throw new InvalidDataError('versions are missing')
-  if (bytes.length - versions.length > OTHER_FIELD_LIMITS.bytes)
+  if (scope === 'all' && bytes.length - versions.length > OTHER_FIELD_LIMITS.bytes)
     throw new InvalidDataError('the pending changes are too long')
 
-  const otherFields = OTHER_FIELDS.map((name) => [name, decodeJson(fields.get(name), OTHER_FIELD_LIMITS)] as const)
+  const names = scope === 'all' ? OTHER_FIELDS : HEADER_FIELDS
+  const otherFields = names.map((name) => [name, decodeJson(fields.get(name), OTHER_FIELD_LIMITS)] as const)
   return { json: Object.fromEntries(otherFields), versions: takeFirstVersions(versions, maxVersionsBytes) }
 }
 

@@ -43,6 +43,7 @@ import {
   MAX_REQUEST_BYTES,
   MAX_RESPONSE_BYTES,
   type MembersEnvelope,
+  type MessageScope,
   VERSION_LIMITS,
   getMaxVersionsBytes,
   splitMembersMessage,
@@ -127,7 +128,7 @@ export async function decodeMembersMessage(
   bytes: Uint8Array,
   context: MembersMessageContext,
 ): Promise<MembersMessage> {
-  const { message, json, next } = await parseUpToVersions(curve, bytes, context)
+  const { message, json, next } = await parseUpToVersions(curve, bytes, context, 'all')
   const pending = parsePending(curve, json, context.network, next)
   const requests = parseJoinRequests(curve, json['requests'], context)
   return { ...message, pending, requests }
@@ -143,7 +144,7 @@ export async function decodeOnlyVersions(
   bytes: Uint8Array,
   context: MembersMessageContext,
 ): Promise<MembersMessage> {
-  const { message } = await parseUpToVersions(curve, bytes, context)
+  const { message } = await parseUpToVersions(curve, bytes, context, 'only-versions')
   return message
 }
 
@@ -151,9 +152,10 @@ async function parseUpToVersions(
   curve: Curve,
   bytes: Uint8Array,
   context: MembersMessageContext,
+  scope: MessageScope,
 ): Promise<{ readonly message: MembersMessage; readonly json: JsonObject; readonly next: NextVersion }> {
   const { network, chain, pins } = context
-  const { json, versions: offered } = decodeEnvelope(bytes, network, getMaxVersionsBytes(chain, pins))
+  const { json, versions: offered } = decodeEnvelope(bytes, network, getMaxVersionsBytes(chain, pins), scope)
   const { newest, sender } = json
   if (!v.is(NewestSchema, newest)) throw new InvalidDataError('newest is not a hash')
   if (!v.is(SenderSchema, sender)) throw new InvalidDataError('sender is not an address')
@@ -174,7 +176,7 @@ export function isEmptyMessage({ versions, pending, requests }: MembersMessage):
  * @throws if the message is malformed or is for a different network
  */
 export function decodeUnverifiedVersions(bytes: Uint8Array, network: string): readonly SignedVersionJson[] {
-  return decodeEnvelope(bytes, network, MAX_REQUEST_BYTES).versions.map(decodeUnverifiedVersion)
+  return decodeEnvelope(bytes, network, MAX_REQUEST_BYTES, 'all').versions.map(decodeUnverifiedVersion)
 }
 
 /**
@@ -200,8 +202,8 @@ function toJoinRequestJson({ name, requestedAt, signer, signature }: SignedJoinR
   return { name, requestedAt, signer, signature: toHex(signature) }
 }
 
-function decodeEnvelope(bytes: Uint8Array, network: string, maxVersionsBytes: number): MembersEnvelope {
-  const envelope = splitMembersMessage(bytes, maxVersionsBytes)
+function decodeEnvelope(bytes: Uint8Array, network: string, maxVersionsBytes: number, scope: MessageScope): MembersEnvelope {
+  const envelope = splitMembersMessage(bytes, maxVersionsBytes, scope)
   // Check this first, because signatures for a different network would just look invalid.
   if (envelope.json['network'] !== network) throw new InvalidDataError('the message is for a different network')
   return envelope

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { MEMBERS_PROTOCOL } from '../../../../src/agreements/members/members-message.ts'
 import { NetworkAgreementDriver } from '../../../../src/agreements/members/network-agreement-driver.ts'
 import { type TypedDataSigner, createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import type { RequestHandler } from '../../../../src/p2p/sync/request-streams.ts'
@@ -80,13 +81,20 @@ describe("fetching a peer's network versions", () => {
     assert.equal(await node.fetchVersions('peer'), false)
   })
 
-  it("works although this node can't read the peer's join requests and pending changes", async (t) => {
-    const { state, start } = createNetwork(t)
-    start('peer', { chain: [FIRST, SECOND] })
-    const node = start('node')
-    state.responseFields = { requests: [{}], changes: [{}] }
-    assert.deepEqual([await node.fetchVersions('peer'), node.chain.length], [true, 2])
-  })
+  const unusableFields = {
+    malformed: { requests: [{}], changes: [{}] },
+    'too long': { proposed: ['x'.repeat(2 * MEMBERS_PROTOCOL.requestLimit)] },
+    'too costly to parse': { proposed: Array.from({ length: 40_000 }, () => ({})) },
+  }
+  for (const [name, fields] of Object.entries(unusableFields)) {
+    it(`works although the peer's other fields are ${name}`, async (t) => {
+      const { state, start } = createNetwork(t)
+      start('peer', { chain: [FIRST, SECOND] })
+      const node = start('node')
+      state.responseFields = fields
+      assert.deepEqual([await node.fetchVersions('peer'), node.chain.length], [true, 2])
+    })
+  }
 
   it('fails with a warning if the versions are unreadable', async (t) => {
     const { logger, state, start } = createNetwork(t)
