@@ -45,7 +45,11 @@ export function getMaxVersionsBytes(chain: VersionChain, pins: readonly VersionI
 }
 
 /** @throws if the JSON is malformed, or would cost too much to parse */
-export function splitMembersMessage(bytes: Uint8Array, maxVersionsBytes: number, scope: MessageScope = 'all'): MembersEnvelope {
+export function splitMembersMessage(
+  bytes: Uint8Array,
+  maxVersionsBytes: number,
+  scope: MessageScope = 'all',
+): MembersEnvelope {
   const fields = splitJsonObject(bytes)
   const versions = fields.get('versions')
   if (versions === undefined) throw new InvalidDataError('versions are missing')

@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 import type { VerificationBudget } from '../../core/gossip/signature-verifier.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
-import { type JsonObject, decodeJson, parseObjectArray } from '../../lib/json.ts'
+import { type JsonObject, decodeJson, isObject, parseObjectArray } from '../../lib/json.ts'
 import { unwrap } from '../../lib/result.ts'
 import type { YieldIfDue } from '../../lib/time-slices.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
@@ -202,7 +202,12 @@ function toJoinRequestJson({ name, requestedAt, signer, signature }: SignedJoinR
   return { name, requestedAt, signer, signature: toHex(signature) }
 }
 
-function decodeEnvelope(bytes: Uint8Array, network: string, maxVersionsBytes: number, scope: MessageScope): MembersEnvelope {
+function decodeEnvelope(
+  bytes: Uint8Array,
+  network: string,
+  maxVersionsBytes: number,
+  scope: MessageScope,
+): MembersEnvelope {
   const envelope = splitMembersMessage(bytes, maxVersionsBytes, scope)
   // Check this first, because signatures for a different network would just look invalid.
   if (envelope.json['network'] !== network) throw new InvalidDataError('the message is for a different network')
@@ -224,7 +229,8 @@ function hasVersionOutline(item: unknown): item is JsonObject & SignedVersionJso
 function parsePending(curve: Curve, json: JsonObject, network: string, next: NextVersion): PendingVersion {
   const electorate = { network, electors: next.electors, parentId: next.parentId }
   const changeItems = selectWithinLimit(parseObjectArray(json['changes'], MAX_LIST_ITEMS))
-  const changes = changeItems.map((item) => unwrap(parseNetworkChange(item)))
+  const usableItems = changeItems.filter(({ members }) => !(Array.isArray(members) && members.some(hasUnusableName)))
+  const changes = usableItems.map((item) => unwrap(parseNetworkChange(item)))
   const approvals = parseApprovals(curve, json['approvals'], electorate)
 
   const proposedItems = parseObjectArray(json['proposed'], MAX_LIST_ITEMS).filter(hasVersionOutline)
@@ -249,11 +255,15 @@ function parseJoinRequests(
 ): readonly SignedJoinRequest[] {
   const requests: SignedJoinRequest[] = []
   for (const item of parseObjectArray(json, MAX_LIST_ITEMS)) {
-    // Which characters a name may have depends on the Unicode version of Node.js, so an honest peer can pass on such a request.
-    const hasUnusableName = typeof item['name'] === 'string' && !isMemberName(item['name'])
-    if (!hasUnusableName && budget.hasTime()) requests.push(budget.spend(() => parseJoinRequest(curve, item, network)))
+    if (hasUnusableName(item) || !budget.hasTime()) continue
+    requests.push(budget.spend(() => parseJoinRequest(curve, item, network)))
   }
   return requests
+}
+
+/** Which characters a name may have depends on the Unicode version of Node.js, so an honest peer can pass on such a name. */
+function hasUnusableName(item: unknown): boolean {
+  return isObject(item) && typeof item['name'] === 'string' && !isMemberName(item['name'])
 }
 
 function parseJoinRequest(curve: Curve, json: JsonObject, network: string): SignedJoinRequest {

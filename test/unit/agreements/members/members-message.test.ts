@@ -163,6 +163,13 @@ describe('decoding a members message', () => {
     assert.deepEqual((await read({ requests })).requests, requests.slice(0, 1))
   })
 
+  it("skips a change that has such a character in a member's name", async () => {
+    const change = getVersionChange(first.version)
+    const unusable = { ...change, members: change.members.map((member) => ({ ...member, name: 'x\u{3FFFD}' })) }
+    const { pending } = await read({ pending: { ...EMPTY.pending, changes: [unusable, change] } })
+    assert.deepEqual(pending.changes, [change])
+  })
+
   it('skips join requests while the verification budget is used up', async () => {
     const clock = new ManualClock()
     const budget = new TimeBudget({ clock }, { burstMs: 1, share: 0.2 })
