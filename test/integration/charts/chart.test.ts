@@ -235,7 +235,7 @@ describe('the Helm chart', { skip }, () => {
       { values: { postgres: { enabled: false } }, mention: /database\.existingSecret/ },
       { values: { simulated: true }, mention: /simulated/ },
       { values: { signers: -1 }, mention: /signers/ },
-      { values: { signers: null }, mention: /signers/ },
+      { values: { signers: null }, mention: /signers is blank/ },
       { values: { signers: 3 }, mention: /GP_MINIMUMSIGNERCOUNT/ },
       { values: { env: { GP_MINIMUMSIGNERCOUNT: '4' } }, mention: /GP_MINIMUMSIGNERCOUNT/ },
     ]
