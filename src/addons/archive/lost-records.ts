@@ -79,13 +79,14 @@ export async function assertKeepsUnindexedDays(
 ): Promise<void> {
   const { network } = newIndex
   const corruptText = (await archive.read(DAY_INDEX_PATH))?.toString()
+  const mayHaveSignatures = corruptText !== undefined && corruptText !== ''
   const unsharedDays = findRecordDays(corruptText ?? '').filter((day) => !(day in newIndex.days))
 
   const { dayFiles } = await archive.listDayFiles(network)
   for (const { path, pair, day } of dayFiles) {
     const newId = newIndex.days[day]
-    // This file stays as it is, and there is no index to overwrite.
-    if (newId === undefined && corruptText === undefined) continue
+    // This file stays as it is, and writing the index destroys nothing.
+    if (newId === undefined && !mayHaveSignatures) continue
     const file = await tryVerifyDayFile(verifier, { pair, day }, (await archive.read(path))?.toString() ?? '')
     if (!isErr(file) && computeRecordId(file.record) !== newId) unsharedDays.push(day)
   }

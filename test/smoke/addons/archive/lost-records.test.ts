@@ -107,6 +107,18 @@ describe('a signed record that only the archive has', () => {
     assert.ok(repairs.join().includes(textPath))
   })
 
+  for (const [state, files] of [
+    ['missing', without(published, DAY_INDEX_PATH)],
+    ['empty', editIndex(published, () => '')],
+  ] as const) {
+    it(`stays in its day file if the index is ${state}, and the node is behind`, async (t) => {
+      const archive = await createArchive(t, files)
+      await archive.publish(createFiles(1))
+      const path = getDayFilePath('ETH-USD', LOST, NETWORK)
+      assert.deepEqual(await archive.read(), new Map([...createFiles(1), [path, published.get(path)]]))
+    })
+  }
+
   it('is not suspected if the node has all days of a corrupt index', async (t) => {
     const archive = await createArchive(t, editIndex(published, truncate))
     await archive.publish(published)
