@@ -25,6 +25,8 @@ export const USE_PG_DUMP = 'see "Back up the database" in docs/database-backups.
 
 /** Where `restore` unpacks a backup. */
 export const DRAFT_DIRECTORY = '.restoring'
+/** The first entry of a backup with checksums. No release restores it, and no backup includes the copy that tar unpacks. */
+export const CHECKSUM_DIRECTORY = `./${DRAFT_DIRECTORY}/`
 /** The subdirectories of a cluster's nodes. A single node's default directory, `node`, can be right next to them. */
 const CLUSTER_NODE_NAME = /^(?:node\d+|bootstrap)$/
 

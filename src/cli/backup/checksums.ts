@@ -2,13 +2,11 @@
 // because zeros at the end of a damaged file look like the end of a tar. Backups of release 1.15.0 have neither entry.
 
 import { type Hash, createHash } from 'node:crypto'
-import { DRAFT_DIRECTORY } from './backup-contents.ts'
+import { CHECKSUM_DIRECTORY } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import type { TarItem } from './tar-stream.ts'
 
-/** Release 1.15.0 doesn't restore this directory, and no backup includes the copy that tar unpacks. */
-const LIST_DIRECTORY = `./${DRAFT_DIRECTORY}/`
-const LIST_FILE = `${LIST_DIRECTORY}sha256sums`
+const LIST_FILE = `${CHECKSUM_DIRECTORY}sha256sums`
 
 interface Checksum {
   readonly path: string
@@ -19,7 +17,7 @@ interface Checksum {
 /** Passes the items on, between the announcement and the list of their checksums. */
 export async function* addChecksums(items: AsyncIterable<TarItem>): AsyncGenerator<TarItem> {
   const attributes = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0, mtime: new Date() }
-  yield { ...attributes, path: LIST_DIRECTORY, type: 'Directory', mode: 0o700, size: 0 }
+  yield { ...attributes, path: CHECKSUM_DIRECTORY, type: 'Directory', mode: 0o700, size: 0 }
 
   const checksums: Checksum[] = []
   yield* hashFiles(items, checksums)
@@ -45,12 +43,12 @@ export async function* verifyChecksums(items: AsyncIterable<TarItem>): AsyncGene
     firstPath ??= currentPath
     yield item
   }
-  if (firstPath !== LIST_DIRECTORY) return
+  if (firstPath !== CHECKSUM_DIRECTORY) return
 
   if (listPieces.length === 0) {
     throw new BackupError(
       'cut-off',
-      'the backup is cut off before its checksums: use another copy or an earlier backup',
+      'the backup is cut off or corrupt, because it ends before its checksums: use another copy or an earlier backup',
     )
   }
   const difference = findDifference(Buffer.concat(listPieces).toString(), checksums)

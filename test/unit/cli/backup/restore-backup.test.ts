@@ -42,7 +42,7 @@ function removeEntries(tar: Buffer, text: string): Promise<Buffer> {
   return buffer(writeTar(filterItems()))
 }
 
-async function assertRefused(t: TestContext, tar: Buffer, code: string): Promise<void> {
+async function assertRefused(t: TestContext, tar: Buffer, code: string | RegExp): Promise<void> {
   const dataDir = await temporaryDirectory(t)
   await assert.rejects(restore(dataDir, tar), { code })
   assert.deepEqual(await readdir(dataDir), ['node.lock'])
@@ -178,13 +178,38 @@ describe('restoring a backup', () => {
 
   it('restores nothing if a header is erased, instead of dropping the files after it', async (t) => {
     const { tar } = await backUp(await createFiles(t, NODE_FILES))
-    for (const file of ['./postgres/data/base/1', './postgres/data/empty', './postgres/data/global/pg_control']) {
-      for (const length of [512, 1_024]) {
-        const header = tar.indexOf(file)
-        await assertRefused(t, Buffer.from(tar).fill(0, header, header + length), 'corrupt')
+    for (const input of [tar, await removeEntries(tar, '.restoring')]) {
+      for (const file of ['./postgres/data/base/1', './postgres/data/empty', './postgres/data/global/pg_control']) {
+        for (const length of [512, 1_024]) {
+          const header = input.indexOf(file)
+          await assertRefused(t, Buffer.from(input).fill(0, header, header + length), /^(?:cut-off|corrupt)$/)
+        }
       }
     }
-    await assertRefused(t, Buffer.concat([tar, tar]), 'corrupt')
+  })
+
+  it('restores the first of two backups in one file, with a warning', async (t) => {
+    const { tar: first } = await backUp(await createFiles(t, NODE_FILES))
+    const { tar: second } = await backUp(await createFiles(t, { ...NODE_FILES, 'signers.txt': 'newer' }))
+    const firstUnchecked = await removeEntries(first, '.restoring')
+    for (const tars of [
+      [first, second],
+      [firstUnchecked, second],
+      [firstUnchecked, await removeEntries(second, '.restoring')],
+    ]) {
+      const dataDir = await temporaryDirectory(t)
+      assert.match((await restore(dataDir, Buffer.concat(tars))).join(), /several backups/)
+      assert.deepEqual(await readFiles(dataDir), NODE_FILES)
+    }
+  })
+
+  it('accepts what may be the rest of a tar only if checksums show that the backup is complete', async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    const paddedMessage = Buffer.from('Warning'.padEnd(4_096, '\0'))
+    const dataDir = await temporaryDirectory(t)
+    assert.equal((await restore(dataDir, Buffer.concat([tar, paddedMessage]))).length, 1)
+    assert.deepEqual(await readFiles(dataDir), NODE_FILES)
+    await assertRefused(t, Buffer.concat([await removeEntries(tar, '.restoring'), paddedMessage]), 'corrupt')
   })
 
   it('accepts zeros after the end, and warns about messages there', async (t) => {
