@@ -30,9 +30,13 @@ export async function* addChecksums(items: AsyncIterable<TarItem>): AsyncGenerat
 /**
  * Passes the items on. A tar that doesn't begin with the announcement, such as one that was packed again, isn't checked.
  *
- * @throws {BackupError} after the last item, if the backup has changed since it was written
+ * @param warn - reports a file that was added later, as with `tar -r`
+ * @throws {BackupError} after the last item, if a file of the backup has changed or is missing
  */
-export async function* verifyChecksums(items: AsyncIterable<TarItem>): AsyncGenerator<TarItem> {
+export async function* verifyChecksums(
+  items: AsyncIterable<TarItem>,
+  warn: (message: string) => void,
+): AsyncGenerator<TarItem> {
   const checksums: Checksum[] = []
   const listPieces: Buffer[] = []
   let firstPath: string | undefined
@@ -51,19 +55,22 @@ export async function* verifyChecksums(items: AsyncIterable<TarItem>): AsyncGene
       'the backup is cut off or corrupt, because it ends before its checksums: use another copy or an earlier backup',
     )
   }
-  const difference = findDifference(Buffer.concat(listPieces).toString(), checksums)
-  if (difference === undefined) return
-  const advice = 'use another copy or an earlier backup. If you have none, unpack this one with tar'
-  throw new BackupError('corrupt', `the backup is corrupt (${difference}): ${advice}`)
+  compareChecksums(Buffer.concat(listPieces).toString(), checksums, warn)
 }
 
 /** The order doesn't matter, because tar may have packed the same files again. */
-function findDifference(list: string, checksums: readonly Checksum[]): string | undefined {
+function compareChecksums(list: string, checksums: readonly Checksum[], warn: (message: string) => void): void {
   const expectedLines = new Set(list.split(/(?<=\n)/))
-  const changed = checksums.find(({ line }) => !expectedLines.has(line))
-  if (changed !== undefined) return `${changed.path} does not match its checksum`
   const actualLines = new Set(checksums.map(({ line }) => line))
-  return actualLines.size < expectedLines.size ? 'files are missing' : undefined
+  const unlistedPaths = checksums.filter(({ line }) => !expectedLines.has(line)).map(({ path }) => path)
+
+  if ([...expectedLines].some((line) => !actualLines.has(line))) {
+    const [changedPath] = unlistedPaths
+    const difference = changedPath === undefined ? 'files are missing' : `${changedPath} does not match its checksum`
+    const advice = 'use another copy or an earlier backup. If you have none, unpack this one with tar'
+    throw new BackupError('corrupt', `the backup is corrupt (${difference}): ${advice}`)
+  }
+  for (const path of unlistedPaths) warn(`${path} has no checksum, because it was added to the backup later`)
 }
 
 /** Passes the items on, and adds the checksum of each file except the list itself to `checksums`. */

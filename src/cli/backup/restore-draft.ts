@@ -88,7 +88,7 @@ export async function unpack(
 
   let current: FileHandle | undefined
   try {
-    for await (const item of verifyChecksums(readTar(tar, warn))) {
+    for await (const item of verifyChecksums(readTar(tar, warn), warn)) {
       if (Buffer.isBuffer(item)) {
         // Unlike `write`, this fails if only a part fits on the disk.
         await current?.writeFile(item)

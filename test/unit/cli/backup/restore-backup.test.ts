@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { chown, mkdir, readdir, stat, symlink } from 'node:fs/promises'
+import { chown, mkdir, readFile, readdir, stat, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
@@ -155,6 +155,15 @@ describe('restoring a backup', () => {
     await assertRefused(t, Buffer.from(tar).fill('x', list, list + 1), 'corrupt')
     await assertRefused(t, await removeEntries(tar, 'signers.txt'), 'corrupt')
     await assertRefused(t, await removeEntries(tar, 'sha256sums'), 'cut-off')
+  })
+
+  it('restores a file that tar has added to the backup, with a warning', async (t) => {
+    const added = { 'node.env': 'GP_NETWORK=acme' }
+    const [directory, dataDir] = [await createFiles(t, added), await temporaryDirectory(t)]
+    await writeFile(join(directory, 'node.tar'), (await backUp(await createFiles(t, NODE_FILES))).tar)
+    execFileSync('tar', ['-rf', 'node.tar', 'node.env'], { cwd: directory })
+    assert.match((await restore(dataDir, await readFile(join(directory, 'node.tar')))).join(), /node\.env/)
+    assert.deepEqual(await readFiles(dataDir), { ...NODE_FILES, ...added })
   })
 
   it('verifies files with unusual names', async (t) => {
