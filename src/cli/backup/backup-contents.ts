@@ -9,6 +9,7 @@ export const POSTGRES_DATA = 'postgres/data'
 export const POSTGRES_CONTROL_FILE = `${POSTGRES_DATA}/global/pg_control`
 /** The directory with all tables. */
 const POSTGRES_TABLES = `${POSTGRES_DATA}/base`
+const POSTGRES_TEMPORARY_FILES = `${POSTGRES_TABLES}/pgsql_tmp`
 /** Without one of these entries of its data directory, Postgres loses rows or doesn't start. */
 const POSTGRES_STORAGE = [
   'base',
@@ -63,7 +64,13 @@ export function isLeftOut(path: string): boolean {
 /** Whether the embedded Postgres stores its rows in or below this path. */
 export function isDatabaseStorage(path: string): boolean {
   if (path === 'postgres' || path === POSTGRES_DATA) return true
+  if (path === POSTGRES_TEMPORARY_FILES) return false
   return POSTGRES_STORAGE.some((name) => `${path}/`.startsWith(`${POSTGRES_DATA}/${name}/`))
+}
+
+/** Whether the node has used the database in GP_DATABASEURL. */
+export function usesExternalDatabase(dataDir: string): boolean {
+  return existsSync(join(dataDir, 'external-database'))
 }
 
 /** Release 1.15.0 left out the tables of a running Postgres if their directory was a link. */
@@ -103,7 +110,7 @@ export function describeMissingKeyFiles(dataDir: string): readonly string[] {
 }
 
 function describeMissingDatabase(dataDir: string): readonly string[] {
-  if (existsSync(join(dataDir, 'external-database'))) {
+  if (usesExternalDatabase(dataDir)) {
     return [`the database in GP_DATABASEURL is not included in the backup, and needs one of its own: ${USE_PG_DUMP}`]
   }
   if (existsSync(join(dataDir, POSTGRES_DATA))) return []

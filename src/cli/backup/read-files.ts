@@ -5,7 +5,7 @@ import { lstat, open, readdir, stat } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { ignoreMissingFile } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { isDatabaseStorage, isLeftOut } from './backup-contents.ts'
+import { isDatabaseStorage, isLeftOut, usesExternalDatabase } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import type { TarEntry, TarItem } from './tar-stream.ts'
 
@@ -82,7 +82,7 @@ export async function reportIfBrokenLink({ dataDir, warn }: BackupSource, path: 
   const file = join(dataDir, path)
   const isBrokenLink = (await lstat(file).catch(ignoreMissingFile)) !== undefined
   if (!isBrokenLink) return
-  if (isDatabaseStorage(path)) {
+  if (isDatabaseStorage(path) && !usesExternalDatabase(dataDir)) {
     const advice = 'mount its disk, or move the link away if the node no longer uses it'
     throw new BackupError('cannot-copy', `${file} is part of the database, but links to a missing file: ${advice}`)
   }

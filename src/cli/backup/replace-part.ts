@@ -11,6 +11,7 @@ import {
   describeMissingParts,
   findNodeFiles,
   hasDatabaseWithoutTables,
+  usesExternalDatabase,
 } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import { compareKeys, requireKeyNotRetired } from './backup-key.ts'
@@ -113,7 +114,7 @@ function describeLimits(
 ): readonly string[] {
   if (part === 'key') return describeMissingKeyFiles(draft)
   if (part === 'all') return [...describeMissingParts(draft), ...describeOtherSigners(dataDir, draft)]
-  if (!existsSync(join(dataDir, 'external-database'))) return []
+  if (!usesExternalDatabase(dataDir)) return []
   return ['the node has used the database in GP_DATABASEURL, and ignores the restored one while that variable is set']
 }
 

@@ -57,6 +57,17 @@ describe('a backup', () => {
     }
   })
 
+  it('only warns about a link to a missing disk that has none of the rows', async (t) => {
+    for (const [path, files] of [
+      ['postgres/data/base/pgsql_tmp', NODE_FILES],
+      ['postgres', { 'peer-key': '', 'external-database': '' }],
+    ] as const) {
+      const dataDir = await createFiles(t, files)
+      await symlink('missing', join(dataDir, path))
+      assert.ok((await backUp(dataDir)).warnings.join().includes(join(dataDir, path)), path)
+    }
+  })
+
   it('warns about earlier backups in the data directory, but not about rotated logs', async (t) => {
     const backups = ['node.tar', 'node.tar.gz.new', 'backups/monday.gz', 'backups/monday.tar-1', 'node.zst']
     const others = ['node.log.1.gz', 'node.target', 'postgres/17/node_modules/a.tgz']
