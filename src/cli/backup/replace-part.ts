@@ -1,7 +1,7 @@
 // `restore --replace` swaps a part of a stopped node for the backup's, and keeps the old files in a new folder.
 
 import { existsSync, lstatSync, mkdtempSync, readdirSync, rmdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { SavedNetwork } from '../../agreements/members/saved-network.ts'
 import { describeFailedCheck } from '../../lib/warning-check.ts'
 import {
@@ -33,7 +33,8 @@ export const PARTS = ['database', 'key', 'all'] as const
 export type Part = (typeof PARTS)[number]
 
 const DATABASE_NAMES = ['postgres']
-const KEY_NAMES = ['signing-key.json', 'signing-key.password']
+const PASSWORD_NAME = 'signing-key.password'
+const KEY_NAMES = ['signing-key.json', PASSWORD_NAME]
 /** These describe the old node, so `all` moves them away even if the backup has no replacement. */
 const STATE_NAMES = [
   'peer-key',
@@ -152,22 +153,39 @@ function listNames(part: Part, draft: string): readonly string[] {
  * @returns the folder, or undefined if there was nothing to move into it
  */
 function swapFiles({ dataDir, warn }: RestoreTarget, draft: string, names: readonly string[]): string | undefined {
-  const restoring = planMoves(names, draft, dataDir)
   const today = new Date().toISOString().slice(0, 'YYYY-MM-DD'.length)
   const folder = mkdtempSync(join(dataDir, `replaced-${today}-`))
-  const replacing = planMoves(names, dataDir, folder)
-  for (const link of replacing.map(({ from }) => from).filter((file) => lstatSync(file).isSymbolicLink())) {
+  const moves = planSwap(names, { dataDir, draft, folder })
+  const oldFiles = moves.filter(({ to }) => dirname(to) === folder).map(({ from }) => from)
+  for (const link of oldFiles.filter((file) => lstatSync(file).isSymbolicLink())) {
     warn(`${link} was a symbolic link, and only the link was moved away: the node no longer uses its target`)
   }
 
   try {
     giveToOwnerOf(dataDir, folder)
-    moveAll([...replacing, ...restoring])
+    moveAll(moves)
   } finally {
     // If even undoing the moves has failed, the folder has files that must not be lost.
     if (readdirSync(folder).length === 0) rmdirSync(folder)
   }
-  return replacing.length > 0 ? folder : undefined
+  return oldFiles.length > 0 ? folder : undefined
+}
+
+/**
+ * The key's password leaves first and arrives last. A node doesn't start without it, so after a power failure between the
+ * moves, it can't sign with an empty database or with a mixture of old and restored files.
+ */
+export function planSwap(
+  names: readonly string[],
+  { dataDir, draft, folder }: Readonly<Record<'dataDir' | 'draft' | 'folder', string>>,
+): readonly Move[] {
+  const password = names.filter((name) => name === PASSWORD_NAME)
+  const others = names.filter((name) => name !== PASSWORD_NAME)
+  return [
+    ...planMoves(password, dataDir, folder),
+    ...others.flatMap((name) => planMoves([name], dataDir, folder).concat(planMoves([name], draft, dataDir))),
+    ...planMoves(password, draft, dataDir),
+  ]
 }
 
 function planMoves(names: readonly string[], fromDirectory: string, toDirectory: string): readonly Move[] {

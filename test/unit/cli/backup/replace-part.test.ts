@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { chown, constants, open, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { chown, constants, open, readdir, rename, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, describe, it } from 'node:test'
 import { type SavedNetwork, writeNetwork } from '../../../../src/agreements/members/saved-network.ts'
-import { type Part, PARTS, replacePart } from '../../../../src/cli/backup/replace-part.ts'
+import { type Part, PARTS, planSwap, replacePart } from '../../../../src/cli/backup/replace-part.ts'
 import { moveAll } from '../../../../src/cli/backup/restore-draft.ts'
 import { readVariables } from '../../../../src/cli/runtime.ts'
 import { encryptKeystore } from '../../../../src/core/keys/keystore.ts'
@@ -150,6 +151,17 @@ describe('replacing a part of a node', () => {
     const moves = [move('current', 'old'), move('restored', 'current'), move('missing', 'other')]
     assert.throws(() => moveAll(moves), { code: 'ENOENT' })
     assert.deepEqual(await readFiles(directory), files)
+  })
+
+  it('leaves no usable key between its moves, so that a power failure cannot go unnoticed', async (t) => {
+    const [dataDir, draft] = [await createFiles(t, CURRENT), await createFiles(t, SAVED)]
+    const names = ['node.sqlite', 'postgres', 'signing-key.json', 'signing-key.password', 'signers.txt']
+    const moves = planSwap(names, { dataDir, draft, folder: await createFiles(t, {}) })
+    const countKeyFiles = () => Object.keys(CURRENT_KEY).filter((name) => existsSync(join(dataDir, name))).length
+    for (const move of moves) {
+      await rename(move.from, move.to)
+      assert.equal(countKeyFiles() === 2, move === moves.at(-1), move.from)
+    }
   })
 
   it("warns about each part that it moves away although the backup doesn't have it", async (t) => {
