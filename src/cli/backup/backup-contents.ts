@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { BackupError } from './backup-error.ts'
 
 /** The data directory of the embedded Postgres. */
 export const POSTGRES_DATA = 'postgres/data'
@@ -89,9 +90,29 @@ export function isClusterDirectory(directory: string): boolean {
 }
 
 /** Whether this is the directory of a cluster, or of one of its nodes. */
-export function belongsToCluster(dataDir: string): boolean {
+function belongsToCluster(dataDir: string): boolean {
   const isClusterNode = CLUSTER_NODE_NAME.test(basename(dataDir)) && isClusterDirectory(dirname(dataDir))
   return isClusterNode || isClusterDirectory(dataDir)
+}
+
+/**
+ * @param lastAdvice - ends the error about a directory that has no node's files
+ * @throws {BackupError} unless this is the data directory of one node
+ */
+export function requireNodeDirectory(
+  dataDir: string,
+  lastAdvice = 'For a cluster, see docs/database-backups.md',
+): void {
+  if (belongsToCluster(dataDir)) {
+    const advice = 'see "Back up the database" and "Restore a backup" in docs/database-backups.md'
+    throw new BackupError('cluster', `${dataDir} belongs to a cluster, whose nodes share a database: ${advice}`)
+  }
+  if (findNodeFiles(dataDir).length > 0) return
+  throw new BackupError(
+    'not-a-node',
+    `found none of a node's files in ${dataDir}: specify its data directory with --data-dir, and run this command as ` +
+      `the node's user. ${lastAdvice}`,
+  )
 }
 
 /** Returns a warning for each part of a node that is not in its data directory, and therefore not in its backup. */

@@ -6,11 +6,10 @@ import type { SavedNetwork } from '../../agreements/members/saved-network.ts'
 import { describeFailedCheck } from '../../lib/warning-check.ts'
 import {
   POSTGRES_DATA,
-  belongsToCluster,
   describeMissingKeyFiles,
   describeMissingParts,
-  findNodeFiles,
   hasDatabaseWithoutTables,
+  requireNodeDirectory,
   usesExternalDatabase,
 } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
@@ -62,7 +61,8 @@ export interface Replacement {
  */
 export async function replacePart(target: RestoreTarget, part: Part, tar: AsyncIterable<Buffer>): Promise<Replacement> {
   const { dataDir, warn } = target
-  requireSingleNode(dataDir)
+  // A directory without a node is probably a mistake, such as a misspelled volume.
+  requireNodeDirectory(dataDir, 'If all of its files are lost, leave out --replace')
   using _lock = await lockStoppedNode(dataDir)
 
   using draft = await createDraft(dataDir)
@@ -79,20 +79,6 @@ export async function replacePart(target: RestoreTarget, part: Part, tar: AsyncI
   const folder = swapFiles(target, draft.path, listNames(part, draft.path))
   if (folder !== undefined) for (const warning of describeUnreplacedFiles(dataDir, folder)) warn(warning)
   return { folder, network }
-}
-
-/** A directory without a node is probably a mistake, such as a misspelled volume. */
-function requireSingleNode(dataDir: string): void {
-  if (belongsToCluster(dataDir)) {
-    const advice = 'see "Restore a backup" in docs/database-backups.md'
-    throw new BackupError('cluster', `${dataDir} belongs to a cluster, whose nodes share a database: ${advice}`)
-  }
-  if (findNodeFiles(dataDir).length > 0) return
-  throw new BackupError(
-    'not-a-node',
-    `found none of a node's files in ${dataDir}: specify its data directory with --data-dir, and run this command as ` +
-      "the node's user. If all of its files are lost, leave out --replace",
-  )
 }
 
 function requirePart(part: Part, draft: string): void {
