@@ -2,6 +2,8 @@
 // because zeros at the end of a damaged file look like the end of a tar. Backups of release 1.15.0 have neither entry.
 
 import { type Hash, createHash } from 'node:crypto'
+import { posix } from 'node:path'
+import { getOrInsert } from '../../lib/memoize.ts'
 import { CHECKSUM_DIRECTORY } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import type { TarItem } from './tar-stream.ts'
@@ -10,6 +12,7 @@ const LIST_FILE = `${CHECKSUM_DIRECTORY}sha256sums`
 
 interface Checksum {
   readonly path: string
+  readonly digest: string
   /** The line of the list, including its line break. */
   readonly line: string
 }
@@ -41,43 +44,68 @@ export async function* verifyChecksums(
   const listPieces: Buffer[] = []
   let firstPath: string | undefined
   let currentPath: string | undefined
+  let filesBeforeList: readonly Checksum[] | undefined
   for await (const item of hashFiles(items, checksums)) {
     if (!Buffer.isBuffer(item)) currentPath = item.path
     else if (currentPath === LIST_FILE) listPieces.push(item)
     firstPath ??= currentPath
+    if (currentPath === LIST_FILE) filesBeforeList ??= [...checksums]
     yield item
   }
   if (firstPath !== CHECKSUM_DIRECTORY) return
 
-  if (listPieces.length === 0) {
+  if (filesBeforeList === undefined || listPieces.length === 0) {
     throw new BackupError(
       'cut-off',
       'the backup is cut off or corrupt, because it ends before its checksums: use another copy or an earlier backup',
     )
   }
-  compareChecksums(Buffer.concat(listPieces).toString(), checksums, warn)
-}
-
-/** The order doesn't matter, because tar may have packed the same files again. */
-function compareChecksums(list: string, checksums: readonly Checksum[], warn: (message: string) => void): void {
+  const list = Buffer.concat(listPieces).toString()
   const expectedLines = new Set(list.split(/(?<=\n)/))
-  const actualLines = new Set(checksums.map(({ line }) => line))
-  const unlistedPaths = checksums.filter(({ line }) => !expectedLines.has(line)).map(({ path }) => path)
-
-  if ([...expectedLines].some((line) => !actualLines.has(line))) {
-    const [changedPath] = unlistedPaths
-    const difference = changedPath === undefined ? 'files are missing' : `${changedPath} does not match its checksum`
+  const difference = findDifference(expectedLines, checksums, filesBeforeList)
+  if (difference !== undefined) {
     const advice = 'use another copy or an earlier backup. If you have none, unpack this one with tar'
     throw new BackupError('corrupt', `the backup is corrupt (${difference}): ${advice}`)
   }
-  for (const path of unlistedPaths) warn(`${path} has no checksum, because it was added to the backup later`)
+  for (const warning of describeAddedFiles(expectedLines, checksums)) warn(warning)
+}
+
+/** The order of the listed files doesn't matter, because tar may have packed the same files again. */
+function findDifference(
+  expectedLines: ReadonlySet<string>,
+  checksums: readonly Checksum[],
+  filesBeforeList: readonly Checksum[],
+): string | undefined {
+  const actualLines = new Set(checksums.map(({ line }) => line))
+  const isComplete = [...expectedLines].every((line) => actualLines.has(line))
+  // tar adds files after the list. An unlisted file before it may be left from a backup that was cut off.
+  const suspects = isComplete ? filesBeforeList : checksums
+  const changed = suspects.find(({ line }) => !expectedLines.has(line))
+  if (changed !== undefined) return `${changed.path} does not match its checksum`
+  return isComplete ? undefined : 'files are missing'
+}
+
+/** Of several entries with the same path, the last is restored. */
+function* describeAddedFiles(expectedLines: ReadonlySet<string>, checksums: readonly Checksum[]): Generator<string> {
+  const originalDigests = new Map<string, string>()
+  for (const { path: rawPath, digest, line } of checksums) {
+    const path = posix.normalize(rawPath)
+    const originalDigest = getOrInsert(originalDigests, path, () => digest)
+    if (digest !== originalDigest) {
+      yield `${path} was added to the backup later, and overrides the original file: if that is a mistake, use another backup`
+    } else if (!expectedLines.has(line)) {
+      yield `${path} has no checksum, because it was added to the backup later`
+    }
+  }
 }
 
 /** Passes the items on, and adds the checksum of each file except the list itself to `checksums`. */
 async function* hashFiles(items: AsyncIterable<TarItem>, checksums: Checksum[]): AsyncGenerator<TarItem> {
   let file: { readonly path: string; readonly hash: Hash } | undefined
   function finishFile(): void {
-    if (file !== undefined) checksums.push({ path: file.path, line: formatLine(file.path, file.hash.digest('hex')) })
+    if (file === undefined) return
+    const digest = file.hash.digest('hex')
+    checksums.push({ path: file.path, digest, line: formatLine(file.path, digest) })
   }
 
   for await (const item of items) {

@@ -166,6 +166,31 @@ describe('restoring a backup', () => {
     assert.deepEqual(await readFiles(dataDir), { ...NODE_FILES, ...added })
   })
 
+  it('warns if a file that tar has added overrides a checked file', async (t) => {
+    const directory = await createFiles(t, { 'signing-key.json': 'other' })
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    for (const path of ['signing-key.json', './signing-key.json']) {
+      await writeFile(join(directory, 'node.tar'), tar)
+      execFileSync('tar', ['-rf', 'node.tar', path], { cwd: directory })
+      const warnings = await restore(await temporaryDirectory(t), await readFile(join(directory, 'node.tar')))
+      assert.match(warnings.join(), /signing-key\.json.*overrides/)
+    }
+  })
+
+  it('warns if two backups were joined into one tar, as with tar -A', async (t) => {
+    const { tar: first } = await backUp(await createFiles(t, NODE_FILES))
+    const { tar: second } = await backUp(await createFiles(t, { ...NODE_FILES, 'signing-key.json': 'other' }))
+    const joined = Buffer.concat([first.subarray(0, -END_MARKER_SIZE), second])
+    assert.match((await restore(await temporaryDirectory(t), joined)).join(), /signing-key\.json.*overrides/)
+  })
+
+  it('does not mix the files of a cut-off backup into the backup that follows it', async (t) => {
+    const { tar: first } = await backUp(await createFiles(t, { ...NODE_FILES, 'postgres/data/base/dropped': 'rows' }))
+    const { tar: second } = await backUp(await createFiles(t, NODE_FILES))
+    const cutOff = first.subarray(0, first.indexOf('./postgres/data/global/pg_control'))
+    await assertRefused(t, Buffer.concat([cutOff, second]), 'corrupt')
+  })
+
   it('verifies files with unusual names', async (t) => {
     const names = ['two\nlines', 'back\\slash', 'trailing ', 'é'.repeat(60), `${'d'.repeat(90)}/${'f'.repeat(90)}`]
     const files = { ...NODE_FILES, ...Object.fromEntries(names.map((name) => [name, name])) }
