@@ -42,7 +42,7 @@ function removeEntries(tar: Buffer, text: string): Promise<Buffer> {
   return buffer(writeTar(filterItems()))
 }
 
-async function assertRefused(t: TestContext, tar: Buffer, code: string | RegExp): Promise<void> {
+async function assertRefused(t: TestContext, tar: Buffer, code: string): Promise<void> {
   const dataDir = await temporaryDirectory(t)
   await assert.rejects(restore(dataDir, tar), { code })
   assert.deepEqual(await readdir(dataDir), ['node.lock'])
@@ -212,12 +212,14 @@ describe('restoring a backup', () => {
 
   it('restores nothing if a header is erased, instead of dropping the files after it', async (t) => {
     const { tar } = await backUp(await createFiles(t, NODE_FILES))
-    for (const input of [tar, await removeEntries(tar, '.restoring')]) {
-      for (const file of ['./postgres/data/base/1', './postgres/data/empty', './postgres/data/global/pg_control']) {
-        for (const length of [512, 1_024]) {
-          const header = input.indexOf(file)
-          await assertRefused(t, Buffer.from(input).fill(0, header, header + length), /^(?:cut-off|corrupt)$/)
-        }
+    const unchecked = await removeEntries(tar, '.restoring')
+    const lastFile = './postgres/data/global/pg_control'
+    for (const file of ['./postgres/data/base/1', './postgres/data/empty', lastFile]) {
+      for (const length of [512, 1_024]) {
+        const erase = (input: Buffer) => Buffer.from(input).fill(0, input.indexOf(file), input.indexOf(file) + length)
+        await assertRefused(t, erase(tar), 'cut-off')
+        const leavesOnlyZeros = file === lastFile && length === 1_024
+        await assertRefused(t, erase(unchecked), leavesOnlyZeros ? 'cut-off' : 'corrupt')
       }
     }
   })
