@@ -9,7 +9,7 @@ import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../../src/db/embedded/embedded-postgres.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
-import { defer } from '../defer.ts'
+import { defer, deferLast } from '../defer.ts'
 import { prepareData, query } from './postgres-server.ts'
 import { findProcesses } from '../cli/processes.ts'
 import { RecordingLogger } from '../recorders.ts'
@@ -23,7 +23,7 @@ export const onlyForRoot = isRoot ? false : 'only root can start processes as an
 export async function temporaryDirectory(t: TestContext, mode = 0o755): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'gossip-price-embedded-'))
   await chmod(directory, mode)
-  defer(t, async () => {
+  deferLast(t, async () => {
     await waitForServersToExit(directory)
     await rm(directory, { recursive: true, force: true })
   })

@@ -90,10 +90,11 @@ export interface BootstrapOptions {
 /** Starts nodes on free ports of this machine, and stops them after the test. */
 export class Libp2pNetwork {
   readonly #stops: (() => Promise<unknown>)[] = []
+  readonly #directories: string[] = []
 
   async createDataDir(): Promise<string> {
     const path = await mkdtemp(join(tmpdir(), 'libp2p-network-'))
-    this.#stops.push(() => rm(path, { recursive: true }))
+    this.#directories.push(path)
     return path
   }
 
@@ -191,6 +192,8 @@ export class Libp2pNetwork {
 
   async stop(): Promise<void> {
     await Promise.all(this.#stops.splice(0).map((stop) => stop()))
+    // Nodes write to their directories until they have stopped.
+    await Promise.all(this.#directories.splice(0).map((path) => rm(path, { recursive: true })))
   }
 }
 

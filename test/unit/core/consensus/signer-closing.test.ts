@@ -4,6 +4,7 @@ import { Signer } from '../../../../src/core/consensus/signer.ts'
 import { SigningError, type TypedDataSigner, createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
 import type { PriceStatement } from '../../../../src/protocol/statement.ts'
+import { defer } from '../../../helpers/defer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { INTERVAL_MS, bob, carol, digest, round, statement, testCurve } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -21,7 +22,7 @@ async function start(t: TestContext, { directory = '', isNew = true, key = LOCAL
   directory ||= await temporaryDirectory(t)
   const [clock, logger] = [new ManualClock(), new RecordingLogger()]
   const disk = new NodeDisk({ clock, logger }, { directory })
-  t.after(() => disk.close())
+  defer(t, () => disk.close())
   const signingHistory = disk.openSigningHistory(bob.address, { isNew })
   const signer = new Signer({ clock, logger, signingHistory }, { ...NO_CHANGE_OBJECTION, key, intervalMs: INTERVAL_MS })
 

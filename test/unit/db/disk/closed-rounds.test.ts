@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
+import { defer } from '../../../helpers/defer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, attest, bob, round, statement } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -9,7 +10,7 @@ import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 async function openDisk(t: TestContext) {
   const directory = await temporaryDirectory(t)
   const disk = new NodeDisk({ clock: new ManualClock(), logger: new RecordingLogger() }, { directory })
-  t.after(() => disk.close())
+  defer(t, () => disk.close())
   return disk
 }
 
