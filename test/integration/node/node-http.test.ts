@@ -22,6 +22,8 @@ import { type ObservedNode, NodeNetwork } from '../../helpers/cluster/running-no
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 const ANY_PORT = { GP_HTTPADDR: '127.0.0.1:0' }
+/** Keeps a node away from the public price source if it starts although it shouldn't. */
+const NO_PRICE_SOURCE = { GP_PRICEURL: 'http://127.0.0.1:1' }
 
 interface Shown {
   readonly statements: readonly { readonly id: string; readonly proposer: string; readonly phase: string }[]
@@ -197,7 +199,7 @@ describe('the HTTP address of a node', { timeout: 300_000 }, () => {
     for (const bootstrap of ['true', 'false']) {
       const own = { GP_HTTPADDR: `127.0.0.1:${port}`, GP_DATADIR: dataDir, GP_BOOTSTRAP: bootstrap }
       // Under npm a node watches the npm process, which must not keep a failed start from exiting.
-      const env = { ...own, npm_lifecycle_event: 'start' }
+      const env = { ...own, ...NO_PRICE_SOURCE, npm_lifecycle_event: 'start' }
       const { exitCode, stdout, stderr } = await runProcess(['node'], { directory, env })
       assert.equal(exitCode, 1, stdout)
       assert.match(stderr, new RegExp(`^gossip-price: 127\\.0\\.0\\.1:${port} is in use: .*GP_HTTPADDR`))
@@ -214,7 +216,7 @@ describe('the HTTP address of a node', { timeout: 300_000 }, () => {
     const child = fork(join(ROOT, 'dist/main.js'), ['node'], {
       execArgv: [],
       cwd: directory,
-      env: { PATH: process.env['PATH'], HOME: directory, GP_HTTPADDR: `127.0.0.1:${port}` },
+      env: { PATH: process.env['PATH'], HOME: directory, GP_HTTPADDR: `127.0.0.1:${port}`, ...NO_PRICE_SOURCE },
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     })
     defer(t, () => child.kill('SIGKILL'))
