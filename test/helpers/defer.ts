@@ -2,37 +2,37 @@ import type { TestContext } from 'node:test'
 
 type Release = () => unknown
 
-/** The callbacks of one test. Each list is in the order in which its callbacks run. */
-interface Shutdown {
-  readonly first: Release[]
+/** The callbacks of one test. Each list is in execution order. */
+interface Teardown {
+  readonly regular: Release[]
   readonly last: Release[]
 }
 
-const shutdowns = new WeakMap<TestContext, Shutdown>()
+const teardowns = new WeakMap<TestContext, Teardown>()
 
 /**
  * Runs `release` after the test. Callbacks run in reverse order, so that a resource is released before those that it
  * depends on, whereas `t.after` runs them in order. If one fails, the others still run, and the test fails.
  */
 export function defer(t: TestContext, release: Release): void {
-  getShutdown(t).first.unshift(release)
+  getTeardown(t).regular.unshift(release)
 }
 
 /**
- * Like {@link defer}, but runs `release` after all of its callbacks. Use it for a resource that an older one may come to depend on,
- * such as the directory of a node in a network that was opened earlier.
+ * Like {@link defer}, but runs `release` after all callbacks registered with `defer`. Use it for a resource that must outlive
+ * those created before it, such as a data directory that is passed to an existing network.
  */
 export function deferLast(t: TestContext, release: Release): void {
-  getShutdown(t).last.unshift(release)
+  getTeardown(t).last.unshift(release)
 }
 
-function getShutdown(t: TestContext): Shutdown {
-  const known = shutdowns.get(t)
+function getTeardown(t: TestContext): Teardown {
+  const known = teardowns.get(t)
   if (known !== undefined) return known
-  const shutdown: Shutdown = { first: [], last: [] }
-  shutdowns.set(t, shutdown)
-  t.after(() => releaseAll([...shutdown.first, ...shutdown.last]))
-  return shutdown
+  const teardown: Teardown = { regular: [], last: [] }
+  teardowns.set(t, teardown)
+  t.after(() => releaseAll([...teardown.regular, ...teardown.last]))
+  return teardown
 }
 
 async function releaseAll(releases: readonly Release[]): Promise<void> {

@@ -5,8 +5,8 @@ import type { TestContext } from 'node:test'
 import { deferLast } from './defer.ts'
 
 /**
- * Creates an empty directory. It is removed after the test, once all callbacks of `defer` have run. Stop whatever uses it with `defer`,
- * because a callback of `t.after` may run too late.
+ * Creates an empty directory. It is removed after the test, once all `defer` callbacks have run. Use `defer` to stop anything
+ * that writes to it, because a `t.after` hook may run after the removal.
  */
 export async function temporaryDirectory(t: TestContext): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'gossip-price-'))

@@ -5,12 +5,12 @@ import { defer } from '../../helpers/defer.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 describe('a temporary directory', () => {
-  it('is removed after all other resources, even those that are older', async (t) => {
+  it('is removed after all other resources, even those created before it', async (t) => {
     let directory = ''
     const released: { name: string; hasDirectory: boolean }[] = []
     const release = (name: string) => released.push({ name, hasDirectory: existsSync(directory) })
 
-    await t.test('in a test that passes', async (inner) => {
+    await t.test('a test with three resources', async (inner) => {
       defer(inner, () => release('older'))
       directory = await temporaryDirectory(inner)
       defer(inner, () => release('newer'))
