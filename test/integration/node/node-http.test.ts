@@ -22,7 +22,7 @@ import { type ObservedNode, NodeNetwork } from '../../helpers/cluster/running-no
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 const ANY_PORT = { GP_HTTPADDR: '127.0.0.1:0' }
-/** Keeps a node away from the public price source if it starts although it shouldn't. */
+/** Prevents requests to the public price source if a node starts unexpectedly. */
 const NO_PRICE_SOURCE = { GP_PRICEURL: 'http://127.0.0.1:1' }
 
 interface Shown {
