@@ -7,7 +7,6 @@ import {
   isPriceParseError,
   parseJsonNumberPrice,
   parsePrice,
-  parseTruncatedPrice,
 } from '../../../src/protocol/price.ts'
 import * as fc from '../../helpers/fast-check.ts'
 
@@ -81,16 +80,15 @@ describe('parsing and formatting prices', () => {
   })
 
   it('text from a price source is truncated to 18 decimals, and otherwise parsed like any other', () => {
-    const rest = arbitraryDigits(0, 20)
+    const rest = arbitraryDigits(0, 120)
     fc.assert(
       fc.property(decimal, rest, (parts, beyond) => {
         const fraction = beyond === '' ? parts.fraction : parts.fraction.padEnd(PRICE_DECIMALS, '0')
         const text = formatDecimal({ whole: parts.whole, fraction: fraction + beyond })
-        assert.equal(parseTruncatedPrice(text), parsePrice(formatDecimal(parts)))
+        assert.equal(parseJsonNumberPrice(text), parsePrice(formatDecimal(parts)))
       }),
       { numRuns: 500 },
     )
-    fc.assert(fc.property(fc.string(), (text) => parseTruncatedPrice(text) === parsePrice(text)))
   })
 
   it('text that is not plain decimal is rejected', () => {
@@ -123,6 +121,7 @@ describe('parsing and formatting prices', () => {
 
   it('text of any length is parsed or rejected without an exception', () => {
     assert.equal(parsePrice('9'.repeat(1_000_000)), 'not-decimal')
+    assert.equal(parseJsonNumberPrice(`1.${'9'.repeat(1_000_000)}`), 'not-decimal')
     assert.equal(parsePrice('9'.repeat(40)), 'too-large')
   })
 })

@@ -1,5 +1,5 @@
 import { tryParseJson } from '../../../lib/text.ts'
-import { type Price, isPriceParseError, parseJsonNumberPrice, parseTruncatedPrice } from '../../../protocol/price.ts'
+import { type Price, isPriceParseError, parseJsonNumberPrice } from '../../../protocol/price.ts'
 import {
   type Explanation,
   type PairResult,
@@ -8,12 +8,19 @@ import {
   toSourceResponse,
   getBaseCurrency,
 } from '../../fetch/price-source.ts'
-import { fillPath, fillTemplate, getNumberTextAt, getValueAt, isArrayIndex, locatePath } from './response-paths.ts'
-import { createRateLimitError, explain, findErrorMessage, isHtml, isRateLimitMessage } from './response-quotes.ts'
+import { fillPath, fillTemplate, getNumberTextAt, getValueAt, locatePath } from './response-paths.ts'
+import {
+  createRateLimitError,
+  explain,
+  findErrorMessage,
+  isHtml,
+  reportsRateLimit,
+  selectJsonExcerpt,
+} from './response-quotes.ts'
 import { type TimeContext, extractTime } from './response-time.ts'
 
-const INVALID_PRICE_REASONS: Readonly<Record<Exclude<ReturnType<typeof parseTruncatedPrice>, Price>, string>> = {
-  'not-decimal': 'is not a plain decimal number',
+const INVALID_PRICE_REASONS: Readonly<Record<Exclude<ReturnType<typeof parseJsonNumberPrice>, Price>, string>> = {
+  'not-decimal': 'is not a positive decimal number',
   zero: 'is zero to 18 decimal places',
   'too-large': 'is 10^18 or more',
 }
@@ -38,6 +45,10 @@ export function parseExchangeResponse(body: string, context: ResponseContext): S
   const { pairs, observedAtMs } = context
   const json = tryParseJson(body)
   if (json === undefined) throw createNotJsonError(body, context)
+  // Kraken and many vendors report errors with the status 200.
+  if (!hasAnyPrice(json, context) && reportsRateLimit(json)) {
+    throw createRateLimitError(context, (quote) => quote(selectJsonExcerpt(json)))
+  }
   if (!hasPriceContainer(json, context)) throw createUnexpectedResponseError(json, context)
   checkBaseCurrency(json, context)
 
@@ -62,27 +73,26 @@ function createNotJsonError(body: string, { serverName, exchange }: ResponseCont
   return new SourceError('not-json', explanation)
 }
 
+/** Whether the response has a string or a number at the path of one of the pairs. It may still be an invalid price. */
+function hasAnyPrice(json: unknown, { exchange, pairs }: ResponseContext): boolean {
+  const values = pairs.map((pair) => getValueAt(json, fillPath(exchange.pricePath, pair, exchange)))
+  return values.some((value) => typeof value === 'string' || typeof value === 'number')
+}
+
 /** Whether the response has the array or object that should contain the price. The price itself may still be missing. */
 function hasPriceContainer(json: unknown, { exchange, pairs }: ResponseContext): boolean {
-  const expectsArray = isArrayIndex(exchange.pricePath.split('.').at(-1) ?? '')
-  return pairs.some((pair) => {
-    const location = locatePath(json, fillPath(exchange.pricePath, pair, exchange))
-    return location !== undefined && Array.isArray(location.parent) === expectsArray
-  })
+  return pairs.some((pair) => locatePath(json, fillPath(exchange.pricePath, pair, exchange)) !== undefined)
 }
 
 function createUnexpectedResponseError(json: unknown, context: ResponseContext): SourceError {
   const { exchange, serverName } = context
   const [pair = ''] = context.pairs
 
-  // Kraken and many vendors report errors with the status 200.
-  const errorMessage = findErrorMessage(json)
-  if (isRateLimitMessage(errorMessage ?? '')) return createRateLimitError(context, (quote) => quote(errorMessage))
-
-  const code = errorMessage === undefined ? 'unexpected-shape' : 'error-answer'
+  const hasErrorMessage = findErrorMessage(json) !== undefined
+  const code = hasErrorMessage ? 'error-answer' : 'unexpected-shape'
   if (exchange.isFromFile === true) return new SourceError(code, explainMissingPrice(json, pair, context))
   const explanation = explain(exchange, (quote) => {
-    if (errorMessage !== undefined) return `${serverName} returned the error ${quote(errorMessage)}: ${CHECK_PAIRS}`
+    if (hasErrorMessage) return `${serverName} returned the error ${quote(selectJsonExcerpt(json))}: ${CHECK_PAIRS}`
     if (Array.isArray(json) && json.length === 0)
       return `${serverName} has no recent trades for ${pair}: ${CHECK_PAIRS}`
     return (
@@ -96,7 +106,7 @@ function createUnexpectedResponseError(json: unknown, context: ResponseContext):
 /** For a source in GP_SOURCEFILE, the cause could be the key, the quota, the symbol or the path. Only its response can tell. */
 function explainMissingPrice(json: unknown, pair: string, { exchange, serverName }: ResponseContext): Explanation {
   const path = fillPath(exchange.pricePath, pair, exchange)
-  const excerpt = findErrorMessage(json) ?? json
+  const excerpt = selectJsonExcerpt(json)
   return explain(exchange, (quote) => `${serverName} returned ${quote(excerpt)}, and no price at the path ${path}`)
 }
 
@@ -123,17 +133,14 @@ function extractPrice(
   const invalidPrice = `${serverName} returned an invalid ${currency} price`
   const path = fillPath(exchange.pricePath, pair, exchange)
   const value = getValueAt(json, path)
-  const isNumber = typeof value === 'number'
-  const text = isNumber ? getNumberTextAt(body, path) : value
+  const text = typeof value === 'number' ? getNumberTextAt(body, path) : value
   if (typeof text !== 'string') {
     if (exchange.isFromFile === true) return explainMissingPrice(json, pair, context)
     if (text === undefined) return { reason: `${serverName} returned no ${currency} price: ${CHECK_PAIRS}` }
     return { reason: `${invalidPrice}: expected a string or a number` }
   }
 
-  // Unlike a JSON number, a string must not have an exponent.
-  const isWellFormed = isNumber || parseTruncatedPrice(text) !== 'not-decimal'
-  const price = isWellFormed ? parseJsonNumberPrice(text, exchange) : 'not-decimal'
+  const price = parseJsonNumberPrice(text, exchange)
   if (!isPriceParseError(price)) return price
 
   const isAdjusted = price !== 'not-decimal' && (exchange.exponent !== undefined || exchange.invert === true)

@@ -62,7 +62,7 @@ export function getNumberTextAt(body: string, path: string): string {
   return String(getValueAt(JSON.parse(body, keepNumberText), path))
 }
 
-export function isArrayIndex(segment: string): boolean {
+function isArrayIndex(segment: string): boolean {
   return /^-?\d+$/.test(segment)
 }
 
@@ -77,6 +77,7 @@ function locateSegment(parent: unknown, segment: string): Location | undefined {
     const isFromEnd = segment.startsWith('-')
     return { parent, key: isFromEnd ? String(parent.length + Number(segment)) : segment }
   }
+  // `Object.keys` lists numeric keys first, in ascending order, wherever they were in the response.
   if (segment === '*') return { parent, key: Object.keys(parent)[0] ?? segment }
   return { parent, key: segment }
 }

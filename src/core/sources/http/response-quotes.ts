@@ -73,19 +73,42 @@ function stripMarkup(html: string): string {
 
 /** Returns the error message in a parsed response. Some servers split it into a title and details, which are joined. */
 export function findErrorMessage(json: unknown): string | undefined {
+  const messages = listErrorMessages(json)
+  return messages.length === 0 ? undefined : messages.join(': ')
+}
+
+function listErrorMessages(json: unknown): readonly string[] {
   const values = ERROR_MESSAGE_PATHS.map((path) => getValueAt(json, path))
-  const messages = new Set(values.filter((value) => typeof value === 'string' && value !== ''))
-  return messages.size === 0 ? undefined : [...messages].join(': ')
+  return [...new Set(values.filter((value): value is string => typeof value === 'string' && value !== ''))]
 }
 
-/** Returns what to quote from a response without a price: its error message, or else all of it. */
+/** Whether the message is only a word such as `NOTOK` or `success`. The vendor's reason is then in another field. */
+function hasOnlyStatusWord(json: unknown): json is object {
+  const messages = listErrorMessages(json)
+  return messages.length > 0 && messages.every((message) => !/\s/.test(message.trim()))
+}
+
+/** Returns what to quote from a response without a price: its error message if that explains anything, or else all of it. */
 export function selectExcerpt(body: string): unknown {
-  const json = tryParseJson(body)
-  return findErrorMessage(json) ?? json ?? body.trim()
+  return selectJsonExcerpt(tryParseJson(body)) ?? body.trim()
 }
 
-export function isRateLimitMessage(errorMessage: string): boolean {
-  return RATE_LIMIT_MESSAGE.test(errorMessage)
+/** Like {@link selectExcerpt}, but for a parsed response. */
+export function selectJsonExcerpt(json: unknown): unknown {
+  return hasOnlyStatusWord(json) ? putShortFieldsFirst(json) : (findErrorMessage(json) ?? json)
+}
+
+/** A quote is cut off, so a long field could otherwise push the message and the reason out of it. */
+function putShortFieldsFirst(json: object): object {
+  const fields = Object.entries(json).map((entry) => ({ entry, length: JSON.stringify(entry[1]).length }))
+  return Object.fromEntries(fields.toSorted((a, b) => a.length - b.length).map(({ entry }) => entry))
+}
+
+/** Whether the error message in a parsed response, or the reason beside a status word, is about a rate limit. */
+export function reportsRateLimit(json: unknown): boolean {
+  const otherFields: readonly unknown[] = hasOnlyStatusWord(json) ? Object.values(json) : []
+  const candidates = [...listErrorMessages(json), ...otherFields]
+  return candidates.some((value) => typeof value === 'string' && RATE_LIMIT_MESSAGE.test(value))
 }
 
 /** @param describeResponse - describes how the server reported the limit */
