@@ -125,6 +125,30 @@ describe('a line of .env', () => {
     })
   }
 
+  for (const line of [
+    'GP_DATABASEURL=postgres://${POSTGRES_USER}:secret@db/prices',
+    'GP_DATABASEURL="postgres://ada:${secret:-default}@db/prices"',
+    'GP_DATABASEURL=postgres://$POSTGRES_USER:secret@db/prices',
+    'GP_DATABASEURL=postgres://ada:secret@db-$STAGE/prices\nSTAGE=test',
+    'GP_DATADIR=$HOME/${SECRET}',
+    'PGPASSWORD=$POSTGRES_PASSWORD',
+  ]) {
+    it(`that refers to a variable causes a warning that nodes don't expand it: ${JSON.stringify(line)}`, () => {
+      const [warning = '', ...others] = read(line).warnings
+      assert.match(warning, /^line 1 .* don't expand variables/)
+      assert.doesNotMatch(warning, /single quotes|secret/i)
+      assert.deepEqual(others, [])
+    })
+  }
+
+  for (const value of ['a$b', 'pa$$word', '$ecret', 'x$ABC9', 'a$B_c', '1${', 'a#b # not ${USER}']) {
+    it(`with a literal $ or # causes the advice to use single quotes: ${value}`, () =>
+      assert.match(read(`PGPASSWORD=${value}`).warnings.join(), /single quotes$/))
+  }
+
+  it('is taken literally in single quotes, without a warning', () =>
+    assert.deepEqual(read("PGPASSWORD='a${b}'").warnings, []))
+
   it('causes no warning when it is already set in the environment or belongs to another program', () => {
     assert.deepEqual(read('PGPASSWORD=ab$cd', ['PGPASSWORD']).warnings, [])
     assert.deepEqual(read('PGPASSFILE=$HOME/.pgpass').warnings, [])
