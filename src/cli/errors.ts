@@ -1,4 +1,5 @@
 import { ConfigError, formatProblems } from '../config/problem.ts'
+import { toFullPath } from '../lib/full-path.ts'
 import { redact, redactMessage } from '../lib/secrets/redact-settings.ts'
 import { FATAL_TABLE_ERROR_CODES, TableUnavailableError } from '../core/consensus/price-rows.ts'
 import { KeyError } from '../core/keys/key-error.ts'
@@ -38,11 +39,19 @@ export function formatError(error: unknown, { stack }: { readonly stack: boolean
     return [`gossip-price: the configuration has ${count}`, ...formatProblems(problems)].join('\n  ') + '\n'
   }
 
-  const message = getErrorMessage(error)
+  const message = expandQuotedPath(getErrorMessage(error), error)
   const lines = [`gossip-price: ${redactUrls(message)}`]
   if (/ENOSPC|No space left on device/.test(message)) lines.push(FULL_DISK_HINT)
   if (stack && error instanceof Error && error.stack !== undefined) lines.push(redactUrls(error.stack))
   return `${lines.join('\n')}\n`
+}
+
+/** An error of the file system quotes its path as it was given. If it is behind `message`, this shows where that path leads. */
+function expandQuotedPath(message: string, error: unknown): string {
+  if (!(error instanceof Error)) return message
+  const { path, syscall } = error as NodeJS.ErrnoException
+  if (path === undefined || syscall === undefined) return expandQuotedPath(message, error.cause)
+  return message.replace(`${syscall} '${path}'`, () => `${syscall} '${toFullPath(path)}'`)
 }
 
 /** Removes secrets from an error of the argument parser. An argument that we don't expect could be a bare password. */

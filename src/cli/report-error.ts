@@ -6,6 +6,7 @@ import type { LogFormat } from '../lib/logger.ts'
 import { addPriority, isJournal } from '../node/monitoring/logging/journal.ts'
 import { createLogger } from '../node/monitoring/logging/logger.ts'
 import { formatError } from './errors.ts'
+import { describeDirectoryChangedByNpm } from './options/npm-options.ts'
 import { supportsColor } from './output/terminal.ts'
 
 /** Writes the error that a command has failed with to standard error: a bug as a log record, and anything else as one line. */
@@ -14,7 +15,9 @@ export function reportError(error: unknown, { stack = process.env['GP_LOGLEVEL']
     reportBug('the command failed unexpectedly; please report this', error)
     return
   }
-  const text = formatError(error, { stack })
+  const message = formatError(error, { stack })
+  const note = describeDirectoryChangedByNpm(message, process.env)
+  const text = note === undefined ? message : `${message}${note}\n`
   process.stderr.write(isJournal(process.stderr) ? addPriority(text, 'error') : text)
 }
 

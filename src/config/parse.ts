@@ -3,6 +3,7 @@ import { findClosestName } from '../lib/closest-name.ts'
 import { TextFileError } from '../lib/decode-text.ts'
 import { getErrorCode } from '../lib/errors.ts'
 import { readTextFile } from '../lib/files.ts'
+import { describeBaseDirectory } from '../lib/full-path.ts'
 import { type Err, type Result, isErr } from '../lib/result.ts'
 import { hasSecondVariable } from '../lib/secrets/second-variable.ts'
 import { stripInvisible } from '../lib/text.ts'
@@ -69,6 +70,10 @@ export function describeReadError(error: unknown): string {
   return READ_ERROR_REASONS[code] ?? code
 }
 
+function describeUnreadableFile(path: string, { reason }: UnreadableFile): string {
+  return reason === NO_SUCH_FILE ? reason + describeBaseDirectory(path) : reason
+}
+
 const systemFileReader: FileReader = {
   read(path) {
     try {
@@ -128,7 +133,8 @@ export function allowFromFile<T>(
       const content = cleanFileContent(file.partialText)
       if (!content.includes(REPLACEMENT_CHARACTER)) return parse(content, `@${path}`, file.partialText)
     }
-    return { error: [{ expected: `a readable file after the @ (${file.reason})`, isUnreadableFile: true }] }
+    const expected = `a readable file after the @ (${describeUnreadableFile(path, file)})`
+    return { error: [{ expected, isUnreadableFile: true }] }
   }
 
   return (text, files = systemFileReader) => {
@@ -247,7 +253,7 @@ export const parseDirectoryPath: Parser<string> = (text, files = systemFileReade
 export const parseFilePath: Parser<string> = (text, files = systemFileReader) => {
   const file = files.read(text)
   if ('text' in file || file.partialText !== undefined) return { value: text }
-  return rejectValue(`a readable file (${file.reason})`)
+  return rejectValue(`a readable file (${describeUnreadableFile(text, file)})`)
 }
 
 const parseDays = createIntegerParser({ from: 1, to: MAX_HISTORY_DAYS })

@@ -4,6 +4,7 @@ import { isIPv6 } from 'node:net'
 import * as v from 'valibot'
 import type { ApiJson } from '../../api/schemas/api-schemas.ts'
 import { getErrorCode, getRootCauseMessage } from '../../lib/errors.ts'
+import { toFullPath } from '../../lib/full-path.ts'
 import { isObject } from '../../lib/json.ts'
 import { getStatusAdvice, resolveNodeUrl, sendNodeRequest } from '../../lib/http/node-http.ts'
 import { redactUrls } from '../../lib/secrets/redact-urls.ts'
@@ -134,7 +135,9 @@ export async function findNode(flags: NodeFlags): Promise<NodeApi> {
     if (errorCode === 'EACCES') {
       throw new CommandError(`cannot read ${dataDir} (EACCES): run the command as the node's user, or use --url URL`)
     }
-    throw new CommandError(`no node in ${dataDir} is serving HTTP: start it, or specify a node with --url URL`)
+    throw new CommandError(
+      `no node in ${toFullPath(dataDir)} is serving HTTP: start it, or specify a node with --url URL`,
+    )
   }
 
   const { httpAddress } = readVariables('httpAddress')

@@ -1,7 +1,9 @@
-// Without `--`, npm keeps the options of a script for itself, and passes them on only as `npm_config_*` variables.
+// Explains how npm changes a script's arguments. Without `--`, it keeps the options for itself, and passes them on only as
+// `npm_config_*` variables. It also runs the script in the root of the clone, which changes the meaning of relative paths.
 
 import type { Command, Option } from 'commander'
 import type { Environment } from '../../config/variables.ts'
+import { toFullPath } from '../../lib/full-path.ts'
 import { formatList } from '../../lib/text.ts'
 
 /**
@@ -13,9 +15,8 @@ export function describeOptionsKeptByNpm(
   args: readonly string[],
   env: Environment,
 ): string | undefined {
-  const script = env['npm_lifecycle_event']
-  const isOurScript = env['npm_package_name'] === 'gossip-price' && script !== undefined && script !== 'npx'
-  if (!isOurScript) return undefined
+  const script = getOurScript(env)
+  if (script === undefined) return undefined
 
   const commands = findSelectedCommands(program, args)
   const passedFlags = new Set(args.map((arg) => arg.split('=')[0]))
@@ -33,6 +34,21 @@ export function describeOptionsKeptByNpm(
   const usages = new Set(kept.map((option) => `--${option.name()}${option.required ? ' VALUE' : ''}`))
   const example = [script === 'start' ? 'npm start' : `npm run ${script}`, '--', ...names, ...usages].join(' ')
   return `ignoring ${formatList([...flags], Infinity)}, which npm kept for itself. Put -- before the options: ${example}`
+}
+
+/** Returns a note for an error message that shows the clone's root, if the user has typed the command somewhere else. */
+export function describeDirectoryChangedByNpm(message: string, env: Environment): string | undefined {
+  const typedIn = env['INIT_CWD']
+  if (getOurScript(env) === undefined || typedIn === undefined) return undefined
+  const root = toFullPath('.')
+  if (typedIn === root || !message.includes(root)) return undefined
+  return `npm runs every command in ${root}, so relative paths start there. For a file in ${typedIn}, use its full path.`
+}
+
+/** Returns the name of the npm script that has started this process, if it is one of ours. */
+function getOurScript(env: Environment): string | undefined {
+  const script = env['npm_lifecycle_event']
+  return env['npm_package_name'] === 'gossip-price' && script !== 'npx' ? script : undefined
 }
 
 /** Returns the command, followed by its subcommand if there is one. */

@@ -9,6 +9,7 @@ import { type Parser, parsePercent, rejectValue } from '../../../config/parse.ts
 import { describeMissingKeystore, readKeyFiles } from '../../../core/keys/key-files.ts'
 import { RpcUrlFromFile } from '../../../core/sources/chain/rpc-url-file.ts'
 import { readTextFile } from '../../../lib/files.ts'
+import { describeBaseDirectory } from '../../../lib/full-path.ts'
 import type { Logger } from '../../../lib/logger.ts'
 import { isErr } from '../../../lib/result.ts'
 import { isLikelyPath } from '../../../lib/secrets/secret-files.ts'
@@ -243,8 +244,10 @@ function readRpcUrlFile(path: string): readonly SecretValue<string>[] {
 
 /** Returns the URLs in a file as plain strings. The file may itself contain `@FILE` entries, which are expanded too. */
 function readPlainUrls(path: string): readonly string[] {
-  if (!isLikelyPath(path))
-    throw new CommandError('the file named by --rpc does not exist: write either @FILE, or a URL without @')
+  if (!isLikelyPath(path)) {
+    const problem = `the file named by --rpc does not exist${describeBaseDirectory(path)}`
+    throw new CommandError(`${problem}: write either @FILE, or a URL without @`)
+  }
   const urls = expandRpcValues(readTextFile(path).trim())
   return urls.map((url) => url.reveal())
 }

@@ -8,6 +8,7 @@ import type { Environment } from '../../../config/variables.ts'
 import { getKeyFiles } from '../../../core/keys/key-files.ts'
 import { getErrorCode, getErrorMessage } from '../../../lib/errors.ts'
 import { ignoreMissingFile, isInsideDirectory, syncToDisk } from '../../../lib/files.ts'
+import { toFullPath } from '../../../lib/full-path.ts'
 import { warnIfPermissionsIgnored } from '../../../lib/secrets/permissions.ts'
 import { describeMissingParts, requireNodeDirectory } from '../../backup/backup-contents.ts'
 import { BackupError } from '../../backup/backup-error.ts'
@@ -128,7 +129,8 @@ async function openFile(name: string, warn: (message: string) => void): Promise<
   }
   const directory = await realpath(dirname(name)).catch(ignoreMissingFile)
   if (directory === undefined) {
-    throw new BackupError('bad-destination', `the directory ${dirname(name)} does not exist: create it first`)
+    const message = `the directory ${toFullPath(dirname(name))} does not exist: create it first`
+    throw new BackupError('bad-destination', message)
   }
   const file = stats === undefined ? join(directory, basename(name)) : await realpath(name)
   if (/\.t?gz$/i.test(name)) warn(`${name} is not compressed, despite its name: to compress a backup, run gzip on it`)

@@ -11,6 +11,7 @@ import {
 import { getEvidenceDirectory, listEvidenceFiles, parseEvidence, readEvidenceFile } from '../../../db/disk/evidence.ts'
 import { TextFileError } from '../../../lib/decode-text.ts'
 import { InvalidDataError } from '../../../lib/errors.ts'
+import { toFullPath } from '../../../lib/full-path.ts'
 import { type Result, isErr } from '../../../lib/result.ts'
 import { EXIT_CODES } from '../../../node/runtime/stop-signals.ts'
 import { toChecksumAddress } from '../../../protocol/address.ts'
@@ -93,14 +94,14 @@ async function listEvidence(flags: EvidenceFlags): Promise<void> {
   const dataDir = dirname(directory)
   if (statSync(dataDir, { throwIfNoEntry: false }) === undefined) {
     throw new CommandError(
-      `no node has run in ${dataDir}: specify the evidence directory with --dir, or set GP_DATADIR`,
+      `no node has run in ${toFullPath(dataDir)}: specify the evidence directory with --dir, or set GP_DATADIR`,
     )
   }
 
   const names = await listEvidenceFiles(directory)
   if (names.length === 0) {
     process.stderr.write(
-      `no evidence in ${directory}: this node has noticed no equivocation. To check the database, run gossip-price verify\n`,
+      `no evidence in ${toFullPath(directory)}: this node has noticed no equivocation. To check the database, run gossip-price verify\n`,
     )
   }
   for (const name of names) {
@@ -151,7 +152,9 @@ async function readByPathOrName(file: string, flags: EvidenceFlags): Promise<str
   const fileName = file.endsWith('.json') ? file : `${file}.json`
   const text = readEvidenceFile(file) ?? readEvidenceFile(join(directory, fileName))
   if (text !== undefined) return text
-  throw new CommandError(`${file} was not found here or in ${directory}: see gossip-price evidence list`)
+  throw new CommandError(
+    `${toFullPath(file)} does not exist, and ${toFullPath(directory)} has no file with that name: see gossip-price evidence list`,
+  )
 }
 
 /**

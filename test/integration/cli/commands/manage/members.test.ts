@@ -121,7 +121,7 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
     const directory = await temporaryDirectory(t)
     const { exitCode, stderr } = await runCli(['members'], { directory })
     assert.equal(exitCode, 1)
-    assert.match(stderr, /^gossip-price: .* \.gossip-price\/node \(ENOENT\): start it/)
+    assert.match(stderr, /^gossip-price: .*\/\.gossip-price\/node \(ENOENT\): start it/)
   })
 })
 
