@@ -128,6 +128,7 @@ export function logFirstStart(
   // An open network is the default, so it suggests that the node's settings are missing. Any other was chosen deliberately.
   const level = signers.open ? 'warn' : 'info'
   logger[level](
-    `first start in the network ${network}, with the directory ${resolve(directory)}${newKeyNote}. That is expected after a restore. Otherwise, if this node has run before, check the working directory, GP_DATADIR and GP_NETWORK`,
+    `first start in the network ${network}, with the directory ${resolve(directory)}${newKeyNote}. That is normal for a new node. ` +
+      'If you meant to use the files or the network of an earlier run, check the working directory, GP_DATADIR and GP_NETWORK',
   )
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { requireConfig } from '../../../../../src/config/config.ts'
 import type { Signer } from '../../../../../src/core/consensus/signer.ts'
-import { logStart, logTimestampAdvice } from '../../../../../src/node/monitoring/logging/start-log.ts'
+import { logFirstStart, logStart, logTimestampAdvice } from '../../../../../src/node/monitoring/logging/start-log.ts'
 import { createFixedSettings } from '../../../../../src/protocol/network.ts'
 import { ManualClock } from '../../../../helpers/manual-clock.ts'
 import { alice, bob } from '../../../../helpers/protocol/statements.ts'
@@ -31,4 +31,13 @@ function countWarningsWithQuorumOfOne(signers: readonly string[]): number {
 it('a quorum of one causes a warning only if there are several signers', () => {
   assert.equal(countWarningsWithQuorumOfOne([alice.address]), 0)
   assert.equal(countWarningsWithQuorumOfOne([alice.address, bob.address]), 1)
+})
+
+it('a first start shows the directory and the settings to check, and assumes no restore', () => {
+  const logger = new RecordingLogger()
+  const settings = createFixedSettings(requireConfig({ GP_SIGNERS: alice.address }).settings)
+  logFirstStart({ logger, settings }, { directory: '/data/node1', isNewKey: true })
+  const message = logger.at('info').join()
+  assert.match(message, /\/data\/node1 .*working directory.*GP_DATADIR.*GP_NETWORK/)
+  assert.doesNotMatch(message, /restore/)
 })
