@@ -35,7 +35,9 @@ it('a quorum of one causes a warning only if there are several signers', () => {
 
 it('a first start shows the directory and the settings to check, and assumes no restore', () => {
   const logger = new RecordingLogger()
-  const settings = createFixedSettings(requireConfig({ GP_SIGNERS: alice.address }).settings)
+  const settings = createFixedSettings(
+    requireConfig({ GP_SIGNERS: alice.address, GP_MINIMUMSIGNERCOUNT: '1' }).settings,
+  )
   logFirstStart({ logger, settings }, { directory: '/data/node1', isNewKey: true })
   const message = logger.at('info').join()
   assert.match(message, /\/data\/node1 .*working directory.*GP_DATADIR.*GP_NETWORK/)
