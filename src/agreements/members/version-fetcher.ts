@@ -19,7 +19,8 @@ const UNREADABLE_VERSIONS_MESSAGE =
 interface VersionFetcherComponents extends Pick<Components, 'clock' | 'logger'> {
   readonly agreement: NetworkAgreement
   readonly exchange: PeerExchange<MembersMessage>
-  readonly createRequest: () => MembersMessage
+  /** Returns the message with which this node starts a full exchange. */
+  readonly createMessage: () => MembersMessage
   readonly decodeResponse: (bytes: Uint8Array) => Promise<MembersMessage>
 }
 
@@ -28,7 +29,7 @@ interface VersionFetcherComponents extends Pick<Components, 'clock' | 'logger'> 
  * could use them to make an exchange between two honest nodes fail.
  */
 export function createVersionFetcher(components: VersionFetcherComponents): VersionFetcher {
-  const { agreement, exchange, createRequest, decodeResponse, logger } = components
+  const { agreement, exchange, createMessage, decodeResponse, logger } = components
   const throttledLogger = throttleWarnings(components)
 
   async function decodeOrWarn(bytes: Uint8Array, peerId: string): Promise<MembersMessage> {
@@ -40,12 +41,20 @@ export function createVersionFetcher(components: VersionFetcherComponents): Vers
     }
   }
 
+  /**
+   * Other messages report an older version to request missing signatures. Some signatures never come, so that would download the
+   * same versions before every sync. So would reporting only what is saved, while the disk is full.
+   */
+  function createRequest(): MembersMessage {
+    return { ...createMessage(), ...NOTHING_PENDING, newest: agreement.chain.at(-1)?.id ?? null }
+  }
+
   /** A response has only a limited number of versions. */
   async function fetchAll(peerId: string): Promise<void> {
     let knownCount: number
     do {
       knownCount = agreement.chain.length
-      await exchange.query(peerId, { ...createRequest(), ...NOTHING_PENDING }, (bytes) => decodeOrWarn(bytes, peerId))
+      await exchange.query(peerId, createRequest(), (bytes) => decodeOrWarn(bytes, peerId))
     } while (agreement.chain.length > knownCount)
   }
 

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { MEMBERS_PROTOCOL } from '../../../../src/agreements/members/members-message.ts'
+import { MEMBERS_PROTOCOL, decodeUnverifiedVersions } from '../../../../src/agreements/members/members-message.ts'
 import { NetworkAgreementDriver } from '../../../../src/agreements/members/network-agreement-driver.ts'
 import { type TypedDataSigner, createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import type { RequestHandler } from '../../../../src/p2p/sync/request-streams.ts'
 import { getVersionChange } from '../../../../src/protocol/members/network-version.ts'
+import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import { createSavedNetwork } from '../../../helpers/agreements/members/half-signed.ts'
 import { IDLE_CONNECTION } from '../../../helpers/agreements/members/idle-connection.ts'
-import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { firstVersion, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { alice, bob, carol, testCurve } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
@@ -15,13 +16,18 @@ import { RecordingLogger } from '../../../helpers/recorders.ts'
 const MEMBERS = [alice, bob, carol]
 const FIRST = firstVersion(MEMBERS.map((member) => [member, '']))
 const SECOND = nextVersion(FIRST, { deviation: 1, firstRound: 200 }, MEMBERS)
+const THIRD = nextVersion(SECOND, { deviation: 2, firstRound: 300 }, MEMBERS)
+/** A majority is enough for the first version of a statically configured network. */
+const FIRST_WITHOUT_CAROL = signVersion(FIRST.version, [alice, bob])
+/** The longest time between two of a node's periodic exchanges. */
+const MAX_EXCHANGE_GAP_MS = 450_000
 
 /** Creates nodes whose connections are older than the test, so that no exchange happens by itself. */
 function createNetwork(t: TestContext) {
   const clock = new ManualClock()
   const logger = new RecordingLogger()
   const handlers = new Map<string, RequestHandler>()
-  const state = { requestCount: 0, isFailing: false, responseFields: {} }
+  const state = { requestCount: 0, downloadedVersions: 0, isFailing: false, responseFields: {} }
 
   function start(
     name: string,
@@ -42,6 +48,7 @@ function createNetwork(t: TestContext) {
         state.requestCount += 1
         if (state.isFailing) throw new Error('the stream was reset')
         const response = (await handlers.get(peerId)?.(request, name)) ?? assert.fail()
+        state.downloadedVersions += decodeUnverifiedVersions(response, FIRST.version.network).length
         return Buffer.from(JSON.stringify({ ...JSON.parse(Buffer.from(response).toString()), ...state.responseFields }))
       },
     }
@@ -68,6 +75,58 @@ describe("fetching a peer's network versions", () => {
       assert.equal(other.chain.at(-1)?.id, SECOND.id)
     })
   }
+
+  it('downloads nothing from a peer with the same newest version, although a signature is missing', async (t) => {
+    const { state, start } = createNetwork(t)
+    const chain = [FIRST_WITHOUT_CAROL, SECOND]
+    start('peer', { chain })
+    assert.equal(await start('node', { chain }).fetchVersions('peer'), true)
+    assert.deepEqual([state.requestCount, state.downloadedVersions], [1, 0])
+  })
+
+  for (const isDiskFull of [false, true]) {
+    it(`downloads a missed version once, and no earlier one${isDiskFull ? ', although the disk is full' : ''}`, async (t) => {
+      const { state, start } = createNetwork(t)
+      start('peer', { chain: [FIRST_WITHOUT_CAROL, SECOND, THIRD] })
+      const node = start('node', { chain: [FIRST_WITHOUT_CAROL, SECOND], isDiskFull })
+      assert.equal(await node.fetchVersions('peer'), true)
+      assert.deepEqual([node.chain.at(-1)?.id, state.downloadedVersions], [THIRD.id, 1])
+    })
+  }
+
+  it('gets a repeat of the newest version, although a signature is missing', async (t) => {
+    const { start } = createNetwork(t)
+    const repeat = nextVersion(FIRST, { deviation: 1, firstRound: 200, number: 3 }, MEMBERS)
+    start('peer', { chain: [FIRST_WITHOUT_CAROL, repeat] })
+    const node = start('node', { chain: [FIRST_WITHOUT_CAROL, SECOND] })
+    assert.deepEqual([await node.fetchVersions('peer'), node.chain.at(-1)?.id], [true, repeat.id])
+  })
+
+  it('leaves a missing signature to the periodic exchange, however often the node syncs', async (t) => {
+    const { clock, start } = createNetwork(t)
+    const node = start('node', { chain: [FIRST_WITHOUT_CAROL, SECOND] })
+    start('peer', { chain: [FIRST, SECOND] })
+    const syncIntervalMs = 20_000
+    for (let elapsedMs = 0; elapsedMs <= MAX_EXCHANGE_GAP_MS; elapsedMs += syncIntervalMs) {
+      assert.equal(await node.fetchVersions('peer'), true)
+      await clock.advance(syncIntervalMs)
+    }
+    assert.equal(node.chain[0]?.signatures.size, MEMBERS.length)
+  })
+
+  it('adopts no version with too few signatures, and loses no signature to a dishonest peer', async (t) => {
+    const { clock, state, start } = createNetwork(t)
+    start('peer')
+    const node = start('node', { chain: [FIRST_WITHOUT_CAROL, SECOND] })
+    const stripped = [FIRST, SECOND, THIRD].map(({ version }) => signVersion(version, [alice]))
+    for (const versions of [stripped, stripped.slice(-1)]) {
+      state.responseFields = { versions: versions.map(toSignedVersionJson) }
+      clock.jumpWall(60_000)
+      await node.fetchVersions('peer')
+      assert.deepEqual(node.chain, [FIRST_WITHOUT_CAROL, SECOND])
+    }
+    assert.equal(state.requestCount, 2)
+  })
 
   it('relies on a recent exchange, but not on one from before the machine was suspended', async (t) => {
     const { clock, state, start } = createNetwork(t)
