@@ -1,7 +1,6 @@
 import type { EngineEffect, EngineEvent } from '../../src/core/consensus/engine.ts'
 import type { PriceRow } from '../../src/core/consensus/price-rows.ts'
 import type { Instant } from '../../src/lib/clock.ts'
-import { type NetworkSettings, describeSettingDifferences, toStatusSettings } from '../../src/protocol/network.ts'
 import type { StatementId } from '../../src/protocol/statement.ts'
 import { checkNoLostRows } from '../checks/final-checks.ts'
 import { InvariantChecker, formatRow } from '../checks/invariant-checker.ts'
@@ -10,10 +9,13 @@ import type { SimulatedDatabase } from '../database/database.ts'
 import type { Cluster } from '../fault-plan.ts'
 import type { NodeProcess } from '../machine/node-process.ts'
 import type { World } from '../world.ts'
+import type { LearningDelays } from './learning-delays.ts'
 
 interface StoredRow {
   readonly row: PriceRow
   readonly writerIndex: number
+  /** Whether its writer may be excused if the row turns out to be invalid. */
+  readonly isBlameless: boolean
 }
 
 /**
@@ -21,22 +23,23 @@ interface StoredRow {
  * change, so rows are judged at the end of the run, by the version that has won.
  *
  * It excuses one kind of invalid row: a node has collected the row, waited for its quiet period and sent it to the database, all before
- * it got the change. Another node that is still missing the change may copy that row.
+ * it got the change. The row must be valid under that node's settings, and faults must have kept the change from the node. Another
+ * node may copy that row on the same conditions.
  */
 export class ChangeChecker extends InvariantChecker {
-  readonly #world: World
+  readonly #learningDelays: LearningDelays
   readonly #lateRows: LateRowCheck
   readonly #databases: SimulatedDatabase[] = []
   /** In the order in which the databases have stored them. */
   readonly #storedRows: StoredRow[] = []
   /** The rows that any node has saved to its disk. Copies of one row can differ in their signatures. */
   readonly #savedRows: PriceRow[] = []
-  /** The settings that the writer had for a row's round when it sent the row. */
-  readonly #settingsAtWrite = new WeakMap<PriceRow, NetworkSettings>()
+  /** The rows that were valid for their writer when it last sent them, at a time when it can't be expected to know better. */
+  readonly #blamelessRows = new WeakSet<PriceRow>()
 
-  constructor(world: World) {
+  constructor(world: World, learningDelays: LearningDelays) {
     super(world)
-    this.#world = world
+    this.#learningDelays = learningDelays
     this.#lateRows = new LateRowCheck(world.settings, () => this.#databases)
   }
 
@@ -56,7 +59,11 @@ export class ChangeChecker extends InvariantChecker {
 
   override onWrite(process: NodeProcess, rows: readonly PriceRow[]): void {
     super.onWrite(process, rows)
-    for (const row of rows) this.#settingsAtWrite.set(row, process.settings.at(row.attestation.statement.round))
+    const isOverdue = this.#learningDelays.isOverdue(process)
+    for (const row of rows) {
+      if (!isOverdue && this.validateRow(row, process.settings) === undefined) this.#blamelessRows.add(row)
+      else this.#blamelessRows.delete(row)
+    }
   }
 
   onWarning({ machine }: NodeProcess, message: string): void {
@@ -79,8 +86,8 @@ export class ChangeChecker extends InvariantChecker {
    */
   checkRows(cluster: Cluster): number {
     const excusedIds = new Set<StatementId>()
-    for (const { row, writerIndex } of this.#storedRows) {
-      if (this.#isExcused(row, cluster)) excusedIds.add(row.attestation.id)
+    for (const { row, writerIndex, isBlameless } of this.#storedRows) {
+      if (isBlameless && this.#isExcused(row, cluster)) excusedIds.add(row.attestation.id)
       else super.checkRow(row, writerIndex)
     }
 
@@ -98,7 +105,7 @@ export class ChangeChecker extends InvariantChecker {
   }
 
   protected override checkRow(row: PriceRow, writerIndex: number): void {
-    this.#storedRows.push({ row, writerIndex })
+    this.#storedRows.push({ row, writerIndex, isBlameless: this.#blamelessRows.has(row) })
     const database = this.#databases[writerIndex % this.#databases.length] as SimulatedDatabase
     this.#lateRows.recordRow(row.attestation, database)
   }
@@ -114,18 +121,12 @@ export class ChangeChecker extends InvariantChecker {
 
   /** The invariant `not-before-quiet` shows that a row which the node has collected has had its quiet period. */
   #isExcused(row: PriceRow, { machines }: Cluster): boolean {
-    if (this.validateRow(row) === undefined || !this.#wasWriterOutdated(row)) return false
+    if (this.validateRow(row) === undefined) return false
     if (row.suppliedBy === undefined) return true
 
     // Two nodes that have both missed the change can copy such a row from each other.
     const supplier = machines.find(({ peerId }) => peerId === row.suppliedBy)
     const original = supplier?.database.rows.get(row.attestation.id)
     return original !== undefined && this.validateRow(original) !== undefined
-  }
-
-  #wasWriterOutdated(row: PriceRow): boolean {
-    const trueSettings = this.#world.settings.at(row.attestation.statement.round)
-    const writerSettings = this.#settingsAtWrite.get(row) ?? trueSettings
-    return describeSettingDifferences(toStatusSettings(trueSettings), toStatusSettings(writerSettings)).length > 0
   }
 }

@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict'
 import process from 'node:process'
 import { describe, it } from 'node:test'
+import { ChangeChecker } from '../../simulation/changes/change-checker.ts'
 import { BEFORE_APPROVAL, CHANGES, type ChangePlan, drawChangePlan } from '../../simulation/changes/change-plan.ts'
 import { simulateMissedChange } from '../../simulation/changes/change-run.ts'
+import { getSimulatedKey } from '../../simulation/scenario.ts'
+import { NetworkAgreement } from '../../src/agreements/members/network-agreement.ts'
 
 /** By default, each kind of change occurs twice. */
 const SEEDS = Number(process.env['CHANGE_SEEDS'] ?? 2 * Object.keys(CHANGES).length)
+const PLAN = { seed: 1, isStatic: false, intervalMs: 60_000, tables: 'own', slowKeys: [], faults: [] } as const
 
 describe('a node that misses a change of the network makes no wrong price final', () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
@@ -17,8 +21,6 @@ describe('a node that misses a change of the network makes no wrong price final'
     })
   }
 
-  const PLAN = { seed: 1, isStatic: false, intervalMs: 60_000, tables: 'own', slowKeys: [], faults: [] } as const
-
   it('if the others repeat the change that it has completed', async () => {
     const absences: ChangePlan['absences'] = [
       { machine: 3, way: 'cut off', from: 'signing', until: 3, lagMs: 10_000 },
@@ -29,11 +31,51 @@ describe('a node that misses a change of the network makes no wrong price final'
   })
 
   it('unless new prices reach it a quiet period before the change', async () => {
-    const absences: ChangePlan['absences'] = [
-      { machine: 3, way: 'suspended', from: BEFORE_APPROVAL, until: 0.5, lagMs: 120_000 },
-      { machine: 2, way: 'restarted', from: -1, until: 4, lagMs: 0 },
-    ]
-    const { violation, excusedRows } = await simulateMissedChange({ ...PLAN, change: 'higher quorum', absences })
+    const { violation, excusedRows } = await simulateMissedChange(planHigherQuorum({ lagMs: 120_000 }))
     assert.deepEqual([violation, excusedRows > 0], [undefined, true])
   })
 })
+
+describe('the simulation of missed changes excuses no invalid row', () => {
+  it('of a node that is slow to adopt a change although nothing keeps it from the change', async (t) => {
+    const plan = planHigherQuorum({ lagMs: 0 })
+    assert.equal((await simulateMissedChange(plan)).violation, undefined)
+
+    // eslint-disable-next-line typescript/unbound-method -- it is called with its `this`
+    const { adoptChain } = NetworkAgreement.prototype
+    let firstOfferedAtMs: number | undefined
+    const adoptLate: typeof adoptChain = function (this: NetworkAgreement, chain, nowMs, approvals) {
+      if (this.localSigner === getSimulatedKey(3).address && chain !== this.chain) {
+        firstOfferedAtMs ??= nowMs
+        if (nowMs < firstOfferedAtMs + 120_000) return
+      }
+      adoptChain.call(this, chain, nowMs, approvals)
+    }
+    t.mock.method(NetworkAgreement.prototype, 'adoptChain', adoptLate)
+    assert.equal((await simulateMissedChange(plan)).violation?.code, 'valid-row')
+  })
+
+  it("that breaks its writer's own settings too", async (t) => {
+    // Only the checker sees these settings, as if the node had ignored them.
+    // eslint-disable-next-line typescript/unbound-method -- it is called with its `this`
+    const { onWrite } = ChangeChecker.prototype
+    const writeWithOtherPair: typeof onWrite = function (this: ChangeChecker, writer, rows) {
+      const { settings } = writer
+      writer.settings = { ...settings, at: (round) => ({ ...settings.at(round), pairs: ['BTC-USD'] }) }
+      onWrite.call(this, writer, rows)
+      writer.settings = settings
+    }
+    t.mock.method(ChangeChecker.prototype, 'onWrite', writeWithOtherPair)
+    const { violation } = await simulateMissedChange(planHigherQuorum({ lagMs: 120_000 }))
+    assert.equal(violation?.code, 'valid-row')
+  })
+})
+
+/** Machine 3 misses the change, and returns while machine 2 is away. Until it gets the change, three signatures are a quorum for it. */
+function planHigherQuorum({ lagMs }: { readonly lagMs: number }): ChangePlan {
+  const absences: ChangePlan['absences'] = [
+    { machine: 3, way: 'suspended', from: BEFORE_APPROVAL, until: 0.5, lagMs },
+    { machine: 2, way: 'restarted', from: -1, until: 4, lagMs: 0 },
+  ]
+  return { ...PLAN, change: 'higher quorum', absences }
+}
