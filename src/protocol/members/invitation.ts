@@ -62,11 +62,21 @@ export function formatInvitation({ network, pin, addresses, networkKey }: Invita
 
   const shortAddresses = [...new Set(addresses.map(shortenAddress))].slice(0, MAX_ADDRESSES)
   for (const address of shortAddresses) {
-    const { bytes } = multiaddr(address)
+    const bytes = encodeAddress(address)
+    if (bytes === undefined) continue
     const fits = bytes.length <= MAX_ADDRESS_BYTES && payload.length + 1 + bytes.length <= MAX_PAYLOAD_BYTES
     if (fits) payload.push(bytes.length, ...bytes)
   }
   return bech32m.encode(BECH32_PREFIX, bech32m.toWords(Uint8Array.from(payload)), MAX_LENGTH)
+}
+
+/** Returns undefined for a malformed address. An invitation can contain one that is readable, but can't be encoded again. */
+function encodeAddress(address: string): Uint8Array | undefined {
+  try {
+    return multiaddr(address).bytes
+  } catch {
+    return undefined
+  }
 }
 
 /** Removes the peer id from the end of an address. The id is only needed to dial an address that goes through a relay. */

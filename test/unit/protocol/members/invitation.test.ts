@@ -41,6 +41,11 @@ describe('an invitation', () => {
     })
   })
 
+  it('leaves out an address with a malformed relay, which a node can have from its own invitation', () => {
+    const addresses = ['/ip4/192.0.2.1/tcp/8000/p2p/LUv/p2p-circuit', ...invitation.addresses]
+    assert.equal(formatInvitation({ ...invitation, addresses }), text)
+  })
+
   it('is parsed despite the changes that pasting introduces', () => {
     const half = text.length / 2
     const broken = `${text.slice(0, half)}\r\n  > ${text.slice(half)}`
