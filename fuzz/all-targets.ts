@@ -1,7 +1,10 @@
 import { addresses } from './targets/addresses.ts'
 import { config } from './targets/config.ts'
+import { daysMessage } from './targets/days-message.ts'
 import { exchangeResponse } from './targets/exchange-response.ts'
+import { invitation } from './targets/invitation.ts'
 import { keystore } from './targets/keystore.ts'
+import { membersMessage } from './targets/members-message.ts'
 import { noticeValidators } from './targets/notice-validators.ts'
 import { priceMessage } from './targets/price-message.ts'
 import { priceText } from './targets/price-text.ts'
@@ -23,6 +26,9 @@ export const TARGETS: readonly Target[] = [
   noticeValidators,
   syncRequest,
   syncResponse,
+  membersMessage,
+  daysMessage,
+  invitation,
   signature,
   priceText,
   exchangeResponse,

@@ -6,8 +6,8 @@ import { TARGETS } from './all-targets.ts'
 
 const HELP = `Usage: npm run fuzz -- [options]
 
-Feeds mutated valid inputs and random bytes to every decoder. Exits with status 1 as soon as an input makes a decoder throw,
-violate a rule or take longer than 5 seconds.
+Feeds mutated valid inputs and random bytes to the decoders below. Exits with status 1 as soon as an input makes a decoder
+throw, violate a rule or take longer than 5 seconds.
 
 Options:
   --target NAME   fuzz only this target
