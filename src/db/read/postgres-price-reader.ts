@@ -67,12 +67,19 @@ interface RoundsAtTimeRecord {
   readonly rounds: readonly string[]
 }
 
+interface PriceReaderOptions {
+  readonly url: string
+  readonly network: string
+  /** For a node, which serves requests while it is still migrating the database. */
+  readonly hasMigrated?: () => boolean
+}
+
 /** Creates a reader with its own connection pool. The role in `url` only needs read access. */
 export function createPostgresPriceReader(
   components: PoolComponents,
-  { url, network }: { readonly url: string; readonly network: string },
+  { url, network, hasMigrated }: PriceReaderOptions,
 ): PostgresPriceReader {
-  const pool = new ConnectionPool(components, { url, ...POOL_OPTIONS })
+  const pool = new ConnectionPool(components, { url, hasMigrated, ...POOL_OPTIONS })
   return new PostgresPriceReader({ logger: components.logger, pool, network, canReadAllTables: true })
 }
 

@@ -29,6 +29,8 @@ export interface OverduePricesOptions {
   readonly prices: Pick<PriceReader, 'getLatestRounds'>
   /** True while the writer reports an outage. The table is not queried then. */
   readonly isTableDown: () => boolean
+  /** False until the writer has migrated and reached the database. */
+  readonly hasReachedDatabase: () => boolean
 }
 
 export interface RefreshOptions {
@@ -76,7 +78,7 @@ export class OverduePrices {
     return this.#overdue
   }
 
-  /** Why the last query failed. It is not set during an outage that the writer reports. */
+  /** Why the last query failed. It is not set during the node's startup, or an outage that the writer reports. */
   get readError(): string | undefined {
     return this.#readError
   }
@@ -117,7 +119,9 @@ export class OverduePrices {
   }
 
   async #readTable(): Promise<void> {
-    const { clock, prices, isTableDown } = this.#options
+    const { clock, prices, isTableDown, hasReachedDatabase } = this.#options
+    // An error is kept until the next query, so one from before the migration would be reported after it.
+    const isStarting = !hasReachedDatabase()
     this.#nextReadAtMs = clock.now().monoMs + READ_INTERVAL_MS
     try {
       if (!isTableDown()) {
@@ -129,7 +133,7 @@ export class OverduePrices {
       }
       this.#readError = undefined
     } catch (error) {
-      this.#readError = getPublicMessage(error)
+      this.#readError = isStarting ? undefined : getPublicMessage(error)
     }
   }
 

@@ -456,6 +456,19 @@ describe('queries of the price reader', () => {
     assert.equal((await reader.getLatestRounds({})).length, 1)
   })
 
+  it("advise migrating only if they began after the node's own migration", async (t) => {
+    const database = await createTestDatabase(t, { migrated: false })
+    let hasMigrated = false
+    const options = { url: database.url, network: 'test-network', hasMigrated: () => hasMigrated }
+    const reader = createPostgresPriceReader({ logger: new RecordingLogger() }, options)
+    database.defer(() => reader.close())
+
+    const earlyQuery = reader.findIdsByPrefix('0x12')
+    hasMigrated = true
+    await assert.rejects(earlyQuery, { code: 'not-migrated', message: /^(?!.*gossip-price migrate)/ })
+    await assert.rejects(reader.findIdsByPrefix('0x12'), { code: 'not-migrated', message: /gossip-price migrate/ })
+  })
+
   it('fail with an error when the database is unreachable or too many queries are waiting', async (t) => {
     const { database } = await startReader(t)
     const parts = { logger: new RecordingLogger(), counters: new RecordingCounters() }
