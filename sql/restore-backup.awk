@@ -1,7 +1,7 @@
 # Turns a Postgres dump in SQL format into a psql script that adds the dump's rows to a database that nodes are using. See
 # "Merge a backup" in docs/database-backups.md.
 #
-#   script=$(cat sql/restore-backup.awk) && pg_restore --file=- prices.dump | awk "$script" | gossip-price psql
+#   script=$(cat sql/restore-backup.awk) && pg_restore --file=- prices.dump | awk "$script" | gossip-price psql -X
 #
 # With `awk -f`, the pipeline would succeed if this file isn't found, because psql accepts an empty input.
 #
@@ -18,6 +18,7 @@ BEGIN {
 
   print "\\set ON_ERROR_STOP on"
   print "\\set QUIET on"
+  print "\\set AUTOCOMMIT on"
   # Above READ COMMITTED, the trigger of a merged record wouldn't see or hide rows that were inserted during the merge.
   print "BEGIN ISOLATION LEVEL READ COMMITTED;"
   print "SET LOCAL statement_timeout = 0;"
@@ -83,7 +84,8 @@ in_data && /^INSERT INTO / {
   next
 }
 
-/^SET client_encoding = '[A-Za-z0-9_]+';$/ {
+# These settings say how to read the dump's strings.
+/^SET (client_encoding = '[A-Za-z0-9_]+'|standard_conforming_strings = (on|off));$/ {
   sub(/^SET/, "SET LOCAL")
   print
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { listDocuments, readRepositoryFile } from '../../helpers/documents.ts'
+import { listDocuments, listPackagedFiles, readRepositoryFile } from '../../helpers/documents.ts'
 
 const SHELL_BLOCK = /^ *```(?:sh|bash|shell)\n[\s\S]*?^ *```/gm
 const QUOTED_STRING = /'[^']*'|"[^"]*"/g
@@ -32,4 +32,21 @@ it("each command that deletes or repairs rows protects an application's rows", (
   const unprotected = commands.filter((line) => !line.includes('-v protect_app_rows=on'))
   assert.notEqual(commands.length, 0)
   assert.deepEqual(unprotected, [])
+})
+
+it("each psql on the user's machine ignores .psqlrc if it changes data, or if its output is parsed", () => {
+  const headers = listPackagedFiles('sql').flatMap((path) =>
+    Array.from(readRepositoryFile(path).matchAll(/^(?:--|#) {3}.*psql.*/gm), ([line]) => `${path}: ${line}`),
+  )
+  const codeSpans = listDocuments().flatMap((path) =>
+    Array.from(readRepositoryFile(path).matchAll(/`[^`\n]*psql -[cv] [^`\n]*`/g), ([span]) => `${path}: ${span}`),
+  )
+  const commands = [...findShellLines((line) => /\bpsql\b/.test(line)), ...headers, ...codeSpans]
+  const runsInContainer = /(?:exec|run) .*psql|postgres:\S+ psql/
+  const onlyDisplays = /psql -c "SELECT [^"]*"$/
+  const unsafe = commands.filter((line) => !runsInContainer.test(line) && !onlyDisplays.test(line))
+  assert.deepEqual(
+    unsafe.filter((line) => !line.includes('psql -X')),
+    [],
+  )
 })
