@@ -2,7 +2,7 @@
 pragma solidity ^0.8.24;
 
 // A contract that reads a feed, and its test. Save this file in the test/ folder of a Foundry project, and run:
-//   curl -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
+//   curl --max-time 300 -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
 //   forge test --remappings gossip-price/=node_modules/gossip-price/
 
 import {GossipPriceFeed} from "gossip-price/contracts/GossipPriceFeed.sol";

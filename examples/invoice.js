@@ -1,5 +1,5 @@
 // Converts an amount in US dollars to ETH, at a price whose signatures are verified locally. Requires Node.js 20 or newer:
-//   curl -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
+//   curl --max-time 300 -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
 //   node invoice.js 12.50
 const { NODES = 'http://127.0.0.1:8080', SIGNERS = '', NETWORK = 'gossip-price', MINIMUM = 3 } = process.env
 const [, , amount = '100'] = process.argv

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Downloads a receipt for the current price, and saves it for your records if the signers that you trust have signed it.
 # Requires Node.js 24 or newer:
-#   curl -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
+#   curl --max-time 300 -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
 #   sh receipt.sh ETH-USD
 set -eu
 
@@ -22,11 +22,11 @@ PATH=$PWD/node_modules/.bin:$PATH
 command=$(command -v gossip-price || command -v ./dist/main.js) || fail "gossip-price is not installed: see the top of $0"
 
 # The id is the fifth column, after the time, pair, price and round.
-id=$(curl -fsS "$prices/latest?format=csv&pair=$pair" | sed 1d | cut -d , -f 5)
+id=$(curl -fsS --max-time 30 "$prices/latest?format=csv&pair=$pair" | sed 1d | cut -d , -f 5)
 [ -n "$id" ] || fail "$node has no price for $pair"
 
 trap 'rm -f "$file"' EXIT
-curl -fsS -o "$file" "$prices/$id/receipt" || fail "failed to download the receipt from $prices/$id/receipt"
+curl -fsS --max-time 30 -o "$file" "$prices/$id/receipt" || fail "failed to download the receipt from $prices/$id/receipt"
 "$command" verify "$file" --signers "$signers" --threshold "${MINIMUM:-3}" --network "${NETWORK:-gossip-price}" ||
   fail 'the receipt was not verified, so it is not saved'
 mv "$file" "$name.html"

@@ -8,7 +8,8 @@ async function main() {
   const { default: pg } = await import('pg')
   const { hashTypedData, keccak256, parseAbiParameters, parseUnits, recoverAddress, toHex } = await import('viem')
 
-  const client = new pg.Client(process.env.GP_DATABASEURL)
+  const timeouts = { connectionTimeoutMillis: 10_000, query_timeout: 60_000 }
+  const client = new pg.Client({ connectionString: process.env.GP_DATABASEURL, ...timeouts })
   await client.connect()
   const { rows } = await client.query(
     'SELECT *, extract(epoch FROM observed_time) * 1000 AS observed_ms FROM prices ORDER BY created_time DESC LIMIT 1',

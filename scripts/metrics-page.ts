@@ -56,7 +56,7 @@ Don't edit this page by hand: \`npm run docs:metrics\` generates it from the sou
 
 const LIBRARY_METRICS = `## Metrics of libraries
 
-A node also serves the metrics of its libraries. \`curl -s http://127.0.0.1:8080/metrics | grep '^#'\` lists their types and descriptions.
+A node also serves the metrics of its libraries. \`curl -sS --max-time 30 http://127.0.0.1:8080/metrics | grep '^#'\` lists their types and descriptions.
 
 | Prefix | Subject |
 | --- | --- |

@@ -50,3 +50,15 @@ it("each psql on the user's machine ignores .psqlrc if it changes data, or if it
     [],
   )
 })
+
+it('each curl and fetch in the manual and the examples has a time limit', () => {
+  const pages = listDocuments().filter((path) => path !== 'CHANGELOG.md')
+  const requests = [...pages, ...listPackagedFiles('examples')].flatMap((path) =>
+    Array.from(readRepositoryFile(path).matchAll(/\bcurl (?:-|'?http).*|\bfetch\(.*/g), ([line]) => `${path}: ${line}`),
+  )
+  assert.notEqual(requests.length, 0)
+  assert.deepEqual(
+    requests.filter((line) => !/--max-time|signal/.test(line)),
+    [],
+  )
+})
