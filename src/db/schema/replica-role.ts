@@ -33,22 +33,24 @@ export async function warnAboutReplicaRole(logger: Logger, client: Client, url: 
 }
 
 function describeRemedy({ source, role, database }: ReplicaSetting): string {
-  const reset = (target: string): string =>
-    `As an administrator, run \`ALTER ${target} RESET session_replication_role\``
   switch (source) {
     case 'database':
-      return reset(`DATABASE ${database}`)
+      return describeReset(`DATABASE ${database}`)
     case 'user':
-      return reset(`ROLE ${role}`)
+      return describeReset(`ROLE ${role}`)
     case 'database user':
-      return reset(`ROLE ${role} IN DATABASE ${database}`)
+      return describeReset(`ROLE ${role} IN DATABASE ${database}`)
     case 'global':
-      return reset('ROLE ALL')
+      return describeReset('ROLE ALL')
     case 'client':
       return 'Remove it from the options in GP_DATABASEURL or PGOPTIONS'
     case 'session':
       return 'Another client of a connection pooler has probably set it in a shared session, so restart the pooler'
     default:
-      return `${reset('SYSTEM')}, or remove it from the server's configuration, and reload or restart the server`
+      return `${describeReset('SYSTEM')}, or remove it from the server's configuration, and reload or restart the server`
   }
+}
+
+function describeReset(target: string): string {
+  return `As an administrator, run \`ALTER ${target} RESET session_replication_role\``
 }

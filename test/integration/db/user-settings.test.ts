@@ -21,7 +21,7 @@ import { runSqlFile, verifyDatabase } from '../../helpers/db/sql-files.ts'
 import { defer } from '../../helpers/defer.ts'
 import { listPackagedFiles, readRepositoryFile } from '../../helpers/documents.ts'
 import { INTERVAL_MS, OBSERVED_AT, price } from '../../helpers/protocol/statements.ts'
-import { RecordingLogger } from '../../helpers/recorders.ts'
+import { RecordingCounters, RecordingLogger } from '../../helpers/recorders.ts'
 import { until } from '../../helpers/until.ts'
 
 const DISPUTED_ROWS = [priceRow({ price: price('1') }), priceRow({ price: price('2') })]
@@ -85,35 +85,35 @@ describe('session_replication_role = replica', () => {
   })
 })
 
-describe('row-level security on new tables', () => {
-  async function createReader(t: TestContext) {
-    const database = await createTestDatabase(t, { migrated: false })
-    await database.query(`
-      CREATE FUNCTION secure_new_tables() RETURNS event_trigger LANGUAGE plpgsql AS $$
-      DECLARE created text;
-      BEGIN
-        FOR created IN SELECT object_identity FROM pg_event_trigger_ddl_commands() WHERE object_type = 'table' LOOP
-          EXECUTE format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', created);
-        END LOOP;
-      END $$;
-      CREATE EVENT TRIGGER secure ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION secure_new_tables();
-      CREATE TABLE orders ()`)
-    await openPriceTable(database).write([priceRow()])
-    const reader = await database.createRole()
+async function createReader(t: TestContext) {
+  const database = await createTestDatabase(t, { migrated: false })
+  await database.query(`
+    CREATE FUNCTION secure_new_tables() RETURNS event_trigger LANGUAGE plpgsql AS $$
+    DECLARE created text;
+    BEGIN
+      FOR created IN SELECT object_identity FROM pg_event_trigger_ddl_commands() WHERE object_type = 'table' LOOP
+        EXECUTE format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', created);
+      END LOOP;
+    END $$;
+    CREATE EVENT TRIGGER secure ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION secure_new_tables();
+    CREATE TABLE orders ()`)
+  await openPriceTable(database).write([priceRow()])
+  const reader = await database.createRole()
 
-    const client = new Client(database.url)
-    await client.connect()
-    database.defer(() => client.end())
-    const hints: string[] = []
-    client.on('notice', ({ severity, hint }) => severity === 'WARNING' && hints.push(hint ?? ''))
-    /** Returns the hints of the file's warnings. */
-    async function runRoleFile(): Promise<string[]> {
-      await client.query(readRepositoryFile('sql/prices-reader.sql').replaceAll('prices_reader', reader.role))
-      return hints.splice(0)
-    }
-    return { database, reader, runRoleFile }
+  const client = new Client(database.url)
+  await client.connect()
+  database.defer(() => client.end())
+  const hints: string[] = []
+  client.on('notice', ({ severity, hint }) => severity === 'WARNING' && hints.push(hint ?? ''))
+  /** Returns the hints of the file's warnings. */
+  async function runRoleFile(): Promise<string[]> {
+    await client.query(readRepositoryFile('sql/prices-reader.sql').replaceAll('prices_reader', reader.role))
+    return hints.splice(0)
   }
+  return { database, reader, runRoleFile }
+}
 
+describe('row-level security on new tables', () => {
   it("makes the reader's file warn, with the statements that turn it off for all our tables", async (t) => {
     const { database, reader, runRoleFile } = await createReader(t)
     const [hint = ''] = await runRoleFile()
@@ -140,13 +140,13 @@ describe('row-level security on new tables', () => {
   })
 })
 
-describe('AUTOCOMMIT off in .psqlrc', { skip }, () => {
-  async function openShellWithPsqlrc(t: TestContext) {
-    const shell = await openShell(t)
-    await writeFile(join(shell.directory, 'psqlrc'), '\\set AUTOCOMMIT off\n')
-    return (commands: string, url: string) => shell.succeed(`export PSQLRC=psqlrc; ${commands}`, url)
-  }
+async function openShellWithPsqlrc(t: TestContext) {
+  const shell = await openShell(t)
+  await writeFile(join(shell.directory, 'psqlrc'), '\\set AUTOCOMMIT off\n')
+  return (commands: string, url: string) => shell.succeed(`export PSQLRC=psqlrc; ${commands}`, url)
+}
 
+describe('AUTOCOMMIT off in .psqlrc', { skip }, () => {
   it('does not undo the role files and rate.sql', async (t) => {
     const { url } = await startOwnPostgres(t)
     await migrate({ logger: new RecordingLogger() }, { url })
@@ -182,7 +182,7 @@ describe('standard_conforming_strings = off', () => {
     const database = await createTestDatabase(t)
     await openPriceTable(database).write([...DISPUTED_ROWS, priceRow({ pair: 'BTC-USD' })])
     async function readRoot(): Promise<unknown> {
-      const components = { clock: systemClock, logger: new RecordingLogger() }
+      const components = { clock: systemClock, counters: new RecordingCounters(), logger: new RecordingLogger() }
       const history = new PostgresPriceHistory(components, { url: database.url, network, intervalMs: INTERVAL_MS })
       defer(t, () => history.close())
       return readHistoryRoot(history, { fromDay: 0 as UtcDay, untilMs: OBSERVED_AT + DAY_MS })
