@@ -45,6 +45,7 @@ pg_ctl --version 2> /dev/null | grep -qF "(PostgreSQL) $version." ||
 # Only this user can reach the socket, so no password is needed. The copy must not archive or replicate as the original does.
 echo 'local all all trust' > "$data/pg_hba.conf"
 cat >> "$data/postgresql.auto.conf" << SETTINGS
+
 listen_addresses = ''
 unix_socket_directories = '$copy'
 port = 5432

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { HELP as COMPLETION_HELP } from '../../../src/cli/commands/other/completion.ts'
 import { listDocuments, listPackagedFiles, readRepositoryFile } from '../../helpers/documents.ts'
 
 const SHELL_BLOCK = /^ *```(?:sh|bash|shell)\n[\s\S]*?^ *```/gm
@@ -61,4 +62,24 @@ it('each curl and fetch in the manual and the examples has a time limit', () => 
     requests.filter((line) => !/--max-time|signal/.test(line)),
     [],
   )
+})
+
+it("each command that appends to a user's file starts a new line, because the file may not end with one", () => {
+  const texts = [...listDocuments().map(readRepositoryFile), COMPLETION_HELP]
+  const commands = texts.flatMap((text) => text.match(/^.*(?: >> |\btee -a ).*$/gm) ?? [])
+  assert.notEqual(commands.length, 0)
+  assert.deepEqual(
+    commands.filter((line) => !/printf '\\n[^']*\\n'/.test(line)),
+    [],
+  )
+})
+
+it('each page with a line for cron sets MAILTO, and says that cron needs a mail server', () => {
+  const pages = listDocuments().filter((path) => /^\S+ \S+ \* \* \* /m.test(readRepositoryFile(path)))
+  assert.notEqual(pages.length, 0)
+  for (const page of pages) {
+    const text = readRepositoryFile(page)
+    assert.match(text, /^MAILTO=/m, page)
+    assert.match(text, /mail server|\(operations\.md#alerts\)/, page)
+  }
 })

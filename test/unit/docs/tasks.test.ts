@@ -57,6 +57,11 @@ describe('the common tasks of the manual', () => {
     }
   })
 
+  it("change a stopped container's files with the same options in the form and in the function", () => {
+    const [command] = /(?<=^run_in_data_dir\(\) \{ ).* -c /m.exec(SHELL_FUNCTIONS.docker) ?? assert.fail()
+    assert.ok(readRepositoryFile('docs/containers.md').includes(`${command}'COMMAND'`), command)
+  })
+
   it('end each upgrade by showing the release of the running node', () => {
     const sections = [
       readSection('docs/upgrading.md', 'Upgrade a network'),

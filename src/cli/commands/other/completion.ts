@@ -5,8 +5,8 @@ Completes commands, options and their allowed values when you press Tab, and fil
 on your PATH. Run the line for your shell once, and then open a new terminal. In zsh, compinit must run earlier in ~/.zshrc.
 
 Examples:
-  echo 'eval "$(gossip-price completion bash)"' >> ~/.bashrc
-  echo 'eval "$(gossip-price completion zsh)"' >> ~/.zshrc
+  printf '\\neval "$(gossip-price completion bash)"\\n' >> ~/.bashrc
+  printf '\\neval "$(gossip-price completion zsh)"\\n' >> ~/.zshrc
   gossip-price completion fish > ~/.config/fish/completions/gossip-price.fish`
 
 /**
