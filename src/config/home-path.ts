@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { DATA_FILES } from '../lib/data-files.ts'
 import { getErrorCode } from '../lib/errors.ts'
 import { quoteForShell } from '../lib/text.ts'
 
@@ -8,7 +9,14 @@ import { quoteForShell } from '../lib/text.ts'
 const HOME_PREFIX = /^(?:~|\$HOME|\$\{HOME\}|\$env:USERPROFILE|%USERPROFILE%)(?=[\\/]|$)/i
 
 /** Entries that identify a directory as one of our data directories. */
-const DATA_DIR_ENTRIES = new Set(['node.sqlite', 'signing-key.json', 'peer-key', 'postgres', 'bootstrap', 'node1'])
+const DATA_DIR_ENTRIES = new Set([
+  DATA_FILES.sqlite.name,
+  DATA_FILES.signingKey.name,
+  DATA_FILES.peerKey.name,
+  DATA_FILES.postgres.name,
+  'bootstrap',
+  'node1',
+])
 
 /** Reports a value that is usable but suspicious. */
 export type Warn = (message: string) => void

@@ -1,6 +1,6 @@
-import { join } from 'node:path'
+import { getDataPath } from '../lib/data-files.ts'
 
 /** Returns the path of the file in which a node saves the network that it has joined or created. */
 export function getNetworkFilePath(dataDir: string): string {
-  return join(dataDir, 'network.json')
+  return getDataPath(dataDir, 'network')
 }

@@ -13,3 +13,6 @@ export const REUSED_NAME_ADVICE = `The prices may belong to an earlier network w
 
 /** Add this sentence to every message that suggests a value for GP_SIGNERS. */
 export const WHERE_TO_EDIT = 'With npm start, Compose or Helm, see "Where to edit the list" in docs/setting-changes.md'
+
+/** The advice for a database that `gossip-price backup` doesn't save. */
+export const USE_PG_DUMP = 'see "Back up the database" in docs/database-backups.md'

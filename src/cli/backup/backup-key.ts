@@ -1,13 +1,13 @@
 // Compares the key in a backup with what the node that it is about to replace knows today.
 
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import { readNetwork } from '../../agreements/members/saved-network.ts'
 import { getNetworkFilePath } from '../../config/network-file.ts'
 import { ConfigError } from '../../config/problem.ts'
 import { getKeyFiles, readKeyFiles } from '../../core/keys/key-files.ts'
 import { parseKeystoreAddress } from '../../core/keys/keystore.ts'
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
+import { getDataPath } from '../../lib/data-files.ts'
 import { isBug } from '../../lib/errors.ts'
 import { readTextFile } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
@@ -56,7 +56,7 @@ export async function requireKeyNotRetired(
   }
 
   const key = `the backup's key ${toChecksumAddress(address)}`
-  const signersFile = join(dataDir, 'signers.txt')
+  const signersFile = getDataPath(dataDir, 'signers')
   const statuses = new Map([
     [signersFile, findStatusInList(signersFile, address)],
     [getNetworkFilePath(dataDir), await findStatusInNetwork(dataDir, address)],

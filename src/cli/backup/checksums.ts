@@ -3,11 +3,13 @@
 
 import { type Hash, createHash } from 'node:crypto'
 import { posix } from 'node:path'
+import { DATA_FILES } from '../../lib/data-files.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
-import { CHECKSUM_DIRECTORY } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import type { TarItem } from './tar-stream.ts'
 
+/** The first entry of a backup with checksums. No release restores it, and no backup includes the copy that tar unpacks. */
+export const CHECKSUM_DIRECTORY = `./${DATA_FILES.restoreDraft.name}/`
 const LIST_FILE = `${CHECKSUM_DIRECTORY}sha256sums`
 
 interface Checksum {

@@ -1,7 +1,7 @@
 // Turns the data directory of a running or stopped node into a tar.
 
-import { POSTGRES_DATA } from './backup-contents.ts'
 import { addChecksums } from './checksums.ts'
+import { POSTGRES_DATA } from './postgres-files.ts'
 import { type BackupSource, listFiles, readFiles } from './read-files.ts'
 import { readPostgres } from './read-postgres.ts'
 import { type TarItem, writeTar } from './tar-stream.ts'

@@ -5,8 +5,10 @@ import { lstat, open, readdir, stat } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { ignoreMissingFile } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
-import { isDatabaseStorage, isLeftOut, usesExternalDatabase } from './backup-contents.ts'
+import { isLeftOut } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
+import { usesExternalDatabase } from './node-directory.ts'
+import { isDatabaseStorage } from './postgres-files.ts'
 import type { TarEntry, TarItem } from './tar-stream.ts'
 
 const PERMISSION_BITS = 0o777

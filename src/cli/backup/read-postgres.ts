@@ -10,11 +10,13 @@ import { readBaseBackup } from '../../db/embedded/base-backup.ts'
 import { type ServerPaths, getServerPaths } from '../../db/embedded/data-directory.ts'
 import { findPostmaster } from '../../db/embedded/postmaster.ts'
 import { getServerUrl } from '../../db/embedded/server-url.ts'
+import { getDataPath } from '../../lib/data-files.ts'
 import { getErrorCode, getErrorMessage } from '../../lib/errors.ts'
 import { ignoreMissingFile } from '../../lib/files.ts'
-import { POSTGRES_CONTROL_FILE, POSTGRES_DATA, USE_PG_DUMP, isDatabaseStorage } from './backup-contents.ts'
+import { USE_PG_DUMP } from '../../lib/manual-links.ts'
 import { BackupError } from './backup-error.ts'
 import { giveToOwnerOf } from './file-owner.ts'
+import { POSTGRES_CONTROL_FILE, POSTGRES_DATA, isDatabaseStorage } from './postgres-files.ts'
 import { type BackupSource, listFiles, readFiles, reportIfBrokenLink, toEntry } from './read-files.ts'
 import { type TarItem, readTar } from './tar-stream.ts'
 
@@ -23,7 +25,7 @@ const SKIPPED_FILE_WARNING = /^skipping special file "(?<path>.*)"$/s
 
 /** Yields nothing if the node has no embedded Postgres. */
 export async function* readPostgres(source: BackupSource): AsyncGenerator<TarItem> {
-  const paths = getServerPaths(join(source.dataDir, 'postgres'))
+  const paths = getServerPaths(getDataPath(source.dataDir, 'postgres'))
   if (!existsSync(paths.data)) {
     await reportIfBrokenLink(source, POSTGRES_DATA)
     return

@@ -3,18 +3,14 @@
 import { existsSync, lstatSync, mkdtempSync, readdirSync, rmdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { SavedNetwork } from '../../agreements/members/saved-network.ts'
+import { type DataFile, DATA_FILES, REPLACED_FOLDER_PREFIX, getDataPath } from '../../lib/data-files.ts'
 import { describeFailedCheck } from '../../lib/warning-check.ts'
-import {
-  POSTGRES_DATA,
-  describeMissingKeyFiles,
-  describeMissingParts,
-  hasDatabaseWithoutTables,
-  requireNodeDirectory,
-  usesExternalDatabase,
-} from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import { compareKeys, requireKeyNotRetired } from './backup-key.ts'
 import { giveToOwnerOf } from './file-owner.ts'
+import { describeMissingKeyFiles, describeMissingParts } from './missing-parts.ts'
+import { requireNodeDirectory, usesExternalDatabase } from './node-directory.ts'
+import { POSTGRES_DATA, hasDatabaseWithoutTables } from './postgres-files.ts'
 import {
   type Move,
   type RestoreTarget,
@@ -30,22 +26,6 @@ import { lockStoppedNode } from './stopped-node.ts'
 
 export const PARTS = ['database', 'key', 'all'] as const
 export type Part = (typeof PARTS)[number]
-
-const DATABASE_NAMES = ['postgres']
-const PASSWORD_NAME = 'signing-key.password'
-const KEY_NAMES = ['signing-key.json', PASSWORD_NAME]
-/** These describe the old node, so `all` moves them away even if the backup has no replacement. */
-const STATE_NAMES = [
-  'peer-key',
-  'network.json',
-  'node.sqlite',
-  'node.sqlite-wal',
-  'node.sqlite-shm',
-  'external-database',
-  'stored-days',
-]
-/** Without one of these, the node could not open its key, or would start with a new key, an empty database or its former settings. */
-const ESSENTIAL_NAMES = [...KEY_NAMES, 'postgres', 'network.json']
 
 export interface Replacement {
   /** The new folder with the old files, or undefined if the node had none. */
@@ -67,7 +47,10 @@ export async function replacePart(target: RestoreTarget, part: Part, tar: AsyncI
 
   using draft = await createDraft(dataDir)
   // Restoring a key should not need the space for a second database.
-  await unpack(tar, draft.path, { warn, isSkipped: (path) => part === 'key' && path.startsWith('postgres/') })
+  await unpack(tar, draft.path, {
+    warn,
+    isSkipped: (path) => part === 'key' && path.startsWith(`${DATA_FILES.postgres.name}/`),
+  })
   requirePart(part, draft.path)
   requireUsableNode(draft.path)
   if (part !== 'database') await requireKeyNotRetired(target, draft.path, { replacesList: part === 'all' })
@@ -89,7 +72,7 @@ function requirePart(part: Part, draft: string): void {
   if (hasDatabaseWithoutTables(draft)) {
     throw new BackupError('missing-part', "the backup's database has no tables: use another backup")
   }
-  if (part === 'key' && !existsSync(join(draft, 'signing-key.json'))) {
+  if (part === 'key' && !existsSync(getDataPath(draft, 'signingKey'))) {
     throw new BackupError('missing-part', 'the backup has no signing-key.json: use another backup')
   }
 }
@@ -107,7 +90,7 @@ function describeLimits(
 
 /** An older list may still trust another node's retired key. */
 function describeOtherSigners(dataDir: string, draft: string): readonly string[] {
-  const [current, restored] = [join(dataDir, 'signers.txt'), join(draft, 'signers.txt')]
+  const [current, restored] = [getDataPath(dataDir, 'signers'), getDataPath(draft, 'signers')]
   try {
     if (!existsSync(current) || !existsSync(restored) || haveSameContent(current, restored)) return []
   } catch (error) {
@@ -117,7 +100,10 @@ function describeOtherSigners(dataDir: string, draft: string): readonly string[]
 }
 
 function describeUnreplacedFiles(dataDir: string, folder: string): readonly string[] {
-  const names = ESSENTIAL_NAMES.filter((name) => existsSync(join(folder, name)) && !existsSync(join(dataDir, name)))
+  const essentialFiles = listPartFiles('key', 'database', 'state').filter(({ isEssential }) => isEssential)
+  const names = essentialFiles
+    .map(({ name }) => name)
+    .filter((name) => existsSync(join(folder, name)) && !existsSync(join(dataDir, name)))
   return names.map(
     (name) =>
       `the node had ${name}, but the backup has none: if the node still needs it, move ${join(folder, name)} back ` +
@@ -127,9 +113,13 @@ function describeUnreplacedFiles(dataDir: string, folder: string): readonly stri
 
 /** Lists the entries of the data directory that a part consists of. Anything else stays, as in a home directory. */
 function listNames(part: Part, draft: string): readonly string[] {
-  if (part === 'database') return DATABASE_NAMES
-  if (part === 'key') return KEY_NAMES
-  return [...new Set([...STATE_NAMES, ...DATABASE_NAMES, ...KEY_NAMES, ...readdirSync(draft)])]
+  if (part !== 'all') return listPartFiles(part).map(({ name }) => name)
+  const names = listPartFiles('state', 'database', 'key').map(({ name }) => name)
+  return [...new Set([...names, ...readdirSync(draft)])]
+}
+
+function listPartFiles(...parts: readonly DataFile['part'][]): readonly DataFile[] {
+  return parts.flatMap((part) => Object.values(DATA_FILES).filter((file) => file.part === part))
 }
 
 /**
@@ -140,7 +130,7 @@ function listNames(part: Part, draft: string): readonly string[] {
  */
 function swapFiles({ dataDir, warn }: RestoreTarget, draft: string, names: readonly string[]): string | undefined {
   const today = new Date().toISOString().slice(0, 'YYYY-MM-DD'.length)
-  const folder = mkdtempSync(join(dataDir, `replaced-${today}-`))
+  const folder = mkdtempSync(join(dataDir, `${REPLACED_FOLDER_PREFIX}${today}-`))
   const moves = planSwap(names, { dataDir, draft, folder })
   const oldFiles = moves.filter(({ to }) => dirname(to) === folder).map(({ from }) => from)
   for (const link of oldFiles.filter((file) => lstatSync(file).isSymbolicLink())) {
@@ -165,16 +155,17 @@ export function planSwap(
   names: readonly string[],
   { dataDir, draft, folder }: Readonly<Record<'dataDir' | 'draft' | 'folder', string>>,
 ): readonly Move[] {
-  const password = names.filter((name) => name === PASSWORD_NAME)
-  const others = names.filter((name) => name !== PASSWORD_NAME)
+  const password = names.filter((name) => name === DATA_FILES.keyPassword.name)
+  const others = names.filter((name) => name !== DATA_FILES.keyPassword.name)
   return [
-    ...planMoves(password, dataDir, folder),
-    ...others.flatMap((name) => planMoves([name], dataDir, folder).concat(planMoves([name], draft, dataDir))),
-    ...planMoves(password, draft, dataDir),
+    ...planTransfer(password, dataDir, folder),
+    ...others.flatMap((name) => planTransfer([name], dataDir, folder).concat(planTransfer([name], draft, dataDir))),
+    ...planTransfer(password, draft, dataDir),
   ]
 }
 
-function planMoves(names: readonly string[], fromDirectory: string, toDirectory: string): readonly Move[] {
+/** Moves those of the entries that exist. */
+function planTransfer(names: readonly string[], fromDirectory: string, toDirectory: string): readonly Move[] {
   const present = new Set(readdirSync(fromDirectory))
   return names
     .filter((name) => present.has(name))

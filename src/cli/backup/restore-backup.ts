@@ -4,10 +4,12 @@ import { lstatSync, readdirSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { SavedNetwork } from '../../agreements/members/saved-network.ts'
+import { getDataPath } from '../../lib/data-files.ts'
 import { lockNodeDirectory } from '../../node/runtime/data-directory.ts'
-import { findNodeFiles, hasDatabaseWithoutTables } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import { giveToOwnerOf } from './file-owner.ts'
+import { findNodeFiles } from './node-directory.ts'
+import { hasDatabaseWithoutTables } from './postgres-files.ts'
 import {
   type Move,
   type RestoreTarget,
@@ -35,7 +37,7 @@ export async function restoreBackup(
   requireNoNodeFiles(dataDir)
   await mkdir(dataDir, PRIVATE_DIRECTORY)
   using _lock = { [Symbol.dispose]: lockNodeDirectory(target, dataDir) }
-  giveToOwnerOf(dataDir, join(dataDir, 'node.lock'))
+  giveToOwnerOf(dataDir, getDataPath(dataDir, 'nodeLock'))
 
   using draft = await createDraft(dataDir)
   await unpack(tar, draft.path, target)
@@ -48,7 +50,7 @@ export async function restoreBackup(
 
   // A node may have run just before we got the lock.
   requireNoNodeFiles(dataDir)
-  moveAll(planMoves(target, draft.path, dataDir))
+  moveAll(planMerge(target, draft.path, dataDir))
   return network
 }
 
@@ -64,7 +66,7 @@ function requireNoNodeFiles(dataDir: string): void {
 }
 
 /** Merges one directory into another. It replaces nothing, because the data directory may be somebody's home directory. */
-function planMoves(target: RestoreTarget, fromDirectory: string, toDirectory: string): readonly Move[] {
+function planMerge(target: RestoreTarget, fromDirectory: string, toDirectory: string): readonly Move[] {
   return readdirSync(fromDirectory).flatMap((name) => {
     const from = join(fromDirectory, name)
     const to = join(toDirectory, name)
@@ -72,7 +74,7 @@ function planMoves(target: RestoreTarget, fromDirectory: string, toDirectory: st
     if (existing === undefined) return [{ from, to }]
 
     const restored = lstatSync(from)
-    if (existing.isDirectory() && restored.isDirectory()) return planMoves(target, from, to)
+    if (existing.isDirectory() && restored.isDirectory()) return planMerge(target, from, to)
     if (!haveSameContent(from, to))
       target.warn(`${to} already exists and was kept, although the backup has a different copy`)
     return []

@@ -8,21 +8,17 @@ import { withdrawApprovals } from '../../agreements/members/restore-network.ts'
 import { type SavedNetwork, readNetwork, writeNetwork } from '../../agreements/members/saved-network.ts'
 import { ConfigError } from '../../config/problem.ts'
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
+import { getDataPath } from '../../lib/data-files.ts'
 import { syncToDisk } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { warnIfPermissionsIgnored } from '../../lib/secrets/permissions.ts'
 import { deleteAfterUse } from '../output/drafts.ts'
-import {
-  DRAFT_DIRECTORY,
-  POSTGRES_CONTROL_FILE,
-  POSTGRES_DATA,
-  findNodeFiles,
-  isClusterDirectory,
-  isLeftOut,
-} from './backup-contents.ts'
+import { isLeftOut } from './backup-contents.ts'
 import { BackupError } from './backup-error.ts'
 import { verifyChecksums } from './checksums.ts'
 import { giveToOwnerOf } from './file-owner.ts'
+import { findNodeFiles, isClusterDirectory } from './node-directory.ts'
+import { POSTGRES_CONTROL_FILE, POSTGRES_DATA } from './postgres-files.ts'
 import { type TarEntry, readTar } from './tar-stream.ts'
 
 export const PRIVATE_DIRECTORY = { recursive: true, mode: 0o700 } as const
@@ -55,7 +51,7 @@ export interface Move {
 /** Creates an empty draft. The caller must hold the node's lock. */
 export async function createDraft(dataDir: string): Promise<Draft> {
   // The data directory may be a mount point, so the draft has to be inside it. A power failure may have left one behind.
-  const path = join(dataDir, DRAFT_DIRECTORY)
+  const path = getDataPath(dataDir, 'restoreDraft')
   await rm(path, { recursive: true, force: true })
   const cleanup = deleteAfterUse(path)
   await mkdir(path, PRIVATE_DIRECTORY)

@@ -2,11 +2,12 @@
 // across containers that share a volume, whereas process ids don't.
 
 import { statSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname } from 'node:path'
 import { lockFile } from '../../db/disk/sqlite.ts'
 import { getServerPaths } from '../../db/embedded/data-directory.ts'
 import { isServerWatched } from '../../db/embedded/lease.ts'
 import { findPostmaster } from '../../db/embedded/postmaster.ts'
+import { getDataPath } from '../../lib/data-files.ts'
 import { BackupError } from './backup-error.ts'
 import { giveToOwnerOf } from './file-owner.ts'
 
@@ -25,9 +26,12 @@ export async function lockStoppedNode(dataDir: string): Promise<Disposable> {
     giveToOwnerOf(dirname(file), file)
   }
 
-  requireLock(join(dataDir, 'node.lock'), `a node or another restore is running in ${dataDir}: stop the node first`)
+  requireLock(
+    getDataPath(dataDir, 'nodeLock'),
+    `a node or another restore is running in ${dataDir}: stop the node first`,
+  )
 
-  const paths = getServerPaths(join(dataDir, 'postgres'))
+  const paths = getServerPaths(getDataPath(dataDir, 'postgres'))
   if (statSync(paths.directory, { throwIfNoEntry: false })?.isDirectory() !== true) return locks.move()
   const postgres = `the embedded Postgres in ${paths.directory}`
   requireLock(paths.lock, `${postgres} is starting or being backed up: stop the node first, or wait for the backup`)

@@ -5,6 +5,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type NodeConnection, createControlClient } from '../../agreements/members/control-socket.ts'
 import { connectionFile } from '../../db/connection/connection-file.ts'
+import { DATA_FILES } from '../../lib/data-files.ts'
 import { getErrorCode } from '../../lib/errors.ts'
 import { UrlFile } from '../../lib/url-file.ts'
 import { DEFAULT_CLUSTER_DIR } from '../cluster/cluster-plan.ts'
@@ -13,7 +14,7 @@ import { parseNodeUrl } from '../options/parsers.ts'
 import { readVariables } from '../runtime.ts'
 
 /** A running node writes the URL of its HTTP API to this file in its data directory. */
-export const httpAddressFile = new UrlFile('http.json', parseNodeUrl)
+export const httpAddressFile = new UrlFile(DATA_FILES.httpUrl.name, parseNodeUrl)
 
 /** A running node. Its `databaseUrl` is undefined until the node has started its embedded Postgres. */
 export interface LocalNode extends NodeConnection {

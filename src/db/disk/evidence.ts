@@ -6,6 +6,7 @@ import * as v from 'valibot'
 import type { Equivocation, EvidenceStore, SignedStatement } from '../../core/consensus/equivocation.ts'
 import { createSerialQueue } from '../../lib/async.ts'
 import type { Components } from '../../lib/components.ts'
+import { getDataPath } from '../../lib/data-files.ts'
 import { InvalidDataError } from '../../lib/errors.ts'
 import { readTextFile, ignoreMissingFile, writeFileAtomically } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
@@ -113,7 +114,7 @@ function toEquivocation({ network, signer, slot, statements }: v.InferOutput<typ
 }
 
 export function getEvidenceDirectory(dataDir: string): string {
-  return join(dataDir, 'evidence')
+  return getDataPath(dataDir, 'evidence')
 }
 
 /** Lists the names of the evidence files in order of their rounds. Returns an empty list if the directory doesn't exist. */

@@ -1,11 +1,11 @@
 import { statSync } from 'node:fs'
-import { join } from 'node:path'
 import type { DaySigningHistory } from '../../agreements/days/day-signer.ts'
 import type { SavedDays } from '../../agreements/days/durable-day-table.ts'
 import type { SigningHistory } from '../../core/consensus/signing-history.ts'
 import { MAX_CLOCK_SKEW_MS } from '../../core/consensus/timing.ts'
 import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
+import { getDataPath } from '../../lib/data-files.ts'
 import { throttleWarnings } from '../../lib/throttle-warnings.ts'
 import type { SavedPeers } from '../../p2p/peers/known-peers.ts'
 import type { SavedPeerClaims } from '../../p2p/notices/signer-peers.ts'
@@ -17,8 +17,6 @@ import { QuorumChangeStore } from './sqlite-quorums.ts'
 import { SettingsStore } from './sqlite-settings.ts'
 import { createDayBackup, createDaySigningHistory } from './sqlite-signed-days.ts'
 import type { NodeDiskError, SqliteDatabase } from './sqlite.ts'
-
-const FILE_NAME = 'node.sqlite'
 
 /** The start time of the history of a key that was generated on this disk. Such a key can't have signed anywhere else. */
 const COMPLETE_FROM_CREATION_MS = 0
@@ -60,7 +58,7 @@ export class NodeDisk {
   /** @throws {NodeDiskError} */
   constructor(components: Pick<Components, 'clock' | 'logger'>, { directory }: { readonly directory: string }) {
     this.#clock = components.clock
-    this.file = join(directory, FILE_NAME)
+    this.file = getDataPath(directory, 'sqlite')
     this.#database = openOrReplaceDatabase(components, this.file)
 
     const wasSigningHistoryReset = resetSigningHistoryIfCopied(this.#database, this.file)

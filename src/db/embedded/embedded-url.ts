@@ -1,8 +1,8 @@
 // Tells the URL of an embedded Postgres from that of an external database.
 
-import { join } from 'node:path'
 import querystring from 'node:querystring'
 import { parseConnectionString } from '../../lib/connection-string.ts'
+import { getDataPath } from '../../lib/data-files.ts'
 import { EMBEDDED_URL_PARAMETER } from '../connection/database-target.ts'
 import { getServerPaths, readPassword } from './data-directory.ts'
 import { readLastPort } from './postmaster.ts'
@@ -28,7 +28,7 @@ export async function isEmbeddedUrl(url: string, dataDir: string): Promise<boole
   if (host !== '127.0.0.1' || password === undefined) return false
 
   // A directory without an embedded Postgres has no password file.
-  const embeddedPassword = await readPassword(getServerPaths(join(dataDir, 'postgres'))).catch(() => undefined)
+  const embeddedPassword = await readPassword(getServerPaths(getDataPath(dataDir, 'postgres'))).catch(() => undefined)
   if (embeddedPassword === undefined) return false
   // The file may be percent-encoded: see server-url.ts.
   return password === embeddedPassword || password === querystring.unescape(embeddedPassword)
@@ -37,6 +37,6 @@ export async function isEmbeddedUrl(url: string, dataDir: string): Promise<boole
 /** Recognizes the embedded Postgres of `dataDir` even if the URL's password is out of date. */
 export async function hasEmbeddedPort(url: string, dataDir: string): Promise<boolean> {
   const { host, port } = parseConnectionString(url)
-  const { data } = getServerPaths(join(dataDir, 'postgres'))
+  const { data } = getServerPaths(getDataPath(dataDir, 'postgres'))
   return host === '127.0.0.1' && Number(port) === (await readLastPort(data))
 }

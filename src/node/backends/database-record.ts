@@ -3,11 +3,12 @@ import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { describeDatabase } from '../../db/connection/database-target.ts'
 import { isMarkedAsEmbedded } from '../../db/embedded/embedded-url.ts'
+import { DATA_FILES } from '../../lib/data-files.ts'
 import { ignoreMissingFile, writeFileAtomically } from '../../lib/files.ts'
 import type { Logger } from '../../lib/logger.ts'
 
 /** Contains one line, `USER@HOST:PORT/NAME`. It never contains a password. */
-const RECORD_FILE = 'external-database'
+const RECORD_FILE = DATA_FILES.externalDatabase.name
 
 /**
  * Remembers which external database a data directory has written to. Without that record, a node that is restarted without

@@ -1,13 +1,14 @@
 import { type Stats, existsSync, fstatSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import type { Readable } from 'node:stream'
 import { type Command, Option } from 'commander'
 import type { SavedNetwork } from '../../../agreements/members/saved-network.ts'
 import { ConfigError } from '../../../config/problem.ts'
+import { getDataPath } from '../../../lib/data-files.ts'
 import { getErrorCode, getErrorMessage, isBug } from '../../../lib/errors.ts'
-import { describeMissingParts } from '../../backup/backup-contents.ts'
 import { showCopyProgress } from '../../backup/copy-progress.ts'
+import { describeMissingParts } from '../../backup/missing-parts.ts'
 import { type Part, type Replacement, PARTS, replacePart } from '../../backup/replace-part.ts'
 import { restoreBackup } from '../../backup/restore-backup.ts'
 import type { RestoreTarget } from '../../backup/restore-draft.ts'
@@ -92,7 +93,7 @@ async function restoreOverNode(file: string, target: RestoreTarget, part: Part):
 }
 
 function describeRecentRows(dataDir: string): string {
-  if (existsSync(join(dataDir, 'node.sqlite'))) return 'Start the node, which rewrites its recent rows.'
+  if (existsSync(getDataPath(dataDir, 'sqlite'))) return 'Start the node, which rewrites its recent rows.'
   return 'Start the node. It has no node.sqlite, so it cannot rewrite the rows since the backup.'
 }
 

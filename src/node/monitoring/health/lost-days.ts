@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { ROW_RETENTION_MS } from '../../../core/consensus/pending-row-store.ts'
 import type { Components } from '../../../lib/components.ts'
+import { DATA_FILES } from '../../../lib/data-files.ts'
 import { ignoreMissingFile, writeFileAtomically } from '../../../lib/files.ts'
 import { MERGE_BACKUP_SECTION } from '../../../lib/manual-links.ts'
 import { formatCount } from '../../../lib/text.ts'
@@ -10,7 +11,7 @@ import { HOUR_MS } from '../../../lib/time.ts'
 import { type DatabaseCheck, createDatabaseCheck } from './database-check.ts'
 
 /** Has one line, `NETWORK YYYY-MM-DD`, for each day that the node has seen in its database. */
-const RECORD_FILE = 'stored-days'
+const RECORD_FILE = DATA_FILES.storedDays.name
 
 interface LostDaysComponents extends Pick<Components, 'clock' | 'logger'> {
   /** Lists the UTC days, as `YYYY-MM-DD`, for which the database has prices or a signed record. */

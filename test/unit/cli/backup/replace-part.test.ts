@@ -86,6 +86,16 @@ describe('replacing a part of a node', () => {
     })
   }
 
+  it('all: moves away every file about the past of the node, even if the backup has none', async (t) => {
+    const stateNames = ['peer-key', 'network.json', 'node.sqlite-shm', 'external-database', 'stored-days']
+    const state = Object.fromEntries(stateNames.map((name) => [name, 'old']))
+    const evidence = { 'evidence/1.json': 'proof' }
+    const dataDir = await createFiles(t, { ...CURRENT, ...state, ...evidence })
+    const { folder = assert.fail() } = await replace(dataDir, 'all', await createTar(t))
+    await rm(folder, { recursive: true })
+    assert.deepEqual(await readFiles(dataDir), { ...SAVED, ...UNRELATED, ...evidence })
+  })
+
   it('creates no folder if the part is lost', async (t) => {
     for (const part of ['database', 'key'] as const) {
       const dataDir = await createFiles(t, CURRENT_STATE)
