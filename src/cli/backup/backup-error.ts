@@ -1,5 +1,7 @@
 import { CodedError } from '../../lib/errors.ts'
 
+export const USE_ANOTHER_BACKUP = 'use another copy or an earlier backup'
+
 export type BackupErrorCode =
   /** The directory or the tar contains none of a node's files. */
   | 'not-a-node'

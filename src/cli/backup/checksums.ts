@@ -5,7 +5,7 @@ import { type Hash, createHash } from 'node:crypto'
 import { posix } from 'node:path'
 import { DATA_FILES } from '../../lib/data-files.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
-import { BackupError } from './backup-error.ts'
+import { BackupError, USE_ANOTHER_BACKUP } from './backup-error.ts'
 import type { TarItem } from './tar-stream.ts'
 
 /** The first entry of a backup with checksums. No release restores it, and no backup includes the copy that tar unpacks. */
@@ -17,6 +17,17 @@ interface Checksum {
   readonly digest: string
   /** The line of the list, including its line break. */
   readonly line: string
+}
+
+interface CollectedChecksums {
+  /** The path of the tar's first entry. */
+  readonly firstPath: string | undefined
+  /** The checksums of the files as they were read. */
+  readonly checksums: readonly Checksum[]
+  /** Those that came before the list, or undefined if there is no list. */
+  readonly filesBeforeList: readonly Checksum[] | undefined
+  /** The content of the list. */
+  readonly list: string
 }
 
 /** Passes the items on, between the announcement and the list of their checksums. */
@@ -32,16 +43,8 @@ export async function* addChecksums(items: AsyncIterable<TarItem>): AsyncGenerat
   yield list
 }
 
-/**
- * Passes the items on. A tar that doesn't begin with the announcement, such as one that was packed again, isn't checked.
- *
- * @param warn - reports a file that was added later, as with `tar -r`
- * @throws {BackupError} after the last item, if a file of the backup has changed or is missing
- */
-export async function* verifyChecksums(
-  items: AsyncIterable<TarItem>,
-  warn: (message: string) => void,
-): AsyncGenerator<TarItem> {
+/** Passes the items on, and returns what {@link verifyChecksums} needs. */
+export async function* collectChecksums(items: AsyncIterable<TarItem>): AsyncGenerator<TarItem, CollectedChecksums> {
   const checksums: Checksum[] = []
   const listPieces: Buffer[] = []
   let firstPath: string | undefined
@@ -54,19 +57,25 @@ export async function* verifyChecksums(
     if (currentPath === LIST_FILE) filesBeforeList ??= [...checksums]
     yield item
   }
-  if (firstPath !== CHECKSUM_DIRECTORY) return
+  return { firstPath, checksums, filesBeforeList, list: Buffer.concat(listPieces).toString() }
+}
 
-  if (filesBeforeList === undefined || listPieces.length === 0) {
-    throw new BackupError(
-      'cut-off',
-      'the backup is cut off or corrupt, because it ends before its checksums: use another copy or an earlier backup',
-    )
+/**
+ * @param warn - reports a file that was added later, as with `tar -r`
+ * @throws {BackupError} if a file of the backup has changed or is missing
+ */
+export function verifyChecksums(
+  { checksums, filesBeforeList, list }: CollectedChecksums,
+  warn: (message: string) => void,
+): void {
+  if (filesBeforeList === undefined || list === '') {
+    const problem = 'the backup is cut off or corrupt, because it ends before its checksums'
+    throw new BackupError('cut-off', `${problem}: ${USE_ANOTHER_BACKUP}`)
   }
-  const list = Buffer.concat(listPieces).toString()
   const expectedLines = new Set(list.split(/(?<=\n)/))
   const difference = findDifference(expectedLines, checksums, filesBeforeList)
   if (difference !== undefined) {
-    const advice = 'use another copy or an earlier backup. If you have none, unpack this one with tar'
+    const advice = `${USE_ANOTHER_BACKUP}. If you have none, unpack this one with tar`
     throw new BackupError('corrupt', `the backup is corrupt (${difference}): ${advice}`)
   }
   for (const warning of describeAddedFiles(expectedLines, checksums)) warn(warning)

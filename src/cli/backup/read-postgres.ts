@@ -19,6 +19,7 @@ import { giveToOwnerOf } from './file-owner.ts'
 import { POSTGRES_CONTROL_FILE, POSTGRES_DATA, isDatabaseStorage } from './postgres-files.ts'
 import { type BackupSource, listFiles, readFiles, reportIfBrokenLink, toEntry } from './read-files.ts'
 import { type TarItem, readTar } from './tar-stream.ts'
+import { TarTail, checkOtherData } from './tar-tail.ts'
 
 /** The server's warning about a symbolic link, a socket or a pipe. It follows no link except pg_wal. */
 const SKIPPED_FILE_WARNING = /^skipping special file "(?<path>.*)"$/s
@@ -56,9 +57,11 @@ async function* readRunningPostgres(source: BackupSource, paths: ServerPaths, po
   clearPgVariables()
   try {
     const url = await getServerUrl({ logger: source.logger, paths }, port, 'postgres')
-    for await (const item of readTar(readBaseBackup(url, onWarning), source.warn)) {
+    const tail = new TarTail()
+    for await (const item of readTar(readBaseBackup(url, onWarning), tail)) {
       yield Buffer.isBuffer(item) ? item : { ...item, path: `./${posix.join(POSTGRES_DATA, item.path)}` }
     }
+    checkOtherData(tail, { hasChecksums: false, warn: source.warn })
   } catch (cause) {
     throw createCopyError(paths, cause)
   }

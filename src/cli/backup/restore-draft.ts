@@ -14,12 +14,12 @@ import type { Logger } from '../../lib/logger.ts'
 import { warnIfPermissionsIgnored } from '../../lib/secrets/permissions.ts'
 import { deleteAfterUse } from '../output/drafts.ts'
 import { isLeftOut } from './backup-contents.ts'
-import { BackupError } from './backup-error.ts'
-import { verifyChecksums } from './checksums.ts'
+import { BackupError, USE_ANOTHER_BACKUP } from './backup-error.ts'
 import { giveToOwnerOf } from './file-owner.ts'
 import { findNodeFiles, isClusterDirectory } from './node-directory.ts'
 import { POSTGRES_CONTROL_FILE, POSTGRES_DATA } from './postgres-files.ts'
-import { type TarEntry, readTar } from './tar-stream.ts'
+import { readBackupItems } from './read-backup.ts'
+import type { TarEntry } from './tar-stream.ts'
 
 export const PRIVATE_DIRECTORY = { recursive: true, mode: 0o700 } as const
 const OWNER_MAY_EXECUTE = 0o100
@@ -84,7 +84,7 @@ export async function unpack(
 
   let current: FileHandle | undefined
   try {
-    for await (const item of verifyChecksums(readTar(tar, warn), warn)) {
+    for await (const item of readBackupItems(tar, warn)) {
       if (Buffer.isBuffer(item)) {
         // Unlike `write`, this fails if only a part fits on the disk.
         await current?.writeFile(item)
@@ -118,7 +118,7 @@ export function requireUsableNode(draft: string): void {
   }
   // A download or a crash can leave zeros at the end of a file, which look like an end marker.
   if (hasFile(POSTGRES_DATA) && !hasFile(POSTGRES_CONTROL_FILE)) {
-    throw new BackupError('cut-off', "the backup's database is incomplete: use another copy or an earlier backup")
+    throw new BackupError('cut-off', `the backup's database is incomplete: ${USE_ANOTHER_BACKUP}`)
   }
 }
 

@@ -9,6 +9,7 @@ import { gzipSync } from 'node:zlib'
 import { type SavedNetwork, readNetwork, writeNetwork } from '../../../../src/agreements/members/saved-network.ts'
 import { restoreBackup } from '../../../../src/cli/backup/restore-backup.ts'
 import { gunzipIfCompressed, readTar, writeTar } from '../../../../src/cli/backup/tar-stream.ts'
+import { TarTail } from '../../../../src/cli/backup/tar-tail.ts'
 import { getVersionChange } from '../../../../src/protocol/members/network-version.ts'
 import { TEST_CHAIN } from '../../../helpers/agreements/members/version-chains.ts'
 import { type Files, NODE_FILES, backUp, createFiles, readFiles } from '../../../helpers/cli/node-files.ts'
@@ -34,7 +35,7 @@ function packWithTar(directory: string): Buffer {
 function removeEntries(tar: Buffer, text: string): Promise<Buffer> {
   async function* filterItems() {
     let isKept = true
-    for await (const item of readTar(Readable.from([tar]), assert.fail)) {
+    for await (const item of readTar(Readable.from([tar]), new TarTail())) {
       if (!Buffer.isBuffer(item)) isKept = !item.path.includes(text)
       if (isKept) yield item
     }
@@ -237,6 +238,14 @@ describe('restoring a backup', () => {
       assert.match((await restore(dataDir, Buffer.concat(tars))).join(), /several backups/)
       assert.deepEqual(await readFiles(dataDir), NODE_FILES)
     }
+  })
+
+  it('mentions several backups only after the first has passed its checks', async (t) => {
+    const { tar } = await backUp(await createFiles(t, NODE_FILES))
+    const table = tar.indexOf('xxxx')
+    const input = Readable.from([Buffer.from(tar).fill('y', table, table + 1), tar])
+    const target = { dataDir: await temporaryDirectory(t), logger: new RecordingLogger(), warn: assert.fail }
+    await assert.rejects(restoreBackup(target, input), { code: 'corrupt' })
   })
 
   it('accepts what may be the rest of a tar only if checksums show that the backup is complete', async (t) => {
