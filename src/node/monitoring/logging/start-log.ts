@@ -129,6 +129,6 @@ export function logFirstStart(
   const level = signers.open ? 'warn' : 'info'
   logger[level](
     `first start in the network ${network}, with the directory ${resolve(directory)}${newKeyNote}. That is normal for a new node. ` +
-      'If you meant to use the files or the network of an earlier run, check the working directory, GP_DATADIR and GP_NETWORK',
+      'If it has run before, make sure that the working directory, GP_DATADIR and GP_NETWORK are right',
   )
 }
