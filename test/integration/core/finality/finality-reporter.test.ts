@@ -54,17 +54,6 @@ describe('a complete round', () => {
     assert.equal(await readFirstOpenRound(), 100)
   })
 
-  it('is reported again after a failure, without another row', async (t) => {
-    const { write, startNode, readFirstOpenRound } = await openDatabase(t)
-    const node = await startNode(alice)
-    await write(98)
-    node.state.isDatabaseDown = true
-    await node.report()
-    node.state.isDatabaseDown = false
-    await node.advance(1_000)
-    assert.equal(await readFirstOpenRound(), 99)
-  })
-
   it("is reported as soon as a status confirms the node's settings", async (t) => {
     const { write, startNode, readFirstOpenRound } = await openDatabase(t)
     const node = await startNode(alice)

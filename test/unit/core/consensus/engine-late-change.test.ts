@@ -24,10 +24,10 @@ const toMembers = (...signers: readonly TestSigner[]) =>
   signers.map(({ address }) => ({ signer: address, name: '' })).toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
 
 /** The engine of a node that knows only the first version. `adopt` gives it a change that began in the proposal's round. */
-function createOutdatedEngine(minimum = 3) {
+function createOutdatedEngine(minimum = 3, maximum = 16) {
   const first = firstVersion(
     [alice, bob, carol, dave].map((signer) => [signer, '']),
-    { minimum },
+    { minimum, maximum },
   )
   const chain = [first]
   const engine = new Engine(createEngineSettings(createSettingsByRound({ chain: () => chain })))
@@ -37,6 +37,7 @@ function createOutdatedEngine(minimum = 3) {
   const handle = (event: EngineEvent): void => void effects.push(...engine.handle(event, clock.now()))
   return {
     pool: engine.pool,
+    countEffects: (kind: EngineEffect['kind']) => effects.filter((effect) => effect.kind === kind).length,
     getPhase: () => engine.pool.get(id)?.phase,
     receive: (...signers: readonly TestSigner[]) =>
       handle({ kind: 'received', attestation: attestFake(PROPOSAL, ...signers), reemit: false }),
@@ -62,6 +63,13 @@ function createOutdatedEngine(minimum = 3) {
 }
 
 describe('an engine that learns of a change late', () => {
+  it('announces the change once', async () => {
+    const node = createOutdatedEngine()
+    node.adopt({ minimum: 4 })
+    await node.wait()
+    assert.equal(node.countEffects('settings-changed'), 1)
+  })
+
   it('withdraws a row that is below a higher quorum, and commits it once it has that quorum', async () => {
     const node = createOutdatedEngine()
     node.receive(alice, bob, carol)
@@ -70,6 +78,16 @@ describe('an engine that learns of a change late', () => {
     await node.wait()
     assert.deepEqual([node.getPhase(), node.listWrites()], ['collecting', ['commit 3', 'withdraw']])
 
+    node.receive(alice, dave)
+    await node.wait()
+    assert.deepEqual(node.listWrites(), ['commit 3', 'withdraw', 'commit 4'])
+  })
+
+  it('commits a withdrawn row again if its new quorum is also the maximum', async () => {
+    const node = createOutdatedEngine(3, 4)
+    node.receive(alice, bob, carol)
+    await node.wait()
+    node.adopt({ minimum: 4 })
     node.receive(alice, dave)
     await node.wait()
     assert.deepEqual(node.listWrites(), ['commit 3', 'withdraw', 'commit 4'])

@@ -76,6 +76,9 @@ describe("a node doesn't close a round", () => {
     assert.deepEqual(results, [false, true])
   })
 
+  it("while it is too early on its own clock, although the other signers' clocks are ahead", () =>
+    assert.equal(closes(5, undefined, {}, { getQuorumNowMs: () => (ROUND + 1) * INTERVAL_MS }), false))
+
   it('before it has had a chance to compare its clock', () =>
     assert.equal(closes(700, [], {}, { hasStarted: () => false }), false))
 

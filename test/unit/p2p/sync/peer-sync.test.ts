@@ -198,6 +198,27 @@ describe('PeerSync', () => {
     await syncer.stop()
   })
 
+  it('syncs history with a fourth peer once the other sessions have ended', async () => {
+    const [here, there] = [createTestSync(), createTestSync()]
+    connectPeers(here, 'one', 'two', 'three')
+    const syncer = createPeerSync(here, {}, Infinity)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS)
+    await there.table.write([{ attestation: createCommittedAttestation(10), lastSignedAtMs: 0 }])
+    here.streams.connect('four', (request) => there.respond(request))
+    await here.clock.advance(CONNECT_JITTER_MS)
+    assert.deepEqual(here.table.ids, there.table.ids)
+    await syncer.stop()
+  })
+
+  it("doesn't keep a comparison waiting for a banned peer", async () => {
+    const here = createTestSync()
+    connectPeers(here, 'banned')
+    const syncer = createPeerSync(here, { isBanned: () => true })
+    const stillWaiting = here.clock.settle().then(() => 'still waiting')
+    assert.equal(await Promise.race([syncer.syncNow('banned'), stillWaiting]), undefined)
+  })
+
   it('does not compare history with a peer that shares its database', async () => {
     const server: Hex = `0x${'ab'.repeat(16)}`
     const [here, there] = [createTestSync({ server }), createTestSync({ server })]
