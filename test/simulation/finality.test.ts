@@ -95,16 +95,6 @@ for (const tables of ['shared', 'own'] as const) {
   })
 }
 
-it('a node gets the rows of an open round from peers that have restarted since they wrote them', async () => {
-  const network = new CursorNetwork({ tables: 'own' })
-  network.start(0, 1, 2)
-  await network.runUntil(2, 100)
-  network.kill(0, 1, 2)
-  network.start(1, 2, 3)
-  await network.runUntil(2, 200)
-  assert.equal(network.countRows(3, 2), network.countRows(0, 2))
-})
-
 it('restarted signers add no row to a final round, even if they have kept none of its rows', async () => {
   for (let seed = 1; seed <= 4; seed++) {
     const network = new CursorNetwork({ seed, tables: 'own' })

@@ -3,15 +3,12 @@
 import assert from 'node:assert/strict'
 import process from 'node:process'
 import { describe, it } from 'node:test'
-import { DatabaseFinality } from '../../simulation/database/database-finality.ts'
 import type { Machine } from '../../simulation/machine/machine.ts'
 import { getSimulatedKeys } from '../../simulation/scenario.ts'
 import { HOUR_MS, MINUTE_MS } from '../../src/lib/time.ts'
-import { encodeSyncRequest } from '../../src/p2p/sync/sync-messages.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { signDays } from '../helpers/core/cursor-network-days.ts'
 import { CursorNetwork } from '../helpers/core/cursor-network.ts'
-import { round as toRound } from '../helpers/protocol/statements.ts'
 
 const SEEDS = Number(process.env['FINALITY_SEEDS'] ?? 1)
 const [SIGNER, OBSERVER, BOOTSTRAP] = [3, 4, 5]
@@ -146,26 +143,6 @@ it('nothing becomes final while no node has peers', async () => {
   network.world.network.faults.isPartitioned = () => true
   await network.runUntil(6)
   assert.equal(network.getCursor(0), 2)
-})
-
-it('a signer whose machine and database are hours ahead closes no future round for a stranger', async () => {
-  const network = new CursorNetwork({ tables: 'own', settings: { pairs: ['ETH-USD'] } })
-  const ahead = network.getMachine(SIGNER)
-  const getNowMs = () => ahead.process?.clock.now().wallMs ?? 0
-  ahead.database.finality = new DatabaseFinality(getNowMs, () => undefined)
-  ahead.clock.jump(2 * HOUR_MS)
-  network.start(0, 1, SIGNER)
-
-  const request = encodeSyncRequest({ kind: 'close', round: toRound(network.firstRound + 2) }, network.world.settings)
-  // The requests begin before the first status arrives.
-  for (let seconds = -119.5; seconds < -60; seconds += 0.5) {
-    await network.runUntil(0, seconds)
-    const respond = network.world.router.findHandler(ahead.process?.peer ?? assert.fail()) ?? assert.fail()
-    await respond(request, 'stranger')
-  }
-  ahead.clock.jump(-2 * HOUR_MS)
-  await network.runUntil(2, 100)
-  assert.ok(network.countRows(0, 2) > 0)
 })
 
 describe('while a change is incomplete', () => {

@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { DatabaseFinality } from '../../../../simulation/database/database-finality.ts'
+import { getSimulatedKeys } from '../../../../simulation/scenario.ts'
+import { HOUR_MS } from '../../../../src/lib/time.ts'
+import { encodeSyncRequest } from '../../../../src/p2p/sync/sync-messages.ts'
+import { type SettingsByRound, createFixedSettings } from '../../../../src/protocol/network.ts'
+import { CursorNetwork } from '../../../helpers/core/cursor-network.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
+import { round } from '../../../helpers/protocol/statements.ts'
+
+const ONE_PAIR = { pairs: ['ETH-USD'] }
+
+/** Returns the network's settings with a shorter or longer list of signers. */
+function listSigners(network: CursorNetwork, count: number): SettingsByRound {
+  const { signers } = createSettings(getSimulatedKeys(count))
+  return createFixedSettings({ ...network.world.settings.at(round(0)), signers })
+}
+
+describe('a round stays open', () => {
+  it("on a node whose list is missing a signer, although it has all rows of that list's signers", async () => {
+    const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
+    network.getMachine(0).settings = listSigners(network, 3)
+    network.start(0, 1, 2)
+    await network.runUntil(0, 200)
+    assert.equal(network.countRows(0, 0), 3)
+    assert.ok(network.getCursor(0) <= 0)
+  })
+
+  it('while a node of the database that has seen other settings has no peers', async () => {
+    const network = new CursorNetwork({ tables: 'shared', settings: ONE_PAIR })
+    network.getMachine(3).settings = listSigners(network, 5)
+    network.start(0, 1, 2, 3)
+    await network.runUntil(0, -60)
+    network.world.network.startOutage((...link) => link.includes(3))
+    await network.runUntil(2, 200)
+    assert.deepEqual([network.countRows(0, 2), network.getCursor(0)], [3, 1])
+  })
+
+  it('while a restarted node holds one of its rows for the quiet period', async () => {
+    const network = new CursorNetwork({ nodes: 1, quorum: 1, settings: ONE_PAIR })
+    network.addWaitingRow(0, -5)
+    network.start(0)
+    await network.runUntil(0, -100)
+    assert.deepEqual([network.countRows(0, -5), network.getCursor(0)], [0, -5])
+    await network.runUntil(0, -60)
+    assert.deepEqual([network.countRows(0, -5), network.getCursor(0)], [1, -1])
+  })
+
+  it('while restarted peers hold its rows for the quiet period', async () => {
+    const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
+    for (const index of [1, 2]) network.addWaitingRow(index, -5)
+    network.start(0, 1, 2)
+    await network.runUntil(0, -95)
+    assert.ok(network.getCursor(0) <= -5)
+    await network.runUntil(0, -30)
+    assert.deepEqual([network.countRows(0, -5), network.getCursor(0), network.lateRows], [2, 0, []])
+  })
+
+  it('until a node has the rows that its peers wrote before they restarted', async () => {
+    const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
+    network.start(0, 1, 2)
+    await network.runUntil(0, 100)
+    network.kill(0, 1, 2)
+    network.start(1, 2, 3)
+    await network.runUntil(0, 200)
+    assert.deepEqual([network.countRows(3, 0), network.getCursor(3)], [3, 1])
+  })
+})
+
+it('a signer whose machine and database are hours ahead closes no future round for a stranger', async () => {
+  const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
+  const ahead = network.getMachine(3)
+  const getNowMs = () => ahead.process?.clock.now().wallMs ?? 0
+  ahead.database.finality = new DatabaseFinality(getNowMs, () => undefined)
+  ahead.clock.jump(2 * HOUR_MS)
+  network.start(0, 1, 3)
+
+  const request = encodeSyncRequest({ kind: 'close', round: round(network.firstRound) }, network.world.settings)
+  // The requests begin before the first status arrives.
+  for (let seconds = -119.5; seconds < -60; seconds += 0.5) {
+    await network.runUntil(0, seconds)
+    const respond = network.world.router.findHandler(ahead.process?.peer ?? assert.fail()) ?? assert.fail()
+    await respond(request, 'stranger')
+  }
+  assert.equal(ahead.disk.image.closedRounds.size, 0)
+})
+
+it('a node counts a late row that changes a final price', async (t) => {
+  const network = new CursorNetwork({ nodes: 1, quorum: 1, settings: ONE_PAIR })
+  network.start(0)
+  await network.runUntilFinal(0)
+  network.kill(0)
+  network.addWaitingRow(0, 0)
+  network.start(0)
+  const { mock } = t.mock.method(network.getMachine(0).process?.components.counters ?? assert.fail(), 'add')
+  await network.runUntil(0, 240)
+  assert.equal(mock.calls.filter(({ arguments: [name] }) => name === 'gp_final_price_changes_total').length, 1)
+})

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { CursorNetwork } from '../../../helpers/core/cursor-network.ts'
+import { useVersions } from '../../../helpers/core/late-changes.ts'
+
+/** Starts some of four members, and takes their database down before the first round. */
+async function startWithoutDatabase(indexes: readonly number[], quorum = 3) {
+  const network = new CursorNetwork({ quorum, tables: 'shared', settings: { pairs: ['ETH-USD'] } })
+  const adopt = useVersions(network)
+  const { database } = network.getMachine(0)
+  network.start(...indexes)
+  await network.runUntil(0, -5)
+  database.isUp = false
+  return { network, adopt, database }
+}
+
+const countSignatures = (network: CursorNetwork): number[] =>
+  network.listRows(0, 0).map(({ signatures }) => signatures.size)
+
+describe('a node that learns of a change while its rows wait for the database', () => {
+  it("writes them without a removed member's signature and proposal", async () => {
+    const { network, adopt, database } = await startWithoutDatabase([0, 1, 2, 3])
+    await network.runUntil(0, 40)
+    const remaining = [0, 1, 2].map((index) => network.getMachine(index).key.address).toSorted()
+    adopt({ members: remaining.map((signer) => ({ signer, name: '' })) })
+    database.isUp = true
+    await network.runUntil(0, 120)
+    assert.deepEqual(countSignatures(network), [3, 3, 3])
+  })
+
+  it('writes a row that has lost its quorum once it has the higher one', async () => {
+    const { network, adopt, database } = await startWithoutDatabase([0, 1, 2])
+    await network.runUntil(0, 35)
+    adopt({ minimum: 4 })
+    network.start(3)
+    await network.runUntil(0, 100)
+    database.isUp = true
+    await network.runUntil(0, 180)
+    assert.deepEqual(countSignatures(network), [4, 4, 4, 4])
+  })
+
+  it('immediately saves the rows that have a lower quorum, and writes them after a crash', async () => {
+    const { network, adopt, database } = await startWithoutDatabase([0, 1, 2], 4)
+    await network.runUntil(0, 200)
+    adopt({ minimum: 3 })
+    await network.runUntil(0, 201)
+    network.kill(0, 1, 2)
+    database.isUp = true
+    network.start(0)
+    await network.runUntil(0, 260)
+    assert.deepEqual(countSignatures(network), [3, 3, 3])
+  })
+})
