@@ -24,8 +24,7 @@ export function skipInvalidRows(
   function judge(row: PriceRow): PriceRow | undefined {
     if (row.isInSignedDay === true) return row
     const attestation = validateRow(row.attestation, rowRules, { wasAccepted: true })
-    if (isErr(attestation)) return undefined
-    return attestation.signatures.size === row.attestation.signatures.size ? row : { ...row, attestation }
+    return isErr(attestation) ? undefined : { ...row, attestation }
   }
 
   async function write(rows: readonly PriceRow[]): Promise<ReadonlyMap<StatementId, WriteResult>> {
