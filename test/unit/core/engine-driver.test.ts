@@ -459,6 +459,18 @@ describe('a signature with this node’s key that this node did not create', () 
     assert.match(node.logger.at('info').join('\n'), /^not proposed: .*$/)
   })
 
+  it('prevents another proposal in its slot even if the signing history was unreadable when it arrived', async (t) => {
+    const { driver, receive, clock, memory } = createDriver()
+    const { mock } = t.mock.method(memory, 'findSignedInSlot', () => {
+      throw new Error('the disk is unreadable')
+    })
+    await receive(attest(statement(), alice))
+    mock.restore()
+    void driver.propose(observe('3000', clock), undefined)
+    await clock.advance(1)
+    assert.deepEqual(memory.writes, [])
+  })
+
   it('is not reported for signatures in the signing history or signatures of other signers', async () => {
     const node = createDriver()
     await node.clock.advance(INTERVAL_MS)

@@ -3,8 +3,11 @@ import { describe, it } from 'node:test'
 import { DatabaseFinality } from '../../../../simulation/database/database-finality.ts'
 import { getSimulatedKeys } from '../../../../simulation/scenario.ts'
 import { HOUR_MS } from '../../../../src/lib/time.ts'
+import type { TableBackend } from '../../../../src/node/runtime/components.ts'
 import { encodeSyncRequest } from '../../../../src/p2p/sync/sync-messages.ts'
+import type { HistoryRange, UtcDayHash } from '../../../../src/protocol/history.ts'
 import { type SettingsByRound, createFixedSettings } from '../../../../src/protocol/network.ts'
+import { createRowRules } from '../../../../src/protocol/row-validity.ts'
 import { CursorNetwork } from '../../../helpers/core/cursor-network.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { round } from '../../../helpers/protocol/statements.ts'
@@ -15,6 +18,17 @@ const ONE_PAIR = { pairs: ['ETH-USD'] }
 function listSigners(network: CursorNetwork, count: number): SettingsByRound {
   const { signers } = createSettings(getSimulatedKeys(count))
   return createFixedSettings({ ...network.world.settings.at(round(0)), signers })
+}
+
+/** Like the history in Postgres, this one learns of new rows only from the writer's events. */
+function cacheDays(table: TableBackend): TableBackend {
+  let days: Promise<readonly UtcDayHash[]> | undefined
+  const readDays = (range: HistoryRange) => (days ??= table.history.readDays(range))
+  return {
+    ...table,
+    history: { ...table.history, readDays, getCachedDays: () => undefined },
+    onEvent: () => (days = undefined),
+  }
 }
 
 describe('a round stays open', () => {
@@ -31,10 +45,61 @@ describe('a round stays open', () => {
     const network = new CursorNetwork({ tables: 'shared', settings: ONE_PAIR })
     network.getMachine(3).settings = listSigners(network, 5)
     network.start(0, 1, 2, 3)
-    await network.runUntil(0, -60)
+    await network.runUntil(0, -105)
     network.world.network.startOutage((...link) => link.includes(3))
-    await network.runUntil(2, 200)
-    assert.deepEqual([network.countRows(0, 2), network.getCursor(0)], [3, 1])
+    await network.runUntil(0, 300)
+    assert.equal(network.countRows(0, 0), 3)
+    assert.ok(network.getCursor(0) <= 0)
+  })
+
+  it('on a node that saw a conflict in it before a restart', async () => {
+    const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
+    network.getMachine(0).replaceBackends = () => ({ contestedRounds: [round(network.firstRound)] })
+    network.start(0, 1, 2, 3)
+    await network.runUntil(0, 200)
+    assert.deepEqual([network.getCursor(0), network.getCursor(1)], [0, 1])
+  })
+
+  it('after the signers have closed it, if the node would also accept a row with an earlier, lower quorum', async () => {
+    const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
+    const earlierSettings = createFixedSettings({ ...network.world.settings.at(round(0)), minimumSigners: 2 })
+    network.getMachine(0).replaceBackends = () => ({ rowRules: createRowRules(earlierSettings) })
+    network.start(0, 1, 2)
+    await network.runUntil(0, 60)
+    assert.deepEqual([network.getCursor(0) > 0, network.getCursor(1) > 0], [false, true])
+  })
+
+  it("until a node has its peers' network versions", async () => {
+    const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
+    let hasVersions = true
+    const versionUpdates = { onAdopted() {}, fetchVersions: async () => hasVersions }
+    network.getMachine(0).replaceBackends = () => ({ versionUpdates })
+    network.start(0, 1, 2)
+    await network.runUntil(0, -1)
+    hasVersions = false
+    await network.runUntil(0, 200)
+    assert.deepEqual([network.getCursor(0), network.getCursor(1)], [0, 1])
+    hasVersions = true
+    await network.runUntil(0, 240)
+    assert.equal(network.getCursor(0), 1)
+  })
+
+  it("while a node can't tell whether its peers have versions, because they haven't listed their protocols", async () => {
+    const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
+    let areIdentified = true
+    network.getMachine(0).replaceBackends = ({ network: joined }) => {
+      const streams = joined.peers.syncStreams ?? assert.fail()
+      const syncStreams = { ...streams, peers: () => (areIdentified ? streams.peers() : []) }
+      return {
+        network: { ...joined, peers: { ...joined.peers, syncStreams } },
+        versionUpdates: { onAdopted() {}, fetchVersions: async () => true },
+      }
+    }
+    network.start(0, 1, 2)
+    await network.runUntil(0, -1)
+    areIdentified = false
+    await network.runUntil(0, 60)
+    assert.deepEqual([network.getCursor(0), network.getCursor(1)], [0, 1])
   })
 
   it('while a restarted node holds one of its rows for the quiet period', async () => {
@@ -55,6 +120,15 @@ describe('a round stays open', () => {
     assert.ok(network.getCursor(0) <= -5)
     await network.runUntil(0, -30)
     assert.deepEqual([network.countRows(0, -5), network.getCursor(0), network.lateRows], [2, 0, []])
+  })
+
+  it('until a node has the rows that a peer has written since it cached its history', async () => {
+    const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
+    network.getMachine(1).replaceBackends = ({ table }) => ({ table: cacheDays(table) })
+    network.addWaitingRow(1, -5)
+    network.start(0, 1, 2)
+    await network.runUntil(0, -30)
+    assert.deepEqual([network.countRows(0, -5), network.lateRows], [1, []])
   })
 
   it('until a node has the rows that its peers wrote before they restarted', async () => {

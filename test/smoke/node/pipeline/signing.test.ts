@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Machine } from '../../../../simulation/machine/machine.ts'
 import { getSimulatedKeys } from '../../../../simulation/scenario.ts'
+import type { Equivocation } from '../../../../src/core/consensus/equivocation.ts'
 import { MAX_CLOCK_SKEW_MS } from '../../../../src/core/consensus/timing.ts'
 import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import { HOUR_MS } from '../../../../src/lib/time.ts'
@@ -19,23 +20,24 @@ function useNewDisk(machine: Machine, backends: Partial<NodeBackends> = {}): voi
   }
 }
 
-function startCopyOfFirstNode(network: CursorNetwork, index: number): void {
-  useNewDisk(network.getMachine(index), { key: createLocalSigner(network.world.curve, network.getMachine(0).key) })
+function startCopyOfFirstNode(network: CursorNetwork, index: number, backends: Partial<NodeBackends> = {}): void {
+  const key = createLocalSigner(network.world.curve, network.getMachine(0).key)
+  useNewDisk(network.getMachine(index), { key, ...backends })
   network.start(index)
 }
 
 describe('a signer with a new disk', () => {
-  it('signs nothing until a peer has reported what its key has signed', async () => {
+  it('signs nothing until a peer has reported what its key has signed, and then proposes', async () => {
     const network = new CursorNetwork({ settings: ONE_PAIR })
     const { faults } = network.world.network
     useNewDisk(network.getMachine(0))
     faults.getRequestDelayUs = () => Infinity
     network.start(0, 1, 2)
-    await network.runUntil(0, 300)
-    faults.getRequestDelayUs = () => 0
+    await network.runUntil(0, 5)
     assert.deepEqual(network.listSignedRounds(0), [])
-    await network.runUntil(1, 10)
-    assert.ok(network.listSignedRounds(0).includes(1))
+    faults.getRequestDelayUs = () => 0
+    await network.runUntil(0, 60)
+    assert.ok(network.listSignedProposers(0, 0).includes(0))
   })
 
   it('signs the next round without a peer if it is a quorum by itself', async () => {
@@ -73,23 +75,91 @@ it('a signer that is restored from an old backup makes no second proposal in the
   assert.deepEqual(network.listSignedRounds(0), [])
 })
 
-it('a signer that starts with its clock ahead signs nothing', async () => {
-  const network = new CursorNetwork({ settings: ONE_PAIR })
-  network.start(1, 2, 3)
-  await network.runUntil(0, -100)
-  network.getMachine(0).clock.jump(HOUR_MS)
-  network.start(0)
-  await network.runUntil(0, -40)
-  assert.deepEqual(network.listSignedRounds(0), [])
+describe('a signer whose clock is ahead signs nothing', () => {
+  it('after its first start', async () => {
+    const network = new CursorNetwork({ settings: ONE_PAIR })
+    network.start(1, 2, 3)
+    await network.runUntil(0, -100)
+    network.getMachine(0).clock.jump(HOUR_MS)
+    network.start(0)
+    await network.runUntil(0, -40)
+    assert.deepEqual(network.listSignedRounds(0), [])
+  })
+
+  it('after a restart, even if no status arrives', async () => {
+    const network = new CursorNetwork({ settings: ONE_PAIR })
+    network.start(0, 1, 2, 3)
+    await network.runUntil(0, -100)
+    network.kill(0)
+    network.world.network.faults.getGossipDelayUs = () => Infinity
+    network.getMachine(0).clock.jump(HOUR_MS)
+    network.start(0)
+    await network.runUntil(0, -40)
+    assert.deepEqual(network.listSignedRounds(0), [-1])
+  })
 })
 
-it('of two single nodes with the same key and database, only the earlier one keeps signing', async () => {
+describe('a restarted signer', () => {
+  it('signs nothing until it knows that its settings are up to date', async () => {
+    const network = new CursorNetwork({ nodes: 1, quorum: 1, settings: ONE_PAIR })
+    const settingsAreKnown = Promise.withResolvers<void>()
+    network.getMachine(0).waitForSettings = () => settingsAreKnown.promise
+    network.start(0)
+    await network.runUntil(0, 10)
+    assert.deepEqual(network.listSignedRounds(0), [])
+    settingsAreKnown.resolve()
+    await network.runUntil(0, 20)
+    assert.deepEqual(network.listSignedRounds(0), [0])
+  })
+
+  it('publishes the proposal again that it could not deliver', async () => {
+    const network = new CursorNetwork({ settings: ONE_PAIR })
+    const { faults } = network.world.network
+    network.start(0, 1, 2)
+    await network.runUntil(0, -1)
+    faults.isPartitioned = (from, to) => from === 0 || to === 0
+    await network.runUntil(0, 2)
+    network.kill(0)
+    faults.isPartitioned = () => false
+    network.start(0)
+    await network.runUntil(0, 100)
+    assert.equal(network.countRows(0, 0), 3)
+  })
+
+  it('adds no row to a final round, even if it has kept none of its rows', async () => {
+    const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
+    network.start(0, 1, 2)
+    await network.runUntil(0, 200)
+    network.kill(0, 1, 2)
+    for (const index of [1, 2]) network.getMachine(index).disk.image.written.clear()
+    network.start(1, 2, 3)
+    await network.runUntil(0, 300)
+    assert.deepEqual([network.countRows(1, 0), network.lateRows], [3, []])
+  })
+})
+
+it("a signer requests the proposals that gossip hasn't delivered before it co-signs an outlier", async () => {
+  const network = new CursorNetwork({ settings: ONE_PAIR })
+  const outlier = network.getMachine(3)
+  network.start(0, 1, 2, 3)
+  await network.runUntil(0, -1)
+  outlier.sourceState.priceFactor = 0.991
+  network.world.network.faults.getGossipDelayUs = ({ from }) => (from === outlier.peerId ? 0 : Infinity)
+  await network.runUntil(0, 55)
+  const proposers = network.listSignedProposers(0, 0)
+  assert.ok(proposers.length > 1 && !proposers.includes(outlier.index))
+})
+
+it('of two single nodes with the same key and database, the later one stops, and saves the proof', async () => {
   const settings = { ...ONE_PAIR, signers: createSettings(getSimulatedKeys(1)).signers }
   const network = new CursorNetwork({ nodes: 2, quorum: 1, tables: 'shared', settings })
   network.world.network.faults.isPartitioned = () => true
   network.start(0)
   await network.runUntil(0, 300)
-  startCopyOfFirstNode(network, 1)
+  const conflictRounds: number[] = []
+  const evidence = { save: ({ slot }: Equivocation) => void conflictRounds.push(slot.round - network.firstRound) }
+  startCopyOfFirstNode(network, 1, { evidence })
   await network.runUntil(4, 10)
   assert.deepEqual([network.listSignedRounds(0), network.listSignedRounds(1)], [[-1, 0, 1, 2, 3, 4], [1]])
+  assert.deepEqual(conflictRounds, [1])
 })

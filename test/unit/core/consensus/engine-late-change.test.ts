@@ -15,6 +15,7 @@ import {
   carol,
   dave,
   statement,
+  testSigner,
 } from '../../../helpers/protocol/statements.ts'
 
 const QUIET_PERIOD_MS = 30_000
@@ -37,6 +38,8 @@ function createOutdatedEngine(minimum = 3, maximum = 16) {
   const handle = (event: EngineEvent): void => void effects.push(...engine.handle(event, clock.now()))
   return {
     pool: engine.pool,
+    listPhaseChanges: () => effects.flatMap((effect) => (effect.kind === 'moved' ? [effect.to] : [])),
+    settle: () => handle({ kind: 'outcome', id, outcome: { kind: 'written' } }),
     countEffects: (kind: EngineEffect['kind']) => effects.filter((effect) => effect.kind === kind).length,
     getPhase: () => engine.pool.get(id)?.phase,
     receive: (...signers: readonly TestSigner[]) =>
@@ -111,10 +114,31 @@ describe('an engine that learns of a change late', () => {
     assert.deepEqual([node.getPhase(), node.listWrites()], [undefined, ['commit 3', 'withdraw']])
   })
 
-  it('commits a statement that has a lower quorum', async () => {
+  it("doesn't use a removed member's signature that came too late for the earlier quorum", async () => {
+    const node = createOutdatedEngine()
+    node.receive(alice, bob, carol)
+    await node.wait()
+    node.sign(dave)
+    node.adopt({ members: toMembers(alice, bob, carol, testSigner(5)), minimum: 4 })
+    await node.wait()
+    assert.deepEqual(node.listWrites(), ['commit 3', 'withdraw'])
+    assert.deepEqual(node.listPhaseChanges(), ['quorum', 'closed', 'collecting'])
+  })
+
+  it('leaves a row alone that it has already written', async () => {
+    const node = createOutdatedEngine()
+    node.receive(alice, bob, carol)
+    await node.wait()
+    node.settle()
+    node.adopt({ source: 'kraken' })
+    assert.equal(node.getPhase(), 'committed')
+  })
+
+  it('saves and commits a statement that has a lower quorum', async () => {
     const node = createOutdatedEngine(4)
     node.receive(alice, bob, carol)
     node.adopt({ minimum: 3 })
+    assert.deepEqual([node.countEffects('keep'), node.listPhaseChanges()], [1, ['quorum']])
     await node.wait()
     assert.deepEqual(node.listWrites(), ['commit 3'])
   })
@@ -150,7 +174,7 @@ describe('an engine that learns of a change late', () => {
       node.receive(alice, bob, carol)
       await node.wait()
       assert.deepEqual([node.getPhase(), node.pool.getProposals(PROPOSAL).all], [undefined, []])
-      assert.deepEqual(node.listWrites(), ['withdraw'])
+      assert.deepEqual([node.listWrites(), node.listPhaseChanges()], [['withdraw'], ['quorum', 'expired']])
     })
   }
 

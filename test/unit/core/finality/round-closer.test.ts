@@ -67,7 +67,10 @@ describe('a signer closes a round', () => {
 })
 
 describe("a node doesn't close a round", () => {
-  it('while the time is unknown', () => assert.equal(closes(undefined), false))
+  it('while the time is unknown', () => {
+    assert.equal(closes(undefined), false)
+    assert.equal(closes(undefined, [], {}, { getQuorumNowMs: () => ROUND * INTERVAL_MS }), false)
+  })
 
   it("while it is too early on the other signers' clocks", () => {
     const results = [659, 660].map((seconds) =>

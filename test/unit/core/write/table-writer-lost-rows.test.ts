@@ -150,6 +150,42 @@ describe('rows that a database has lost', () => {
     }
   })
 
+  it('no longer count as stored, also if another node had written them', async () => {
+    const node = createNode([])
+    const { writer, table, clock } = node
+    table.committed.add(recent.attestation.id)
+    writer.start()
+    await clock.advance(1_000)
+    assert.equal(writer.findRow(recent.attestation.id), 'committed')
+    lose(node, [recent])
+    table.server = '0x02'
+    await clock.advance(POLL_INTERVAL_MS)
+    assert.equal(writer.findRow(recent.attestation.id), undefined)
+  })
+
+  for (const [duration, gapMs] of Object.entries({ hours: DAY_MS / 4, days: 2 * DAY_MS })) {
+    it(`are found after the node has stood still for ${duration}, without a sign of a failover`, async () => {
+      const node = createNode([recent])
+      node.writer.start()
+      await node.clock.advance(1_000)
+      lose(node, [recent])
+      node.clock.jumpWall(gapMs)
+      await node.clock.advance(POLL_INTERVAL_MS + 1_000)
+      assert.deepEqual(node.table.writes, [getRowIds([recent])])
+    })
+  }
+
+  it('are found in the recent rounds after the clock was set back', async () => {
+    const node = createNode([recent])
+    node.clock.jumpWall(DAY_MS / 4)
+    node.writer.start()
+    await node.clock.advance(1_000)
+    lose(node, [recent])
+    node.clock.jumpWall(-DAY_MS / 4)
+    await node.clock.advance(POLL_INTERVAL_MS + 1_000)
+    assert.deepEqual(node.table.writes, [getRowIds([recent])])
+  })
+
   it('are searched for immediately after a database connection breaks', async () => {
     const node = createNode(old)
     const { writer, table, clock } = node

@@ -161,6 +161,61 @@ describe('a table writer', () => {
   })
 })
 
+describe('the first unwritten round', () => {
+  it('is that of the oldest waiting row, in whichever order the rows were queued', async () => {
+    const { writer, clock } = createTestWriter()
+    writer.start()
+    await clock.advance(1_000)
+    assert.equal(writer.getFirstUnwrittenRound(), Infinity)
+    for (const row of [second, third]) writer.enqueue(row)
+    assert.equal(writer.getFirstUnwrittenRound(), 1)
+  })
+
+  it('is 0 before the first poll and during an outage, when any row may be missing', async () => {
+    const { writer, table, clock } = createTestWriter()
+    writer.start()
+    assert.equal(writer.getFirstUnwrittenRound(), 0)
+    await clock.advance(1_000)
+    table.failure = createUnreachableError()
+    await clock.advance(POLL_INTERVAL_MS)
+    assert.deepEqual([writer.getFirstUnwrittenRound(), writer.server], [0, undefined])
+  })
+})
+
+describe('a withdrawn row', () => {
+  it('can be loaded from the disk again', () => {
+    const { writer, pendingRows } = createTestWriter()
+    pendingRows.keep(first)
+    pendingRows.flush()
+    writer.enqueue(first)
+    writer.withdraw(first.attestation.id)
+    assert.deepEqual([writer.countWaiting(), pendingRows.isLoaded(first.attestation.id)], [0, false])
+  })
+
+  it("isn't written, even if its batch was already selected", async () => {
+    const { writer, table, clock } = createTestWriter({ turnDelayMs: () => 1_000 })
+    writer.start()
+    await clock.advance(1_000)
+    writer.enqueue(first)
+    await clock.advance(900)
+    const response = Promise.withResolvers<void>()
+    table.gate = response.promise
+    await clock.advance(1_000)
+    writer.withdraw(first.attestation.id)
+    response.resolve()
+    await clock.advance(1_000)
+    assert.deepEqual(table.writes, [])
+  })
+})
+
+it('a poll reports a row that another node has stored as disputed', async () => {
+  const { writer, table, clock } = createTestWriter()
+  table.disputed.add(first.attestation.id)
+  writer.start()
+  await clock.advance(1_000)
+  assert.equal(writer.findRow(first.attestation.id), 'disputed')
+})
+
 describe('while the table is unavailable', () => {
   it('rows stay pending, retry intervals grow up to 15 s, and all rows are written after recovery', async () => {
     const { writer, table, clock, outcomes } = createTestWriter()

@@ -211,6 +211,57 @@ describe('PeerSync', () => {
     await syncer.stop()
   })
 
+  it('runs a comparison after the session that is already running with that peer', async () => {
+    const [here, there] = [createTestSync(), createTestSync()]
+    const firstResponse = Promise.withResolvers<void>()
+    here.streams.connect('there', (request) => firstResponse.promise.then(() => there.respond(request)))
+    const syncer = createPeerSync(here)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS)
+    const comparison = syncer.syncNow('there')
+    await here.clock.settle()
+    assert.deepEqual(here.streams.kinds, ['summary'])
+    firstResponse.resolve()
+    assert.equal((await comparison)?.history.outcome, 'same')
+    await syncer.stop()
+  })
+
+  it('compares history with a signer while three other sessions are copying it', async () => {
+    const here = createTestSync()
+    for (const name of ['one', 'two', 'three']) here.streams.connect(name, () => new Promise(() => undefined))
+    const syncer = createPeerSync(here)
+    syncer.start()
+    await here.clock.advance(CONNECT_JITTER_MS)
+    connectPeers(here, 'four')
+    assert.equal((await syncer.syncNow('four'))?.history.outcome, 'same')
+    await syncer.stop()
+  })
+
+  it('syncs pending statements if it copies no history', async () => {
+    const here = createTestSync()
+    connectPeers(here, 'peer')
+    const syncer = createPeerSync(here, { history: undefined })
+    await syncer.syncNow('peer')
+    assert.equal(here.counters.count('gp_sync_sessions_total', { outcome: 'same' }), 1)
+    await syncer.stop()
+  })
+
+  it("doesn't skip a quiet peer whose history it has failed to copy", async () => {
+    const [here, there] = [createTestSync(), createTestSync()]
+    await there.table.write([{ attestation: createCommittedAttestation(10), lastSignedAtMs: 0 }])
+    let isFailing = true
+    here.streams.connect('there', async (request) =>
+      isFailing && here.streams.kinds.at(-1) === 'days' ? undefined : there.respond(request),
+    )
+    const syncer = createPeerSync(here, { getQuietState: () => 'quiet' })
+    syncer.start()
+    await here.clock.advance(5 * INTERVAL_MS)
+    isFailing = false
+    await here.clock.advance(INTERVAL_MS)
+    assert.deepEqual(here.table.ids, there.table.ids)
+    await syncer.stop()
+  })
+
   it("doesn't keep a comparison waiting for a banned peer", async () => {
     const here = createTestSync()
     connectPeers(here, 'banned')
